@@ -153,7 +153,7 @@ var layers = map[string][]string{
 	"cmd/internal/progress": {"cmd/internal/report", "cmd/internal/show", "proto", "worker/dataset"},
 	// matrix is the algebra of looking into models, diagnose what is found there.
 	"cmd/internal/matrix": {},
-	"cmd/internal/diagnose": {"cmd/internal/artifact", "cmd/internal/untrained", "cmd/internal/matrix", "cmd/internal/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
+	"cmd/internal/diagnose": {"cmd/internal/artifact", "cmd/internal/untrained", "cmd/internal/matrix", "cmd/internal/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
 	"cmd/internal/predict": {"cmd/internal/report", "cmd/internal/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
 		"worker/dataset", "worker/trainer"},

@@ -5,6 +5,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -42,8 +43,8 @@ func TestRoundedModelsKeepTheirFormat(t *testing.T) {
 		}
 		return string(text)
 	}
-	for _, precision := range []string{"int8", "int4", "int2"} {
-		golden, out := "testdata/rounded/"+precision, filepath.Join(t.TempDir(), "model")
+	for _, precision := range []string{"int8", "int4", "int3", "int2", "int1", "int4/dimension"} {
+		golden, out := "testdata/rounded/"+strings.ReplaceAll(precision, "/", "-"), filepath.Join(t.TempDir(), "model")
 		if got, _ := cli(t, 0, "predict", "--model", golden, "--root", "testdata/released", "--data", "test.csv"); got != read(golden+".csv") {
 			t.Errorf("%s predicts\n%.200s", golden, got)
 		}

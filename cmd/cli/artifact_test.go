@@ -320,7 +320,9 @@ func TestArtifactPredictsWhatTheServersDid(t *testing.T) {
 		"f8 and qr":  {sets: []string{"spec.embedding.precision=f8", "spec.embedding.method=qr", "spec.embedding.buckets=100", "spec.embedding.remainders=20"}},
 		"whole numbers": {sets: []string{"spec.embedding.tables=per_field", "spec.embedding.precision=int4",
 			"spec.embedding.fields=[{name: c1, width: 3, precision: int8}, {name: c2, precision: int2}, {name: c3, precision: f32}]"}},
-		"bf16 and dcn": {sets: []string{"spec.model.name=dcnv2", "spec.train.compute=bf16"}},
+		"shared scales": {sets: []string{"spec.embedding={precision: int3, scales: [0.01]}"}},
+		"head":          {sets: []string{"spec.embedding={method: hash, buckets: 20, width: 4, precision: int1, head: {min_count: 3, precision: int4}}"}},
+		"bf16 and dcn":  {sets: []string{"spec.model.name=dcnv2", "spec.train.compute=bf16"}},
 		"searched": {[]int{1, 8, 3, 2, 4, 1}, []string{"spec.embedding.tables=per_field",
 			"spec.search={budget: {fraction: 0.5}, pruning: {}}"}},
 		"searched, with a vector for dropped rows": {[]int{1, 8, 3, 2, 4, 1}, []string{"spec.embedding.tables=per_field",
@@ -407,8 +409,8 @@ func (m *localModel) checkBytes(t *testing.T, manifest *export.Manifest) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// bits are those of a weight; a row of whole numbers has a byte besides.
-	bits := map[string]int{"f32": 32, "f16": 16, "f8": 8, "int8": 8, "int4": 4, "int2": 2}
+	// bits are those of a weight; a row of whole numbers has a byte besides, unless rows share their scales.
+	bits := map[string]int{"f32": 32, "f16": 16, "f8": 8, "int8": 8, "int4": 4, "int3": 3, "int2": 2, "int1": 1}
 	rows := int64(0)
 	for i, tb := range manifest.Tables {
 		var have int64
@@ -421,7 +423,8 @@ func (m *localModel) checkBytes(t *testing.T, manifest *export.Manifest) {
 			if c.Name == "embedding" {
 				precision = plan.Tables[i].Precision
 			}
-			if bytes += (c.Width*bits[precision] + 7) / 8; strings.HasPrefix(precision, "int") {
+			precision, _, shared := strings.Cut(precision, ":")
+			if bytes += (c.Width*bits[precision] + 7) / 8; strings.HasPrefix(precision, "int") && !shared {
 				bytes++
 			}
 		}

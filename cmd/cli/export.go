@@ -50,8 +50,10 @@ that a whole export writes. --model names an artifact instead of a job.
 With --precision int4 the embeddings are rounded to so many bits, and with --precision
 FIELD=int8 those of one field, where fields have tables of their own. It may be given
 several times. --model rounds an artifact. fathom predict shows what it costs.
---budget 10% --data valid.csv chooses the precision of every field: the bytes go where
-rounding would change the scores most.
+With int4/dimension or int4/table all rows share their scales, which saves a byte a row.
+--budget 10% --data train.csv chooses all this for every field, and more bits for its
+frequent values than for the rare ones, which may get none: the bytes go where rounding
+would change the scores most.
 
 With --format onnx, DIR gets model.onnx for onnxruntime and others: from the fields of
 a record to the probability, tables included. With --values FILE the inputs are the

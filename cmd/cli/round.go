@@ -26,8 +26,8 @@ type roundFlags struct {
 const budgetRecords = 200_000
 
 func (f *roundFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.precisions, "precision", nil, "round the embeddings: f16, f8, int8, int4 or int2; FIELD=PRECISION for one field")
-	cmd.Flags().StringVar(&f.budget, "budget", "", "choose the precisions within so many bytes of embeddings: 64MiB, or 10% of those in float32")
+	cmd.Flags().StringArrayVar(&f.precisions, "precision", nil, "round the embeddings: f16, f8, int8, int4, int3, int2 or int1; FIELD=PRECISION for one field")
+	cmd.Flags().StringVar(&f.budget, "budget", "", "choose precisions and rows within so many bytes of embeddings: 64MiB, or 10% of those in float32")
 	cmd.Flags().StringArrayVar(&f.records.files, "data", nil, "with --budget: file, glob, folder or URL with labelled records to choose by")
 	cmd.Flags().StringVar(&f.records.split, "split", "", "with --budget: choose by a split of the model's job instead: train, valid or test")
 	cmd.Flags().StringVar(&f.records.root, "root", "", "with --budget: directory or URL that the files are in (default the current one)")
@@ -58,15 +58,15 @@ func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, m
 	if model != "" && !none {
 		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
 	}
-	return withModel(ctx, model, dir, whole, func(from *export.Artifact, j *job.Job) (err error) {
-		var bits *diagnose.Bits
-		if f.budget != "" {
-			if bits, err = a.chooseBits(ctx, f, from, j); err != nil {
-				return err
-			}
-			f.precisions = bits.Precisions()
+	return withModel(ctx, model, dir, whole, func(from *export.Artifact, j *job.Job) error {
+		forms, bits, err := a.forms(ctx, f, from, j)
+		if err != nil {
+			return err
 		}
-		m, err := artifact.Round(ctx, from, j, f.precisions, dir)
+		m, err := artifact.Round(ctx, from, j, forms, dir)
+		if err == nil && bits != nil {
+			err = bits.Check(ctx, dir)
+		}
 		switch {
 		case errors.Is(err, export.ErrExists):
 			return fault.Input(err)
@@ -82,6 +82,22 @@ func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, m
 		}
 		return a.tellArtifact(output, dir, m)
 	})
+}
+
+// forms are those that the flags name, or those that a budget buys, with its report.
+func (a *app) forms(ctx context.Context, f *roundFlags, from *export.Artifact, j *job.Job) ([]artifact.Form, *diagnose.Bits, error) {
+	if f.budget != "" {
+		bits, err := a.chooseBits(ctx, f, from, j)
+		if err != nil {
+			return nil, nil, err
+		}
+		return bits.Forms, bits, nil
+	}
+	forms, err := artifact.ParseForms(ctx, from, j, f.precisions)
+	if err != nil && ctx.Err() == nil {
+		err = fault.Input(fmt.Errorf("--precision: %w", err))
+	}
+	return forms, nil, err
 }
 
 // chooseBits spends the budget.

@@ -2,11 +2,14 @@ package cli
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/internal/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/diagnose"
 	"github.com/fathom-train/fathom/ps/export"
 )
@@ -48,9 +51,10 @@ func TestATrainedModelIsRounded(t *testing.T) {
 		"--precision int4 --format onnx":       "--format onnx afterwards",
 		"--budget 30%":                         "--data FILE or --split valid",
 		"--budget lots --split test":           "want bytes such as",
-		"--budget 1% --split test":             "the fewest bits take",
+		"--budget 1 --split test":              "the smallest forms take",
+		"--precision int1/table":               "can be followed by /dimension or /table",
 		"--split test":                         "need --budget",
-		"--precision int3":                     `"int3" is not accepted`,
+		"--precision int5":                     `"int5" is not accepted`,
 		"--precision nothing=int4":             `no field "nothing"`,
 		"--precision int4 --since x":           "compare it with --since afterwards",
 		"--precision int4 --checkpoint " + out: "give one of a job, --checkpoint and --model",
@@ -62,29 +66,47 @@ func TestATrainedModelIsRounded(t *testing.T) {
 	}
 }
 
-// TestABudgetChoosesThePrecisions: the model that is written has the bytes and the score that are reported.
-func TestABudgetChoosesThePrecisions(t *testing.T) {
+// TestABudgetChoosesTheForms: the model that is written has the bytes that are reported, and nearly the score of the whole
+// one. A small budget leaves the rare values without rows.
+func TestABudgetChoosesTheForms(t *testing.T) {
 	t.Parallel()
 	for _, tables := range []string{"per_field", "shared"} {
-		out := filepath.Join(t.TempDir(), "small")
-		code, text, errs := command(t, nil, "export", "--model", exported(t, "spec.embedding.tables="+tables), "--budget", "24%", "--split", "test", "--out", out, "-o", "json")
-		var got struct{ Rounding diagnose.Bits }
-		if err := json.Unmarshal([]byte(text), &got); code != exitDone || err != nil {
-			t.Fatal(errs, err)
-		}
-		m, err := export.ReadManifest(out)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var bytes, full int64
-		for _, table := range m.Tables { // without the first-order weights
-			bytes, full = bytes+table.Bytes-4*table.Rows, full+4*(table.Parameters-table.Rows)
-		}
-		if b := got.Rounding; bytes != b.Bytes || 100*bytes > 24*full || (len(b.Fields) == 1) != (tables == "shared") {
-			t.Errorf("tables %s: %d of %d bytes are written, reported is %s", tables, bytes, full, text)
-		}
-		if p := predictJSON(t, "--model", out, "--split", "test"); float64(p.AUC) != got.Rounding.After.AUC {
-			t.Errorf("tables %s: AUC %v, reported is %v", tables, p.AUC, got.Rounding.After.AUC)
+		model := exported(t, "spec.embedding.tables="+tables)
+		whole := predictJSON(t, "--model", model, "--split", "test")
+		for _, percent := range []int64{24, 4} {
+			out := filepath.Join(t.TempDir(), "small")
+			code, text, errs := command(t, nil, "export", "--model", model, "--budget", fmt.Sprint(percent, "%"), "--split", "train", "--out", out, "-o", "json")
+			var got struct{ Rounding diagnose.Bits }
+			if err := json.Unmarshal([]byte(text), &got); code != exitDone || err != nil {
+				t.Fatal(errs, err)
+			}
+			bytes, scales := embeddingBytes(t, out)
+			full, _ := embeddingBytes(t, model)
+			b := got.Rounding
+			if bytes+scales != b.Bytes || 100*b.Bytes > percent*full || (len(b.Fields) == 1) != (tables == "shared") {
+				t.Errorf("tables %s: %d of %d bytes are written, and %d scales; reported is %s", tables, bytes, full, scales, text)
+			}
+			if percent == 4 && !slices.ContainsFunc(b.Fields, func(f diagnose.FieldBits) bool { return f.Precision == "none" && f.HeadRows > 0 }) {
+				t.Errorf("tables %s: all values have rows: %s", tables, text)
+			}
+			if p := predictJSON(t, "--model", out, "--split", "test"); p.AUC == whole.AUC || math.Abs(float64(p.AUC-whole.AUC)) > 0.2/float64(percent) {
+				t.Errorf("tables %s, %d %%: AUC %v, the model has %v", tables, percent, p.AUC, whole.AUC)
+			}
 		}
 	}
+}
+
+// embeddingBytes counts what the embeddings of an artifact take, and the scales that their rows share.
+func embeddingBytes(t *testing.T, dir string) (bytes, scales int64) {
+	m, err := export.ReadManifest(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, table := range m.Tables {
+		if _, width := artifact.VectorIn(table.Schema); width > 0 {
+			_, digits, _ := strings.Cut(m.PrecisionOf(i), ":")
+			bytes, scales = bytes+table.Bytes-4*table.Rows*int64(table.Schema.Width()-width), scales+int64(len(digits)/2)
+		}
+	}
+	return bytes, scales
 }

@@ -190,12 +190,14 @@ func TestServeAnswersWithTheBitsOfPredict(t *testing.T) {
 	t.Parallel()
 	cases := map[string][]string{
 		"f16": {"spec.embedding.precision=f16"}, "f8": {"spec.embedding.precision=f8"}, "int4": {"spec.embedding.precision=int4"},
-		"some int8":   {"spec.embedding.tables=per_field", "spec.embedding.fields=[{name: user, precision: int8}]"},
-		"first rules": {"spec.data.rules=1", "spec.data.fields=[{name: user}, {name: page}, {name: tags, separator: '|'}]"},
-		"qr":          {"spec.embedding.method=qr", "spec.embedding.buckets=10", "spec.embedding.remainders=5"},
-		"lazy rows":   {"spec.train.optimizer={name: adam, every_row: true, weight_decay: 0.01}"},
-		"calibrated":  {"spec.data.negative_rate=0.5"},
-		"common rows": {"spec.embedding.min_count=5", "spec.embedding.tables=shared"}, "common rows, f8": {"spec.embedding.min_count=5", "spec.embedding.precision=f8", "spec.embedding.tables=per_field"},
+		"some int8":     {"spec.embedding.tables=per_field", "spec.embedding.fields=[{name: user, precision: int8}]"},
+		"shared scales": {"spec.embedding={precision: int3, scales: [0.01]}"},
+		"head":          {"spec.embedding={width: 2, precision: int1, head: {min_count: 5, precision: int4}}"},
+		"first rules":   {"spec.data.rules=1", "spec.data.fields=[{name: user}, {name: page}, {name: tags, separator: '|'}]"},
+		"qr":            {"spec.embedding.method=qr", "spec.embedding.buckets=10", "spec.embedding.remainders=5"},
+		"lazy rows":     {"spec.train.optimizer={name: adam, every_row: true, weight_decay: 0.01}"},
+		"calibrated":    {"spec.data.negative_rate=0.5"},
+		"common rows":   {"spec.embedding.min_count=5", "spec.embedding.tables=shared"}, "common rows, f8": {"spec.embedding.min_count=5", "spec.embedding.precision=f8", "spec.embedding.tables=per_field"},
 	}
 	for _, name := range model.Names() {
 		cases[name] = []string{"spec.model={name: " + name + "}"}

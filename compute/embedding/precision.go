@@ -2,6 +2,7 @@ package embedding
 
 import (
 	"math"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
@@ -19,7 +20,15 @@ const (
 )
 
 // Precisions lists the formats.
-func Precisions() []string { return []string{F32, F16, F8, Int8, Int4, Int2} }
+func Precisions() []string { return []string{F32, F16, F8, Int8, Int4, Int3, Int2, Int1} }
+
+// Known reports whether a format is one of Precisions, or of WithScales for rows of that width.
+func Known(precision string, width int) bool {
+	if f, ok := scaledOf(precision); ok {
+		return f.fits(width)
+	}
+	return slices.Contains(Precisions(), precision)
+}
 
 // Stored is the format of a column's weights: only those of embeddings have another one
 // than float32.
@@ -34,6 +43,9 @@ func Stored(column, precision string) string {
 func RowBytes(precision string, width int) int64 {
 	if f, ok := wholeOf(precision); ok && width > 0 {
 		return 1 + int64(width*f.bits+7)/8
+	}
+	if f, ok := scaledOf(precision); ok {
+		return int64(width*f.bits+7) / 8
 	}
 	return int64(width) * WeightBytes(precision)
 }
@@ -74,6 +86,9 @@ func Round(precision string, values []float32) {
 		return
 	}
 	if precision != F16 && precision != F8 {
+		if f, ok := scaledOf(precision); ok {
+			f.round(values)
+		}
 		return
 	}
 	drop := spare(precision)
@@ -103,6 +118,9 @@ func Encode(precision string, dst []byte, values []float32) []byte {
 	if f, ok := wholeOf(precision); ok {
 		return f.encode(dst, values)
 	}
+	if f, ok := scaledOf(precision); ok {
+		return f.encode(dst, values)
+	}
 	for _, v := range values {
 		b := math.Float32bits(v)
 		// The exponent of a float32 is 112 above that of a binary16; those below its least
@@ -128,6 +146,10 @@ func Encode(precision string, dst []byte, values []float32) []byte {
 // Decode is the inverse of Encode: it fills values from as many codes.
 func Decode(precision string, values []float32, src []byte) {
 	if f, ok := wholeOf(precision); ok {
+		f.decode(values, src)
+		return
+	}
+	if f, ok := scaledOf(precision); ok {
 		f.decode(values, src)
 		return
 	}

@@ -84,6 +84,11 @@ type Spec struct {
 	Width int `json:"width,omitempty"`
 	// Precision is the format of the weights that the model reads (default f32).
 	Precision string `json:"precision,omitempty"`
+	// Scales are what whole numbers are multiples of, one for all dimensions or one for each; empty: every
+	// row has its own.
+	Scales []float32 `json:"scales,omitempty"`
+	// Head is that of all fields; nil: none.
+	Head *Head `json:"head,omitempty"`
 	// MinCount is how often a value must occur in training to get a row of its own, in
 	// tables with a row per value; until then it reads the field's common row. 0 and 1: once.
 	MinCount int64 `json:"min_count,omitempty"`
@@ -116,6 +121,10 @@ type Field struct {
 	Width  int `json:"width,omitempty"`
 	// Precision is that of the field's embeddings (per_field).
 	Precision string `json:"precision,omitempty"`
+	// Scales go with the field's own Precision.
+	Scales []float32 `json:"scales,omitempty"`
+	// Head is the field's own (per_field).
+	Head *Head `json:"head,omitempty"`
 	// Dims are the dimensions of the embedding that the field has, ascending, as many as
 	// its width; the others are zero (rows; default: the first ones).
 	Dims []int `json:"dims,omitempty"`
@@ -159,7 +168,10 @@ func (s Spec) of(name string) Field {
 			f = own
 		}
 	}
-	f.Method = cmp.Or(f.Method, s.Method)
+	f.Method, f.Head = cmp.Or(f.Method, s.Method), cmp.Or(f.Head, s.Head)
+	if f.Precision == "" {
+		f.Precision, f.Scales = s.Precision, s.Scales
+	}
 	switch f.Method {
 	case Hash:
 		f.Buckets = cmp.Or(f.Buckets, s.Buckets)
@@ -189,6 +201,7 @@ func (s Spec) Validate(names []string) error {
 	oneOf("tables", s.Tables, Shared, PerField)
 	oneOf("method", s.Method, Methods()...)
 	oneOf("precision", s.Precision, Precisions()...)
+	faults = append(faults, checkScales("", s.Precision, s.Scales), s.Head.check(""))
 	perValue := func(method string) bool { return method == Rows || method == None }
 	if (s.MinCount > 1 || s.ExpireSteps > 0) && !slices.ContainsFunc(names, func(name string) bool { f := s.of(name); return perValue(f.Method) || f.OwnLinear }) {
 		fault("min_count, expire_steps: no field has a row per value, which method rows gives them")
@@ -212,6 +225,10 @@ func (s Spec) Validate(names []string) error {
 			if m := s.of(f.Name).Method; s.Tables != PerField || m == Unified || m == None {
 				fault("%sprecision: is a setting of fields with tables of their own (tables: per_field)", path)
 			}
+		}
+		faults = append(faults, checkScales(path, f.Precision, f.Scales), f.Head.check(path))
+		if f.Head != nil && s.Tables != PerField {
+			fault("%shead: is a setting of fields with tables of their own (tables: per_field)", path)
 		}
 		if f.Method == None && (f.Width != 0 || f.Buckets != 0) {
 			fault("%smethod: field %s has no embedding with method none: remove width and buckets", path, f.Name)
@@ -254,6 +271,9 @@ func (s Spec) Validate(names []string) error {
 		}
 		if (f.Method == Hash || f.Method == QR) && f.Buckets < 1 {
 			fault("%sbuckets: is required by method %s of field %s", path, f.Method, name)
+		}
+		if f.Head != nil && (f.Method == QR || f.Method == Unified || len(f.Dims) > 0 || f.OOV) {
+			fault("%shead: needs method rows, hash or none, without dims and oov; field %s has method %s", path, name, f.Method)
 		}
 		if f.Method == QR {
 			if f.Remainders < 1 {

@@ -12,8 +12,12 @@ const (
 	Int8 = "int8"
 	// Int4 has the odd multiples -15 to 15: no weight is 0, unless all of the row are.
 	Int4 = "int4"
+	// Int3 has the odd multiples -7 to 7.
+	Int3 = "int3"
 	// Int2 has the multiples -3, -1, 1 and 3.
 	Int2 = "int2"
+	// Int1 has the multiples -1 and 1.
+	Int1 = "int1"
 )
 
 // whole is a format of whole numbers: weight = (step*code - offset) * scale, with codes from 0 up.
@@ -30,16 +34,21 @@ func wholeOf(precision string) (f whole, ok bool) {
 		return whole{8, 1, 127, 127}, true
 	case Int4:
 		return whole{4, 2, 15, 15}, true
+	case Int3:
+		return whole{3, 2, 7, 7}, true
 	case Int2:
 		return whole{2, 2, 3, 3}, true
+	case Int1:
+		return whole{1, 2, 1, 1}, true
 	}
 	return f, false
 }
 
-// Whole reports whether a format is one of whole numbers, whose rows have a scale.
+// Whole reports whether a format is one of whole numbers, with scales by row or shared ones.
 func Whole(precision string) bool {
-	_, ok := wholeOf(precision)
-	return ok
+	_, byRow := wholeOf(precision)
+	_, shared := scaledOf(precision)
+	return byRow || shared
 }
 
 // scales are the positive numbers that a byte stands for, with four bits of fraction: multiples of them
@@ -53,11 +62,13 @@ var scales = func() (all [256]float32) {
 	return all
 }()
 
+func magnitude(v float32) float32 { return math.Float32frombits(math.Float32bits(v) &^ signBit) }
+
 // largest returns the largest magnitude in a row; infinite, if one is no number.
 func largest(row []float32) float32 {
 	most := float32(0)
 	for _, v := range row {
-		if a := math.Float32frombits(math.Float32bits(v) &^ signBit); !(a <= most) {
+		if a := magnitude(v); !(a <= most) {
 			most = a
 		}
 		if v != v {
@@ -116,6 +127,13 @@ func (f whole) scale(row []float32) byte {
 	if f.step == 1 || best == 0 || best == 255 {
 		return best
 	}
+	if f.bits == 1 { // the mean magnitude loses least; a little less of it finds the nearest scale
+		var sum float32
+		for _, v := range row {
+			sum += magnitude(v)
+		}
+		return max(1, f.fit([]float32{sum / float32(len(row)) * (31.0 / 32)}))
+	}
 	least := f.loss(row, scales[best])
 	for i := best - 1; i > 0 && least > 0 && best-i <= 3; i-- {
 		if l := f.loss(row, scales[i]); l < least {
@@ -153,24 +171,45 @@ func (f whole) encode(dst []byte, row []float32) []byte {
 	if i == 0 || i == 255 {
 		return append(dst, make([]byte, (len(row)*f.bits+7)/8)...)
 	}
-	per := 8 / f.bits
-	for len(row) > 0 {
-		n, b := min(per, len(row)), byte(0)
-		for j, v := range row[:n] {
-			b |= byte(f.code(v, scales[i])) << (j * f.bits)
+	return pack(dst, f.bits, len(row), func(j int) int32 { return f.code(row[j], scales[i]) })
+}
+
+func (f whole) decode(row []float32, src []byte) {
+	scale, codes := scales[src[0]], unpacker{src: src[1:]}
+	for j := range row {
+		if row[j] = scale; scale > 0 {
+			row[j] = f.weight(codes.next(f.bits), scale)
 		}
-		dst, row = append(dst, b), row[n:]
+	}
+}
+
+// pack appends n codes of so many bits, the first one in the lowest bits.
+func pack(dst []byte, bits, n int, code func(j int) int32) []byte {
+	held, have := uint32(0), 0
+	for j := range n {
+		held |= uint32(code(j)) << have
+		if have += bits; have >= 8 {
+			dst, held, have = append(dst, byte(held)), held>>8, have-8
+		}
+	}
+	if have > 0 {
+		dst = append(dst, byte(held))
 	}
 	return dst
 }
 
-func (f whole) decode(row []float32, src []byte) {
-	i, per, mask := src[0], 8/f.bits, byte(1<<f.bits-1)
-	for j := range row {
-		if i == 0 || i == 255 {
-			row[j] = scales[i]
-			continue
-		}
-		row[j] = f.weight(int32(src[1+j/per]>>(j%per*f.bits)&mask), scales[i])
+// unpacker reads what pack wrote.
+type unpacker struct {
+	src  []byte
+	held uint32
+	have int
+}
+
+func (u *unpacker) next(bits int) int32 {
+	if u.have < bits {
+		u.held, u.have, u.src = u.held|uint32(u.src[0])<<u.have, u.have+8, u.src[1:]
 	}
+	code := u.held & (1<<bits - 1)
+	u.held, u.have = u.held>>bits, u.have-bits
+	return int32(code)
 }

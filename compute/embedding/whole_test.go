@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-var wholes = []string{Int8, Int4, Int2}
+var wholes = []string{Int8, Int4, Int3, Int2, Int1}
 
 // drawRow draws a row of any size and magnitude.
 func drawRow(t *rapid.T) []float32 {
@@ -51,12 +51,13 @@ func same(a, b []float32) bool {
 }
 
 // TestWholeNumbersKeepTheRow: the share of the squared weights that is lost, for weights of a normal
-// distribution. The best uniform steps for it lose 0.0000 (8 bits), 0.0115 (4) and 0.1188 (2): Max,
+// distribution. The best uniform steps for it lose 0.0000 (8 bits), 0.0115 (4), 0.0374 (3), 0.1188 (2) and
+// 0.3634 (1): Max,
 // "Quantizing for minimum distortion" (1960), table II. The scale of a row has steps of up to an
 // eighth, and its largest weight decides where the search for it begins.
 func TestWholeNumbersKeepTheRow(t *testing.T) {
 	t.Parallel()
-	most := map[string]float64{Int8: 0.0001, Int4: 0.0115, Int2: 0.13}
+	most := map[string]float64{Int8: 0.0001, Int4: 0.0115, Int3: 0.0374, Int2: 0.13, Int1: 0.3634}
 	for precision, most := range most {
 		r := rand.New(rand.NewPCG(1, 2))
 		lost, all := 0.0, 0.0

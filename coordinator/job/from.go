@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -114,6 +115,9 @@ func (j *Job) keepNetwork(before *Job) {
 // gives its fields widths of its own.
 func (j *Job) keepWidths(before *Job) error {
 	e, found := &j.Spec.Embedding, before.Spec.Embedding
+	if len(e.Fields) == 0 && e.Head == nil && j.Spec.Search == nil {
+		e.Head = found.Head // without it the frequent values would lose most of what they have learned
+	}
 	if j.Spec.Search == nil && len(e.Fields) > 0 || len(found.Fields) == 0 {
 		if j.Spec.Search != nil {
 			return errors.New("spec.search: the model to continue from has no widths of a search; search without spec.from, or leave spec.search out")
@@ -123,7 +127,7 @@ func (j *Job) keepWidths(before *Job) error {
 	fields := j.Spec.Data.ResolvedFields()
 	j.Spec.Search = nil
 	j.Spec.Auto = slices.DeleteFunc(slices.Clone(j.Spec.Auto), func(path string) bool { return path == autoSearchEpochs })
-	e.Tables, e.Selector = found.Tables, found.Selector
+	e.Tables, e.Selector, e.Head = found.Tables, found.Selector, cmp.Or(e.Head, found.Head)
 	e.Fields = slices.DeleteFunc(slices.Clone(found.Fields), func(f embedding.Field) bool {
 		return !slices.ContainsFunc(fields, func(d Field) bool { return d.Name == f.Name })
 	})

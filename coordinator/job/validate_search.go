@@ -21,7 +21,7 @@ func (c *checker) search(j *Job) {
 	if !j.Spec.Data.validates() {
 		c.fault(path, "needs validation data to score candidates by: add spec.data.valid")
 	}
-	if e := j.Spec.Embedding; e.Method != embedding.Rows || e.Tables != embedding.PerField || e.Width != 0 || len(e.Fields) > 0 || e.Selector != nil {
+	if e := j.Spec.Embedding; e.Method != embedding.Rows || e.Tables != embedding.PerField || e.Width != 0 || len(e.Fields) > 0 || e.Selector != nil || e.Head != nil || len(e.Scales) > 0 {
 		c.fault("spec.embedding", "a search decides about the tables itself: remove it, or remove spec.search")
 	}
 	if e := j.Spec.Embedding; e.MinCount > 0 || e.ExpireSteps > 0 {

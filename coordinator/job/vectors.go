@@ -115,6 +115,9 @@ func (c *checker) vectors(j *Job) {
 			continue
 		}
 		method := j.methodOf(f.Name)
+		if j.Spec.Embedding.HeadOf(f.Name) != nil {
+			c.fault(path, "field %s has a head (spec.embedding), which would be added to its vectors: leave one of them out", f.Name)
+		}
 		for _, own := range j.Spec.Embedding.Fields {
 			if own.Name == f.Name && len(own.Dims) > 0 {
 				c.fault(path, "field %s has single dimensions of the embedding (spec.embedding.fields), a vector has all", f.Name)

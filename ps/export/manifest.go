@@ -65,7 +65,7 @@ type About struct {
 	StateHash string `json:"state_hash"`
 	// Scores are those reported of exactly this model.
 	Scores []checkpoint.Score `json:"scores"`
-	// Precision is the format of the embedding weights, one of embedding.Precisions, or that of each
+	// Precision is the format of the embedding weights, one that is embedding.Known, or that of each
 	// table, in their order, with spaces between them; empty: f32.
 	Precision string `json:"precision,omitempty"`
 	// Tensors are the dense tensors, by id.
@@ -280,9 +280,6 @@ func (m *Manifest) check() error {
 		return fmt.Errorf("%w: its keys are made by %q, this program's by %q", ErrFormat, m.KeyFunction, KeyFunction)
 	}
 	each := strings.Fields(m.Precision)
-	if slices.ContainsFunc(each, func(p string) bool { return !slices.Contains(embedding.Precisions(), p) }) {
-		return fmt.Errorf("%w: its embeddings are stored as %q, this program reads %s", ErrFormat, m.Precision, strings.Join(embedding.Precisions(), ", "))
-	}
 	if len(each) > 1 && len(each) != len(m.Tables) {
 		return damaged("%d precisions of %d tables", len(each), len(m.Tables))
 	}
@@ -303,6 +300,11 @@ func (m *Manifest) check() error {
 		}
 		if int(t.Schema.ID) != i {
 			return damaged("table number %d has the id %d", i, t.Schema.ID)
+		}
+		for _, c := range t.Schema.Columns {
+			if p := embedding.Stored(c.Name, m.PrecisionOf(i)); !embedding.Known(p, c.Width) {
+				return fmt.Errorf("%w: its embeddings are stored as %q, this program reads %s", ErrFormat, p, strings.Join(embedding.Precisions(), ", "))
+			}
 		}
 		width := int64(t.Schema.Width())
 		if t.Rows < 0 || t.Rows > math.MaxInt64/(4*width) || t.Parameters != t.Rows*width || t.Bytes != t.Rows*rowBytes(t.Schema, m.PrecisionOf(i)) {

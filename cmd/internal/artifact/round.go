@@ -3,65 +3,122 @@ package artifact
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/fault"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/shard"
 )
 
-// Round writes a model to dir with its embeddings in other precisions: each is that of all fields, or
-// FIELD=PRECISION.
-func Round(ctx context.Context, from *export.Artifact, j *job.Job, precisions []string, dir string) (*export.Manifest, error) {
-	rounded, err := WithPrecisions(j, precisions)
+// Form is how the embeddings of a field are stored after rounding.
+type Form struct {
+	// Field is empty for all fields.
+	Field string
+	// Precision is embedding.None where only the rows of the head stay.
+	Precision string
+	// Scales are those that all rows share; empty: every row has its own.
+	Scales []float32
+	// Head is the precision of the second rows that the values with the keys Frequent get, ascending: they hold what
+	// rounding takes from their first ones. Empty: there are none. Only for a Group that Splits.
+	Head     string
+	Frequent []shard.Key
+}
+
+// Round writes a model to dir with its embeddings in other forms.
+func Round(ctx context.Context, from *export.Artifact, j *job.Job, forms []Form, dir string) (*export.Manifest, error) {
+	rounded, err := InForms(j, forms)
 	if err != nil {
-		return nil, fault.Input(fmt.Errorf("--precision: %w", err))
+		return nil, err
 	}
 	about := from.Manifest.About
 	about.Job = rounded.JSON()
 	if about.Precision, err = precisionOf(rounded); err != nil {
 		return nil, err
 	}
-	if about.Precision != from.Manifest.Precision { // another model, which has no scores yet
-		sum := sha256.Sum256([]byte(about.StateHash + " " + about.Precision))
-		about.StateHash = hex.EncodeToString(sum[:16])
-		about.Scores = []checkpoint.Score{}
+	src, err := newSplit(from, j, rounded, forms)
+	if err != nil {
+		return nil, err
 	}
-	return export.Write(ctx, dir, about, export.FromArtifact(from))
+	if about.Precision != from.Manifest.Precision || src.changes { // another model, which has no scores yet
+		about.StateHash, about.Scores = roundedHash(about, forms), []checkpoint.Score{}
+	}
+	return export.Write(ctx, dir, about, src)
 }
 
-// WithPrecisions returns the job of the model that Round writes.
-func WithPrecisions(j *job.Job, precisions []string) (*job.Job, error) {
+// roundedHash follows from all that makes a rounded model out of the one before.
+func roundedHash(about export.About, forms []Form) string {
+	text := []byte(about.StateHash + " " + about.Precision)
+	for _, f := range forms {
+		if f.Head != "" || f.Precision == embedding.None {
+			text = fmt.Appendf(text, " %q %s %d ", f.Field, f.Precision, len(f.Frequent))
+		}
+		for _, k := range f.Frequent {
+			text = binary.LittleEndian.AppendUint64(text, uint64(k))
+		}
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:16])
+}
+
+// InForms returns the job of the model that Round writes. Later forms count.
+func InForms(j *job.Job, forms []Form) (*job.Job, error) {
+	plan, err := j.Embedding()
+	if err != nil {
+		return nil, err
+	}
 	next := *j
 	e := &next.Spec.Embedding
 	e.Fields = slices.Clone(e.Fields)
-	for _, p := range precisions {
-		field, own, ofField := cutLast(p, "=")
-		if !ofField {
-			e.Precision = p
-			for i := range e.Fields {
-				e.Fields[i].Precision = ""
+	for _, f := range forms {
+		var head *embedding.Head
+		if f.Head != "" {
+			head = &embedding.Head{Precision: f.Head, Width: plan.Tables[groupOf(j, plan, f.Field).Tables[0]].EmbeddingWidth()}
+		}
+		if f.Field != "" {
+			own := fieldOf(e, f.Field)
+			if own.Precision, own.Scales = f.Precision, f.Scales; f.Precision == embedding.None {
+				*own = embedding.Field{Name: f.Field, Method: embedding.None}
+			}
+			if head != nil {
+				own.Head = head
 			}
 			continue
 		}
-		i := slices.IndexFunc(e.Fields, func(f embedding.Field) bool { return f.Name == field })
-		if i < 0 {
-			i, e.Fields = len(e.Fields), append(e.Fields, embedding.Field{Name: field})
+		if head != nil {
+			e.Head = head
 		}
-		e.Fields[i].Precision = own
+		if f.Precision == embedding.None {
+			withoutEmbeddings(e, j)
+			continue
+		}
+		e.Precision, e.Scales = f.Precision, f.Scales
+		for i := range e.Fields {
+			e.Fields[i].Precision, e.Fields[i].Scales = "", nil
+		}
 	}
 	return &next, next.Validate()
 }
 
-// cutLast is strings.Cut at the last separator: names of fields may have one.
-func cutLast(s, sep string) (before, after string, found bool) {
-	if i := strings.LastIndex(s, sep); i >= 0 {
-		return s[:i], s[i+len(sep):], true
+// fieldOf returns the settings of a field, which it adds if need be.
+func fieldOf(e *embedding.Spec, name string) *embedding.Field {
+	i := slices.IndexFunc(e.Fields, func(f embedding.Field) bool { return f.Name == name })
+	if i < 0 {
+		i, e.Fields = len(e.Fields), append(e.Fields, embedding.Field{Name: name})
 	}
-	return s, "", false
+	return &e.Fields[i]
+}
+
+// withoutEmbeddings leaves all fields their first-order weights only.
+func withoutEmbeddings(e *embedding.Spec, j *job.Job) {
+	e.Fields = nil
+	for _, f := range j.Spec.Data.ResolvedFields() {
+		if f.Share == "" {
+			e.Fields = append(e.Fields, embedding.Field{Name: f.Name, Method: embedding.None})
+		}
+	}
 }

@@ -6,12 +6,12 @@ import (
 	"math"
 	"slices"
 
+	"github.com/fathom-train/fathom/cmd/internal/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/matrix"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -82,11 +82,11 @@ func NewFrame(ctx context.Context, earlier, now *export.Artifact) (*Frame, error
 	var ofEarlier, ofNow float64
 	for t, of := range now.Manifest.Tables {
 		u := slices.IndexFunc(earlier.Manifest.Tables, func(e export.Table) bool { return e.Schema.Name == of.Schema.Name })
-		at, width := vectorIn(of.Schema)
+		at, width := artifact.VectorIn(of.Schema)
 		if u < 0 || width == 0 || width < f.turn.N {
 			continue
 		}
-		was, same := vectorIn(earlier.Manifest.Tables[u].Schema)
+		was, same := artifact.VectorIn(earlier.Manifest.Tables[u].Schema)
 		if same != width {
 			continue
 		}
@@ -148,17 +148,6 @@ func product(a, b []float32) (sum float64) {
 		sum += float64(x) * float64(b[i])
 	}
 	return sum
-}
-
-// vectorIn says where the embedding is in a row of a table.
-func vectorIn(s table.Schema) (at, width int) {
-	for _, c := range s.Columns {
-		if c.Name == model.Embedding {
-			return at, c.Width
-		}
-		at += c.Width
-	}
-	return at, 0
 }
 
 // turnFirst turns what the first layer of a network expects of every field.

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 
+	"github.com/fathom-train/fathom/cmd/internal/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/matrix"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -80,7 +81,7 @@ func blend(a, b []float32, share float32) {
 
 // vector returns the embedding in a row of a table.
 func (m *mixed) vector(table int, row []float32) []float32 {
-	at, width := vectorIn(m.a.artifact.Manifest.Tables[table].Schema)
+	at, width := artifact.VectorIn(m.a.artifact.Manifest.Tables[table].Schema)
 	return row[at : at+width]
 }
 

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/fathom-train/fathom/cmd/internal/artifact"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/model"
@@ -252,7 +253,7 @@ func (m *Model) width(field int) int {
 // tables says which dimensions the rows of every table use, all alike.
 func (m *Model) tables(ctx context.Context) (all []FieldUse, err error) {
 	for t, of := range m.artifact.Manifest.Tables {
-		at, width := vectorIn(of.Schema)
+		at, width := artifact.VectorIn(of.Schema)
 		if width == 0 {
 			continue
 		}

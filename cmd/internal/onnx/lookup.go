@@ -10,7 +10,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/graph"
-	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -29,13 +28,15 @@ type lookup struct {
 	keys, starts, numbers graph.Value
 }
 
-// newLookups makes one lookup for tables that have embeddings, and one for tables that only have
-// the other columns of the same keys.
+// newLookups makes one lookup for tables that have embeddings, one for tables that only have
+// the other columns of the same keys, and one for heads.
 func (b *builder) newLookups() ([]*lookup, error) {
-	finds := []*lookup{{name: "rows"}, {name: "other_rows"}}
+	finds := []*lookup{{name: "rows"}, {name: "other_rows"}, {name: "head_rows"}}
 	for t, of := range b.plan.Tables {
 		l := finds[0]
-		if !slices.ContainsFunc(of.Columns, func(c model.Column) bool { return c.Width > 0 && c.Name == model.Embedding }) {
+		if of.Head {
+			l = finds[2]
+		} else if of.EmbeddingWidth() == 0 {
 			l = finds[1]
 		}
 		l.tables = append(l.tables, t)

@@ -279,6 +279,9 @@ func TestScoresAreThoseOfPredict(t *testing.T) {
 		"qr_concat":    {"spec.embedding={method: qr, buckets: 3, remainders: 2, combine: concat}"},
 		"unified":      {"spec.embedding={method: unified, buckets: 7, shared_tables: 2, chunk_width: 1}"},
 		"min_count":    {"spec.embedding.min_count=2"},
+		"scales":       {"spec.embedding={precision: int3, scales: [0.01, 0.02, 0.1, 0.04]}"},
+		"head":         {"spec.embedding={width: 2, precision: int1, head: {min_count: 2, precision: int4}}"},
+		"heads":        {own, "spec.embedding.fields=[{name: user, method: none, head: {width: 3}}, {name: tags, method: hash, buckets: 3, head: {}}]"},
 		"selector":     {"spec.embedding.selector={clusters: 3, hidden: 4}"},
 	} {
 		t.Run(name, func(t *testing.T) {
