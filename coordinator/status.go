@@ -80,8 +80,12 @@ func (l *leader) measure(r *run, s *proto.JobStatus, now time.Time) {
 	}
 	if r.phase() == proto.Phase_PHASE_TRAINING {
 		spent := s.GetTrainSeconds() + seconds(now.Sub(time.Unix(0, r.position.enteredNano)))
+		samples := r.samples(s.GetStep())
+		if r.position.stage == stageRetrain { // the time is that of the supernet, too
+			samples += uint64(r.sequence().Samples(int64(r.position.start - 1)))
+		}
 		if spent > 0 {
-			s.SamplesPerSecond = float64(r.samples(s.GetStep())) / spent
+			s.SamplesPerSecond = float64(samples) / spent
 		}
 	}
 	s.Usage = nil

@@ -30,7 +30,7 @@ var searchRules = map[string]rule{
 	"spec.search.screen":                means("Share of the validation rows that every candidate is scored on first. Those that do best there, a quarter of a generation, are scored on all rows; only they can win. 1 scores all candidates on all rows.").in(0.001, 1),
 	"spec.search.seed_relevance":        means("Begin evolution with the candidates of ard."),
 	"spec.search.epochs":                means("Passes over the training split for the supernet. If these are more than spec.train.epochs, its decay_steps are stretched alike.").in(1, 10000).byDefault("spec.train.epochs"),
-	"spec.search.sampling":              means("When a field of the supernet gets another random width: with every sample, every batch, or never (none). all: every step trains every width, the same for all fields, in a pass each (Matryoshka).").byDefault("sample; of "+list(func(s search.Definition) bool { return s.Learns != search.WidthsOnly }, "and")+" none").of(string(supernet.EveryWidth), string(supernet.PerSample), string(supernet.PerBatch), string(supernet.FullWidth)),
+	"spec.search.sampling":              means("When a field of the supernet gets another random width: with every sample, every batch, or never (none). all: every step trains every width, the same for all fields, in a pass each (Matryoshka).").byDefault("sample; of "+list(func(s search.Definition) bool { return s.Learns != search.WidthsOnly }, "and")+" none; likewise of "+list(continues, "and")+", without pareto and tolerance").of(string(supernet.EveryWidth), string(supernet.PerSample), string(supernet.PerBatch), string(supernet.FullWidth)),
 	"spec.search.full_width":            means("Probability that a sample keeps the full width of all fields.").in(0, 1),
 	"spec.search.full_width_last":       means("Value that full_width reaches, linearly, at the end of the supernet's training. Only with a full_width above 0.").in(0, 1),
 	"spec.search.progressive":           means("Share of the supernet's steps over which narrower widths join in, one after the other. 0: all are trained from the start.").in(0, 1),
@@ -49,11 +49,13 @@ var searchRules = map[string]rule{
 	"spec.search.pruning.norm":          means("Norm of a row (hard).").of(string(supernet.L1), string(supernet.L2), string(supernet.LInf)).byDefault("l1; of soft thresholds linf, the largest weight"),
 	"spec.search.pruning.per":           means("What has a threshold of its own. field: every field. feature: every row; a hard one is the sum of a part that all rows of its field share, which only the regulariser moves, and of one that only the loss moves. dimension: every dimension of every field (soft). value: every weight of every row (soft). With the last two the winner keeps any dimensions, and those of which nothing is left are cut off.").of(PerField, PerDimension, PerFeature, PerValue).byDefault(PerField),
 	"spec.search.keep_supernet":         means("Keep a checkpoint of the trained supernet, which the result names. `fathom run --restore` searches with it for other budgets or by other strategies. Needs spec.checkpoint.dir, which fathom run sets."),
-	"spec.search.retrain_from":          means("Initial weights of the winner: the initial ones of the supernet (init), its trained ones (supernet), or new ones (fresh).").of(FromInit, FromSupernet, FromFresh),
+	"spec.search.retrain_from":          means("Initial weights of the winner: the initial ones of the supernet (init), its trained ones (supernet), or new ones (fresh).").byDefault("init; of "+list(continues, "and")+" supernet, without pareto and tolerance").of(FromInit, FromSupernet, FromFresh),
 }
 
 // learnsGates describes the strategies that learn gates of any kind.
 func learnsGates(s search.Definition) bool { return s.GateDefaults != nil }
+
+func continues(s search.Definition) bool { return s.Continues }
 
 // choosesPrecisions tells of the strategies that choose formats, too.
 func choosesPrecisions(s search.Definition) bool { return s.Precisions }

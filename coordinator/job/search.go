@@ -142,8 +142,13 @@ func (s Search) withDefaults(t Train) Search {
 		strategy.GateDefaults((*search.Gates)(&g))
 		s.Gates = &g
 	}
-	if strategy.Learns != search.WidthsOnly {
+	// A front, or what is within a tolerance, goes by the scores of narrow candidates, which need their training.
+	continues := strategy.Continues && !s.Pareto && s.Tolerance == 0
+	if strategy.Learns != search.WidthsOnly || continues {
 		setDefault(&s.Sampling, string(supernet.FullWidth))
+	}
+	if continues {
+		setDefault(&s.RetrainFrom, FromSupernet)
 	}
 	setDefault(&s.Sampling, string(supernet.PerSample))
 	setDefault(&s.RetrainFrom, FromInit)

@@ -106,11 +106,14 @@ func (j *Job) Learns() string {
 
 // Supernet is the job of the first stage: the same, for as long as the supernet
 // is trained, over which its rates fall as they do over the epochs of the winner.
-func (j *Job) Supernet() *Job {
+func (j *Job) Supernet() *Job { return j.Stretched(j.Spec.Search.Epochs) }
+
+// Stretched is the job with another number of epochs, and its decay_steps in proportion.
+func (j *Job) Stretched(epochs int) *Job {
 	s := *j
 	t := &s.Spec.Train
 	stretch := func(o *optim.Config) {
-		o.DecaySteps = min((o.DecaySteps*int64(j.Spec.Search.Epochs)+int64(t.Epochs)-1)/int64(t.Epochs), optim.StepsMax)
+		o.DecaySteps = min((o.DecaySteps*int64(epochs)+int64(t.Epochs)-1)/int64(t.Epochs), optim.StepsMax)
 	}
 	stretch(&t.Optimizer)
 	if t.DenseOptimizer != nil {
@@ -118,7 +121,7 @@ func (j *Job) Supernet() *Job {
 		stretch(&dense)
 		t.DenseOptimizer = &dense
 	}
-	t.Epochs = j.Spec.Search.Epochs
+	t.Epochs = epochs
 	return &s
 }
 

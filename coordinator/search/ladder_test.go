@@ -1,46 +1,61 @@
 package search
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 )
 
-// Every candidate of ladder spends the budget, and has more bits only where it has all rows and dimensions.
-func TestLadderBuysBitsLast(t *testing.T) {
+// The winner spends the budget, and a field never gets more bytes than one that tells four times as much.
+func TestLadderSpendsByWorth(t *testing.T) {
 	t.Parallel()
 	for _, fraction := range []float64{0.03, 0.05, 0.1, 0.2} {
 		cfg := bitConfig(Ladder, 1)
 		cfg.Budget.Fraction = fraction
 		s := begin(t, cfg, bitSpace())
-		searchBits(t, s)
-		if n := len(s.Trials()); n > 25 {
-			t.Errorf("%v: %d candidates were scored", fraction, n)
+		best, _ := searchBits(t, s)
+		if n := len(s.Trials()); n > 26 || best.Bytes > s.Limit() || float64(best.Bytes) < 0.98*float64(s.Limit()) {
+			t.Errorf("%v: %d candidates, the winner has %d bytes of %d", fraction, n, best.Bytes, s.Limit())
 		}
-		for _, trial := range s.Trials() {
-			c := trial.Candidate
-			if trial.Bytes > s.Limit() || float64(trial.Bytes) < 0.94*float64(s.Limit()) {
-				t.Errorf("%v has %d bytes of %d", c, trial.Bytes, s.Limit())
-			}
-			for f, precision := range s.Space().Precisions(c) {
-				if precision != embedding.Int2 && (c.Width(f) < 16 || s.Space().Level(c, f).Kept < 1000) {
-					t.Errorf("%v: field %d has %s", c, f, precision)
+		r := s.Report(nil)
+		for i, a := range r.Fields {
+			for j, b := range r.Fields {
+				if importance(i) > 4*importance(j) && a.Bytes < b.Bytes {
+					t.Errorf("%v: %+v has less than %+v", fraction, a, b)
 				}
 			}
+		}
+		if !r.ByRule || r.OneWidth.Score != nil || fraction == 0.05 && *r.OneWidth != (OneWidth{Width: 8, Precision: embedding.Int2}) {
+			t.Errorf("%v: by rule %v, one width %+v", fraction, r.ByRule, r.OneWidth)
 		}
 	}
 }
 
-// Small fields get the widest rows, but the largest one is offered as the one that matters, too.
-func TestLadderTriesTheLargestField(t *testing.T) {
+// Rows that tell nothing go, those that tell stay; and the winner is named, however badly the frozen supernet scores it.
+func TestLadderDropsTheRowsThatTellNothing(t *testing.T) {
 	t.Parallel()
-	var s Space
-	for _, rows := range []int64{10, 1000, 4000} {
-		s.Fields = append(s.Fields, Field{Rows: rows, Kept: rows, Choices: upTo(16)})
+	s := begin(t, bitConfig(Ladder, 1), bitSpace())
+	for c := s.Ask(); len(c) > 0; c = s.Ask() {
+		var scores []Score
+		for _, one := range c {
+			auc := 0.9
+			for f := range 12 {
+				if one.Width(f) < 16 {
+					auc -= 0.02
+				}
+				if f%2 == 0 && s.Space().Level(one, f).Kept < 1000 {
+					auc -= 0.01
+				}
+			}
+			scores = append(scores, Score{AUC: auc})
+		}
+		if err := s.Tell(scores); err != nil {
+			t.Fatal(err)
+		}
 	}
-	all := ladders(s, 25_160, []float64{1})
-	if !slices.Equal(all[0].Widths(), []int{16, 9, 4}) || !slices.ContainsFunc(all, func(c Candidate) bool { return c.Width(2) > all[0].Width(2) }) {
-		t.Errorf("candidates %v", all)
+	for f, field := range s.Report(nil).Fields {
+		if (field.Kept == 1000) != (f%2 == 0) {
+			t.Errorf("field %d keeps %d rows", f, field.Kept)
+		}
 	}
 }

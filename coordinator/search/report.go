@@ -26,6 +26,8 @@ type Report struct {
 	LimitBytes  int64         `json:"limit_bytes,omitempty"`
 	Best        *Trial        `json:"best,omitempty"`
 	Fields      []FieldReport `json:"fields"`
+	// ByRule says that Best was not chosen by its score, which tells little then.
+	ByRule bool `json:"by_rule,omitempty"`
 	// Precisions are what the last numbers of a candidate mean, from 1; empty: they are not chosen.
 	Precisions []string `json:"precisions,omitempty"`
 	// OneWidth is the best candidate of one width and precision for all fields.
@@ -121,6 +123,7 @@ func (s *Search) Report(survey *Survey) Report {
 			r.Clusters[i].Widths = widths
 		}
 	}
+	r.ByRule = s.namesWinner()
 	r.OneWidth, r.Precisions = s.oneWidth(), s.space.Fields[len(s.space.Fields)-1].Precisions
 	for f, field := range s.space.Fields[:s.space.Tables()] {
 		of := FieldReport{Name: field.Name, Rows: field.Rows, Kept: field.Kept, Full: field.Choices[len(field.Choices)-1]}
@@ -159,7 +162,7 @@ func (s *Search) Report(survey *Survey) Report {
 	return r
 }
 
-// oneWidth is the uniform candidate with the best score, or the first if none has one.
+// oneWidth is the uniform candidate with the best score, or the roomiest if none has one.
 func (s *Search) oneWidth() *OneWidth {
 	var found *OneWidth
 	for _, c := range uniforms(s.space, s.limit) {
@@ -171,14 +174,21 @@ func (s *Search) oneWidth() *OneWidth {
 		if precisions := s.space.Precisions(c); precisions != nil {
 			one.Precision = precisions[0]
 		}
-		if at, known := s.byWidths[c]; known && !s.trials[at].Partial {
+		if at, known := s.byWidths[c]; known && !s.trials[at].Partial && !s.namesWinner() {
 			one.Score = &s.trials[at].Score
 		}
-		if found == nil || one.Score != nil && (found.Score == nil || one.Score.AUC > found.Score.AUC) {
+		if found == nil || one.beats(found) {
 			found = one
 		}
 	}
 	return found
+}
+
+func (o *OneWidth) beats(other *OneWidth) bool {
+	if o.Score == nil {
+		return other.Score == nil && cramp(o.Width, o.Precision) < cramp(other.Width, other.Precision)
+	}
+	return other.Score == nil || o.Score.AUC > other.Score.AUC
 }
 
 // rankCorrelation is Spearman's: the correlation of the ranks of a and b, where

@@ -190,6 +190,10 @@ func (s *Search) Trials() []Trial { return slices.Clone(s.trials) }
 // chosen, the best that spends the budget.
 func (s *Search) Best() (Trial, bool) {
 	able := within(s.trials, s.limit)
+	if s.namesWinner() {
+		winner, _ := s.strategy.(namer).named()
+		able = slices.DeleteFunc(able, func(t Trial) bool { return !slices.Contains(winner, t.Candidate) })
+	}
 	if len(able) == 0 {
 		return Trial{}, false
 	}
@@ -197,6 +201,13 @@ func (s *Search) Best() (Trial, bool) {
 		able = spending(able, s.limit)
 	}
 	return smallestWithin(able, s.cfg.Tolerance), true
+}
+
+func (s *Search) namesWinner() (names bool) {
+	if n, ok := s.strategy.(namer); ok {
+		_, names = n.named()
+	}
+	return names
 }
 
 // Front is the Pareto front of all trials.

@@ -132,7 +132,7 @@ func TestCandidatesKeepTheBudgetAndComeOnce(t *testing.T) {
 			if tr.Parameters != s.Space().Parameters(tr.Candidate) {
 				t.Errorf("candidate %v has %d parameters, reported %d", tr.Candidate, s.Space().Parameters(tr.Candidate), tr.Parameters)
 			}
-			probes := cfg.Strategy == Sensitivity || cfg.SeedSensitivity
+			probes := cfg.Strategy == Sensitivity || cfg.Strategy == Ladder || cfg.SeedSensitivity
 			if tr.Parameters > s.Limit() && !(probes && tr.Generation == 1) {
 				t.Errorf("candidate %v has %d parameters, the limit is %d", tr.Candidate, tr.Parameters, s.Limit())
 			}
@@ -159,7 +159,7 @@ func TestABudgetOfRowsWithScalesIsInBytes(t *testing.T) {
 		s := begin(t, cfg, space)
 		finish(t, s)
 		for _, tr := range s.Trials() {
-			probes := cfg.Strategy == Sensitivity || cfg.SeedSensitivity
+			probes := cfg.Strategy == Sensitivity || cfg.Strategy == Ladder || cfg.SeedSensitivity
 			if want := bytes(tr.Candidate); tr.Bytes != want || want > cfg.Budget.Bytes && !(probes && tr.Generation == 1) {
 				t.Errorf("candidate %v: %d bytes, reported %d, the budget is %d", tr.Candidate, want, tr.Bytes, cfg.Budget.Bytes)
 			}

@@ -20,6 +20,11 @@ type Strategy interface {
 	Tell(trials []Trial)
 }
 
+// namer is a Strategy that says itself which candidate wins, once it has one: the supernet's scores would mislead.
+type namer interface {
+	named() (winner []Candidate, names bool)
+}
+
 // Definition is what a strategy's file contributes. The validation, the defaults and the
 // reference of the job follow from it.
 type Definition struct {
@@ -33,6 +38,9 @@ type Definition struct {
 	GateDefaults func(g *Gates)
 	// Precisions reports whether it chooses the formats of tables, too.
 	Precisions bool
+	// Continues says that by default its supernet is the model itself, trained at full width, and the winner goes on
+	// with its weights.
+	Continues bool
 
 	// complete says that its candidates stay as they are, whatever they leave of the budget.
 	complete bool

@@ -61,6 +61,9 @@ func baselineRows(r *Result) [][]string {
 	if full != nil {
 		add("full width", *full)
 	}
+	if s.ByRule {
+		return rows
+	}
 	if narrow != nil {
 		add(fmt.Sprintf("all fields %d wide", narrow.Candidate.Width(0)), *narrow)
 	}

@@ -33,21 +33,44 @@ func (r *Result) explainField(i int) string {
 	if len(notes) > 0 {
 		text += " (" + strings.Join(notes, ", ") + ")"
 	}
+	if s.ByRule {
+		return text + ". " + r.probes(i)
+	}
 	return text + ". " + r.neighbours(i)
+}
+
+// probes tells what the supernet loses with the least of a field, and without the rows that the winner lacks.
+func (r *Result) probes(i int) string {
+	s := r.Search
+	full, _ := trialOf(s, s.Largest)
+	text := "Its embedding has one width only"
+	for width := range s.Largest.Width(i) {
+		if t, ok := trialOf(s, s.Largest.With(i, width)); ok {
+			text = fmt.Sprintf("With %s of it the supernet loses %s", choiceName(s, 0, width, -1), r.tell(search.Lost(full, t)))
+		}
+	}
+	if f, at := s.Fields[i], len(s.Fields)+i; f.Kept < f.Rows && at < s.Largest.Fields() {
+		if t, ok := trialOf(s, s.Largest.With(at, s.Best.Candidate.Width(at))); ok {
+			text += ", without the dropped rows " + r.tell(search.Lost(full, t))
+		}
+	}
+	return text + "."
+}
+
+// tell writes a difference between two candidates.
+func (r *Result) tell(auc float64) string {
+	if auc < r.resolution() {
+		return "nothing that the validation split can tell"
+	}
+	return fmt.Sprintf("%.4f AUC", auc)
 }
 
 // neighbours tells what the winner would lose with less of a field, and gain with more of it.
 func (r *Result) neighbours(i int) string {
 	less, more := r.neighbour(i, -1), r.neighbour(i, 1)
-	tell := func(auc float64) string {
-		if auc < r.resolution() {
-			return "nothing that the validation split can tell"
-		}
-		return fmt.Sprintf("%.4f AUC", auc)
-	}
 	var all []string
 	if less != nil {
-		all = append(all, fmt.Sprintf("With %s it loses %s", less.what, tell(-less.gain)))
+		all = append(all, fmt.Sprintf("With %s it loses %s", less.what, r.tell(-less.gain)))
 	}
 	if more != nil {
 		verb := "with"
@@ -58,7 +81,7 @@ func (r *Result) neighbours(i int) string {
 		if more.bytes > 0 {
 			price = show.Bytes(more.bytes) + " more"
 		}
-		all = append(all, fmt.Sprintf("%s %s it gains %s, for %s", verb, more.what, tell(more.gain), price))
+		all = append(all, fmt.Sprintf("%s %s it gains %s, for %s", verb, more.what, r.tell(more.gain), price))
 	}
 	if all == nil {
 		return "Less or more of it was not measured."

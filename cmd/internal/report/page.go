@@ -150,8 +150,11 @@ func newSection(run *Run) section {
 		s.PartNote = fmt.Sprintf("These are the last; result.json has the %s before them, too.", show.Grouped(uint64(earlier)))
 	}
 	if r.Search != nil && r.Search.Best != nil {
-		s.Budget, s.Pareto, s.Widths = append(budgetLines(r.Search), r.verdicts()...), paretoPlot(r.Search), widthBars(r.Search)
-		s.Pareto.ID = s.ID + "/front"
+		s.Budget, s.Widths = append(budgetLines(r.Search), r.verdicts()...), widthBars(r.Search)
+		if !r.Search.ByRule {
+			s.Pareto = paretoPlot(r.Search)
+			s.Pareto.ID = s.ID + "/front"
+		}
 		s.Baselines, s.Kept, s.Clusters = baselineRows(r), r.keptFields(), clusterTables(r.Search)
 		if len(s.Kept) > 0 && len(r.Kept) > 0 {
 			s.Counted = show.Grouped(uint64(r.Kept[0].Records))

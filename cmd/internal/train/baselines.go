@@ -31,7 +31,8 @@ func CheckCompare(j *job.Job) error {
 }
 
 // Compare trains what the winner of a job's search is to be compared with: the model of the full
-// width, one width for all fields, and hashing, the last two within the bytes of the search. It adds
+// width, one width for all fields, and hashing, the last two within the bytes of the search and with as many
+// epochs as the winner's weights have seen. It adds
 // them to the result.
 func (s *Session) Compare(ctx context.Context, j *job.Job, r *report.Result) error {
 	all, err := baselines(j, r.Search)
@@ -64,6 +65,9 @@ type baseline struct {
 func baselines(j *job.Job, s *search.Report) ([]baseline, error) {
 	of := func(suffix, name string, spec embedding.Spec) baseline {
 		b := *j.WithoutSearch()
+		if set := j.Spec.Search; set.RetrainFrom == job.FromSupernet && suffix != "full" && !slices.Contains(j.Spec.Auto, "train.epochs") {
+			b = *b.Stretched(b.Spec.Train.Epochs + set.Epochs) // else the winner would gain by its longer training alone
+		}
 		b.Metadata.Name += "-" + suffix
 		b.Spec.Embedding = spec
 		b = b.WithDefaults()
