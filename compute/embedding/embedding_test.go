@@ -189,13 +189,35 @@ func randomSamples(r *rand.Rand, n, fields int) Samples {
 // A loss that is linear in the columns must have in the rows the gradient that
 // differences of it show.
 func TestScatterIsTheGradientOfGather(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
 	f := fields("a", "b=a", "c", "d", "e", "f", "g", "h", "i")
 	p := mustNew(t, Spec{Tables: PerField, Buckets: 3, Remainders: 2, SharedTables: 2, ChunkWidth: 2, Fields: []Field{
 		{Name: "h", Width: 2, Dims: []int{1, 3}, OwnLinear: true}, {Name: "i", Method: None},
 		{Name: "c", Width: 2}, {Name: "d", Method: Hash}, {Name: "e", Method: QR}, {Name: "f", Method: QR, Combine: Concat}, {Name: "g", Method: Unified},
 	}}, f)
-	s := randomSamples(r, 5, len(f))
+	checkGradient(t, p, 5)
+	checkGradient(t, mustNew(t, Spec{Method: Hash, Buckets: 3, Width: 2, Head: &Head{Width: 3}}, f), 5)
+}
+
+// Fields with tables of their own take a quicker way, with the bits of the general one.
+func TestFieldsApart(t *testing.T) {
+	p := mustNew(t, Spec{Tables: PerField, Fields: []Field{{Name: "a", OwnLinear: true}, {Name: "b", Method: None}, {Name: "c", Width: 2}}}, fields("a", "b", "c", "d"))
+	if !p.apart() {
+		t.Fatal("the fields are not apart")
+	}
+	quick := checkGradient(t, p, 2*apartSamples+3)
+	p.Tables[0].Fields = []int{0, 0}
+	if general := checkGradient(t, p, 2*apartSamples+3); p.apart() || !slices.EqualFunc(quick, general, same) {
+		t.Error("the two ways differ")
+	}
+}
+
+// checkGradient returns the columns of n samples, and then the gradients of the tables.
+func checkGradient(t *testing.T, p *Plan, n int) (all [][]float32) {
+	r, f := rand.New(rand.NewPCG(1, 2)), p.Fields
+	s := randomSamples(r, n, len(f))
+	for o := range s.Offsets[n/2*len(f)] {
+		s.Weights[o] = 1
+	}
 	keys := p.Keys(nil, s)
 	rows := make([]TableRows, len(p.Tables))
 	for i := range rows {
@@ -241,7 +263,10 @@ func TestScatterIsTheGradientOfGather(t *testing.T) {
 				t.Errorf("table %s value %d: gradient %v, differences say %v", p.Tables[i].Name, j, rows[i].Grads[j], want)
 			}
 		}
+		all = append(all, rows[i].Grads)
 	}
+	p.Gather(in, s, rows)
+	return append(in, all...)
 }
 
 func TestNarrowFieldsArePaddedWithZeros(t *testing.T) {

@@ -135,6 +135,10 @@ type TableRows struct {
 // Gather overwrites the columns [n, fields*width] with the values of the
 // samples: for every field the sum over its occurrences of weight times row.
 func (p *Plan) Gather(columns [][]float32, s Samples, tables []TableRows) {
+	if p.apart() {
+		p.move(columns, s, tables, false)
+		return
+	}
 	for _, c := range columns {
 		clear(c)
 	}
@@ -169,6 +173,10 @@ func (p *Plan) Gather(columns [][]float32, s Samples, tables []TableRows) {
 // Scatter is the backward pass of Gather: it adds to the Grads of the tables
 // what the gradients of the columns come to, samples in ascending order.
 func (p *Plan) Scatter(tables []TableRows, s Samples, columns [][]float32) {
+	if p.apart() {
+		p.move(columns, s, tables, true)
+		return
+	}
 	p.each(s, tables, func(entry int, parts []Part, rows []int, weight float32) {
 		for j := range parts {
 			part := &parts[j]

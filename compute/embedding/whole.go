@@ -66,16 +66,11 @@ func magnitude(v float32) float32 { return math.Float32frombits(math.Float32bits
 
 // largest returns the largest magnitude in a row; infinite, if one is no number.
 func largest(row []float32) float32 {
-	most := float32(0)
+	most := uint32(0) // magnitudes are in the order of their bits, and NaN is above them all
 	for _, v := range row {
-		if a := magnitude(v); !(a <= most) {
-			most = a
-		}
-		if v != v {
-			return float32(math.Inf(1))
-		}
+		most = max(most, math.Float32bits(v)&^signBit)
 	}
-	return most
+	return math.Float32frombits(min(most, 0xff<<23))
 }
 
 // fit returns the byte of the scale that a row begins with: the least one whose multiples reach the

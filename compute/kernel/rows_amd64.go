@@ -23,6 +23,9 @@ func fetchVector(rows *float32, stride int, index *int32, n int)
 func scatterVector(rows *float32, stride int, x *float32, width int, index *int32, n int)
 
 //go:noescape
+func addRowsVector(dst *float32, dstStride int, dstIndex *int32, src *float32, srcStride int, srcIndex *int32, n, width int)
+
+//go:noescape
 func addReLUVector(dst, x *float32, n int)
 
 //go:noescape

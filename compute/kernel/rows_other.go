@@ -22,6 +22,10 @@ func fetchVector(rows *float32, stride int, index *int32, n int) {
 	panic(noVector)
 }
 
+func addRowsVector(dst *float32, dstStride int, dstIndex *int32, src *float32, srcStride int, srcIndex *int32, n, width int) {
+	panic(noVector)
+}
+
 func scatterVector(rows *float32, stride int, x *float32, width int, index *int32, n int) {
 	panic(noVector)
 }

@@ -137,6 +137,33 @@ func TestGatherAndScatterRowsMatchTheLoop(t *testing.T) {
 	}
 }
 
+func TestAddRowsMatchesTheLoop(t *testing.T) {
+	r := rand.New(rand.NewPCG(7, 0))
+	for range 300 {
+		n, width := r.IntN(40), 1+r.IntN(28)
+		var both [2]Indexed
+		for i := range both {
+			stride, count := width+r.IntN(3), 1+r.IntN(9)
+			both[i] = Indexed{Values: fill(r, count*stride), Stride: stride}
+			for range n {
+				both[i].Index = append(both[i].Index, int32(r.IntN(count)))
+			}
+		}
+		dst, src := both[0], both[1]
+		context := fmt.Sprintf("%d rows of %d", n, width)
+		got := samePaths(t, context, [][]float32{dst.Values}, func(x [][]float32) { AddRows(Indexed{x[0], dst.Stride, dst.Index}, src, width) })
+		for i := range n * width {
+			at := int(dst.Index[i/width])*dst.Stride + i%width
+			dst.Values[at] = Canonical(dst.Values[at] + src.Values[int(src.Index[i/width])*src.Stride+i%width])
+		}
+		for i, w := range dst.Values {
+			if math.Float32bits(got[0][i]) != math.Float32bits(w) {
+				t.Fatalf("%s: element %d is %v, want %v", context, i, got[0][i], w)
+			}
+		}
+	}
+}
+
 func TestRowKernelsRefuseRowsOutsideTheTable(t *testing.T) {
 	for _, path := range Paths() {
 		restore, _ := SetPath(path)

@@ -1,0 +1,29 @@
+package kernel
+
+// Indexed are some rows of a matrix: row i begins at Values[Index[i]*Stride].
+type Indexed struct {
+	Values []float32
+	Stride int
+	Index  []int32
+}
+
+// AddRows adds the first width elements of every row of src to those of the row of dst with the same number, in ascending
+// order. Rows of dst may be there several times.
+func AddRows(dst, src Indexed, width int) {
+	check("AddRows", len(dst.Index), len(src.Index))
+	if SIMD() && width > 0 && width%half == 0 && len(dst.Index) > 0 {
+		checkIndex(dst.Index, len(dst.Values), dst.Stride, width)
+		checkIndex(src.Index, len(src.Values), src.Stride, width)
+		addRowsVector(&dst.Values[0], dst.Stride, &dst.Index[0], &src.Values[0], src.Stride, &src.Index[0], len(dst.Index), width)
+		return
+	}
+	for i, r := range dst.Index {
+		row := dst.Values[int(r)*dst.Stride:][:width]
+		for j, v := range src.Values[int(src.Index[i])*src.Stride:][:width] {
+			row[j] = Canonical(row[j] + v)
+		}
+	}
+}
+
+// half is what the widths of addRowsVector are multiples of.
+const half = vector / 2
