@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -14,13 +13,13 @@ type Freeze struct {
 	Every  int `json:"every"`
 }
 
-// frozen reports whether a tensor is left out of a step. It depends on the seed
-// and the step alone.
-func (m *model) frozen(d *tensor, step optim.Step) bool {
-	f := m.schema.Freeze
-	if f == nil || d.schema.Layer == 0 {
+// Frozen reports whether the step that makes a version leaves out the tensors of a layer. It depends on the seed and the
+// step alone.
+func (s *Schema) Frozen(layer int, version uint64) bool {
+	f := s.Freeze
+	if f == nil || layer == 0 {
 		return false
 	}
-	stream := random.Stream(m.schema.Seed, random.Freeze, (step.T-1)/uint64(f.Every), 0, 0)
-	return random.Permute(stream, uint64(f.Layers), uint64(d.schema.Layer-1)) >= uint64(f.Active)
+	stream := random.Stream(s.Seed, random.Freeze, (version-s.Base-1)/uint64(f.Every), 0, 0)
+	return random.Permute(stream, uint64(f.Layers), uint64(layer-1)) >= uint64(f.Active)
 }

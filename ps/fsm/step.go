@@ -251,7 +251,7 @@ func (m *model) stepDense(step optim.Step, img *image) {
 	}
 	clip := m.clip()
 	for i, d := range m.dense {
-		if m.frozen(d, step) {
+		if m.schema.Frozen(d.schema.Layer, m.schema.Base+step.T) {
 			continue
 		}
 		if img != nil {

@@ -52,8 +52,11 @@ type slot struct {
 // denseSet is the dense tensors at one version, pulled once for all lanes of a
 // step that this worker computes.
 type denseSet struct {
-	step   uint64
-	values [][]float32
+	step, version uint64
+	values        [][]float32
+	// kept are the ids of those that are copied from before instead (frozen.go).
+	kept   []int
+	before *denseSet
 	// ready is closed when values are there, or when pulling them failed.
 	ready chan struct{}
 	err   error
@@ -131,11 +134,17 @@ type pull struct {
 // pullAll starts the pulls in order and hands them on before they are
 // answered; the depth of the channel bounds how many are under way.
 func (t *Trainer) pullAll(ctx context.Context, loaded <-chan *slot, pulled chan<- *pull) error {
+	same, err := t.frozenLayers(ctx)
+	if err != nil {
+		return err
+	}
 	var dense *denseSet
 	for s := range loaded {
 		fetch := dense == nil || dense.step != s.step
 		if fetch {
-			dense = &denseSet{step: s.step, values: t.takeDense(), ready: make(chan struct{})}
+			next := &denseSet{step: s.step, version: t.cfg.Job.BaseVersion(t.cfg.Base, s.step), values: t.takeDense(), ready: make(chan struct{})}
+			next.follow(dense, same)
+			dense = next
 		}
 		s.dense = dense
 		p := &pull{slot: s, done: make(chan error, 1)}

@@ -44,7 +44,7 @@ func (t *Trainer) pullRows(ctx context.Context, s *slot, fetch bool) error {
 	defer t.done(s, stagePull, time.Now())
 	var dense [][]float32
 	if fetch {
-		dense = s.dense.values
+		dense = s.dense.wanted()
 	}
 	version := t.cfg.Job.BaseVersion(t.cfg.Base, s.step)
 	err := t.pullTraining(ctx, version, s, dense)
@@ -56,8 +56,7 @@ func (t *Trainer) pullRows(ctx context.Context, s *slot, fetch bool) error {
 	}
 	t.round(s)
 	if fetch {
-		s.dense.err = err
-		close(s.dense.ready)
+		s.dense.finish(err)
 	}
 	return err
 }

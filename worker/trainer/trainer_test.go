@@ -96,6 +96,10 @@ func newCluster(t *testing.T, j *job.Job, shards int) *cluster {
 				}
 			}
 		}
+		if f := j.Spec.Train.Freeze; f != nil {
+			layers, _ := j.FreezableLayers() // Dense has not failed
+			schema.Freeze = &fsm.Freeze{Layers: layers, Active: f.Active, Every: f.Every}
+		}
 		for _, tb := range tables {
 			st := table.Schema{ID: tb.ID, Name: tb.Name}
 			for _, col := range tb.Columns {
@@ -106,7 +110,7 @@ func newCluster(t *testing.T, j *job.Job, shards int) *cluster {
 		route := client.Route{Shard: s.ID, Range: s.Range}
 		for k, d := range dense {
 			if homes[k] == s.ID {
-				schema.Dense = append(schema.Dense, fsm.DenseTensor{ID: d.ID, Name: d.Name, Size: d.Size, Init: d.Init, Optimizer: d.Optimizer, BF16: d.BF16, Values: mask(j, d.Name, d.Size)})
+				schema.Dense = append(schema.Dense, fsm.DenseTensor{ID: d.ID, Name: d.Name, Size: d.Size, Init: d.Init, Optimizer: d.Optimizer, BF16: d.BF16, Layer: d.Layer, Values: mask(j, d.Name, d.Size)})
 				route.Dense = append(route.Dense, d.ID)
 			}
 		}
@@ -202,6 +206,21 @@ func TestTransferInBF16IsTheSameForAnyCluster(t *testing.T) {
 	}
 	if a, b := packed.score(t).LogLoss, exact.score(t).LogLoss; a < b-0.001 || a > b+0.001 {
 		t.Errorf("log loss %v, in float32 %v", a, b)
+	}
+}
+
+// Frozen layers are not pulled again. A worker that is told nothing of them pulls all, and trains the same model.
+func TestFrozenLayersAreKeptByTheWorker(t *testing.T) {
+	t.Parallel()
+	for _, transfer := range []string{"f32", "bf16"} {
+		sets := []string{"spec.model.hidden=[8, 8, 8]", "spec.train.transfer=" + transfer}
+		frozen := append(sets, "spec.train.freeze={active: 1, every: 3}")
+		c := newCluster(t, parse(t, frozen...), 2)
+		c.job = parse(t, sets...)
+		c.trainAll(t, [][]int{{0, 1, 2, 3}}, c.steps())
+		if got := sameModel(t, frozen...); got != c.hash() {
+			t.Errorf("%s: the model is %s, and %s when all is pulled", transfer, got, c.hash())
+		}
 	}
 }
 

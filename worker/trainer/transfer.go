@@ -17,7 +17,7 @@ func (t *Trainer) pullTraining(ctx context.Context, version uint64, s *slot, den
 	}
 	words := slices.Clone(dense)
 	for _, id := range t.packed {
-		words[id] = dense[id][:kernel.BF16Words(len(dense[id]))]
+		words[id] = dense[id][:kernel.BF16Words(len(dense[id]))] // nil stays nil
 	}
 	if err := t.cfg.Client.PullBF16(ctx, version, s.request(), words); err != nil {
 		return err
