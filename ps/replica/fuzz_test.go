@@ -78,7 +78,8 @@ func FuzzSnapshotMeta(f *testing.F) {
 		if err := errors.Join(os.WriteFile(filepath.Join(dir, "meta.json"), b, 0o600), os.WriteFile(filepath.Join(dir, "state.bin"), []byte("state"), 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		if s := inspectSnapshot(dir); s.err != nil && !errors.Is(s.err, ErrDamaged) || s.meta.Index != 2 || s.meta.Term != 1 {
+		s := named(dir)
+		if s.inspect(); s.err != nil && !errors.Is(s.err, ErrDamaged) || s.meta.Index != 2 || s.meta.Term != 1 {
 			t.Fatalf("snapshot %+v", s)
 		}
 	})

@@ -26,6 +26,9 @@ type recent struct {
 	uses  map[command]use
 	// usesBefore is how many uses were left when they were last looked through.
 	usesBefore int
+	// skimmed are the terms of commands by index, while raft starts: it looks through the log for changes of members, and
+	// gigabytes need not be read for that.
+	skimmed map[uint64]uint64
 }
 
 // IsMonotonic tells raft whether the log accepts gaps.
@@ -45,12 +48,23 @@ func (c *recent) GetLog(index uint64, l *raft.Log) error {
 func (c *recent) find(index uint64, l *raft.Log) (found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if term, ok := c.skimmed[index]; ok {
+		*l = raft.Log{Index: index, Term: term, Type: raft.LogCommand}
+		return true
+	}
 	if len(c.kept) == 0 || index < c.kept[0].Index || index > c.kept[len(c.kept)-1].Index {
 		return false
 	}
 	*l = *c.kept[index-c.kept[0].Index]
 	c.change(l.Data, func(u *use) { u.users++ })
 	return true
+}
+
+// skim lets GetLog leave out the data of these commands, or of none.
+func (c *recent) skim(terms map[uint64]uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.skimmed = terms
 }
 
 // StoreLog appends an entry.

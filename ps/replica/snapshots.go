@@ -54,7 +54,7 @@ func openSnapshots(dir string, logger hclog.Logger, fail func(error), onConfigur
 
 // Open opens a snapshot after checking it.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	meta, r, err := s.SnapshotStore.Open(id)
+	meta, r, err := s.open(id)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, err // reaped meanwhile
 	}
@@ -67,6 +67,16 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	}
 	s.size.Store(meta.Size)
 	return meta, &snapshotFile{ReadCloser: r, path: filepath.Join(s.dir, id)}, nil
+}
+
+// open spares the start a second pass over the snapshot that check has just read.
+func (s *snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	if s.serving.Load() || id != s.newest.ID {
+		return s.SnapshotStore.Open(id)
+	}
+	meta := s.newest
+	f, err := os.Open(filepath.Join(s.dir, id, "state.bin"))
+	return &meta, f, err
 }
 
 // metaSum is the name of the file with the checksum of meta.json, which holds
@@ -158,7 +168,7 @@ type snapshotMeta struct {
 	CRC []byte
 }
 
-// inspect checks every snapshot in the directory, newest first. Raft's own
+// inspect checks the snapshots in the directory, newest first, up to the first sound one. Raft's own
 // listing leaves out those whose description cannot be read.
 func (s *snapshots) inspect() ([]snapshot, error) {
 	entries, err := os.ReadDir(s.dir)
@@ -168,7 +178,7 @@ func (s *snapshots) inspect() ([]snapshot, error) {
 	var found []snapshot
 	for _, e := range entries {
 		if e.IsDir() && !strings.HasSuffix(e.Name(), ".tmp") {
-			found = append(found, inspectSnapshot(filepath.Join(s.dir, e.Name())))
+			found = append(found, named(filepath.Join(s.dir, e.Name())))
 		}
 	}
 	slices.SortFunc(found, func(a, b snapshot) int {
@@ -180,24 +190,37 @@ func (s *snapshots) inspect() ([]snapshot, error) {
 		}
 		return strings.Compare(b.dir, a.dir)
 	})
+	for i := range found {
+		if found[i].inspect(); found[i].err == nil {
+			return found[:i+1], nil
+		}
+	}
 	return found, nil
 }
 
-// inspectSnapshot reads one snapshot. Term and index come from the directory's
+// named is a snapshot that is not read yet. Term and index come from the directory's
 // name, so that damage of the description cannot move it in the order.
-func inspectSnapshot(dir string) snapshot {
-	found := snapshot{dir: dir}
-	var term, index, millis uint64
-	if _, err := fmt.Sscanf(filepath.Base(dir), "%d-%d-%d", &term, &index, &millis); err != nil {
-		found.err = damaged(dir, "name of a snapshot expected: %w", err)
-		return found
+func named(dir string) snapshot {
+	s := snapshot{dir: dir}
+	var millis uint64
+	if _, err := fmt.Sscanf(filepath.Base(dir), "%d-%d-%d", &s.meta.Term, &s.meta.Index, &millis); err != nil {
+		return snapshot{dir: dir, err: damaged(dir, "name of a snapshot expected: %w", err)}
 	}
-	found.err = found.read()
-	if found.err == nil && (found.meta.Term != term || found.meta.Index != index || found.meta.ID != filepath.Base(dir)) {
-		found.err = damaged(filepath.Join(dir, "meta.json"), "it describes snapshot %s of term %d, index %d", found.meta.ID, found.meta.Term, found.meta.Index)
+	return s
+}
+
+// inspect reads it and sets err.
+func (s *snapshot) inspect() {
+	if s.err != nil {
+		return
 	}
-	found.meta.Term, found.meta.Index = term, index
-	return found
+	term, index := s.meta.Term, s.meta.Index
+	s.meta = snapshotMeta{}
+	s.err = s.read()
+	if s.err == nil && (s.meta.Term != term || s.meta.Index != index || s.meta.ID != filepath.Base(s.dir)) {
+		s.err = damaged(filepath.Join(s.dir, "meta.json"), "it describes snapshot %s of term %d, index %d", s.meta.ID, s.meta.Term, s.meta.Index)
+	}
+	s.meta.Term, s.meta.Index = term, index
 }
 
 func (s *snapshot) read() error {

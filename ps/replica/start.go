@@ -60,8 +60,11 @@ func (g *Group) start(d Disk, trans *transport) (err error) {
 		trans.log, g.pushes.log = logs, logs
 		g.state.OnDone(logs.onDone)
 	}
+	logs.skim(g.store.commands)
+	g.store.commands = nil
 	// From here on errors meet raft's goroutines, which answer with a panic.
 	trans.onStart = func() {
+		logs.skim(nil)
 		g.store.serving.Store(true)
 		g.snaps.serving.Store(true)
 	}

@@ -39,6 +39,8 @@ type store struct {
 	fail    func(error)
 	// failed is the first write that failed.
 	failed atomic.Pointer[error]
+	// commands has the terms of the commands that verify has read, by index.
+	commands map[uint64]uint64
 }
 
 type opKind int
@@ -61,6 +63,8 @@ func newStore(d Disk, dir, tailPath string, fail func(error)) (*store, error) {
 	return &store{Disk: d, dir: dir, tail: tail, opened: time.Now(), fail: fail}, nil
 }
 
+const verifyBallast = 32 << 20
+
 // verify reads the whole log: every checksum, the order of the terms, that
 // nothing synced is missing at its end.
 func (s *store) verify() (first, last uint64, err error) {
@@ -77,6 +81,11 @@ func (s *store) verify() (first, last uint64, err error) {
 	if last < known {
 		return 0, 0, damaged(s.newestSegment(), "the log ends at entry %d, entry %d was written", last, known)
 	}
+	// raft-wal makes new memory for every entry, twice. Beside a heap as small as that of a server that starts, the collector
+	// would take most of the time. This is never touched, so the system gives no memory for it.
+	ballast := make([]byte, min(verifyBallast, (last-first)<<16))
+	defer runtime.KeepAlive(ballast)
+	s.commands = map[uint64]uint64{}
 	var term uint64
 	for i := first; i <= last && last > 0; i++ {
 		var l raft.Log
@@ -86,7 +95,9 @@ func (s *store) verify() (first, last uint64, err error) {
 		if l.Term < term {
 			return 0, 0, damaged(s.segment(i), "entry %d is of term %d, the one before it of term %d", i, l.Term, term)
 		}
-		term = l.Term
+		if term = l.Term; l.Type == raft.LogCommand {
+			s.commands[i] = term
+		}
 	}
 	return first, last, nil
 }

@@ -181,7 +181,15 @@ func (t *Table) Load(block []byte) error {
 	if len(block)%size != 0 {
 		return fmt.Errorf("table %q: block of %d bytes, want a multiple of %d", t.schema.Name, len(block), size)
 	}
-	for ; len(block) > 0; block = block[size:] {
+	var ahead [group]unsafe.Pointer
+	for n := 0; len(block) > 0; block, n = block[size:], n+1 {
+		if n%group == 0 { // the buckets of the next keys are on their way meanwhile
+			m := 0
+			for at := group * size; m < group && at < len(block); m, at = m+1, at+size {
+				ahead[m] = t.index.first(spread(shard.Key(binary.LittleEndian.Uint64(block[at:]))))
+			}
+			prefetch(&ahead, m, 1)
+		}
 		k := shard.Key(binary.LittleEndian.Uint64(block))
 		h := spread(k)
 		if t.index.find(k, h) != none {
