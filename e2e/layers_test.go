@@ -229,8 +229,8 @@ var owners = map[string][]string{
 	"cloud.google.com/go/storage":            {"ps/bucket"},
 	"github.com/Azure/azure-sdk-for-go":      {"ps/bucket"},
 	"github.com/aws/aws-sdk-go-v2":           {"ps/bucket"},
-	"golang.org/x/sync":                      {"worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
-	"golang.org/x/sys":                       {"compute/kernel", "compute/gemm", "ps", "ps/table", "ps/replica", "deploy/local", "cmd/internal/progress", "cmd/internal/process"},
+	"golang.org/x/sync":                      {"worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
+	"golang.org/x/sys":                       {"compute/kernel", "compute/gemm", "ps", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/progress", "cmd/internal/process"},
 }
 
 // testModules are for tests only, of every package.

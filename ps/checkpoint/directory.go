@@ -48,13 +48,14 @@ func (d directory) Create(ctx context.Context, name string, write func(io.Writer
 			err = fmt.Errorf("write %s: %w", path, err)
 		}
 	}()
-	if err := write(f); err != nil {
+	stream := newfile.NewStream(f)
+	if err := write(stream); err != nil {
 		return err
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := f.Sync(); err != nil {
+	if err := stream.Sync(); err != nil {
 		return err
 	}
 	if err := f.Close(); err != nil {

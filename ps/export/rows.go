@@ -18,6 +18,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -84,8 +85,9 @@ func (c *counted) Seek(offset int64, whence int) (int64, error) {
 // summed is a file that is hashed as it is written.
 type summed struct {
 	counted
-	file *os.File
-	sum  hash.Hash
+	file   *os.File
+	stream *newfile.Stream
+	sum    hash.Hash
 }
 
 func createSummed(dir, name string) (*summed, error) {
@@ -93,8 +95,8 @@ func createSummed(dir, name string) (*summed, error) {
 	if err != nil {
 		return nil, err
 	}
-	sum := sha256.New()
-	return &summed{counted{to: io.MultiWriter(f, sum)}, f, sum}, nil
+	stream, sum := newfile.NewStream(f), sha256.New()
+	return &summed{counted{to: io.MultiWriter(stream, sum)}, f, stream, sum}, nil
 }
 
 // Close closes the file.
@@ -102,7 +104,7 @@ func (s *summed) Close() error { return s.file.Close() }
 
 // finish makes the file durable and describes it.
 func (s *summed) finish() (File, error) {
-	if err := s.file.Sync(); err != nil {
+	if err := s.stream.Sync(); err != nil {
 		return File{}, err
 	}
 	f := File{Name: filepath.Base(s.file.Name()), Bytes: s.n, SHA256: hex.EncodeToString(s.sum.Sum(nil))}

@@ -23,14 +23,14 @@ import (
 // does not fit into about so many bytes of memory goes to files, sorted, which are
 // merged in the end.
 type sorter struct {
-	dir     string // of the files
-	memory  int64
-	width   int
-	most    int // rows in memory
-	keys    []shard.Key
-	weights []float32
-	order   []place
-	runs    []*os.File
+	dir, name string // of the files
+	memory    int64
+	width     int
+	most      int // rows in memory
+	keys      []shard.Key
+	weights   []float32
+	order     []place
+	runs      []*os.File
 }
 
 // place is where the row of a key is in memory.
@@ -55,6 +55,9 @@ func (s *sorter) add(keys []shard.Key, weights []float32) error {
 	}
 	for len(keys) > 0 {
 		n := min(len(keys), s.most-len(s.keys))
+		if len(s.keys) > s.most/16 { // a large table: growing by steps would copy it four times
+			s.keys, s.weights = slices.Grow(s.keys, s.most-len(s.keys)), slices.Grow(s.weights, (s.most-len(s.keys))*s.width)
+		}
 		s.keys = append(s.keys, keys[:n]...)
 		s.weights = append(s.weights, weights[:n*s.width]...)
 		keys, weights = keys[n:], weights[n*s.width:]
@@ -118,7 +121,7 @@ func (s *sorter) sort() {
 
 // spill writes the rows in memory to a file of their own.
 func (s *sorter) spill() error {
-	f, err := os.Create(filepath.Join(s.dir, fmt.Sprintf("run-%d", len(s.runs))))
+	f, err := os.Create(filepath.Join(s.dir, fmt.Sprintf("run-%s%d", s.name, len(s.runs))))
 	if err != nil {
 		return fmt.Errorf("sort rows: %w", err)
 	}

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/ps/table"
@@ -34,7 +36,7 @@ type Head struct {
 	Factors []table.Factor
 }
 
-// sortMemory is what sorting the rows of one shard's table may take.
+// sortMemory is what sorting the rows of one shard's table may take. Two are under way at a time.
 const sortMemory = 128 << 20
 
 // Write writes the model of a source as an artifact to dir, which must not exist.
@@ -46,7 +48,8 @@ func Write(ctx context.Context, dir string, about About, src Source) (*Manifest,
 
 func write(ctx context.Context, dir string, about About, src Source, memory int64) (m *Manifest, err error) {
 	err = inOneStep(dir, func(temporary string) error {
-		w := &writer{dir: temporary, sorter: sorter{dir: temporary, memory: memory}, about: about, dense: make([][]float32, len(about.Tensors))}
+		w := &writer{dir: temporary, about: about, dense: make([][]float32, len(about.Tensors)),
+			sorter: &sorter{dir: temporary, name: "a", memory: memory}, other: &sorter{dir: temporary, name: "b", memory: memory}}
 		m, err = w.write(ctx, src)
 		return errors.Join(err, w.close())
 	})
@@ -116,8 +119,11 @@ type writer struct {
 	about  About
 	tables []*tableWriter
 	dense  [][]float32
-	sorter sorter // of the table that is read
-	at     int    // its number; -1: none
+	sorter *sorter // of the table that is read
+	at     int     // its number; -1: none
+	// other has the rows that were read before, which writing puts into their file meanwhile.
+	other   *sorter
+	writing errgroup.Group
 }
 
 func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
@@ -144,6 +150,9 @@ func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
 		if err != nil {
 			return nil, fmt.Errorf("shard number %d: %w", i, err)
 		}
+	}
+	if err := w.writing.Wait(); err != nil {
+		return nil, err
 	}
 	m := &Manifest{Format: Format, About: w.about, KeyFunction: KeyFunction, Step: head.Version,
 		Updates: head.Version - head.Schema.Base, Seed: head.Schema.Seed}
@@ -178,12 +187,18 @@ func (w *writer) rows(at int, keys []shard.Key, weights []float32) error {
 	return w.sorter.add(keys, weights)
 }
 
-// sorted writes the rows of the table that was read.
+// sorted begins to write the rows of the table that was read.
 func (w *writer) sorted() error {
 	if w.at < 0 {
 		return nil
 	}
-	return errors.Join(w.sorter.finish(w.tables[w.at].add), w.sorter.close())
+	if err := w.writing.Wait(); err != nil {
+		return err
+	}
+	w.sorter, w.other = w.other, w.sorter
+	full, to := w.other, w.tables[w.at]
+	w.writing.Go(func() error { return errors.Join(full.finish(to.add), full.close()) })
+	return nil
 }
 
 // tensor takes a dense tensor. Those of no use in scoring, like the thresholds of
@@ -240,6 +255,7 @@ func writeFile(dir, name string, text []byte) (File, error) {
 // close lets go of what an error left open; the files that finish has closed
 // already are none of it.
 func (w *writer) close() error {
+	_ = w.writing.Wait() // its error was returned, or came second
 	if err := w.sorter.close(); err != nil {
 		return err
 	}

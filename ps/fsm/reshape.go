@@ -262,6 +262,8 @@ func (s *State) Scan(run, version uint64, id uint16, from, n int) (keys []shard.
 		return nil, nil, 0, fmt.Errorf("%w %d", ErrUnknownTable, id)
 	}
 	t := m.tables[i].table
+	rows := max(0, min(n, t.Rows()-from))
+	keys, weights = make([]shard.Key, 0, rows), make([]float32, 0, rows*t.Width())
 	t.Scan(from, from+n, func(k shard.Key, w []float32) {
 		keys = append(keys, k)
 		weights = append(weights, w...)
