@@ -1,6 +1,9 @@
 package shard
 
-import "strconv"
+import (
+	"math/bits"
+	"strconv"
+)
 
 // Key names one row of a table: the hash of a field's name and one of its
 // values, so that one table can serve many fields.
@@ -55,8 +58,26 @@ func (h Hasher) Bytes(value []byte) Key {
 // Int returns the key of an integer: that of its decimal text, so that a
 // column gives the same keys whether a file stores it as text or as numbers.
 func (h Hasher) Int(v int64) Key {
-	var buf [20]byte
-	return h.Bytes(strconv.AppendInt(buf[:0], v, 10))
+	if uint64(v) >= 1e8 {
+		var buf [20]byte
+		return h.Bytes(strconv.AppendInt(buf[:0], v, 10))
+	}
+	digits, s := eightDigits(uint64(v)), uint64(h)
+	zeros := bits.TrailingZeros64(digits|1<<56) &^ 7
+	for digits = (digits | 0x3030303030303030) >> (zeros & 63); digits != 0; digits >>= 8 {
+		s = (s ^ digits&0xff) * fnvPrime
+	}
+	return finish(s, tailText)
+}
+
+// eightDigits returns those of a number below 1e8, the first one in the lowest byte. Each step divides the parts of the
+// one before side by side, by 100 and by 10.
+func eightDigits(x uint64) uint64 {
+	x = x/10000 | x%10000<<32
+	high := x * 10486 >> 20 & 0x7f0000007f
+	x = high | (x-100*high)<<16
+	high = x * 103 >> 10 & 0x000f000f000f000f
+	return high | (x-10*high)<<8
 }
 
 // Missing returns the key of the field's absent value. It differs from the

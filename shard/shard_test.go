@@ -3,6 +3,7 @@ package shard
 import (
 	"math"
 	"sort"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -51,6 +52,13 @@ func TestIntHasTheKeyOfItsDecimalText(t *testing.T) {
 	for v, text := range map[int64]string{0: "0", -17: "-17", math.MaxInt64: "9223372036854775807"} {
 		if h.Int(v) != h.String(text) {
 			t.Errorf("key of %d differs from that of %q", v, text)
+		}
+	}
+	for v := int64(0); v < 2e8; v += 1 + v/20_000 {
+		for _, near := range []int64{v, 99_999_999 - v} {
+			if h.Int(near) != h.String(strconv.FormatInt(near, 10)) {
+				t.Fatalf("key of %d differs from that of its text", near)
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"strconv"
 	"syscall"
@@ -11,6 +12,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/memory"
+
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 )
@@ -135,4 +137,23 @@ func BenchmarkRules(b *testing.B) {
 			b.ReportMetric((cpuSeconds(b)-start)/float64(b.N)*1e9/blockRows, "cpu-ns/row")
 		})
 	}
+}
+
+// BenchmarkOpen reads a Parquet file for the first time, as fathom bench data does.
+func BenchmarkOpen(b *testing.B) {
+	syn := job.Synthetic{TrainRows: 300_000, Seed: 1}
+	d := job.Data{Format: job.FormatParquet, Root: filepath.Join(b.TempDir(), "d"), Train: []string{"train.parquet"},
+		Fields: SyntheticFields(syn), Rules: job.RulesNewest, CacheBytes: 1 << 30}
+	if err := WriteSynthetic(b.Context(), d.Root, syn, d.Format); err != nil {
+		b.Fatal(err)
+	}
+	before := cpuSeconds(b)
+	for b.Loop() {
+		s, err := Open(b.Context(), d, slog.New(slog.DiscardHandler))
+		if err != nil {
+			b.Fatal(err)
+		}
+		s.Close() // it was only read
+	}
+	b.ReportMetric(float64(syn.TrainRows)*float64(b.N)/(cpuSeconds(b)-before), "rows/cpu-s")
 }

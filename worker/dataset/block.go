@@ -7,8 +7,9 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/fathom-train/fathom/shard"
 	"github.com/zeebo/xxh3"
+
+	"github.com/fathom-train/fathom/shard"
 )
 
 // block is the decoded rows of one unit, row by row. It is never changed once
@@ -50,7 +51,7 @@ func (b *block) different(field int) []shard.Key { return b.keys[b.first[field]:
 
 // setKeys writes the keys of row r of a block with an index.
 func (b *block) setKeys(to []shard.Key, r int) {
-	first, keys := b.first, b.keys
+	first, keys := b.first[:len(to)], b.keys
 	for f, i := range b.index[r*b.fields:][:len(to)] {
 		to[f] = keys[int(first[f])+int(i)]
 	}
@@ -168,10 +169,14 @@ func (b *block) sum() xxh3.Uint128 {
 // sumIndexed adds the keys and the weights of a block with an index, written out.
 func (b *block) sumIndexed(d *digest) {
 	d.count(len(b.index))
-	keys := make([]shard.Key, b.fields)
-	for r := range b.rows {
-		b.setKeys(keys, r)
-		put64(d, keys)
+	rows := max(1, digestRun/max(1, b.fields))
+	keys := make([]shard.Key, rows*b.fields)
+	for from := 0; from < b.rows; from += rows {
+		n := min(rows, b.rows-from)
+		for r := range n {
+			b.setKeys(keys[r*b.fields:][:b.fields], from+r)
+		}
+		put64(d, keys[:n*b.fields])
 	}
 	if b.weights == nil {
 		d.count(0)
@@ -225,10 +230,8 @@ func (d *digest) bytes(b []byte) {
 }
 
 func put64[T ~uint64](d *digest, all []T) {
-	for run := range slices.Chunk(all, digestRun) {
-		// Memory is little endian wherever ps/wire builds.
-		copy(d.room(8*len(run)), unsafe.Slice((*byte)(unsafe.Pointer(&run[0])), 8*len(run)))
-	}
+	// Memory is little endian wherever ps/wire builds.
+	d.bytes(unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(all))), 8*len(all)))
 }
 
 func put32[T int32 | float32](d *digest, all []T, bits func(T) uint32) {

@@ -10,9 +10,10 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
-	"github.com/zeebo/xxh3"
 )
 
 // splitNames are the splits in the order they are indexed.

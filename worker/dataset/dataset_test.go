@@ -12,9 +12,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/google/go-cmp/cmp"
 )
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
+
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -35,8 +36,9 @@ type column struct {
 	// value of every row.
 	dict  *dictCache
 	codes []int32
-	// room is memory for weights.
-	room []float32
+	// room is memory for weights, ownCodes for codes that are not those of the record batch.
+	room     []float32
+	ownCodes []int32
 }
 
 // writeOut makes keys of codes.
@@ -64,6 +66,10 @@ func (c *column) places(to []uint16, step int, rows []int32, met *distinct) {
 		for i, r := range rows {
 			to[i*step] = met.place(c.keys[r])
 		}
+		return
+	}
+	if !c.dict.repeats {
+		c.dict.placeAll(to, step, rows, c.codes, met)
 		return
 	}
 	placed, codes := c.dict.placed, c.codes
@@ -99,6 +105,7 @@ type encoder struct {
 	memo    []*intMemo  // per field, made when first needed
 	dicts   []dictCache // per field
 	sub     *encoder    // of dictionaries, made when first needed
+	entries bool        // it is such a one
 	text    []byte      // of a normal form
 	events  []event     // of the record batch
 	others  []string    // labels beside the positive one

@@ -24,15 +24,32 @@ type dictCache struct {
 }
 
 // place returns the place of an entry that has none yet.
-func (d *dictCache) place(code int32, met *distinct) (place uint16) {
-	if k := d.col.keys[code]; d.repeats {
-		place = met.place(k)
-	} else {
-		place = met.add(k)
-	}
+func (d *dictCache) place(code int32, met *distinct) uint16 {
+	place := met.place(d.col.keys[code])
 	d.placed[code] = 1 + uint32(place)
 	d.used = append(d.used, code)
 	return place
+}
+
+// placeAll is column.places where entries have different keys. No processor foresees which of them are new, so the loop
+// does the same for all.
+func (d *dictCache) placeAll(to []uint16, step int, rows, codes []int32, met *distinct) {
+	before := len(d.used)
+	d.used = slices.Grow(d.used, len(rows))
+	placed, fresh := d.placed, d.used[before:before+len(rows)]
+	n, next := 0, uint32(len(met.keys)+1)
+	for i, r := range rows {
+		code := codes[r]
+		p := placed[code]
+		isNew := uint32((uint64(p) - 1) >> 63)
+		p |= next & -isNew
+		placed[code], fresh[n], to[i*step] = p, code, uint16(p-1)
+		n, next = n+int(isNew), next+isNew
+	}
+	d.used = d.used[:before+n]
+	for _, code := range fresh[:n] {
+		met.add(d.col.keys[code])
+	}
 }
 
 // forget makes the dictionary ready for another unit.
@@ -90,6 +107,7 @@ func (e *encoder) encodeDict(i int, f *field, c *column, a *array.Dictionary) er
 func (e *encoder) encodeEntries(i int, f *field, d *dictCache, entries arrow.Array) error {
 	if e.sub == nil {
 		e.sub = newEncoder(e.schema)
+		e.sub.entries = true
 	}
 	sub := e.sub
 	sub.faults, sub.events = sub.faults[:0], sub.events[:0]
@@ -121,10 +139,15 @@ func (e *encoder) encodeEntries(i int, f *field, d *dictCache, entries arrow.Arr
 // look fills a column whose entries have one value each, and nothing unusual.
 func (d *dictCache) look(c *column, a *array.Dictionary) {
 	n := a.Len()
-	c.codes = slices.Grow(c.codes[:0], n)[:n]
-	if index, ok := a.Indices().(*array.Int32); ok { // as Parquet files have it
+	c.ownCodes = slices.Grow(c.ownCodes[:0], n)[:n]
+	c.codes = c.ownCodes
+	index, ok := a.Indices().(*array.Int32) // as Parquet files have it
+	switch {
+	case ok && a.NullN() == 0:
+		c.codes = index.Int32Values()
+	case ok:
 		copy(c.codes, index.Int32Values())
-	} else {
+	default:
 		for r := range c.codes {
 			if a.IsValid(r) {
 				c.codes[r] = int32(a.GetValueIndex(r))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
+
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -148,6 +149,9 @@ func (e *encoder) encodeInts(i int, f *field, c *column, a arrow.Array) bool {
 		e.memo[i] = new(intMemo)
 	}
 	m := e.memo[i]
+	if e.entries && a.NullN() == 0 {
+		m = nil
+	}
 	switch a := a.(type) {
 	case *array.Int8:
 		intKeys(m, f, c.keys, a, a.Int8Values())
@@ -171,9 +175,15 @@ func (e *encoder) encodeInts(i int, f *field, c *column, a arrow.Array) bool {
 	return true
 }
 
-// intKeys hashes integers that fit an int64.
+// intKeys hashes integers that fit an int64. Those without a memo are all different, and none is null.
 func intKeys[T int8 | int16 | int32 | int64 | uint8 | uint16 | uint32](m *intMemo, f *field, keys []shard.Key, a arrow.Array, values []T) {
 	missing, nulls := f.hash.Missing(), a.NullN() > 0
+	if m == nil {
+		for r, v := range values {
+			keys[r] = f.hash.Int(int64(v))
+		}
+		return
+	}
 	for r, v := range values {
 		if nulls && a.IsNull(r) {
 			keys[r] = missing

@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/fathom-train/fathom/shard"
 )
@@ -38,6 +39,26 @@ func (s *keySample) add(k shard.Key) {
 	for s.size++; s.size > sampledMax; {
 		s.level++
 		s.rebuild(len(s.slots))
+	}
+}
+
+// addAll adds keys, most of which are there already. Their first slots are read side by side, not one after the other.
+func (s *keySample) addAll(keys []shard.Key) {
+	var left [256]shard.Key
+	for some := range slices.Chunk(keys, len(left)) {
+		if len(s.slots) == 0 {
+			s.rebuild(64)
+		}
+		n, slots := 0, s.slots
+		for _, k := range some {
+			left[n] = k
+			if slots[int(uint64(k)>>32)&(len(slots)-1)] != max(k, 1) { // compiled without a branch
+				n++
+			}
+		}
+		for _, k := range left[:n] {
+			s.add(k)
+		}
 	}
 }
 

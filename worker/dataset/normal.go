@@ -8,9 +8,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
-	"golang.org/x/text/unicode/norm"
 )
 
 // normalizer gives the spellings of one categorical value one text, whatever program

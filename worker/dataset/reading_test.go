@@ -7,9 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/text/encoding/charmap"
+
+	"github.com/fathom-train/fathom/coordinator/job"
 )
 
 // reading is a job by today's rules with the fields user and tags.

@@ -5,9 +5,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // realData returns the directory of a public data set, which is not part of

@@ -10,9 +10,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
-	"github.com/zeebo/xxh3"
 )
 
 // blockRows bounds the rows of a record batch and is the size of a text unit.

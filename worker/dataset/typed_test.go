@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/apache/arrow/go/v17/arrow"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 )
 

@@ -40,7 +40,7 @@ func appendInts(keys []shard.Key, h shard.Hasher, values []byte) []shard.Key {
 		// The next ones are large, or the processor has no vectors for them.
 		slow := min(len(left), intsAtOnce)
 		for i := range slow {
-			left[i] = intKey(h, binary.LittleEndian.Uint64(values[8*i:]))
+			left[i] = h.Int(int64(binary.LittleEndian.Uint64(values[8*i:])))
 		}
 		left, values = left[slow:], values[8*slow:]
 	}
@@ -49,18 +49,3 @@ func appendInts(keys []shard.Key, h shard.Hasher, values []byte) []shard.Key {
 
 // intsAtOnce is how many are hashed one by one before the vectors have a try again.
 const intsAtOnce = 64
-
-// intKey is h.Int of a number of 64 bits. It hashes the digits where it writes them: strconv copies them first.
-func intKey(h shard.Hasher, x uint64) shard.Key {
-	if int64(x) < 0 {
-		return h.Int(int64(x))
-	}
-	var text [20]byte
-	at := len(text) - 1
-	for ; x >= 10; x /= 10 {
-		text[at] = byte('0' + x%10)
-		at--
-	}
-	text[at] = byte('0' + x)
-	return h.Bytes(text[at:])
-}

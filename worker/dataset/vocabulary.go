@@ -99,9 +99,7 @@ func (w *words) learn(b *block, at int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if b.index != nil {
-		for _, k := range b.different(at) {
-			w.known.add(k)
-		}
+		w.known.addAll(b.different(at))
 		return
 	}
 	for r := range b.rows {

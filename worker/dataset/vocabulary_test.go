@@ -5,8 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/shard"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/fathom-train/fathom/shard"
 )
 
 // unitOf makes a unit whose two fields have one value a row.

@@ -13,8 +13,9 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 	"github.com/apache/arrow/go/v17/arrow/memory"
-	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 )
 
 // seekBuffer is a file in memory for the writer of files.

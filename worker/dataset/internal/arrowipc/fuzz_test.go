@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
+
 	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 )
 

@@ -11,8 +11,9 @@ import (
 	pq "github.com/apache/arrow/go/v17/parquet"
 	"github.com/apache/arrow/go/v17/parquet/compress"
 	"github.com/apache/arrow/go/v17/parquet/pqarrow"
-	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 )
 
 func writeSample(t testing.TB, rec arrow.Record, group int64, opts ...pq.WriterProperty) []byte {

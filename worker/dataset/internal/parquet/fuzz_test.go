@@ -5,8 +5,9 @@ import (
 	"testing"
 
 	"github.com/apache/arrow/go/v17/parquet"
-	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 )
 
 // samples are files to damage.

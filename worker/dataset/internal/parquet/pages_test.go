@@ -9,13 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 	"github.com/google/go-cmp/cmp"
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/encoding/delta"
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 	"github.com/pierrec/lz4/v4"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/columnstest"
 )
 
 // Files that no writer at hand makes are put together page by page.

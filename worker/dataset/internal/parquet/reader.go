@@ -1,6 +1,7 @@
 package parquet
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
 
@@ -142,8 +143,12 @@ func newArray(typ arrow.DataType, n, nulls int, valid []byte, buffers [][]byte, 
 // pack makes a bitmap of bytes that are 0 or 1.
 func pack(b []uint8) []byte {
 	out := make([]byte, bitutil.BytesForBits(int64(len(b))))
-	for i, v := range b {
-		out[i>>3] |= v << (i & 7)
+	whole := len(b) &^ 7
+	for i := 0; i < whole; i += 8 { // the product has the lowest bits of eight bytes in its highest one
+		out[i>>3] = byte(binary.LittleEndian.Uint64(b[i:]) * 0x0102040810204080 >> 56)
+	}
+	for i := whole; i < len(b); i++ {
+		out[i>>3] |= b[i] << (i & 7)
 	}
 	return out
 }

@@ -130,10 +130,8 @@ func (v *values) spread(present []uint8, stored int) {
 func spread[T uint8 | uint32 | uint64 | int32](v []T, present []uint8, stored int) {
 	from := stored - 1
 	for i := len(present) - 1; i > from && from >= 0; i-- {
-		if present[i] != 0 {
-			v[i] = v[from]
-			from--
-		}
+		v[i] = v[from] // without a branch: nulls come at random
+		from -= int(present[i])
 	}
 }
 

@@ -10,9 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/ps/bucket"
 	"gocloud.dev/blob"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // Input is an open file. ReadAt is safe for concurrent use.

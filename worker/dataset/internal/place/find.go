@@ -13,9 +13,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/ps/bucket"
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
+
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // ErrPattern says that a glob cannot be read.

@@ -7,9 +7,10 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/fathom-train/fathom/ps/bucket"
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
+
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // object is an object of a store, in the state in which it was found.
