@@ -1,7 +1,8 @@
 package coordinator
 
 import (
-	"fmt"
+	"encoding/binary"
+	"encoding/hex"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/store"
@@ -59,7 +60,11 @@ func (e *entry) groupRun() uint64 {
 }
 
 // groupJob names the job in orders to servers and their reports.
-func (e *entry) groupJob() string { return fmt.Sprintf("%s-%016x", e.name, e.groupRun()) }
+func (e *entry) groupJob() string {
+	var run [8]byte // every decision asks for it many times, and fmt would take a sixth of its time
+	binary.BigEndian.PutUint64(run[:], e.groupRun())
+	return e.name + "-" + hex.EncodeToString(run[:])
+}
 
 // reform is the write that forms a running job's tables anew: in a new generation
 // of groups, on the servers there are then, beginning from the checkpoint from

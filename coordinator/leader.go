@@ -64,6 +64,7 @@ type leader struct {
 	entries  []*entry // ascending numbers
 	run      *run     // the active job, or the one whose groups are still hosted
 	revision uint64   // of the newest order
+	encoded  []byte   // room for one
 	draining map[string]bool
 	follower *follower // nil: no files are followed
 	// identity is that of the store.

@@ -42,6 +42,7 @@ type node struct {
 	dead        bool              // as of the last look
 	deadSince   time.Time
 	order       *proto.NodeOrder // wanted; nil: it may go on as it is
+	encoded     []byte           // order, without its revision
 }
 
 // link is one Join stream.

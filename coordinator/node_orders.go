@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -74,12 +75,12 @@ func (l *leader) refreshOrders(now time.Time) {
 		if want == nil {
 			continue
 		}
-		if n.order != nil {
-			want.Revision = n.order.GetRevision()
-			if pb.Equal(want, n.order) {
-				continue
-			}
+		// Comparing the bytes takes a fraction of the time of pb.Equal. An order that cannot be encoded fails when it is sent.
+		var err error
+		if l.encoded, err = (pb.MarshalOptions{Deterministic: true}).MarshalAppend(l.encoded[:0], want); err == nil && n.order != nil && bytes.Equal(l.encoded, n.encoded) {
+			continue
 		}
+		n.encoded = append(n.encoded[:0], l.encoded...)
 		l.revision++
 		want.Revision = l.revision
 		n.order = want
