@@ -199,6 +199,9 @@ func TestDigestCoversWhatDeterminesTheModel(t *testing.T) {
 	if mustParse(t, "f", small, "spec.train.seed=1", "spec.train.seed=null").Digest() != base {
 		t.Error("null does not take a value out")
 	}
+	if mustParse(t, "f", small, "spec.search=null", "spec.search.pruning=null").Digest() != base {
+		t.Error("null changes a job that does not have the setting")
+	}
 	if _, err := Parse("f", []byte(small), []string{"spec.train.sed=null"}); err == nil {
 		t.Error("null for a field that there is not was accepted")
 	}

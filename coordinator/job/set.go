@@ -25,6 +25,7 @@ func applySet(root *yaml.Node, number int, text string) error {
 	mark(value, -number)
 	n := root
 	var parent *yaml.Node // of n, when n is a member of a mapping
+	_, known := rules[path]
 	for _, step := range strings.Split(path, ".") {
 		name, indices, err := splitStep(step)
 		if err != nil {
@@ -33,6 +34,10 @@ func applySet(root *yaml.Node, number int, text string) error {
 		parent = n
 		if n, err = child(n, name, number); err != nil {
 			return fmt.Errorf("%s: %w", clip(path), err)
+		}
+		if known && n.Kind == 0 && value.ShortTag() == "!!null" { // it is not there, and child has just added it
+			parent.Content = parent.Content[:len(parent.Content)-2]
+			return nil
 		}
 		for _, i := range indices {
 			if n, err = item(n, i, number); err != nil {
