@@ -46,7 +46,11 @@ func (r *Result) probes(i int) string {
 	text := "Its embedding has one width only"
 	for width := range s.Largest.Width(i) {
 		if t, ok := trialOf(s, s.Largest.With(i, width)); ok {
-			text = fmt.Sprintf("With %s of it the supernet loses %s", choiceName(s, 0, width, -1), r.tell(search.Lost(full, t)))
+			with := "Without its embedding"
+			if width > 0 {
+				with = "With " + choiceName(s, 0, width, -1)
+			}
+			text = with + " the supernet loses " + r.tell(search.Lost(full, t))
 		}
 	}
 	if f, at := s.Fields[i], len(s.Fields)+i; f.Kept < f.Rows && at < s.Largest.Fields() {

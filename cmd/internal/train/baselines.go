@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sort"
 
@@ -83,11 +84,11 @@ func baselines(j *job.Job, s *search.Report) ([]baseline, error) {
 		all = append(all,
 			of("onewidth", fmt.Sprintf("all fields %d wide, %s", one.Width, precision), embedding.Spec{Tables: embedding.PerField, Precision: precision, Width: one.Width}),
 		)
-		if hashed, ok := hashing(j, s, precision, one.Width); ok {
-			all = append(all, of("hashed", fmt.Sprintf("hashing, %d wide, %s", hashed.Width, precision), hashed))
+		if spec, ok := hashing(j, s, precision, one.Width); ok {
+			all = append(all, of("hashed", fmt.Sprintf("hashing, %d wide, %s", spec.Width, precision), spec))
 		}
-	} else if hashed, ok := hashingLike(s, own); ok {
-		all = append(all, of("hashed", fmt.Sprintf("hashing, %d wide, %s", hashed.Width, hashed.Precision), hashed))
+	} else if spec, ok := hashingLike(s, own); ok {
+		all = append(all, of("hashed", fmt.Sprintf("hashing, %d wide, %s", spec.Width, spec.Precision), spec))
 	}
 	for _, b := range all {
 		if err := b.job.Validate(); err != nil {
@@ -121,11 +122,23 @@ func hashing(j *job.Job, s *search.Report, precision string, width int) (embeddi
 		}
 	}
 	for _, f := range s.Fields {
-		if buckets := left * f.Rows / max(1, shared); large(f) && buckets > 0 {
-			spec.Fields = append(spec.Fields, embedding.Field{Name: f.Name, Method: embedding.Hash, Buckets: buckets, OwnLinear: true})
+		if rows := left * f.Rows / max(1, shared); large(f) && rows > 0 {
+			spec.Fields = append(spec.Fields, hashed(f, rows))
 		}
 	}
 	return spec, spec.Width > width && left > 0 && slices.ContainsFunc(s.Fields, large)
+}
+
+// hashed lets the values of a field share so many rows, about. It has more buckets than that: only those with a value are
+// stored.
+func hashed(f search.FieldReport, rows int64) embedding.Field {
+	buckets := sort.Search(int(64*f.Rows), func(buckets int) bool { return filled(int64(buckets)+1, f.Rows) > float64(rows) })
+	return embedding.Field{Name: f.Name, Method: embedding.Hash, Buckets: int64(buckets), OwnLinear: true}
+}
+
+// filled is how many buckets are expected to have one of so many values.
+func filled(buckets, values int64) float64 {
+	return float64(buckets) * (1 - math.Pow(1-1/float64(buckets), float64(values)))
 }
 
 // hashingLike is hashing where the budget has no row for every value: with the winner's bytes, and the width and
@@ -146,7 +159,7 @@ func hashingLike(s *search.Report, precision string) (spec embedding.Spec, ok bo
 	}))
 	for _, f := range s.Fields {
 		if f.Rows > most {
-			spec.Fields = append(spec.Fields, embedding.Field{Name: f.Name, Method: embedding.Hash, Buckets: most, OwnLinear: true})
+			spec.Fields = append(spec.Fields, hashed(f, most))
 		}
 	}
 	return spec, most > 0 && len(spec.Fields) > 0

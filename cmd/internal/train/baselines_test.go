@@ -7,6 +7,7 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/shard"
 )
 
 // TestCompareIsRefusedBeforeTheSearch where it would fail after it.
@@ -61,13 +62,35 @@ search: {budget: {fraction: 0.1}}, data: {format: csv, root: /data, train: [t.cs
 		}
 		precision := all[1].job.Spec.Embedding.Precision
 		spec, rows := all[len(all)-1].job.Spec.Embedding, int64(3)
-		for _, f := range spec.Fields {
-			rows += f.Buckets
+		for i, f := range spec.Fields { // the buckets that get a value
+			seen, key := map[shard.Key]bool{}, embedding.Key{Buckets: uint64(f.Buckets), Of: uint64(f.Buckets), Divide: 1}
+			for v := range r.Fields[i].Rows {
+				seen[key.Row(shard.Key(v))] = true
+			}
+			rows += int64(len(seen))
 		}
 		most := 14003 * embedding.RowBytes(precision, c.one.Width)
-		if got := rows * embedding.RowBytes(precision, spec.Width); len(all) != 3 || spec.Width != c.hashed || got > most || got < most*9/10 {
+		if got := rows * embedding.RowBytes(precision, spec.Width); len(all) != 3 || spec.Width != c.hashed || got > most*102/100 || got < most*98/100 {
 			t.Errorf("%+v: %d models, the last has %d rows, %d wide, %d bytes of %d", c.one, len(all), rows, spec.Width, got, most)
 		}
+	}
+}
+
+// A winner that goes on from its supernet has had the epochs of both, and so have the models of equal bytes.
+func TestBaselinesTrainAsLongAsTheWinner(t *testing.T) {
+	t.Parallel()
+	text := `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: a}, spec: {search: {strategy: ladder, epochs: 3},
+train: {epochs: 2, optimizer: {name: adam, schedule: linear, decay_steps: 20}}, data: {format: csv, root: /data, train: [t.csv], valid: [v.csv], fields: [{name: user}]}}}`
+	j, _, err := job.ParseGiven("job.yaml", []byte(text), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := baselines(j, &search.Report{OneWidth: &search.OneWidth{Width: 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if full, one := all[0].job.Spec.Train, all[1].job.Spec.Train; full.Epochs != 2 || one.Epochs != 5 || one.Optimizer.DecaySteps != 50 {
+		t.Errorf("%d epochs at full width; %d with one width, whose rate falls for %d steps", full.Epochs, one.Epochs, one.Optimizer.DecaySteps)
 	}
 }
 
