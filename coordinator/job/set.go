@@ -26,6 +26,8 @@ func applySet(root *yaml.Node, number int, text string) error {
 	n := root
 	var parent *yaml.Node // of n, when n is a member of a mapping
 	_, known := rules[path]
+	// No value at all is more likely an unset variable of the shell than a wish, and is left to the decoder to refuse.
+	takeOut := known && value.ShortTag() == "!!null" && value.Value != ""
 	for _, step := range strings.Split(path, ".") {
 		name, indices, err := splitStep(step)
 		if err != nil {
@@ -35,7 +37,7 @@ func applySet(root *yaml.Node, number int, text string) error {
 		if n, err = child(n, name, number); err != nil {
 			return fmt.Errorf("%s: %w", clip(path), err)
 		}
-		if known && n.Kind == 0 && value.ShortTag() == "!!null" { // it is not there, and child has just added it
+		if takeOut && n.Kind == 0 { // it is not there, and child has just added it
 			parent.Content = parent.Content[:len(parent.Content)-2]
 			return nil
 		}
