@@ -133,7 +133,7 @@ func find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 			}
 			where := ""
 			if !filepath.IsAbs(p) && !strings.Contains(p, "://") {
-				where = fmt.Sprintf(" in data.root %q (another directory: --set spec.data.root=DIR)", d.Root)
+				where = fmt.Sprintf(" in data.root %q (another directory: --root DIR, or for a training --set spec.data.root=DIR)", d.Root)
 			}
 			return nil, &InputError{Msg: fmt.Sprintf("data.%s: %s: %q%s", split, what, p, where)}
 		}
