@@ -33,8 +33,7 @@ func CheckCompare(j *job.Job) error {
 
 // Compare trains what the winner of a job's search is to be compared with: the model of the full
 // width, one width for all fields, and hashing, the last two within the bytes of the search and with as many
-// epochs as the winner's weights have seen. It adds
-// them to the result.
+// epochs as the winner's weights have seen. It adds them to the result.
 func (s *Session) Compare(ctx context.Context, j *job.Job, r *report.Result) error {
 	all, err := baselines(j, r.Search)
 	if err != nil {
