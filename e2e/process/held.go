@@ -5,7 +5,10 @@ package process
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,6 +25,14 @@ import (
 // called.
 func (r *Run) HeldWhen(what string, limit time.Duration, holds func(context.Context) bool) (goOn func()) {
 	r.T.Helper()
+	if err := os.Mkdir(gateOf(r.Workdir), 0o700); err != nil {
+		r.T.Fatal(err)
+	}
+	defer func() {
+		if err := os.RemoveAll(gateOf(r.Workdir)); err != nil {
+			r.T.Error(err)
+		}
+	}()
 	var held []Child
 	r.await(what, limit, func(ctx context.Context) bool {
 		held = r.heldWith(held)
@@ -64,6 +75,11 @@ func (r *Run) heldWith(held []Child) (all []Child) {
 		}
 	}
 	r.Signal(syscall.SIGSTOP, all...)
+	for _, w := range all {
+		if err := os.WriteFile(filepath.Join(gateOf(r.Workdir), strconv.Itoa(w.PID)), nil, 0o600); err != nil {
+			r.T.Fatal(err)
+		}
+	}
 	return all
 }
 

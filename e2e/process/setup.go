@@ -22,6 +22,9 @@ import (
 // nothing is built or linked twice.
 func Main(m *testing.M) int {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-test.") {
+		if os.Args[1] == "worker" {
+			waitAtGate()
+		}
 		cli.Main()
 	}
 	// The tests wait for their processes more than these compute. The command line wins: it is read later.
