@@ -128,16 +128,20 @@ func hashing(j *job.Job, s *search.Report, precision string, width int) (embeddi
 	return spec, spec.Width > width && left > 0 && slices.ContainsFunc(s.Fields, large)
 }
 
-// hashed lets the values of a field share so many rows, about. It has more buckets than that: only those with a value are
+// hashed lets the values of a field share at most so many rows. It has more buckets than that: only those with a value are
 // stored.
 func hashed(f search.FieldReport, rows int64) embedding.Field {
 	buckets := sort.Search(int(64*f.Rows), func(buckets int) bool { return filled(int64(buckets)+1, f.Rows) > float64(rows) })
 	return embedding.Field{Name: f.Name, Method: embedding.Hash, Buckets: int64(buckets), OwnLinear: true}
 }
 
-// filled is how many buckets are expected to have one of so many values.
+// filled is how many buckets so many values fill at most, in 99 cases of 100: the expected number and 2.33
+// standard deviations.
 func filled(buckets, values int64) float64 {
-	return float64(buckets) * (1 - math.Pow(1-1/float64(buckets), float64(values)))
+	n := float64(buckets)
+	load, empty := float64(values)/n, math.Pow(1-1/n, float64(values))
+	variance := max(0, n*empty*(1-(1+load)*empty))
+	return min(n, n*(1-empty)+2.33*math.Sqrt(variance))
 }
 
 // hashingLike is hashing where the budget has no row for every value: with the winner's bytes, and the width and

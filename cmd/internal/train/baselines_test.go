@@ -70,7 +70,7 @@ search: {budget: {fraction: 0.1}}, data: {format: csv, root: /data, train: [t.cs
 			rows += int64(len(seen))
 		}
 		most := 14003 * embedding.RowBytes(precision, c.one.Width)
-		if got := rows * embedding.RowBytes(precision, spec.Width); len(all) != 3 || spec.Width != c.hashed || got > most*102/100 || got < most*98/100 {
+		if got := rows * embedding.RowBytes(precision, spec.Width); len(all) != 3 || spec.Width != c.hashed || got > most || got < most*98/100 {
 			t.Errorf("%+v: %d models, the last has %d rows, %d wide, %d bytes of %d", c.one, len(all), rows, spec.Width, got, most)
 		}
 	}
