@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // The job is read, checked, documented and explained by walking its Go types,
@@ -18,14 +19,21 @@ type member struct {
 	typ   reflect.Type
 }
 
-// members returns the fields of a struct type, in order.
+// membersOf has the result of members by type: reading the tags is most of a validation.
+var membersOf sync.Map
+
+// members returns the fields of a struct type, in order. Callers must not change them.
 func members(t reflect.Type) []member {
+	if all, ok := membersOf.Load(t); ok {
+		return all.([]member)
+	}
 	all := make([]member, 0, t.NumField())
 	for i := range t.NumField() {
 		f := t.Field(i)
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		all = append(all, member{name: name, index: i, typ: f.Type})
 	}
+	membersOf.Store(t, all)
 	return all
 }
 
@@ -40,6 +48,9 @@ func at(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
 
 // pattern returns the pattern that path is one of.
 func pattern(path string) string {
+	if !strings.Contains(path, "[") {
+		return path
+	}
 	var b strings.Builder
 	for i := 0; i < len(path); i++ {
 		b.WriteByte(path[i])
