@@ -70,6 +70,8 @@ type Config struct {
 	Listener    net.Listener
 	Dial        replica.Dialer
 	DialOptions []grpc.DialOption
+	// ServerOptions override those of the gRPC server.
+	ServerOptions []grpc.ServerOption
 	// Tune may change the configuration of a replica before it is opened.
 	Tune func(*replica.Config)
 	// RetryAfter is the pause before a group that failed is opened again (default

@@ -120,7 +120,7 @@ func New(cfg Config) (*Server, error) {
 	if cfg.Identity != nil {
 		options = append(options, grpc.Creds(identity.Handshaken(replica.Unwrap)))
 	}
-	s.grpc = grpc.NewServer(options...)
+	s.grpc = grpc.NewServer(append(options, cfg.ServerOptions...)...)
 	proto.RegisterParameterServerServer(s.grpc, &service{server: s})
 	return s, nil
 }

@@ -210,7 +210,7 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 	options = append(options, grpc.WithStreamInterceptor(c.calls.reports))
 	s, err := ps.New(ps.Config{
 		Node: n.name, Listener: p.host, Advertise: n.addr, DataDir: n.dir, Coordinators: c.coordinators(), Logger: log,
-		Dial: p.host.dial, DialOptions: options,
+		Dial: p.host.dial, DialOptions: options, ServerOptions: []grpc.ServerOption{grpc.ReadBufferSize(4 << 10), grpc.WriteBufferSize(4 << 10)},
 		SnapshotBytes: 6 << 10, DiskTimeout: 2 * time.Second, RetryAfter: time.Second,
 		Tune: func(r *replica.Config) {
 			r.Files, r.Wrap, r.SegmentBytes, r.CommitTimeout = disk, disk.wrap, 16<<10, 40*time.Millisecond
