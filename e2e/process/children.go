@@ -64,6 +64,9 @@ func (r *Run) Children(role string) []Child {
 		if err != nil {
 			r.T.Fatal(err)
 		}
+		if group, err := syscall.Getpgid(pid); err != nil || group == 0 {
+			continue // ended, or one of the kernel's many threads; this costs less than stat
+		}
 		f := stat(pid)
 		if len(f) < 2 || f[0] == "Z" || f[1] != strconv.Itoa(r.Cmd.Process.Pid) {
 			continue
