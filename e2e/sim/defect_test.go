@@ -174,7 +174,8 @@ func TestDefectsAreFound(t *testing.T) {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
 	run := func(name, tests string, schedules int) (fails bool, out string) {
-		c := exec.Command(binary, "-test.run", tests, "-test.timeout", "30m", "-sim.one", fmt.Sprint("-sim.seeds=", schedules))
+		// One schedule at a time: a second one would go on after the first has failed.
+		c := exec.Command(binary, "-test.run", tests, "-test.timeout", "30m", "-test.parallel=1", "-sim.one", fmt.Sprint("-sim.seeds=", schedules))
 		c.Env = append(os.Environ(), defectVariable+"="+name)
 		b, err := c.CombinedOutput()
 		return err != nil, string(b)
