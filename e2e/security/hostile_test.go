@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/fathom-train/fathom/e2e/process"
@@ -28,7 +29,7 @@ const hostileBytesMax = 256 << 20
 // Fault H11: a header of 1 MiB.
 // Fault H13: random bytes.
 func TestHostileInputChangesNothing(t *testing.T) {
-	t.Parallel()
+	// Not parallel: behind the thousands of goroutines of this one, other tests miss the 5 s that a handshake may take.
 	want := undisturbed(t, smallJob, epochs)
 	r := start(t, nil, "run", writeFile(t, "small.yaml", smallJob), "--set", epochs)
 	server, atFullSpeed := r.SlowBetween(5, 100, limit)
@@ -42,20 +43,15 @@ func TestHostileInputChangesNothing(t *testing.T) {
 		before[c.PID] = memory(t, c.PID, "VmRSS")
 	}
 
-	var attacks sync.WaitGroup
-	attacks.Go(func() { hugeEntry(t, server.Flag("--listen"), groups[0].Name(), r.member("ps-0")) })
-	ports := r.ports(server)
-	for _, p := range ports {
-		for _, attack := range p.attacks() {
-			attacks.Go(func() { attack(t) })
-		}
-	}
-	attacks.Wait()
-	// The worker stands still, so that the job cannot end before all have answered.
-	ofWorker := ports[len(ports)-1]
-	for _, p := range ports[:len(ports)-1] {
-		p.serves(t)
-	}
+	var entries sync.WaitGroup
+	entries.Go(func() { hugeEntry(t, server.Flag("--listen"), groups[0].Name(), r.member("ps-0")) })
+	attack(t, r.ports(server)...)
+	entries.Wait()
+	// A worker that stands still hangs up on nobody. While it runs, the coordinator stands still, so that the job cannot end.
+	coordinator := r.Child("coordinator")
+	r.Signal(syscall.SIGSTOP, coordinator)
+	atFullSpeed()
+	attack(t, r.metrics(r.Child("worker")))
 	for _, c := range everyone {
 		peak := memory(t, c.PID, "VmHWM")
 		t.Logf("%s: %d MiB before, at most %d", c.Flag("--name"), before[c.PID]>>20, peak>>20)
@@ -66,28 +62,43 @@ func TestHostileInputChangesNothing(t *testing.T) {
 			t.Errorf("%s has grown by %d MiB", c.Flag("--name"), (peak-before[c.PID])>>20)
 		}
 	}
-	atFullSpeed()
-	ofWorker.serves(t)
+	r.Signal(syscall.SIGCONT, coordinator)
 	if got := r.Result(limit); got.ModelHash != want.ModelHash {
 		t.Errorf("model hash %s, want %s", got.ModelHash, want.ModelHash)
 	}
 }
 
-// ports are one of every kind that processes of the run listen at, that of a worker last.
+// attack does all that can be done to the ports at once, and wants them to serve afterwards.
+func attack(t *testing.T, ports ...port) {
+	var attacks sync.WaitGroup
+	for _, p := range ports {
+		for _, do := range p.attacks() {
+			attacks.Go(func() { do(t) })
+		}
+	}
+	attacks.Wait()
+	for _, p := range ports {
+		p.serves(t)
+	}
+}
+
+// metrics is the port of a process for HTTP.
+func (r *run) metrics(c process.Child) port {
+	return port{address: c.Flag("--metrics"), self: r.member("admin"), path: "/healthz"}
+}
+
+// ports are one of every kind that servers, coordinators and etcd listen at.
 func (r *run) ports(server process.Child) []port {
 	r.T.Helper()
-	coordinator, etcd, worker := r.Children("coordinator")[0], r.Children("etcd")[0], r.Children("worker")[0]
+	coordinator, etcd := r.Child("coordinator"), r.Child("etcd")
 	host := func(url string) string { return strings.TrimPrefix(url, "https://") }
-	all := []port{
+	return []port{
 		{address: server.Flag("--listen"), self: r.member("worker-0"), method: proto.ParameterServer_Push_FullMethodName},
 		{address: coordinator.Flag("--listen"), self: r.member("worker-0"), method: proto.Control_List_FullMethodName},
 		{address: host(etcd.Flag("--client-url")), self: r.member("coordinator"), method: "/etcdserverpb.KV/Range"},
 		{address: host(etcd.Flag("--peer-url")), self: r.member("etcd"), path: "/version"},
+		r.metrics(server), r.metrics(coordinator), r.metrics(etcd),
 	}
-	for _, c := range []process.Child{server, coordinator, etcd, worker} {
-		all = append(all, port{address: c.Flag("--metrics"), self: r.member("admin"), path: "/healthz"})
-	}
-	return all
 }
 
 // member loads the certificate of a process of the run.

@@ -101,7 +101,7 @@ func TestOnlyTheRightCertificatesGetIn(t *testing.T) {
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	if _, err := proto.NewControlClient(conn).Cancel(ctx, &proto.CancelRequest{Job: "small"}); status.Code(err) != codes.PermissionDenied {
+	if _, err := proto.NewControlClient(conn).Cancel(ctx, &proto.CancelRequest{Job: "small"}, grpc.WaitForReady(true)); status.Code(err) != codes.PermissionDenied {
 		t.Errorf("a worker cancels: %v", err)
 	}
 	r.Logged(`"method":"/fathom.v1.Control/Submit","job":"small","role":"admin"`, limit)
