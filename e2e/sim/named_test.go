@@ -1,12 +1,26 @@
 package sim
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 )
+
+// elect lets one of the two coordinators lead. They start together, so either may have won.
+func (c *cluster) elect(name string) {
+	synctest.Wait()
+	s := c.memory.Open()
+	defer s.Close()
+	if leader, err := s.Leader(context.Background(), election); err != nil {
+		c.wrong.Errorf("who leads: %v", err)
+	} else if leader.Node != name {
+		c.memory.Expire(election)
+	}
+}
 
 // TestNamedFaults runs schedules that the random ones of TestSimulation meet by
 // chance only. Their names begin with the faults that they show (see faults in
@@ -14,7 +28,10 @@ import (
 func TestNamedFaults(t *testing.T) {
 	const ms = time.Millisecond
 	// Longer than the usual job, so that faults one after the other find it training.
-	longer := func(c *cluster) { c.change = func(j *job.Job) { j.Spec.Train.Epochs = 4 } }
+	longer := func(c *cluster) {
+		c.change = func(j *job.Job) { j.Spec.Train.Epochs = 4 }
+		c.elect("c-0") // the one that the schedules disturb
+	}
 	known := newTruth()
 	if known.model = simulate(t, "named-", 0, schedule{}, known, longer).status.GetModelHash(); known.model == "" {
 		t.Fatal("the undisturbed run has no model")

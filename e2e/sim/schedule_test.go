@@ -126,6 +126,9 @@ func (s schedule) run(c *cluster) {
 	}
 }
 
+// election is the key under which coordinators stand for election.
+const election = "fathom/leader"
+
 // inject makes a fault and returns what ends it.
 func (c *cluster) inject(f fault) (undo func()) {
 	rng := rand.New(rand.NewPCG(f.draw, 1))
@@ -182,7 +185,7 @@ func (c *cluster) inject(f fault) (undo func()) {
 		return c.disturbDisk(n, f.kind, rng)
 	case "expire":
 		seen.add(leaseExpired, 1)
-		c.memory.Expire("fathom/leader")
+		c.memory.Expire(election)
 	case "store fails":
 		c.failStore(n, failingWrite{happens: rng.IntN(2) == 0, then: func() {}})
 	case "kill at write":
