@@ -1,11 +1,13 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -78,7 +80,13 @@ func (c *control) Submit(ctx context.Context, r *proto.SubmitRequest) (*proto.Su
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	err = l.commit(ctx, func(now time.Time) (*write, error) { return l.submit(a, now) })
+	a.run = r.GetRun()
+	err = l.commit(ctx, func(now time.Time) (*write, error) {
+		if slices.ContainsFunc(l.entries, a.storedAs) {
+			return nil, nil // the answer to an earlier attempt was lost
+		}
+		return l.submit(a, now)
+	})
 	if err != nil {
 		return nil, c.service.failure(ctx, err)
 	}
@@ -91,6 +99,12 @@ type admission struct {
 	spec   []byte
 	source *manifestSource // of the same job; nil: none
 	before *predecessor    // with other data; nil: none
+	run    uint64          // drawn by the client; 0: not
+}
+
+// storedAs reports whether the entry was made of this very submission.
+func (a *admission) storedAs(e *entry) bool {
+	return a.run != 0 && e.run == a.run && e.name == a.job.Metadata.Name
 }
 
 // admit checks what can be known of a job before it begins. restore is the checkpoint that it goes on
@@ -148,7 +162,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 	}
 	var random [8]byte
 	rand.Read(random[:])
-	e := &entry{number: 1, name: j.Metadata.Name, run: binary.LittleEndian.Uint64(random[:]), spec: a.spec}
+	e := &entry{number: 1, name: j.Metadata.Name, run: cmp.Or(a.run, binary.LittleEndian.Uint64(random[:])), spec: a.spec}
 	if n := len(l.entries); n > 0 {
 		e.number = l.entries[n-1].number + 1
 	}

@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -407,6 +409,46 @@ func TestSubmitRefusesWhatItCannotRun(t *testing.T) {
 			t.Errorf("one job too many: %v", err)
 		}
 	})
+}
+
+// A submission whose answer was lost is repeated. By then the job may have other settings than
+// those sent, may have ended, and another coordinator may lead.
+func TestRepeatedSubmissionMakesOneJob(t *testing.T) {
+	for phase, worker := range map[proto.Phase]simWorker{
+		proto.Phase_PHASE_TRAINING: {digest: "d", stepMs: 2000},
+		proto.Phase_PHASE_DONE:     {digest: "d", stepMs: 1},
+	} {
+		inBubble(t, func(t *testing.T, c *cluster) {
+			_, stop := c.coordinator("c0")
+			c.servers("c0", "c1")
+			c.worker("worker-0", worker, "c0", "c1")
+			ctl := c.control("c0", "c1")
+			lost := false
+			loseFirstAnswer := func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, o ...grpc.CallOption) error {
+				if err := invoke(ctx, method, req, reply, cc, o...); err != nil || lost {
+					return err
+				}
+				lost = true
+				await(t, ctl, "once", inPhase(phase))
+				stop()
+				c.coordinator("c1")
+				await(t, ctl, "once", inPhase(phase))
+				return status.Error(codes.Unavailable, "connection lost")
+			}
+			unlucky, err := client.Dial([]string{address("c0"), address("c1")}, c.dial(), grpc.WithUnaryInterceptor(loseFirstAnswer))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer unlucky.Close()
+			// The coordinator stores a job without this white space.
+			if name, err := unlucky.Submit(t.Context(), append(spec(t, "once", nil), ' ')); err != nil || name != "once" {
+				t.Errorf("%s: submitted as %q, %v", phase, name, err)
+			}
+			if jobs, err := ctl.List(t.Context()); err != nil || len(jobs) != 1 {
+				t.Errorf("%s: %d jobs, %v", phase, len(jobs), err)
+			}
+		})
+	}
 }
 
 // A coordinator submits the job it was started with once; another job of the

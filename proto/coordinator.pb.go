@@ -213,7 +213,10 @@ type SubmitRequest struct {
 	Spec  []byte                 `protobuf:"bytes,1,opt,name=spec,proto3" json:"spec,omitempty"` // the job as resolved JSON (coordinator/job)
 	// restore is the location of a checkpoint the job goes on from; empty: it
 	// begins at step 0. Its tables must be the checkpoint's.
-	Restore       string `protobuf:"bytes,2,opt,name=restore,proto3" json:"restore,omitempty"`
+	Restore string `protobuf:"bytes,2,opt,name=restore,proto3" json:"restore,omitempty"`
+	// run is a random number that the client draws once for all its attempts: one
+	// whose job is stored already succeeds without effect. 0: the coordinator draws it.
+	Run           uint64 `protobuf:"fixed64,3,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -260,6 +263,13 @@ func (x *SubmitRequest) GetRestore() string {
 		return x.Restore
 	}
 	return ""
+}
+
+func (x *SubmitRequest) GetRun() uint64 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
 }
 
 type SubmitReply struct {
@@ -5220,10 +5230,11 @@ var File_proto_coordinator_proto protoreflect.FileDescriptor
 
 const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
-	"\x17proto/coordinator.proto\x12\tfathom.v1\"=\n" +
+	"\x17proto/coordinator.proto\x12\tfathom.v1\"O\n" +
 	"\rSubmitRequest\x12\x12\n" +
 	"\x04spec\x18\x01 \x01(\fR\x04spec\x12\x18\n" +
-	"\arestore\x18\x02 \x01(\tR\arestore\"\x1f\n" +
+	"\arestore\x18\x02 \x01(\tR\arestore\x12\x10\n" +
+	"\x03run\x18\x03 \x01(\x06R\x03run\"\x1f\n" +
 	"\vSubmitReply\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"\r\n" +
 	"\vListRequest\"5\n" +

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"time"
 
@@ -115,14 +116,15 @@ func (c *Control) Submit(ctx context.Context, spec []byte) (string, error) {
 // unless that is empty.
 func (c *Control) Restore(ctx context.Context, spec []byte, location string) (string, error) {
 	var name string
+	request := &proto.SubmitRequest{Spec: spec, Restore: location, Run: rand.Uint64()}
 	err := c.call(ctx, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error {
-		r, err := cc.Submit(ctx, &proto.SubmitRequest{Spec: spec, Restore: location}, o...)
+		r, err := cc.Submit(ctx, request, o...)
 		if err == nil {
 			name = r.GetJob()
 			return nil
 		}
 		if ambiguous && status.Code(err) == codes.AlreadyExists {
-			// Perhaps our own first attempt.
+			// Perhaps our own first attempt, at a coordinator of a version that ignores Run.
 			if own, found := c.submitted(ctx, cc, spec); found {
 				name = own
 				return nil
