@@ -3,7 +3,6 @@ package trainer_test
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"math/bits"
@@ -65,34 +64,13 @@ var discard = slog.New(slog.DiscardHandler)
 
 const run = 77
 
-// opened has the data of the running tests, by test and settings.
-var opened sync.Map
-
-// dataOf opens a job's data once for all clusters of a test: generating them takes longer than most trainings.
-func dataOf(t *testing.T, j *job.Job) *dataset.Set {
+func newCluster(t *testing.T, j *job.Job, shards int) *cluster {
 	t.Helper()
-	settings, err := json.Marshal(j.Spec.Data)
-	if err != nil {
-		t.Fatal(err)
-	}
-	key := t.Name() + string(settings)
-	if data, ok := opened.Load(key); ok {
-		return data.(*dataset.Set)
-	}
 	data, err := dataset.Open(context.Background(), j.Spec.Data, discard)
 	if err != nil {
 		t.Fatal(err)
 	}
-	opened.Store(key, data)
-	t.Cleanup(func() {
-		opened.Delete(key)
-		data.Close()
-	})
-	return data
-}
-
-func newCluster(t *testing.T, j *job.Job, shards int) *cluster {
-	t.Helper()
+	t.Cleanup(func() { data.Close() })
 	tables, err := j.Tables()
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +84,7 @@ func newCluster(t *testing.T, j *job.Job, shards int) *cluster {
 		sizes[i] = d.Size
 	}
 	homes := shard.PlaceDense(sizes, shards)
-	c := &cluster{job: j, data: dataOf(t, j)}
+	c := &cluster{job: j, data: data}
 	var routes []client.Route
 	for i, s := range shard.Even(shards).Shards {
 		schema := fsm.Schema{Job: "small", Run: run, Seed: j.Spec.Train.Seed, Lanes: j.Spec.Train.Lanes,

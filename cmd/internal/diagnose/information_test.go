@@ -159,9 +159,6 @@ func TestOneLabelIsAnError(t *testing.T) {
 // TestManyFieldsAddUp: fields that have nothing to do with each other all add what they tell alone.
 func TestManyFieldsAddUp(t *testing.T) {
 	names := make([]string, 24)
-	if testing.Short() {
-		names = names[:8]
-	}
 	for i := range names {
 		names[i] = string(rune('a' + i))
 	}

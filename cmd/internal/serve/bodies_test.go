@@ -155,12 +155,8 @@ func TestFaultsAreNotTheClients(t *testing.T) {
 // TestEmptyFieldsTakeNoMemory: two bytes each are as many as a call may have, and objects of them would take gigabytes.
 func TestEmptyFieldsTakeNoMemory(t *testing.T) {
 	s := clicks(t)
-	size := RequestBytesMax
-	if testing.Short() {
-		size /= 16
-	}
 	for name, field := range map[string]string{"parameters": "\x22\x00", "inputs": "\x2a\x00", "outputs": "\x32\x00", "raw_input_contents": "\x3a\x00"} {
-		if _, err := inferred(t, s, bytes.Repeat([]byte(field), size/len(field))); status.Code(err) != codes.InvalidArgument {
+		if _, err := inferred(t, s, bytes.Repeat([]byte(field), RequestBytesMax/len(field))); status.Code(err) != codes.InvalidArgument {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
