@@ -19,7 +19,7 @@ type member struct {
 	typ   reflect.Type
 }
 
-// membersOf has the result of members by type: reading the tags is most of a validation.
+// membersOf has the result of members by type, so that a validation reads no tags.
 var membersOf sync.Map
 
 // members returns the fields of a struct type, in order. Callers must not change them.
