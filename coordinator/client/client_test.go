@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
@@ -312,6 +313,49 @@ func TestSubmitIsNotDoneTwice(t *testing.T) {
 		stored = spec
 		if _, err := c.Submit(t.Context(), spec); status.Code(errors.Unwrap(err)) != codes.AlreadyExists {
 			t.Errorf("a refusal is no lost answer: %v", err)
+		}
+	})
+}
+
+// A coordinator refuses one call just before it leads, and has taken the next one when the refusal arrives.
+func TestRefusalLeavesOtherCallsTheirAnswers(t *testing.T) {
+	inBubble(t, func(t *testing.T, n *network) {
+		taken, answer := make(chan struct{}, 10), make(chan struct{})
+		refusals := 1
+		n.serve("a", &fake{
+			submit: func(context.Context, *proto.SubmitRequest) error {
+				taken <- struct{}{}
+				<-answer
+				return nil
+			},
+			status: func(ctx context.Context) (*proto.JobStatus, error) {
+				if refusals--; refusals >= 0 {
+					return nil, follow(ctx, "")
+				}
+				return &proto.JobStatus{}, nil
+			},
+		})
+		c, err := Dial(at("a"), n.dial())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		submitted := make(chan error)
+		go func() {
+			_, err := c.Submit(t.Context(), nil)
+			submitted <- err
+		}()
+		<-taken
+		first := c.route.conn
+		if _, err := c.Status(t.Context(), ""); err != nil {
+			t.Errorf("status after a refusal: %v", err)
+		}
+		close(answer)
+		if err := <-submitted; err != nil || len(taken) > 0 {
+			t.Errorf("the job was submitted %d times: %v", 1+len(taken), err)
+		}
+		if state := first.GetState(); state != connectivity.Shutdown {
+			t.Errorf("the connection that was left is %s after its last call", state)
 		}
 	})
 }

@@ -89,6 +89,7 @@ func (c *Control) callFor(ctx context.Context, patience time.Duration, what stri
 		}
 		var trailer metadata.MD
 		err = f(ctx, services{proto.NewControlClient(conn), proto.NewFollowersClient(conn)}, ambiguous, grpc.Trailer(&trailer))
+		c.route.put(conn)
 		if err == nil {
 			return nil
 		}

@@ -32,6 +32,7 @@ type route struct {
 	next   int    // of addrs, tried when no leader is known
 	addr   string // of conn
 	conn   *grpc.ClientConn
+	calls  map[*grpc.ClientConn]int // under way, on conn and on those that were left
 	closed bool
 }
 
@@ -48,10 +49,10 @@ func newRoute(addrs []string, options []grpc.DialOption) *route {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MessageBytesMax), grpc.MaxCallSendMsgSize(MessageBytesMax)),
 	}
-	return &route{addrs: addrs, options: append(base, options...)}
+	return &route{addrs: addrs, options: append(base, options...), calls: map[*grpc.ClientConn]int{}}
 }
 
-// get returns the connection to try now.
+// get returns the connection to try now, which the caller gives back with put.
 func (r *route) get() (*grpc.ClientConn, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,6 +60,7 @@ func (r *route) get() (*grpc.ClientConn, error) {
 		return nil, errClosed
 	}
 	if r.conn != nil {
+		r.calls[r.conn]++
 		return r.conn, nil
 	}
 	if r.addr == "" {
@@ -74,29 +76,49 @@ func (r *route) get() (*grpc.ClientConn, error) {
 		r.addr = ""
 		return nil, fmt.Errorf("dial coordinator %s: %w", addr, err)
 	}
-	r.conn = conn
+	r.conn, r.calls[conn] = conn, 1
 	return conn, nil
 }
 
+// put ends a call. The last one on a connection that was left closes it.
+func (r *route) put(conn *grpc.ClientConn) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.calls[conn]--; r.calls[conn] > 0 {
+		return
+	}
+	delete(r.calls, conn)
+	if conn != r.conn {
+		conn.Close()
+	}
+}
+
 // leave gives up a connection that did not serve, in favour of the leader the
-// refusal names or else the next address. It does nothing when another
-// goroutine has moved on already.
+// refusal names or else the next address, unless another goroutine has moved on
+// already.
 func (r *route) leave(from *grpc.ClientConn, refusal metadata.MD) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.conn == nil || r.conn != from {
-		return
+	// A coordinator that refuses still answers, and may have taken the calls of others.
+	if !refused(refusal) || r.calls[from] == 0 {
+		from.Close()
 	}
 	// The connection is dialled afresh even when the address stays: gRPC's own
 	// back-off grows far beyond ours.
-	r.conn.Close()
-	r.conn, r.addr = nil, leaderIn(refusal)
+	if r.conn == from {
+		r.conn, r.addr = nil, leaderIn(refusal)
+	}
 }
 
 func (r *route) close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.closed = true
+	for left := range r.calls {
+		if left != r.conn {
+			left.Close()
+		}
+	}
 	if r.conn == nil {
 		return nil
 	}

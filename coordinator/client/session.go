@@ -81,6 +81,7 @@ func (s *Session) join(ctx context.Context, report func() *proto.NodeReport, obe
 	if err != nil {
 		return err
 	}
+	defer s.route.put(conn)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	// A hanging coordinator keeps its connection; only its silence tells.
@@ -166,6 +167,7 @@ func (s *Session) ReportEvaluation(ctx context.Context, b *proto.EvaluationBlock
 			attempt, cancel := context.WithTimeout(ctx, deliveryTimeout)
 			_, err = proto.NewMembershipClient(conn).ReportEvaluation(attempt, b, grpc.Trailer(&trailer))
 			cancel()
+			s.route.put(conn)
 			if err == nil {
 				return nil
 			}
