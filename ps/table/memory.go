@@ -53,7 +53,8 @@ func (r region) release() {
 }
 
 const (
-	slabMin = 1 << 20
+	// slabMin is not rounded up to a huge page, of which a single row would take all.
+	slabMin = hugePage / 4
 	slabMax = 32 << 20
 )
 

@@ -39,6 +39,15 @@ func gradient(width int, k shard.Key, step uint64) []float32 {
 	return g
 }
 
+// A server has a table for every shard, and with tables per field for every field.
+func TestTableOfFewRowsTakesNoHugePage(t *testing.T) {
+	tab := open(t, schema(1), 1)
+	tab.UpdateRows(nil, []shard.Key{1}, nil, gradient(tab.Width(), 1, 1), optim.At(1))
+	if n := tab.Bytes(); n >= hugePage {
+		t.Errorf("a table of one row takes %d bytes", n)
+	}
+}
+
 // twin is the obvious table: a map of rows.
 type twin struct {
 	t    *Table // for Init
