@@ -1,6 +1,10 @@
 package optim
 
-import "strings"
+import (
+	"slices"
+	"strings"
+	"sync"
+)
 
 // definition is what an optimizer's file contributes. How many slots it has and what a
 // step does is said by the Optimizer that build returns.
@@ -43,18 +47,20 @@ func find(name string) (definition, bool) {
 	return definition{}, false
 }
 
-// has reports whether the optimizer has a setting.
-func (d definition) has(setting string) bool {
-	in := func(list string) bool {
-		for s := range strings.FieldsSeq(list) {
-			if s == setting {
-				return true
-			}
+// settingsOf has all settings of every optimizer, by its name.
+var settingsOf = sync.OnceValue(func() map[string][]string {
+	all := map[string][]string{}
+	for _, d := range definitions {
+		all[d.name] = strings.Fields(d.settings)
+		if !d.statistic {
+			all[d.name] = append(all[d.name], strings.Fields(rateSettings)...)
 		}
-		return false
 	}
-	return in(d.settings) || !d.statistic && in(rateSettings)
-}
+	return all
+})
+
+// has reports whether the optimizer has a setting.
+func (d definition) has(setting string) bool { return slices.Contains(settingsOf()[d.name], setting) }
 
 // Names returns the names of the optimizers that train, the layer-wise ones first.
 func Names() []string {

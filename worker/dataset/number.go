@@ -75,5 +75,5 @@ func exp(x float64) float64 {
 	t := float64(r * r)
 	c := r - float64(t*(p1+float64(t*(p2+float64(t*(p3+float64(t*(p4+float64(t*p5)))))))))
 	y := 1 - ((lo - float64(r*c)/(2-c)) - hi)
-	return math.Ldexp(y, k)
+	return float64(y * math.Float64frombits(uint64(1023+k)<<52)) // y * 2**k, which is exact
 }
