@@ -211,7 +211,7 @@ func (h *host) dial(ctx context.Context, addr string) (net.Conn, error) {
 func (n *network) connect(a, b *host) (*conn, *conn) {
 	p := &pair{ends: [2]*host{a, b}}
 	for i := range p.streams {
-		p.streams[i] = &stream{net: n, from: p.ends[i].name, to: p.ends[1-i].name, wake: make(chan struct{}, 1)}
+		p.streams[i] = &stream{net: n, from: p.ends[i].name, to: p.ends[1-i].name, wake: make(chan struct{}, 1), timer: time.NewTimer(0)}
 	}
 	n.pairs[p] = struct{}{}
 	return &conn{p, 0}, &conn{p, 1}
@@ -300,6 +300,7 @@ type stream struct {
 	wake     chan struct{} // capacity 1
 
 	mu       sync.Mutex
+	timer    *time.Timer // wakes the reader when a parcel or its deadline is due
 	sent     []parcel
 	last     time.Time // arrival of the newest
 	ended    bool      // the writer has closed it
@@ -330,50 +331,40 @@ func (s *stream) write(b []byte) (int, error) {
 		due = s.last
 	}
 	s.last = due
-	s.sent = append(s.sent, parcel{due, slices.Clone(b)})
-	s.rouse()
+	if s.sent = append(s.sent, parcel{due, slices.Clone(b)}); len(s.sent) == 1 {
+		s.wakeAt(due)
+	}
 	return len(b), nil
 }
 
 func (s *stream) read(b []byte) (int, error) {
 	for {
-		n, wait, err := s.take(b)
-		if n > 0 || err != nil {
+		if n, err := s.take(b); n > 0 || err != nil {
 			return n, err
 		}
-		if wait < 0 {
-			<-s.wake
-			continue
-		}
-		t := time.NewTimer(wait)
 		select {
 		case <-s.wake:
-		case <-t.C:
+		case <-s.timer.C:
 		}
-		t.Stop()
 	}
 }
 
-// take returns what has arrived, or how long to wait (negative: until roused).
-func (s *stream) take(b []byte) (n int, wait time.Duration, err error) {
+// take returns what has arrived; if that is nothing, it sets the timer.
+func (s *stream) take(b []byte) (n int, err error) {
 	open := s.net.open(s.from, s.to)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
 	switch {
 	case s.err != nil:
-		return 0, 0, s.err
+		return 0, s.err
 	case s.deaf != nil:
-		return 0, 0, s.deaf
+		return 0, s.deaf
 	case !s.deadline.IsZero() && !s.deadline.After(now):
-		return 0, 0, os.ErrDeadlineExceeded
-	}
-	wait = -1
-	if !s.deadline.IsZero() {
-		wait = s.deadline.Sub(now)
-	}
-	if s.lost || !open {
-		return 0, wait, nil
+		return 0, os.ErrDeadlineExceeded
+	case s.lost || !open:
+		s.wakeAt(time.Time{})
+		return 0, nil
 	}
 	for n < len(b) && len(s.sent) > 0 && !s.sent[0].due.After(now) {
 		p := &s.sent[0]
@@ -385,15 +376,27 @@ func (s *stream) take(b []byte) (n int, wait time.Duration, err error) {
 	}
 	switch {
 	case n > 0:
-		return n, 0, nil
 	case len(s.sent) > 0:
-		if d := s.sent[0].due.Sub(now); wait < 0 || d < wait {
-			wait = d
-		}
+		s.wakeAt(s.sent[0].due)
 	case s.ended:
-		return 0, 0, io.EOF
+		return 0, io.EOF
+	default:
+		s.wakeAt(time.Time{})
 	}
-	return 0, wait, nil
+	return n, nil
+}
+
+// wakeAt sets the timer to a time or to the reader's deadline, whichever comes first; the zero time is
+// never. The caller holds mu.
+func (s *stream) wakeAt(t time.Time) {
+	if t.IsZero() || !s.deadline.IsZero() && s.deadline.Before(t) {
+		t = s.deadline
+	}
+	if t.IsZero() {
+		s.timer.Stop()
+		return
+	}
+	s.timer.Reset(time.Until(t))
 }
 
 func (s *stream) end() {
