@@ -249,8 +249,7 @@ func TestAsyncSimulation(t *testing.T) {
 		seed := *first + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			runSchedule(t)
-			s := plan(seed)
+			s := scheduleOf(t, seed)
 			for k := range *repeat {
 				for _, f := range simulateAsync(t, seed<<16+uint64(k), s, nil) {
 					t.Error(f)

@@ -158,7 +158,8 @@ func rates(began time.Time) string {
 func summary(t *testing.T, began time.Time, schedules int) {
 	t.Helper()
 	fmt.Printf("%d schedules, %s\n%v", schedules, rates(began), &seen)
-	if schedules < seriesLength || t.Failed() {
+	// Where schedules are skipped, a missing fault must not pass for a defect that was found.
+	if schedules < seriesLength || *with != "" || *one || t.Failed() {
 		return
 	}
 	if all, open := seen.of(historyOk), seen.of(historyOpen); open > all/100 {

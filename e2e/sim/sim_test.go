@@ -17,6 +17,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -37,6 +38,7 @@ var (
 	first  = flag.Uint64("sim.first", 1, "seed of the first schedule")
 	repeat = flag.Int("sim.repeat", 1, "run every schedule so often")
 	logs   = flag.Bool("sim.log", false, "print what every process logs")
+	with   = flag.String("sim.with", "", "skip the schedules without a fault of this kind")
 	// one is enough where it is only asked whether any schedule fails.
 	one = flag.Bool("sim.one", false, "skip the schedules behind one that failed")
 )
@@ -44,8 +46,12 @@ var (
 // failed is set when a schedule has failed.
 var failed atomic.Bool
 
-// runSchedule is called by a parallel test in front of its schedule.
-func runSchedule(t *testing.T) {
+// scheduleOf returns the schedule of a seed for a parallel test, or skips the test.
+func scheduleOf(t *testing.T, seed uint64) schedule {
+	s := plan(seed)
+	if *with != "" && !slices.ContainsFunc(s.faults, func(f fault) bool { return f.kind == *with }) {
+		t.Skip("no fault of the kind ", *with)
+	}
 	if *one && failed.Load() {
 		t.Skip("another schedule has failed")
 	}
@@ -54,6 +60,7 @@ func runSchedule(t *testing.T) {
 			failed.Store(true)
 		}
 	})
+	return s
 }
 
 // progressLimit is how long, in simulated time, a job may take to end after the
@@ -394,8 +401,7 @@ func series(t *testing.T, n int, alter func(*cluster)) {
 		seed := *first + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			runSchedule(t)
-			s := plan(seed)
+			s := scheduleOf(t, seed)
 			defer func() {
 				seen.add(runEnded, 1)
 				progress(began, n)
