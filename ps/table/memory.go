@@ -53,7 +53,6 @@ func (r region) release() {
 }
 
 const (
-	// slabMin is not rounded up to a huge page, of which a single row would take all.
 	slabMin = hugePage / 4
 	slabMax = 32 << 20
 )
@@ -90,10 +89,12 @@ func (p *pool) get() unsafe.Pointer {
 	}
 	if len(p.rest) < p.pageBytes {
 		// Slabs double, so that a small table stays small and a large one
-		// gets huge pages.
-		size := max(min(max(slabMin, p.bytes), slabMax), hugeSize(p.pageBytes))
-		s := allocate(hugeSize(size))
-		size = len(s.mem)
+		// gets huge pages, of which a single row would take a whole one.
+		size := max(min(max(slabMin, p.bytes), slabMax), p.pageBytes)
+		if size > hugePage/2 {
+			size = hugeSize(size)
+		}
+		s := allocate(size)
 		p.slabs = append(p.slabs, s)
 		p.rest = s.mem
 		p.bytes += size
