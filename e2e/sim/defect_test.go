@@ -109,7 +109,7 @@ var defects = []defect{
 		"\tif checksum(l) != want && !defect(\"flipped bits in the log are not seen\") {\n"},
 }
 
-// shownBy has the kind of fault without which a defect does no harm: other schedules are not tried.
+// shownBy has the kind of fault that brings a rare defect to light: only schedules with it are tried.
 var shownBy = map[string]string{
 	"a push is acknowledged that its sum does not have": "worker joins", // of two workers, one has both lanes of a sum
 	"flipped bits in the log are not seen":              "flip",
