@@ -279,19 +279,20 @@ func TestLeadersAreSpreadOverTheServers(t *testing.T) {
 		c.servers("c0")
 		c.worker("worker-0", simWorker{digest: "d", stepMs: 5000}, "c0")
 		ctl := c.control("c0")
-		name := submit(t, ctl, spec(t, "spread", func(j *job.Job) { j.Spec.Cluster.Shards = 6 }))
 		c.model.lead("ps-2") // all of them
+		name := submit(t, ctl, spec(t, "spread", func(j *job.Job) { j.Spec.Cluster.Shards = 6 }))
 		await(t, ctl, name, func(*proto.JobStatus) bool {
 			nodes, err := ctl.Nodes(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
+			leaders := map[string]uint32{}
 			for _, n := range nodes {
-				if n.GetRole() == rolePS && n.GetLeaders() != 2 {
-					return false
+				if n.GetRole() == rolePS {
+					leaders[n.GetNode()] = n.GetLeaders()
 				}
 			}
-			return true
+			return maps.Equal(leaders, map[string]uint32{"ps-0": 2, "ps-1": 2, "ps-2": 2})
 		})
 	})
 }
