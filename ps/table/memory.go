@@ -88,8 +88,8 @@ func (p *pool) get() unsafe.Pointer {
 		return g
 	}
 	if len(p.rest) < p.pageBytes {
-		// Slabs double, so that a small table stays small and a large one
-		// gets huge pages, of which a single row would take a whole one.
+		// Slabs double, so that a small table stays small and a large one gets
+		// huge pages. The first slabs have none: one row would occupy a whole one.
 		size := max(min(max(slabMin, p.bytes), slabMax), p.pageBytes)
 		if size > hugePage/2 {
 			size = hugeSize(size)
