@@ -1367,6 +1367,8 @@ type NodeStatus struct {
 	// stage_seconds are those that the lanes of a worker have spent, since it started, on loading their
 	// samples, on pulling rows, on computing, and on pushing gradients.
 	StageSeconds  []float64 `protobuf:"fixed64,27,rep,packed,name=stage_seconds,json=stageSeconds,proto3" json:"stage_seconds,omitempty"`
+	Host          string    `protobuf:"bytes,28,opt,name=host,proto3" json:"host,omitempty"` // ps: its machine; empty: not known
+	Zone          string    `protobuf:"bytes,29,opt,name=zone,proto3" json:"zone,omitempty"` // ps: the zone of that machine; empty: not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1497,6 +1499,20 @@ func (x *NodeStatus) GetStageSeconds() []float64 {
 		return x.StageSeconds
 	}
 	return nil
+}
+
+func (x *NodeStatus) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *NodeStatus) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
 }
 
 type JobStatus struct {
@@ -2600,8 +2616,11 @@ type NodeReport struct {
 	Worker              *WorkerReport  `protobuf:"bytes,9,opt,name=worker,proto3" json:"worker,omitempty"`                                                          // worker
 	CertificateEndsUnix int64          `protobuf:"varint,23,opt,name=certificate_ends_unix,json=certificateEndsUnix,proto3" json:"certificate_ends_unix,omitempty"` // 0: plain text
 	Build               string         `protobuf:"bytes,24,opt,name=build,proto3" json:"build,omitempty"`                                                           // of fathom; empty: earlier than those that say it
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// host and zone are the failure domains over which a shard's replicas are spread; empty: not known.
+	Host          string `protobuf:"bytes,25,opt,name=host,proto3" json:"host,omitempty"` // ps
+	Zone          string `protobuf:"bytes,26,opt,name=zone,proto3" json:"zone,omitempty"` // ps
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NodeReport) Reset() {
@@ -2728,6 +2747,20 @@ func (x *NodeReport) GetCertificateEndsUnix() int64 {
 func (x *NodeReport) GetBuild() string {
 	if x != nil {
 		return x.Build
+	}
+	return ""
+}
+
+func (x *NodeReport) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *NodeReport) GetZone() string {
+	if x != nil {
+		return x.Zone
 	}
 	return ""
 }
@@ -5311,7 +5344,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04undo\x18\x02 \x01(\bR\x04undo\"9\n" +
 	"\n" +
 	"NodesReply\x12+\n" +
-	"\x05nodes\x18\x01 \x03(\v2\x15.fathom.v1.NodeStatusR\x05nodes\"\xb3\x03\n" +
+	"\x05nodes\x18\x01 \x03(\v2\x15.fathom.v1.NodeStatusR\x05nodes\"\xdb\x03\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
@@ -5328,7 +5361,9 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\fmemory_limit\x18\x18 \x01(\x04R\vmemoryLimit\x12\x12\n" +
 	"\x04pool\x18\x19 \x01(\tR\x04pool\x122\n" +
 	"\x15certificate_ends_unix\x18\x1a \x01(\x03R\x13certificateEndsUnix\x12#\n" +
-	"\rstage_seconds\x18\x1b \x03(\x01R\fstageSeconds\"\xb7\n" +
+	"\rstage_seconds\x18\x1b \x03(\x01R\fstageSeconds\x12\x12\n" +
+	"\x04host\x18\x1c \x01(\tR\x04host\x12\x12\n" +
+	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xb7\n" +
 	"\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
@@ -5442,7 +5477,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\tSplitInfo\x12\x14\n" +
 	"\x05split\x18\x01 \x01(\tR\x05split\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x1c\n" +
-	"\tpositives\x18\x03 \x01(\x01R\tpositives\"\xe6\x03\n" +
+	"\tpositives\x18\x03 \x01(\x01R\tpositives\"\x8e\x04\n" +
 	"\n" +
 	"NodeReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
@@ -5459,7 +5494,9 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06groups\x18\b \x03(\v2\x16.fathom.v1.GroupReportR\x06groups\x12/\n" +
 	"\x06worker\x18\t \x01(\v2\x17.fathom.v1.WorkerReportR\x06worker\x122\n" +
 	"\x15certificate_ends_unix\x18\x17 \x01(\x03R\x13certificateEndsUnix\x12\x14\n" +
-	"\x05build\x18\x18 \x01(\tR\x05build\"\xda\x04\n" +
+	"\x05build\x18\x18 \x01(\tR\x05build\x12\x12\n" +
+	"\x04host\x18\x19 \x01(\tR\x04host\x12\x12\n" +
+	"\x04zone\x18\x1a \x01(\tR\x04zone\"\xda\x04\n" +
 	"\vGroupReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
