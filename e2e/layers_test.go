@@ -214,6 +214,7 @@ var owners = map[string][]string{
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"},         // of its test
 	"github.com/go-json-experiment/json":     {"cmd/internal/serve"}, // until it is encoding/json/v2
 	"golang.org/x/text":                      {"worker/dataset", "worker/dataset/internal/place"},
+	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},
 	"golang.org/x/net":                       {"cmd/internal/bench"}, // frames of HTTP/2
 	"google.golang.org/protobuf":             {"cmd/internal/bench", "proto", "ps", "ps/frame", "coordinator", "coordinator/client", "worker", "cmd/internal/serve", "cmd/internal/tensorboard", "cmd/internal/train", "compute/graph", "compute/graph/graphtest"},
 	"github.com/google/go-containerregistry": {"deploy/image"},
