@@ -15,12 +15,15 @@ func beatsOf(heartbeat time.Duration) time.Duration { return heartbeat / 5 }
 
 // AppendEntries sends a message that is not in a pipeline.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) error {
-	if q.PrevLogEntry == 0 && len(q.Entries) == 0 && q.LeaderCommitIndex == 0 {
+	isHeartbeat := q.PrevLogEntry == 0 && len(q.Entries) == 0 && q.LeaderCommitIndex == 0
+	if isHeartbeat {
 		t.awaitBeat()
-		return t.carrier.AppendEntries(id, target, q, a)
+	}
+	if t.deposed(q.Term) {
+		return errDeposed
 	}
 	err := t.carrier.AppendEntries(id, target, q, a)
-	if err == nil && a.Success {
+	if err == nil && a.Success && !isHeartbeat {
 		t.mu.Lock()
 		t.told[id] = behind(q)
 		t.mu.Unlock()

@@ -142,21 +142,20 @@ func heartbeat(q *raft.InstallSnapshotRequest) *raft.AppendEntriesRequest {
 // trim takes from a message the entries that the replica has in a snapshot.
 // They are committed, so every later leader has the same; raft is asked to
 // append what comes after them, without a look at the entry before.
+//
+// It also lowers the commit index to the last entry that the message vouches for.
+// Raft would commit up to the end of the replica's log, whose rest may be stale.
 func (b *inbound) trim(q *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	last := b.held.snapshotHeld()
-	if q.PrevLogEntry == 0 && len(q.Entries) == 0 || q.PrevLogEntry > last || last == 0 {
-		return q
-	}
 	short := *q
+	short.LeaderCommitIndex = min(q.LeaderCommitIndex, max(last, q.PrevLogEntry+uint64(len(q.Entries))))
+	if q.PrevLogEntry > last {
+		return &short
+	}
 	short.PrevLogEntry, short.PrevLogTerm = 0, 0
 	for len(short.Entries) > 0 && short.Entries[0].Index <= last {
 		short.Entries = short.Entries[1:]
 	}
-	// Raft would take the rest of the replica's log for committed.
-	if n := len(short.Entries); n > 0 {
-		last = short.Entries[n-1].Index
-	}
-	short.LeaderCommitIndex = min(short.LeaderCommitIndex, last)
 	return &short
 }
 

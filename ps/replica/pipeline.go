@@ -79,7 +79,7 @@ func (p *pipeline) rouse() {
 func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	last := <-p.turn
 	defer func() { p.turn <- last }()
-	future, err := p.AppendPipeline.AppendEntries(q, a)
+	future, err := p.send(q, a)
 	if err != nil {
 		return nil, err
 	}
@@ -89,6 +89,14 @@ func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, a *raft.AppendEnt
 	last = behind(q)
 	p.rouse() // something may have been committed while it was written
 	return future, nil
+}
+
+// send passes a message on unless its term is over. The caller has the turn.
+func (p *pipeline) send(q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if p.transport.deposed(q.Term) {
+		return nil, errDeposed
+	}
+	return p.AppendPipeline.AppendEntries(q, a)
 }
 
 // behind returns a message as it would be repeated once it is answered, without entries.
@@ -116,8 +124,8 @@ func (p *pipeline) tell() {
 			q := *last
 			q.LeaderCommitIndex, last.LeaderCommitIndex = at, at
 			p.own.Store(&q, nil)
-			// Raft finds a connection that broke with its next message.
-			_, _ = p.AppendPipeline.AppendEntries(&q, new(raft.AppendEntriesResponse))
+			// Raft learns of a broken connection or a newer term with its next message.
+			_, _ = p.send(&q, new(raft.AppendEntriesResponse))
 		}
 		p.turn <- last
 	}

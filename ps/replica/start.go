@@ -55,7 +55,7 @@ func (g *Group) start(d Disk, trans *transport) (err error) {
 	if err != nil {
 		return err
 	}
-	trans.held, trans.beat = g, beatsOf(g.cfg.Heartbeat)
+	trans.held, trans.term, trans.beat = g, g.term, beatsOf(g.cfg.Heartbeat)
 	if trans.layer != nil {
 		trans.log, g.pushes.log = logs, logs
 		g.state.OnDone(logs.onDone)

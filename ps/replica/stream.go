@@ -230,15 +230,16 @@ type carrier interface {
 }
 
 // transport is raft's transport with remedies for what raft does wrong around
-// it: see inbound, pipeline and SetHeartbeatHandler.
+// it: see inbound, pipeline, deposed and SetHeartbeatHandler.
 type transport struct {
 	carrier
 	// layer and peers are for streams of entries; nil: there are none.
 	layer *layer
 	peers raft.ServerAddressProvider
-	// held, log, onStart and beat are set before raft is started.
+	// held, term, log, onStart and beat are set before raft is started.
 	held    held
-	log     *recent // nil where layer is
+	term    func() uint64 // the current one of raft
+	log     *recent       // nil where layer is
 	onStart func()
 	beat    time.Duration // between two heartbeats
 	// inbound is nil before raft is started.
@@ -256,7 +257,8 @@ type transport struct {
 }
 
 func newTransport(c carrier) *transport {
-	return &transport{carrier: c, closed: make(chan struct{}), open: map[*pipeline]struct{}{}, told: map[raft.ServerID]*raft.AppendEntriesRequest{}}
+	return &transport{carrier: c, term: func() uint64 { return 0 }, closed: make(chan struct{}),
+		open: map[*pipeline]struct{}{}, told: map[raft.ServerID]*raft.AppendEntriesRequest{}}
 }
 
 // Consumer returns what peers send. Raft calls it once, when it is created.

@@ -53,7 +53,7 @@ func (p *stuckPipeline) decode() {
 func TestBrokenPipelineDoesNotHoldUpItsSender(t *testing.T) {
 	inner := &stuckPipeline{taken: make(chan raft.AppendFuture), done: make(chan raft.AppendFuture), closed: make(chan struct{})}
 	go inner.decode()
-	p := &pipeline{AppendPipeline: inner, transport: &transport{open: map[*pipeline]struct{}{}},
+	p := &pipeline{AppendPipeline: inner, transport: newTransport(nil),
 		answers: make(chan raft.AppendFuture, answersMax), turn: make(chan *raft.AppendEntriesRequest, 1), closed: make(chan struct{})}
 	p.turn <- nil
 	go p.forward()
