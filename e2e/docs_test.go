@@ -24,7 +24,7 @@ var faults = map[string]struct {
 	"T": {"clocks", 5},
 	"R": {"memory, files and processors", 12},
 	"P": {"data", 21},
-	"E": {"the coordinators' store", 10},
+	"E": {"the coordinators' store", 12},
 	"U": {"Kubernetes", 5},
 	"H": {"hostile peers", 16},
 }

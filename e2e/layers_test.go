@@ -216,7 +216,7 @@ var owners = map[string][]string{
 	"golang.org/x/text":                      {"worker/dataset", "worker/dataset/internal/place"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},
 	"golang.org/x/net":                       {"cmd/internal/bench"}, // frames of HTTP/2
-	"google.golang.org/protobuf":             {"cmd/internal/bench", "proto", "ps", "ps/frame", "coordinator", "coordinator/client", "worker", "cmd/internal/serve", "cmd/internal/tensorboard", "cmd/internal/train", "compute/graph", "compute/graph/graphtest"},
+	"google.golang.org/protobuf":             {"cmd/internal/bench", "proto", "ps", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/serve", "cmd/internal/tensorboard", "cmd/internal/train", "compute/graph", "compute/graph/graphtest"},
 	"github.com/google/go-containerregistry": {"deploy/image"},
 	"sigs.k8s.io/yaml":                       {"deploy/manifest", "deploy/launch"},
 	"k8s.io/apimachinery":                    {"deploy/scale", "deploy/launch", "deploy/launch/launchtest"},

@@ -23,6 +23,10 @@ func (a *app) newEtcd() *cobra.Command {
 		Long: `Run an etcd server, the store of the coordinators: a single one for a local
 cluster, or with --initial-cluster one of several members.
 
+A new cluster forms when all of its members have started. A member that has lost
+its data joins again by itself: start it with the same flags and an empty data
+directory. That needs a majority of members that still have their data.
+
 An existing etcd can be used instead: give its client URLs to
 fathom coordinator --etcd.`,
 		Args: cobra.NoArgs,
@@ -32,7 +36,7 @@ fathom coordinator --etcd.`,
 				if p.Identity != nil {
 					cfg.CredentialsDir = p.Identity.Dir()
 				}
-				e, err := store.StartEmbedded(cfg)
+				e, err := store.StartEmbeddedContext(cmd.Context(), cfg)
 				if err != nil {
 					return nil, nil, err
 				}
@@ -46,7 +50,7 @@ fathom coordinator --etcd.`,
 	cmd.Flags().StringVar(&cfg.PeerURL, "peer-url", "https://127.0.0.1:2380", "URL to serve peers on")
 	cmd.Flags().StringVar(&cfg.AdvertiseClientURL, "advertise-client-url", "", "URL announced to clients (default the one served on)")
 	cmd.Flags().StringVar(&cfg.AdvertisePeerURL, "advertise-peer-url", "", "URL announced to peers (default the one served on)")
-	cmd.Flags().StringVar(&cfg.InitialCluster, "initial-cluster", "", "all members of a new cluster, as NAME=PEERURL,... (default this one alone)")
+	cmd.Flags().StringVar(&cfg.InitialCluster, "initial-cluster", "", "all members of the cluster, as NAME=PEERURL,... (default this one alone)")
 	mustRequire(cmd, "data-dir")
 	return cmd
 }

@@ -49,7 +49,7 @@ type EmbeddedConfig struct {
 	// AdvertiseClientURL and AdvertisePeerURL are told to others; default: the
 	// ones above.
 	AdvertiseClientURL, AdvertisePeerURL string
-	// InitialCluster lists all members of a cluster that is formed, as
+	// InitialCluster lists all members of the cluster, as
 	// NAME=PEERURL,...; default: this one alone.
 	InitialCluster string
 	// CredentialsDir holds the server's certificate, key and authorities
@@ -58,7 +58,7 @@ type EmbeddedConfig struct {
 	CredentialsDir string
 	// LogFile receives the server's own log; empty: errors only, on stderr.
 	LogFile string
-	// Logger is told what is done for the server's upkeep; nil: nobody.
+	// Logger is told what the server waits for, and what is done for its upkeep; nil: nobody.
 	Logger *slog.Logger
 
 	quota int64 // of the data; 0: embeddedQuotaBytes
@@ -78,8 +78,17 @@ type Embedded struct {
 	server *embed.Etcd
 }
 
-// StartEmbedded starts an etcd server and waits until it serves.
+// StartEmbedded starts an etcd server and waits until it serves, for a minute at most.
 func StartEmbedded(cfg EmbeddedConfig) (*Embedded, error) {
+	ctx, cancel := context.WithTimeoutCause(context.Background(), embeddedStartTimeout, fmt.Errorf("not ready after %s", embeddedStartTimeout))
+	defer cancel()
+	return StartEmbeddedContext(ctx, cfg)
+}
+
+// StartEmbeddedContext starts an etcd server and waits until it serves or ctx ends. A member
+// of a cluster waits for the others, and logs why. If its data directory is empty and its
+// cluster exists, it replaces its former self; see join.
+func StartEmbeddedContext(ctx context.Context, cfg EmbeddedConfig) (*Embedded, error) {
 	c, err := embeddedConfig(cfg)
 	if err != nil {
 		return nil, err
@@ -88,43 +97,58 @@ func StartEmbedded(cfg EmbeddedConfig) (*Embedded, error) {
 	if err != nil {
 		return nil, err
 	}
-	server, err := start(c)
+	log := cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	server, err := start(ctx, c, log)
 	if err != nil {
 		return nil, err
 	}
-	e := &Embedded{config: c, level: level, log: cfg.Logger, failed: make(chan error, 1), server: server,
+	e := &Embedded{config: c, level: level, log: log, failed: make(chan error, 1), server: server,
 		url: c.ListenClientUrls[0].Scheme + "://" + server.Clients[0].Addr().String()}
-	if e.log == nil {
-		e.log = slog.New(slog.DiscardHandler)
-	}
 	// Started again, it listens where it is known to be.
 	c.ListenClientUrls[0].Host, c.ListenPeerUrls[0].Host = server.Clients[0].Addr().String(), server.Peers[0].Addr().String()
-	ctx, cancel := context.WithCancel(context.Background())
-	e.cancel = cancel
+	ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	e.tended.Go(func() { e.tend(ctx) })
 	return e, nil
 }
 
-// start opens the data and waits until the server serves.
-func start(c *embed.Config) (*embed.Etcd, error) {
+// errStopped is that of a server that ended without being told to.
+var errStopped = errors.New("it stopped by itself; if its cluster has removed this member, start it with an empty data directory, and it joins again")
+
+// start opens the data and waits until the server serves and votes.
+func start(ctx context.Context, c *embed.Config, log *slog.Logger) (*embed.Etcd, error) {
+	if err := join(ctx, c, log); err != nil {
+		return nil, fmt.Errorf("start etcd in %s: %w", c.Dir, err)
+	}
 	server, err := embed.StartEtcd(c)
 	if err != nil {
 		return nil, fmt.Errorf("start etcd in %s: %w", c.Dir, err)
 	}
-	late, soon := time.After(embeddedStartTimeout), time.Tick(5*time.Millisecond)
+	late, often, soon := time.Tick(remindEvery), time.Tick(joinPause), time.Tick(5*time.Millisecond)
 	for err == nil {
 		select {
 		case <-server.Server.ReadyNotify():
-			return server, nil
+			if err = promote(ctx, server.Server, log); err == nil {
+				return server, nil
+			}
 		case <-soon:
 			err = electAlone(server)
+		case <-often:
+			err = nudge(ctx, server.Server)
 		case err = <-server.Err():
 		case <-server.Server.StopNotify():
-			err = errors.New("it stopped by itself")
+			err = errStopped
 		case <-late:
-			err = fmt.Errorf("not ready after %s", embeddedStartTimeout)
+			log.Warn("this etcd member waits for a majority of its cluster; if most members have lost their data, " + majorityLost)
+		case <-ctx.Done():
+			err = context.Cause(ctx)
 		}
 	}
+	select {
+	case <-server.Server.StoppingNotify():
+		err = errStopped // its listeners report this, too, but without a reason
+	default:
+	}
+	server.Server.HardStop() // Close alone would wait for the server to become ready
 	server.Close()
 	return nil, fmt.Errorf("start etcd in %s: %w", c.Dir, err)
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,7 +20,7 @@ func TestMemberAloneElectsItself(t *testing.T) {
 		if _, err := embeddedLog(c, file); err != nil {
 			t.Fatal(err)
 		}
-		server, err := start(c)
+		server, err := start(testContext(t), c, slog.Default())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -49,7 +49,7 @@ func (e *Embedded) tend(ctx context.Context) {
 			e.log.Error("etcd's data cannot be compacted", "error", err, "again_in", upkeepPause)
 			u.next = time.Now().Add(upkeepPause)
 		}
-		if err := e.takeUp(&u, time.Now()); err != nil {
+		if err := e.takeUp(ctx, &u, time.Now()); err != nil {
 			e.failed <- err
 			return
 		}
@@ -58,6 +58,9 @@ func (e *Embedded) tend(ctx context.Context) {
 			return
 		case err := <-e.server.Err():
 			e.failed <- err
+			return
+		case <-e.server.Server.StopNotify():
+			e.failed <- errStopped
 			return
 		case <-look.C:
 		}
@@ -123,7 +126,7 @@ func (e *Embedded) readAuthorities() []byte {
 // takeUp starts the server again when the file of authorities has changed: etcd reads
 // certificates at every handshake, and authorities only once. The members of a cluster
 // do it one after the other.
-func (e *Embedded) takeUp(u *upkeep, now time.Time) error {
+func (e *Embedded) takeUp(ctx context.Context, u *upkeep, now time.Time) error {
 	found := e.readAuthorities()
 	if found == nil || bytes.Equal(found, u.authorities) {
 		u.others = nil
@@ -140,7 +143,7 @@ func (e *Embedded) takeUp(u *upkeep, now time.Time) error {
 	}
 	e.log.Info("etcd starts again, for its new authorities")
 	e.stop()
-	server, err := start(e.config)
+	server, err := start(ctx, e.config, e.log)
 	if err != nil {
 		return err
 	}

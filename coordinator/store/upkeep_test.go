@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -105,7 +106,7 @@ func TestFullServerRecovers(t *testing.T) {
 	if _, err := embeddedLog(full, cfg.LogFile); err != nil {
 		t.Fatal(err)
 	}
-	server, err := start(full) // without upkeep
+	server, err := start(testContext(t), full, slog.Default()) // without upkeep
 	if err != nil {
 		t.Fatal(err)
 	}

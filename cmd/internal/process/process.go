@@ -104,6 +104,10 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 		}
 	}()
 	c, facts, err := build(&Process{Log: log, Registry: e.registry, MetricsAddress: e.address(), Identity: self, Tracer: tracer, endpoint: e})
+	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
+		log.Info("stopped before it was ready")
+		return nil
+	}
 	if err != nil {
 		return failed(err)
 	}
