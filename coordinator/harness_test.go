@@ -35,6 +35,7 @@ type cluster struct {
 	memory *store.Memory
 	log    *slog.Logger
 	model  simModel
+	hosts  map[string]string // of servers; set before they start
 
 	mu        sync.Mutex
 	listeners map[string]*bufconn.Listener
@@ -306,7 +307,7 @@ func (c *cluster) server(name string, alter func(*proto.GroupReport), coordinato
 	var n *simNode
 	seen := simCheckpoints{}
 	report := func(r *proto.NodeReport) {
-		r.Pool = poolOf(name)
+		r.Pool, r.Host = poolOf(name), c.hosts[name]
 		for _, g := range n.order.GetGroups() {
 			schema := schemaIn(g)
 			c.model.begin(schema.Run, schema.Lanes, g.GetRestore())

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/store"
@@ -41,6 +42,7 @@ type leader struct {
 	log     *slog.Logger
 	metrics *metrics
 	elected time.Time
+	zones   *atomic.Pointer[map[string]string] // see Service.SetZones
 	// replaceAfter is how long a server may be gone before others take over its
 	// replicas.
 	replaceAfter time.Duration
@@ -82,7 +84,7 @@ type write struct {
 // newLeader reads the stored state.
 func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leader, error) {
 	l := &leader{
-		keys: s.keys, rights: rights, self: s.self, log: s.log, metrics: s.metrics, elected: time.Now(),
+		keys: s.keys, rights: rights, self: s.self, log: s.log, metrics: s.metrics, elected: time.Now(), zones: &s.zones,
 		wake: make(chan struct{}, 1), done: make(chan struct{}), failed: make(chan error, 1), moved: make(chan struct{}),
 		nodes: make(map[string]*node), revision: uint64(rights.Term()) << revisionBits,
 	}

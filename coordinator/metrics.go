@@ -6,8 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics of one coordinator; those of jobs and nodes are zero while another
-// one leads.
+// metrics of one coordinator; those of jobs and nodes exist only while it leads. That is why
+// some are vectors without labels: a plain gauge cannot be taken away.
 type metrics struct {
 	leads            prometheus.Gauge
 	nodes            *prometheus.GaugeVec
@@ -17,9 +17,10 @@ type metrics struct {
 	overtaken        prometheus.Counter
 	phaseChanges     *prometheus.CounterVec
 	writeSeconds     prometheus.Histogram
-	step             prometheus.Gauge
-	samplesPerSecond prometheus.Gauge
-	loss             prometheus.Gauge
+	step             *prometheus.GaugeVec
+	samplesPerSecond *prometheus.GaugeVec
+	loss             *prometheus.GaugeVec
+	concentrated     *prometheus.GaugeVec
 	scores           *prometheus.GaugeVec
 
 	checkpoints       *prometheus.CounterVec
@@ -27,15 +28,15 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	gauge := func(name, help string) prometheus.Gauge {
-		return prometheus.NewGauge(prometheus.GaugeOpts{Name: "fathom_coordinator_" + name, Help: help})
+	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_coordinator_" + name, Help: help}, labels)
 	}
 	counter := func(name, help string) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: "fathom_coordinator_" + name, Help: help})
 	}
 	m := &metrics{
-		leads:         gauge("leader", "1 while this coordinator leads."),
-		nodes:         prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_coordinator_nodes", Help: "Living members."}, []string{"role"}),
+		leads:         prometheus.NewGauge(prometheus.GaugeOpts{Name: "fathom_coordinator_leader", Help: "1 while this coordinator leads."}),
+		nodes:         gauge("nodes", "Living members.", "role"),
 		reports:       prometheus.NewCounterVec(prometheus.CounterOpts{Name: "fathom_coordinator_reports_total", Help: "Reports of members."}, []string{"role"}),
 		orders:        counter("orders_total", "Orders whose content was new."),
 		reassignments: counter("reassignments_total", "Times lanes or blocks moved between workers."),
@@ -46,7 +47,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		step:             gauge("job_step", "Last global step applied by every shard of the active job."),
 		samplesPerSecond: gauge("job_samples_per_second", "Training speed of the active job."),
 		loss:             gauge("job_loss", "Mean training loss of the last steps of the active job."),
-		scores:           prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_coordinator_job_score", Help: "Newest scores of the active job."}, []string{"split", "score"}),
+		scores:           gauge("job_score", "Newest scores of the active job.", "split", "score"),
+		concentrated:     gauge("job_concentrated_shards", "Replicated shards of the active job that have most of their replicas on one host, or in one of several zones.", "domain"),
 		checkpoints:      prometheus.NewCounterVec(prometheus.CounterOpts{Name: "fathom_coordinator_checkpoints_total", Help: "Checkpoints by outcome."}, []string{"outcome"}),
 		checkpointSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "fathom_coordinator_checkpoint_seconds",
 			Help: "Time from the order to the manifest.", Buckets: prometheus.ExponentialBuckets(0.1, 2, 15)}),
@@ -55,9 +57,17 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		m.checkpoints.WithLabelValues(outcome)
 	}
 	if reg != nil {
-		reg.MustRegister(m.leads, m.nodes, m.reports, m.orders, m.reassignments, m.overtaken, m.phaseChanges, m.writeSeconds, m.step, m.samplesPerSecond, m.loss, m.scores, m.checkpoints, m.checkpointSeconds)
+		reg.MustRegister(m.leads, m.nodes, m.reports, m.orders, m.reassignments, m.overtaken, m.phaseChanges, m.writeSeconds, m.step, m.samplesPerSecond, m.loss, m.scores, m.concentrated, m.checkpoints, m.checkpointSeconds)
 	}
 	return m
+}
+
+// stepDown drops what only a leader knows, so that no old value stands beside the next leader's.
+func (m *metrics) stepDown() {
+	for _, g := range []*prometheus.GaugeVec{m.nodes, m.step, m.samplesPerSecond, m.loss, m.scores, m.concentrated} {
+		g.Reset()
+	}
+	m.leads.Set(0)
 }
 
 // observe brings the gauges and the run's progress up to date.
@@ -69,18 +79,24 @@ func (l *leader) observe(now time.Time) {
 	if r == nil || len(r.position.status.GetScores()) == 0 {
 		l.metrics.scores.Reset()
 	}
+	var hosts, zones []string
+	if r != nil {
+		hosts, zones = l.concentrated(r)
+	}
+	l.metrics.concentrated.WithLabelValues("host").Set(float64(len(hosts)))
+	l.metrics.concentrated.WithLabelValues("zone").Set(float64(len(zones)))
 	if r == nil {
-		l.metrics.step.Set(0)
-		l.metrics.samplesPerSecond.Set(0)
-		l.metrics.loss.Set(0)
+		l.metrics.step.WithLabelValues().Set(0)
+		l.metrics.samplesPerSecond.WithLabelValues().Set(0)
+		l.metrics.loss.WithLabelValues().Set(0)
 		return
 	}
 	if r.located() && !l.settling(r, now) { // the first point must be where the shards were
 		r.progress.noteSamples(now, r.samples(r.step()))
 	}
-	l.metrics.step.Set(float64(r.step()))
-	l.metrics.samplesPerSecond.Set(r.progress.rate(now))
-	l.metrics.loss.Set(r.progress.last)
+	l.metrics.step.WithLabelValues().Set(float64(r.step()))
+	l.metrics.samplesPerSecond.WithLabelValues().Set(r.progress.rate(now))
+	l.metrics.loss.WithLabelValues().Set(r.progress.last)
 	scores := r.position.status.GetScores()
 	for _, s := range scores[max(0, len(scores)-3):] { // of every split the last one is among them
 		l.metrics.scores.WithLabelValues(s.GetSplit(), "logloss").Set(s.GetLogLoss())

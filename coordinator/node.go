@@ -90,6 +90,8 @@ func checkReport(r *proto.NodeReport) error {
 		return fmt.Errorf("parameter server %s reports no address", r.GetNode())
 	case len(r.GetPool()) > poolNameMax:
 		return fmt.Errorf("parameter server %s is of a pool whose name has %d bytes, want at most %d", r.GetNode(), len(r.GetPool()), poolNameMax)
+	case max(len(r.GetHost()), len(r.GetZone())) > nodeNameMax:
+		return fmt.Errorf("parameter server %s reports a host or a zone whose name has more than %d bytes", r.GetNode(), nodeNameMax)
 	}
 	return nil
 }

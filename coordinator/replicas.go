@@ -185,7 +185,7 @@ func (l *leader) placementNodes(r *run, now time.Time) []placement.Node {
 		}
 		alive := n.alive(now)
 		limit := n.report.GetMemoryLimit()
-		nodes[n.name] = placement.Node{Name: n.name, Pool: n.report.GetPool(), Usable: alive && !l.draining[n.name],
+		nodes[n.name] = placement.Node{Name: n.name, Pool: n.report.GetPool(), Domain: l.domainOf(n), Usable: alive && !l.draining[n.name],
 			// Another shard, and the room for its snapshot.
 			Full:     limit > 0 && n.report.GetMemoryBytes()+2*largest > limit,
 			Draining: alive && l.draining[n.name], Gone: !alive && n.dead && now.Sub(n.deadSince) > l.replaceAfter}

@@ -89,6 +89,8 @@ type Service struct {
 	receivers sync.WaitGroup
 	// led is the state while this coordinator leads, else nil.
 	led atomic.Pointer[leader]
+	// zones are those of hosts; see SetZones.
+	zones atomic.Pointer[map[string]string]
 
 	// mu guards the cached leader, and why this coordinator could not lead when it last
 	// tried; nil: it waits or leads.
@@ -214,7 +216,7 @@ func (s *Service) campaign(ctx context.Context) {
 	}
 	err = l.lead(ctx)
 	s.led.Store(nil)
-	s.metrics.leads.Set(0)
+	s.metrics.stepDown()
 	if ctx.Err() == nil {
 		s.log.Warn("coordinator no longer leads", "node", s.self.Node, "error", err)
 	}

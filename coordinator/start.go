@@ -68,12 +68,12 @@ func (l *leader) placeShards(r *run, now time.Time) *write {
 	if len(names) < cluster.PS {
 		return nil
 	}
-	pools := map[string][]string{}
+	pools, domains := map[string][]string{}, map[string]placement.Domain{}
 	for _, name := range names {
 		pool := l.nodes[name].report.GetPool()
-		pools[pool] = append(pools[pool], name)
+		pools[pool], domains[name] = append(pools[pool], name), l.domainOf(l.nodes[name])
 	}
-	placed, err := placement.Place(pools, cluster.Shards, cluster.Replicas)
+	placed, err := placement.PlaceOver(pools, domains, cluster.Shards, cluster.Replicas)
 	if err != nil {
 		r.fail(true, "%v", err)
 		return nil

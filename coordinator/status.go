@@ -110,7 +110,7 @@ func (l *leader) detail(e *entry, now time.Time) string {
 		return "waits to be started"
 	}
 	does := l.does(r, now)
-	return does + r.checkpoints.writes() + l.reasons(r, does, now)
+	return does + r.checkpoints.writes() + l.reasons(r, does, now) + l.domainWarning(r)
 }
 
 // does is what a run does, or what it waits for.
@@ -268,7 +268,8 @@ func (l *leader) nodeStatuses(now time.Time) []*proto.NodeStatus {
 			MemoryBytes: n.report.GetMemoryBytes(), MemoryLimit: n.report.GetMemoryLimit(),
 			CertificateEndsUnix: n.report.GetCertificateEndsUnix(), StageSeconds: n.report.GetWorker().GetStageSeconds()}
 		if n.role == rolePS {
-			s.Draining = l.draining[n.name]
+			d := l.domainOf(n)
+			s.Host, s.Zone, s.Draining = d.Host, d.Zone, l.draining[n.name]
 			s.Replicas, s.Leaders = l.holds(n.name, now)
 		}
 		all = append(all, s)

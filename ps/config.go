@@ -37,6 +37,9 @@ type Config struct {
 	// Pool is of which servers a shard's replicas are kept together (default the
 	// pool without a name).
 	Pool string
+	// Host and Zone are the machine of the server and the zone of that machine. The replicas
+	// of a shard are spread over zones, then hosts. Empty: not known.
+	Host, Zone string
 	// MetricsAddress is reported to the coordinator, not listened on.
 	MetricsAddress string
 	// Logger gets what matters; default: nothing is logged.
@@ -104,6 +107,9 @@ func setDefault[T comparable](field *T, value T) {
 	}
 }
 
+// domainBytesMax is the longest name of a host or a zone that coordinators accept.
+const domainBytesMax = 253
+
 // Validate reports all faults of the configuration.
 func (c Config) Validate() error {
 	var errs []error
@@ -120,6 +126,9 @@ func (c Config) Validate() error {
 		if _, _, err := net.SplitHostPort(c.Advertise); err != nil {
 			errs = append(errs, fmt.Errorf("advertised address: %w", err))
 		}
+	}
+	if max(len(c.Host), len(c.Zone)) > domainBytesMax {
+		errs = append(errs, fmt.Errorf("the name of a host or a zone has at most %d bytes", domainBytesMax))
 	}
 	if len(c.Coordinators) == 0 {
 		errs = append(errs, errors.New("no coordinator is named"))

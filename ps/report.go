@@ -23,7 +23,7 @@ func (s *Server) report() *proto.NodeReport {
 	obeyed := s.obeyed
 	s.mu.Unlock()
 	r := &proto.NodeReport{
-		Node: s.cfg.Node, Role: role, Address: s.cfg.Advertise, Pool: s.cfg.Pool, MetricsAddress: s.cfg.MetricsAddress,
+		Node: s.cfg.Node, Role: role, Address: s.cfg.Advertise, Pool: s.cfg.Pool, Host: s.cfg.Host, Zone: s.cfg.Zone, MetricsAddress: s.cfg.MetricsAddress,
 		Incarnation: s.incarnation, CpuSeconds: client.CPUSeconds(), OrderRevision: obeyed,
 		CertificateEndsUnix: s.cfg.Identity.Ends(), Build: client.Build(),
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -31,11 +32,7 @@ func (a *app) newNodes() *cobra.Command {
 					}
 					return writeJSON(a.out, all)
 				}
-				rows := [][]string{{"node", "role", "pool", "alive", "replicas", "leads", "memory", "address", "metrics", "cpu"}}
-				for _, n := range nodes {
-					rows = append(rows, []string{n.GetNode(), n.GetRole(), dash(n.GetPool()), aliveOf(n), replicasOf(n, n.GetReplicas()), replicasOf(n, n.GetLeaders()), memoryOf(n), dash(n.GetAddress()), dash(n.GetMetricsAddress()), show.Seconds(n.GetCpuSeconds())})
-				}
-				for _, l := range append(show.Columns("llllrrrllr", rows), expiryOfNodes(nodes, a.now())...) {
+				for _, l := range append(nodeLines(nodes), expiryOfNodes(nodes, a.now())...) {
 					fmt.Fprintln(a.out, text.Line(l))
 				}
 				return nil
@@ -44,6 +41,23 @@ func (a *app) newNodes() *cobra.Command {
 	}
 	f.add(cmd)
 	return cmd
+}
+
+// nodeLines is the table of nodes. It has columns for host and zone when any is known.
+func nodeLines(nodes []*proto.NodeStatus) []string {
+	rows := [][]string{{"node", "role", "pool", "alive", "replicas", "leads", "memory", "address", "metrics", "cpu", "host", "zone"}}
+	align := "llllrrrllr"
+	for _, n := range nodes {
+		rows = append(rows, []string{n.GetNode(), n.GetRole(), dash(n.GetPool()), aliveOf(n), replicasOf(n, n.GetReplicas()), replicasOf(n, n.GetLeaders()),
+			memoryOf(n), dash(n.GetAddress()), dash(n.GetMetricsAddress()), show.Seconds(n.GetCpuSeconds()), dash(n.GetHost()), dash(n.GetZone())})
+	}
+	if slices.ContainsFunc(nodes, func(n *proto.NodeStatus) bool { return n.GetHost()+n.GetZone() != "" }) {
+		align += "ll"
+	}
+	for i := range rows {
+		rows[i] = rows[i][:len(align)]
+	}
+	return show.Columns(align, rows)
 }
 
 // nodeJSON is one node for programs.
@@ -61,11 +75,13 @@ type nodeJSON struct {
 	Leaders     uint32 `json:"leaders,omitempty"`
 	MemoryBytes uint64 `json:"memory_bytes,omitempty"`
 	MemoryLimit uint64 `json:"memory_limit,omitempty"`
+	Host        string `json:"host,omitempty"`
+	Zone        string `json:"zone,omitempty"`
 }
 
 func toNodeJSON(n *proto.NodeStatus) nodeJSON {
 	return nodeJSON{n.GetNode(), n.GetRole(), n.GetAddress(), n.GetMetricsAddress(), n.GetAlive(), show.Finite(n.GetCpuSeconds()),
-		n.GetPool(), n.GetDraining(), n.GetReplicas(), n.GetLeaders(), n.GetMemoryBytes(), n.GetMemoryLimit()}
+		n.GetPool(), n.GetDraining(), n.GetReplicas(), n.GetLeaders(), n.GetMemoryBytes(), n.GetMemoryLimit(), n.GetHost(), n.GetZone()}
 }
 
 func aliveOf(n *proto.NodeStatus) string {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"github.com/fathom-train/fathom/proto"
 	"io"
 	"math/rand/v2"
 	"net/http"
@@ -111,5 +112,21 @@ func TestEtcdServes(t *testing.T) {
 	defer reply.Body.Close()
 	if got, err := io.ReadAll(reply.Body); err != nil || !strings.Contains(string(got), "true") {
 		t.Errorf("health %s, %v", got, err)
+	}
+}
+
+func TestNodesShowsHostsAndZonesWhenAnyIsKnown(t *testing.T) {
+	t.Parallel()
+	f := &fakeControl{nodes: []*proto.NodeStatus{{Node: "ps-0", Role: "ps"}}}
+	args := []string{"nodes", "--coordinator", "127.0.0.1:1", "--insecure"}
+	if _, out, _ := command(t, f, args...); strings.Contains(out, "host") {
+		t.Errorf("no host is known:\n%s", out)
+	}
+	f.nodes = append(f.nodes, &proto.NodeStatus{Node: "ps-1", Role: "ps", Host: "n1", Zone: "west"})
+	if _, out, _ := command(t, f, args...); !strings.Contains(out, "host  zone\n") || !strings.Contains(out, "n1    west\n") {
+		t.Errorf("a host is known:\n%s", out)
+	}
+	if _, out, _ := command(t, f, append(args, "-o", "json")...); !strings.Contains(out, `"host": "n1"`) || !strings.Contains(out, `"zone": "west"`) {
+		t.Errorf("as JSON:\n%s", out)
 	}
 }

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -19,6 +20,8 @@ type Node struct {
 	Gone bool
 	// Draining nodes give their replicas away while they serve them.
 	Draining bool
+	// Domain is its host and zone, over which the replicas of a shard are spread.
+	Domain Domain
 }
 
 // Replica is one that the plan wants: a voter, or one that is to become one.
@@ -48,6 +51,7 @@ const (
 	Gone    Reason = "its server is gone"
 	Drain   Reason = "its server is drained"
 	Stray   Reason = "the shard belongs to another pool"
+	Crowded Reason = "it shares a host or a zone with another replica"
 	Balance Reason = "another server has fewer"
 )
 
@@ -62,7 +66,7 @@ type Move struct {
 // InService reports whether what moves goes on serving until it has been
 // replaced.
 func (m Move) InService() bool {
-	return m.Reason == Drain || m.Reason == Stray || m.Reason == Balance
+	return m.Reason == Drain || m.Reason == Stray || m.Reason == Crowded || m.Reason == Balance
 }
 
 // movesMax bounds the shards that change at the same time: every move copies a
@@ -72,10 +76,10 @@ const movesMax = 2
 // Next returns the most urgent move that may begin now, if any. A shard makes
 // one move at a time, and none without a leader; a node never gets a second
 // replica of a shard. A shard stays in its pool, and leaves it for another when
-// too many nodes of it are drained. Balancing waits until nothing else is left
-// to do, and moves one replica only between nodes of a pool whose loads differ by
-// two or more: a balanced cluster stays as it is. The answer depends only on the
-// arguments.
+// too many nodes of it are drained. Within its pool it is spread over zones, then
+// hosts. Balancing waits until nothing else is left to do, never worsens that spread,
+// and moves one replica only between nodes of a pool whose loads differ by two or
+// more: a balanced cluster stays as it is. The answer depends only on the arguments.
 func Next(nodes []Node, shards []Shard) (Move, bool) {
 	p := newPlanner(nodes, shards)
 	for _, reason := range []Reason{Lost, Gone, Drain, Stray} {
@@ -91,14 +95,19 @@ func Next(nodes []Node, shards []Shard) (Move, bool) {
 			}
 		}
 	}
+	for i, s := range shards {
+		if from, to, ok := p.spread(s); ok {
+			return Move{Shard: i, From: from, To: to, Reason: Crowded}, true
+		}
+	}
 	return p.balance()
 }
 
 type planner struct {
 	nodes  map[string]Node
-	names  []string // of those that may get replicas, ascending
+	takers []Node // those that may get replicas, ascending by name
 	shards []Shard
-	load   map[string]int
+	held   map[string][]int // the shards of each node
 	moving int
 	// Of the pools: their names ascending, the nodes that are not drained, dead or
 	// alive, and the replicas.
@@ -108,7 +117,7 @@ type planner struct {
 }
 
 func newPlanner(nodes []Node, shards []Shard) *planner {
-	p := &planner{nodes: map[string]Node{}, shards: shards, load: map[string]int{}, stays: map[string]int{}, holds: map[string]int{}}
+	p := &planner{nodes: map[string]Node{}, shards: shards, held: map[string][]int{}, stays: map[string]int{}, holds: map[string]int{}}
 	for _, n := range nodes {
 		p.nodes[n.Name] = n
 		p.stays[n.Pool] += 0
@@ -116,22 +125,24 @@ func newPlanner(nodes []Node, shards []Shard) *planner {
 			p.stays[n.Pool]++
 		}
 		if n.Usable && !n.Full {
-			p.names = append(p.names, n.Name)
+			p.takers = append(p.takers, n)
 		}
 	}
-	slices.Sort(p.names)
+	slices.SortFunc(p.takers, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 	p.pools = slices.Sorted(maps.Keys(p.stays))
-	for _, s := range shards {
+	for i, s := range shards {
 		if s.changing() {
 			p.moving++
 		}
 		for _, r := range s.Replicas {
-			p.load[r.Node]++
+			p.held[r.Node] = append(p.held[r.Node], i)
 			p.holds[p.nodes[r.Node].Pool]++
 		}
 	}
 	return p
 }
+
+func (p *planner) load(node string) int { return len(p.held[node]) }
 
 // changing reports whether the shard is on its way to another group.
 func (s Shard) changing() bool {
@@ -206,31 +217,69 @@ func (p *planner) target(s Shard, r Replica, reason Reason, home string) (string
 	if reason == Lost && p.nodes[r.Node].Usable {
 		return r.Node, true
 	}
-	best := ""
-	for _, name := range p.names {
-		at := p.nodes[name].Pool == home
-		if s.holds(name) || !at && reason == Stray {
-			continue
-		}
-		nearer := best == "" || at && p.nodes[best].Pool != home
-		if same := best != "" && at == (p.nodes[best].Pool == home); nearer || same && p.load[name] < p.load[best] {
-			best = name
+	others := p.beside(s, r.Node)
+	best, ok := p.leastCrowded(s, others, func(n Node) bool { return n.Pool == home })
+	if !ok && reason != Stray {
+		best, ok = p.leastCrowded(s, others, func(Node) bool { return true })
+	}
+	return best.Name, ok
+}
+
+// beside returns the domains of a shard's replicas that stay when the one on a node moves.
+func (p *planner) beside(s Shard, node string) (others []Domain) {
+	for _, r := range s.Replicas {
+		if n := p.nodes[r.Node]; r.Node != node && !n.Gone && !n.Draining {
+			others = append(others, n.Domain)
 		}
 	}
-	return best, best != ""
+	return others
+}
+
+// leastCrowded chooses a node for one more replica of the shard; of equals, the one with
+// the fewest replicas.
+func (p *planner) leastCrowded(s Shard, others []Domain, allowed func(Node) bool) (best Node, ok bool) {
+	for _, n := range p.takers {
+		if !allowed(n) || s.holds(n.Name) {
+			continue
+		}
+		worse := n.Domain.crowding(others) - best.Domain.crowding(others)
+		if !ok || worse < 0 || worse == 0 && p.load(n.Name) < p.load(best.Name) {
+			best, ok = n, true
+		}
+	}
+	return best, ok
+}
+
+// healthy reports whether all replicas of a shard serve, so that it can afford a move that
+// is not urgent.
+func (p *planner) healthy(s Shard) bool {
+	return s.Led && !slices.ContainsFunc(s.Replicas, func(r Replica) bool { return r.Lost || !p.nodes[r.Node].Usable })
+}
+
+// spread finds the move within a pool that lessens the crowding of a shard most.
+func (p *planner) spread(s Shard) (from, to string, ok bool) {
+	if s.changing() || p.moving >= movesMax || !p.healthy(s) {
+		return "", "", false
+	}
+	most := 0
+	for _, r := range s.Replicas {
+		at, others := p.nodes[r.Node], p.beside(s, r.Node)
+		now := at.Domain.crowding(others)
+		if now == 0 {
+			continue
+		}
+		best, found := p.leastCrowded(s, others, func(n Node) bool { return n.Pool == at.Pool })
+		if gain := now - best.Domain.crowding(others); found && gain > 0 && cmp.Or(gain-most, p.load(r.Node)-p.load(from)) > 0 {
+			from, to, most = r.Node, best.Name, gain
+		}
+	}
+	return from, to, most > 0
 }
 
 // balance moves one replica from a node with many to one with few of its pool.
 func (p *planner) balance() (Move, bool) {
-	if p.moving > 0 {
+	if p.moving > 0 || slices.ContainsFunc(p.shards, func(s Shard) bool { return !p.healthy(s) }) {
 		return Move{}, false
-	}
-	for _, s := range p.shards {
-		for _, r := range s.Replicas {
-			if n, known := p.nodes[r.Node]; !s.Led || r.Lost || !known || !n.Usable {
-				return Move{}, false
-			}
-		}
 	}
 	var byLoad []string
 	for _, n := range p.nodes {
@@ -239,21 +288,24 @@ func (p *planner) balance() (Move, bool) {
 		}
 	}
 	slices.SortFunc(byLoad, func(a, b string) int {
-		if p.load[a] != p.load[b] {
-			return p.load[a] - p.load[b]
+		if p.load(a) != p.load(b) {
+			return p.load(a) - p.load(b)
 		}
 		return strings.Compare(a, b)
 	})
 	for _, from := range slices.Backward(byLoad) {
 		for _, to := range byLoad {
-			if p.load[from]-p.load[to] < 2 {
+			if p.load(from)-p.load(to) < 2 {
 				break
 			}
 			if p.nodes[to].Full || p.nodes[to].Pool != p.nodes[from].Pool {
 				continue
 			}
-			for i, s := range p.shards {
-				if s.holds(from) && !s.holds(to) {
+			for _, i := range p.held[from] {
+				if p.shards[i].holds(to) {
+					continue
+				}
+				if others := p.beside(p.shards[i], from); p.nodes[to].Domain.crowding(others) <= p.nodes[from].Domain.crowding(others) {
 					return Move{Shard: i, From: from, To: to, Reason: Balance}, true
 				}
 			}

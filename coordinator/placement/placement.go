@@ -3,6 +3,7 @@
 package placement
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -23,6 +24,13 @@ var ErrNotEnoughNodes = errors.New("not enough parameter servers")
 // on the set of names: nodes that leave and come back, in any order, are placed
 // as before.
 func Place(pools map[string][]string, shards, replicas int) ([][]string, error) {
+	return PlaceOver(pools, nil, shards, replicas)
+}
+
+// PlaceOver is Place for nodes of which some have a known domain. It spreads every shard
+// over as many zones, and then hosts, as its pool has. Even loads come second: the only
+// node of a zone may get a replica of every shard.
+func PlaceOver(pools map[string][]string, domains map[string]Domain, shards, replicas int) ([][]string, error) {
 	if shards < 1 || replicas < 1 {
 		return nil, fmt.Errorf("place %d shards of %d replicas: both must be at least 1", shards, replicas)
 	}
@@ -31,7 +39,7 @@ func Place(pools map[string][]string, shards, replicas int) ([][]string, error) 
 	var all []string
 	for name, nodes := range pools {
 		nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
-		circles[name], sizes[name] = &circle{nodes: nodes, firsts: map[string]int{}}, len(nodes)
+		circles[name], sizes[name] = &circle{nodes: nodes, domains: domains, load: map[string]int{}, firsts: map[string]int{}}, len(nodes)
 		all = append(all, nodes...)
 	}
 	placed := make([][]string, shards)
@@ -51,10 +59,12 @@ func Place(pools map[string][]string, shards, replicas int) ([][]string, error) 
 	}
 	s := 0
 	for _, name := range slices.Sorted(maps.Keys(shares)) {
+		first := s
 		for range shares[name] {
 			placed[s] = circles[name].take(replicas)
 			s++
 		}
+		circles[name].even(placed[first:s])
 	}
 	return placed, nil
 }
@@ -86,20 +96,27 @@ func Shares(sizes map[string]int, shards, replicas int) map[string]int {
 }
 
 // circle hands out the nodes of a pool in turn, which keeps their loads within
-// one of each other and, as a shard has no more replicas than there are nodes,
-// never names a node twice in a shard.
+// one of each other. It skips a node if another is less crowded; see Domain.
 type circle struct {
-	nodes  []string
-	next   int
-	firsts map[string]int
+	nodes   []string
+	domains map[string]Domain
+	next    int
+	load    map[string]int
+	firsts  map[string]int
 }
 
 func (c *circle) take(replicas int) []string {
 	members := make([]string, replicas)
+	var taken []Domain
 	lead := 0
 	for r := range members {
-		members[r] = c.nodes[c.next]
-		c.next = (c.next + 1) % len(c.nodes)
+		turn := slices.DeleteFunc(slices.Concat(c.nodes[c.next:], c.nodes[:c.next]), func(n string) bool { return slices.Contains(members[:r], n) })
+		members[r] = slices.MinFunc(turn, func(a, b string) int {
+			return cmp.Or(c.domains[a].crowding(taken)-c.domains[b].crowding(taken), c.load[a]-c.load[b])
+		})
+		taken = append(taken, c.domains[members[r]])
+		c.load[members[r]]++
+		c.next = (slices.Index(c.nodes, members[r]) + 1) % len(c.nodes)
 		if c.firsts[members[r]] < c.firsts[members[lead]] {
 			lead = r
 		}
@@ -107,6 +124,26 @@ func (c *circle) take(replicas int) []string {
 	members[0], members[lead] = members[lead], members[0]
 	c.firsts[members[0]]++
 	return members
+}
+
+// even makes the moves that Next would make at once, while they cost nothing: skipping
+// nodes may have left loads more uneven than they need to be.
+func (c *circle) even(placed [][]string) {
+	var nodes []Node
+	for _, name := range c.nodes {
+		nodes = append(nodes, Node{Name: name, Domain: c.domains[name], Usable: true})
+	}
+	shards := make([]Shard, len(placed))
+	for i, members := range placed {
+		shards[i].Led = true
+		for _, name := range members {
+			shards[i].Replicas = append(shards[i].Replicas, Replica{Node: name})
+		}
+	}
+	for m, ok := Next(nodes, shards); ok; m, ok = Next(nodes, shards) {
+		r := slices.Index(placed[m.Shard], m.From)
+		placed[m.Shard][r], shards[m.Shard].Replicas[r].Node = m.To, m.To
+	}
 }
 
 func have(nodes []string) string {
