@@ -13,10 +13,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text"
 )
 
-const (
-	gib              = 1 << 30
-	defaultWorkerMem = 4 // GiB
-)
+const gib = 1 << 30
 
 // manifestFlags say what the objects need besides the job.
 type manifestFlags struct {
@@ -24,6 +21,7 @@ type manifestFlags struct {
 	rows           int64
 	server, worker int64 // GiB
 	pools          []string
+	site           siteFlags
 }
 
 func (f *manifestFlags) add(cmd *cobra.Command) {
@@ -47,9 +45,11 @@ func (f *manifestFlags) add(cmd *cobra.Command) {
 	flags.Int64Var(&f.rows, "rows", 0, "rows the embedding table will have, to plan the servers' memory")
 	flags.Int64Var(&f.server, "server-memory", 0, "memory of a server in GiB (default what --rows or the generated data need, and a fifth more)")
 	flags.StringArrayVar(&f.pools, "pool", nil, "pool of servers with settings of their own, counted in spec.cluster.ps (repeatable): "+poolUsage)
-	flags.Int64Var(&f.worker, "worker-memory", defaultWorkerMem, "memory of a worker in GiB")
-	flags.IntVar(&f.o.ServerCPU, "server-cpu", 2000, "CPU request of a server, in thousandths of a processor")
-	flags.IntVar(&f.o.WorkerCPU, "worker-cpu", 2000, "CPU request of a worker, in thousandths of a processor")
+	flags.Int64Var(&f.worker, "worker-memory", 0, "memory of a worker in GiB (default a limit of 4, of which a small model requests less)")
+	flags.IntVar(&f.o.ServerCPU, "server-cpu", 0, "CPU request of a server, in thousandths of a processor (default 250 to 2000, by the size of the model)")
+	flags.IntVar(&f.o.WorkerCPU, "worker-cpu", 0, "CPU request of a worker, in thousandths of a processor (default 250 to 2000, by the size of the model)")
+	flags.BoolVar(&f.o.ReplaceLostNodes, "replace-lost-nodes", false, "let the coordinators delete the pods and volume claims of a lost node, so that they are made again elsewhere")
+	f.site.add(cmd, &f.o.CASecret)
 }
 
 // render plans the memory and returns the objects.
@@ -57,8 +57,14 @@ func (f *manifestFlags) render(j *job.Job) ([]manifest.Object, error) {
 	if err := f.planPools(j); err != nil {
 		return nil, err
 	}
-	f.o.WorkerMemory = f.worker * gib
-	objects, err := manifest.Render(j, f.o)
+	o, err := f.sized(j)
+	if err != nil {
+		return nil, err
+	}
+	if o.Patches, err = f.site.patches(); err != nil {
+		return nil, err
+	}
+	objects, err := manifest.Render(j, o)
 	if err != nil {
 		return nil, fault.Input(err)
 	}
@@ -90,7 +96,7 @@ fathom launch applies the objects itself.`,
 				return err
 			}
 			if secretsOnly {
-				return a.printSecrets(j, f.o)
+				return a.printSecrets(j.Metadata.Name, f.o.Namespace, manifest.Secrets(j.Metadata.Name, f.o))
 			}
 			objects, err := f.render(j)
 			if err != nil {
@@ -147,15 +153,17 @@ func serverMemory(j *job.Job, shards, servers int, rows, given int64, flag strin
 	if given > 0 {
 		return given, nil
 	}
-	return (max(m.Wanted, m.Total*6/5) + gib - 1) / gib * gib, nil
+	return roundUp(max(m.Wanted, m.Total*6/5), gib), nil
 }
 
+func roundUp(n, step int64) int64 { return (n + step - 1) / step * step }
+
 // printSecrets says which secrets the objects need.
-func (a *app) printSecrets(j *job.Job, o manifest.Options) error {
-	fmt.Fprintf(a.out, "fathom certs create --ca ca --cluster %s\n", text.Shell(j.Metadata.Name))
-	for _, s := range manifest.Secrets(j.Metadata.Name, o) {
+func (a *app) printSecrets(cluster, namespace string, secrets []manifest.Secret) error {
+	fmt.Fprintf(a.out, "fathom certs create --ca ca --cluster %s\n", text.Shell(cluster))
+	for _, s := range secrets {
 		if s.Given {
-			fmt.Fprintf(a.out, "# secret %s exists: %s of cluster %s, for %s\n", text.Line(s.Name), s.Role, j.Metadata.Name, text.Line(fmt.Sprint(s.Hosts)))
+			fmt.Fprintf(a.out, "# secret %s exists: %s of cluster %s, for %s\n", text.Line(s.Name), s.Role, cluster, text.Line(fmt.Sprint(s.Hosts)))
 			continue
 		}
 		name := text.Shell(s.Name)
@@ -163,7 +171,7 @@ func (a *app) printSecrets(j *job.Job, o manifest.Options) error {
 		for _, h := range s.Hosts {
 			fmt.Fprintf(a.out, " --host %s", text.Shell(h))
 		}
-		fmt.Fprintf(a.out, "\nkubectl create secret generic %s -n %s --from-file=%[1]s\n", name, text.Shell(o.Namespace))
+		fmt.Fprintf(a.out, "\nkubectl create secret generic %s -n %s --from-file=%[1]s\n", name, text.Shell(namespace))
 	}
 	return nil
 }

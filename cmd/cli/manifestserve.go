@@ -1,33 +1,49 @@
 package cli
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/fault"
 	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/proto/text"
 )
 
 func (a *app) newManifestServe() *cobra.Command {
 	var (
-		s      manifest.Serving
-		memory int64 // GiB
+		s           manifest.Serving
+		memory      int64 // GiB
+		site        siteFlags
+		secretsOnly bool
 	)
 	cmd := &cobra.Command{
 		Use:   "serve NAME --model URL --image IMAGE",
 		Short: "Print the Kubernetes objects of servers that answer requests with a model",
 		Long: `Print the Kubernetes objects of servers that answer requests with a model.
 
-  fathom manifest serve clicks --model s3://bucket/models --image registry.example/fathom:v1 | kubectl apply --server-side -f -
+  fathom manifest serve clicks -n ml --secrets | sh
+  fathom manifest serve clicks -n ml --model s3://bucket/models --image registry.example/fathom:v1 | kubectl apply --server-side -f -
 
-They are a Deployment with a Service, an autoscaler, a disruption budget and
-probes. New models in the folder are loaded, as fathom serve does. The certificate is
-expected in the secret NAME-serve-tls.`,
+The first command makes an authority in the folder ca and puts the servers'
+certificate into the secret NAME-serve-tls. The second prints a Deployment with
+its Service, autoscaler, disruption budget and NetworkPolicy. The servers load
+every new model that is published at --model, as fathom serve does.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(_ *cobra.Command, args []string) (err error) {
 			s.Name, s.Memory = args[0], memory*gib
+			if secretsOnly {
+				return a.printSecrets(s.Name, s.Namespace, []manifest.Secret{s.Certificate()})
+			}
+			if s.Patches, err = site.patches(); err != nil {
+				return err
+			}
 			objects, err := manifest.RenderServing(s)
 			if err != nil {
 				return fault.Input(err)
+			}
+			if len(s.Clients) == 0 {
+				fmt.Fprintf(a.err, "the NetworkPolicy admits requests from namespace %s only; --allow-namespace adds others\n", text.Line(s.Namespace))
 			}
 			return a.printObjects(objects)
 		},
@@ -44,5 +60,9 @@ expected in the secret NAME-serve-tls.`,
 	f.IntVar(&s.Most, "most", 10, "most servers, when the load asks for them")
 	f.IntVar(&s.CPU, "cpu", 2000, "CPU request of a server, in thousandths of a processor")
 	f.Int64Var(&memory, "memory", 4, "memory of a server in GiB: room for two models while they change")
+	f.StringSliceVar(&s.Clients, "allow-namespace", nil, "another namespace whose pods may send requests, such as that of an ingress controller (repeatable)")
+	f.BoolVar(&secretsOnly, "secrets", false, "print the commands that make the certificate and its secret, instead of the objects")
+	site.add(cmd, &s.CASecret)
+	cmd.MarkFlagsMutuallyExclusive("secrets", "plain")
 	return cmd
 }

@@ -41,6 +41,9 @@ type Options struct {
 	// EnvSecret is a secret whose keys are environment variables of all that read and
 	// write the job's data and checkpoints, such as AWS_ACCESS_KEY_ID; empty: none.
 	EnvSecret string
+	// CASecret is a secret with certificates of authorities that these trust, beside
+	// the public ones; empty: none.
+	CASecret string
 	// Etcd are https URLs of an existing etcd, EtcdSecret the secret of the
 	// credentials towards it; none: three members are rendered.
 	Etcd       []string
@@ -73,10 +76,17 @@ type Options struct {
 	// Pools are servers apart from the others, which are spec.cluster.ps less all
 	// that are in pools.
 	Pools []Pool
-	// ServerMemory and WorkerMemory are requested and the limit, in bytes.
+	// ServerMemory and WorkerMemory are the limits, in bytes; they are requested
+	// unless Requests has less.
 	ServerMemory, WorkerMemory int64
 	// ServerCPU and WorkerCPU are requested, in thousandths; default 2000.
 	ServerCPU, WorkerCPU int
+	Requests             Requests
+	// ReplaceLostNodes gives the coordinators the rights to delete the pods and volume
+	// claims that a lost node leaves behind.
+	ReplaceLostNodes bool
+	// Patches are merged into the objects, in their order.
+	Patches []Patch
 }
 
 // ErrOptions is what every error about Options is.
@@ -100,6 +110,7 @@ func (o Options) withDefaults() Options {
 	if o.WorkerCPU == 0 {
 		o.WorkerCPU = 2000
 	}
+	o.Requests.ControlCPU = cmp.Or(o.Requests.ControlCPU, 500)
 	o.Standing = o.Standing || o.Follow != nil
 	o.Pools = slices.Clone(o.Pools)
 	for i := range o.Pools {
@@ -118,6 +129,8 @@ func (o Options) validate() error {
 		return fmt.Errorf("%w: image %s must have a tag other than latest, or a digest", ErrOptions, o.Image)
 	case o.Coordinators < 0 || o.Coordinators > 7:
 		return fmt.Errorf("%w: %d coordinators, want 1 to 7", ErrOptions, o.Coordinators)
+	case o.ReplaceLostNodes && o.Coordinators < 2:
+		return fmt.Errorf("%w: replacing lost nodes needs at least 2 coordinators, because a single one may be lost with its node", ErrOptions)
 	case len(o.Etcd) > 0 && o.EtcdSecret == "":
 		return fmt.Errorf("%w: an existing etcd needs the secret with the credentials for it", ErrOptions)
 	case o.ServerMemory <= 0 || o.WorkerMemory <= 0:
@@ -211,7 +224,7 @@ func Render(j *job.Job, o Options) ([]Object, error) {
 	if o.Monitor {
 		all = append(all, r.monitor())
 	}
-	return all, nil
+	return o.patched(all)
 }
 
 // YAML returns the objects as one stream of documents.

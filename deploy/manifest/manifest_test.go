@@ -343,7 +343,7 @@ func TestPoolsAreSetsOfTheirOwn(t *testing.T) {
 		}
 		got[name] = seen{*s.Spec.Replicas, c.Resources.Limits.Memory().Value(), c.Resources.Requests.Cpu().String(), claim.Resources.Requests.Storage().String(),
 			*claim.StorageClassName, spec.NodeSelector, len(spec.Tolerations), pool, s.Spec.ServiceName, s.Labels[manifest.PoolLabel],
-			spec.TopologySpreadConstraints[0].LabelSelector.MatchLabels[manifest.PoolLabel]}
+			spec.Affinity.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution[0].PodAffinityTerm.LabelSelector.MatchLabels[manifest.PoolLabel]}
 	}
 	want := map[string]seen{
 		"quickstart-ps":         {3, 2 << 30, "2", "20Gi", "standard", nil, 0, "", "quickstart-ps", "", ""},

@@ -3,6 +3,7 @@ package manifest
 import (
 	"bytes"
 	"encoding/json"
+	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/identity"
@@ -25,9 +26,9 @@ func (r render) accounts() []Object {
 	return all
 }
 
-// rights let the coordinators keep the workers' Job, and nothing else. Pods have
-// no names that could be listed here: they may be seen, and evicted, which the
-// budgets of the other pods withstand.
+// rights let the coordinators keep the workers' Job and, if that is wanted, clear away
+// what a lost node leaves behind. Workers' pods have no names that could be listed here:
+// all pods may be seen, and evicted, which the budgets of the other pods withstand.
 func (r render) rights() []Object {
 	name := r.name(compCoordinator)
 	rule := func(verbs []any, group, resource string) Object {
@@ -35,18 +36,44 @@ func (r render) rights() []Object {
 	}
 	workers := rule([]any{"get", "patch"}, "batch", "jobs")
 	workers["resourceNames"] = []any{r.name(compWorker)}
+	rules := []any{
+		workers,
+		rule([]any{"list"}, "", "pods"),
+		rule([]any{"create"}, "", "pods/eviction"),
+		rule([]any{"create"}, "", "events"),
+	}
+	if r.o.ReplaceLostNodes {
+		claims := rule([]any{"delete"}, "", "persistentvolumeclaims")
+		claims["resourceNames"] = r.claims()
+		rules = append(rules, rule([]any{"delete"}, "", "pods"), rule([]any{"patch"}, "", "pods/status"),
+			rule([]any{"list"}, "", "persistentvolumeclaims"), claims)
+	}
 	return []Object{
-		object("rbac.authorization.k8s.io/v1", "Role", r.meta(name, compCoordinator), Object{"rules": []any{
-			workers,
-			rule([]any{"list"}, "", "pods"),
-			rule([]any{"create"}, "", "pods/eviction"),
-			rule([]any{"create"}, "", "events"),
-		}}),
+		object("rbac.authorization.k8s.io/v1", "Role", r.meta(name, compCoordinator), Object{"rules": rules}),
 		object("rbac.authorization.k8s.io/v1", "RoleBinding", r.meta(name, compCoordinator), Object{
 			"roleRef":  Object{"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name},
 			"subjects": []any{Object{"kind": "ServiceAccount", "name": name, "namespace": r.o.Namespace}},
 		}),
 	}
+}
+
+// Claim is the name of the volume claim of a server's or an etcd member's pod.
+func Claim(pod string) string { return "data-" + pod }
+
+// claims are the names of all volume claims.
+func (r render) claims() (all []any) {
+	add := func(set string, pods int) {
+		for i := range pods {
+			all = append(all, Claim(set+"-"+strconv.Itoa(i)))
+		}
+	}
+	if len(r.o.Etcd) == 0 {
+		add(r.name(compEtcd), etcdMembers)
+	}
+	for _, p := range r.pools() {
+		add(r.poolName(p.Name), p.Servers)
+	}
+	return all
 }
 
 // JobFile is the key of the job in its ConfigMap, and the file's name.
@@ -238,27 +265,32 @@ func (r render) policies() []Object {
 	}
 	var all []Object
 	for _, c := range r.components() {
-		var rules []any
-		for _, p := range portsOf(c) {
-			rule := Object{"ports": []any{Object{"port": p.name, "protocol": "TCP"}}}
-			switch {
-			case p.name == "metrics":
-				// Prometheus is in a namespace of its own; TLS and the role decide.
-				rule["from"] = []any{Object{"namespaceSelector": Object{}}}
-			case p.name == "peer":
-				rule["from"] = r.peers([]component{c})
-			default:
-				rule["from"] = r.peers(from[c])
-			}
-			rules = append(rules, rule)
-		}
-		all = append(all, object("networking.k8s.io/v1", "NetworkPolicy", r.meta(r.name(c), c), Object{"spec": Object{
-			"podSelector": Object{"matchLabels": r.labels(c)},
-			"policyTypes": []any{"Ingress"},
-			"ingress":     rules,
-		}}))
+		all = append(all, r.policy(c, r.peers(from[c])))
 	}
 	return all
+}
+
+// policy lets callers reach the pods of a component.
+func (r render) policy(c component, callers []any) Object {
+	var rules []any
+	for _, p := range portsOf(c) {
+		rule := Object{"ports": []any{Object{"port": p.name, "protocol": "TCP"}}}
+		switch {
+		case p.name == "metrics":
+			// Prometheus is in a namespace of its own; TLS and the role decide.
+			rule["from"] = []any{Object{"namespaceSelector": Object{}}}
+		case p.name == "peer":
+			rule["from"] = r.peers([]component{c})
+		default:
+			rule["from"] = callers
+		}
+		rules = append(rules, rule)
+	}
+	return object("networking.k8s.io/v1", "NetworkPolicy", r.meta(r.name(c), c), Object{"spec": Object{
+		"podSelector": Object{"matchLabels": r.labels(c)},
+		"policyTypes": []any{"Ingress"},
+		"ingress":     rules,
+	}})
 }
 
 func (r render) peers(cs []component) []any {

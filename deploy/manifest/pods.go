@@ -14,10 +14,14 @@ import (
 const (
 	credentialsPath = "/etc/fathom/credentials"
 	etcdPath        = "/etc/fathom/etcd"
+	caPath          = "/etc/fathom/ca"
 	jobPath         = "/etc/fathom/job"
 	dataPath        = "/var/lib/fathom"
 	podName         = "$(POD_NAME)"
 )
+
+// ZoneLabel names the zone of a node. Since 1.35 Kubernetes copies it to the node's pods.
+const ZoneLabel = "topology.kubernetes.io/zone"
 
 // user is who the processes run as; nobody on the node has this number.
 const user = 65532
@@ -62,7 +66,7 @@ func (r render) etcd() Object {
 		"--client-url", fmt.Sprintf("https://0.0.0.0:%d", clientPort), "--advertise-client-url", fmt.Sprintf("%s:%d", self, clientPort),
 		"--peer-url", fmt.Sprintf("https://0.0.0.0:%d", peerPort), "--advertise-peer-url", fmt.Sprintf("%s:%d", self, peerPort),
 		"--initial-cluster", strings.Join(members, ","), "--credentials", credentialsPath})
-	p.resources(500, 512<<20)
+	p.resources(r.o.Requests.ControlCPU, r.o.Requests.ControlMemory, controlMemory)
 	return r.statefulSet(compEtcd, p, set{replicas: etcdMembers, storage: r.o.EtcdStorage, class: r.o.StorageClass})
 }
 
@@ -84,7 +88,7 @@ func (r render) coordinator() Object {
 	if r.o.Standing {
 		r.mountData(p) // to see new files, if it is to follow them
 	}
-	p.resources(500, 512<<20)
+	p.resources(r.o.Requests.ControlCPU, r.o.Requests.ControlMemory, controlMemory)
 	return r.statefulSet(compCoordinator, p, set{replicas: r.o.Coordinators})
 }
 
@@ -95,14 +99,18 @@ func (r render) servers() []Object {
 		p := r.pod(compPS, []string{"ps", "--name", podName, "--listen", fmt.Sprintf(":%d", grpcPort),
 			"--advertise", fmt.Sprintf("%s:%d", r.host(compPS, podName), grpcPort), "--data-dir", dataPath,
 			"--coordinator", r.coordinators(), "--credentials", credentialsPath})
+		// Not flags, which the image of an earlier version would refuse.
+		p.setFrom("FATHOM_HOST", "spec.nodeName")
+		p.setFrom("FATHOM_ZONE", "metadata.labels['"+ZoneLabel+"']")
+		request := r.o.Requests.ServerMemory
 		if q.Name != "" {
 			p.args("--pool", q.Name)
-			p.labels = r.poolLabels(q.Name)
+			p.labels, request = r.poolLabels(q.Name), q.Memory
 		}
 		if len(r.job.Spec.Data.Begun()) > 0 {
 			r.mountData(p) // they read the vectors themselves
 		}
-		p.resources(q.CPU, q.Memory)
+		p.resources(q.CPU, request, q.Memory)
 		s := r.statefulSet(compPS, p, set{q.Name, q.Servers, q.Storage, q.StorageClass})
 		q.place(s["spec"].(Object)["template"].(Object)["spec"].(Object))
 		all = append(all, s)
@@ -155,11 +163,11 @@ func (r render) statefulSet(c component, p *pod, s set) Object {
 func (r render) workers() Object {
 	n := r.job.Spec.Cluster.Workers
 	p := r.pod(compWorker, []string{"worker", "--name", r.name(compWorker) + "-$(JOB_COMPLETION_INDEX)",
-		"--coordinator", r.coordinators(), "--threads", strconv.Itoa(max(1, r.o.WorkerCPU/1000)), "--credentials", credentialsPath})
+		"--coordinator", r.coordinators(), "--credentials", credentialsPath})
 	if !r.o.Standing {
 		p.args("--until", r.job.Metadata.Name)
 	}
-	p.resources(r.o.WorkerCPU, r.o.WorkerMemory)
+	p.resources(r.o.WorkerCPU, r.o.Requests.WorkerMemory, r.o.WorkerMemory)
 	r.mountData(p)
 	meta := r.meta(r.name(compWorker), compWorker)
 	template := r.template(compWorker, p, "Never")
@@ -233,13 +241,23 @@ func (r render) pod(c component, args []string) *pod {
 
 // podWithout is a pod that has no name of its own in the network, and no credentials yet.
 func (r render) podWithout(c component, args []string) *pod {
-	this := Object{"apiVersion": "v1", "fieldPath": "metadata.name"} // compared as a whole, too
-	p := &pod{labels: r.labels(c), env: []any{Object{"name": "POD_NAME", "valueFrom": Object{"fieldRef": this}}}}
+	p := &pod{labels: r.labels(c)}
+	p.setFrom("POD_NAME", "metadata.name")
+	if r.o.CASecret != "" && c != compEtcd {
+		p.mount("ca", caPath, Object{"secret": Object{"secretName": r.o.CASecret, "defaultMode": 0o440}})
+		p.env = append(p.env, Object{"name": "SSL_CERT_DIR", "value": caPath})
+	}
 	p.args(append(args, "--metrics", fmt.Sprintf(":%d", metricsPort))...)
 	for _, q := range portsOf(c) {
 		p.ports = append(p.ports, Object{"name": q.name, "containerPort": q.number})
 	}
 	return p
+}
+
+// setFrom sets an environment variable to a field of the pod.
+func (p *pod) setFrom(name, path string) {
+	field := Object{"apiVersion": "v1", "fieldPath": path} // Kubernetes compares it as a whole
+	p.env = append(p.env, Object{"name": name, "valueFrom": Object{"fieldRef": field}})
 }
 
 func (r render) mountCredentials(p *pod, c component) {
@@ -258,27 +276,6 @@ func (p *pod) mount(name, path string, source Object) {
 	source["name"] = name
 	p.volumes = append(p.volumes, source)
 	p.volumeMounts = append(p.volumeMounts, Object{"name": name, "mountPath": path, "readOnly": true})
-}
-
-// resources are requested; memory is also the limit, so that a pod is refused
-// rather than killed later. CPU has no limit: a pause looks like a failure.
-func (p *pod) resources(milliCPU int, memory int64) {
-	bytes := quantity(memory, "", "k", "M", "G", "T")
-	p.limits = Object{
-		"requests": Object{"cpu": quantity(int64(milliCPU), "m", "", "k"), "memory": bytes},
-		"limits":   Object{"memory": bytes},
-	}
-	p.env = append(p.env, Object{"name": "GOMEMLIMIT", "value": strconv.FormatInt(memory/10*9, 10)})
-}
-
-// quantity is a number as Kubernetes writes it, with the largest of the suffixes,
-// each of which stands for a thousand of the one before.
-func quantity(n int64, suffixes ...string) string {
-	i := 0
-	for ; n != 0 && n%1000 == 0 && i < len(suffixes)-1; i++ {
-		n /= 1000
-	}
-	return strconv.FormatInt(n, 10) + suffixes[i]
 }
 
 func (r render) template(c component, p *pod, restart string) Object {
@@ -319,14 +316,19 @@ func (r render) template(c component, p *pod, restart string) Object {
 		container["readinessProbe"] = probe("/readyz", 3, 5)
 		// Others must stop sending before the process stops taking.
 		container["lifecycle"] = Object{"preStop": Object{"sleep": Object{"seconds": 2}}}
-		spec["topologySpreadConstraints"] = []any{
-			p.spread("kubernetes.io/hostname"), p.spread("topology.kubernetes.io/zone"),
-		}
+		spec["affinity"] = p.apart()
 	}
 	return Object{"metadata": Object{"labels": p.labels}, "spec": spec}
 }
 
-func (p *pod) spread(key string) Object {
-	return Object{"maxSkew": 1, "topologyKey": key, "whenUnsatisfiable": "ScheduleAnyway",
-		"labelSelector": Object{"matchLabels": p.labels}}
+// apart asks the scheduler to keep the pods of a set on different hosts, and in different
+// zones. Topology spread constraints would be ignored altogether on nodes that lack one of
+// the labels. A hard rule would leave pods pending for ever: on a small cluster, after the
+// loss of a node, or where local volumes tie two of them to one host.
+func (p *pod) apart() Object {
+	term := func(weight int, key string) Object {
+		return Object{"weight": weight, "podAffinityTerm": Object{"topologyKey": key, "labelSelector": Object{"matchLabels": p.labels}}}
+	}
+	return Object{"podAntiAffinity": Object{"preferredDuringSchedulingIgnoredDuringExecution": []any{
+		term(100, "kubernetes.io/hostname"), term(80, ZoneLabel)}}}
 }

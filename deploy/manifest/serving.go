@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/fathom-train/fathom/proto/identity"
 )
 
 // Serving says how servers that answer requests run.
@@ -18,6 +20,8 @@ type Serving struct {
 	Claim string
 	// EnvSecret is a secret whose keys are environment variables, such as AWS_ACCESS_KEY_ID; empty: none.
 	EnvSecret string
+	// CASecret is a secret with certificates of authorities to trust, beside the public ones; empty: none.
+	CASecret string
 	// Secret has the servers' credentials; empty: NAME-serve-tls. Plain servers have none: whoever
 	// reaches them is answered.
 	Secret string
@@ -27,6 +31,24 @@ type Serving struct {
 	// CPU is requested in thousandths, Memory in bytes: room for two models while they change.
 	CPU    int
 	Memory int64
+	// Clients are the namespaces, beside the servers' own, whose pods may send requests.
+	Clients []string
+	// Patches are merged into the objects, in their order.
+	Patches []Patch
+}
+
+func (s Serving) render() render {
+	return render{named(s.Name), Options{Namespace: s.Namespace, Image: s.Image, EnvSecret: s.EnvSecret, CASecret: s.CASecret,
+		Secrets: map[string]string{string(compServe): s.Secret}, Patches: s.Patches}.withDefaults()}
+}
+
+// Certificate is the secret that the servers need, unless they are Plain.
+func (s Serving) Certificate() Secret {
+	r := s.render()
+	service := r.name(compServe)
+	inNamespace := service + "." + r.o.Namespace
+	return Secret{Name: r.secret(identity.Serve), Role: identity.Serve, Identity: service,
+		Hosts: []string{service, inNamespace, inNamespace + ".svc", inNamespace + ".svc.cluster.local", "localhost"}}
 }
 
 // modelsPath is where the claim is mounted.
@@ -60,18 +82,20 @@ func RenderServing(s Serving) ([]Object, error) {
 	if err := s.validate(); err != nil {
 		return nil, err
 	}
-	r := render{named(s.Name), Options{Namespace: s.Namespace, Image: s.Image, EnvSecret: s.EnvSecret}.withDefaults()}
-	r.o.Secrets = map[string]string{string(compServe): s.Secret}
+	r := s.render()
+	clients := Object{"namespaceSelector": Object{"matchExpressions": []any{Object{
+		"key": "kubernetes.io/metadata.name", "operator": "In", "values": list(append([]string{r.o.Namespace}, s.Clients...))}}}}
 	meta := func() Object { return r.meta(r.name(compServe), compServe) }
 	selector := Object{"matchLabels": r.labels(compServe)}
 	template := r.template(compServe, r.servingPod(s), "Always")
 	if s.Plain {
 		plainProbes(template)
 	}
-	return []Object{
+	return r.o.patched([]Object{
 		object("v1", "ServiceAccount", meta(), Object{"automountServiceAccountToken": false}),
 		object("v1", "Service", meta(), Object{"spec": Object{"selector": r.labels(compServe), "ports": servicePorts(compServe)}}),
 		budget(meta(), selector),
+		r.policy(compServe, []any{clients}),
 		object("autoscaling/v2", "HorizontalPodAutoscaler", meta(), Object{"spec": Object{
 			"scaleTargetRef": Object{"apiVersion": "apps/v1", "kind": "Deployment", "name": r.name(compServe)},
 			"minReplicas":    s.Least,
@@ -85,11 +109,13 @@ func RenderServing(s Serving) ([]Object, error) {
 			"strategy": Object{"type": "RollingUpdate", "rollingUpdate": Object{"maxUnavailable": 0, "maxSurge": 1}},
 			"template": template,
 		}}),
-	}, nil
+	})
 }
 
 func (r render) servingPod(s Serving) *pod {
-	args := []string{"serve", "--name", podName, "--model", s.Name + "=" + s.Model,
+	// The pods of a Deployment have random names, so all go by the one in their certificate.
+	// Kubernetes would read $(NAME) in an argument as a variable.
+	args := []string{"serve", "--name", r.name(compServe), "--model", s.Name + "=" + strings.ReplaceAll(s.Model, "$", "$$"),
 		"--listen", fmt.Sprintf(":%d", httpPort), "--grpc", fmt.Sprintf(":%d", grpcPort)}
 	if s.Plain {
 		args = append(args, "--plain")
@@ -104,7 +130,7 @@ func (r render) servingPod(s Serving) *pod {
 	if s.Claim != "" {
 		p.mount("models", modelsPath, Object{"persistentVolumeClaim": Object{"claimName": s.Claim, "readOnly": true}})
 	}
-	p.resources(s.CPU, s.Memory)
+	p.resources(s.CPU, s.Memory, s.Memory)
 	return p
 }
 

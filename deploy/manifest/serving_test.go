@@ -10,6 +10,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	psapi "k8s.io/pod-security-admission/api"
 	"k8s.io/pod-security-admission/policy"
@@ -56,7 +57,7 @@ func TestServersOnKubernetes(t *testing.T) {
 		}
 		var pods appsv1.Deployment
 		into := map[string]any{"ServiceAccount": new(corev1.ServiceAccount), "Service": new(corev1.Service), "PodDisruptionBudget": new(policyv1.PodDisruptionBudget),
-			"HorizontalPodAutoscaler": new(autoscalingv2.HorizontalPodAutoscaler), "Deployment": &pods}
+			"NetworkPolicy": new(networkingv1.NetworkPolicy), "HorizontalPodAutoscaler": new(autoscalingv2.HorizontalPodAutoscaler), "Deployment": &pods}
 		for _, o := range objects {
 			text, err := yaml.Marshal(o)
 			if err != nil {

@@ -516,6 +516,25 @@ spec:
         app.kubernetes.io/instance: quickstart
         app.kubernetes.io/name: fathom
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: coordinator
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: coordinator
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: true
       containers:
       - args:
@@ -630,23 +649,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: quickstart-coordinator
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: coordinator
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: coordinator
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -698,6 +700,25 @@ spec:
         app.kubernetes.io/instance: quickstart
         app.kubernetes.io/name: fathom
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: false
       containers:
       - args:
@@ -724,6 +745,16 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_HOST
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: spec.nodeName
+        - name: FATHOM_ZONE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.labels['topology.kubernetes.io/zone']
         - name: GOMEMLIMIT
           value: "1932735276"
         envFrom:
@@ -798,23 +829,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: quickstart-ps
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -891,14 +905,14 @@ spec:
         - quickstart-worker-$(JOB_COMPLETION_INDEX)
         - --coordinator
         - quickstart-coordinator-0.quickstart-coordinator.ml.svc:7070,quickstart-coordinator-1.quickstart-coordinator.ml.svc:7070,quickstart-coordinator-2.quickstart-coordinator.ml.svc:7070
-        - --threads
-        - "2"
         - --credentials
         - /etc/fathom/credentials
         - --metrics
         - :9090
         - --advertise-metrics
         - quickstart-worker-$(JOB_COMPLETION_INDEX).quickstart-worker.ml.svc:9090
+        - --threads
+        - "2"
         env:
         - name: POD_NAME
           valueFrom:

@@ -452,6 +452,25 @@ spec:
         app.kubernetes.io/instance: quickstart
         app.kubernetes.io/name: fathom
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: etcd
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: etcd
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: false
       containers:
       - args:
@@ -555,23 +574,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: quickstart-etcd
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: etcd
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: etcd
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -623,6 +625,25 @@ spec:
         app.kubernetes.io/instance: quickstart
         app.kubernetes.io/name: fathom
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: coordinator
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: coordinator
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: true
       containers:
       - args:
@@ -726,23 +747,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: quickstart-coordinator
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: coordinator
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: coordinator
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -786,6 +790,25 @@ spec:
         app.kubernetes.io/instance: quickstart
         app.kubernetes.io/name: fathom
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: false
       containers:
       - args:
@@ -812,6 +835,16 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_HOST
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: spec.nodeName
+        - name: FATHOM_ZONE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.labels['topology.kubernetes.io/zone']
         - name: GOMEMLIMIT
           value: "1932735276"
         image: registry.example/fathom:v1.2.3
@@ -883,23 +916,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: quickstart-ps
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -974,8 +990,6 @@ spec:
         - quickstart-worker-$(JOB_COMPLETION_INDEX)
         - --coordinator
         - quickstart-coordinator-0.quickstart-coordinator.default.svc:7070,quickstart-coordinator-1.quickstart-coordinator.default.svc:7070
-        - --threads
-        - "2"
         - --credentials
         - /etc/fathom/credentials
         - --metrics
@@ -984,6 +998,8 @@ spec:
         - quickstart-worker-$(JOB_COMPLETION_INDEX).quickstart-worker.default.svc:9090
         - --until
         - quickstart
+        - --threads
+        - "2"
         env:
         - name: POD_NAME
           valueFrom:

@@ -495,6 +495,25 @@ spec:
         app.kubernetes.io/instance: quickstart
         app.kubernetes.io/name: fathom
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: etcd
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: etcd
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: false
       containers:
       - args:
@@ -598,23 +617,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: quickstart-etcd
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: etcd
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: etcd
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -667,6 +669,25 @@ spec:
         app.kubernetes.io/instance: quickstart
         app.kubernetes.io/name: fathom
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: coordinator
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: coordinator
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: true
       containers:
       - args:
@@ -770,23 +791,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: quickstart-coordinator
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: coordinator
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: coordinator
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -830,6 +834,25 @@ spec:
         app.kubernetes.io/instance: quickstart
         app.kubernetes.io/name: fathom
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: false
       containers:
       - args:
@@ -856,6 +879,16 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_HOST
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: spec.nodeName
+        - name: FATHOM_ZONE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.labels['topology.kubernetes.io/zone']
         - name: GOMEMLIMIT
           value: "1932735276"
         image: registry.example/fathom:v1.2.3
@@ -927,23 +960,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: quickstart-ps
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -1002,6 +1018,27 @@ spec:
         app.kubernetes.io/name: fathom
         fathom.dev/pool: fast
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+                  fathom.dev/pool: fast
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+                  fathom.dev/pool: fast
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: false
       containers:
       - args:
@@ -1030,6 +1067,16 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_HOST
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: spec.nodeName
+        - name: FATHOM_ZONE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.labels['topology.kubernetes.io/zone']
         - name: GOMEMLIMIT
           value: "7730941131"
         image: registry.example/fathom:v1.2.3
@@ -1110,25 +1157,6 @@ spec:
         value: fathom
       - key: spot
         operator: Exists
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-            fathom.dev/pool: fast
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-            fathom.dev/pool: fast
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -1187,6 +1215,27 @@ spec:
         app.kubernetes.io/name: fathom
         fathom.dev/pool: large-2
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+                  fathom.dev/pool: large-2
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ps
+                  app.kubernetes.io/instance: quickstart
+                  app.kubernetes.io/name: fathom
+                  fathom.dev/pool: large-2
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: false
       containers:
       - args:
@@ -1215,6 +1264,16 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_HOST
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: spec.nodeName
+        - name: FATHOM_ZONE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.labels['topology.kubernetes.io/zone']
         - name: GOMEMLIMIT
           value: "1932735276"
         image: registry.example/fathom:v1.2.3
@@ -1286,25 +1345,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: quickstart-ps
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-            fathom.dev/pool: large-2
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: ps
-            app.kubernetes.io/instance: quickstart
-            app.kubernetes.io/name: fathom
-            fathom.dev/pool: large-2
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
@@ -1380,8 +1420,6 @@ spec:
         - quickstart-worker-$(JOB_COMPLETION_INDEX)
         - --coordinator
         - quickstart-coordinator-0.quickstart-coordinator.default.svc:7070,quickstart-coordinator-1.quickstart-coordinator.default.svc:7070
-        - --threads
-        - "2"
         - --credentials
         - /etc/fathom/credentials
         - --metrics
@@ -1390,6 +1428,8 @@ spec:
         - quickstart-worker-$(JOB_COMPLETION_INDEX).quickstart-worker.default.svc:9090
         - --until
         - quickstart
+        - --threads
+        - "2"
         env:
         - name: POD_NAME
           valueFrom:

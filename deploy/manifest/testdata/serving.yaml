@@ -55,6 +55,51 @@ spec:
       app.kubernetes.io/instance: clicks
       app.kubernetes.io/name: fathom
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    app.kubernetes.io/component: serve
+    app.kubernetes.io/instance: clicks
+    app.kubernetes.io/managed-by: fathom
+    app.kubernetes.io/name: fathom
+  name: clicks-serve
+  namespace: ads
+spec:
+  ingress:
+  - from:
+    - namespaceSelector:
+        matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: In
+          values:
+          - ads
+    ports:
+    - port: http
+      protocol: TCP
+  - from:
+    - namespaceSelector:
+        matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: In
+          values:
+          - ads
+    ports:
+    - port: grpc
+      protocol: TCP
+  - from:
+    - namespaceSelector: {}
+    ports:
+    - port: metrics
+      protocol: TCP
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/component: serve
+      app.kubernetes.io/instance: clicks
+      app.kubernetes.io/name: fathom
+  policyTypes:
+  - Ingress
+---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
@@ -108,12 +153,31 @@ spec:
         app.kubernetes.io/instance: clicks
         app.kubernetes.io/name: fathom
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: serve
+                  app.kubernetes.io/instance: clicks
+                  app.kubernetes.io/name: fathom
+              topologyKey: kubernetes.io/hostname
+            weight: 100
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: serve
+                  app.kubernetes.io/instance: clicks
+                  app.kubernetes.io/name: fathom
+              topologyKey: topology.kubernetes.io/zone
+            weight: 80
       automountServiceAccountToken: false
       containers:
       - args:
         - serve
         - --name
-        - $(POD_NAME)
+        - clicks-serve
         - --model
         - clicks=s3://bucket/models
         - --listen
@@ -204,23 +268,6 @@ spec:
           type: RuntimeDefault
       serviceAccountName: clicks-serve
       terminationGracePeriodSeconds: 60
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: serve
-            app.kubernetes.io/instance: clicks
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            app.kubernetes.io/component: serve
-            app.kubernetes.io/instance: clicks
-            app.kubernetes.io/name: fathom
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: credentials
         secret:
