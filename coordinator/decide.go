@@ -15,7 +15,12 @@ func (l *leader) decide(now time.Time) *write {
 	l.expire(now)
 	r := l.active()
 	if r == nil {
-		return l.startNext(now)
+		if w := l.startNext(now); w != nil || l.run == nil || l.run.phase() == proto.Phase_PHASE_FAILED {
+			return w
+		}
+		// The servers still hold the last model, and one with a lost replica never becomes ready.
+		// The replicas of a failed job stay as they are, to be looked at.
+		return l.moveReplicas(l.run, now)
 	}
 	if r.fault != nil {
 		return l.end(r, now, proto.Phase_PHASE_FAILED, func(p *position) {

@@ -208,7 +208,7 @@ func (l *leader) placementShards(r *run, p *place, now time.Time) []placement.Sh
 	shards := make([]placement.Shard, len(p.Shards))
 	for i := range p.Shards {
 		s := &p.Shards[i]
-		shards[i].Led = r.shards[s.ID].configured && r.leaderOf(*s, l.nodes, now) != ""
+		shards[i].Led = (r.shards[s.ID].configured || r.ended()) && r.leaderOf(*s, l.nodes, now) != ""
 		for _, m := range s.Members {
 			if !m.wanted() {
 				shards[i].Former = append(shards[i].Former, m.Node)

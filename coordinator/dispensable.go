@@ -1,0 +1,42 @@
+package coordinator
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Dispensable is an error unless a server's disk may be thrown away: every shard that it has a
+// replica of must have a majority in service on other servers. Only the leader knows that.
+func (s *Service) Dispensable(server string) error {
+	l := s.led.Load()
+	if l == nil {
+		return errors.New("this coordinator does not lead")
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r, now := l.run, time.Now()
+	if r == nil || r.place == nil || !r.place.Formed {
+		return nil
+	}
+	for i := range r.place.Shards {
+		shard := &r.place.Shards[i]
+		if _, hosted := shard.hosted(server); !hosted {
+			continue
+		}
+		voters, serving := 0, 0
+		for _, m := range shard.Members {
+			if !m.votes() {
+				continue
+			}
+			voters++
+			if g := r.reportOf(shard, m, l.nodes); m.Node != server && g.GetHasData() && g.GetError() == "" && l.nodes[m.Node].alive(now) {
+				serving++
+			}
+		}
+		if 2*serving <= voters {
+			return fmt.Errorf("shard %d has only %d of its %d replicas in service on other servers", shard.ID, serving, voters)
+		}
+	}
+	return nil
+}
