@@ -18,6 +18,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/process"
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/deploy/scale"
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -82,15 +83,15 @@ func (a *app) newCoordinator() *cobra.Command {
 					}
 					return nil, nil, err
 				}
-				var scaler *scale.Scaler
+				c := coordinatorProcess{Service: s, etcd: etcd}
 				if kube != nil {
-					scaler = scale.New(kube, demandOf(s), p.Log, func(action, job, target, detail string) {
-						p.Identity.Acted(action, job, target, detail, nil)
-					})
+					acted := func(action, job, target, detail string) { p.Identity.Acted(action, job, target, detail, nil) }
+					tender := launch.Tender{Job: strings.TrimSuffix(workers, "-worker"), Log: p.Log, Zones: func(map[string]string) {}, Dispensable: s.Dispensable, Acted: acted,
+						Leads: func() bool { _, leads := s.Demand(); return leads }}
+					c.besides = append(c.besides, scale.New(kube, demandOf(s), p.Log, acted).Run, tender.Tend)
 				}
-				c := coordinatorProcess{Service: s, etcd: etcd, scaler: scaler}
 				if page {
-					c.watcher = a.watcher(p, cmp.Or(cfg.Advertise, s.Addr()))
+					c.besides = append(c.besides, a.watcher(p, cmp.Or(cfg.Advertise, s.Addr())))
 				}
 				return c, []string{"listen", s.Addr()}, nil
 			})
@@ -147,14 +148,12 @@ func demandOf(s *coordinator.Service) func() (scale.Demand, bool) {
 	}
 }
 
-// coordinatorProcess is a coordinator and, when it has them, its own store and
-// what keeps the workers' Job.
+// coordinatorProcess is a coordinator and, when it has one, its own store.
 type coordinatorProcess struct {
 	*coordinator.Service
-	etcd   *store.Embedded // nil: etcd is elsewhere
-	scaler *scale.Scaler   // nil: others see to the workers
-	// watcher keeps the page up to date until its context ends; nil: there is no page.
-	watcher func(context.Context)
+	etcd *store.Embedded // nil: etcd is elsewhere
+	// besides run until their context ends: what looks after the pods, and the page.
+	besides []func(context.Context)
 }
 
 // Run runs all; the store stops after the coordinator, which still writes
@@ -163,11 +162,8 @@ func (c coordinatorProcess) Run(ctx context.Context) error {
 	beside, stop := context.WithCancel(ctx)
 	var besides sync.WaitGroup
 	defer func() { stop(); besides.Wait() }()
-	if c.scaler != nil {
-		besides.Go(func() { c.scaler.Run(beside) })
-	}
-	if c.watcher != nil {
-		besides.Go(func() { c.watcher(beside) })
+	for _, run := range c.besides {
+		besides.Go(func() { run(beside) })
 	}
 	if c.etcd == nil {
 		return c.Service.Run(ctx)

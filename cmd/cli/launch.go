@@ -59,6 +59,10 @@ continues. Launch again to apply changes: objects that the
 job no longer has are deleted. Of the job's file only the numbers of workers and
 servers can change; another job needs another name.
 
+Another --image upgrades the cluster. The workers stop, between two files with
+--follow; then etcd, the coordinators and the servers restart one pod at a time,
+and new workers continue.
+
   fathom launch job.yaml --image registry.example/fathom:v1 -n ml --diff
   fathom launch job.yaml --image registry.example/fathom:v1 -n ml
 
@@ -238,13 +242,23 @@ func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *la
 	for _, s := range certificates.Make {
 		fmt.Fprintf(a.out, "secret/%s created\n", s)
 	}
-	if err := c.Apply(ctx, plan, func(ch launch.Change) { a.printChange(ch, "") }); err != nil {
+	if err := a.apply(ctx, c, name, plan, f); err != nil {
 		return err
 	}
 	if f.wait == waitNot && !there {
 		return nil // coordinators that are new begin to follow by themselves
 	}
 	return a.await(ctx, c, j, f)
+}
+
+// apply changes the cluster: all at once, or in the order of an upgrade.
+func (a *app) apply(ctx context.Context, c *launch.Cluster, name string, plan *launch.Plan, f *launchFlags) error {
+	report := func(ch launch.Change) { a.printChange(ch, "") }
+	if !plan.Upgrades() {
+		return c.Apply(ctx, plan, report)
+	}
+	tell := func(line string) { fmt.Fprintf(a.err, "%s %s\n", a.now().Format(time.TimeOnly), text.Line(line)) }
+	return c.Upgrade(ctx, plan, launch.Upgrade{Job: name, Follows: f.follow.on, Timeout: f.timeout, Dial: a.dial, Tell: tell}, report)
 }
 
 func (a *app) printChange(ch launch.Change, how string) {

@@ -30,6 +30,9 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	show := func(s launch.State) { last = s; t.show(s) }
 	err := c.WaitReady(ctx, name, f.timeout, show)
 	t.close()
+	if err == nil {
+		err = a.warnOfNodes(ctx, c, name, last)
+	}
 	switch {
 	case err != nil:
 		return err

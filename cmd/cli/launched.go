@@ -104,13 +104,18 @@ func (a *app) launchedStatus(ctx context.Context, f *controlFlags, job string) e
 	if err != nil {
 		return kubeError(err)
 	}
+	warnings, err := c.Warnings(ctx, name, state)
+	if err != nil {
+		return kubeError(err)
+	}
 	if f.output == outputText {
 		for _, l := range podLines(state) {
 			fmt.Fprintln(a.out, l)
 		}
+		printWarnings(a.out, warnings)
 		fmt.Fprintln(a.out)
 	}
-	return kubeError(a.reach(ctx, c, name, func(control client.API) error {
+	err = a.reach(ctx, c, name, func(control client.API) error {
 		s, err := control.Status(ctx, job)
 		if err != nil {
 			return err
@@ -118,14 +123,19 @@ func (a *app) launchedStatus(ctx context.Context, f *controlFlags, job string) e
 		if f.output == outputJSON {
 			return writeJSON(a.out, struct {
 				report.Status
-				Components []launch.Component `json:"components"`
-			}{report.StatusOf(s), state.Components})
+				Components   []launch.Component `json:"components"`
+				NodeWarnings []launch.Warning   `json:"node_warnings,omitempty"`
+			}{report.StatusOf(s), state.Components, warnings})
 		}
 		if state.Over() && !client.Ended(s.GetPhase()) {
 			fmt.Fprintf(a.err, "the workers' Job has ended, and job %s has not: fathom launch recreates it\n", s.GetJob())
 		}
 		return a.printStatus(f.output, s)
-	}))
+	})
+	if err != nil && f.output == outputJSON {
+		printWarnings(a.err, warnings) // they may be why no coordinator answers
+	}
+	return kubeError(err)
 }
 
 // podLogs shows the logs of a launched job's pods.

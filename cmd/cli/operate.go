@@ -212,16 +212,24 @@ func (a *app) deleteJob(ctx context.Context, c *launch.Cluster, job string, purg
 		if purge {
 			volumes = fmt.Sprintf("and %d volumes with all that was trained", len(d.Volumes))
 		}
-		fmt.Fprintf(a.err, "Delete %d objects of job %s in namespace %s at %s, %s?\nType the job's name to continue: ", len(d.Objects), job, c.Namespace(), c.Host(), volumes)
-		answer, err := bufio.NewReader(a.in).ReadString('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
+		if err := a.confirm(job, fmt.Sprintf("Delete %d objects of job %s in namespace %s at %s, %s?", len(d.Objects), job, c.Namespace(), c.Host(), volumes)); err != nil {
 			return err
-		}
-		if strings.TrimSpace(answer) != job {
-			return fault.Input(errors.New("nothing was deleted (--yes does not ask)"))
 		}
 	}
 	return c.Delete(ctx, d, func(object string) { fmt.Fprintf(a.out, "%s deleted\n", object) })
+}
+
+// confirm asks before something of a job is deleted.
+func (a *app) confirm(job, question string) error {
+	fmt.Fprintf(a.err, "%s\nType the job's name to continue: ", question)
+	answer, err := bufio.NewReader(a.in).ReadString('\n')
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	if strings.TrimSpace(answer) != job {
+		return fault.Input(errors.New("nothing was deleted (--yes does not ask)"))
+	}
+	return nil
 }
 
 func (a *app) newPortForward() *cobra.Command {

@@ -210,6 +210,8 @@ var (
 	secrets      = schema.GroupVersionResource{Version: "v1", Resource: "secrets"}
 	claims       = schema.GroupVersionResource{Version: "v1", Resource: "persistentvolumeclaims"}
 	namespaces   = schema.GroupVersionResource{Version: "v1", Resource: "namespaces"}
+	nodes        = schema.GroupVersionResource{Version: "v1", Resource: "nodes"}
+	roles        = schema.GroupVersionResource{Group: "rbac.authorization.k8s.io", Version: "v1", Resource: "roles"}
 	statefulSets = schema.GroupVersionResource{Group: "apps", Version: "v1", Resource: "statefulsets"}
 	jobs         = schema.GroupVersionResource{Group: "batch", Version: "v1", Resource: "jobs"}
 	reviews      = schema.GroupVersionResource{Group: "authorization.k8s.io", Version: "v1", Resource: "selfsubjectaccessreviews"}
@@ -225,11 +227,16 @@ const (
 )
 
 // ofJob selects all that belongs to a job, also what its StatefulSets and Jobs
-// made.
-func ofJob(job string) string { return nameLabel + "=" + owner + "," + instanceLabel + "=" + job }
+// made. Servers of models that have the job's name are not its own.
+func ofJob(job string) string {
+	return nameLabel + "=" + owner + "," + instanceLabel + "=" + job + "," + componentLabel + "!=serve"
+}
 
 // oursOf selects what this package wrote for a job.
 func oursOf(job string) string { return ofJob(job) + "," + ownerLabel + "=" + owner }
+
+// replaced reports whether a deletion failed because the object is gone, or is another one by now.
+func replaced(err error) bool { return gone(err) || apierrors.IsConflict(err) }
 
 // gone reports whether an error says that there is no such object.
 func gone(err error) bool {

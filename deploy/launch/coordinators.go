@@ -144,13 +144,11 @@ func Checkpoint(ctx context.Context, c client.API) (name, location string, err e
 	if err != nil {
 		return "", "", err
 	}
-	trains := slices.IndexFunc(all, func(s *proto.JobStatus) bool {
-		return !client.Ended(s.GetPhase()) && s.GetPhase() != proto.Phase_PHASE_PENDING && s.GetPhase() != proto.Phase_PHASE_STARTING
-	})
-	if trains < 0 {
+	i := slices.IndexFunc(all, trains)
+	if i < 0 {
 		return "", "", nil
 	}
-	s, err := c.Status(ctx, all[trains].GetJob())
+	s, err := c.Status(ctx, all[i].GetJob())
 	if err != nil {
 		return "", "", err
 	}

@@ -1,12 +1,12 @@
 // Package launch brings a job's objects into a Kubernetes cluster and looks
 // after them there: it applies what package manifest renders, waits, says what
-// is wrong, and scales, suspends, restarts and deletes.
+// is wrong, and scales, suspends, restarts, upgrades, recovers and deletes.
 //
 // It owns the objects that carry the labels of the job, and no others. What it
 // writes it writes by server-side apply in the name "fathom", so that fields
-// that belong to somebody else are never overwritten unasked. Nothing of it runs
-// in the cluster: StatefulSets and Jobs repair what they own, the coordinator
-// the rest.
+// that belong to somebody else are never overwritten unasked. Only Tender runs
+// in the cluster, as a part of the coordinators: StatefulSets and Jobs repair what
+// they own, but wait for ever for the pods of a node that is lost.
 //
 // The dynamic client and this package's own few structs stand in for typed
 // clients, which would double the time to build the program.

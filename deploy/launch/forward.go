@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"k8s.io/client-go/transport/spdy"
 )
@@ -188,7 +189,7 @@ func (c *Cluster) Coordinators(ctx context.Context, job string) ([]string, error
 	}
 	var addrs []string
 	for _, p := range all {
-		if p.component() == "coordinator" && p.Status.Phase == "Running" {
+		if p.component() == "coordinator" && p.Status.Phase == "Running" && !p.silent() {
 			addrs = append(addrs, fmt.Sprintf("%s.%s-coordinator.%s.svc:%d", p.Metadata.Name, job, c.namespace, coordinatorPort))
 		}
 	}
@@ -210,5 +211,30 @@ func (c *Cluster) DialAddress(ctx context.Context, addr string) (net.Conn, error
 		return nil, fmt.Errorf("dial %s: %w", addr, err)
 	}
 	pod, _, _ := strings.Cut(host, ".")
-	return c.DialPod(ctx, pod, n)
+	type result struct {
+		conn net.Conn
+		err  error
+	}
+	dialled, late := make(chan result), make(chan struct{})
+	go func() { // the client of the API cannot be interrupted while it waits for a kubelet
+		conn, err := c.DialPod(ctx, pod, n)
+		select {
+		case dialled <- result{conn, err}:
+		case <-late:
+			if err == nil {
+				conn.Close()
+			}
+		}
+	}()
+	select {
+	case r := <-dialled:
+		return r.conn, r.err
+	case <-time.After(dialTimeout):
+		close(late)
+		return nil, fmt.Errorf("the node of pod %s has not answered within %s", pod, dialTimeout)
+	}
 }
+
+// dialTimeout leaves a call the time to try another coordinator. Kubernetes takes most of a
+// minute to notice a lost node, and half a minute to give up a connection to it.
+const dialTimeout = 5 * time.Second

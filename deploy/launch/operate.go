@@ -66,7 +66,7 @@ func (c *Cluster) Scale(ctx context.Context, job string, workers int) error {
 	if err := c.workersEnded(ctx, job); err != nil {
 		return err
 	}
-	return c.patchWorkers(ctx, job, "scale", map[string]any{"parallelism": workers, "completions": workers})
+	return c.patchWorkers(ctx, job, "scale", scaleManager, map[string]any{"parallelism": workers, "completions": workers})
 }
 
 // Suspend takes the workers away; what was trained stays with the servers.
@@ -82,7 +82,7 @@ func (c *Cluster) suspend(ctx context.Context, job string, suspend bool) error {
 	if err := c.workersEnded(ctx, job); err != nil {
 		return err
 	}
-	return c.patchWorkers(ctx, job, "suspend", map[string]any{"suspend": suspend})
+	return c.patchWorkers(ctx, job, "suspend", scaleManager, map[string]any{"suspend": suspend})
 }
 
 // workersEnded is an error when the Job of the workers is over.
@@ -94,12 +94,12 @@ func (c *Cluster) workersEnded(ctx context.Context, job string) error {
 	return err
 }
 
-func (c *Cluster) patchWorkers(ctx context.Context, job, what string, spec map[string]any) error {
+func (c *Cluster) patchWorkers(ctx context.Context, job, what, who string, spec map[string]any) error {
 	patch, err := json.Marshal(map[string]any{"spec": spec})
 	if err != nil {
 		return err
 	}
-	_, err = c.at(jobs).Patch(ctx, job+"-worker", types.MergePatchType, patch, metav1.PatchOptions{FieldManager: scaleManager})
+	_, err = c.at(jobs).Patch(ctx, job+"-worker", types.MergePatchType, patch, metav1.PatchOptions{FieldManager: who})
 	return c.explain(what+" the workers of job "+job, err)
 }
 

@@ -52,6 +52,8 @@ type Change struct {
 	resource schema.GroupVersionResource
 	apply    *unstructured.Unstructured
 	kept     kept
+	// interrupted: these workers were stopped for an upgrade that did not end.
+	interrupted bool
 }
 
 // Plan is what a launch would do, as the cluster itself said.
@@ -131,6 +133,7 @@ func (c *Cluster) planOne(ctx context.Context, job string, o manifest.Object, fo
 		if live.GetDeletionTimestamp() != nil {
 			return ch.replaced("the one before is being deleted"), nil
 		}
+		ch.interrupted = r == jobs && otherOwner(live, "suspend") == upgradeManager
 		ch.kept, ch.Note = keepScaled(live, wanted, force)
 	}
 	after, err := c.applyOne(ctx, &ch, force, true)
@@ -196,6 +199,9 @@ func (c *Cluster) refusal(object string, err error) error {
 	if immutable(err) || apierrors.IsInvalid(err) && strings.Contains(err.Error(), "updates to statefulset spec") {
 		err = fmt.Errorf("%w\nsuch a change needs fathom delete (the volumes stay) and another launch", err)
 	}
+	if strings.Contains(err.Error(), "failed to create typed patch object") { // the API calls it an internal error
+		return fmt.Errorf("%s: %w: %w\nlook for this field in your --patch files", object, ErrRefused, err)
+	}
 	return c.explain(object, err)
 }
 
@@ -246,7 +252,8 @@ func keepScaled(live, wanted *unstructured.Unstructured, force bool) (k kept, no
 		}
 	}
 	suspended, _, _ := unstructured.NestedBool(live.Object, "spec", "suspend") // decoded by the client, so a bool
-	if suspended && wanted.GetLabels()[manifest.QueueLabel] == "" {            // a queue suspends the Jobs in it itself
+	// A queue suspends the Jobs in it itself, and an upgrade only for a while.
+	if suspended && wanted.GetLabels()[manifest.QueueLabel] == "" && otherOwner(live, "suspend") != upgradeManager {
 		if _, who := keep("suspend"); who != "" {
 			notes = append(notes, "stays suspended, as set by "+who)
 		}

@@ -63,8 +63,14 @@ type pod struct {
 		Name              string            `json:"name"`
 		UID               string            `json:"uid"`
 		Labels            map[string]string `json:"labels"`
-		DeletionTimestamp *string           `json:"deletionTimestamp"`
+		CreationTimestamp metav1.Time       `json:"creationTimestamp"`
+		// DeletionTimestamp is when the grace period of a deleted pod ends.
+		DeletionTimestamp *metav1.Time `json:"deletionTimestamp"`
 	} `json:"metadata"`
+	Spec struct {
+		NodeName   string  `json:"nodeName"`
+		Containers []image `json:"containers"`
+	} `json:"spec"`
 	Status struct {
 		Phase      string      `json:"phase"`
 		Reason     string      `json:"reason"`
@@ -72,6 +78,10 @@ type pod struct {
 		Conditions []condition `json:"conditions"`
 		Containers []container `json:"containerStatuses"`
 	} `json:"status"`
+}
+
+type image struct {
+	Image string `json:"image"`
 }
 
 type condition struct {
@@ -102,6 +112,8 @@ type containerState struct {
 func (p *pod) component() string { return p.Metadata.Labels[componentLabel] }
 func (p *pod) pool() string      { return p.Metadata.Labels[manifest.PoolLabel] }
 
+func (p *pod) runs(name string) bool { return slices.Contains(p.Spec.Containers, image{name}) }
+
 func (p *pod) condition(name string) condition {
 	for _, c := range p.Status.Conditions {
 		if c.Type == name {
@@ -122,6 +134,9 @@ const crashes = 3
 // trouble says why a pod is not ready, in a few words, and whether waiting
 // longer is no use. A pod that is only starting is in no trouble.
 func (p *pod) trouble() (reason string, hopeless bool) {
+	if p.silent() {
+		return "node " + p.Spec.NodeName + " does not respond", false
+	}
 	if p.Status.Phase == "Failed" {
 		return strings.Trim("failed: "+p.Status.Reason+" "+p.Status.Message, ": "), false // its owner makes another
 	}
@@ -147,7 +162,8 @@ func (p *pod) trouble() (reason string, hopeless bool) {
 		}
 	}
 	if s := p.condition("PodScheduled"); s.Status == "False" {
-		return s.Reason + ": " + s.Message, false
+		why, _, _ := strings.Cut(s.Message, ". ") // the rest is about preemption
+		return s.Reason + ": " + why, false
 	}
 	return reason, false
 }
@@ -317,13 +333,20 @@ func conditionOf(s set, name string) condition {
 	return condition{}
 }
 
+// podsOf returns the pods of a component, by name.
+func (s State) podsOf(c Component) []pod {
+	return slices.DeleteFunc(slices.Clone(s.pods), func(p pod) bool { return p.component() != c.Name || p.pool() != c.Pool })
+}
+
+// HasEtcdMajority reports whether most members of the job's own etcd are ready, or it has none.
+func (s State) HasEtcdMajority() bool {
+	return !slices.ContainsFunc(s.Components, func(c Component) bool { return c.Name == "etcd" && 2*c.Ready <= c.Want })
+}
+
 // amiss says what the pods of a component wait for.
 func (s *State) amiss(c Component) string {
-	for _, p := range s.pods {
-		if p.component() != c.Name || p.pool() != c.Pool || p.ready() {
-			continue
-		}
-		if reason, _ := p.trouble(); reason != "" {
+	for _, p := range s.podsOf(c) {
+		if reason, _ := p.trouble(); reason != "" && !p.ready() {
 			return p.Metadata.Name + ": " + reason
 		}
 	}

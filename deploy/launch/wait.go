@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,13 +28,36 @@ func (f *Failure) Error() string { return f.Text }
 
 // WaitReady returns when all pods are ready, or says why they will not be.
 func (c *Cluster) WaitReady(ctx context.Context, job string, timeout time.Duration, show func(State)) error {
-	return c.wait(ctx, job, timeout, show, func(s State) bool { return s.Ready || s.Done })
+	return c.wait(ctx, job, timeout, func(s State) (bool, error) {
+		if show(s); s.Ready || s.Done {
+			return true, nil
+		}
+		return false, c.failure(ctx, s, true)
+	})
+}
+
+// WaitServing returns when all pods but the workers are ready, and how they are then.
+func (c *Cluster) WaitServing(ctx context.Context, job string, timeout time.Duration, show func(State)) (last State, err error) {
+	err = c.wait(ctx, job, timeout, func(s State) (bool, error) {
+		last = s
+		show(s)
+		// The counts of a set lag behind its pods.
+		return !slices.ContainsFunc(s.Components, func(one Component) bool {
+			return one.Name != "worker" && (one.Text != "ready" || slices.ContainsFunc(s.podsOf(one), func(p pod) bool { return !p.ready() }))
+		}), nil
+	})
+	return last, err
 }
 
 // WaitDone returns when the workers have ended with the job. Pods that do not come
 // up do not end it: the others may train on, and theirs may come back.
 func (c *Cluster) WaitDone(ctx context.Context, job string, show func(State)) error {
-	return c.wait(ctx, job, 0, show, func(s State) bool { return s.Done })
+	return c.wait(ctx, job, 0, func(s State) (bool, error) {
+		if show(s); s.Done {
+			return true, nil
+		}
+		return false, c.failure(ctx, s, false)
+	})
 }
 
 // WaitDeleted returns ErrDeleted when the job's coordinators are deleted, with all
@@ -55,7 +79,7 @@ func (c *Cluster) deleted(job string) error {
 var errTimeout = errors.New("timed out")
 
 // wait looks until what is waited for is there. A timeout of 0 is none.
-func (c *Cluster) wait(ctx context.Context, job string, timeout time.Duration, show func(State), until func(State) bool) error {
+func (c *Cluster) wait(ctx context.Context, job string, timeout time.Duration, until func(State) (bool, error)) error {
 	limited, cancel := ctx, context.CancelFunc(func() {})
 	if timeout > 0 {
 		limited, cancel = context.WithTimeoutCause(ctx, timeout, errTimeout)
@@ -73,11 +97,7 @@ func (c *Cluster) wait(ctx context.Context, job string, timeout time.Duration, s
 			return false, err
 		}
 		last = s
-		show(s)
-		if until(s) {
-			return true, nil
-		}
-		return false, c.failure(ctx, s, timeout > 0)
+		return until(s)
 	})
 	if !errors.Is(err, errTimeout) || ctx.Err() != nil {
 		return err

@@ -45,7 +45,7 @@ func (s *Server) reconcile() {
 }
 
 // pods makes the pods of a set and returns how many are ready.
-func (s *Server) pods(of string, set Object, n int) (ready int) {
+func (s *Server) pods(of string, owner Object, n int) (ready int) {
 	_, name, _ := strings.Cut(of, "/")
 	wanted := map[string]bool{}
 	for i := range n {
@@ -56,10 +56,15 @@ func (s *Server) pods(of string, set Object, n int) (ready int) {
 		wanted["pods/"+pod] = true
 		if s.objects["pods/"+pod] == nil {
 			s.store("pods", Object{"apiVersion": "v1", "kind": "Pod",
-				"metadata": Object{"name": pod, "owner": of, "labels": nested(set, "spec", "template", "metadata", "labels")}}, "controller", nil)
+				"metadata": Object{"name": pod, "owner": of, "labels": nested(owner, "spec", "template", "metadata", "labels")}}, "controller", nil)
 		}
 		status, ok := s.podStatus(pod)
-		s.objects["pods/"+pod].Object["status"] = status
+		o := s.objects["pods/"+pod]
+		o.Object["status"], o.Object["spec"] = status, clone(nested(owner, "spec", "template", "spec"))
+		for path, value := range leaves(Object{"pod": s.overlays[nested(o.Object, "metadata")["uid"]]}) {
+			set(o.Object, strings.Split(path, "\x00")[1:], value)
+			ok = ok && path != "pod\x00status\x00conditions"
+		}
 		if ok {
 			ready++
 		}

@@ -29,16 +29,17 @@ type Server struct {
 	t   testing.TB
 
 	// mu guards all below.
-	mu      sync.Mutex
-	objects map[string]*stored // "statefulsets/name"
-	last    int                // resource version and UID
-	kinds   map[string]map[string]string
-	denied  []string
-	broken  map[string]Breakage
-	logs    map[string]string
-	ports   map[string]string
-	calls   []string
-	minor   string
+	mu       sync.Mutex
+	objects  map[string]*stored // "statefulsets/name"
+	last     int                // resource version and UID
+	kinds    map[string]map[string]string
+	denied   []string
+	broken   map[string]Breakage
+	overlays map[any]Object // by the UID of a pod
+	logs     map[string]string
+	ports    map[string]string
+	calls    []string
+	minor    string
 	// budget is how many evictions the disruption budgets refuse from now on.
 	budget int
 }
@@ -75,7 +76,7 @@ func kindsServed() map[string]map[string]string {
 
 // New starts a server with one namespace.
 func New(t testing.TB, namespace string) *Server {
-	s := &Server{t: t, objects: map[string]*stored{}, kinds: kindsServed(), broken: map[string]Breakage{}, logs: map[string]string{}, ports: map[string]string{}, minor: "37"}
+	s := &Server{t: t, objects: map[string]*stored{}, kinds: kindsServed(), broken: map[string]Breakage{}, overlays: map[any]Object{}, logs: map[string]string{}, ports: map[string]string{}, minor: "37"}
 	s.store("namespaces", Object{"apiVersion": "v1", "kind": "Namespace", "metadata": Object{"name": namespace}}, "test", nil)
 	server := httptest.NewServer(http.HandlerFunc(s.serve))
 	s.URL = server.URL
@@ -121,6 +122,15 @@ func (s *Server) Break(prefix string, b Breakage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.broken[prefix] = b
+	s.reconcile()
+}
+
+// Overlay gives a pod these fields, such as its node, until it is deleted. A pod that gets
+// conditions this way does not count as ready.
+func (s *Server) Overlay(pod string, fields Object) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.overlays[nested(s.objects["pods/"+pod].Object, "metadata")["uid"]] = clone(fields)
 	s.reconcile()
 }
 
@@ -342,12 +352,13 @@ func (s *Server) list(w http.ResponseWriter, q request) {
 	reply(w, http.StatusOK, Object{"kind": "List", "apiVersion": "v1", "metadata": Object{"resourceVersion": strconv.Itoa(s.last)}, "items": items})
 }
 
-// selects reports whether an object has all the labels, given as a=b,c=d.
+// selects reports whether an object has all the labels, given as a=b,c!=d.
 func selects(selector string, o Object) bool {
 	labels := nested(o, "metadata", "labels")
 	for _, one := range strings.Split(selector, ",") {
 		key, value, _ := strings.Cut(one, "=")
-		if key != "" && labels[key] != value {
+		key, not := strings.CutSuffix(key, "!")
+		if key != "" && (labels[key] == value) == not {
 			return false
 		}
 	}

@@ -1,0 +1,220 @@
+package launch
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/deploy/manifest"
+)
+
+// Warning is something about the nodes of a job that people should know.
+type Warning struct {
+	Text string `json:"text"`
+	// Commands mend it, in this order.
+	Commands []string `json:"commands,omitempty"`
+}
+
+// claim is what is read of a volume claim.
+type claim struct {
+	Metadata metav1.ObjectMeta `json:"metadata"`
+	Status   struct {
+		Phase string `json:"phase"`
+	} `json:"status"`
+}
+
+// silent reports whether Kubernetes has lost contact with the pod's node. Reading nodes takes
+// rights in the whole cluster, but the pod tells, too: its kubelet always gives a reason for
+// "not ready", while the node controller gives none, and later evicts the pod.
+func (p *pod) silent() bool {
+	ready := p.condition("Ready")
+	return p.Spec.NodeName != "" && !p.ended() &&
+		(ready.Status == "False" && ready.Reason == "" && p.condition("ContainersReady").Status == "True" ||
+			p.condition("DisruptionTarget").Reason == "DeletionByTaintManager")
+}
+
+func (p *pod) ended() bool { return p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded" }
+
+// stateful reports whether the pod has a volume.
+func (p *pod) stateful() bool { return p.component() == "etcd" || p.component() == "ps" }
+
+// tied returns the claim of a pod that no node takes, if it holds the volume of an earlier pod.
+// That is the fate of a local volume whose node is gone.
+func (p *pod) tied(all []claim) *claim {
+	if p.condition("PodScheduled").Reason != "Unschedulable" {
+		return nil
+	}
+	for i, c := range all {
+		if c.Metadata.Name == manifest.Claim(p.Metadata.Name) && c.Status.Phase == "Bound" &&
+			c.Metadata.DeletionTimestamp == nil && c.Metadata.CreationTimestamp.Before(&p.Metadata.CreationTimestamp) {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+// Warnings tells which nodes of a job are lost and what to do about it, or else where one
+// more loss would stop the job. What the user may not read is left out.
+func (c *Cluster) Warnings(ctx context.Context, name string, s State) ([]Warning, error) {
+	config, err := c.jobConfig(ctx, name)
+	if err != nil && !apierrors.IsForbidden(err) {
+		return nil, err
+	}
+	copies := map[string]int{"etcd": 3, "ps": 1}
+	if j, err := job.FromJSON([]byte(config[manifest.JobFile])); err == nil { // else assume the worst
+		copies["ps"] = j.Spec.Cluster.Replicas
+	}
+	if all, err := c.losses(ctx, name, s, copies); err != nil || len(all) > 0 {
+		return all, err
+	}
+	zones := map[string]string{}
+	if err := c.findZones(ctx, s.pods, zones); err != nil {
+		return nil, err
+	}
+	var all []Warning
+	for _, set := range s.Components {
+		members := s.podsOf(set)
+		if slices.ContainsFunc(members, func(p pod) bool { return p.Spec.NodeName == "" }) || len(members) < set.Want {
+			continue // not placed yet
+		}
+		if node, there := crowded(members, copies[set.Name], func(p pod) string { return p.Spec.NodeName }); node != "" {
+			all = append(all, c.crowding(set, "node "+node, there))
+		} else if zone, there := crowded(members, copies[set.Name], func(p pod) string { return zones[p.Spec.NodeName] }); zone != "" {
+			all = append(all, c.crowding(set, "zone "+zone, there))
+		}
+	}
+	return all, nil
+}
+
+// losses are the warnings about nodes that are lost. copies is the size of each component's raft groups.
+func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[string]int) (all []Warning, err error) {
+	volumes, err := list[claim](ctx, c, claims, name)
+	if err != nil && !apierrors.IsForbidden(err) {
+		return nil, err
+	}
+	silent := map[string][]string{}
+	var stranded []string // claims
+	majority := ""
+	for _, set := range s.Components {
+		lost := 0
+		for _, p := range s.podsOf(set) {
+			switch {
+			case p.silent():
+				silent[p.Spec.NodeName] = append(silent[p.Spec.NodeName], p.Metadata.Name)
+			case p.tied(volumes) != nil:
+				all = append(all, Warning{Text: fmt.Sprintf("pod %s cannot be scheduled where its volume is", p.Metadata.Name)})
+			default:
+				continue
+			}
+			if p.stateful() {
+				lost, stranded = lost+1, append(stranded, manifest.Claim(p.Metadata.Name))
+			}
+		}
+		if majority == "" && lost > 0 && 2*lost >= copies[set.Name] {
+			majority = fmt.Sprintf("%d of the %d pods of %s are lost, which can stop the job", lost, set.Want, set.Label())
+		}
+	}
+	dead := slices.Sorted(maps.Keys(silent))
+	for _, node := range dead {
+		all = append(all, Warning{Text: fmt.Sprintf("node %s does not respond; it has the pods %s", node, strings.Join(silent[node], ", "))})
+	}
+	if len(all) == 0 {
+		return nil, nil
+	}
+	if majority != "" {
+		return append(all, Warning{Text: majority + ". If they come back, nothing is lost. If they will not, continue from the newest checkpoint",
+			Commands: []string{fmt.Sprintf("fathom recover -n %s --cluster %s", c.namespace, name)}}), nil
+	}
+	if automatic, err := c.replacesLostNodes(ctx, name); err != nil || automatic {
+		return append(all, Warning{Text: "the coordinators replace these pods by themselves, which takes about ten minutes"}), err
+	}
+	remedy := Warning{Text: "the other replicas have all data. If the node will not come back, have its pods made again elsewhere (launch --replace-lost-nodes automates this)"}
+	if len(stranded) > 0 {
+		remedy.Commands = []string{c.deleteClaims(stranded...)}
+	}
+	if len(dead) > 0 {
+		remedy.Commands = append(remedy.Commands, "kubectl delete node "+strings.Join(dead, " "))
+	}
+	return append(all, remedy), nil
+}
+
+// deleteClaims does not wait, because a claim stays until its pod is gone.
+func (c *Cluster) deleteClaims(names ...string) string {
+	return fmt.Sprintf("kubectl delete pvc -n %s --wait=false %s", c.namespace, strings.Join(names, " "))
+}
+
+// replacesLostNodes reports whether the coordinators' Role lets them delete volume claims.
+func (c *Cluster) replacesLostNodes(ctx context.Context, name string) (bool, error) {
+	role, err := c.at(roles).Get(ctx, name+"-coordinator", metav1.GetOptions{})
+	if gone(err) || apierrors.IsForbidden(err) {
+		return false, nil
+	}
+	if err != nil {
+		return false, c.explain("look at the coordinators' Role", err)
+	}
+	granted, err := rulesOf(role.Object)
+	return slices.ContainsFunc(granted, func(p permission) bool { return p.verb == "delete" && p.resource == claims.Resource }), err
+}
+
+// crowded returns the fullest failure domain and its pods, if a raft group of so many copies
+// cannot be placed on the pods without depending on one domain. Groups of fewer than three
+// depend on every copy, and pods in an unknown domain may be anywhere.
+func crowded(members []pod, copies int, domainOf func(pod) string) (fullest string, there []string) {
+	in := map[string][]string{}
+	for _, p := range members {
+		in[domainOf(p)] = append(in[domainOf(p)], p.Metadata.Name)
+	}
+	if copies < 3 || in[""] != nil {
+		return "", nil
+	}
+	room := 0
+	for _, domain := range slices.Sorted(maps.Keys(in)) {
+		room += min(len(in[domain]), (copies-1)/2)
+		if len(in[domain]) > len(there) {
+			fullest, there = domain, in[domain]
+		}
+	}
+	if room >= copies {
+		return "", nil
+	}
+	return fullest, there
+}
+
+func (c *Cluster) crowding(set Component, domain string, there []string) Warning {
+	last := there[len(there)-1]
+	return Warning{
+		Text: fmt.Sprintf("%s has %d of the %d pods of %s (%s), so losing it would stop the job. When there is room elsewhere and all pods are ready, move one pod at a time",
+			domain, len(there), set.Want, set.Label(), strings.Join(there, ", ")),
+		Commands: []string{c.deleteClaims(manifest.Claim(last)), fmt.Sprintf("kubectl delete pod -n %s %s", c.namespace, last)},
+	}
+}
+
+// findZones adds the zones of the nodes of stateful pods to those that are known. Before
+// Kubernetes 1.35 only the nodes have them; for who may not read nodes they stay unknown.
+func (c *Cluster) findZones(ctx context.Context, all []pod, zones map[string]string) error {
+	for _, p := range all {
+		name := p.Spec.NodeName
+		if name == "" || !p.stateful() || zones[name] != "" {
+			continue
+		}
+		if zones[name] = p.Metadata.Labels[manifest.ZoneLabel]; zones[name] != "" {
+			continue
+		}
+		node, err := c.objects.Resource(nodes).Get(ctx, name, metav1.GetOptions{})
+		switch {
+		case apierrors.IsForbidden(err):
+			return nil
+		case err == nil:
+			zones[name] = node.GetLabels()[manifest.ZoneLabel]
+		case !gone(err):
+			return c.explain("look at node "+name, err)
+		}
+	}
+	return nil
+}
