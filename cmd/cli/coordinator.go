@@ -86,7 +86,7 @@ func (a *app) newCoordinator() *cobra.Command {
 				c := coordinatorProcess{Service: s, etcd: etcd}
 				if kube != nil {
 					acted := func(action, job, target, detail string) { p.Identity.Acted(action, job, target, detail, nil) }
-					tender := launch.Tender{Job: strings.TrimSuffix(workers, "-worker"), Log: p.Log, Zones: func(map[string]string) {}, Dispensable: s.Dispensable, Acted: acted,
+					tender := launch.Tender{Job: strings.TrimSuffix(workers, "-worker"), Log: p.Log, Zones: s.SetZones, Dispensable: s.Dispensable, Acted: acted,
 						Leads: func() bool { _, leads := s.Demand(); return leads }}
 					c.besides = append(c.besides, scale.New(kube, demandOf(s), p.Log, acted).Run, tender.Tend)
 				}
