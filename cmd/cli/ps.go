@@ -52,8 +52,8 @@ func (a *app) newPS() *cobra.Command {
 	cmd.Flags().StringVar(&cfg.DataRoot, "data-root", "", "directory that has the job's data on this machine, for the vectors that fields begin with (default spec.data.root)")
 	cmd.Flags().StringSliceVar(&cfg.Coordinators, "coordinator", nil, "addresses of the coordinators")
 	cmd.Flags().StringVar(&cfg.Pool, "pool", "", "pool that this server belongs to: all replicas of a shard are in one pool")
-	cmd.Flags().StringVar(&cfg.Host, "host", "", "name of the machine that this server runs on: the replicas of a shard are spread over hosts (default not known)")
-	cmd.Flags().StringVar(&cfg.Zone, "zone", "", "name of that machine's zone or rack: replicas are spread over zones before hosts (default not known)")
+	cmd.Flags().StringVar(&cfg.Host, "host", os.Getenv("FATHOM_HOST"), "name of the machine that this server runs on: the replicas of a shard are spread over hosts (default $FATHOM_HOST)")
+	cmd.Flags().StringVar(&cfg.Zone, "zone", os.Getenv("FATHOM_ZONE"), "name of that machine's zone or rack: replicas are spread over zones before hosts (default $FATHOM_ZONE)")
 	cmd.Flags().Var(&memory, "memory-limit", "most memory for rows and their snapshots: bytes, a share such as 40%, or none (default 80% of the machine's or the container's)")
 	mustRequire(cmd, "data-dir", "coordinator")
 	return cmd
