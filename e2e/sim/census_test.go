@@ -39,6 +39,8 @@ var seen census
 const (
 	runEnded      = "schedules"
 	runDone       = "jobs trained to the end"
+	runOfFive     = "jobs with five replicas"
+	runOfThree    = "jobs in which three or more workers pushed"
 	stepDone      = "training steps"
 	pushDone      = "pushes answered"
 	pullDone      = "pulls answered"
@@ -49,35 +51,41 @@ const (
 	faultInTime = "faults during the training"
 	faultElse   = "faults before and after"
 
-	netLost      = "messages lost with their connection"
-	netDelayed   = "messages delayed"
-	netHeld      = "messages held up by a partition"
-	pushTwice    = "pushes duplicated"
-	pushLate     = "pushes repeated late, behind newer ones"
-	answerLost   = "answers lost"
-	crashProcess = "processes killed"
-	crashMachine = "machines without power"
-	diskLost     = "unsynced writes lost in a crash"
-	diskTorn     = "writes torn in a crash"
-	diskFile     = "unsynced files lost in a crash"
-	diskFlip     = "bits flipped in a log"
-	snapFlip     = "bits flipped in a snapshot"
-	diskFull     = "writes refused by a full disk"
-	diskSync     = "syncs failed"
-	diskHung     = "writes held up by a hanging disk"
-	diskSlow     = "writes on a slow disk"
-	diskGone     = "disks lost"
-	storeFailed  = "writes of the coordinator failed"
-	storeKilled  = "coordinators killed at a write"
-	leaseExpired = "leases of the coordinator expired"
-	nodeAdded    = "servers added"
-	nodeDrained  = "servers drained"
-	nodeReturned = "drained servers taken back"
-	workerJoined = "workers joined"
-	checkpointed = "checkpoints made"
-	restored     = "jobs restored from a checkpoint"
-	asyncDone    = "jobs of mode async trained to the end"
-	asyncRows    = "rows of mode async judged"
+	netLost       = "messages lost with their connection"
+	netDelayed    = "messages delayed"
+	netHeld       = "messages held up by a partition"
+	netOneWay     = "servers cut off in one direction"
+	netLagged     = "servers whose links lagged"
+	splitAlone    = "leaders deposed alone"
+	splitFollower = "leaders deposed with a follower"
+	splitLearner  = "leaders deposed with a learner"
+	pushTwice     = "pushes duplicated"
+	pushLate      = "pushes repeated late, behind newer ones"
+	answerLost    = "answers lost"
+	crashProcess  = "processes killed"
+	crashMachine  = "machines without power"
+	diskLost      = "unsynced writes lost in a crash"
+	diskTorn      = "writes torn in a crash"
+	diskFile      = "unsynced files lost in a crash"
+	diskFlip      = "bits flipped in a log"
+	snapFlip      = "bits flipped in a snapshot"
+	diskFull      = "writes refused by a full disk"
+	diskSync      = "syncs failed"
+	diskHung      = "writes held up by a hanging disk"
+	diskSlow      = "writes on a slow disk"
+	diskGone      = "disks lost"
+	storeFailed   = "writes of the coordinator failed"
+	storeKilled   = "coordinators killed at a write"
+	leaseExpired  = "leases of the coordinator expired"
+	nodeAdded     = "servers added"
+	nodeDrained   = "servers drained"
+	nodeReturned  = "drained servers taken back"
+	nodeReplaced  = "servers replaced"
+	workerJoined  = "workers joined"
+	checkpointed  = "checkpoints made"
+	restored      = "jobs restored from a checkpoint"
+	asyncDone     = "jobs of mode async trained to the end"
+	asyncRows     = "rows of mode async judged"
 
 	// Answers of the system, counted in its log.
 	answerLeft     = "replicas left service"
@@ -88,7 +96,8 @@ const (
 // everyFault must happen in a series of some length.
 var everyFault = []string{netLost, netDelayed, netHeld, pushTwice, pushLate, answerLost, crashProcess, crashMachine,
 	diskLost, diskTorn, diskFile, diskFlip, snapFlip, diskFull, diskSync, diskHung, diskSlow, diskGone,
-	storeFailed, storeKilled, leaseExpired, nodeAdded, nodeDrained, workerJoined, checkpointed, restored, answerLeft, answerChanged}
+	storeFailed, storeKilled, leaseExpired, nodeAdded, nodeDrained, workerJoined, checkpointed, restored, answerLeft, answerChanged,
+	runOfFive, netOneWay, netLagged, splitAlone, splitFollower, splitLearner, nodeReplaced}
 
 // seriesLength is how many schedules see every fault, also the rare ones.
 const seriesLength = 500
@@ -159,11 +168,14 @@ func summary(t *testing.T, began time.Time, schedules int) {
 	t.Helper()
 	fmt.Printf("%d schedules, %s\n%v", schedules, rates(began), &seen)
 	// Where schedules are skipped, a missing fault must not pass for a defect that was found.
-	if schedules < seriesLength || *with != "" || *one || t.Failed() {
+	if schedules < seriesLength || with != "" || *one || t.Failed() {
 		return
 	}
 	if all, open := seen.of(historyOk), seen.of(historyOpen); open > all/100 {
 		t.Errorf("%d of %d histories could not be decided", open, all+open)
+	}
+	if three, all := seen.of(runOfThree), seen.of(runDone); three < all/2 {
+		t.Errorf("three workers pushed in only %d of %d jobs", three, all)
 	}
 	for _, what := range everyFault {
 		if seen.of(what) == 0 {

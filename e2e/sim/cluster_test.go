@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,8 +31,8 @@ import (
 
 // Nodes that are not there from the beginning.
 const (
-	spareServer = "ps-3"
-	spareWorker = "worker-2"
+	spareServer = "ps-spare"
+	spareWorker = "worker-spare"
 )
 
 const (
@@ -56,7 +57,11 @@ type cluster struct {
 	log     *slog.Logger
 	scratch string // snapshots and tail files, the only real files
 	calls   *calls
-	change  func(*job.Job) // makes another job of the usual one; may be nil
+	applied *applied
+	size    size
+	// replaceAfter is that of the coordinators; 0: their default, which no schedule reaches.
+	replaceAfter time.Duration
+	change       func(*job.Job) // makes another job of the usual one; may be nil
 
 	nodes []*node
 	// ghosts are stopped processes on their way out.
@@ -86,6 +91,12 @@ type node struct {
 	hung func()   // releases the disk
 }
 
+func (n *node) isSpare() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.spare
+}
+
 // process is one life of a node.
 type process struct {
 	host   *host
@@ -95,21 +106,25 @@ type process struct {
 }
 
 // newCluster starts every node; stop must be called before the bubble ends.
-func newCluster(wrong *verdict, rng *rand.Rand, scratch string, log *slog.Logger, known *truth) *cluster {
-	c := &cluster{wrong: wrong, rng: rng, net: newNetwork(rng), memory: store.NewMemory(), log: log, scratch: scratch}
-	c.calls = &calls{rng: rng, truth: known, wrong: wrong}
-	for i, n := range []*node{
-		{name: "c-0", role: roleCoordinator}, {name: "c-1", role: roleCoordinator},
-		{name: "ps-0", role: rolePS}, {name: "ps-1", role: rolePS}, {name: "ps-2", role: rolePS},
-		{name: "worker-0", role: roleWorker}, {name: "worker-1", role: roleWorker},
-		{name: spareServer, role: rolePS, spare: true}, {name: spareWorker, role: roleWorker, spare: true},
-	} {
+func newCluster(wrong *verdict, rng *rand.Rand, scratch string, log *slog.Logger, known *truth, s schedule) *cluster {
+	c := &cluster{wrong: wrong, rng: rng, net: newNetwork(rng), memory: store.NewMemory(), log: log, scratch: scratch,
+		applied: newApplied(wrong), size: cmp.Or(s.size, usual)}
+	c.calls = &calls{rng: rng, truth: known, wrong: wrong, twice: s.twice, late: s.late, lost: s.lost}
+	if s.has("replace") {
+		c.replaceAfter = replaceAfter
+	}
+	for _, role := range []string{roleCoordinator, rolePS, roleWorker} {
+		for _, name := range c.size.names(role) {
+			c.nodes = append(c.nodes, &node{name: name, role: role})
+		}
+	}
+	c.nodes = append(c.nodes, &node{name: spareServer, role: rolePS, spare: true}, &node{name: spareWorker, role: roleWorker, spare: true})
+	for i, n := range c.nodes {
 		// An IP address, so that nobody asks a name server.
 		n.addr = fmt.Sprintf("10.0.0.%d:7000", i+1)
 		if n.role == rolePS {
 			n.disk, n.dir = newDisk(), filepath.Join(scratch, n.name, "0")
 		}
-		c.nodes = append(c.nodes, n)
 	}
 	for _, n := range c.nodes {
 		if !n.spare {
@@ -193,7 +208,7 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 	case roleCoordinator:
 		p.store = &storeClient{Store: c.memory.Open()}
 		s, err := coordinator.New(coordinator.Config{Node: n.name, Advertise: n.addr, Store: p.store, Logger: log,
-			Registerer: prometheus.NewRegistry(), Listener: p.host})
+			Registerer: prometheus.NewRegistry(), Listener: p.host, ReplaceAfter: c.replaceAfter})
 		if err != nil {
 			return nil, err
 		}
@@ -214,7 +229,7 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 		SnapshotBytes: 6 << 10, DiskTimeout: 2 * time.Second, RetryAfter: time.Second,
 		Tune: func(r *replica.Config) {
 			r.Files, r.Wrap, r.SegmentBytes, r.CommitTimeout = disk, disk.wrap, 16<<10, 40*time.Millisecond
-			r.OutstandingEntries = 16
+			r.OutstandingEntries, r.OnApply = 16, c.applied.watch(n.name, r.Group)
 		},
 	})
 	if err != nil {

@@ -107,12 +107,15 @@ var defects = []defect{
 	{"flipped bits in the log are not seen", "ps/replica/entry.go",
 		"\tif checksum(l) != want {\n",
 		"\tif checksum(l) != want && !defect(\"flipped bits in the log are not seen\") {\n"},
+	{"a deposed leader goes on sending in its old term", "ps/replica/term.go",
+		"return term < t.term()",
+		`return term < t.term() && !defect("a deposed leader goes on sending in its old term")`},
 }
 
 // shownBy has the kind of fault that brings a rare defect to light: only schedules with it are tried.
 var shownBy = map[string]string{
-	"a push is acknowledged that its sum does not have": "worker joins", // of two workers, one has both lanes of a sum
-	"flipped bits in the log are not seen":              "flip",
+	"flipped bits in the log are not seen":             "flip",
+	"a deposed leader goes on sending in its old term": "split",
 }
 
 func root(t *testing.T) string {
@@ -179,15 +182,20 @@ func TestDefectsAreFound(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
-	run := func(name, tests string, schedules int) (fails bool, out string) {
+	run := func(t *testing.T, name, tests string, schedules int) (fails bool, out string) {
 		// One schedule at a time: a second one would go on after the first has failed.
-		c := exec.Command(binary, "-test.run", tests, "-test.timeout", "30m", "-test.parallel=1", "-sim.one",
-			"-sim.with="+shownBy[name], fmt.Sprint("-sim.seeds=", schedules))
+		c := exec.Command(binary, "-test.run", tests, "-test.timeout", "30m", "-test.parallel=1", "-sim.one", fmt.Sprint("-sim.seeds=", schedules))
+		if kind := shownBy[name]; kind != "" {
+			if err := checkKind(kind); err != nil { // the refused flag would pass for a defect that was found
+				t.Fatalf("%q: %v", kind, err)
+			}
+			c.Args = append(c.Args, "-sim.with="+kind)
+		}
 		c.Env = append(os.Environ(), defectVariable+"="+name)
 		b, err := c.CombinedOutput()
 		return err != nil, string(b)
 	}
-	if fails, out := run("", "TestSimulation$|TestAsyncSimulation$", 10); fails {
+	if fails, out := run(t, "", "TestSimulation$|TestAsyncSimulation$", 10); fails {
 		t.Fatalf("without a defect:\n%s", out)
 	}
 	for _, d := range defects {
@@ -199,7 +207,7 @@ func TestDefectsAreFound(t *testing.T) {
 			if strings.Contains(d.name, "leaves") {
 				tests = "TestSimulationOfDriftingIds$"
 			}
-			if fails, out := run(d.name, tests, schedules); fails {
+			if fails, out := run(t, d.name, tests, schedules); fails {
 				t.Logf("found: %s", firstFailure(out))
 				return
 			}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"sync"
 	"syscall"
@@ -111,10 +112,19 @@ func (n *network) heal(from, to []string) {
 	n.announce()
 }
 
-func (n *network) delay(from, to string, d time.Duration) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.slow[[2]string{from, to}] = d
+// delay adds to the latency from one set of nodes to another, until undo is called.
+func (n *network) delay(from, to []string, d time.Duration) (undo func()) {
+	add := func(d time.Duration) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		for _, a := range from {
+			for _, b := range to {
+				n.slow[[2]string{a, b}] += d
+			}
+		}
+	}
+	add(d)
+	return func() { add(-d) }
 }
 
 // drop resets every connection of a node: what was under way is lost.
@@ -265,7 +275,10 @@ func (c *conn) Write(b []byte) (int, error) { return c.streams[c.side].write(b) 
 func (c *conn) LocalAddr() net.Addr         { return address(c.ends[c.side].addr) }
 func (c *conn) RemoteAddr() net.Addr        { return address(c.ends[1-c.side].addr) }
 
+// Close lets other goroutines run first, as a system call does. Otherwise a write that races
+// with it would nearly always lose.
 func (c *conn) Close() error {
+	runtime.Gosched()
 	c.streams[c.side].end()
 	c.streams[1-c.side].deafen(net.ErrClosed)
 	n := c.streams[0].net

@@ -6,98 +6,12 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
 	"encoding/binary"
 	"hash/crc32"
 )
-
-// fault is one line of a schedule.
-type fault struct {
-	after time.Duration // since the one before
-	lasts time.Duration
-	kind  string
-	nodes []string
-	draw  uint64 // for what else is random in it
-}
-
-func (f fault) String() string {
-	return fmt.Sprintf("+%v %s %s for %v", f.after, f.kind, strings.Join(f.nodes, " "), f.lasts)
-}
-
-// schedule is what happens in one run. It is a function of the seed alone.
-type schedule struct {
-	twice, late, lost float64
-	faults            []fault
-}
-
-func (s schedule) String() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "duplicates %.2f, late copies %.2f, lost answers %.2f", s.twice, s.late, s.lost)
-	for _, f := range s.faults {
-		fmt.Fprintf(&b, "\n  %v", f)
-	}
-	return b.String()
-}
-
-var (
-	servers      = []string{"ps-0", "ps-1", "ps-2"}
-	workers      = []string{"worker-0", "worker-1"}
-	coordinators = []string{"c-0", "c-1"}
-)
-
-// kinds are the faults there are, and to whom they happen.
-var kinds = []struct {
-	kind string
-	of   []string
-}{
-	{"kill", servers}, {"kill", servers}, {"kill", workers}, {"kill", coordinators},
-	{"power", servers}, {"power", servers}, {"power all", servers}, {"flip", servers},
-	{"freeze", servers}, {"freeze", workers}, {"freeze", coordinators},
-	{"cut", nil}, {"cut both", nil}, {"reset", servers}, {"slow", nil},
-	{"disk full", servers}, {"disk hang", servers}, {"sync error", servers}, {"disk slow", servers},
-	{"expire", coordinators[:1]}, {"store fails", coordinators}, {"kill at write", coordinators}, {"kill at write", coordinators},
-	{"disk lost", servers}, {"server joins", []string{spareServer}}, {"drain", servers},
-	{"worker joins", []string{spareWorker}}, {"checkpoint", coordinators[:1]}, {"checkpoint", coordinators[:1]},
-}
-
-// plan draws a schedule. Every seed enables other faults, so that some runs
-// see many of one kind (swarm testing).
-func plan(seed uint64) schedule {
-	rng := rand.New(rand.NewPCG(seed, 0x5eed))
-	var s schedule
-	if rng.IntN(2) == 0 {
-		s.twice, s.late, s.lost = rng.Float64()/4, rng.Float64()/8, rng.Float64()/8
-	}
-	enabled := rng.Perm(len(kinds))[:2+rng.IntN(len(kinds)-2)]
-	everyone := append(append(append([]string(nil), servers...), workers...), coordinators...)
-	damaged := false
-	for range 2 + rng.IntN(7) {
-		k := kinds[enabled[rng.IntN(len(enabled))]]
-		f := fault{kind: k.kind, draw: rng.Uint64(),
-			after: time.Duration(rng.IntN(250)) * time.Millisecond, lasts: time.Duration(20+rng.IntN(1500)) * time.Millisecond}
-		switch {
-		case k.kind == "power all":
-			f.nodes = servers
-		case k.of == nil:
-			p := rng.Perm(len(everyone))
-			f.nodes = []string{everyone[p[0]], everyone[p[1]]}
-		default:
-			f.nodes = []string{k.of[rng.IntN(len(k.of))]}
-		}
-		// A shard may have lost a replica's data for good only once.
-		if k.kind == "flip" || k.kind == "disk lost" {
-			if damaged {
-				continue
-			}
-			damaged = true
-		}
-		s.faults = append(s.faults, f)
-	}
-	return s
-}
 
 // run lets the schedule happen and returns when everything is whole again.
 func (s schedule) run(c *cluster) {
@@ -132,7 +46,10 @@ const election = "fathom/leader"
 // inject makes a fault and returns what ends it.
 func (c *cluster) inject(f fault) (undo func()) {
 	rng := rand.New(rand.NewPCG(f.draw, 1))
-	n := c.node(f.nodes[0])
+	var n *node // the first that the fault names
+	if len(f.nodes) > 0 {
+		n = c.node(f.nodes[0])
+	}
 	again := func() { c.start(n) }
 	switch f.kind {
 	case "kill":
@@ -178,9 +95,17 @@ func (c *cluster) inject(f fault) (undo func()) {
 	case "reset":
 		c.net.drop(n.name)
 	case "slow":
-		d := time.Duration(20+rng.IntN(200)) * time.Millisecond
-		c.net.delay(f.nodes[0], f.nodes[1], d)
-		return func() { c.net.delay(f.nodes[0], f.nodes[1], 0) }
+		return c.net.delay(f.nodes[:1], f.nodes[1:], time.Duration(20+rng.IntN(200))*time.Millisecond)
+	case "one way":
+		seen.add(netOneWay, 1)
+		from, to := c.linksOf(n, rng)
+		return c.cutOff(from, to, false)
+	case "lag":
+		seen.add(netLagged, 1)
+		from, to := c.linksOf(n, rng)
+		return c.net.delay(from, to, time.Duration(200+rng.IntN(1800))*time.Millisecond)
+	case "split":
+		return c.split(rng)
 	case "disk full", "disk hang", "sync error", "disk slow":
 		return c.disturbDisk(n, f.kind, rng)
 	case "expire":
@@ -198,8 +123,9 @@ func (c *cluster) inject(f fault) (undo func()) {
 			})
 		}})
 	case "server joins":
-		c.join(n, nodeAdded)
+		c.join(c.node(spareServer), nodeAdded)
 	case "worker joins":
+		n = c.node(spareWorker)
 		c.join(n, workerJoined)
 		return func() {
 			c.kill(n, false)
@@ -215,6 +141,16 @@ func (c *cluster) inject(f fault) (undo func()) {
 		}
 		c.ask(drain(false), nodeDrained)
 		return func() { c.ask(drain(true), nodeReturned) }
+	case "replace":
+		// The server comes back with its old data once others are taking its place.
+		c.join(c.node(spareServer), nodeAdded)
+		c.kill(n, rng.IntN(2) == 0)
+		return func() {
+			if until(replaceLimit, func() bool { return c.calls.dropped(n.name) }) {
+				seen.add(nodeReplaced, 1)
+			}
+			c.start(n)
+		}
 	case "checkpoint":
 		c.ask(func(ctx context.Context) error {
 			info, err := c.ctl.Checkpoint(ctx, "")
@@ -293,6 +229,28 @@ func (c *cluster) loseDisk(n *node) {
 	seen.add(diskGone, 1)
 	n.lives++
 	n.disk, n.dir = newDisk(), filepath.Join(c.scratch, n.name, fmt.Sprint(n.lives))
+}
+
+// replaceAfter is how long a server may be gone in a schedule that replaces one, and replaceLimit
+// how long that server stays away at most.
+const replaceAfter, replaceLimit = 300 * time.Millisecond, 4 * time.Second
+
+// until waits for a condition, but not longer than the limit, and reports whether it holds.
+func until(limit time.Duration, holds func() bool) bool {
+	for end := time.Now().Add(limit); !holds(); <-time.After(2 * latencyUnit) {
+		if time.Now().After(end) {
+			return false
+		}
+	}
+	return true
+}
+
+// linksOf returns the links from a server to all others, or those from all others to it.
+func (c *cluster) linksOf(n *node, rng *rand.Rand) (from, to []string) {
+	if rng.IntN(2) == 0 {
+		return []string{n.name}, c.names(rolePS)
+	}
+	return c.names(rolePS), []string{n.name}
 }
 
 // cutOff partitions two sets of nodes, in one direction or both.

@@ -2,7 +2,8 @@
 // and disks: the real coordinators, parameter servers with raft and raft-wal,
 // workers and their clients, under faults drawn from a seed. Whatever happens,
 // every state of a shard that is ever seen, every answer to a pull and the
-// trained model must be those of the undisturbed run.
+// trained model must be those of the undisturbed run, and replicas that apply the
+// same index of their log must apply the same entry.
 //
 // A seed fixes the faults and their times. The order of goroutines stays free,
 // so a failing seed is run many times to be seen again; the failure says how.
@@ -13,6 +14,7 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -38,10 +40,12 @@ var (
 	first  = flag.Uint64("sim.first", 1, "seed of the first schedule")
 	repeat = flag.Int("sim.repeat", 1, "run every schedule so often")
 	logs   = flag.Bool("sim.log", false, "print what every process logs")
-	with   = flag.String("sim.with", "", "skip the schedules without a fault of this kind")
 	// one is enough where it is only asked whether any schedule fails.
 	one = flag.Bool("sim.one", false, "skip the schedules behind one that failed")
 )
+
+// with is the kind of fault that -sim.with names; empty: none.
+var with string
 
 // failed is set when a schedule has failed.
 var failed atomic.Bool
@@ -49,8 +53,8 @@ var failed atomic.Bool
 // scheduleOf returns the schedule of a seed for a parallel test, or skips the test.
 func scheduleOf(t *testing.T, seed uint64) schedule {
 	s := plan(seed)
-	if *with != "" && !slices.ContainsFunc(s.faults, func(f fault) bool { return f.kind == *with }) {
-		t.Skip("no fault of the kind ", *with)
+	if with != "" && !s.has(with) {
+		t.Skip("no fault of the kind ", with)
 	}
 	if *one && failed.Load() {
 		t.Skip("another schedule has failed")
@@ -80,15 +84,16 @@ var scratch = sync.OnceValues(func() (string, error) {
 })
 
 // samples are the files of the job's data, which cost less to read than synthetic
-// data to make up: two workers open them in every run, and again after every kill.
+// data to make up: the workers open them in every run, and again after every kill.
 var samples = sync.OnceValues(func() (dir string, err error) {
 	if dir, err = scratch(); err != nil {
 		return "", err
 	}
 	rng := rand.New(rand.NewPCG(3, 3))
-	for name, rows := range map[string]int{"train.csv": 240, "valid.csv": 40, "test.csv": 40} {
+	rows := map[string]int{"train.csv": 240, "valid.csv": 40, "test.csv": 40}
+	for _, name := range slices.Sorted(maps.Keys(rows)) { // in order, so that a replay has the same data
 		b := []byte("label,size,user,item\n")
-		for range rows {
+		for range rows[name] {
 			user, item := rng.IntN(40), rng.IntN(40)
 			b = fmt.Appendf(b, "%d,%.2f,%d,%d\n", (user*item+rng.IntN(3))%2, rng.Float64(), user, item)
 		}
@@ -100,6 +105,13 @@ var samples = sync.OnceValues(func() (dir string, err error) {
 })
 
 func TestMain(m *testing.M) {
+	flag.Func("sim.with", "skip the schedules without a fault of this `kind`", func(kind string) error {
+		err := checkKind(kind)
+		if err == nil {
+			with = kind
+		}
+		return err
+	})
 	flag.Parse()
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // what is alive is little
@@ -111,8 +123,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// small is the job of every run; change, unless nil, makes another one of it.
-func small(checkpoints string, shards int, change func(*job.Job)) []byte {
+// small is the job of every run; c.change, unless nil, makes another one of it.
+func (c *cluster) small(shards int) []byte {
 	root, err := samples()
 	if err != nil {
 		panic(err)
@@ -122,11 +134,11 @@ func small(checkpoints string, shards int, change func(*job.Job)) []byte {
 			Fields: []job.Field{{Name: "size", Type: "numeric"}, {Name: "user"}, {Name: "item"}}},
 		Model:      model.Spec{Name: "deepfm", EmbeddingDim: 2, Hidden: []int{3}},
 		Train:      job.Train{Epochs: 2, BatchSize: 16, Lanes: lanes, Seed: 7},
-		Cluster:    job.Cluster{Workers: 2, PS: 3, Replicas: 3, Shards: shards},
-		Checkpoint: job.Checkpoint{Dir: checkpoints},
+		Cluster:    job.Cluster{Workers: c.size.workers, PS: c.size.servers, Replicas: c.size.servers, Shards: shards},
+		Checkpoint: job.Checkpoint{Dir: c.checkpoints()},
 	}}
-	if change != nil {
-		change(&j)
+	if c.change != nil {
+		c.change(&j)
 	}
 	j = j.WithDefaults()
 	if err := j.Validate(); err != nil {
@@ -181,8 +193,7 @@ func trySimulate(t *testing.T, name string, random uint64, s schedule, known *tr
 		log := slog.New(counting{to})
 		rng := rand.New(&lockedSource{src: rand.NewPCG(random, 0xfa)})
 		v := &verdict{}
-		c := newCluster(v, rng, filepath.Join(dir, "files"), log, known)
-		c.calls.twice, c.calls.late, c.calls.lost = s.twice, s.late, s.lost
+		c := newCluster(v, rng, filepath.Join(dir, "files"), log, known, s)
 		if alter != nil {
 			alter(c)
 		}
@@ -222,7 +233,7 @@ func (c *cluster) train(s schedule) (o outcome) {
 	c.ctl = ctl
 	begin := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	name, err := ctl.Submit(ctx, small(c.checkpoints(), shards, c.change))
+	name, err := ctl.Submit(ctx, c.small(shards))
 	cancel()
 	if err != nil {
 		c.wrong.Errorf("%v", err)
@@ -252,7 +263,7 @@ func (c *cluster) train(s schedule) (o outcome) {
 	for i := range o.ops { // a job that goes on from another counts on from its steps
 		o.ops[i].step -= uint64(trained.Spec.Train.Optimizer.Since)
 	}
-	o.count()
+	o.count(c.size)
 	if made := c.checkpoint.Load(); made != nil {
 		c.restore(made)
 	}
@@ -260,17 +271,25 @@ func (c *cluster) train(s schedule) (o outcome) {
 }
 
 // count adds the run to the census.
-func (o *outcome) count() {
+func (o *outcome) count(z size) {
 	seen.add(runDone, 1)
+	if z.servers == 5 {
+		seen.add(runOfFive, 1)
+	}
+	pushers := map[string]bool{}
 	seen.add(stepDone, int(o.status.GetStep()))
 	seen.add(simulatedTime, int(o.took/time.Second))
 	for _, op := range o.ops {
 		switch {
 		case op.ok && op.push:
 			seen.add(pushDone, 1)
+			pushers[op.client] = true
 		case op.ok:
 			seen.add(pullDone, 1)
 		}
+	}
+	if len(pushers) >= 3 {
+		seen.add(runOfThree, 1)
 	}
 }
 
@@ -278,7 +297,7 @@ func (o *outcome) count() {
 // same model.
 func (c *cluster) restore(from *proto.CheckpointInfo) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	name, err := c.ctl.Restore(ctx, small(c.checkpoints(), shards+1, c.change), from.GetLocation())
+	name, err := c.ctl.Restore(ctx, c.small(shards+1), from.GetLocation())
 	cancel()
 	if err != nil {
 		c.wrong.Errorf("restore the checkpoint of step %d: %v", from.GetStep(), err)
@@ -330,7 +349,7 @@ func (c *cluster) settle(version uint64) {
 				served[k.shard]++
 			}
 		}
-		if behind == "" && served[0] >= 2 && served[1] >= 2 {
+		if behind == "" && 2*min(served[0], served[1]) > c.size.servers {
 			return
 		}
 		if time.Since(begin) > limit {

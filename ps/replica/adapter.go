@@ -26,6 +26,8 @@ type adapter struct {
 	// onCommitted learns the newest entry that is committed, before it is applied.
 	// It never blocks.
 	onCommitted func(index uint64)
+	// onEntry is Config.OnApply.
+	onEntry func(index, term uint64, data []byte)
 	// onConfiguration learns of a change of members that is committed.
 	onConfiguration func(index uint64, c raft.Configuration)
 	// onSnapshot learns the size of a snapshot that was written.
@@ -67,6 +69,7 @@ func (a *adapter) ApplyBatch(logs []*raft.Log) []any {
 		a.awaitLoad()
 	}
 	for i, l := range logs {
+		a.onEntry(l.Index, l.Term, l.Data)
 		switch {
 		case l.Type == raft.LogConfiguration:
 			a.onConfiguration(l.Index, raft.DecodeConfiguration(l.Data))

@@ -130,6 +130,9 @@ type Config struct {
 	// Replicated is told of every push that was committed and applied, or refused, and when it was proposed;
 	// nil: nobody wants to know.
 	Replicated func(id wire.PushID, proposed time.Time)
+	// OnApply, if not nil, is shown every committed command and change of members before it is
+	// applied, so that a test can compare replicas. It must not block or keep the data.
+	OnApply func(index, term uint64, data []byte)
 	// Metrics counts; default: unregistered.
 	Metrics *Metrics
 	// OnFatal is told, once, why the process must end (ErrDiskStalled).
@@ -157,6 +160,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.OnFatal == nil {
 		c.OnFatal = func(error) {}
+	}
+	if c.OnApply == nil {
+		c.OnApply = func(uint64, uint64, []byte) {}
 	}
 	if c.OnChange == nil {
 		c.OnChange = func() {}

@@ -161,6 +161,7 @@ func newGroup(cfg Config) *Group {
 		state: g.state, metrics: cfg.Metrics,
 		onApplied: g.poke, onRestored: g.poke,
 		onCommitted:     func(index uint64) { g.trans.onCommitted(index) },
+		onEntry:         cfg.OnApply,
 		onConfiguration: g.setConfiguration,
 		pace: func(sink raft.SnapshotSink) (io.Writer, func()) {
 			sync, done := g.snaps.syncer(sink)
