@@ -41,6 +41,10 @@ type checkpoints struct {
 	failure string
 	retryAt time.Time
 	place   placeTry
+	// resuming says that this leader has begun to look for a checkpoint to continue from.
+	resuming bool
+	// late says that the attempt was begun after the job was done.
+	late bool
 	// written is the attempt that was committed last, generation the newest of the
 	// search that an automatic checkpoint was begun for.
 	written    *attempt
@@ -93,6 +97,7 @@ func (c *checkpoints) at(step uint64) (info *proto.CheckpointInfo, ok bool) {
 func (c *checkpoints) tend(ctx context.Context, now time.Time) {
 	r := c.run
 	c.tryPlace(ctx)
+	c.resume(ctx)
 	if r.place == nil || !r.place.Formed || r.phase() == proto.Phase_PHASE_STARTING || !r.located() {
 		return
 	}

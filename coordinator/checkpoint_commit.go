@@ -40,7 +40,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 		var kept []uint64
 		if err == nil {
 			err = l.commit(ctx, func(now time.Time) (*write, error) {
-				if r != l.active() || c.attempt != a {
+				if r != l.run || r.ended() && !c.late || c.attempt != a {
 					return nil, errors.New("the job continued without it")
 				}
 				w := c.record(a, m, now)
@@ -86,7 +86,9 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 	info := &proto.CheckpointInfo{Location: a.location, Step: a.step, StateHash: m.StateHash, Bytes: uint64(m.Bytes()),
 		CreatedUnixNano: m.Created.UnixNano(), Seconds: seconds(now.Sub(a.begun))}
 	w := l.setPosition(r.entry, now, func(p *position) {
-		l.note(r, p, now)
+		if !c.late {
+			l.note(r, p, now)
+		}
 		all := slices.DeleteFunc(p.status.Checkpoints, func(c *proto.CheckpointInfo) bool { return c.GetLocation() == info.GetLocation() })
 		p.status.Checkpoints = c.retained(append(all, info), p.pinned)
 		p.status.CheckpointError = ""

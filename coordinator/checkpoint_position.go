@@ -40,7 +40,7 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 		}
 	}
 	s.Checkpoints, s.RestoredFrom, s.CheckpointError = nil, "", ""
-	s.Error, s.ErrorIsInput, s.Detail = "", false, ""
+	s.Error, s.ErrorIsInput, s.Detail, s.ModelHash = "", false, "", ""
 	s.Spec, s.Tables, s.Usage, s.Parts = nil, nil, nil, nil // the workers tell the parts again
 	p.then, p.origin, p.generation, p.pinned, p.cpu = nil, nil, 0, nil, nil
 	return p, record
@@ -100,6 +100,8 @@ type manifestSource struct {
 	origin   origin
 	position *position
 	search   *searchRecord
+	// restoresBest: the stage that the checkpoint is of ends with the model of its best validation.
+	restoresBest bool
 }
 
 // readSource reads the manifest of the checkpoint at a location and refuses it
@@ -159,8 +161,9 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	if d := checkpoint.Differences(m.Schema, r.layout.checkpointSchema()); len(d) > 0 {
 		return nil, fmt.Errorf("the job cannot continue from this checkpoint:\n  %s", strings.Join(d, "\n  "))
 	}
-	return &manifestSource{job: j, position: p, search: search,
-		origin: origin{Location: location, Step: m.Step, Hash: m.StateHash, DataDigest: m.DataDigest}}, nil
+	s := &manifestSource{job: j, position: p, search: search, restoresBest: r.restoresBest(),
+		origin: origin{Location: location, Step: m.Step, Hash: m.StateHash, DataDigest: m.DataDigest}}
+	return s, s.pinBest(ctx, m)
 }
 
 // sameSupernet refuses a checkpoint of the supernet of a job that has learned something

@@ -1,8 +1,11 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -81,4 +84,41 @@ func (l *leader) requestCheckpoint(e *entry) (<-chan checkpointResult, error) {
 	}
 	l.poke()
 	return result, nil
+}
+
+// checkpointLate makes a checkpoint of a job that is done without one, from the servers that still hold its
+// model, and returns its location. dir is where it goes if the job names no folder.
+func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (string, error) {
+	result := make(chan checkpointResult, 1)
+	ordered := false
+	look := func(now time.Time) error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		r := l.run
+		if r == nil || r.entry != e {
+			return errors.New("the job has made no checkpoint of its model, and the servers hold another job by now: train it again under another name")
+		}
+		c := r.checkpoints
+		if !ordered && now.Sub(l.elected) > nodeTTL { // by then the servers have reported to a new leader
+			r.job.Spec.Checkpoint.Dir = cmp.Or(r.job.Spec.Checkpoint.Dir, dir)
+			c.setAttempt(r.position.lastStep, 0, []chan checkpointResult{result}, now)
+			c.late, c.attempt.reached, ordered = true, now, true
+		}
+		if a := c.attempt; ordered && a != nil && !a.committing && slices.Contains(a.writers, "") {
+			c.giveUp(a, now, fmt.Errorf("no server that holds shard %d is in service", slices.Index(a.writers, "")))
+		}
+		return nil
+	}
+	for {
+		if err := look(time.Now()); err != nil {
+			return "", err
+		}
+		select {
+		case a := <-result:
+			return a.info.GetLocation(), a.err
+		case <-time.After(tick):
+		case <-ctx.Done():
+			return "", ctx.Err()
+		}
+	}
 }

@@ -30,8 +30,13 @@ type Config struct {
 	// EtcdCredentials are used towards etcd; nil: those of Identity, or plain text.
 	EtcdCredentials credentials.TransportCredentials
 	// Submit is a job, as resolved JSON, that a new leader submits unless one of
-	// its name is known, in whatever phase; nil: none.
+	// its name is known, in whatever phase; nil: none. It continues from its newest
+	// checkpoint, if one is of the same settings and data.
 	Submit []byte
+	// Publish is the place of models that the model of that job goes to; empty: none.
+	Publish string
+	// Publisher is needed for Publish, and to continue from the newest model at such a place.
+	Publisher Publisher
 	// Follow is what a new leader begins to follow unless the cluster has ever followed files;
 	// nil: nothing.
 	Follow     *proto.FollowJob
@@ -78,6 +83,9 @@ func (c Config) Validate() error {
 	}
 	if len(c.Etcd) == 0 && c.Store == nil {
 		faults = append(faults, errors.New("etcd: at least one URL is needed"))
+	}
+	if c.Publish != "" && (c.Submit == nil || c.Publisher == nil) {
+		faults = append(faults, errors.New("publish: a job to submit and a publisher are needed"))
 	}
 	return errors.Join(faults...)
 }

@@ -76,7 +76,7 @@ func (c *control) Submit(ctx context.Context, r *proto.SubmitRequest) (*proto.Su
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	a, err := admit(ctx, j, r.GetRestore())
+	a, err := l.admit(ctx, j, r.GetRestore())
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
@@ -100,6 +100,8 @@ type admission struct {
 	source *manifestSource // of the same job; nil: none
 	before *predecessor    // with other data; nil: none
 	run    uint64          // drawn by the client; 0: not
+	// resumes: a cluster whose store is lost may have trained it in part.
+	resumes bool
 }
 
 // storedAs reports whether the entry was made of this very submission.
@@ -109,7 +111,7 @@ func (a *admission) storedAs(e *entry) bool {
 
 // admit checks what can be known of a job before it begins. restore is the checkpoint that it goes on
 // from with the same data; empty: none.
-func admit(ctx context.Context, j *job.Job, restore string) (a *admission, err error) {
+func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admission, err error) {
 	a = &admission{job: j}
 	switch {
 	case restore != "":
@@ -118,7 +120,7 @@ func admit(ctx context.Context, j *job.Job, restore string) (a *admission, err e
 		}
 		a.job = a.source.job
 	case j.Spec.From != nil:
-		if a.before, err = readPredecessor(ctx, j); err != nil {
+		if a.before, err = l.readPredecessor(ctx, j); err != nil {
 			return nil, fmt.Errorf("spec.from: %s: %w", j.Spec.From.Model, err)
 		}
 		a.job = a.before.job
@@ -175,6 +177,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 	if a.before != nil {
 		a.before.goOn(e.position)
 	}
+	e.position.resumes = a.resumes && j.Spec.Checkpoint.Dir != ""
 	specBytes, err := json.Marshal(specRecord{Run: e.run, Spec: a.spec})
 	if err != nil {
 		return nil, fmt.Errorf("encode spec: %w", err)
@@ -268,6 +271,8 @@ func (c *control) Status(ctx context.Context, r *proto.StatusRequest) (*proto.Jo
 func (l *leader) get(name string) (*entry, error) {
 	e := l.find(name)
 	switch {
+	case len(l.entries) == 0 && l.refusal != nil:
+		return nil, status.Errorf(codes.InvalidArgument, "the job cannot start: %v", l.refusal)
 	case e == nil && name == "":
 		return nil, status.Error(codes.NotFound, "there is no job yet")
 	case e == nil:

@@ -3,8 +3,8 @@ package coordinator
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,6 +49,8 @@ type followRecord struct {
 	// Models is where the models go, Keep how many stay there.
 	Models string `json:"models"`
 	Keep   int    `json:"keep"`
+	// Adopted is the digest of the list that another cluster had left there, which this one may replace.
+	Adopted string `json:"adopted,omitempty"`
 }
 
 // follower is what the leader knows of the files it follows. The leader's mutex guards it; what is
@@ -59,6 +61,8 @@ type follower struct {
 	chain  chain.Chain
 	// version counts the changes of the chain and the record.
 	version int
+	// listed: the list beside the models is that of this version.
+	listed bool
 	// tidied: nothing is left to delete until the chain changes.
 	tidied bool
 	// aside is why this coordinator cannot go on with it; nil: it can.
@@ -98,15 +102,12 @@ func (l *leader) loadFollower(ctx context.Context, s store.Store) (*follower, er
 	if err != nil {
 		return nil, fmt.Errorf("load what is followed: %w", err)
 	}
-	if len(stored) == 0 {
-		return nil, nil
+	at := slices.IndexFunc(stored, func(e store.Entry) bool { return e.Key == l.keys.followJob() })
+	if at < 0 {
+		return nil, nil // links alone are what an interrupted storeChain leaves
 	}
-	f := &follower{aside: errors.New("the job that it follows is missing from the store")}
-	for _, e := range stored {
-		if e.Key == l.keys.followJob() {
-			f.aside = f.decode(e.Value)
-		}
-	}
+	f := &follower{}
+	f.aside = f.decode(stored[at].Value)
 	var links []chain.Link
 	for _, e := range stored {
 		if !strings.HasPrefix(e.Key, l.keys.followLink()) {
@@ -171,7 +172,10 @@ func (l *leader) setLinks(f *follower, changed []chain.Link) *write {
 	for _, link := range changed {
 		w.ops = append(w.ops, l.keys.link(link))
 	}
-	w.apply = func() { f.chain, f.version, f.fresh, f.tidied = f.chain.Apply(changed), f.version+1, true, false }
+	w.apply = func() {
+		f.chain, f.version = f.chain.Apply(changed), f.version+1
+		f.fresh, f.tidied, f.listed = true, false, false
+	}
 	return w
 }
 
@@ -196,7 +200,7 @@ func (l *leader) entryOf(link *chain.Link) *entry {
 // ended is the write after the job of the link under way has ended; nil: it goes on.
 func (f *follower) ended(l *leader, now time.Time) *write {
 	link := f.chain.Active()
-	if link == nil {
+	if link == nil || link.Orphan() {
 		return nil
 	}
 	e := l.entryOf(link)
@@ -213,10 +217,8 @@ func (f *follower) ended(l *leader, now time.Time) *write {
 		changed = f.chain.Failed(e.position.status.GetError(), e.position.status.GetErrorIsInput())
 	default:
 		changed = f.chain.Failed("its job has made no checkpoint of the model", false)
-		for _, c := range e.position.status.GetCheckpoints() {
-			if hash := e.position.status.GetModelHash(); c.GetStateHash() == hash {
-				changed = f.chain.Done(hash, c.GetLocation())
-			}
+		if at := e.finalCheckpoint(); at != "" {
+			changed = f.chain.Done(e.position.status.GetModelHash(), at)
 		}
 	}
 	if to := changed[0]; to.State != chain.Trained {

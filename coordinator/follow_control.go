@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,20 +10,24 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 )
 
-// errNothingFollowed says so.
-var errNothingFollowed = status.Error(codes.NotFound, "the cluster follows no files: fathom run JOB --follow does")
+// nothingFollowed says so, and why if the coordinator was started to follow files. The caller holds mu.
+func (l *leader) nothingFollowed() error {
+	if l.refusal != nil {
+		return status.Errorf(codes.NotFound, "the cluster follows no files: %v", l.refusal)
+	}
+	return status.Error(codes.NotFound, "the cluster follows no files: fathom run JOB --follow does")
+}
 
 // Following reports what the cluster follows.
 func (c *control) Following(ctx context.Context, _ *proto.FollowingRequest) (*proto.Follower, error) {
 	var told *proto.Follower
 	_, err := c.look(ctx, func(l *leader) error {
 		if l.follower == nil {
-			return errNothingFollowed
+			return l.nothingFollowed()
 		}
 		told = l.follower.tell()
 		return nil
@@ -42,21 +45,22 @@ func (c *control) Follow(ctx context.Context, r *proto.FollowRequest) (*proto.Fo
 		return nil, status.Error(codes.FailedPrecondition, "this coordinator cannot follow files")
 	}
 	if r.GetBegin() != nil {
-		begun, err := l.newFollower(ctx, r.GetBegin())
-		if err != nil {
-			return nil, status.Error(codes.InvalidArgument, err.Error())
-		}
-		err = l.commit(ctx, func(time.Time) (*write, error) { return l.setFollower(begun) })
-		if errors.Is(err, store.ErrTooLarge) && r.GetBegin().GetSkipPresent() {
-			return nil, status.Errorf(codes.InvalidArgument, "spec.data.train: there are too many files already to note them all: name newer ones only, such as 2027-*.csv (%v)", err)
-		}
-		if err != nil {
-			return nil, c.service.failure(ctx, err)
-		}
+		err = l.beginFollowing(ctx, r.GetBegin())
 	}
 	var told *proto.Follower
-	for more := true; more && err == nil; {
-		told, more, err = l.correctFollower(ctx, r)
+	switch {
+	case err != nil:
+	case r.GetStop():
+		told, err = l.stopFollowing(ctx)
+	default:
+		for more := true; more && err == nil; {
+			told, more, err = l.correctFollower(ctx, r)
+		}
+		if err == nil && (r.GetBackTo() > 0 || len(r.GetLeaveOut())+len(r.GetRetry()) > 0) {
+			if err = l.saveList(ctx); err != nil {
+				err = status.Errorf(codes.FailedPrecondition, "the cluster has noted the correction, and no model is published until it is also stored beside the models: %v", err)
+			}
+		}
 	}
 	if err != nil {
 		return nil, c.service.failure(ctx, err)
@@ -64,28 +68,21 @@ func (c *control) Follow(ctx context.Context, r *proto.FollowRequest) (*proto.Fo
 	return told, nil
 }
 
-// followInitial begins to follow what the coordinator was started with, unless the cluster has followed
-// files before: what people have made of it since counts, also that they stopped it.
-func (s *Service) followInitial(ctx context.Context) {
-	told := ""
-	for {
-		_, err := s.store.Get(ctx, s.keys.followed())
-		if errors.Is(err, store.ErrNotFound) {
-			_, err = (&control{service: s}).Follow(ctx, &proto.FollowRequest{Begin: s.follows})
-			s.identity.Acted(proto.Followers_Follow_FullMethodName, "", "", "what the coordinator was started with", err)
-		}
-		if err == nil || ctx.Err() != nil || s.led.Load() == nil {
-			return
-		}
-		if err.Error() != told { // it may be a bucket that does not answer yet
-			told = err.Error()
-			s.log.Error("what the coordinator was started with is not followed", "error", err)
-		}
-		select {
-		case <-time.After(troublePause):
-		case <-ctx.Done():
-		}
+// stopFollowing lets the cluster forget its follower. The list beside the models stays, for whoever follows again.
+func (l *leader) stopFollowing(ctx context.Context) (told *proto.Follower, err error) {
+	if err := l.saveList(ctx); err != nil { // one that cannot publish must still be able to stop
+		l.log.Warn("the list of files beside the models is not up to date", "error", err)
 	}
+	l.listing.Lock()
+	defer l.listing.Unlock()
+	err = l.commit(ctx, func(time.Time) (*write, error) {
+		if l.follower == nil {
+			return nil, l.nothingFollowed()
+		}
+		told = l.follower.tell()
+		return &write{ops: []store.Op{store.DeleteAll(l.keys.follow())}, apply: func() { l.follower = nil }}, nil
+	})
+	return told, err
 }
 
 // linksAtOnce is how many links one write changes when all files that are aside are tried again.
@@ -96,12 +93,9 @@ func (l *leader) correctFollower(ctx context.Context, r *proto.FollowRequest) (t
 	err = l.commit(ctx, func(now time.Time) (*write, error) {
 		f := l.follower
 		if f == nil {
-			return nil, errNothingFollowed
+			return nil, l.nothingFollowed()
 		}
 		told = f.tell()
-		if r.GetStop() {
-			return &write{ops: []store.Op{store.DeleteAll(l.keys.follow())}, apply: func() { l.follower = nil }}, nil
-		}
 		if f.aside != nil {
 			return nil, status.Error(codes.FailedPrecondition, f.aside.Error())
 		}
@@ -125,74 +119,6 @@ func (l *leader) correctFollower(ctx context.Context, r *proto.FollowRequest) (t
 		return w.and(&write{apply: func() { told = f.tell() }}), nil
 	})
 	return told, more, err
-}
-
-// newFollower checks what is to be followed.
-func (l *leader) newFollower(ctx context.Context, r *proto.FollowJob) (*follower, error) {
-	f := &follower{record: followRecord{File: r.GetFile(), Text: string(r.GetText()), Sets: r.GetSets(), Models: r.GetModels(), Keep: int(r.GetKeep())}}
-	if f.record.Keep == 0 {
-		f.record.Keep = keepDefault
-	}
-	if err := f.decode(encode(f.record)); err != nil {
-		return nil, err
-	}
-	switch spec := f.job.Spec; {
-	case spec.Data.Format == job.FormatSynthetic:
-		return nil, errors.New("spec.data.format: generated data have no files that could be followed")
-	case len(spec.Train.Seeds) > 0:
-		return nil, errors.New("spec.train.seeds: one model continues from day to day: give one seed")
-	case f.record.Keep > ModelsMax:
-		return nil, fmt.Errorf("%d models are too many to keep, at most %d are", f.record.Keep, ModelsMax)
-	}
-	if err := checkLocation(f.record.Models); err != nil {
-		return nil, err
-	}
-	first := chain.Link{Number: 1, Files: []chain.File{{Name: f.job.Spec.Data.Train[0]}}}
-	if _, err := f.jobOf(&first, nil); err != nil { // its name is longer
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
-	defer cancel()
-	// No number names two models, also after the store was lost.
-	last, err := l.surroundings.Last(ctx, f.record.Models)
-	if err != nil {
-		return nil, err
-	}
-	if last > 0 {
-		f.chain = chain.Chain{{Number: last, State: chain.Aside}}
-	}
-	if !r.GetSkipPresent() {
-		return f, nil
-	}
-	present, err := l.surroundings.Arrivals(ctx, f.job.Spec.Data)
-	for part := range slices.Chunk(present, chain.FilesMax) {
-		last++
-		f.chain = append(f.chain, chain.Link{Number: last, State: chain.Aside, Files: part, Why: "it was there before files were followed"})
-	}
-	return f, err
-}
-
-// setFollower is the write that lets the cluster follow something, or go on with another job file.
-func (l *leader) setFollower(f *follower) (*write, error) {
-	w := &write{ops: []store.Op{store.Put(l.keys.followJob(), encode(f.record)), store.Put(l.keys.followed(), nil)}}
-	old := l.follower
-	switch {
-	case old == nil:
-		for _, link := range f.chain {
-			w.ops = append(w.ops, l.keys.link(link))
-		}
-	case old.aside != nil:
-		return nil, status.Errorf(codes.FailedPrecondition, "the cluster follows files already, and this coordinator cannot continue with it: %v", old.aside)
-	case old.job.Metadata.Name != f.job.Metadata.Name:
-		return nil, status.Errorf(codes.AlreadyExists, "the cluster follows the files of %s already: fathom follow stop ends that", old.job.Metadata.Name)
-	default:
-		f.chain = old.chain
-	}
-	w.apply = func() {
-		l.follower = f
-		l.log.Info("files are followed", "job", f.job.Metadata.Name, "models", f.record.Models)
-	}
-	return w, nil
 }
 
 // correct returns the links that a request changes.

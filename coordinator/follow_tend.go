@@ -3,7 +3,10 @@ package coordinator
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/fathom-train/fathom/coordinator/internal/chain"
 )
 
 const (
@@ -59,6 +62,9 @@ func (l *leader) tendFollower(ctx context.Context, f *follower) error {
 	}); err != nil {
 		return err
 	}
+	if err := l.saveList(ctx); err != nil {
+		return err
+	}
 	if err := l.publish(ctx, f); err != nil {
 		return err
 	}
@@ -74,9 +80,9 @@ func (l *leader) tendFollower(ctx context.Context, f *follower) error {
 // publish makes the newest model known.
 func (l *leader) publish(ctx context.Context, f *follower) error {
 	l.mu.Lock()
-	head, published := f.chain.Head(), f.published
+	head, published, listed := f.chain.Head(), f.published, f.listed
 	l.mu.Unlock()
-	if head == nil || head.Number == published {
+	if head == nil || head.Number == published || !listed {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
@@ -123,11 +129,12 @@ func (l *leader) lookForFiles(ctx context.Context, f *follower) error {
 // takeFiles begins the next job: its record and which files it has are one write.
 func (l *leader) takeFiles(ctx context.Context, f *follower) error {
 	l.mu.Lock()
-	if !f.fresh || time.Now().Before(f.notBefore) {
+	if !f.fresh || !f.listed || time.Now().Before(f.notBefore) {
 		l.mu.Unlock()
 		return nil
 	}
-	changed, head, before := f.chain.Take(f.seen), f.chain.Head(), f.version
+	all, before := f.chain, f.version
+	changed, head := all.Take(f.seen), all.Head()
 	f.fresh = changed != nil
 	l.mu.Unlock()
 	if changed == nil {
@@ -138,10 +145,14 @@ func (l *leader) takeFiles(ctx context.Context, f *follower) error {
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)
 	}
-	a, err := admit(ctx, j, "")
+	a, err := l.admit(ctx, j, "")
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)
 	}
+	if head == nil && a.before != nil && slices.ContainsFunc(all, func(l chain.Link) bool { return l.Hash == a.before.origin.Hash }) {
+		return fmt.Errorf("the first model is to be trained again, but --from now names one of the later models, %s: name the model that the training began with", a.before.origin.Location)
+	}
+	a.resumes = link.Job != "" // in the cluster that took these files
 	return l.commit(ctx, func(now time.Time) (*write, error) {
 		if f != l.follower || f.version != before {
 			return nil, nil // somebody has corrected it meanwhile

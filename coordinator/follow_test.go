@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -29,7 +30,8 @@ type folder struct {
 	files  []FollowedFile
 	models map[string]string // name to checkpoint
 	newest string
-	fails  int // so many calls are answered with an error
+	place  string // the location that stands for the newest model
+	fails  int    // so many calls are answered with an error
 }
 
 var _ Surroundings = (*folder)(nil)
@@ -61,7 +63,15 @@ func (f *folder) Arrivals(context.Context, job.Data) ([]FollowedFile, error) {
 	return slices.Clone(f.files), nil
 }
 
-func (f *folder) Last(context.Context, string) (last uint64, err error) { return 0, nil }
+func (f *folder) Last(context.Context, string) (last uint64, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for name := range f.models {
+		n, _ := strconv.ParseUint(name, 10, 64) // others have no number
+		last = max(last, n)
+	}
+	return last, nil
+}
 
 func (f *folder) Publish(_ context.Context, _, name, checkpoint string) error {
 	if err := f.answer(); err != nil {
@@ -330,7 +340,7 @@ func storeLinks(t *testing.T, s store.Store, links ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	record := encode(followRecord{File: "a.yaml", Text: followedJob, Sets: []string{"spec.checkpoint.dir=" + t.TempDir()}, Models: "/models", Keep: 7})
+	record := encode(followRecord{File: "a.yaml", Text: followedJob, Sets: []string{"spec.checkpoint.dir=" + t.TempDir()}, Models: t.TempDir(), Keep: 7})
 	err = rights.Write(t.Context(), store.Put("fathom/follow/job", record))
 	for i, link := range links {
 		err = errors.Join(err, rights.Write(t.Context(), store.Put(fmt.Sprintf("fathom/follow/links/%016d", i+1), []byte(link))))

@@ -15,9 +15,9 @@ import (
 func (l *leader) tidy(ctx context.Context, f *follower) error {
 	l.mu.Lock()
 	head := f.chain.Head()
-	if f.tidied || head != nil && head.Number != f.published {
+	if f.tidied || !f.listed || head != nil && head.Number != f.published {
 		l.mu.Unlock()
-		return nil // the pointer moves first
+		return nil // the list and the pointer move first
 	}
 	var old []chain.Link
 	if head != nil { // else the pointer names one of them

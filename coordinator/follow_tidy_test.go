@@ -1,12 +1,12 @@
 package coordinator
 
 import (
-	"os"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
 // TestCheckpointsOfAJobWithoutAModelGo, and the last one of a model stays.
@@ -35,9 +35,9 @@ func TestCheckpointsOfAJobWithoutAModelGo(t *testing.T) {
 		}
 		awaitFollower(t, ctl, func(f *proto.Follower) bool { return f.GetAside() == 1 })
 		time.Sleep(time.Minute) // virtual
-		left, err := os.ReadDir(dir)
-		if err != nil || len(left) != 1 || !strings.HasPrefix(left[0].Name(), "clicks-000001") {
-			t.Errorf("there are %v, %v", left, err)
+		left := manifests(t, dir)
+		if len(left) == 0 || slices.ContainsFunc(left, func(m *checkpoint.Manifest) bool { return m.Job != "clicks-000001" }) {
+			t.Errorf("there are %d checkpoints, want only those of the first job", len(left))
 		}
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -419,6 +421,10 @@ func (s simCheckpoints) checkpoint(g *proto.GroupOrder, version uint64) *proto.C
 		}
 		s[key] = &proto.CheckpointReport{Id: o.GetId(), File: &proto.CheckpointFile{Name: fmt.Sprintf("shard-%d-%s", g.GetShard(), o.GetId()),
 			Bytes: 10, Sha256: make([]byte, 32), Rows: 1, Parts: parts}}
+		// An empty file shows that the checkpoint is whole. Where it cannot be written, neither can the manifest.
+		if filepath.IsAbs(o.GetLocation()) && os.MkdirAll(o.GetLocation(), 0o755) == nil {
+			_ = os.WriteFile(filepath.Join(o.GetLocation(), s[key].GetFile().GetName()), nil, 0o600)
+		}
 	}
 	return s[key]
 }

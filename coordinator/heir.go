@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,19 +18,29 @@ type predecessor struct {
 	inherited []*proto.Inherited
 }
 
-// readPredecessor reads what the model at spec.from.model is, and how the job goes on from it.
-func readPredecessor(ctx context.Context, j *job.Job) (*predecessor, error) {
-	location := j.Spec.From.Model
+// readModel reads what the model at a location is, and says where it lies: a place of models stands for its newest.
+func (l *leader) readModel(ctx context.Context, location string) (at string, of *checkpoint.Source, err error) {
 	if err := checkLocation(location); err != nil {
-		return nil, err
+		return "", nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	var of *checkpoint.Source
-	err := withBucket(ctx, location, func(b checkpoint.Bucket) (err error) {
+	if l.publisher != nil {
+		if at, err = l.publisher.Newest(ctx, location); err != nil {
+			return "", nil, err
+		}
+	}
+	at = cmp.Or(at, location)
+	err = withBucket(ctx, at, func(b checkpoint.Bucket) (err error) {
 		of, err = checkpoint.ReadSource(ctx, b)
 		return err
 	})
+	return at, of, err
+}
+
+// readPredecessor reads what the model at spec.from.model is, and how the job goes on from it.
+func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor, error) {
+	location, of, err := l.readModel(ctx, j.Spec.From.Model)
 	if err != nil {
 		return nil, err
 	}

@@ -49,10 +49,14 @@ type leader struct {
 	// metricsAddress is that of this process.
 	metricsAddress string
 	surroundings   Surroundings  // nil: no files are followed
+	publisher      Publisher     // nil: no places of models are known
 	wake           chan struct{} // capacity 1: something was reported
 	done           chan struct{} // closed when the leadership ended
 	failed         chan error    // capacity 1: a write failed
 
+	// listing serialises what reads and writes the follower's list of files, and what begins or ends a
+	// follower. It is taken before writing.
+	listing sync.Mutex
 	// writing serialises commits; it is taken before mu.
 	writing sync.Mutex
 	// side are the goroutines that talk to the store of checkpoints.
@@ -69,6 +73,9 @@ type leader struct {
 	encoded  []byte   // room for one
 	draining map[string]bool
 	follower *follower // nil: no files are followed
+	// refusal is why what the coordinator was started with has not begun; nil: nothing is in its way.
+	refusal    error
+	publishing publishing
 	// identity is that of the store.
 	identity string
 }
@@ -92,6 +99,7 @@ func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leade
 		return nil, err
 	}
 	l.replaceAfter, l.metricsAddress, l.surroundings, l.draining = s.replaceAfter, s.metricsAddress, s.surroundings, make(map[string]bool)
+	l.publisher, l.publishing = s.publisher, s.publishing
 	drained, err := s.store.Range(ctx, l.keys.drained(""))
 	if err != nil {
 		return nil, fmt.Errorf("load drained servers: %w", err)
@@ -146,6 +154,9 @@ func (l *leader) lead(ctx context.Context) error {
 	if l.surroundings != nil {
 		l.side.Go(func() { l.follow(ctx) })
 	}
+	if l.publishing.models != "" {
+		l.side.Go(func() { l.publishInitial(ctx) })
+	}
 	look := time.NewTicker(tick)
 	defer look.Stop()
 	for {
@@ -191,6 +202,8 @@ func (l *leader) reconcile(ctx context.Context) error {
 	l.shareOut(now)
 	if r := l.active(); r != nil {
 		r.checkpoints.tend(ctx, now)
+	} else if r := l.run; r != nil && r.checkpoints.late && r.checkpoints.attempt != nil {
+		r.checkpoints.tendAttempt(ctx, r.checkpoints.attempt, now)
 	}
 	l.refreshOrders(now)
 	l.observe(now)

@@ -38,7 +38,7 @@ import (
 //	follow/job            the job whose files are followed; see follow.go
 //	follow/links/<number> what became of some of them, about 250 bytes a file. Versions that
 //	                      follow no files pass over both: they end the job under way and take no
-//	                      new file, and a newer one goes on
+//	                      new file, and a newer one goes on. follow_list.go keeps a copy beside the models
 //
 // A new leader goes on from these. Sessions, progress and the scores of an
 // evaluation under way are in memory only: they are reported again.
@@ -77,6 +77,8 @@ type position struct {
 	then       *target
 	// pinned are the steps of checkpoints that are kept whatever their age.
 	pinned []uint64
+	// resumes: the job has yet to look for a checkpoint of its own; see checkpoint_resume.go.
+	resumes bool
 	// cpu is what each process had used when the usage in status was noted.
 	cpu map[string]float64
 }
@@ -94,6 +96,7 @@ type positionRecord struct {
 	Origin      *origin         `json:"origin,omitempty"`
 	Then        *target         `json:"then,omitempty"`
 	Pinned      []uint64        `json:"pinned,omitempty"`
+	Resumes     bool            `json:"resumes,omitempty"`
 
 	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
 }
@@ -216,7 +219,7 @@ func (p *position) record() (positionRecord, error) {
 	}
 	return positionRecord{Status: status, Split: p.split, LastStep: p.lastStep, Factor: p.factor,
 		Digest: p.digest, EnteredNano: p.enteredNano, Stage: p.stage, Start: p.start,
-		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, CPU: p.cpu}, nil
+		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Resumes: p.resumes, CPU: p.cpu}, nil
 }
 
 func decodePosition(b []byte) (*position, error) {
@@ -233,7 +236,7 @@ func decodePosition(b []byte) (*position, error) {
 		return nil, errors.New("its job or phase is missing or unknown")
 	}
 	return &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, enteredNano: r.EnteredNano, stage: r.Stage, start: r.Start,
-		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, cpu: r.CPU}, nil
+		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, resumes: r.Resumes, cpu: r.CPU}, nil
 }
 
 // keys builds the names of the records.

@@ -83,6 +83,8 @@ type Service struct {
 	// metricsAddress: see Config.
 	metricsAddress string
 	surroundings   Surroundings // see Config
+	publisher      Publisher    // see Config
+	publishing     publishing
 	listener       net.Listener
 	server         *grpc.Server
 	// receivers are the goroutines that read Join streams.
@@ -106,7 +108,14 @@ func New(cfg Config) (*Service, error) {
 		return nil, fmt.Errorf("configure coordinator: %w", err)
 	}
 	cfg = cfg.withDefaults()
-	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, metricsAddress: cfg.MetricsAddress, surroundings: cfg.Surroundings}
+	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, metricsAddress: cfg.MetricsAddress, surroundings: cfg.Surroundings, publisher: cfg.Publisher}
+	if cfg.Publish != "" {
+		j, err := job.FromJSON(cfg.Submit)
+		if err != nil {
+			return nil, fmt.Errorf("configure coordinator: %w", err)
+		}
+		s.publishing = publishing{job: j.Metadata.Name, models: cfg.Publish}
+	}
 	var err error
 	if s.listener == nil {
 		if s.listener, err = net.Listen("tcp", cfg.Listen); err != nil {
@@ -212,7 +221,7 @@ func (s *Service) campaign(ctx context.Context) {
 		s.receivers.Go(func() { s.submitInitial(ctx, l) })
 	}
 	if s.follows != nil {
-		s.receivers.Go(func() { s.followInitial(ctx) })
+		s.receivers.Go(func() { s.followInitial(ctx, l) })
 	}
 	err = l.lead(ctx)
 	s.led.Store(nil)
@@ -220,43 +229,6 @@ func (s *Service) campaign(ctx context.Context) {
 	if ctx.Err() == nil {
 		s.log.Warn("coordinator no longer leads", "node", s.self.Node, "error", err)
 	}
-}
-
-// submitInitial submits the job the coordinator was started with, once: a job
-// that has ended is not run again.
-func (s *Service) submitInitial(ctx context.Context, l *leader) {
-	j, err := job.FromJSON(s.initial)
-	var of *job.Job
-	if err == nil {
-		of, err = l.newest(j.Metadata.Name)
-	}
-	switch {
-	case err != nil:
-	case of != nil && !job.SameModel(of, j):
-		s.log.Warn("the job the coordinator was started with differs from the submitted job of the same name, which is kept: give it another name to train it", "job", j.Metadata.Name)
-	case of == nil:
-		_, err = (&control{service: s}).Submit(ctx, &proto.SubmitRequest{Spec: s.initial})
-		s.identity.Acted(proto.Control_Submit_FullMethodName, j.Metadata.Name, "", "the job the coordinator was started with", err)
-	}
-	if err != nil && status.Code(err) != codes.AlreadyExists && ctx.Err() == nil {
-		s.log.Error("the job the coordinator was started with is not submitted", "error", err)
-	}
-}
-
-// newest is the job of the name that was submitted last; nil: none ever was.
-func (l *leader) newest(name string) (*job.Job, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var spec []byte
-	for _, e := range l.entries {
-		if e.name == name {
-			spec = e.spec
-		}
-	}
-	if spec == nil {
-		return nil, nil
-	}
-	return job.FromJSON(spec)
 }
 
 func (s *Service) pause(ctx context.Context, what string, err error) {

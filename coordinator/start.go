@@ -18,7 +18,7 @@ import (
 // start does what is possible of placing, inspecting and forming, one write at
 // a time, and begins the first epoch when all is done.
 func (l *leader) start(r *run, now time.Time) *write {
-	if r.place == nil && !r.open() {
+	if r.place == nil && !r.open() && !r.position.resumes {
 		return l.placeShards(r, now)
 	}
 	if r.position.digest == "" {
@@ -27,7 +27,7 @@ func (l *leader) start(r *run, now time.Time) *write {
 		}
 	}
 	if r.place == nil {
-		return nil // the rows are not counted yet
+		return nil // the rows are not counted yet, or a checkpoint is looked for
 	}
 	if !r.place.Formed {
 		if node := r.lostMember(l.nodes); node != "" {

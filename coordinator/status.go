@@ -43,7 +43,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 	if r := l.active(); r != nil && r.entry == e {
 		s.CheckpointError = r.checkpoints.failure
 	}
-	s.Detail = l.detail(e, now)
+	s.Detail, s.Publication = l.detail(e, now), l.publication(e)
 	return s
 }
 
@@ -185,6 +185,9 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 			}
 		}
 		waits = append(waits, fmt.Sprintf("forms the shards: %d of %d are ready", formed, len(r.place.Shards)))
+	}
+	if r.checkpoints.resuming && r.position.resumes {
+		waits = append(waits, "looks for a checkpoint to continue from")
 	}
 	if len(waits) == 0 && r.checkpoints.place == placeTrying {
 		waits = append(waits, "checks whether checkpoints can be written")

@@ -148,7 +148,7 @@ var layers = map[string][]string{
 	"cmd/internal/runs":        {"cmd/internal/history", "cmd/internal/report", "ps/newfile"},
 	"cmd/internal/tensorboard": {"cmd/internal/jobtest", "cmd/internal/show", "proto"},
 	"cmd/internal/live":        {"cmd/internal/history", "cmd/internal/jobtest", "cmd/internal/progress", "cmd/internal/report", "cmd/internal/runs", "cmd/internal/show", "coordinator/client", "proto"},
-	"cmd/internal/report": {"cmd/internal/history", "cmd/internal/jobtest", "cmd/internal/artifact", "cmd/internal/profile", "cmd/internal/show", "cmd/internal/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
+	"cmd/internal/report": {"cmd/internal/checkpoints", "ps/bucket", "ps/checkpoint", "cmd/internal/history", "cmd/internal/jobtest", "cmd/internal/artifact", "cmd/internal/profile", "cmd/internal/show", "cmd/internal/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
 		"proto", "proto/text", "ps/export", "ps/newfile", "shard", "worker/dataset"},
 	"cmd/internal/progress": {"cmd/internal/report", "cmd/internal/show", "proto", "worker/dataset"},
 	// matrix is the algebra of looking into models, diagnose what is found there.
@@ -163,7 +163,7 @@ var layers = map[string][]string{
 	"cmd/internal/serve/engine": {"cmd/internal/artifact", "cmd/internal/untrained", "cmd/internal/fault", "cmd/internal/show", "ps", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/serve":        {"cmd/internal/serve/engine", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "cmd/internal/fault", "cmd/internal/show", "cmd/internal/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
-	"cmd/internal/train": {"cmd/internal/checkpoints", "cmd/internal/fault", "cmd/internal/profile", "cmd/internal/progress", "cmd/internal/report", "cmd/internal/show", "coordinator/client", "coordinator/job",
+	"cmd/internal/train": {"cmd/internal/artifact", "cmd/internal/checkpoints", "cmd/internal/fault", "cmd/internal/profile", "cmd/internal/progress", "cmd/internal/report", "cmd/internal/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
 	"cmd/internal/follow": {"cmd/internal/artifact", "cmd/internal/checkpoints", "cmd/internal/report", "cmd/internal/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",

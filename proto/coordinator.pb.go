@@ -1565,7 +1565,8 @@ type JobStatus struct {
 	Part  uint32  `protobuf:"varint,71,opt,name=part,proto3" json:"part,omitempty"`
 	// first_step is how many steps the model that this job, or this stage of a search, goes on from had.
 	FirstStep     uint64         `protobuf:"varint,72,opt,name=first_step,json=firstStep,proto3" json:"first_step,omitempty"`
-	Fields        []*FieldStatus `protobuf:"bytes,73,rep,name=fields,proto3" json:"fields,omitempty"` // not in lists of jobs
+	Fields        []*FieldStatus `protobuf:"bytes,73,rep,name=fields,proto3" json:"fields,omitempty"`           // not in lists of jobs
+	Publication   *Publication   `protobuf:"bytes,74,opt,name=publication,proto3" json:"publication,omitempty"` // absent unless the coordinators publish the job's model
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1866,6 +1867,82 @@ func (x *JobStatus) GetFields() []*FieldStatus {
 	return nil
 }
 
+func (x *JobStatus) GetPublication() *Publication {
+	if x != nil {
+		return x.Publication
+	}
+	return nil
+}
+
+// Publication tells whether the model of a job has reached its place of models.
+type Publication struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Models        string                 `protobuf:"bytes,1,opt,name=models,proto3" json:"models,omitempty"` // location of the place
+	Model         string                 `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"`   // location of the model; empty until it is published
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`   // why the last attempt failed; the coordinator tries again
+	Term          uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`    // of the coordinator that is to publish it; the next leader starts over
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Publication) Reset() {
+	*x = Publication{}
+	mi := &file_proto_coordinator_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Publication) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Publication) ProtoMessage() {}
+
+func (x *Publication) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_coordinator_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Publication.ProtoReflect.Descriptor instead.
+func (*Publication) Descriptor() ([]byte, []int) {
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *Publication) GetModels() string {
+	if x != nil {
+		return x.Models
+	}
+	return ""
+}
+
+func (x *Publication) GetModel() string {
+	if x != nil {
+		return x.Model
+	}
+	return ""
+}
+
+func (x *Publication) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *Publication) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
 // FieldStatus is what the data have of a field, and how its embedding does.
 type FieldStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1882,7 +1959,7 @@ type FieldStatus struct {
 
 func (x *FieldStatus) Reset() {
 	*x = FieldStatus{}
-	mi := &file_proto_coordinator_proto_msgTypes[21]
+	mi := &file_proto_coordinator_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1894,7 +1971,7 @@ func (x *FieldStatus) String() string {
 func (*FieldStatus) ProtoMessage() {}
 
 func (x *FieldStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[21]
+	mi := &file_proto_coordinator_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1907,7 +1984,7 @@ func (x *FieldStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldStatus.ProtoReflect.Descriptor instead.
 func (*FieldStatus) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{21}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FieldStatus) GetName() string {
@@ -1970,7 +2047,7 @@ type Part struct {
 
 func (x *Part) Reset() {
 	*x = Part{}
-	mi := &file_proto_coordinator_proto_msgTypes[22]
+	mi := &file_proto_coordinator_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1982,7 +2059,7 @@ func (x *Part) String() string {
 func (*Part) ProtoMessage() {}
 
 func (x *Part) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[22]
+	mi := &file_proto_coordinator_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1995,7 +2072,7 @@ func (x *Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Part.ProtoReflect.Descriptor instead.
 func (*Part) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{22}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Part) GetName() string {
@@ -2023,7 +2100,7 @@ type Inherited struct {
 
 func (x *Inherited) Reset() {
 	*x = Inherited{}
-	mi := &file_proto_coordinator_proto_msgTypes[23]
+	mi := &file_proto_coordinator_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2112,7 @@ func (x *Inherited) String() string {
 func (*Inherited) ProtoMessage() {}
 
 func (x *Inherited) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[23]
+	mi := &file_proto_coordinator_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2125,7 @@ func (x *Inherited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Inherited.ProtoReflect.Descriptor instead.
 func (*Inherited) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{23}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Inherited) GetName() string {
@@ -2080,7 +2157,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_proto_coordinator_proto_msgTypes[24]
+	mi := &file_proto_coordinator_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2092,7 +2169,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[24]
+	mi := &file_proto_coordinator_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2105,7 +2182,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{24}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Notice) GetField() string {
@@ -2177,7 +2254,7 @@ type Score struct {
 
 func (x *Score) Reset() {
 	*x = Score{}
-	mi := &file_proto_coordinator_proto_msgTypes[25]
+	mi := &file_proto_coordinator_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2189,7 +2266,7 @@ func (x *Score) String() string {
 func (*Score) ProtoMessage() {}
 
 func (x *Score) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[25]
+	mi := &file_proto_coordinator_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2202,7 +2279,7 @@ func (x *Score) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Score.ProtoReflect.Descriptor instead.
 func (*Score) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{25}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Score) GetEpoch() uint64 {
@@ -2332,7 +2409,7 @@ type TableStatus struct {
 
 func (x *TableStatus) Reset() {
 	*x = TableStatus{}
-	mi := &file_proto_coordinator_proto_msgTypes[26]
+	mi := &file_proto_coordinator_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2344,7 +2421,7 @@ func (x *TableStatus) String() string {
 func (*TableStatus) ProtoMessage() {}
 
 func (x *TableStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[26]
+	mi := &file_proto_coordinator_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2357,7 +2434,7 @@ func (x *TableStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableStatus.ProtoReflect.Descriptor instead.
 func (*TableStatus) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{26}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TableStatus) GetName() string {
@@ -2422,7 +2499,7 @@ type IdCount struct {
 
 func (x *IdCount) Reset() {
 	*x = IdCount{}
-	mi := &file_proto_coordinator_proto_msgTypes[27]
+	mi := &file_proto_coordinator_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2434,7 +2511,7 @@ func (x *IdCount) String() string {
 func (*IdCount) ProtoMessage() {}
 
 func (x *IdCount) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[27]
+	mi := &file_proto_coordinator_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2447,7 +2524,7 @@ func (x *IdCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdCount.ProtoReflect.Descriptor instead.
 func (*IdCount) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{27}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *IdCount) GetTable() string {
@@ -2489,7 +2566,7 @@ type RoleUsage struct {
 
 func (x *RoleUsage) Reset() {
 	*x = RoleUsage{}
-	mi := &file_proto_coordinator_proto_msgTypes[28]
+	mi := &file_proto_coordinator_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2501,7 +2578,7 @@ func (x *RoleUsage) String() string {
 func (*RoleUsage) ProtoMessage() {}
 
 func (x *RoleUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[28]
+	mi := &file_proto_coordinator_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2514,7 +2591,7 @@ func (x *RoleUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleUsage.ProtoReflect.Descriptor instead.
 func (*RoleUsage) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{28}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RoleUsage) GetRole() string {
@@ -2549,7 +2626,7 @@ type SplitInfo struct {
 
 func (x *SplitInfo) Reset() {
 	*x = SplitInfo{}
-	mi := &file_proto_coordinator_proto_msgTypes[29]
+	mi := &file_proto_coordinator_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2638,7 @@ func (x *SplitInfo) String() string {
 func (*SplitInfo) ProtoMessage() {}
 
 func (x *SplitInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[29]
+	mi := &file_proto_coordinator_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2651,7 @@ func (x *SplitInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitInfo.ProtoReflect.Descriptor instead.
 func (*SplitInfo) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{29}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SplitInfo) GetSplit() string {
@@ -2625,7 +2702,7 @@ type NodeReport struct {
 
 func (x *NodeReport) Reset() {
 	*x = NodeReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[30]
+	mi := &file_proto_coordinator_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2637,7 +2714,7 @@ func (x *NodeReport) String() string {
 func (*NodeReport) ProtoMessage() {}
 
 func (x *NodeReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[30]
+	mi := &file_proto_coordinator_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2650,7 +2727,7 @@ func (x *NodeReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeReport.ProtoReflect.Descriptor instead.
 func (*NodeReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{30}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *NodeReport) GetNode() string {
@@ -2800,7 +2877,7 @@ type GroupReport struct {
 
 func (x *GroupReport) Reset() {
 	*x = GroupReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[31]
+	mi := &file_proto_coordinator_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +2889,7 @@ func (x *GroupReport) String() string {
 func (*GroupReport) ProtoMessage() {}
 
 func (x *GroupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[31]
+	mi := &file_proto_coordinator_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2902,7 @@ func (x *GroupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupReport.ProtoReflect.Descriptor instead.
 func (*GroupReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{31}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GroupReport) GetJob() string {
@@ -2982,7 +3059,7 @@ type CheckpointReport struct {
 
 func (x *CheckpointReport) Reset() {
 	*x = CheckpointReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[32]
+	mi := &file_proto_coordinator_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2994,7 +3071,7 @@ func (x *CheckpointReport) String() string {
 func (*CheckpointReport) ProtoMessage() {}
 
 func (x *CheckpointReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[32]
+	mi := &file_proto_coordinator_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3007,7 +3084,7 @@ func (x *CheckpointReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointReport.ProtoReflect.Descriptor instead.
 func (*CheckpointReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{32}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CheckpointReport) GetId() string {
@@ -3065,7 +3142,7 @@ type CheckpointFile struct {
 
 func (x *CheckpointFile) Reset() {
 	*x = CheckpointFile{}
-	mi := &file_proto_coordinator_proto_msgTypes[33]
+	mi := &file_proto_coordinator_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3077,7 +3154,7 @@ func (x *CheckpointFile) String() string {
 func (*CheckpointFile) ProtoMessage() {}
 
 func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[33]
+	mi := &file_proto_coordinator_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3090,7 +3167,7 @@ func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointFile.ProtoReflect.Descriptor instead.
 func (*CheckpointFile) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{33}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CheckpointFile) GetName() string {
@@ -3138,7 +3215,7 @@ type HashMark struct {
 
 func (x *HashMark) Reset() {
 	*x = HashMark{}
-	mi := &file_proto_coordinator_proto_msgTypes[34]
+	mi := &file_proto_coordinator_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3150,7 +3227,7 @@ func (x *HashMark) String() string {
 func (*HashMark) ProtoMessage() {}
 
 func (x *HashMark) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[34]
+	mi := &file_proto_coordinator_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3163,7 +3240,7 @@ func (x *HashMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashMark.ProtoReflect.Descriptor instead.
 func (*HashMark) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{34}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *HashMark) GetVersion() uint64 {
@@ -3195,7 +3272,7 @@ type WorkerReport struct {
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[35]
+	mi := &file_proto_coordinator_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3207,7 +3284,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[35]
+	mi := &file_proto_coordinator_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3220,7 +3297,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{35}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WorkerReport) GetJob() string {
@@ -3284,7 +3361,7 @@ type FieldMeasures struct {
 
 func (x *FieldMeasures) Reset() {
 	*x = FieldMeasures{}
-	mi := &file_proto_coordinator_proto_msgTypes[36]
+	mi := &file_proto_coordinator_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3296,7 +3373,7 @@ func (x *FieldMeasures) String() string {
 func (*FieldMeasures) ProtoMessage() {}
 
 func (x *FieldMeasures) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[36]
+	mi := &file_proto_coordinator_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3309,7 +3386,7 @@ func (x *FieldMeasures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldMeasures.ProtoReflect.Descriptor instead.
 func (*FieldMeasures) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{36}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FieldMeasures) GetStep() uint64 {
@@ -3349,7 +3426,7 @@ type DataReport struct {
 
 func (x *DataReport) Reset() {
 	*x = DataReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[37]
+	mi := &file_proto_coordinator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3361,7 +3438,7 @@ func (x *DataReport) String() string {
 func (*DataReport) ProtoMessage() {}
 
 func (x *DataReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[37]
+	mi := &file_proto_coordinator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3374,7 +3451,7 @@ func (x *DataReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataReport.ProtoReflect.Descriptor instead.
 func (*DataReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{37}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DataReport) GetDigest() string {
@@ -3438,7 +3515,7 @@ type FieldVectors struct {
 
 func (x *FieldVectors) Reset() {
 	*x = FieldVectors{}
-	mi := &file_proto_coordinator_proto_msgTypes[38]
+	mi := &file_proto_coordinator_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3450,7 +3527,7 @@ func (x *FieldVectors) String() string {
 func (*FieldVectors) ProtoMessage() {}
 
 func (x *FieldVectors) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[38]
+	mi := &file_proto_coordinator_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3463,7 +3540,7 @@ func (x *FieldVectors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldVectors.ProtoReflect.Descriptor instead.
 func (*FieldVectors) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FieldVectors) GetField() string {
@@ -3499,7 +3576,7 @@ type LaneReport struct {
 
 func (x *LaneReport) Reset() {
 	*x = LaneReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[39]
+	mi := &file_proto_coordinator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3511,7 +3588,7 @@ func (x *LaneReport) String() string {
 func (*LaneReport) ProtoMessage() {}
 
 func (x *LaneReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[39]
+	mi := &file_proto_coordinator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3524,7 +3601,7 @@ func (x *LaneReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneReport.ProtoReflect.Descriptor instead.
 func (*LaneReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{39}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LaneReport) GetLane() uint32 {
@@ -3565,7 +3642,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_proto_coordinator_proto_msgTypes[40]
+	mi := &file_proto_coordinator_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3577,7 +3654,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[40]
+	mi := &file_proto_coordinator_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3590,7 +3667,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{40}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Failure) GetMessage() string {
@@ -3624,7 +3701,7 @@ type NodeOrder struct {
 
 func (x *NodeOrder) Reset() {
 	*x = NodeOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[41]
+	mi := &file_proto_coordinator_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3636,7 +3713,7 @@ func (x *NodeOrder) String() string {
 func (*NodeOrder) ProtoMessage() {}
 
 func (x *NodeOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[41]
+	mi := &file_proto_coordinator_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3649,7 +3726,7 @@ func (x *NodeOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeOrder.ProtoReflect.Descriptor instead.
 func (*NodeOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{41}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *NodeOrder) GetRevision() uint64 {
@@ -3699,7 +3776,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_proto_coordinator_proto_msgTypes[42]
+	mi := &file_proto_coordinator_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3711,7 +3788,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[42]
+	mi := &file_proto_coordinator_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3724,7 +3801,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{42}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Member) GetNode() string {
@@ -3781,7 +3858,7 @@ type GroupOrder struct {
 
 func (x *GroupOrder) Reset() {
 	*x = GroupOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[43]
+	mi := &file_proto_coordinator_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3793,7 +3870,7 @@ func (x *GroupOrder) String() string {
 func (*GroupOrder) ProtoMessage() {}
 
 func (x *GroupOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[43]
+	mi := &file_proto_coordinator_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3806,7 +3883,7 @@ func (x *GroupOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupOrder.ProtoReflect.Descriptor instead.
 func (*GroupOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{43}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *GroupOrder) GetJob() string {
@@ -3918,7 +3995,7 @@ type RestoreSource struct {
 
 func (x *RestoreSource) Reset() {
 	*x = RestoreSource{}
-	mi := &file_proto_coordinator_proto_msgTypes[44]
+	mi := &file_proto_coordinator_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3930,7 +4007,7 @@ func (x *RestoreSource) String() string {
 func (*RestoreSource) ProtoMessage() {}
 
 func (x *RestoreSource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[44]
+	mi := &file_proto_coordinator_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3943,7 +4020,7 @@ func (x *RestoreSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreSource.ProtoReflect.Descriptor instead.
 func (*RestoreSource) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{44}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RestoreSource) GetLocation() string {
@@ -4000,7 +4077,7 @@ type CheckpointOrder struct {
 
 func (x *CheckpointOrder) Reset() {
 	*x = CheckpointOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4012,7 +4089,7 @@ func (x *CheckpointOrder) String() string {
 func (*CheckpointOrder) ProtoMessage() {}
 
 func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4025,7 +4102,7 @@ func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointOrder.ProtoReflect.Descriptor instead.
 func (*CheckpointOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CheckpointOrder) GetId() string {
@@ -4091,7 +4168,7 @@ type Schema struct {
 
 func (x *Schema) Reset() {
 	*x = Schema{}
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4103,7 +4180,7 @@ func (x *Schema) String() string {
 func (*Schema) ProtoMessage() {}
 
 func (x *Schema) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4116,7 +4193,7 @@ func (x *Schema) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schema.ProtoReflect.Descriptor instead.
 func (*Schema) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Schema) GetRun() uint64 {
@@ -4266,7 +4343,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4278,7 +4355,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4291,7 +4368,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Freeze) GetLayers() uint32 {
@@ -4329,7 +4406,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4341,7 +4418,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4354,7 +4431,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Table) GetId() uint32 {
@@ -4417,7 +4494,7 @@ type Carry struct {
 
 func (x *Carry) Reset() {
 	*x = Carry{}
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4429,7 +4506,7 @@ func (x *Carry) String() string {
 func (*Carry) ProtoMessage() {}
 
 func (x *Carry) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4442,7 +4519,7 @@ func (x *Carry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carry.ProtoReflect.Descriptor instead.
 func (*Carry) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Carry) GetColumn() string {
@@ -4542,7 +4619,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4554,7 +4631,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4567,7 +4644,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Column) GetName() string {
@@ -4609,7 +4686,7 @@ type Init struct {
 
 func (x *Init) Reset() {
 	*x = Init{}
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4621,7 +4698,7 @@ func (x *Init) String() string {
 func (*Init) ProtoMessage() {}
 
 func (x *Init) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4634,7 +4711,7 @@ func (x *Init) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Init.ProtoReflect.Descriptor instead.
 func (*Init) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Init) GetKind() string {
@@ -4668,7 +4745,7 @@ type DenseTensor struct {
 
 func (x *DenseTensor) Reset() {
 	*x = DenseTensor{}
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4680,7 +4757,7 @@ func (x *DenseTensor) String() string {
 func (*DenseTensor) ProtoMessage() {}
 
 func (x *DenseTensor) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4693,7 +4770,7 @@ func (x *DenseTensor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenseTensor.ProtoReflect.Descriptor instead.
 func (*DenseTensor) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DenseTensor) GetId() uint32 {
@@ -4766,7 +4843,7 @@ type ShardRoute struct {
 
 func (x *ShardRoute) Reset() {
 	*x = ShardRoute{}
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4778,7 +4855,7 @@ func (x *ShardRoute) String() string {
 func (*ShardRoute) ProtoMessage() {}
 
 func (x *ShardRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4791,7 +4868,7 @@ func (x *ShardRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardRoute.ProtoReflect.Descriptor instead.
 func (*ShardRoute) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ShardRoute) GetShard() uint32 {
@@ -4869,7 +4946,7 @@ type WorkerOrder struct {
 
 func (x *WorkerOrder) Reset() {
 	*x = WorkerOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4881,7 +4958,7 @@ func (x *WorkerOrder) String() string {
 func (*WorkerOrder) ProtoMessage() {}
 
 func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4894,7 +4971,7 @@ func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerOrder.ProtoReflect.Descriptor instead.
 func (*WorkerOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *WorkerOrder) GetJob() string {
@@ -5048,7 +5125,7 @@ type EndedJob struct {
 
 func (x *EndedJob) Reset() {
 	*x = EndedJob{}
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5060,7 +5137,7 @@ func (x *EndedJob) String() string {
 func (*EndedJob) ProtoMessage() {}
 
 func (x *EndedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5073,7 +5150,7 @@ func (x *EndedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedJob.ProtoReflect.Descriptor instead.
 func (*EndedJob) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *EndedJob) GetJob() string {
@@ -5118,7 +5195,7 @@ type EvaluationBlock struct {
 
 func (x *EvaluationBlock) Reset() {
 	*x = EvaluationBlock{}
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5130,7 +5207,7 @@ func (x *EvaluationBlock) String() string {
 func (*EvaluationBlock) ProtoMessage() {}
 
 func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5143,7 +5220,7 @@ func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationBlock.ProtoReflect.Descriptor instead.
 func (*EvaluationBlock) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *EvaluationBlock) GetJob() string {
@@ -5231,7 +5308,7 @@ type EvaluationAck struct {
 
 func (x *EvaluationAck) Reset() {
 	*x = EvaluationAck{}
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5243,7 +5320,7 @@ func (x *EvaluationAck) String() string {
 func (*EvaluationAck) ProtoMessage() {}
 
 func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5256,7 +5333,7 @@ func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationAck.ProtoReflect.Descriptor instead.
 func (*EvaluationAck) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
 }
 
 var File_proto_coordinator_proto protoreflect.FileDescriptor
@@ -5363,7 +5440,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x15certificate_ends_unix\x18\x1a \x01(\x03R\x13certificateEndsUnix\x12#\n" +
 	"\rstage_seconds\x18\x1b \x03(\x01R\fstageSeconds\x12\x12\n" +
 	"\x04host\x18\x1c \x01(\tR\x04host\x12\x12\n" +
-	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xb7\n" +
+	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xf1\n" +
 	"\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
@@ -5409,7 +5486,13 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04part\x18G \x01(\rR\x04part\x12\x1d\n" +
 	"\n" +
 	"first_step\x18H \x01(\x04R\tfirstStep\x12.\n" +
-	"\x06fields\x18I \x03(\v2\x16.fathom.v1.FieldStatusR\x06fields\"\xb3\x01\n" +
+	"\x06fields\x18I \x03(\v2\x16.fathom.v1.FieldStatusR\x06fields\x128\n" +
+	"\vpublication\x18J \x01(\v2\x16.fathom.v1.PublicationR\vpublication\"e\n" +
+	"\vPublication\x12\x16\n" +
+	"\x06models\x18\x01 \x01(\tR\x06models\x12\x14\n" +
+	"\x05model\x18\x02 \x01(\tR\x05model\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x12\x12\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\"\xb3\x01\n" +
 	"\vFieldStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06values\x18\x02 \x01(\x04R\x06values\x12\x1a\n" +
@@ -5790,7 +5873,7 @@ func file_proto_coordinator_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_proto_coordinator_proto_goTypes = []any{
 	(Phase)(0),                // 0: fathom.v1.Phase
 	(Role)(0),                 // 1: fathom.v1.Role
@@ -5816,44 +5899,45 @@ var file_proto_coordinator_proto_goTypes = []any{
 	(*NodesReply)(nil),        // 21: fathom.v1.NodesReply
 	(*NodeStatus)(nil),        // 22: fathom.v1.NodeStatus
 	(*JobStatus)(nil),         // 23: fathom.v1.JobStatus
-	(*FieldStatus)(nil),       // 24: fathom.v1.FieldStatus
-	(*Part)(nil),              // 25: fathom.v1.Part
-	(*Inherited)(nil),         // 26: fathom.v1.Inherited
-	(*Notice)(nil),            // 27: fathom.v1.Notice
-	(*Score)(nil),             // 28: fathom.v1.Score
-	(*TableStatus)(nil),       // 29: fathom.v1.TableStatus
-	(*IdCount)(nil),           // 30: fathom.v1.IdCount
-	(*RoleUsage)(nil),         // 31: fathom.v1.RoleUsage
-	(*SplitInfo)(nil),         // 32: fathom.v1.SplitInfo
-	(*NodeReport)(nil),        // 33: fathom.v1.NodeReport
-	(*GroupReport)(nil),       // 34: fathom.v1.GroupReport
-	(*CheckpointReport)(nil),  // 35: fathom.v1.CheckpointReport
-	(*CheckpointFile)(nil),    // 36: fathom.v1.CheckpointFile
-	(*HashMark)(nil),          // 37: fathom.v1.HashMark
-	(*WorkerReport)(nil),      // 38: fathom.v1.WorkerReport
-	(*FieldMeasures)(nil),     // 39: fathom.v1.FieldMeasures
-	(*DataReport)(nil),        // 40: fathom.v1.DataReport
-	(*FieldVectors)(nil),      // 41: fathom.v1.FieldVectors
-	(*LaneReport)(nil),        // 42: fathom.v1.LaneReport
-	(*Failure)(nil),           // 43: fathom.v1.Failure
-	(*NodeOrder)(nil),         // 44: fathom.v1.NodeOrder
-	(*Member)(nil),            // 45: fathom.v1.Member
-	(*GroupOrder)(nil),        // 46: fathom.v1.GroupOrder
-	(*RestoreSource)(nil),     // 47: fathom.v1.RestoreSource
-	(*CheckpointOrder)(nil),   // 48: fathom.v1.CheckpointOrder
-	(*Schema)(nil),            // 49: fathom.v1.Schema
-	(*Freeze)(nil),            // 50: fathom.v1.Freeze
-	(*Table)(nil),             // 51: fathom.v1.Table
-	(*Carry)(nil),             // 52: fathom.v1.Carry
-	(*Column)(nil),            // 53: fathom.v1.Column
-	(*Init)(nil),              // 54: fathom.v1.Init
-	(*DenseTensor)(nil),       // 55: fathom.v1.DenseTensor
-	(*ShardRoute)(nil),        // 56: fathom.v1.ShardRoute
-	(*WorkerOrder)(nil),       // 57: fathom.v1.WorkerOrder
-	(*EndedJob)(nil),          // 58: fathom.v1.EndedJob
-	(*EvaluationBlock)(nil),   // 59: fathom.v1.EvaluationBlock
-	(*EvaluationAck)(nil),     // 60: fathom.v1.EvaluationAck
-	nil,                       // 61: fathom.v1.Score.ValuesEntry
+	(*Publication)(nil),       // 24: fathom.v1.Publication
+	(*FieldStatus)(nil),       // 25: fathom.v1.FieldStatus
+	(*Part)(nil),              // 26: fathom.v1.Part
+	(*Inherited)(nil),         // 27: fathom.v1.Inherited
+	(*Notice)(nil),            // 28: fathom.v1.Notice
+	(*Score)(nil),             // 29: fathom.v1.Score
+	(*TableStatus)(nil),       // 30: fathom.v1.TableStatus
+	(*IdCount)(nil),           // 31: fathom.v1.IdCount
+	(*RoleUsage)(nil),         // 32: fathom.v1.RoleUsage
+	(*SplitInfo)(nil),         // 33: fathom.v1.SplitInfo
+	(*NodeReport)(nil),        // 34: fathom.v1.NodeReport
+	(*GroupReport)(nil),       // 35: fathom.v1.GroupReport
+	(*CheckpointReport)(nil),  // 36: fathom.v1.CheckpointReport
+	(*CheckpointFile)(nil),    // 37: fathom.v1.CheckpointFile
+	(*HashMark)(nil),          // 38: fathom.v1.HashMark
+	(*WorkerReport)(nil),      // 39: fathom.v1.WorkerReport
+	(*FieldMeasures)(nil),     // 40: fathom.v1.FieldMeasures
+	(*DataReport)(nil),        // 41: fathom.v1.DataReport
+	(*FieldVectors)(nil),      // 42: fathom.v1.FieldVectors
+	(*LaneReport)(nil),        // 43: fathom.v1.LaneReport
+	(*Failure)(nil),           // 44: fathom.v1.Failure
+	(*NodeOrder)(nil),         // 45: fathom.v1.NodeOrder
+	(*Member)(nil),            // 46: fathom.v1.Member
+	(*GroupOrder)(nil),        // 47: fathom.v1.GroupOrder
+	(*RestoreSource)(nil),     // 48: fathom.v1.RestoreSource
+	(*CheckpointOrder)(nil),   // 49: fathom.v1.CheckpointOrder
+	(*Schema)(nil),            // 50: fathom.v1.Schema
+	(*Freeze)(nil),            // 51: fathom.v1.Freeze
+	(*Table)(nil),             // 52: fathom.v1.Table
+	(*Carry)(nil),             // 53: fathom.v1.Carry
+	(*Column)(nil),            // 54: fathom.v1.Column
+	(*Init)(nil),              // 55: fathom.v1.Init
+	(*DenseTensor)(nil),       // 56: fathom.v1.DenseTensor
+	(*ShardRoute)(nil),        // 57: fathom.v1.ShardRoute
+	(*WorkerOrder)(nil),       // 58: fathom.v1.WorkerOrder
+	(*EndedJob)(nil),          // 59: fathom.v1.EndedJob
+	(*EvaluationBlock)(nil),   // 60: fathom.v1.EvaluationBlock
+	(*EvaluationAck)(nil),     // 61: fathom.v1.EvaluationAck
+	nil,                       // 62: fathom.v1.Score.ValuesEntry
 }
 var file_proto_coordinator_proto_depIdxs = []int32{
 	23, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
@@ -5861,86 +5945,87 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	13, // 2: fathom.v1.Follower.waiting:type_name -> fathom.v1.FollowedFile
 	14, // 3: fathom.v1.Follower.links:type_name -> fathom.v1.FollowLink
 	13, // 4: fathom.v1.FollowLink.files:type_name -> fathom.v1.FollowedFile
-	56, // 5: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
+	57, // 5: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
 	18, // 6: fathom.v1.GroupsReply.replicas:type_name -> fathom.v1.ReplicaStatus
 	22, // 7: fathom.v1.NodesReply.nodes:type_name -> fathom.v1.NodeStatus
 	0,  // 8: fathom.v1.JobStatus.phase:type_name -> fathom.v1.Phase
-	28, // 9: fathom.v1.JobStatus.scores:type_name -> fathom.v1.Score
-	29, // 10: fathom.v1.JobStatus.tables:type_name -> fathom.v1.TableStatus
-	31, // 11: fathom.v1.JobStatus.usage:type_name -> fathom.v1.RoleUsage
-	32, // 12: fathom.v1.JobStatus.splits:type_name -> fathom.v1.SplitInfo
+	29, // 9: fathom.v1.JobStatus.scores:type_name -> fathom.v1.Score
+	30, // 10: fathom.v1.JobStatus.tables:type_name -> fathom.v1.TableStatus
+	32, // 11: fathom.v1.JobStatus.usage:type_name -> fathom.v1.RoleUsage
+	33, // 12: fathom.v1.JobStatus.splits:type_name -> fathom.v1.SplitInfo
 	16, // 13: fathom.v1.JobStatus.checkpoints:type_name -> fathom.v1.CheckpointInfo
-	27, // 14: fathom.v1.JobStatus.notices:type_name -> fathom.v1.Notice
-	26, // 15: fathom.v1.JobStatus.inherited:type_name -> fathom.v1.Inherited
-	25, // 16: fathom.v1.JobStatus.parts:type_name -> fathom.v1.Part
-	24, // 17: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
-	61, // 18: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
-	30, // 19: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
-	34, // 20: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
-	38, // 21: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
-	29, // 22: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
-	35, // 23: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
-	37, // 24: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
-	36, // 25: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
-	40, // 26: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	42, // 27: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	43, // 28: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
-	39, // 29: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
-	32, // 30: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
-	27, // 31: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
-	25, // 32: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	41, // 33: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
-	24, // 34: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	46, // 35: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	57, // 36: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	1,  // 37: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	45, // 38: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	49, // 39: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	47, // 40: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	48, // 41: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	51, // 42: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
-	55, // 43: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
-	50, // 44: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
-	53, // 45: fathom.v1.Table.columns:type_name -> fathom.v1.Column
-	52, // 46: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
-	54, // 47: fathom.v1.Column.init:type_name -> fathom.v1.Init
-	54, // 48: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
-	45, // 49: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 50: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	56, // 51: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	58, // 52: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	0,  // 53: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	3,  // 54: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	5,  // 55: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	7,  // 56: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	7,  // 57: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	8,  // 58: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	19, // 59: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	20, // 60: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	15, // 61: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	7,  // 62: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	9,  // 63: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	11, // 64: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	33, // 65: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	59, // 66: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	4,  // 67: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	6,  // 68: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	23, // 69: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	23, // 70: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	23, // 71: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	21, // 72: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	22, // 73: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	16, // 74: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	17, // 75: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	12, // 76: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	12, // 77: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	44, // 78: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	60, // 79: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	67, // [67:80] is the sub-list for method output_type
-	54, // [54:67] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	28, // 14: fathom.v1.JobStatus.notices:type_name -> fathom.v1.Notice
+	27, // 15: fathom.v1.JobStatus.inherited:type_name -> fathom.v1.Inherited
+	26, // 16: fathom.v1.JobStatus.parts:type_name -> fathom.v1.Part
+	25, // 17: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
+	24, // 18: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
+	62, // 19: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	31, // 20: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
+	35, // 21: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
+	39, // 22: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
+	30, // 23: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
+	36, // 24: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
+	38, // 25: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
+	37, // 26: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
+	41, // 27: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
+	43, // 28: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	44, // 29: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	40, // 30: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
+	33, // 31: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
+	28, // 32: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
+	26, // 33: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
+	42, // 34: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	25, // 35: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
+	47, // 36: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	58, // 37: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	1,  // 38: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	46, // 39: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	50, // 40: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	48, // 41: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	49, // 42: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	52, // 43: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
+	56, // 44: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
+	51, // 45: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
+	54, // 46: fathom.v1.Table.columns:type_name -> fathom.v1.Column
+	53, // 47: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
+	55, // 48: fathom.v1.Column.init:type_name -> fathom.v1.Init
+	55, // 49: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
+	46, // 50: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 51: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	57, // 52: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	59, // 53: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	0,  // 54: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	3,  // 55: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	5,  // 56: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	7,  // 57: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	7,  // 58: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	8,  // 59: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	19, // 60: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	20, // 61: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	15, // 62: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	7,  // 63: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	9,  // 64: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	11, // 65: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	34, // 66: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	60, // 67: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	4,  // 68: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	6,  // 69: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	23, // 70: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	23, // 71: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	23, // 72: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	21, // 73: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	22, // 74: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	16, // 75: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	17, // 76: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	12, // 77: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	12, // 78: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	45, // 79: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	61, // 80: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	68, // [68:81] is the sub-list for method output_type
+	55, // [55:68] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }
@@ -5954,7 +6039,7 @@ func file_proto_coordinator_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_coordinator_proto_rawDesc), len(file_proto_coordinator_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   59,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -15,11 +15,14 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/embedded"
 	"github.com/fathom-train/fathom/cmd/internal/fault"
 	"github.com/fathom-train/fathom/cmd/internal/follow"
+	"github.com/fathom-train/fathom/cmd/internal/live"
 	"github.com/fathom-train/fathom/cmd/internal/process"
+	"github.com/fathom-train/fathom/cmd/internal/report"
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/deploy/scale"
+	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 
@@ -47,7 +50,16 @@ func (a *app) newCoordinator() *cobra.Command {
 				if page && p.Identity == nil {
 					return nil, nil, fault.Input(errors.New("--page needs credentials, by which it knows who may look: without them fathom page serves it, with a key in its address"))
 				}
+				if (followed != "") != (models.publish != "") && submit == "" {
+					return nil, nil, fault.Input(errors.New("--follow needs --publish, and --publish needs --follow or --submit"))
+				}
+				board := live.NewBoard(a.now)
+				cfg.Publisher = follow.Publisher{Keep: int(models.keep), Course: func(s *proto.JobStatus, r *report.Result) *report.Run {
+					board.Status(s)
+					return board.Run(r)
+				}}
 				if submit != "" {
+					cfg.Publish = models.publish
 					j, err := a.loadJob(submit, nil)
 					if err != nil {
 						return nil, nil, err
@@ -91,7 +103,7 @@ func (a *app) newCoordinator() *cobra.Command {
 					c.besides = append(c.besides, scale.New(kube, demandOf(s), p.Log, acted).Run, tender.Tend)
 				}
 				if page {
-					c.besides = append(c.besides, a.watcher(p, cmp.Or(cfg.Advertise, s.Addr())))
+					c.besides = append(c.besides, a.watcher(p, board, cmp.Or(cfg.Advertise, s.Addr())))
 				}
 				return c, []string{"listen", s.Addr()}, nil
 			})
@@ -102,9 +114,9 @@ func (a *app) newCoordinator() *cobra.Command {
 	cmd.Flags().StringVar(&cfg.Advertise, "advertise", "", "gRPC address announced to others (default the one listened on)")
 	cmd.Flags().StringSliceVar(&cfg.Etcd, "etcd", nil, "client URLs of etcd")
 	cmd.Flags().StringVar(&cfg.Cluster, "cluster", "", `prefix of all keys in etcd (default "fathom")`)
-	cmd.Flags().StringVar(&submit, "submit", "", "job file to submit once there is a leader, unless its name is known already")
+	cmd.Flags().StringVar(&submit, "submit", "", "job file to submit once there is a leader, unless its name is known already; it continues from its newest checkpoint of the same settings and data")
 	cmd.Flags().StringVar(&followed, "follow", "", "job file whose files to follow once there is a leader, unless files were followed before")
-	models.addModels(cmd, "")
+	models.addModels(cmd, publishesJobs)
 	addSets(cmd, &sets)
 	cmd.Flags().StringVar(&etcdDir, "etcd-credentials", "", "directory of the credentials for etcd (default those of --credentials)")
 	cmd.Flags().StringVar(&workers, "workers-job", "", "in a pod: size this Kubernetes Job of the workers as the jobs need it")
@@ -113,7 +125,6 @@ func (a *app) newCoordinator() *cobra.Command {
 	cmd.Flags().StringVar(&etcdData, "embedded-etcd", "", "run etcd inside this process with its data in this directory")
 	cmd.MarkFlagsMutuallyExclusive("etcd", "embedded-etcd")
 	cmd.MarkFlagsMutuallyExclusive("submit", "follow")
-	cmd.MarkFlagsRequiredTogether("follow", "publish")
 	cmd.MarkFlagsOneRequired("etcd", "embedded-etcd")
 	return cmd
 }

@@ -47,7 +47,7 @@ to a model and sets the files since then aside.`
 				to, err := modelBefore(f, args)
 				return &proto.FollowRequest{BackTo: to}, err
 			}),
-		a.followCommand("stop", "Stop following files, and forget which were trained on", cobra.NoArgs,
+		a.followCommand("stop", "Stop following files; following them again continues from the published models", cobra.NoArgs,
 			func(*proto.Follower, []string) (*proto.FollowRequest, error) {
 				return &proto.FollowRequest{Stop: true}, nil
 			}))
@@ -150,7 +150,7 @@ func (a *app) printFollower(ctx context.Context, c client.API, o output, f *prot
 		}
 	}
 	for _, w := range f.GetWaiting() {
-		fmt.Fprintf(a.out, "waits: %s\n", text.Line(w.GetName()))
+		fmt.Fprintf(a.out, "waits: %s\n", text.Line(follow.FileName(w)))
 	}
 	if f.GetAside() > 0 {
 		fmt.Fprintln(a.out, "A file that was set aside is tried again when it changes, or by: fathom follow retry FILE")
@@ -160,7 +160,7 @@ func (a *app) printFollower(ctx context.Context, c client.API, o output, f *prot
 
 // filesOf names the first file of a link, and counts the others.
 func filesOf(l *proto.FollowLink) string {
-	files := text.Line(l.GetFiles()[0].GetName())
+	files := text.Line(follow.FileName(l.GetFiles()[0]))
 	if n := l.GetCount(); n > 1 {
 		files += fmt.Sprintf(" and %d more", n-1)
 	}
@@ -174,7 +174,10 @@ func dayLines(days []follow.Day) []string {
 	}
 	rows := [][]string{{"model", "trained", "file", "scored records", "auc", "log loss", "calibration", ""}}
 	for _, d := range days {
-		row := []string{d.Model, d.Trained.Format("Jan _2 15:04"), text.Line(d.Name), "-", "-", "-", "-", ""}
+		row := []string{d.Model, "-", text.Line(d.Name), "-", "-", "-", "-", ""}
+		if !d.Trained.IsZero() {
+			row[1] = d.Trained.Format("Jan _2 15:04")
+		}
 		if d.Files > 1 {
 			row[2] += fmt.Sprintf(" and %d more", d.Files-1)
 		}

@@ -37,6 +37,7 @@ type launchFlags struct {
 	output  string
 	diff    bool
 	force   bool
+	remove  bool
 	wait    string
 	timeout time.Duration
 }
@@ -63,8 +64,13 @@ Another --image upgrades the cluster. The workers stop, between two files with
 --follow; then etcd, the coordinators and the servers restart one pod at a time,
 and new workers continue.
 
+With --publish URL the cluster writes the trained model there, with result.json
+and report.html, and launch succeeds only once it is there. The flag can also be
+added after the job has ended. fathom serve, predict and --from take the same URL.
+
   fathom launch job.yaml --image registry.example/fathom:v1 -n ml --diff
   fathom launch job.yaml --image registry.example/fathom:v1 -n ml
+  fathom launch job.yaml --image registry.example/fathom:v1 -n ml --publish s3://models/clicks --rm
 
 Exit codes: 64 the job, the flags or your rights are at fault, 69 the cluster does
 not answer, 75 not ready in time, 1 failed. With --diff: 1 there are changes, 2
@@ -91,7 +97,7 @@ failed.`,
 	}
 	f.manifestFlags.add(cmd)
 	f.kube.add(cmd)
-	f.follow.add(cmd, "")
+	f.follow.addForPods(cmd)
 	addSets(cmd, &f.sets)
 	flags := cmd.Flags()
 	flags.StringVar(&f.on, "on", onKubernetes, "where: kubernetes, or local, which is fathom run")
@@ -99,6 +105,7 @@ failed.`,
 	flags.StringVarP(&f.output, "output", "o", "", "with --dry-run: yaml prints the objects")
 	flags.BoolVar(&f.diff, "diff", false, "show what would change, and change nothing")
 	flags.BoolVar(&f.force, "force-conflicts", false, "take over fields and objects that belong to others")
+	flags.BoolVar(&f.remove, "rm", false, "once the model is published, delete the cluster with its volumes; after a failure it stays")
 	flags.StringVar(&f.wait, "wait", waitDone, "how long to wait: done, ready or false")
 	flags.DurationVar(&f.timeout, "timeout", 15*time.Minute, "how long all pods may take to become ready")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "diff")
@@ -138,6 +145,14 @@ func (f *launchFlags) check() error {
 		return fault.Input(errors.New("-o yaml goes with --dry-run"))
 	case f.follow.on && f.on == onLocal:
 		return fault.Input(errors.New("--follow on this machine is fathom run --follow"))
+	case f.follow.publish != "" && f.on == onLocal:
+		return fault.Input(errors.New("--publish is for Kubernetes: on this machine, fathom run writes the model to its working directory"))
+	case f.remove && (f.follow.on || f.o.Standing):
+		return fault.Input(errors.New("--rm removes a cluster whose job has ended, and one with --follow or --standing has no end"))
+	case f.remove && f.follow.publish == "":
+		return fault.Input(errors.New("--rm needs --publish URL: the model would be deleted with the cluster"))
+	case f.remove && f.wait != waitDone:
+		return fault.Input(fmt.Errorf("--rm has to wait until the model is published: leave out --wait %s", f.wait))
 	case f.timeout <= 0:
 		return fault.Input(fmt.Errorf("--timeout %s: want more than 0", f.timeout))
 	}
@@ -204,6 +219,11 @@ func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *la
 	if err := c.Preflight(ctx, objects, f.o.Issuer == "", changes && (f.wait == waitDone || f.follow.on)); err != nil {
 		return err
 	}
+	if f.remove && changes { // a missing right is told now, not after the training
+		if _, err := c.PlanDelete(ctx, name, true); err != nil {
+			return err
+		}
+	}
 	there := false
 	if f.follow.on {
 		there, err = a.checkFollowed(ctx, c, j, f)
@@ -246,6 +266,7 @@ func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *la
 		return err
 	}
 	if f.wait == waitNot && !there {
+		a.tellLater(f)
 		return nil // coordinators that are new begin to follow by themselves
 	}
 	return a.await(ctx, c, j, f)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -18,17 +20,54 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
-// jobForPods reads a job. If its files are to be followed it adds that to what the pods need.
+// addForPods is add for the commands that render pods. They publish any job, and their coordinators look --from up.
+func (f *followFlags) addForPods(cmd *cobra.Command) {
+	f.add(cmd, publishesJobs)
+	cmd.Flags().StringVar(&f.from, "from", "", "URL of the model that the job continues from with its own data: a checkpoint, an artifact, or a place of published models")
+}
+
+// checkForPods is check for those commands.
+func (f *followFlags) checkForPods(cmd *cobra.Command) error {
+	if err := f.checkOnly(cmd, "new-only"); err != nil {
+		return err
+	}
+	inBucket := func(location, need string) error {
+		if at, err := bucket.Parse(location); err != nil || at.Scheme == "file" {
+			return fault.Input(errors.Join(errors.New(need+" such as s3://models/clicks: pods have no directory in common"), err))
+		}
+		return nil
+	}
+	if cmd.Flags().Changed("from") {
+		if err := inBucket(f.from, "--from needs the URL of a model in a bucket,"); err != nil {
+			return err
+		}
+	}
+	switch {
+	case f.on:
+		return inBucket(f.publish, "--follow needs --publish URL, a bucket for the models")
+	case cmd.Flags().Changed("publish"):
+		return inBucket(f.publish, "--publish needs the URL of a bucket,")
+	case cmd.Flags().Changed("keep-models"):
+		return fault.Input(errors.New("--keep-models needs --publish"))
+	}
+	return nil
+}
+
+// jobForPods reads a job, and adds to what the pods need where its model goes and whether its files are followed.
 func (a *app) jobForPods(cmd *cobra.Command, path string, sets []string, f *followFlags, o *manifest.Options) (*proto.FollowJob, *job.Job, error) {
-	if err := f.check(cmd); err != nil {
+	if err := f.checkForPods(cmd); err != nil {
 		return nil, nil, err
+	}
+	if f.from != "" {
+		sets = append(slices.Clip(sets), "spec.from.model="+strconv.Quote(f.from))
 	}
 	if !f.on {
 		j, err := a.loadJob(path, sets)
+		if err == nil && f.publish != "" && len(j.Spec.Train.Seeds) > 0 {
+			return nil, nil, fault.Input(errors.New("--publish publishes one model: name one seed (train.seed)"))
+		}
+		o.Publish = manifest.Publish{Models: f.publish, Keep: f.keep}
 		return nil, j, err
-	}
-	if at, err := bucket.Parse(f.publish); err != nil || at.Scheme == "file" {
-		return nil, nil, fault.Input(errors.Join(errors.New("--follow needs --publish URL, a bucket for the models such as s3://models/clicks: pods have no directory in common"), err))
 	}
 	what, j, err := a.followJob(path, sets, f, false)
 	if err != nil {

@@ -39,12 +39,16 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	case f.follow.on:
 		return a.attendFollower(ctx, c, name, f)
 	case f.wait == waitReady:
+		a.tellLater(f)
 		return nil
+	case last.Suspended && f.follow.publish != "":
+		return codedError{fmt.Errorf("job %s is suspended, so its model is not published; fathom resume continues", name), exitTempFail}
 	case last.Suspended:
 		fmt.Fprintf(a.err, "job %s is suspended; fathom resume continues\n", name)
 		return nil
 	}
 	var done *report.Result
+	var restored string
 	err = c.Follow(ctx, j, f.timeout, a.dial, func(why error) {
 		fmt.Fprintf(a.err, "no progress is shown until a coordinator leads: %s\n", errorText(why))
 	}, func(ctx context.Context, control client.API) error {
@@ -52,10 +56,14 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 		s, err := train.Follow(ctx, control, name, p)
 		p.Close()
 		if err == nil {
+			restored = s.GetRestoredFrom()
 			done, err = report.New(s)
 		}
 		return err
 	})
+	if errors.Is(err, launch.ErrRefused) && f.follow.publish != "" {
+		return fmt.Errorf("the cluster trains and publishes, but no coordinator may be asked whether it succeeds (--wait ready does without that): %w", err)
+	}
 	if errors.Is(err, launch.ErrRefused) {
 		// Who may not read the admin's secret, or not reach pods, still sees how they are.
 		fmt.Fprintf(a.err, "no progress is shown: %s\n", errorText(err))
@@ -68,7 +76,13 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	if err != nil {
 		return err
 	}
-	return a.printResult(outputText, done)
+	if restored != "" {
+		fmt.Fprintf(a.err, "%s: continued from the checkpoint %s\n", name, text.Line(restored))
+	}
+	if err := a.printResult(outputText, done); err != nil {
+		return err
+	}
+	return a.handOver(ctx, c, name, f)
 }
 
 // podTable shows how the pods of a job are: in place on a terminal, otherwise a

@@ -109,7 +109,7 @@ fathom launch applies the objects itself.`,
 		},
 	}
 	addSets(cmd, &sets)
-	follow.add(cmd, "")
+	follow.addForPods(cmd)
 	f.add(cmd)
 	cmd.Flags().StringVarP(&f.o.Namespace, "namespace", "n", "default", "namespace of all objects")
 	cmd.Flags().BoolVar(&f.o.Monitor, "pod-monitor", false, "add a PodMonitor, for the Prometheus operator")

@@ -77,8 +77,7 @@ nobody else knows. fathom run has such a page, too.`,
 
 // watcher lets a coordinator serve the page, and returns what keeps it up to date: it asks the coordinator that
 // leads, to which this one refers it.
-func (a *app) watcher(p *process.Process, coordinator string) func(context.Context) {
-	board := live.NewBoard(a.now)
+func (a *app) watcher(p *process.Process, board *live.Board, coordinator string) func(context.Context) {
 	failed := func(err error) { p.Log.Warn("the page is not kept up to date", "error", err) } // nothing depends on it
 	return func(ctx context.Context) {
 		c, err := a.dial([]string{coordinator}, p.Identity)

@@ -32,23 +32,37 @@ type followFlags struct {
 	publish string
 	keep    uint
 	newOnly bool
+	// from is the --from of the commands that render pods.
+	from string
 }
 
-func (f *followFlags) add(cmd *cobra.Command, places string) {
+// publishesJobs is how --publish is described by the commands that also publish a job without --follow.
+const publishesJobs = "URL that the trained model goes to, in a numbered folder with result.json and report.html; newest there names the last one"
+
+// add declares the flags; publish describes --publish.
+func (f *followFlags) add(cmd *cobra.Command, publish string) {
 	cmd.Flags().BoolVar(&f.on, "follow", false, "keep running: train on every new file that spec.data.train names, once, and publish a model after each (fathom follow)")
-	f.addModels(cmd, places)
+	f.addModels(cmd, publish)
 }
 
 // addModels is add without the flag that turns it on.
-func (f *followFlags) addModels(cmd *cobra.Command, places string) {
-	cmd.Flags().StringVar(&f.publish, "publish", "", "with --follow: directory or URL that the models go to, and newest, the pointer to the last one"+places)
-	cmd.Flags().UintVar(&f.keep, "keep-models", 0, "with --follow: how many of the newest models stay there (default 7)")
+func (f *followFlags) addModels(cmd *cobra.Command, publish string) {
+	cmd.Flags().StringVar(&f.publish, "publish", "", publish)
+	cmd.Flags().UintVar(&f.keep, "keep-models", 0, "how many of the newest models stay at --publish (default 7 with --follow, else all)")
 	cmd.Flags().BoolVar(&f.newOnly, "new-only", false, "with --follow: files that are there at the start count as trained on, as when --from names their model")
 }
 
+// publishesFollowed is how the other commands describe it.
+const publishesFollowed = "with --follow: directory or URL that the models go to, and newest, the pointer to the last one"
+
 // check refuses flags that mean nothing without --follow, or that no coordinator takes.
 func (f *followFlags) check(cmd *cobra.Command) error {
-	for _, name := range []string{"publish", "keep-models", "new-only"} {
+	return f.checkOnly(cmd, "publish", "keep-models", "new-only")
+}
+
+// checkOnly is check for a command in which only the named flags need --follow.
+func (f *followFlags) checkOnly(cmd *cobra.Command, names ...string) error {
+	for _, name := range names {
 		if !f.on && cmd.Flags().Changed(name) {
 			return fault.Input(fmt.Errorf("--%s is for --follow", name))
 		}

@@ -1,14 +1,16 @@
 package cli
 
 import (
-	"encoding/json"
+	"context"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/fault"
 	"github.com/fathom-train/fathom/cmd/internal/report"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
 )
 
 func (a *app) newSearch() *cobra.Command {
@@ -19,7 +21,8 @@ func (a *app) newSearch() *cobra.Command {
 		Short: "Say why every field got its width",
 		Long: `Say why every field got its width.
 
-RESULT.json is what fathom run wrote. It says of every field what it got (its
+RESULT.json is what fathom run wrote, or the URL that fathom launch published to.
+It says of every field what it got (its
 dimensions, rows and precision), how many dimensions its rows use in the supernet
 (the effective rank: e to the power of the entropy of its spectrum), and what the
 winner would lose with a little less of it and gain with a little more. Tables
@@ -30,19 +33,20 @@ many samples every cluster has and how many dimensions of each field they see.
 For generated data also the width in the hidden model (planted), and how well the
 widths found agree with it.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error { return a.explainSearch(args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.explainSearch(cmd.Context(), args[0]) },
 	})
 	return cmd
 }
 
-func (a *app) explainSearch(path string) error {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return fault.Input(fmt.Errorf("read the result: %w", err))
+func (a *app) explainSearch(ctx context.Context, path string) error {
+	if bucket.IsURL(path) {
+		if model, err := export.Locate(ctx, path); err == nil { // else it names the file, or reading it says what is wrong
+			path = checkpoint.Join(model, report.ResultFile)
+		}
 	}
-	var r report.Result
-	if err := json.Unmarshal(text, &r); err != nil {
-		return fault.Input(fmt.Errorf("read the result %s: %w", path, err))
+	r, err := report.Read(ctx, path)
+	if err != nil {
+		return fault.Input(err)
 	}
 	if r.Search == nil || r.Search.Best == nil {
 		return fault.Input(fmt.Errorf("%s is the result of a job without a search", path))

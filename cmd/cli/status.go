@@ -60,6 +60,9 @@ func (a *app) printStatus(o output, s *proto.JobStatus) error {
 	for _, l := range progress.Lines(s, nil, 80) {
 		fmt.Fprintln(a.out, text.Line(l))
 	}
+	for _, l := range report.PlaceLines(s) {
+		fmt.Fprintln(a.out, l)
+	}
 	if s.GetError() != "" {
 		fmt.Fprintln(a.out, "error: "+text.Lines(s.GetError()))
 	}

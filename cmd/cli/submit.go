@@ -46,7 +46,7 @@ func (a *app) newSubmit() *cobra.Command {
 	}
 	f.add(cmd)
 	addSets(cmd, &sets)
-	follow.add(cmd, "")
+	follow.add(cmd, publishesFollowed)
 	return cmd
 }
 

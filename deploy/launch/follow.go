@@ -103,6 +103,9 @@ func submitted(ctx context.Context, c client.API, j *job.Job) error {
 		switch {
 		case err == nil && s.GetSpecDigest() != j.Digest():
 			// It was deleted, its volumes stayed, and so it goes on as the job it was.
+			if stored, err := job.FromJSON(s.GetSpec()); err == nil { // else sameJob says why not
+				j = j.AsSubmitted(stored)
+			}
 			return sameJob(s.GetSpec(), j)
 		case status.Code(err) != codes.NotFound:
 			return err

@@ -17,17 +17,35 @@ type Follow struct {
 	NewOnly bool
 }
 
-// args are those of a coordinator that is to follow files.
-func (f *Follow) args() []string {
-	args := []string{"--follow", jobPath + "/" + FollowedFile, "--publish", f.Models}
-	if f.Keep > 0 {
-		args = append(args, "--keep-models", strconv.FormatUint(uint64(f.Keep), 10))
+// Publish is where the model of a job goes that is trained once.
+type Publish struct {
+	// Models is a URL, empty for none; Keep is how many models stay there, 0: all.
+	Models string
+	Keep   uint
+}
+
+// args are those of a coordinator that is to publish.
+func (p Publish) args() (args []string) {
+	if p.Models != "" {
+		args = append(args, "--publish", p.Models)
 	}
-	if f.NewOnly {
-		args = append(args, "--new-only")
+	if p.Keep > 0 {
+		args = append(args, "--keep-models", strconv.FormatUint(uint64(p.Keep), 10))
 	}
-	for _, s := range f.Sets {
-		args = append(args, "--set", s)
+	return args
+}
+
+// task are the arguments that tell a coordinator what to train, and where the models go.
+func (o Options) task() []string {
+	args := append([]string{"--submit", jobPath + "/" + JobFile}, o.Publish.args()...)
+	if f := o.Follow; f != nil {
+		args = append([]string{"--follow", jobPath + "/" + FollowedFile}, Publish{f.Models, f.Keep}.args()...)
+		if f.NewOnly {
+			args = append(args, "--new-only")
+		}
+		for _, s := range f.Sets {
+			args = append(args, "--set", s)
+		}
 	}
 	for i, a := range args {
 		args[i] = strings.ReplaceAll(a, "$", "$$") // as Kubernetes reads it, which puts variables in $(NAME)

@@ -62,6 +62,8 @@ type Options struct {
 	Standing bool
 	// Follow is what a standing cluster follows instead of training the job once; nil: nothing.
 	Follow *Follow
+	// Publish is where the model goes when the job is trained once.
+	Publish Publish
 	// Queue is a queue for the workers: of Volcano if that is the Scheduler, else
 	// of Kueue; empty: none.
 	Queue string

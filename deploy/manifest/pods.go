@@ -71,10 +71,7 @@ func (r render) etcd() Object {
 }
 
 func (r render) coordinator() Object {
-	task := []string{"--submit", jobPath + "/" + JobFile}
-	if r.o.Follow != nil {
-		task = r.o.Follow.args()
-	}
+	task := r.o.task()
 	args := slices.Concat([]string{"coordinator", "--name", podName, "--listen", fmt.Sprintf(":%d", grpcPort),
 		"--advertise", fmt.Sprintf("%s:%d", r.host(compCoordinator, podName), grpcPort), "--etcd", r.etcdURLs(),
 		"--cluster", "fathom/" + r.job.Metadata.Name}, task,

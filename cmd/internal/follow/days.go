@@ -15,13 +15,14 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/show"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // Day is a file that was trained on, with the scores before that; or all files of a job that has not scored them
 // one by one, with its last scores of the records that it held out.
 type Day struct {
 	Model   string    `json:"model"`
-	Trained time.Time `json:"trained"`
+	Trained time.Time `json:"trained,omitzero"`
 	Files   uint64    `json:"files"`
 	Late    bool      `json:"late,omitempty"`
 	// Split is where the scores are from: train, or the test or valid split.
@@ -34,7 +35,8 @@ type Day struct {
 // daysTold is how many days are told, and jobs asked for.
 const daysTold = 14
 
-// Days are the last files that a cluster has trained on. Jobs that it no longer knows have none.
+// Days are the last files that a cluster has trained on. Those of jobs that it does not know, such as
+// the jobs of a cluster before it, have no time and no scores.
 func Days(ctx context.Context, c client.API, f *proto.Follower) ([]Day, error) {
 	var trained []*proto.FollowLink
 	for _, l := range f.GetLinks() {
@@ -45,13 +47,10 @@ func Days(ctx context.Context, c client.API, f *proto.Follower) ([]Day, error) {
 	all := []Day{}
 	for _, l := range trained[max(0, len(trained)-daysTold):] {
 		s, err := c.Status(ctx, l.GetJob())
-		if status.Code(err) == codes.NotFound {
-			continue
-		}
-		if err != nil {
+		if err != nil && status.Code(err) != codes.NotFound {
 			return nil, err
 		}
-		all = append(all, daysOf(l, s)...)
+		all = append(all, daysOf(l, s, f.GetLinks())...)
 	}
 	for i := range all {
 		all[i].Unusual = all[i].unusual(all[:i])
@@ -60,17 +59,23 @@ func Days(ctx context.Context, c client.API, f *proto.Follower) ([]Day, error) {
 }
 
 // daysOf are the files of a job, or one day for all when it has not scored them one by one.
-func daysOf(l *proto.FollowLink, s *proto.JobStatus) (all []Day) {
-	day := Day{Model: fmt.Sprintf("%06d", l.GetNumber()), Trained: time.Unix(0, s.GetEndedUnixNano()), Files: 1}
+func daysOf(l *proto.FollowLink, s *proto.JobStatus, links []*proto.FollowLink) (all []Day) {
+	day := Day{Model: modelName(l.GetNumber()), Files: 1}
+	if s != nil {
+		day.Trained = time.Unix(0, s.GetEndedUnixNano())
+	}
 	for _, p := range report.PartsOf(s) {
 		day.Part, day.Split, day.Late = p, "train", false
-		for _, f := range l.GetFiles() {
-			day.Late = day.Late || f.GetLate() && strings.HasSuffix(f.GetName(), p.Name) // a part has no folder that all have
+		if own := filesNamed(p.Name, l); len(own) > 0 {
+			day.Late = own[0].GetLate()
+			if len(filesNamed(p.Name, links...)) > 1 { // leave-out could not tell which one is meant
+				day.Name = FileName(own[0])
+			}
 		}
 		all = append(all, day)
 	}
 	if len(all) == 0 {
-		day.Files, day.Part, day.Late = l.GetCount(), report.Part{Name: l.GetFiles()[0].GetName()}, l.GetFiles()[0].GetLate()
+		day.Files, day.Part, day.Late = l.GetCount(), report.Part{Name: FileName(l.GetFiles()[0])}, l.GetFiles()[0].GetLate()
 		for _, score := range s.GetScores() {
 			if day.Split == "test" && score.GetSplit() != "test" {
 				continue
@@ -81,6 +86,26 @@ func daysOf(l *proto.FollowLink, s *proto.JobStatus) (all []Day) {
 		all = append(all, day)
 	}
 	return all
+}
+
+// FileName is the name of a file without the settings of its store, as leave-out and retry take it.
+func FileName(f *proto.FollowedFile) string {
+	if at, err := bucket.Parse(f.GetName()); err == nil && at.Bucket != "" {
+		return at.Name()
+	}
+	return f.GetName()
+}
+
+// filesNamed are the files of links that a part may be: its name lacks the folder that all parts of its job are in.
+func filesNamed(part string, links ...*proto.FollowLink) (found []*proto.FollowedFile) {
+	for _, l := range links {
+		for _, f := range l.GetFiles() {
+			if strings.HasSuffix("/"+FileName(f), "/"+part) {
+				found = append(found, f)
+			}
+		}
+	}
+	return found
 }
 
 // What is usual is told by the last files: at least usualMin, at most usualMax.

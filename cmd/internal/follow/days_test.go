@@ -56,6 +56,7 @@ func TestWhatIsUnusualOfADay(t *testing.T) {
 		want = append(want, day.want)
 	}
 	f.Links = append(f.Links, &proto.FollowLink{Number: 99, State: "trained", Job: "forgotten", Files: []*proto.FollowedFile{{Name: "x"}}})
+	want = append(want, "") // it is listed without scores
 	days, err := Days(t.Context(), c, f)
 	if err != nil || len(days) != len(want) {
 		t.Fatalf("%d days, %v", len(days), err)
@@ -63,6 +64,24 @@ func TestWhatIsUnusualOfADay(t *testing.T) {
 	for i, d := range days {
 		if got := strings.Join(d.Unusual, ", "); got != want[i] {
 			t.Errorf("%s: %q, want %q", d.Name, got, want[i])
+		}
+	}
+}
+
+// TestDaysHaveNamesThatTellThemApart, without the settings of their store.
+func TestDaysHaveNamesThatTellThemApart(t *testing.T) {
+	f, c := &proto.Follower{}, jobs{all: map[string]*proto.JobStatus{}}
+	for i, file := range []string{"a/part.csv", "b/part.csv", "b/other.csv"} {
+		f.Links = append(f.Links, &proto.FollowLink{Number: uint64(i + 1), State: "trained", Job: file, Count: 1, Files: []*proto.FollowedFile{{Name: "s3://data/" + file + "?region=x"}}})
+		c.all[file] = &proto.JobStatus{Parts: []*proto.Part{{Name: file[2:]}}}
+	}
+	days, err := Days(t.Context(), c, f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{"s3://data/a/part.csv", "s3://data/b/part.csv", "other.csv"} {
+		if days[i].Name != want {
+			t.Errorf("day %d is called %s, want %s", i+1, days[i].Name, want)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -60,19 +61,29 @@ func missing(d job.Data) error {
 }
 
 // Last is the largest number that a model at a location has for its name.
-func (Surroundings) Last(ctx context.Context, models string) (last uint64, err error) {
+func (Surroundings) Last(ctx context.Context, models string) (uint64, error) {
+	all, err := numbers(ctx, models)
+	return slices.Max(append(all, 0)), err
+}
+
+// numbers are those of the models at a location, ascending.
+func numbers(ctx context.Context, models string) (all []uint64, err error) {
 	err = checkpoints.WithBucket(ctx, models, func(b checkpoint.Bucket) error {
 		names, err := b.List(ctx, "")
 		for _, name := range names {
 			folder, _, _ := strings.Cut(name, "/")
 			if n, err := strconv.ParseUint(folder, 10, 64); err == nil {
-				last = max(last, n)
+				all = append(all, n)
 			}
 		}
 		return err
 	})
-	return last, err
+	slices.Sort(all)
+	return slices.Compact(all), err
 }
+
+// modelName is the folder of the model with a number.
+func modelName(number uint64) string { return fmt.Sprintf("%06d", number) }
 
 // Publish exports a checkpoint as the model of a name, unless it is there already, and lets the pointer to
 // the newest name it.
@@ -120,7 +131,7 @@ func hashAt(ctx context.Context, location string) (hash string, err error) {
 }
 
 // write exports a checkpoint to a location where nothing is, below that of the models.
-func write(ctx context.Context, from, models, to string) (err error) {
+func write(ctx context.Context, from, models, to string) error {
 	l, err := bucket.Parse(to)
 	if err != nil {
 		return err
@@ -132,15 +143,25 @@ func write(ctx context.Context, from, models, to string) (err error) {
 		_, err := artifact.FromCheckpoint(ctx, from, l.Path)
 		return err
 	}
+	return inScratch(func(dir string) error {
+		if _, err := artifact.FromCheckpoint(ctx, from, dir); err != nil {
+			return err
+		}
+		return store(ctx, dir, models, to)
+	})
+}
+
+// inScratch calls do with the name of a directory that does not exist yet, and is deleted afterwards.
+func inScratch(do func(dir string) error) error {
 	dir, err := os.MkdirTemp("", "fathom-model-")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	dir = filepath.Join(dir, "artifact")
-	if _, err := artifact.FromCheckpoint(ctx, from, dir); err != nil {
-		return err
-	}
+	return errors.Join(do(filepath.Join(dir, "artifact")), os.RemoveAll(dir))
+}
+
+// store copies the artifact in a directory to a location below that of the models.
+func store(ctx context.Context, dir, models, to string) error {
 	if err := export.Store(ctx, dir, to); err != nil {
 		return err
 	}

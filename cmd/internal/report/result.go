@@ -3,17 +3,23 @@
 package report
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
+	"github.com/fathom-train/fathom/cmd/internal/checkpoints"
 	"github.com/fathom-train/fathom/cmd/internal/profile"
 	"github.com/fathom-train/fathom/cmd/internal/show"
 	"github.com/fathom-train/fathom/cmd/internal/version"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/search"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -190,14 +196,49 @@ type Outcome interface {
 	WriteSummary(w io.Writer)
 }
 
+// ResultFile has the outcome, in a working directory and beside a published model.
+const ResultFile = "result.json"
+
 // WriteFile writes the outcome to path.
 func WriteFile(path string, r Outcome) error {
-	text, err := json.MarshalIndent(r, "", "  ")
+	return newfile.Write(path, func(w io.Writer) error { return Write(w, r) })
+}
+
+// Write writes the outcome as JSON.
+func Write(w io.Writer, r Outcome) error {
+	e := json.NewEncoder(w)
+	e.SetIndent("", "  ")
+	return e.Encode(r)
+}
+
+// Read reads the result in a file or at a URL.
+func Read(ctx context.Context, location string) (*Result, error) {
+	text, err := readAll(ctx, location)
 	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return nil, fmt.Errorf("read the result: %w", err)
 	}
-	return newfile.Write(path, func(w io.Writer) error {
-		_, err := w.Write(append(text, '\n'))
-		return err
+	r := new(Result)
+	if err := json.Unmarshal(text, r); err != nil {
+		return nil, fmt.Errorf("read the result %s: %w", location, err)
+	}
+	return r, nil
+}
+
+func readAll(ctx context.Context, location string) (text []byte, err error) {
+	if !bucket.IsURL(location) {
+		return os.ReadFile(location)
+	}
+	if err := checkpoint.CheckLocation(location); err != nil {
+		return nil, err
+	}
+	folder, name := checkpoint.Split(location, 1)
+	err = checkpoints.WithBucket(ctx, folder, func(b checkpoint.Bucket) error {
+		r, err := b.Open(ctx, name)
+		if err != nil {
+			return err
+		}
+		text, err = io.ReadAll(r)
+		return errors.Join(err, r.Close())
 	})
+	return text, err
 }

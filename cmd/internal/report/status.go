@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text"
 
 	"github.com/fathom-train/fathom/cmd/internal/show"
 )
@@ -35,9 +36,36 @@ type Status struct {
 	IDs        []IDCount `json:"ids,omitempty"`
 	SpecDigest string    `json:"spec_digest"`
 	ModelHash  string    `json:"model_hash,omitempty"`
+	// RestoredFrom is the checkpoint that the job has continued from, if it has.
+	RestoredFrom string `json:"restored_from,omitempty"`
+	// Publication is there when the coordinators publish the job's model.
+	Publication *Publication `json:"publication,omitempty"`
 	// Checkpoints are there when some were made, or should have been.
 	Checkpoints *Checkpoints    `json:"checkpoints,omitempty"`
 	Spec        json.RawMessage `json:"spec,omitempty"`
+}
+
+// Publication is where a job's model goes: Model is empty until it is there, and Error is why the last attempt failed.
+type Publication struct {
+	Models string `json:"models"`
+	Model  string `json:"model,omitempty"`
+	Error  string `json:"error,omitempty"`
+}
+
+// PlaceLines say which checkpoint a job has continued from, and where its model goes.
+func PlaceLines(s *proto.JobStatus) (lines []string) {
+	if from := s.GetRestoredFrom(); from != "" {
+		lines = append(lines, "continued from the checkpoint "+text.Line(from))
+	}
+	switch p := s.GetPublication(); {
+	case p.GetModel() != "":
+		lines = append(lines, "published "+text.Line(p.GetModel()))
+	case p.GetError() != "":
+		lines = append(lines, "publishing has failed, and is tried again: "+text.Line(p.GetError()))
+	case p != nil:
+		lines = append(lines, "the trained model will be published to "+text.Line(p.GetModels()))
+	}
+	return lines
 }
 
 // Score is one evaluation of a split.
@@ -60,6 +88,10 @@ func StatusOf(s *proto.JobStatus) Status {
 		Scores: []Score{}, Part: s.GetPart(), Parts: PartsOf(s),
 		Created: unixNano(s.GetCreatedUnixNano()), Started: unixNano(s.GetStartedUnixNano()), Ended: unixNano(s.GetEndedUnixNano()),
 		IDs: idsOf(s), SpecDigest: s.GetSpecDigest(), ModelHash: s.GetModelHash(), Checkpoints: checkpointsOf(s),
+	}
+	j.RestoredFrom = s.GetRestoredFrom()
+	if p := s.GetPublication(); p != nil {
+		j.Publication = &Publication{p.GetModels(), p.GetModel(), p.GetError()}
 	}
 	if json.Valid(s.GetSpec()) {
 		j.Spec = s.GetSpec()

@@ -1,7 +1,6 @@
 package train
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/fathom-train/fathom/cmd/internal/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/checkpoints"
 	"github.com/fathom-train/fathom/cmd/internal/fault"
 	"github.com/fathom-train/fathom/cmd/internal/report"
@@ -17,7 +17,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 )
 
@@ -47,7 +46,7 @@ func FindModel(ctx context.Context, from string) (location string, whole bool, e
 	if missing != nil && hash == "" {
 		return "", false, fault.Input(fmt.Errorf("--from %s: the run there has no trained model: %w", from, missing))
 	}
-	of, err := checkpointOf(ctx, filepath.Join(dir, CheckpointsDir), hash)
+	of, err := artifact.CheckpointOf(ctx, dir, hash)
 	if err != nil {
 		return "", false, err
 	}
@@ -60,20 +59,6 @@ func FindModel(ctx context.Context, from string) (location string, whole bool, e
 	return model, false, nil
 }
 
-// checkpointOf finds the checkpoint of a model in a folder; "" when there is none.
-func checkpointOf(ctx context.Context, all, hash string) (of string, err error) {
-	err = checkpoints.WithBucket(ctx, all, func(b checkpoint.Bucket) error {
-		entries, err := checkpoint.List(ctx, b)
-		for _, e := range entries {
-			if e.Manifest != nil && e.Manifest.StateHash == hash {
-				of = checkpoint.Join(all, e.Name)
-			}
-		}
-		return err
-	})
-	return of, err
-}
-
 // newestIn is the newest model at a place that run --follow hands models out to, or in its working
 // directory: the checkpoint, if it lies there, too. "" when the location is no such place.
 func newestIn(ctx context.Context, place string) (string, error) {
@@ -84,28 +69,13 @@ func newestIn(ctx context.Context, place string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if _, err := export.Newest(ctx, place); err != nil {
-		return "", nil // what is wrong shows when it is taken for something else
-	}
-	model, err := export.Locate(ctx, place)
-	if err != nil {
-		return "", err
-	}
-	var m *checkpoint.Source
-	if err := checkpoints.WithBucket(ctx, model, func(b checkpoint.Bucket) (err error) {
-		m, err = checkpoint.ReadSource(ctx, b)
-		return err
-	}); err != nil {
-		return "", err
-	}
-	of, err := checkpointOf(ctx, checkpoint.Join(place, CheckpointsDir), m.StateHash)
-	return cmp.Or(of, model), err
+	return artifact.Newest(ctx, place)
 }
 
 // trainedHash is that of the model a run has exported, or after run --no-export of the one in its
 // result; missing is why there is no exported one.
-func trainedHash(dir, artifact string) (hash string, missing error) {
-	exported, missing := export.ReadManifest(artifact)
+func trainedHash(dir, model string) (hash string, missing error) {
+	exported, missing := export.ReadManifest(model)
 	if missing == nil {
 		return exported.StateHash, nil
 	}

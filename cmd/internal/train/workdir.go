@@ -8,7 +8,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/fathom-train/fathom/cmd/internal/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/fault"
+	"github.com/fathom-train/fathom/cmd/internal/report"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/newfile"
@@ -23,9 +25,9 @@ const (
 	// ArtifactDir is the trained model.
 	ArtifactDir = "artifact"
 	// ResultFile is the result of a run that is done.
-	ResultFile = "result.json"
+	ResultFile = report.ResultFile
 	// CheckpointsDir is where checkpoints go unless the job says otherwise.
-	CheckpointsDir = "checkpoints"
+	CheckpointsDir = artifact.CheckpointsDir
 	// asideDir is where the data go that a run resumed from a checkpoint leaves.
 	asideDir = "data-set-aside"
 )

@@ -6,7 +6,9 @@ package chain
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 )
 
 // File is a file as it was when it was found. Version tells its states apart.
@@ -18,6 +20,17 @@ type File struct {
 	Whole bool `json:"-"`
 	// Late: files that come after it in their order had been taken already.
 	Late bool `json:"late,omitempty"`
+}
+
+// settings matches the query of a URL, as package bucket finds it.
+var settings = regexp.MustCompile(`\?[A-Za-z][A-Za-z0-9_]*=`)
+
+// bare is a file's name without the settings of its store. They say how it is reached, not which file it is.
+func bare(name string) string {
+	if at := settings.FindStringIndex(name); at != nil && strings.Contains(name, "://") {
+		return name[:at[0]]
+	}
+	return name
 }
 
 // The states of a link.
@@ -84,6 +97,12 @@ func (c Chain) find(number uint64) (int, bool) {
 // Head is the link whose model is the newest of the chain; nil: there is none.
 func (c Chain) Head() *Link { return c.last(Trained) }
 
+// Inherits reports whether the chain began behind models that are not its own, and has none yet. Its
+// first link then only takes up their numbers.
+func (c Chain) Inherits() bool {
+	return len(c) > 0 && c[0].State == Aside && c[0].Job == "" && c[0].Why == "" && c.Head() == nil
+}
+
 // Active is the link whose job is under way; nil: none is.
 func (c Chain) Active() *Link { return c.last(Training) }
 
@@ -108,7 +127,7 @@ func (c Chain) next() uint64 {
 // with returns the link that has a file, and the file's place in it.
 func (c Chain) with(name string) (l *Link, at int) {
 	for i := range c {
-		if at := slices.IndexFunc(c[i].Files, func(f File) bool { return f.Name == name }); at >= 0 {
+		if at := slices.IndexFunc(c[i].Files, func(f File) bool { return bare(f.Name) == bare(name) }); at >= 0 {
 			l := c[i]
 			return &l, at
 		}
@@ -118,7 +137,7 @@ func (c Chain) with(name string) (l *Link, at int) {
 
 // without returns the link after it let a file go.
 func (l Link) without(name string) Link {
-	l.Files = slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return f.Name == name })
+	l.Files = slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return bare(f.Name) == bare(name) })
 	return l
 }
 
@@ -132,7 +151,10 @@ const (
 // Take is the next link, with the files that its job trains on, and the links that it changes; nil
 // when nothing is to be done. seen are the files that are there, whole and in their order.
 func (c Chain) Take(seen []File) []Link {
-	if c.Active() != nil {
+	if active := c.Active(); active != nil {
+		if active.Orphan() {
+			return []Link{*active}
+		}
 		return nil
 	}
 	next := Link{Number: c.next(), State: Training}
@@ -192,17 +214,17 @@ func (c Chain) waiting(seen []File) (all []waiting) {
 	known := map[string]place{}
 	for i := range c {
 		for _, f := range c[i].Files {
-			known[f.Name] = place{&c[i], f}
+			known[bare(f.Name)] = place{&c[i], f}
 		}
 	}
 	last := -1 // of the files seen that a model has
 	for i, f := range seen {
-		if k := known[f.Name]; k.link != nil && k.link.State == Trained {
+		if k := known[bare(f.Name)]; k.link != nil && k.link.State == Trained {
 			last = i
 		}
 	}
 	for i, f := range seen {
-		k := known[f.Name]
+		k := known[bare(f.Name)]
 		if k.link == nil || k.link.State == Aside && !same(k.file, f) {
 			f.Late = i < last
 			all = append(all, waiting{f, k.link})
@@ -215,11 +237,11 @@ func (c Chain) waiting(seen []File) (all []waiting) {
 func (c Chain) Changed(seen []File) (changed []File) {
 	now := map[string]File{}
 	for _, f := range seen {
-		now[f.Name] = f
+		now[bare(f.Name)] = f
 	}
 	for _, l := range c {
 		for _, f := range l.Files {
-			if n, ok := now[f.Name]; ok && l.State == Trained && !same(f, n) {
+			if n, ok := now[bare(f.Name)]; ok && l.State == Trained && !same(f, n) {
 				changed = append(changed, n)
 			}
 		}
@@ -248,6 +270,9 @@ func (c Chain) Failed(why string, files bool) []Link {
 	}
 	return []Link{*l}
 }
+
+// Orphan reports whether the link's job was under way in another cluster, and has to be submitted again.
+func (l *Link) Orphan() bool { return l.State == Training && l.Job != "" && l.JobNumber == 0 }
 
 // Name is that of the link's model.
 func (l *Link) Name() string { return name(l.Number) }

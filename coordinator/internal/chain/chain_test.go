@@ -239,3 +239,18 @@ func TestSettling(t *testing.T) {
 		}
 	}
 }
+
+// TestTheSettingsOfAStoreAreNoPartOfAName: people leave them out, and another launch may have others.
+func TestTheSettingsOfAStoreAreNoPartOfAName(t *testing.T) {
+	const name = "s3://data/days/04.csv"
+	file := File{Name: name + "?region=x&endpoint=http://10.0.0.1:9000"}
+	c := Chain{{Number: 1, State: Trained, Files: []File{file}}}
+	for _, given := range []string{"04.csv", "days/04.csv", name, file.Name, "04.csv?region=x&endpoint=http://10.0.0.1:9000"} {
+		if got, err := c.Find(given, nil); err != nil || got != file {
+			t.Errorf("%s is %v, %v", given, got, err)
+		}
+	}
+	if waiting := c.Waiting([]File{{Name: name + "?region=y"}}); len(waiting) > 0 {
+		t.Errorf("%v would be trained on again", waiting)
+	}
+}

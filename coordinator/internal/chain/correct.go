@@ -94,11 +94,12 @@ func (c Chain) Find(name string, seen []File) (File, error) {
 	var like []File
 	for _, files := range append([][]File{seen}, c.files()...) {
 		for _, f := range files {
-			if f.Name == name {
+			has, wanted := bare(f.Name), bare(name)
+			if has == wanted {
 				return f, nil
 			}
-			known := slices.ContainsFunc(like, func(l File) bool { return l.Name == f.Name })
-			if !known && (strings.HasSuffix(f.Name, "/"+name) || strings.HasSuffix(name, "/"+f.Name)) {
+			known := slices.ContainsFunc(like, func(l File) bool { return bare(l.Name) == has })
+			if !known && (strings.HasSuffix(has, "/"+wanted) || strings.HasSuffix(f.Name, "/"+name) || strings.HasSuffix(wanted, "/"+has)) {
 				like = append(like, f)
 			}
 		}
@@ -109,7 +110,7 @@ func (c Chain) Find(name string, seen []File) (File, error) {
 	case 1:
 		return like[0], nil
 	}
-	return File{}, fmt.Errorf("%s may be %s or %s: write more of its name", name, like[0].Name, like[1].Name)
+	return File{}, fmt.Errorf("%s may be %s or %s: write more of its name", name, bare(like[0].Name), bare(like[1].Name))
 }
 
 func (c Chain) files() (all [][]File) {

@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text"
+)
+
+const (
+	// publishPatience is how long attempts to publish may fail before launch gives up. It leaves time for
+	// coordinators to be replaced by those that a launch has just corrected.
+	publishPatience = 2 * time.Minute
+	// publishersMax is how many coordinators in a row may begin to publish without an end.
+	publishersMax = 5
+)
+
+// handOver sees to the model of a launched job that is done, and to the cluster.
+func (a *app) handOver(ctx context.Context, c *launch.Cluster, name string, f *launchFlags) error {
+	if f.follow.publish == "" {
+		fmt.Fprintf(a.err, "\nThe model is on the servers of the cluster. To get it, launch again with --publish URL, or run:\n  fathom export --on kubernetes -n %s --cluster %s --out DIR\n",
+			text.Shell(c.Namespace()), name)
+		return nil
+	}
+	w := publishWatch{models: f.follow.publish, timeout: f.timeout, since: time.Now(), terms: map[uint64]bool{}}
+	fmt.Fprintf(a.err, "\n%s: waits for the model to be published\n", name)
+	var model string
+	err := c.Attend(ctx, name, a.dial, func(why error) {
+		fmt.Fprintf(a.err, "%s: no coordinator answers: %s\n", name, errorText(why))
+	}, func(ctx context.Context, control client.API) error {
+		for {
+			s, err := control.Status(ctx, name)
+			if err != nil {
+				return err
+			}
+			if why := s.GetPublication().GetError(); why != "" && why != w.trouble {
+				fmt.Fprintf(a.err, "%s: publishing has failed, and is tried again: %s\n", name, text.Line(why))
+			}
+			if model, err = w.look(s.GetPublication(), time.Now()); model != "" || err != nil {
+				return err
+			}
+			if err := pause(ctx, followPause); err != nil {
+				return err
+			}
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("job %s is trained, but its model is not published: %w\nThe cluster keeps the model: launch again once the cause is gone", name, err)
+	}
+	fmt.Fprintf(a.out, "published %s\n", text.Line(model))
+	if !f.remove {
+		return nil
+	}
+	if err := a.deleteJob(ctx, c, name, true, true); err != nil {
+		return fmt.Errorf("the model is published, but the cluster is not removed: %w", err)
+	}
+	return nil
+}
+
+// tellLater says where the model will be, to somebody who does not wait for it.
+func (a *app) tellLater(f *launchFlags) {
+	switch {
+	case f.follow.on:
+		fmt.Fprintln(a.err, "fathom follow --on kubernetes shows what is trained on, or why nothing is")
+	case f.follow.publish != "":
+		fmt.Fprintf(a.err, "the cluster will publish the model to %s; fathom status --on kubernetes shows when it has\n", text.Line(f.follow.publish))
+	default:
+		fmt.Fprintln(a.err, "the model will stay on the servers: fathom export --on kubernetes fetches it, and so does another launch with --publish URL")
+	}
+}
+
+// publishWatch decides when to stop waiting for a model. An export may take as long as it needs.
+type publishWatch struct {
+	models  string
+	timeout time.Duration
+	since   time.Time // when all was last well
+	trouble string
+	terms   map[uint64]bool
+}
+
+// look returns the location of the model once it is published, or why that is not to be expected.
+func (w *publishWatch) look(p *proto.Publication, now time.Time) (model string, err error) {
+	if p.GetModels() != w.models { // the coordinators of an earlier launch still lead
+		if now.Sub(w.since) > w.timeout {
+			return "", codedError{fmt.Errorf("after %s, no coordinator has been restarted with --publish; fathom status shows their pods", w.timeout), exitTempFail}
+		}
+		return "", nil
+	}
+	if p.GetModel() != "" {
+		return p.GetModel(), nil
+	}
+	if w.terms[p.GetTerm()] = true; len(w.terms) > publishersMax {
+		return "", errors.New("one coordinator after the other has ended while it published; fathom events shows whether they ran out of memory or disk")
+	}
+	if w.trouble == "" {
+		w.since = now
+	}
+	if w.trouble = p.GetError(); w.trouble != "" && now.Sub(w.since) >= min(w.timeout, publishPatience) {
+		return "", errors.New(w.trouble)
+	}
+	return "", nil
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fathom-train/fathom/proto"
+)
+
+const modelsURL = "s3://models/clicks?region=x"
+
+// TestLaunchSucceedsOnlyOnceTheModelIsPublished, and removes the cluster only then.
+func TestLaunchSucceedsOnlyOnceTheModelIsPublished(t *testing.T) {
+	k := newKube(t)
+	done := quickstartStatus(t, proto.Phase_PHASE_DONE)
+	k.control.jobs, k.control.watched = []*proto.JobStatus{done}, []*proto.JobStatus{done}
+	code, _, errs := k.launch()
+	want(t, code, exitDone, errs, "launch again with --publish URL", "fathom export --on kubernetes -n ml --cluster quickstart --out DIR")
+
+	done.Publication = &proto.Publication{Models: modelsURL, Error: "the bucket is full"}
+	code, out, errs := k.launch("--publish", modelsURL, "--rm", "--timeout", "1s")
+	want(t, code, exitFailed, out+errs, "statefulset.apps/quickstart-coordinator configured\n", "its model is not published: the bucket is full")
+	if strings.Contains(out, "deleted") {
+		t.Errorf("something is deleted after a failure:\n%s", out)
+	}
+
+	done.Publication = &proto.Publication{Models: modelsURL, Model: "s3://models/clicks/000001?region=x"}
+	code, out, _ = k.launch("--publish", modelsURL, "--rm")
+	want(t, code, exitDone, out, "published s3://models/clicks/000001?region=x\n", "statefulset.apps/quickstart-ps deleted\n", "secret/quickstart-ca deleted\n")
+}
+
+func TestWhatCannotBePublishedIsRefused(t *testing.T) {
+	k := newKube(t)
+	for flags, reason := range map[string]string{
+		"--publish models":            "--publish needs the URL of a bucket",
+		"--publish=":                  "--publish needs the URL of a bucket",
+		"--from run":                  "--from needs the URL of a model",
+		"--keep-models 3":             "--keep-models needs --publish",
+		"--publish s3://m --new-only": "--new-only is for --follow",
+		"--publish s3://m --on local": "--publish is for Kubernetes",
+		"--publish s3://m --set spec.train.seeds=[1,2]": "name one seed",
+		"--rm":                               "--rm needs --publish",
+		"--rm --publish s3://m --follow":     "has no end",
+		"--rm --publish s3://m --standing":   "has no end",
+		"--rm --publish s3://m --wait ready": "leave out --wait ready",
+		"--rm --publish s3://m --wait false": "leave out --wait false",
+	} {
+		code, _, errs := k.launch(strings.Fields(flags)...)
+		want(t, code, exitInput, errs, reason)
+	}
+}
+
+// TestWaitingForAModelHasAnEnd, unless an export is under way.
+func TestWaitingForAModelHasAnEnd(t *testing.T) {
+	for want, told := range map[string]func(minute uint64) *proto.Publication{
+		"": func(uint64) *proto.Publication { return &proto.Publication{Models: modelsURL, Term: 1} },
+		"no coordinator has been restarted": func(uint64) *proto.Publication {
+			return &proto.Publication{Models: "s3://earlier", Model: "s3://earlier/000001"}
+		},
+		"one coordinator after the other": func(minute uint64) *proto.Publication { return &proto.Publication{Models: modelsURL, Term: minute} },
+	} {
+		w, got := publishWatch{models: modelsURL, timeout: 15 * time.Minute, terms: map[uint64]bool{}}, ""
+		for minute := uint64(0); minute < 60 && got == ""; minute++ {
+			var err error
+			if got, err = w.look(told(minute), time.Time{}.Add(time.Duration(minute)*time.Minute)); err != nil {
+				got = err.Error()
+			}
+		}
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,183 @@
+package coordinator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// A job that a coordinator was started with may have been trained before, by a cluster whose store is lost.
+// Once the workers have hashed the data, and before any shard is placed, the leader looks for a checkpoint
+// of the same name, settings, data and version of fathom. Training on from there gives the same model as
+// training from the start.
+
+// resumeTries is how often the place of checkpoints is read before the job trains from the start instead.
+const resumeTries = 6
+
+// resume begins to look for such a checkpoint, on the side. The caller holds mu.
+func (c *checkpoints) resume(ctx context.Context) {
+	l, r := c.leader, c.run
+	if !r.position.resumes || r.position.digest == "" || c.resuming {
+		return
+	}
+	c.resuming = true
+	spec, data := r.spec, r.position.digest
+	l.side.Go(func() {
+		from, err := newestOwn(ctx, spec, data)
+		for try := 1; err != nil && try < resumeTries && ctx.Err() == nil; try++ {
+			select {
+			case <-time.After(retryPause):
+				from, err = newestOwn(ctx, spec, data)
+			case <-ctx.Done():
+			}
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		if err != nil {
+			l.log.Warn("the job trains from the start: its earlier checkpoints, if there are any, cannot be read", "job", r.name, "error", err)
+		}
+		err = l.commit(ctx, func(now time.Time) (*write, error) {
+			if r != l.active() {
+				return nil, nil
+			}
+			return l.resumeFrom(r, from, now), nil
+		})
+		if errors.Is(err, store.ErrTooLarge) { // any other failure ends the leadership
+			l.tooLarge(r.entry, err)
+		}
+	})
+}
+
+// resumeFrom is the write that lets a job start again from a checkpoint; with nil, that lets it go on as it is.
+func (l *leader) resumeFrom(r *run, from *manifestSource, now time.Time) *write {
+	if from == nil {
+		return l.setPosition(r.entry, now, func(p *position) { p.resumes = false })
+	}
+	w := l.setPosition(r.entry, now, func(p *position) {
+		inherited := p.status.GetInherited()
+		*p = *positionFrom(from, from.job, now)
+		p.status.Inherited, p.status.SpecDigest = inherited, r.position.status.GetSpecDigest()
+	})
+	if from.search != nil {
+		w.ops = append(w.ops, store.Put(l.keys.search(r.number), from.search.encode()))
+	}
+	return w.and(&write{apply: func() {
+		r.entry.record, l.run = from.search, nil // the job is pending again
+		l.log.Info("the job continues from its newest checkpoint", "job", r.name, "step", from.origin.Step, "location", from.origin.Location)
+	}})
+}
+
+// newestOwn finds the newest usable checkpoint that a job has made with the data of a digest; nil: there is none.
+func newestOwn(ctx context.Context, spec []byte, data string) (*manifestSource, error) {
+	j, err := job.FromJSON(spec)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
+	defer cancel()
+	all, err := checkpointsLike(ctx, j.Spec.Checkpoint.Dir, &checkpoint.Manifest{Job: j.Metadata.Name, SpecDigest: j.Digest(), DataDigest: data, Program: programVersion()})
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range all {
+		from, err := readSource(ctx, j, c.GetLocation())
+		if err != nil {
+			return nil, err
+		}
+		if from.best() == 0 || len(from.position.pinned) > 0 { // else it could not end with its best model
+			return from, nil
+		}
+	}
+	return nil, nil
+}
+
+// checkpointsLike lists the complete checkpoints in a folder that are of the same training as a manifest, the
+// highest step first.
+func checkpointsLike(ctx context.Context, dir string, like *checkpoint.Manifest) (found []*proto.CheckpointInfo, err error) {
+	err = withBucket(ctx, dir, func(b checkpoint.Bucket) error {
+		all, err := checkpoint.List(ctx, b)
+		for _, e := range all {
+			m := e.Manifest
+			if e.Err != nil && !errors.Is(e.Err, checkpoint.ErrDamaged) {
+				return e.Err
+			}
+			if m == nil || e.Name != m.Name() || m.Job != like.Job || m.SpecDigest != like.SpecDigest || m.DataDigest != like.DataDigest || m.Program != like.Program {
+				continue
+			}
+			if err := checkpoint.Present(ctx, b, m); errors.Is(err, checkpoint.ErrDamaged) {
+				continue
+			} else if err != nil {
+				return err
+			}
+			found = append(found, &proto.CheckpointInfo{Location: checkpoint.Join(dir, e.Name), Step: m.Step, StateHash: m.StateHash,
+				Bytes: uint64(m.Bytes()), CreatedUnixNano: m.Created.UnixNano()})
+		}
+		return err
+	})
+	slices.SortStableFunc(found, func(a, b *proto.CheckpointInfo) int {
+		return cmp.Or(cmp.Compare(b.GetStep(), a.GetStep()), cmp.Compare(b.GetCreatedUnixNano(), a.GetCreatedUnixNano()))
+	})
+	return found, err
+}
+
+// wholeCheckpoint fails unless the checkpoint at a location has all its files.
+func wholeCheckpoint(ctx context.Context, location string) error {
+	dir, name := checkpoint.Split(location, 2)
+	return withBucket(ctx, dir, func(b checkpoint.Bucket) error {
+		m, err := checkpoint.ReadManifest(ctx, b, name)
+		if err != nil {
+			return err
+		}
+		return checkpoint.Present(ctx, b, m)
+	})
+}
+
+// best is the step of the best validation before the checkpoint, if the job is to end with that model; else 0.
+func (s *manifestSource) best() (step uint64) {
+	if !s.restoresBest {
+		return 0
+	}
+	for _, score := range s.position.stageScores() {
+		if score.GetBest() {
+			step = score.GetVersion()
+		}
+	}
+	return step
+}
+
+// pinBest finds the checkpoint of that step beside the one that a job continues from, and keeps it for the job's end.
+func (s *manifestSource) pinBest(ctx context.Context, m *checkpoint.Manifest) error {
+	step := s.best()
+	dir, name := checkpoint.Split(s.origin.Location, 2)
+	if step == 0 || name != m.Name() { // a copy under another name has no neighbours
+		return nil
+	}
+	all, err := checkpointsLike(ctx, dir, m)
+	if i := slices.IndexFunc(all, func(c *proto.CheckpointInfo) bool { return c.GetStep() == step }); i >= 0 {
+		s.position.status.Checkpoints = all[i : i+1]
+		s.position.pin(step)
+	}
+	return err
+}
+
+// finalCheckpoint is the location of a checkpoint of the model that a job has ended with; "": there is none.
+func (e *entry) finalCheckpoint() string {
+	hash := e.position.status.GetModelHash()
+	for _, c := range slices.Backward(e.position.status.GetCheckpoints()) {
+		if c.GetStateHash() == hash {
+			return c.GetLocation()
+		}
+	}
+	if from := e.position.origin; from != nil && !from.Heir && from.Hash == hash {
+		return from.Location
+	}
+	return ""
+}

@@ -1,0 +1,214 @@
+package coordinator
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// A follower copies its chain to the place of its models, so that a cluster with an empty store can
+// continue from there. The copy is written before a model is published or deleted, and before a
+// correction is confirmed. It may therefore be ahead of the models, but is never behind them.
+
+const (
+	// listName is the file of that copy; docs/formats/models.md describes it.
+	listName   = "files.json"
+	listFormat = 1
+)
+
+// fileList is the content of that file.
+type fileList struct {
+	Format int    `json:"format"`
+	Job    string `json:"job"`
+	// Cluster is the identity of the store whose chain this is.
+	Cluster string       `json:"cluster"`
+	Links   []chain.Link `json:"links"`
+	// digest is that of the file, as it was read.
+	digest string
+}
+
+// readList reads the list at a place of models; nil: there is none.
+func readList(ctx context.Context, models string) (*fileList, error) {
+	var text []byte
+	err := withBucket(ctx, models, func(b checkpoint.Bucket) error {
+		r, err := b.Open(ctx, listName)
+		if err != nil {
+			return err
+		}
+		text, err = io.ReadAll(r)
+		return errors.Join(err, r.Close())
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	list := &fileList{digest: fmt.Sprintf("%x", sha256.Sum256(text))}
+	if err := list.decode(text, models); err != nil {
+		return nil, fmt.Errorf("%s cannot be read: %w. Put a sound copy back, or publish to another place", checkpoint.Join(models, listName), err)
+	}
+	return list, nil
+}
+
+func (list *fileList) decode(text []byte, models string) error {
+	if err := json.Unmarshal(text, list); err != nil {
+		return err
+	}
+	if list.Format != listFormat {
+		return fmt.Errorf("it has format %d, and this version of fathom reads format %d", list.Format, listFormat)
+	}
+	for i := range list.Links {
+		link := &list.Links[i]
+		if err := link.Check(); err != nil {
+			return err
+		}
+		link.JobNumber = 0 // it would name some other job in this cluster
+		if filepath.IsLocal(link.Checkpoint) && checkLocation(link.Checkpoint) != nil {
+			link.Checkpoint = checkpoint.Join(models, link.Checkpoint)
+		}
+	}
+	list.Links = chain.Chain{}.Apply(list.Links)
+	return nil
+}
+
+// listOf is the list of a follower. Checkpoints at the place of the models are named relative to it, so
+// that a copy of the place does not refer to the original.
+func (l *leader) listOf(f *follower) *fileList {
+	list := &fileList{Format: listFormat, Job: f.job.Metadata.Name, Cluster: l.identity, Links: append([]chain.Link{}, f.chain...)}
+	for i := range list.Links {
+		link := &list.Links[i]
+		link.JobNumber = 0
+		if _, name := checkpoint.Split(link.Checkpoint, 3); checkpoint.Join(f.record.Models, name) == link.Checkpoint {
+			link.Checkpoint = name
+		}
+	}
+	return list
+}
+
+// saveList brings the list at the place of the models up to date.
+func (l *leader) saveList(ctx context.Context) error {
+	l.listing.Lock()
+	defer l.listing.Unlock()
+	l.mu.Lock()
+	f := l.follower
+	if f == nil || f.aside != nil || f.listed {
+		l.mu.Unlock()
+		return nil
+	}
+	list, version := l.listOf(f), f.version
+	l.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
+	defer cancel()
+	there, err := readList(ctx, f.record.Models)
+	if err != nil {
+		return err
+	}
+	if there != nil && there.Cluster != l.identity && there.digest != f.record.Adopted {
+		return fmt.Errorf("another cluster has published the models of %s to %s since this one did. Only one may: to continue here, stop the other one, "+
+			"run fathom follow stop on this one, and start it with --follow again", there.Job, f.record.Models)
+	}
+	err = withBucket(ctx, f.record.Models, func(b checkpoint.Bucket) error {
+		return b.Create(ctx, listName, func(w io.Writer) error { return json.NewEncoder(w).Encode(list) })
+	})
+	if err != nil {
+		return fmt.Errorf("store the list of files beside the models: %w", err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f.listed = f.version == version
+	return nil
+}
+
+// adopt gives a new follower the chain that the place of its models has. It refuses a place whose models
+// it would replace with one that has forgotten what they have learned. With newOnly, the files that are
+// there when a new chain begins are set aside.
+func (l *leader) adopt(ctx context.Context, f *follower, newOnly bool) error {
+	models := f.record.Models
+	list, err := readList(ctx, models)
+	if err != nil {
+		return err
+	}
+	last, err := l.surroundings.Last(ctx, models)
+	if err != nil {
+		return err
+	}
+	var obstacle error
+	switch {
+	case list == nil && last > 0:
+		obstacle = fmt.Errorf("it has models, but no list of the files that they were trained on (%s)", listName)
+	case list == nil:
+	case list.Job != f.job.Metadata.Name:
+		return fmt.Errorf("%s has the models of job %s, not of %s: publish to another place, or use that name (--set metadata.name=%[2]s)", models, list.Job, f.job.Metadata.Name)
+	default:
+		f.record.Adopted = list.digest
+		if obstacle, err = list.obstacle(ctx, last); err != nil {
+			return err
+		}
+		if obstacle == nil && len(list.Links) > 0 {
+			f.chain = list.Links
+			return nil
+		}
+		if n := len(list.Links); n > 0 {
+			last = max(last, list.Links[n-1].Number)
+		}
+	}
+	if obstacle != nil && !(newOnly && l.beginsWithNewest(ctx, f)) {
+		return fmt.Errorf("training cannot continue from %s: %w. To continue from its newest model with the files that arrive from now on, "+
+			"add --new-only and --from with that same place. To train from scratch, publish to another place", models, obstacle)
+	}
+	if last > 0 { // no number names two models
+		f.chain = chain.Chain{{Number: last, State: chain.Aside}}
+	}
+	if !newOnly {
+		return nil
+	}
+	present, err := l.surroundings.Arrivals(ctx, f.job.Spec.Data)
+	for part := range slices.Chunk(present, chain.FilesMax) {
+		last++
+		f.chain = append(f.chain, chain.Link{Number: last, State: chain.Aside, Files: part, Why: "it was there before files were followed"})
+	}
+	return err
+}
+
+// obstacle is why the chain of a list cannot be continued at a place whose last model has the given
+// number; nil: it can. err is why that is not known.
+func (list *fileList) obstacle(ctx context.Context, last uint64) (obstacle, err error) {
+	if last > 0 && !slices.ContainsFunc(list.Links, func(l chain.Link) bool { return l.Number >= last }) {
+		return fmt.Errorf("its list of files (%s) is older than model %06d", listName, last), nil
+	}
+	head := chain.Chain(list.Links).Head()
+	if head == nil {
+		return nil, nil
+	}
+	err = checkpoint.ErrNone
+	if head.Checkpoint != "" {
+		err = wholeCheckpoint(ctx, head.Checkpoint)
+	}
+	if errors.Is(err, checkpoint.ErrNone) || errors.Is(err, checkpoint.ErrDamaged) {
+		return fmt.Errorf("the checkpoint of model %s is gone or damaged (%s: %w)", head.Name(), head.Checkpoint, err), nil
+	}
+	return nil, err
+}
+
+// beginsWithNewest reports whether a follower's first job continues from the newest model at its place.
+func (l *leader) beginsWithNewest(ctx context.Context, f *follower) bool {
+	if f.job.Spec.From == nil {
+		return false
+	}
+	_, from, err := l.readModel(ctx, f.job.Spec.From.Model)
+	if err != nil {
+		return false // the refusal says what to name instead
+	}
+	_, newest, err := l.readModel(ctx, f.record.Models)
+	return err == nil && from.StateHash == newest.StateHash
+}
