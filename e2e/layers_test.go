@@ -116,7 +116,7 @@ var layers = map[string][]string{
 	"cmd/internal/licenses/collect": {"cmd/internal/licenses"},
 
 	"deploy/jobs":        {},
-	"cmd/internal/draft": {"cmd/internal/fault", "coordinator/job", "worker/dataset"},
+	"cmd/internal/draft": {"ps/bucket", "cmd/internal/fault", "coordinator/job", "worker/dataset"},
 	// show and fault are what the packages of commands share: numbers and tables for people, and whose fault an error is.
 	"cmd/internal/show":  {"proto/text"},
 	"cmd/internal/fault": {},
@@ -131,7 +131,7 @@ var layers = map[string][]string{
 	"cmd/internal/version":     {"compute/kernel"},
 	"cmd/internal/checkpoints": {"cmd/internal/fault", "coordinator/job", "ps/bucket", "ps/checkpoint", "ps/fsm"},
 	"cmd/internal/hashes":      {"cmd/internal/fault", "coordinator/client", "proto", "proto/identity", "ps/fsm"},
-	"cmd/internal/artifact": {"cmd/internal/checkpoints", "cmd/internal/fault", "cmd/internal/show", "cmd/internal/version", "compute/embedding", "compute/model", "coordinator/client", "coordinator/job",
+	"cmd/internal/artifact": {"ps/bucket", "cmd/internal/checkpoints", "cmd/internal/fault", "cmd/internal/show", "cmd/internal/version", "compute/embedding", "compute/model", "coordinator/client", "coordinator/job",
 		"proto", "proto/identity", "ps/checkpoint", "ps/client", "ps/export", "ps/fsm", "ps/table", "shard"},
 	// onnx writes an exported model for other people's runtimes; artifact, graphtest and trainer are for its tests.
 	"cmd/internal/onnx": {"cmd/internal/artifact", "compute/embedding", "compute/graph", "compute/graph/graphtest", "compute/model", "compute/random", "compute/supernet", "coordinator/job", "ps/table",

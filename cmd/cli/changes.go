@@ -24,7 +24,7 @@ type changesFlags struct{ since, model, apply string }
 func (f *changesFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.since, "since", "", "artifact of an earlier model: write only what has changed since")
 	cmd.Flags().StringVar(&f.model, "model", "", "artifact to compare with --since, or to write as --format onnx, instead of a job's model")
-	cmd.Flags().StringVar(&f.apply, "apply", "", "directory of changes: write the artifact that they make of --since")
+	cmd.Flags().StringVar(&f.apply, "apply", "", "directory or URL of changes: write the artifact that they make of --since")
 }
 
 // changesResult reports what fathom export --since has written.
@@ -43,7 +43,7 @@ type changesResult struct {
 
 // exportChanges compares or joins artifacts. whole writes that of the job or checkpoint named on
 // the command line, if any is.
-func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, dir string, none bool, whole func(dir string) (*export.Manifest, error)) (err error) {
+func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, out artifact.Destination, none bool, whole func(dir string) (*export.Manifest, error)) (err error) {
 	switch {
 	case f.since == "":
 		return fault.Input(errors.New("--since is missing: the artifact that the changes apply to"))
@@ -56,24 +56,34 @@ func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, 
 	}
 	defer func() { err = errors.Join(err, since.Close()) }()
 	if f.apply != "" {
-		m, err := export.ApplyChanges(ctx, dir, since, f.apply)
+		var m *export.Manifest
+		err := artifact.Local(ctx, f.apply, func(changes string) (err error) {
+			m, err = export.ApplyChanges(ctx, out.Dir, since, changes)
+			return err
+		})
 		if errors.Is(err, export.ErrExists) || errors.Is(err, export.ErrOtherModel) {
 			return fault.Input(err)
 		}
+		if err == nil {
+			err = out.Deliver(ctx, export.ManifestName)
+		}
 		if err != nil {
 			return err
 		}
-		return a.tellArtifact(output, dir, m)
+		return a.tellArtifact(output, out.Name, m)
 	}
-	return withModel(ctx, f.model, dir, whole, func(to *export.Artifact, _ *job.Job) error {
-		c, err := export.WriteChanges(ctx, dir, since, to)
+	return withModel(ctx, f.model, out.Dir, whole, func(to *export.Artifact, _ *job.Job) error {
+		c, err := export.WriteChanges(ctx, out.Dir, since, to)
 		if errors.Is(err, export.ErrExists) {
 			return fault.Input(err)
 		}
+		if err == nil {
+			err = out.Deliver(ctx, export.ChangesName)
+		}
 		if err != nil {
 			return err
 		}
-		return a.tellChanges(output, dir, c)
+		return a.tellChanges(output, out.Name, c)
 	})
 }
 

@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
 	"github.com/fathom-train/fathom/cmd/internal/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/fault"
@@ -35,12 +34,14 @@ func (a *app) newExport() *cobra.Command {
 DIR gets the tables as Arrow files, the dense tensors as safetensors and a
 manifest; it must not exist. fathom predict reads it, and so can other programs:
 docs/formats/artifact.md. The same model gives the same bytes, whatever cluster
-trained it.
+trained it. In every form of the command DIR may be a URL such as s3://models/v1;
+the files pass through the temporary directory then.
 
 The model is that of a job that is done, as long as the servers hold it, of a
 job that trains, at a checkpoint that is made now, or of the checkpoint at
 --checkpoint (a directory or s3:// URL, of one checkpoint or of a folder of them,
-of which the newest is meant). fathom run exports by itself.
+of which the newest is meant). fathom run exports by itself. With --on kubernetes
+the servers of a launched job are reached through the cluster's API.
 
 With --since OLD, the artifact that your servers have now, DIR gets only the
 changes: rows that are new or differ, keys that left, and the network. There,
@@ -63,10 +64,6 @@ texts of the values that the files have, else their keys: docs/onnx.md.`,
 			if out == "" {
 				return fault.Input(errors.New("--out DIR is missing: where the artifact goes"))
 			}
-			dir, err := filepath.Abs(out)
-			if err != nil {
-				return err
-			}
 			if from != "" && len(args) > 0 {
 				return fault.Input(errors.New("give either a job or --checkpoint"))
 			}
@@ -74,8 +71,8 @@ texts of the values that the files have, else their keys: docs/onnx.md.`,
 				if from != "" {
 					return artifact.FromCheckpoint(cmd.Context(), from, dir)
 				}
-				err = a.withIdentity(&f, func(c client.API, self *identity.Source) (err error) {
-					m, err = a.exportJob(cmd.Context(), c, self, strings.Join(args, ""), dir)
+				err = a.withServers(&f, optional(args), func(c client.API, self *identity.Source) (err error) {
+					m, err = a.exportJob(cmd.Context(), c, self, optional(args), dir)
 					return err
 				})
 				return m, err
@@ -84,34 +81,58 @@ texts of the values that the files have, else their keys: docs/onnx.md.`,
 			if err != nil {
 				return fault.Input(err)
 			}
-			switch rounds, err := r.chosen(c, onnx); {
-			case err != nil:
-				return fault.Input(err)
-			case onnx:
-				return a.exportONNX(cmd.Context(), &o, f.output, c.model, dir, from == "" && len(args) == 0, whole)
-			case rounds:
-				return a.exportRounded(cmd.Context(), &r, f.output, c.model, dir, from == "" && len(args) == 0, whole)
-			}
-			if c != (changesFlags{}) {
-				return a.exportChanges(cmd.Context(), c, f.output, dir, from == "" && len(args) == 0, whole)
-			}
-			m, err := whole(dir)
-			if errors.Is(err, export.ErrExists) {
-				return fault.Input(err)
-			}
+			rounds, err := r.chosen(c, onnx)
 			if err != nil {
-				return err
+				return fault.Input(err)
 			}
-			return a.tellArtifact(f.output, dir, m)
+			return artifact.To(cmd.Context(), out, func(to artifact.Destination) error {
+				switch none := from == "" && len(args) == 0; {
+				case onnx:
+					return a.exportONNX(cmd.Context(), &o, f.output, c.model, to, none, whole)
+				case rounds:
+					return a.exportRounded(cmd.Context(), &r, f.output, c.model, to, none, whole)
+				case c != (changesFlags{}):
+					return a.exportChanges(cmd.Context(), c, f.output, to, none, whole)
+				}
+				m, err := whole(to.Dir)
+				if errors.Is(err, export.ErrExists) {
+					return fault.Input(err)
+				}
+				if err == nil {
+					err = to.Deliver(cmd.Context(), export.ManifestName)
+				}
+				if err != nil {
+					return err
+				}
+				return a.tellArtifact(f.output, to.Name, m)
+			})
 		},
+		Annotations: map[string]string{takesURL: "out"},
 	}
 	cmd.Flags().StringVar(&from, "checkpoint", "", "checkpoint to export instead of a job's newest state")
-	cmd.Flags().StringVar(&out, "out", "", "directory to write, which must not exist")
+	cmd.Flags().StringVar(&out, "out", "", "directory or URL to write, where nothing may be yet")
 	r.add(cmd)
 	c.add(cmd)
 	o.add(cmd)
 	f.add(cmd)
 	return cmd
+}
+
+// withServers is withIdentity for an export, which also reaches the servers of a launched job.
+func (a *app) withServers(f *controlFlags, job string, do func(client.API, *identity.Source) error) error {
+	if on, err := a.inCluster(&f.cluster); err != nil {
+		return err
+	} else if !on {
+		return a.withIdentity(f, do)
+	}
+	f.cluster.prefer(job)
+	c, name, err := f.cluster.find(a.interrupts.ctx)
+	if err != nil {
+		return err
+	}
+	return kubeError(c.ReachServers(a.interrupts.ctx, name, a.dial, func(control client.API, self *identity.Source, options []grpc.DialOption) error {
+		return do(artifact.Tunnel{API: control, Options: options}, self)
+	}))
 }
 
 // exportJob exports a job by its name; the empty name means the newest.

@@ -4,16 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/internal/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/fault"
 	"github.com/fathom-train/fathom/cmd/internal/onnx"
 	"github.com/fathom-train/fathom/cmd/internal/show"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -65,11 +66,11 @@ type onnxInput struct {
 }
 
 // exportONNX writes the model of an artifact, or the one that whole writes, as an ONNX file.
-func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model, dir string, none bool, whole func(dir string) (*export.Manifest, error)) error {
+func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model string, to artifact.Destination, none bool, whole func(dir string) (*export.Manifest, error)) error {
 	if model != "" && !none {
 		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
 	}
-	return withModel(ctx, model, dir, whole, func(from *export.Artifact, j *job.Job) error {
+	return withModel(ctx, model, to.Dir, whole, func(from *export.Artifact, j *job.Job) error {
 		o := onnx.Options{Lists: f.lists}
 		if len(f.values) > 0 {
 			d, err := valuesOf(ctx, j.Spec.Data, f.values)
@@ -78,14 +79,17 @@ func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model
 			}
 			o.Values = &d
 		}
-		r, err := onnx.Write(ctx, dir, from, j, o)
+		r, err := onnx.Write(ctx, to.Dir, from, j, o)
 		if errors.Is(err, export.ErrExists) || errors.Is(err, onnx.ErrOptions) {
 			return fault.Input(err)
+		}
+		if err == nil {
+			err = to.Deliver(ctx, onnx.ModelFile)
 		}
 		if err != nil {
 			return fmt.Errorf("write the ONNX file: %w", err)
 		}
-		return a.tellONNX(output, filepath.Join(dir, onnx.ModelFile), from.Manifest, r)
+		return a.tellONNX(output, checkpoint.Join(to.Name, onnx.ModelFile), from.Manifest, r)
 	})
 }
 

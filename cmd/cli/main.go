@@ -124,11 +124,14 @@ func addGroup(root *cobra.Command, id, title string, cmds ...*cobra.Command) {
 	}
 }
 
-// markStarted wraps every command's work so that it notes that it began.
+// markStarted wraps every command's work so that it notes that it began, and checks the paths in its flags.
 func markStarted(c *cobra.Command, started *bool) {
 	if work := c.RunE; work != nil {
 		c.RunE = func(cmd *cobra.Command, args []string) error {
 			*started = true
+			if err := refuseURLs(cmd); err != nil {
+				return err
+			}
 			return work(cmd, args)
 		}
 	}

@@ -54,18 +54,21 @@ func (f *roundFlags) chosen(c changesFlags, onnx bool) (bool, error) {
 }
 
 // exportRounded writes the model of an artifact, or the one that whole writes, in other precisions.
-func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, model, dir string, none bool, whole func(dir string) (*export.Manifest, error)) error {
+func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, model string, to artifact.Destination, none bool, whole func(dir string) (*export.Manifest, error)) error {
 	if model != "" && !none {
 		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
 	}
-	return withModel(ctx, model, dir, whole, func(from *export.Artifact, j *job.Job) error {
+	return withModel(ctx, model, to.Dir, whole, func(from *export.Artifact, j *job.Job) error {
 		forms, bits, err := a.forms(ctx, f, from, j)
 		if err != nil {
 			return err
 		}
-		m, err := artifact.Round(ctx, from, j, forms, dir)
+		m, err := artifact.Round(ctx, from, j, forms, to.Dir)
 		if err == nil && bits != nil {
-			err = bits.Check(ctx, dir)
+			err = bits.Check(ctx, to.Dir)
+		}
+		if err == nil {
+			err = to.Deliver(ctx, export.ManifestName)
 		}
 		switch {
 		case errors.Is(err, export.ErrExists):
@@ -76,11 +79,11 @@ func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, m
 			return writeJSON(a.out, struct {
 				*report.Artifact
 				Rounding *diagnose.Bits `json:"rounding,omitempty"`
-			}{report.ArtifactOf(dir, m), bits})
+			}{report.ArtifactOf(to.Name, m), bits})
 		case bits != nil:
 			bits.Write(a.out)
 		}
-		return a.tellArtifact(output, dir, m)
+		return a.tellArtifact(output, to.Name, m)
 	})
 }
 

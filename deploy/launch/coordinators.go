@@ -23,7 +23,13 @@ type Dialer func(addrs []string, self *identity.Source, options ...grpc.DialOpti
 
 // Reach dials the coordinators of a job with the admin's certificate from the
 // cluster's secret, through the cluster's API, and calls do.
-func (c *Cluster) Reach(ctx context.Context, job string, dial Dialer, do func(client.API) error) (err error) {
+func (c *Cluster) Reach(ctx context.Context, job string, dial Dialer, do func(client.API) error) error {
+	return c.ReachServers(ctx, job, dial, func(control client.API, _ *identity.Source, _ []grpc.DialOption) error { return do(control) })
+}
+
+// ReachServers is Reach for who dials the job's servers, too: do also gets the admin's identity, and the
+// options that lead a connection through the cluster's API.
+func (c *Cluster) ReachServers(ctx context.Context, job string, dial Dialer, do func(client.API, *identity.Source, []grpc.DialOption) error) (err error) {
 	dir, err := os.MkdirTemp("", "fathom-admin-")
 	if err != nil {
 		return err
@@ -42,14 +48,15 @@ func (c *Cluster) Reach(ctx context.Context, job string, dial Dialer, do func(cl
 	}
 	// The names are those of the cluster: certificates carry them, and one
 	// coordinator names another by them, but here nobody can look them up.
-	control, err := dial(addrs, self, grpc.WithResolvers(asGiven{}), grpc.WithContextDialer(func(_ context.Context, addr string) (net.Conn, error) {
+	options := []grpc.DialOption{grpc.WithResolvers(asGiven{}), grpc.WithContextDialer(func(_ context.Context, addr string) (net.Conn, error) {
 		return c.DialAddress(ctx, addr) // the connection ends with ctx, and not with its dialling
-	}))
+	})}
+	control, err := dial(addrs, self, options...)
 	if err != nil {
 		return fmt.Errorf("dial coordinator: %w", err)
 	}
 	defer func() { err = errors.Join(err, control.Close()) }()
-	return do(coordinators{control, c, job})
+	return do(coordinators{control, c, job}, self, options)
 }
 
 // coordinators are those of a launched job. They go with it, so whoever watches hears

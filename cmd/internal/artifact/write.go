@@ -28,6 +28,12 @@ import (
 // restart takes.
 const serversSilentMax = 2 * time.Minute
 
+// Tunnel is the coordinator of a cluster whose servers can only be dialled with more options.
+type Tunnel struct {
+	client.API
+	Options []grpc.DialOption
+}
+
 // FromServers writes the model of a job that stands still from the servers that
 // hold it. An artifact of the same model that is there already is kept. told hears which
 // share of the weights it has read.
@@ -39,7 +45,11 @@ func FromServers(ctx context.Context, c client.API, self *identity.Source, s *pr
 	if err != nil {
 		return nil, err
 	}
-	ps := psclient.Dial(groups.GetJob(), groups.GetRun(), grpc.WithTransportCredentials(self.Dialer(identity.PS)), grpc.WithNoProxy())
+	options := []grpc.DialOption{grpc.WithTransportCredentials(self.Dialer(identity.PS)), grpc.WithNoProxy()}
+	if t, ok := c.(Tunnel); ok {
+		options = append(options, t.Options...)
+	}
+	ps := psclient.Dial(groups.GetJob(), groups.GetRun(), options...)
 	ps.EndAfter(serversSilentMax)
 	defer func() { err = errors.Join(err, ps.Close()) }()
 	routes := routesOf(groups)

@@ -134,3 +134,16 @@ func TestTimesInSeconds(t *testing.T) {
 		}
 	}
 }
+
+func TestJobNamesCanBeLaunched(t *testing.T) {
+	for file, want := range map[string]string{
+		"s3://data/one/clicks.csv?region=x&endpoint=http://10.99.0.1:9000": "clicks",
+		"s3://views?endpoint=http://10.99.0.1:9000":                        "views",
+		"days/2026-12-04.csv": "job-2026-12-04",
+		"train.csv":           "first",
+	} {
+		if got := JobName(file); got != want {
+			t.Errorf("%s gives the name %s, want %s", file, got, want)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/fault"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -61,12 +62,18 @@ var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
 // JobName makes a job's name out of that of the data.
 func JobName(file string) string {
+	if at, err := bucket.Parse(file); err == nil {
+		file = at.Name() // without the settings of its store
+	}
 	name := path.Base(filepath.ToSlash(file))
 	name, _, _ = strings.Cut(name, ".")
 	name = strings.Trim(notInName.ReplaceAllString(strings.ToLower(name), "-"), "-")
 	name = strings.Trim(name[:min(len(name), 40)], "-")
 	if name == "" || slices.Contains([]string{"train", "data"}, name) {
 		return "first"
+	}
+	if name[0] <= '9' { // Kubernetes before 1.36 wants a letter first
+		return "job-" + name
 	}
 	return name
 }

@@ -40,7 +40,7 @@ func (p Publisher) PublishJob(ctx context.Context, models string, s *proto.JobSt
 		return "", err
 	}
 	var name string
-	err = inScratch(func(dir string) error {
+	err = artifact.InScratch(func(dir string) error {
 		m, err := artifact.FromCheckpoint(ctx, from, dir)
 		if err != nil {
 			return err

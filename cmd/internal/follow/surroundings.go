@@ -143,21 +143,12 @@ func write(ctx context.Context, from, models, to string) error {
 		_, err := artifact.FromCheckpoint(ctx, from, l.Path)
 		return err
 	}
-	return inScratch(func(dir string) error {
+	return artifact.InScratch(func(dir string) error {
 		if _, err := artifact.FromCheckpoint(ctx, from, dir); err != nil {
 			return err
 		}
 		return store(ctx, dir, models, to)
 	})
-}
-
-// inScratch calls do with the name of a directory that does not exist yet, and is deleted afterwards.
-func inScratch(do func(dir string) error) error {
-	dir, err := os.MkdirTemp("", "fathom-model-")
-	if err != nil {
-		return err
-	}
-	return errors.Join(do(filepath.Join(dir, "artifact")), os.RemoveAll(dir))
 }
 
 // store copies the artifact in a directory to a location below that of the models.

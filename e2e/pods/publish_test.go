@@ -1,0 +1,95 @@
+//go:build linux
+
+package pods
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"github.com/fathom-train/fathom/e2e/process"
+	"github.com/fathom-train/fathom/proto"
+)
+
+// overfitting is a search whose winner is best before its last epoch.
+var overfitting = strings.NewReplacer("train_rows: 20000", "train_rows: 8000", "epochs: 2", "epochs: 8, restore_best: true").Replace(process.SmallJob) + `  cluster: {workers: 1, ps: 1, replicas: 1}
+  checkpoint: {every_steps: 10}
+  search: {strategy: uniform, epochs: 1, widths: [1, 4, 8], budget: {fraction: 0.6}}
+`
+
+// TestRenderedPodsPublishASearchAndRecover: they publish the model of fathom run. With empty volumes they continue from the
+// newest checkpoint, end with the same best model, and do not publish it twice.
+func TestRenderedPodsPublishASearchAndRecover(t *testing.T) {
+	t.Parallel()
+	backend := s3mem.New()
+	if err := backend.CreateBucket("models"); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(gofakes3.New(backend).Server())
+	t.Cleanup(server.Close)
+	settings := fmt.Sprintf("?region=us-east-1&endpoint=%s&use_path_style=true&anonymous=true", server.URL)
+	read := func(name string) string {
+		object, err := backend.GetObject("models", "small/"+name, nil)
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		text, err := io.ReadAll(object.Contents)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	want := process.Undisturbed(t, overfitting)
+	place := "s3://models/small" + settings
+	c := newPodCluster(t, process.WriteFile(t, "small.yaml", overfitting), "--publish", place)
+	standing := slices.Concat(c.names("-etcd-"), c.names("-coordinator-"), c.names("-ps-"))
+	train := func() (s *proto.JobStatus) {
+		for _, pod := range append(standing, c.names("-worker-")...) {
+			c.start(pod)
+		}
+		c.ends(want.ModelHash)
+		control := c.control()
+		c.until("the model is published", func() bool {
+			s, _ = control.Status(t.Context(), "small")
+			return s.GetPublication().GetModel() != ""
+		})
+		if got := s.GetPublication().GetModel(); got != "s3://models/small/000001"+settings || read("newest") != "000001\n" {
+			t.Errorf("published %s, and the newest is %s", got, read("newest"))
+		}
+		return s
+	}
+	train()
+	var got process.Result
+	if err := json.Unmarshal([]byte(read("000001/result.json")), &got); err != nil || got.ModelHash != want.ModelHash || got.Metrics["test"] != want.Metrics["test"] {
+		t.Errorf("result %+v, %v, want %+v", got, err, want)
+	}
+	if !strings.Contains(read("000001/report.html"), want.ModelHash) {
+		t.Error("the report lacks the model's hash")
+	}
+	process.CLI(t, 0, "search", "explain", place)
+	if out, _ := process.CLI(t, 0, "predict", "--model", place, "--split", "valid", "-o", "json"); !strings.Contains(out, `"as_reported": true`) {
+		t.Errorf("the published model predicts other scores: %s", process.Tail(out, 10))
+	}
+
+	for _, pod := range standing {
+		if err := c.pods[pod].Cmd.Process.Kill(); err != nil {
+			t.Fatal(err)
+		}
+		c.pods[pod].Wait(process.Limit)
+		if err := os.RemoveAll(filepath.Join(c.dir, pod, "data")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s := train(); s.GetRestoredFrom() == "" {
+		t.Error("it was trained from the start")
+	}
+}

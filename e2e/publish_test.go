@@ -1,0 +1,101 @@
+//go:build linux
+
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/fathom-train/fathom/e2e/process"
+)
+
+// newestHash is the hash of the newest model at a place, or of the artifact there.
+func newestHash(t *testing.T, location string) string {
+	t.Helper()
+	out, _ := cli(t, 0, "export", "--model", location, "--since", location, "--out", filepath.Join(t.TempDir(), "none"), "-o", "json")
+	_, hash, _ := strings.Cut(out, `"state_hash": "`)
+	return hash[:32]
+}
+
+// TestAFollowerContinuesInANewWorkingDirectory: every day has a new cluster, and the bad day stays left out.
+func TestAFollowerContinuesInANewWorkingDirectory(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "data", "models", "whole")
+	job := writeFile(t, "clicks.yaml", followedJob)
+	follow := func(models string) *fathomRun { // the files' names have the settings of the store
+		return start(t, nil, "run", job, "--follow", "--set", fmt.Sprintf("spec.data.train=[%q]", s.location("data/day*.csv")), "--publish", s.location(models))
+	}
+	arrive := func(day int) { s.do(http.MethodPut, fmt.Sprintf("/data/day%d.csv", day), dayOf(day)) }
+	published := func(model int, runs ...*fathomRun) {
+		for _, r := range runs {
+			r.Logged(fmt.Sprintf("a model is published\" node=coordinator model=%06d", model), limit)
+		}
+	}
+	arrive(1)
+	whole, r := follow("whole"), follow("models")
+	published(1, whole, r)
+	arrive(2)
+	published(2, whole, r)
+	r.KillAll()
+
+	r = follow("models")
+	published(2, r)
+	if out := r.cli("follow"); !strings.Contains(out, "s3://data/day2.csv ") {
+		t.Errorf("the files of the cluster before are not listed:\n%s", out)
+	}
+	whole.cli("follow", "leave-out", "day2.csv")
+	r.cli("follow", "leave-out", "s3://data/day2.csv")
+	r.KillAll()
+
+	arrive(3)
+	r = follow("models")
+	published(4, whole, r)
+	if got, want := newestHash(t, s.location("models")), newestHash(t, s.location("whole")); got != want {
+		t.Errorf("the newest model is %s, that of the uninterrupted follower %s", got, want)
+	}
+	r.KillAll()
+
+	s.do(http.MethodDelete, "/models/files.json", "") // as earlier versions left a place
+	if code := follow("models").Wait(limit); code != 64 {
+		t.Errorf("at a place without a list it ends with code %d", code)
+	}
+}
+
+// TestEveryFormOfExportWritesToABucket the bytes that it writes to a directory.
+func TestEveryFormOfExportWritesToABucket(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "models")
+	r := start(t, nil, append([]string{"run", writeFile(t, "small.yaml", smallJob), "--set", "spec.checkpoint.at_end=true"}, process.Alone...)...)
+	r.Result(limit)
+	model := filepath.Join(r.Workdir, "artifact")
+	forms := [][]string{
+		{"whole", "--checkpoint", filepath.Join(r.Workdir, "checkpoints")},
+		{"rounded", "--model", model, "--precision", "int8"},
+		{"onnx", "--model", model, "--format", "onnx"},
+		{"changes", "--model", model, "--since", s.location("models/whole")},
+		{"applied", "--apply", s.location("models/changes"), "--since", model},
+	}
+	for _, form := range forms {
+		name, dir := form[0], filepath.Join(t.TempDir(), "out")
+		export := append([]string{"export"}, form[1:]...)
+		cli(t, 0, append(export, "--out", dir)...)
+		if out, _ := cli(t, 0, append(export, "--out", s.location("models/"+name))...); !strings.Contains(out, " in s3://models/"+name) {
+			t.Errorf("%s: it says %s", name, out)
+		}
+		files, err := os.ReadDir(dir)
+		if err != nil || len(files) == 0 {
+			t.Fatal(name, files, err)
+		}
+		for _, f := range files {
+			want, err := os.ReadFile(filepath.Join(dir, f.Name()))
+			if got, _ := s.do(http.MethodGet, "/models/"+name+"/"+f.Name(), ""); err != nil || string(got) != string(want) {
+				t.Errorf("%s: %s differs, %v", name, f.Name(), err)
+			}
+		}
+		cli(t, 64, append(export, "--out", s.location("models/"+name))...) // it is taken
+	}
+}
