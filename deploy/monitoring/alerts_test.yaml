@@ -1,10 +1,10 @@
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:
-  - interval: 1m
+  - name: one cluster whose targets have no labels of their own
+    interval: 1m
     input_series:
       - {series: 'fathom_coordinator_leader{instance="a"}', values: '1x10 0x40'}
-      - {series: 'fathom_coordinator_job_step{instance="a"}', values: '0+10x10 100x40'}
       - {series: 'fathom_replica_disk_stall_seconds{instance="ps-0"}', values: '0x10 0+10x40'}
       - {series: 'fathom_ps_disk_free_bytes{instance="ps-0"}', values: '6000000000-100000000x50'}
       - {series: 'fathom_replica_crc_errors_total{instance="ps-0"}', values: '0x10 1x40'}
@@ -20,17 +20,9 @@ tests:
         alertname: FathomNoCoordinatorLeads
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations:
+            exp_annotations: &leaderless
               summary: No coordinator leads. Training goes on to the end of its phase, and nothing that fails is replaced.
               action: See whether etcd answers (the coordinators' logs), and start its members again with their data.
-      - {eval_time: 15m, alertname: FathomTrainingStandsStill, exp_alerts: []}
-      - eval_time: 45m
-        alertname: FathomTrainingStandsStill
-        exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
-            exp_annotations:
-              summary: No step was completed in half an hour.
-              action: fathom status says what the job waits for. A search or a long evaluation needs no step.
       - eval_time: 30m
         alertname: FathomDiskStalls
         exp_alerts:
@@ -63,7 +55,7 @@ tests:
         alertname: FathomCheckpointsFail
         exp_alerts:
           - exp_labels: {severity: critical, outcome: failed}
-            exp_annotations:
+            exp_annotations: &checkpoints
               summary: Checkpoints cannot be written.
               action: fathom status says why.
       - eval_time: 45m
@@ -77,6 +69,90 @@ tests:
         alertname: FathomServingRefuses
         exp_alerts:
           - exp_labels: {severity: critical, model: m}
-            exp_annotations:
+            exp_annotations: &refused
               summary: More than one in a hundred requests for model m gets no scores.
               action: Add replicas or processors.
+
+  - name: the leader changes and training goes on
+    interval: 1m
+    input_series:
+      - {series: 'fathom_coordinator_leader{instance="a"}', values: '1x10 0x50'}
+      - {series: 'fathom_coordinator_leader{instance="b"}', values: '0x10 1x50'}
+      # An older coordinator, which keeps its step, and a job that begins anew below that step.
+      - {series: 'fathom_coordinator_job_step{instance="a"}', values: '0+100x10 1000x50'}
+      - {series: 'fathom_coordinator_job_step{instance="b"}', values: '0x10 1+1x50'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: FathomNoCoordinatorLeads, exp_alerts: []}
+      - {eval_time: 55m, alertname: FathomTrainingStandsStill, exp_alerts: []}
+
+  - name: trouble outlasts changes of the leader, and its alert ends with the job
+    interval: 1m
+    input_series:
+      - {series: 'fathom_coordinator_leader{instance="a"}', values: '1x19 0x14 1x25'}
+      - {series: 'fathom_coordinator_leader{instance="b"}', values: '0x19 1x14 0x25'}
+      - {series: 'fathom_coordinator_job_step{instance="a"}', values: '0+10x9 100x9 stale _x14 100x14 0x10'}
+      - {series: 'fathom_coordinator_job_step{instance="b"}', values: '_x20 100x14 stale'}
+      - {series: 'fathom_coordinator_checkpoints_total{instance="a",outcome="failed"}', values: '0x10 2x50'}
+      - {series: 'fathom_coordinator_checkpoints_total{instance="b",outcome="failed"}', values: '0x25 2x35'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: FathomTrainingStandsStill, exp_alerts: []}
+      - eval_time: 45m
+        alertname: FathomTrainingStandsStill
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: &still
+              summary: No step was completed in half an hour.
+              action: fathom status says what the job waits for. A search or a long evaluation needs no step.
+      - {eval_time: 52m, alertname: FathomTrainingStandsStill, exp_alerts: []}
+      - eval_time: 45m
+        alertname: FathomCheckpointsFail
+        exp_alerts:
+          - {exp_labels: {severity: critical, outcome: failed}, exp_annotations: *checkpoints}
+
+  - name: a healthy cluster does not hide the trouble of others
+    interval: 1m
+    input_series:
+      - {series: 'fathom_coordinator_leader{namespace="ads",fathom_cluster="well"}', values: '1x50'}
+      - {series: 'fathom_coordinator_job_step{namespace="ads",fathom_cluster="well"}', values: '1000+10x50'}
+      - {series: 'fathom_ps_rows{namespace="ads",fathom_cluster="well",instance="ps-0"}', values: '7x50'}
+      - {series: 'fathom_coordinator_job_concentrated_shards{namespace="ads",fathom_cluster="well",domain="host"}', values: '2x5 0x45'}
+      - {series: 'fathom_coordinator_leader{namespace="ads",fathom_cluster="stuck"}', values: '1x50'}
+      - {series: 'fathom_coordinator_job_step{namespace="ads",fathom_cluster="stuck"}', values: '5x50'}
+      - {series: 'fathom_coordinator_job_concentrated_shards{namespace="ads",fathom_cluster="stuck",domain="host"}', values: '2x50'}
+      - {series: 'fathom_coordinator_job_concentrated_shards{namespace="ads",fathom_cluster="stuck",domain="zone"}', values: '0x50'}
+      # The same name in another namespace has no leader, and in another Kubernetes cluster no coordinator at all.
+      - {series: 'fathom_coordinator_leader{namespace="feed",fathom_cluster="well"}', values: '0x50'}
+      - {series: 'fathom_ps_rows{cluster="west",namespace="ads",fathom_cluster="well",instance="ps-0"}', values: '7x50'}
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: FathomNoCoordinatorLeads
+        exp_alerts:
+          - {exp_labels: {severity: warning, namespace: feed, fathom_cluster: well}, exp_annotations: *leaderless}
+          - {exp_labels: {severity: warning, cluster: west, namespace: ads, fathom_cluster: well}, exp_annotations: *leaderless}
+      - eval_time: 45m
+        alertname: FathomTrainingStandsStill
+        exp_alerts:
+          - {exp_labels: {severity: warning, namespace: ads, fathom_cluster: stuck}, exp_annotations: *still}
+      - {eval_time: 5m, alertname: FathomShardsShareAFailureDomain, exp_alerts: []}
+      - eval_time: 20m
+        alertname: FathomShardsShareAFailureDomain
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: ads, fathom_cluster: stuck, domain: host}
+            exp_annotations:
+              summary: One host holds most replicas of a shard, so losing it would stop the training.
+              action: fathom nodes shows where the servers are. When a server joins from another host, replicas move there.
+
+  - name: only fathom serve runs, with one model name in two namespaces
+    interval: 1m
+    input_series:
+      - {series: 'fathom_serve_refused_total{namespace="ads",model="m"}', values: '0x50'}
+      - {series: 'fathom_serve_request_seconds_count{namespace="ads",model="m",stage="read"}', values: '0+60000x50'}
+      - {series: 'fathom_serve_refused_total{namespace="feed",model="m"}', values: '0+6x50'}
+      - {series: 'fathom_serve_request_seconds_count{namespace="feed",model="m",stage="read"}', values: '0+60x50'}
+    alert_rule_test:
+      - {eval_time: 45m, alertname: FathomNoCoordinatorLeads, exp_alerts: []}
+      - {eval_time: 45m, alertname: FathomTrainingStandsStill, exp_alerts: []}
+      - eval_time: 45m
+        alertname: FathomServingRefuses
+        exp_alerts:
+          - {exp_labels: {severity: critical, namespace: feed, model: m}, exp_annotations: *refused}
