@@ -140,3 +140,13 @@ func replicaFolder(t *testing.T, c child, number string) bool {
 	}
 	return len(found) > 0
 }
+
+// Go derives GOMAXPROCS from a container's CPU limit, so the variable stands in for one.
+func TestWorkersShareTheProcessorsThatAreAllowed(t *testing.T) {
+	t.Parallel()
+	r := start(t, []string{"GOMAXPROCS=6"}, "run", writeFile(t, "job.yaml", smallJob))
+	if got := r.Child("worker").Flag("--threads"); got != "3" {
+		t.Errorf("each of 2 workers has %s threads of 6", got)
+	}
+	r.Result(limit)
+}

@@ -117,7 +117,7 @@ func (f *benchFlags) add(cmd *cobra.Command) {
 func (f *benchFlags) complete(changed func(flag string) bool) error {
 	if f.Threads == nil {
 		f.Threads = []int{1}
-		if n := runtime.NumCPU(); n > 1 {
+		if n := runtime.GOMAXPROCS(0); n > 1 {
 			f.Threads = append(f.Threads, n)
 		}
 	}

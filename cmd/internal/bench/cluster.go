@@ -75,7 +75,7 @@ func (b *bencher) trainCluster(ctx context.Context, name string) (err error) {
 	if err := b.Train(ctx, j, filepath.Join(dir, "cluster"), m.training()); err != nil {
 		return err
 	}
-	c := benchCase{unit: "samples/s", threads: runtime.NumCPU(), work: 1,
+	c := benchCase{unit: "samples/s", threads: runtime.GOMAXPROCS(0), work: 1,
 		name:  fmt.Sprintf("%s replicas=%d workers=%d ps=%d shards=%d", f.shape(j), f.Replicas, f.Workers, f.Servers, shards),
 		extra: map[string]float64{"distinct_rows_per_batch": data.distinct, "steps": m.measuredSteps()}}
 	for role, seconds := range m.cpuByRole() {

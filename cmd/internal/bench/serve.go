@@ -199,7 +199,7 @@ a CPU second %s requests, %s candidates (of the server)
 latency      %.2f ms, 99%% below %.2f ms, at most %.2f ms
 ready after  %.2f s
 others used  %.2f cores
-`, r.Protocol, r.Candidates, r.Context, r.Fields, r.Clients, runtime.NumCPU(),
+`, r.Protocol, r.Candidates, r.Context, r.Fields, r.Clients, runtime.GOMAXPROCS(0),
 		show.Grouped(r.Requests), r.Seconds, short(r.RequestsPerS), short(r.CandidatesPerS), short(r.RequestsPerCPUs), short(r.CandidatesPerCPUs),
 		r.P50, r.P99, r.Max, r.Ready, r.Others)
 	return err

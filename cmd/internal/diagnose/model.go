@@ -31,7 +31,7 @@ type Model struct {
 
 // Open prepares a model and the job in it.
 func Open(a *export.Artifact, j *job.Job) (*Model, error) {
-	gemm.SetThreads(runtime.NumCPU())
+	gemm.SetThreads(runtime.GOMAXPROCS(0))
 	plan, err := j.Embedding()
 	if err != nil {
 		return nil, err

@@ -60,7 +60,7 @@ type Predictions struct {
 
 // New opens a split of the data d, to be scored with a model and the job in it.
 func New(ctx context.Context, model *export.Artifact, j *job.Job, d job.Data, split string, o Options) (*Predictions, error) {
-	gemm.SetThreads(runtime.NumCPU())
+	gemm.SetThreads(runtime.GOMAXPROCS(0))
 	data, err := dataset.OpenScoring(ctx, d, split, o.Log)
 	if err != nil {
 		return nil, err

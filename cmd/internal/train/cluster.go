@@ -65,7 +65,7 @@ type Options struct {
 // StartLocal starts a job's processes on this machine.
 func StartLocal(ctx context.Context, j *job.Job, dir string, o Options, restarted func(process string, times int)) (Cluster, error) {
 	p, err := plan.New(j, plan.Options{LogLevel: cmp.Or(o.LogLevel, "info"), ProfileDir: o.ProfileDir, Insecure: o.Insecure, DataRoot: o.DataRoot, MemoryBytes: ps.MachineMemory(),
-		MemoryPercent: max(1, serversPercent/j.Spec.Cluster.PS), Threads: max(1, runtime.NumCPU()/j.Spec.Cluster.Workers)})
+		MemoryPercent: max(1, serversPercent/j.Spec.Cluster.PS), Threads: max(1, runtime.GOMAXPROCS(0)/j.Spec.Cluster.Workers)})
 	if err != nil {
 		return nil, err
 	}
