@@ -8,10 +8,12 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"os"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	"go.opentelemetry.io/otel/sdk/resource"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
@@ -28,16 +30,32 @@ type Tracer struct {
 	every    uint64
 }
 
-// New returns a tracer of one in so many steps. It sends them by OTLP over gRPC to the collector that
+// New returns a tracer of one in so many steps. It sends them by OTLP to the collector that
 // OpenTelemetry's variables in the environment name. role and node name this process.
 func New(ctx context.Context, role, node string, every uint64) (*Tracer, error) {
-	exporter, err := otlptracegrpc.New(ctx)
+	exporter, err := newExporter(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("traces: %w", err)
 	}
 	of := resource.NewSchemaless(attribute.String("service.name", "fathom-"+role), attribute.String("service.instance.id", node))
 	p := sdk.NewTracerProvider(sdk.WithBatcher(exporter), sdk.WithResource(of), sdk.WithIDGenerator(ids{}))
 	return &Tracer{provider: p, tracer: p.Tracer("fathom"), every: every}, nil
+}
+
+// newExporter speaks the protocol that OpenTelemetry's variables name; without them, gRPC.
+func newExporter(ctx context.Context) (sdk.SpanExporter, error) {
+	variable := "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"
+	if os.Getenv(variable) == "" {
+		variable = "OTEL_EXPORTER_OTLP_PROTOCOL"
+	}
+	switch protocol := os.Getenv(variable); protocol {
+	case "", "grpc":
+		return otlptracegrpc.New(ctx)
+	case "http/protobuf":
+		return otlptracehttp.New(ctx)
+	default:
+		return nil, fmt.Errorf("%s=%q is not supported: use grpc or http/protobuf", variable, protocol)
+	}
 }
 
 // Close sends what is left, as long as the collector takes it.
@@ -50,11 +68,13 @@ func (t *Tracer) Close() error {
 	return t.provider.Shutdown(ctx)
 }
 
-// Step records a whole step that ends now. One process does it.
+// Step records a whole step that ends now. One process does it. The number is an attribute, because back
+// ends list every name of a span.
 func (t *Tracer) Step(run, step uint64, start time.Time) {
 	if t.traces(step) {
 		of := stepOf(run, step)
-		_, s := t.tracer.Start(context.WithValue(context.Background(), stepKey{}, of), fmt.Sprintf("step %d", step), trace.WithTimestamp(start))
+		_, s := t.tracer.Start(context.WithValue(context.Background(), stepKey{}, of), "step", trace.WithTimestamp(start),
+			trace.WithAttributes(attribute.Int64("step", int64(step))))
 		s.End()
 	}
 }

@@ -2,7 +2,11 @@ package tracing
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"net"
+	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -10,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	collector "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 )
 
 // spans is a collector that keeps what it gets.
@@ -26,25 +31,53 @@ func (s *spans) Export(_ context.Context, r *collector.ExportTraceServiceRequest
 	for _, resource := range r.GetResourceSpans() {
 		for _, scope := range resource.GetScopeSpans() {
 			for _, span := range scope.GetSpans() {
-				s.names[string(span.GetTraceId())+string(span.GetSpanId())] = span.GetName()
-				s.of[span.GetName()] = string(span.GetTraceId()) + string(span.GetParentSpanId())
+				name := span.GetName()
+				for _, a := range span.GetAttributes() {
+					name += fmt.Sprintf(" %s=%d", a.GetKey(), a.GetValue().GetIntValue())
+				}
+				s.names[string(span.GetTraceId())+string(span.GetSpanId())] = name
+				s.of[name] = string(span.GetTraceId()) + string(span.GetParentSpanId())
 			}
 		}
 	}
 	return &collector.ExportTraceServiceResponse{}, nil
 }
 
+// ServeHTTP takes spans by OTLP over HTTP.
+func (s *spans) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var request collector.ExportTraceServiceRequest
+	body, err := io.ReadAll(r.Body)
+	if err != nil || r.URL.Path != "/v1/traces" || proto.Unmarshal(body, &request) != nil {
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
+	_, _ = s.Export(r.Context(), &request)
+}
+
 // What a worker and a server tell of a step becomes one trace.
 func TestTheProcessesShareTheTraceOfAStep(t *testing.T) {
+	for _, protocol := range []string{"", "http/protobuf"} {
+		t.Run(protocol, func(t *testing.T) { shareTheTrace(t, protocol) })
+	}
+}
+
+func shareTheTrace(t *testing.T, protocol string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	got := &spans{names: map[string]string{}, of: map[string]string{}}
-	server := grpc.NewServer()
-	collector.RegisterTraceServiceServer(server, got)
-	go func() { _ = server.Serve(l) }()
-	defer server.Stop()
+	if protocol == "" {
+		server := grpc.NewServer()
+		collector.RegisterTraceServiceServer(server, got)
+		go func() { _ = server.Serve(l) }()
+		defer server.Stop()
+	} else {
+		server := &http.Server{Handler: got}
+		go func() { _ = server.Serve(l) }()
+		defer server.Close()
+	}
+	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", protocol)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+l.Addr().String())
 	start := time.Now()
 	var all []*Tracer
@@ -69,9 +102,17 @@ func TestTheProcessesShareTheTraceOfAStep(t *testing.T) {
 	for name, parent := range got.of {
 		parents[name] = got.names[parent]
 	}
-	want := map[string]string{"step 20": "", "pull": "step 20", "commit": "step 20", "late": ""}
+	want := map[string]string{"step step=20": "", "pull lane=1": "step step=20", "commit shard=1": "step step=20", "late shard=1": ""}
 	if diff := cmp.Diff(want, parents); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestAnUnknownProtocolIsRefused(t *testing.T) {
+	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")
+	t.Setenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/json")
+	if _, err := New(t.Context(), "ps", "ps-0", 1); err == nil || !strings.Contains(err.Error(), `TRACES_PROTOCOL="http/json" is not supported`) {
+		t.Errorf("error %v", err)
 	}
 }
 
