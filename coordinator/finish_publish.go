@@ -52,8 +52,17 @@ func checkModels(ctx context.Context, models string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	if err := withBucket(ctx, models, func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) }); err != nil {
-		return fmt.Errorf("the place of the models cannot be written to: %w", err)
+	err := withBucket(ctx, models, func(b checkpoint.Bucket) error {
+		if _, err := checkpoint.ReadSource(ctx, b); err == nil { // readers would take it, and not the newest
+			return fmt.Errorf("%s is itself a model: publish to a folder that is empty or has numbered models", models)
+		}
+		if err := checkpoint.Try(ctx, b); err != nil {
+			return fmt.Errorf("the place of the models cannot be written to: %w", err)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	list, err := readList(ctx, models)
 	if err == nil && list != nil {

@@ -136,5 +136,8 @@ func TestAPlaceThatCannotTakeTheModelIsRefusedBeforeTheTraining(t *testing.T) {
 			t.Fatal(err)
 		}
 		awaitInitial(t, ctl, published)
+		if err := checkModels(t.Context(), f.models["first"]); err == nil || !strings.Contains(err.Error(), "is itself a model") {
+			t.Errorf("the folder of one model: %v", err)
+		}
 	})
 }
