@@ -74,6 +74,12 @@ func TestTheBestModelIsRestored(t *testing.T) {
 		t.Parallel()
 		same(t, start(t, nil, append(alone, "--set", fmt.Sprint("spec.train.epochs=", best))...).Result(limit))
 	})
+	t.Run("from a checkpoint behind the best", func(t *testing.T) {
+		t.Parallel()
+		r := start(t, nil, append(alone, "--set", "spec.checkpoint.every_steps=10")...)
+		same(t, r.Result(limit))
+		same(t, startIn(t, r.Workdir, nil, "run", "--from-checkpoint").Result(limit))
+	})
 	t.Run("another cluster, killed", func(t *testing.T) {
 		t.Parallel()
 		r := start(t, nil, append(restore, "--workers", "1", "--shards", "3")...)

@@ -21,7 +21,7 @@ import (
 )
 
 // overfitting is a search whose winner is best before its last epoch.
-var overfitting = strings.NewReplacer("train_rows: 20000", "train_rows: 8000", "epochs: 2", "epochs: 8, restore_best: true").Replace(process.SmallJob) + `  cluster: {workers: 1, ps: 1, replicas: 1}
+var overfitting = strings.NewReplacer("train_rows: 20000", "train_rows: 8000", "epochs: 2", "epochs: 8\n    restore_best: true").Replace(process.SmallJob) + `  cluster: {workers: 2, ps: 1, replicas: 1}
   checkpoint: {every_steps: 10}
   search: {strategy: uniform, epochs: 1, widths: [1, 4, 8], budget: {fraction: 0.6}}
 `
