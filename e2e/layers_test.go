@@ -63,7 +63,7 @@ var layers = map[string][]string{
 	// newfile makes files that are renamed when they are whole.
 	"ps/newfile": {},
 	// bucket opens object stores, for checkpoints and for data.
-	"ps/bucket": {},
+	"ps/bucket": {"proto/text"},
 	// tracing tells OpenTelemetry of the parts of a step, for workers and servers.
 	"ps/tracing": {},
 	"ps/replica": {"proto/identity", "ps/frame", "ps/fsm", "ps/wire"},
@@ -181,13 +181,15 @@ var layers = map[string][]string{
 		"deploy/certs", "deploy/jobs", "deploy/launch", "deploy/launch/launchtest", "deploy/local", "deploy/manifest", "deploy/scale",
 		"proto", "proto/identity", "proto/text", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker", "worker/dataset"},
 	// process is what all tests of real processes share.
-	"e2e/browser":  {"e2e/process", "proto"},
-	"e2e/process":  {"cmd/cli", "proto", "proto/identity"},
-	"e2e":          {"proto", "proto/identity", "e2e/process"},
-	"e2e/pods":     {"proto", "proto/identity", "e2e/process"},
-	"e2e/search":   {}, // has nothing any more
-	"e2e/security": {"proto", "proto/identity", "e2e/process"},
-	"e2e/serving":  {"proto", "e2e/process"},
+	"e2e/browser": {"e2e/process", "proto"},
+	"e2e/process": {"cmd/cli", "proto", "proto/identity"},
+	"e2e":         {"proto", "proto/identity", "e2e/process"},
+	"e2e/pods":    {"proto", "proto/identity", "e2e/process"},
+	// stores has the tests against emulators of the object stores.
+	"e2e/internal/stores": {"e2e/process"},
+	"e2e/search":          {}, // has nothing any more
+	"e2e/security":        {"proto", "proto/identity", "e2e/process"},
+	"e2e/serving":         {"proto", "e2e/process"},
 	// sim runs everything in one process, on simulated time, network and disks.
 	"e2e/sim": {"ps", "worker", "coordinator"},
 }
@@ -209,7 +211,7 @@ var owners = map[string][]string{
 	"github.com/spf13/cobra":                 {"cmd/cli"},
 	"github.com/mattn/go-isatty":             {"cmd/internal/progress"},
 	"github.com/prometheus/client_golang":    {"ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/process", "cmd/internal/serve"},
-	"google.golang.org/grpc":                 {"proto", "proto/identity", "ps", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/hashes", "cmd/internal/artifact", "cmd/internal/train", "cmd/internal/embedded", "cmd/cli", "cmd/internal/bench", "cmd/internal/chaos", "cmd/internal/live", "cmd/internal/serve", "e2e/process", "cmd/internal/follow"},
+	"google.golang.org/grpc":                 {"proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/hashes", "cmd/internal/artifact", "cmd/internal/train", "cmd/internal/embedded", "cmd/cli", "cmd/internal/bench", "cmd/internal/chaos", "cmd/internal/live", "cmd/internal/serve", "e2e/process", "cmd/internal/follow"},
 	"go.opentelemetry.io/otel":               {"ps/tracing"},
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"},         // of its test
 	"github.com/go-json-experiment/json":     {"cmd/internal/serve"}, // until it is encoding/json/v2
@@ -226,9 +228,13 @@ var owners = map[string][]string{
 	"github.com/aymanbagabas/go-udiff":       {"deploy/launch"},
 	"github.com/zeebo/xxh3":                  {"ps/table", "ps/fsm", "worker/dataset", "worker/dataset/internal/place"},
 	"go.yaml.in/yaml/v3":                     {"coordinator/job"},
-	"gocloud.dev":                            {"ps/bucket", "ps/checkpoint", "worker/dataset/internal/place"},
+	"gocloud.dev":                            {"ps/bucket"},
 	"cloud.google.com/go/storage":            {"ps/bucket"},
 	"github.com/Azure/azure-sdk-for-go":      {"ps/bucket"},
+	"github.com/aws/smithy-go":               {"ps/bucket"},
+	"github.com/googleapis/gax-go/v2":        {"ps/bucket"},
+	"golang.org/x/oauth2":                    {"ps/bucket"},
+	"google.golang.org/api":                  {"ps/bucket"},
 	"github.com/aws/aws-sdk-go-v2":           {"ps/bucket"},
 	"golang.org/x/sync":                      {"worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
 	"golang.org/x/sys":                       {"compute/kernel", "compute/gemm", "ps", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/progress", "cmd/internal/process"},
@@ -236,7 +242,7 @@ var owners = map[string][]string{
 
 // testModules are for tests only, of every package.
 var testModules = []string{
-	"github.com/johannesboyne/gofakes3", "github.com/klauspost/compress",
+	"github.com/johannesboyne/gofakes3", "github.com/aws/aws-sdk-go-v2", "github.com/Azure/azure-sdk-for-go", "github.com/klauspost/compress",
 	"github.com/google/go-cmp", "golang.org/x/net", "k8s.io/api", "k8s.io/apimachinery", "k8s.io/pod-security-admission", "sigs.k8s.io/yaml", "pgregory.net/rapid", "go.uber.org/goleak", "github.com/anishathalye/porcupine",
 	"google.golang.org/grpc", "google.golang.org/protobuf", "github.com/prometheus/client_golang",
 }
@@ -477,6 +483,9 @@ func TestOnlyMainExits(t *testing.T) {
 			for _, use := range selectors(t, filepath.Join(p.Dir, name), wanted) {
 				if p.name() == "compute/kernel" && (use.name == "os.Getenv" || use.name == "os.LookupEnv") {
 					continue // FATHOM_CPU
+				}
+				if p.name() == "ps/bucket" && use.name == "os.Getenv" {
+					continue // the clouds' own variables
 				}
 				t.Errorf("%s: %s belongs to cmd/", use.at, use.name)
 			}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -180,4 +181,17 @@ func Redact(location string) string {
 		}
 	}
 	return shown
+}
+
+// Grows reports whether objects there may be seen before they are complete: Azure's append blobs and Data Lake files
+// may, and so may the objects of Google's zonal buckets.
+func (l Location) Grows() bool {
+	settings, _ := url.ParseQuery(l.settings) // Parse has read them
+	return l.Scheme == "azblob" || isSet(settings, "zonal")
+}
+
+// isSet reports whether a setting is true.
+func isSet(settings url.Values, name string) bool {
+	on, _ := strconv.ParseBool(settings.Get(name)) // the driver refuses what is neither true nor false
+	return on
 }

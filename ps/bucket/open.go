@@ -3,49 +3,108 @@ package bucket
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
 
-	"github.com/aws/aws-sdk-go-v2/config"
 	"gocloud.dev/blob"
-	_ "gocloud.dev/blob/s3blob" // s3://
 )
 
-// Open opens the bucket of a location, not only what is below its path. Credentials
+// cloud is what differs between the vendors' libraries.
+type cloud struct {
+	// open makes a client whose requests are watched, and whose library repeats them up to attempts times.
+	open func(ctx context.Context, u *url.URL) (*blob.Bucket, error)
+	// answer finds the store's answer in an error, if it has one.
+	answer func(error) answer
+	// details reads an item of a listing, the attributes of an object or a reader, if it is of this library.
+	details func(from source) (details, bool)
+	// beforeList, beforeRead and beforeWrite adjust a request. They may be nil.
+	beforeList, beforeRead, beforeWrite func(as func(any) bool) error
+}
+
+// clouds are by scheme. Each file of a vendor adds its own.
+var clouds = map[string]*cloud{}
+
+// source is a blob.ListObject, blob.Attributes or blob.Reader.
+type source = interface{ As(any) bool }
+
+// details are what the portable types leave out.
+type details struct {
+	version string
+	// key is the name as the store has it, where the portable one may differ.
+	key string
+	// folder marks an object that stands for a folder. encoding is a reader's Content-Encoding.
+	folder   bool
+	encoding string
+}
+
+// Version tells the state of an object apart from those before and after it: its ETag,
+// or its generation in Google's store. It is the same from a listing, from the object's
+// attributes and from a reader (blob.ListObject, blob.Attributes, blob.Reader), and
+// empty when the store tells none.
+func Version(from interface{ As(any) bool }) string {
+	for _, c := range clouds {
+		if d, ok := c.details(from); ok {
+			return d.version
+		}
+	}
+	return ""
+}
+
+// Open opens the bucket of a location, not only what is below its path, with a client of its own. Credentials
 // are found as every program of that cloud finds them: in the environment, in its
-// files, or by the machine's role. A location on this machine has no bucket.
+// files, or by the machine's role. A location on this machine has no bucket. Prefer Connect.
 func Open(ctx context.Context, l Location) (*blob.Bucket, error) {
 	if l.Bucket == "" {
 		return nil, fmt.Errorf("%s: is not in an object store", l)
 	}
-	if l.Scheme == "s3" {
-		if err := l.setRegion(ctx); err != nil {
-			return nil, err
-		}
+	c := clouds[l.Scheme]
+	if c == nil {
+		return nil, fmt.Errorf("open %s: this program was built without %s://", l, l.Scheme)
 	}
-	u := url.URL{Scheme: l.Scheme, Host: l.Bucket, RawQuery: l.settings}
-	b, err := blob.OpenBucket(ctx, u.String())
+	b, err := c.open(ctx, &url.URL{Scheme: l.Scheme, Host: l.Bucket, RawQuery: l.settings})
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", l, err)
+		return nil, &Error{What: "open " + l.String(), Why: describe(err)}
 	}
 	return b, nil
 }
 
-// setRegion adds the region where nothing tells it. Of most other vendors it is the one
-// that Amazon began with.
-func (l *Location) setRegion(ctx context.Context) error {
-	values, err := url.ParseQuery(l.settings)
-	if err != nil || values.Has("region") || values.Has("profile") {
-		return err // none, since Parse has read them
+// client is a bucket that stays open, with its connections and credentials, until the process ends.
+type client struct {
+	*cloud
+	bucket *blob.Bucket
+	// reached says that the store has answered a request, be it with an error.
+	reached atomic.Bool
+	// warned is when a failed request was last logged.
+	warned atomic.Pointer[time.Time]
+}
+
+// clients are by Location.Store.
+var clients sync.Map
+
+// Connect returns the bucket of a location, not only what is below its path. It is cheap, because a process has one
+// client for each bucket, and there is nothing to close. Requests that fail and are tried again are told to log.
+func Connect(ctx context.Context, l Location, log *slog.Logger) (*Store, error) {
+	known, ok := clients.Load(l.Store())
+	if !ok {
+		b, err := Open(ctx, l)
+		if err != nil {
+			return nil, err
+		}
+		if known, ok = clients.LoadOrStore(l.Store(), &client{cloud: clouds[l.Scheme], bucket: b}); ok {
+			b.Close() // another caller was faster, and this one was never used
+		}
 	}
-	usual, err := config.LoadDefaultConfig(ctx)
-	switch {
-	case err != nil:
-		return fmt.Errorf("open %s: %w", l, err)
-	case usual.Region != "":
-	case values.Has("endpoint"):
-		l.settings += "&region=us-east-1"
-	default:
-		return fmt.Errorf("%s: the region of the bucket is not known: add ?region=REGION, or set AWS_REGION", l)
+	l.Path = ""
+	return &Store{client: known.(*client), root: l, log: log}, nil
+}
+
+// value is what a library's optional field holds.
+func value[T any](p *T) (v T) {
+	if p != nil {
+		v = *p
 	}
-	return nil
+	return v
 }

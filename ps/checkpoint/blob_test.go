@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -29,6 +31,10 @@ func s3(t *testing.T) (location string, uploaded *atomic.Int64) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut && r.URL.Query().Has("partNumber") {
 			parts.Add(1)
+		}
+		if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/refused/") {
+			w.WriteHeader(http.StatusForbidden)
+			return
 		}
 		fake.ServeHTTP(w, r)
 	}))
@@ -115,5 +121,55 @@ func TestBuckets(t *testing.T) {
 				t.Errorf("all: %v, error %v", names, err)
 			}
 		})
+	}
+}
+
+// A folder may be a link to another volume, and so may the folder of a run in it.
+func TestFoldersThatAreLinks(t *testing.T) {
+	ctx, volume, other, link := t.Context(), t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "link")
+	for to, from := range map[string]string{link: volume, volume + "/run": other, volume + "/same": "own", other + "/circle": volume} {
+		if err := os.Symlink(from, to); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b := directory(link)
+	for _, name := range []string{"own/1/a", "run/1/a", "run/2/a"} {
+		if err := b.Create(ctx, name, func(io.Writer) error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := func(folder, want string) {
+		t.Helper()
+		if names, err := b.List(ctx, folder); err != nil || strings.Join(names, " ") != want {
+			t.Errorf("below %q: %v, %v, want %s", folder, names, err, want)
+		}
+	}
+	want("", "own/1/a run/1/a run/2/a run/circle same")
+	want("run/1", "run/1/a")
+	if err := Delete(ctx, b, "run/1"); err != nil {
+		t.Fatal(err)
+	}
+	want("", "own/1/a run/2/a run/circle same")
+	if err := Delete(ctx, b, "run"); err != nil {
+		t.Fatal(err)
+	}
+	want("", "own/1/a same")
+	if _, err := os.Stat(other + "/2/a"); err != nil {
+		t.Errorf("more than the link is deleted: %v", err)
+	}
+}
+
+// A manifest that the store refuses is not passed over for an older one.
+func TestNoOlderCheckpointStandsInForARefusedOne(t *testing.T) {
+	location, _ := s3(t)
+	b, err := Open(t.Context(), location)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := b.Create(t.Context(), "refused/000002/"+ManifestName, func(io.Writer) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	if all, err := List(t.Context(), b); !errors.Is(err, fs.ErrPermission) {
+		t.Errorf("%v, %v", all, err)
 	}
 }

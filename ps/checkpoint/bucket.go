@@ -5,14 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"net/url"
 	"path"
 	"path/filepath"
 	"strings"
-
-	"gocloud.dev/blob"
-	"gocloud.dev/gcerrors"
 
 	"github.com/fathom-train/fathom/ps/bucket"
 )
@@ -32,10 +27,8 @@ type Bucket interface {
 }
 
 // Open opens the bucket at a path or URL. A path or file:// is a directory of
-// this machine, or one that all machines mount; s3:// is an S3-compatible
-// object store, named as s3://BUCKET/PREFIX?region=R, for another vendor with
-// &endpoint=https://HOST&use_path_style=true. Credentials come from the
-// environment or the machine's role, as for all programs that use AWS.
+// this machine, or one that all machines mount; s3://, gs:// and azblob:// are folders
+// of object stores, as package bucket reads and reaches them.
 func Open(ctx context.Context, location string) (Bucket, error) {
 	l, err := parse(location)
 	if err != nil {
@@ -44,18 +37,7 @@ func Open(ctx context.Context, location string) (Bucket, error) {
 	if l.Scheme == "file" {
 		return directory(filepath.FromSlash(l.Path)), nil
 	}
-	b, err := bucket.Open(ctx, l)
-	if err != nil {
-		return nil, fmt.Errorf("checkpoints: %w", err)
-	}
-	prefix := l.Path
-	if plain, err := url.PathUnescape(prefix); err == nil {
-		prefix = plain // in locations of checkpoints %20 has always been a space
-	}
-	if prefix = strings.Trim(prefix, "/"); prefix != "" {
-		b = blob.PrefixedBucket(b, prefix+"/")
-	}
-	return object{b, l}, nil
+	return openObject(ctx, l)
 }
 
 func parse(location string) (bucket.Location, error) {
@@ -112,78 +94,3 @@ func Split(location string, n int) (above, name string) {
 	}
 	return rest + settings, name
 }
-
-// object is a bucket of an object store. Its files appear whole when they are
-// closed; a cancelled writer leaves nothing.
-type object struct {
-	bucket   *blob.Bucket
-	location bucket.Location
-}
-
-func (o object) Create(ctx context.Context, name string, write func(io.Writer) error) error {
-	return o.create(ctx, name, partBytesMin, write)
-}
-
-func (o object) create(ctx context.Context, name string, partBytes int, write func(io.Writer) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	w, err := o.bucket.NewWriter(ctx, name, &blob.WriterOptions{ContentType: "application/octet-stream", BufferSize: partBytes})
-	if err != nil {
-		return o.failed("write", name, err)
-	}
-	if err := write(w); err != nil {
-		cancel()
-		w.Close() // reports the cancellation, which discards the file
-		return o.failed("write", name, err)
-	}
-	if err := w.Close(); err != nil {
-		if gcerrors.Code(err) == gcerrors.NotFound {
-			return fmt.Errorf("write %s: there is no such bucket", o.location.Under(name).Name())
-		}
-		return o.failed("write", name, err)
-	}
-	return nil
-}
-
-func (o object) failed(what, name string, err error) error {
-	if gcerrors.Code(err) == gcerrors.NotFound {
-		err = fs.ErrNotExist
-	}
-	return fmt.Errorf("%s %s: %w", what, o.location.Under(name).Name(), err)
-}
-
-func (o object) Open(ctx context.Context, name string) (io.ReadCloser, error) {
-	r, err := o.bucket.NewReader(ctx, name, nil)
-	if err != nil {
-		return nil, o.failed("read", name, err)
-	}
-	return r, nil
-}
-
-func (o object) List(ctx context.Context, folder string) ([]string, error) {
-	prefix := ""
-	if folder != "" {
-		prefix = folder + "/"
-	}
-	var names []string
-	for found := o.bucket.List(&blob.ListOptions{Prefix: prefix}); ; {
-		f, err := found.Next(ctx)
-		if err == io.EOF {
-			return names, nil
-		}
-		if err != nil {
-			return nil, o.failed("list", folder, err)
-		}
-		names = append(names, f.Key)
-	}
-}
-
-func (o object) Delete(ctx context.Context, name string) error {
-	err := o.bucket.Delete(ctx, name)
-	if err != nil && gcerrors.Code(err) != gcerrors.NotFound {
-		return o.failed("delete", name, err)
-	}
-	return nil
-}
-
-func (o object) Close() error { return o.bucket.Close() }

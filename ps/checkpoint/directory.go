@@ -7,9 +7,11 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/fathom-train/fathom/ps/newfile"
 )
@@ -90,7 +92,8 @@ func syncDir(dir string) error {
 		return fmt.Errorf("sync directory: %w", err)
 	}
 	defer f.Close()
-	if err := f.Sync(); err != nil {
+	// Network and FUSE volumes may have no way to sync a directory.
+	if err := f.Sync(); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
 		return fmt.Errorf("sync directory: %w", err)
 	}
 	return nil
@@ -104,36 +107,72 @@ func (d directory) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	return os.Open(path)
 }
 
+// List follows links to folders elsewhere, such as another volume.
 func (d directory) List(ctx context.Context, folder string) ([]string, error) {
+	return d.list(ctx, folder, true)
+}
+
+// list returns the files below a folder, which may itself be a link. A link below it counts as a file, unless follow is
+// set and it leads to a folder whose files are not listed otherwise.
+func (d directory) list(ctx context.Context, folder string, follow bool) (names []string, err error) {
 	root := string(d)
 	if folder != "" {
-		var err error
 		if root, err = d.path(folder); err != nil {
 			return nil, err
 		}
 	}
-	var names []string
-	err := filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
+	var walked []string // the real paths of the folders, with a separator at their end
+	var walk func(at, name string) error
+	walk = func(at, name string) error {
+		at, err := filepath.EvalSymlinks(at)
+		if err == nil {
+			at, err = filepath.Abs(at)
+		}
+		if errors.Is(err, fs.ErrNotExist) {
 			return nil // deleted meanwhile, or not begun
-		case err != nil:
-			return err
-		case e.IsDir():
-			return ctx.Err()
-		}
-		name, err := filepath.Rel(string(d), path)
-		if err != nil {
+		} else if err != nil {
 			return err
 		}
-		names = append(names, filepath.ToSlash(name))
-		return nil
-	})
-	if err != nil {
+		inside := strings.TrimSuffix(at, string(filepath.Separator)) + string(filepath.Separator)
+		if slices.ContainsFunc(walked, func(w string) bool { return strings.HasPrefix(inside, w) || strings.HasPrefix(w, inside) }) {
+			names = append(names, name)
+			return nil
+		}
+		walked = append(walked, inside)
+		return filepath.WalkDir(at, func(p string, e fs.DirEntry, err error) error {
+			switch {
+			case errors.Is(err, fs.ErrNotExist):
+				return nil // likewise
+			case err != nil:
+				return err
+			case e.IsDir():
+				return ctx.Err()
+			}
+			name := path.Join(name, filepath.ToSlash(strings.TrimPrefix(p, strings.TrimSuffix(inside, string(filepath.Separator)))))
+			name = strings.TrimPrefix(name, "/")
+			if follow && e.Type() == fs.ModeSymlink {
+				if info, err := os.Stat(p); err == nil && info.IsDir() {
+					return walk(p, name)
+				}
+			}
+			names = append(names, name)
+			return nil
+		})
+	}
+	if err := walk(root, folder); err != nil {
 		return nil, fmt.Errorf("list %s: %w", root, err)
 	}
 	slices.Sort(names)
 	return names, nil
+}
+
+// isLink reports whether a name is that of a symbolic link.
+func (d directory) isLink(name string) bool {
+	path, err := d.path(name)
+	if err == nil {
+		_, err = os.Readlink(path)
+	}
+	return err == nil
 }
 
 func (d directory) Delete(_ context.Context, name string) error {
@@ -144,9 +183,9 @@ func (d directory) Delete(_ context.Context, name string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("delete: %w", err)
 	}
-	// Folders that are empty now go as well; Remove fails on the others.
+	// Folders that are empty now go as well; Rmdir fails on the others, and on links to folders.
 	for at := filepath.Dir(path); len(at) > len(d) && strings.HasPrefix(at, string(d)); at = filepath.Dir(at) {
-		if os.Remove(at) != nil {
+		if syscall.Rmdir(at) != nil {
 			break
 		}
 	}

@@ -9,11 +9,14 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // Entry is one checkpoint of a bucket.
@@ -24,7 +27,8 @@ type Entry struct {
 }
 
 // List returns all checkpoints below the bucket's root, oldest first by run and
-// step. A damaged manifest is an entry with its error.
+// step. A damaged manifest is an entry with its error. One that the store does not
+// deliver fails the list, or an older checkpoint would pass for the newest.
 func List(ctx context.Context, b Bucket) ([]Entry, error) {
 	names, err := b.List(ctx, "")
 	if err != nil {
@@ -40,6 +44,9 @@ func List(ctx context.Context, b Bucket) ([]Entry, error) {
 		e.Manifest, e.Err = ReadManifest(ctx, b, e.Name)
 		if errors.Is(e.Err, ErrNone) {
 			continue // deleted meanwhile
+		}
+		if errors.As(e.Err, new(*bucket.Error)) {
+			return nil, e.Err
 		}
 		if _, err := strconv.ParseUint(path.Base(folder), 10, 64); err != nil && folder != "" && errors.Is(e.Err, ErrDamaged) {
 			continue // another thing with a manifest, as an artifact is: checkpoints are named by their step
@@ -78,16 +85,54 @@ func Newest(ctx context.Context, b Bucket) (Entry, error) {
 // Delete removes a checkpoint, or all below a folder: manifests first, so that none exists
 // any more when anything of it is missing.
 func Delete(ctx context.Context, b Bucket, name string) error {
-	names, err := b.List(ctx, name)
+	if d, ok := b.(directory); ok && d.isLink(name) {
+		return d.Delete(ctx, name) // what somebody has linked here is not ours to delete
+	}
+	return deleteBelow(ctx, b, name, func(string) bool { return false })
+}
+
+// contents returns what there is to delete below a folder: its files, and the objects that stand for it and for its
+// folders, ascending.
+func contents(ctx context.Context, b Bucket, folder string) (files, folders []string, err error) {
+	switch b := b.(type) {
+	case object:
+		return b.contents(ctx, folder)
+	case directory:
+		files, err = b.list(ctx, folder, false)
+	default:
+		files, err = b.List(ctx, folder)
+	}
+	return files, nil, err
+}
+
+// deleteBelow deletes all files below a folder that are not kept. Manifests go first: a checkpoint loses nothing before
+// it ceases to exist. Folders go last and from the inside out, because Azure refuses to delete one that is not empty.
+func deleteBelow(ctx context.Context, b Bucket, folder string, keep func(name string) bool) error {
+	files, folders, err := contents(ctx, b, folder)
 	if err != nil {
 		return err
 	}
-	for _, manifests := range []bool{true, false} {
-		var errs []error
-		for _, n := range names {
-			if (path.Base(n) == ManifestName) == manifests {
-				errs = append(errs, b.Delete(ctx, n))
+	var manifests, others []string
+	for _, name := range files {
+		switch {
+		case keep(name):
+			folders = slices.DeleteFunc(folders, func(f string) bool { return strings.HasPrefix(name, strings.TrimSuffix(f, "/")+"/") })
+		case path.Base(name) == ManifestName:
+			manifests = append(manifests, name)
+		default:
+			others = append(others, name)
+		}
+	}
+	folders = slices.DeleteFunc(folders, func(f string) bool { return keep(path.Join(f, ManifestName)) }) // it is being written
+	slices.Reverse(folders)
+	var errs []error
+	for _, names := range [][]string{manifests, others, folders} {
+		for _, name := range names {
+			err := b.Delete(ctx, name)
+			if errors.As(err, new(*bucket.Error)) && !errors.Is(err, fs.ErrPermission) {
+				return err // every further file would wait as long for the store
 			}
+			errs = append(errs, err)
 		}
 		if err := errors.Join(errs...); err != nil {
 			return err
@@ -103,10 +148,6 @@ func Prune(ctx context.Context, b Bucket, run string, wanted []uint64) error {
 	if len(wanted) == 0 {
 		return nil
 	}
-	names, err := b.List(ctx, run)
-	if err != nil {
-		return err
-	}
 	kept := map[string]bool{}
 	for _, step := range wanted {
 		folder := Name(run, step)
@@ -114,23 +155,14 @@ func Prune(ctx context.Context, b Bucket, run string, wanted []uint64) error {
 		if err != nil {
 			return fmt.Errorf("prune: %w", err) // nothing is deleted beside a damaged one
 		}
+		kept[folder] = true // if it is a link
 		kept[path.Join(folder, ManifestName)] = true
 		for _, f := range m.Files {
 			kept[path.Join(folder, f.Name)] = true
 		}
 	}
 	newest := Name(run, slices.Max(wanted))
-	var errs []error
-	// Manifests first: a checkpoint loses nothing before it ceases to exist.
-	for _, manifests := range []bool{true, false} {
-		for _, n := range names {
-			if kept[n] || path.Dir(n) > newest || (path.Base(n) == ManifestName) != manifests {
-				continue
-			}
-			errs = append(errs, b.Delete(ctx, n))
-		}
-	}
-	return errors.Join(errs...)
+	return deleteBelow(ctx, b, run, func(name string) bool { return kept[name] || path.Dir(name) > newest })
 }
 
 // Present fails unless all files are there that the manifest names. Their content is

@@ -20,7 +20,7 @@ func partBytes(size uint64) int { return int(max(partBytesMin, (size+partsWanted
 // parts of a file, and must be told before the first how large they are.
 func CreateSized(ctx context.Context, b Bucket, name string, size uint64, write func(io.Writer) error) error {
 	if o, ok := b.(object); ok {
-		return o.create(ctx, name, partBytes(size), write)
+		return o.store.Write(ctx, o.prefix+name, partBytes(size), write)
 	}
 	return b.Create(ctx, name, write)
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // Source is a trained model that another job can go on from: a checkpoint, with all that the
@@ -53,10 +54,16 @@ func ReadSource(ctx context.Context, b Bucket) (*Source, error) {
 	if errors.Is(err, ErrNone) {
 		return nil, errors.New("there is neither a checkpoint nor an exported model: no " + ManifestName)
 	}
+	if errors.As(err, new(*bucket.Error)) {
+		return nil, err
+	}
 	text, readErr := readText(ctx, b, ManifestName)
+	if readErr != nil {
+		return nil, readErr
+	}
 	var outer envelope
 	var a artifact
-	if readErr != nil || json.Unmarshal(text, &outer) != nil || json.Unmarshal(outer.Manifest, &a) != nil || a.KeyFunction == "" {
+	if json.Unmarshal(text, &outer) != nil || json.Unmarshal(outer.Manifest, &a) != nil || a.KeyFunction == "" {
 		return nil, err
 	}
 	var compact bytes.Buffer

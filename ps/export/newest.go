@@ -24,7 +24,8 @@ import (
 //	models/newest                   000012
 
 // NewestName is the pointer: on disk a symbolic link, in a bucket an object with the name as text.
-// A file with the text does on disk, too: it is what copying a bucket leaves.
+// A file with the text does on disk, too: it is what copying a bucket leaves, and what a volume without
+// symbolic links gets.
 const NewestName = "newest"
 
 // runDir is where fathom run puts the artifact in its working directory.
@@ -43,7 +44,9 @@ func SetNewest(ctx context.Context, place, name string) error {
 		return fmt.Errorf("name the newest model in %s: %w", place, err)
 	}
 	if l, err := bucket.Parse(place); err == nil && l.Scheme == "file" {
-		return link(filepath.FromSlash(l.Path), name)
+		if err := link(filepath.FromSlash(l.Path), name); !errors.Is(err, errNoLinks) {
+			return err
+		}
 	}
 	b, err := checkpoint.Open(ctx, place)
 	if err != nil {
@@ -56,14 +59,20 @@ func SetNewest(ctx context.Context, place, name string) error {
 	return errors.Join(err, b.Close())
 }
 
+// errNoLinks says that a volume refuses symbolic links, as SMB shares and mounted buckets do, each with another error.
+var errNoLinks = errors.New("no symbolic link can be made")
+
+// symlink is replaced by tests.
+var symlink = os.Symlink
+
 // link replaces the symbolic link in a directory.
 func link(dir, name string) error {
 	temporary := filepath.Join(dir, "."+NewestName+".tmp")
 	if err := os.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a crash
 		return err
 	}
-	if err := os.Symlink(name, temporary); err != nil {
-		return err
+	if symlink(name, temporary) != nil {
+		return errNoLinks
 	}
 	if err := os.Rename(temporary, filepath.Join(dir, NewestName)); err != nil {
 		return err
@@ -109,7 +118,9 @@ func Locate(ctx context.Context, location string) (string, error) {
 	if err == nil {
 		return fixed(location)
 	}
-	if !errors.Is(err, ErrNone) {
+	// To a role that may not list, S3 answers 403 for a manifest that is not there. The pointer may be readable.
+	refused := errors.Is(err, fs.ErrPermission)
+	if !refused && !errors.Is(err, ErrNone) {
 		return "", err
 	}
 	place := location
@@ -117,6 +128,9 @@ func Locate(ctx context.Context, location string) (string, error) {
 		place = above // the pointer itself
 	}
 	name, newestErr := Newest(ctx, place)
+	if refused && (errors.Is(newestErr, fs.ErrNotExist) || errors.Is(newestErr, fs.ErrPermission)) {
+		return "", fmt.Errorf("%s has neither a model nor a pointer to the %s that may be read: %w", location, NewestName, err)
+	}
 	if errors.Is(newestErr, fs.ErrNotExist) || errors.Is(newestErr, syscall.ENOTDIR) {
 		if inside := checkpoint.Join(location, runDir); wantArtifact(ctx, inside) == nil {
 			return "", fmt.Errorf("%s: %w, but there is one in %s", location, ErrNone, inside)
@@ -158,7 +172,11 @@ func wantArtifact(ctx context.Context, location string) error {
 	if err != nil {
 		return err
 	}
-	return r.Close()
+	_, err = io.CopyN(io.Discard, r, 1<<20) // a connection is used again only if its answer was read
+	if err == io.EOF {
+		err = nil
+	}
+	return errors.Join(err, r.Close())
 }
 
 // checkName refuses what is not one element of a path, or hidden.

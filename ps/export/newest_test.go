@@ -142,3 +142,18 @@ func TestStoredArtifactIsTheSame(t *testing.T) {
 		}
 	}
 }
+
+func TestNewestOnAVolumeWithoutLinks(t *testing.T) {
+	defer func() { symlink = os.Symlink }()
+	place := t.TempDir()
+	for _, name := range []string{"000001", "000002", "000003"} { // the first is a link
+		put(t, place, name+"/"+ManifestName, "{}")
+		if err := SetNewest(t.Context(), place, name); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := Locate(t.Context(), place); filepath.Base(got) != name || err != nil {
+			t.Errorf("%s, %v, want %s", got, err, name)
+		}
+		symlink = func(string, string) error { return errors.ErrUnsupported }
+	}
+}

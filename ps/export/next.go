@@ -84,7 +84,8 @@ func fetchChanges(ctx context.Context, location, dir string, since *Artifact) (c
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, beside.Close()) }()
-	if err := fetchFile(ctx, beside, dir, ChangesName); errors.Is(err, fs.ErrNotExist) {
+	// To a role that may not list, S3 answers 403 for a missing file. A real refusal shows when the whole model is copied.
+	if err := fetchFile(ctx, beside, dir, ChangesName); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return nil, ErrNoChanges
 	} else if err != nil {
 		return nil, err

@@ -17,7 +17,7 @@ type Arrived struct {
 	Name    string
 	Size    int64
 	Version string
-	// Whole says that it cannot be there in part: objects appear at once.
+	// Whole says that it cannot be there in part: the objects of most stores appear at once.
 	Whole bool
 }
 
@@ -27,7 +27,7 @@ var unfinished = []string{".tmp", ".part", ".partial"}
 // Arrivals returns the files that the training split names now, in their order. Other than for a job
 // that begins, there may be none. Left out are those that other splits name, and unfinished ones.
 func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
-	in := newFiles(slog.New(slog.DiscardHandler))
+	in := newFiles(slog.Default())
 	defer in.Close() // read only
 	taken := map[string]bool{}
 	for _, p := range slices.Concat(d.Valid, d.Test) {
@@ -50,7 +50,7 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 				continue
 			}
 			taken[f.Name] = true
-			all = append(all, Arrived{Name: f.NameIn(d.Root, p), Size: f.Size, Version: f.Version, Whole: f.IsObject()})
+			all = append(all, Arrived{Name: f.NameIn(d.Root, p), Size: f.Size, Version: f.Version, Whole: f.AppearsWhole()})
 		}
 	}
 	return all, nil

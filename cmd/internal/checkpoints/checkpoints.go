@@ -110,8 +110,11 @@ func Newest(ctx context.Context, location string) (m *checkpoint.Manifest, at st
 	return m, at, err
 }
 
-// Exist reports whether the job has been under way before.
+// Exist reports whether the job may have been under way before. A store that cannot be asked may have checkpoints.
 func Exist(ctx context.Context, j *job.Job) bool {
-	return j.Spec.Checkpoint.Dir != "" &&
-		With(ctx, j.Spec.Checkpoint.Dir, func(string, checkpoint.Bucket, *checkpoint.Manifest) error { return nil }) == nil
+	if j.Spec.Checkpoint.Dir == "" {
+		return false
+	}
+	_, _, err := Newest(ctx, j.Spec.Checkpoint.Dir)
+	return err == nil || errors.As(err, new(*bucket.Error))
 }

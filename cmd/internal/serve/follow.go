@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -26,6 +27,9 @@ const (
 	// doubles from lookEvery on.
 	retryMost = 10 * time.Minute
 )
+
+// lookMost is how long the place may take to tell its newest model. It is a variable so that tests need not wait as long.
+var lookMost = 15 * time.Second
 
 // followed is the model that answers requests of a name, and follows its place: the artifact that the
 // place means, which may be another one at any time, is opened and checked while the one before
@@ -57,6 +61,16 @@ type standing struct {
 	pause   time.Duration
 }
 
+// stand replaces where the model stands.
+func (f *followed) stand(is *standing) {
+	f.standing.Store(is)
+	stale := 0.0
+	if is.failure != nil {
+		stale = 1
+	}
+	f.metrics.stale.WithLabelValues(f.name).Set(stale)
+}
+
 // open takes in the first model.
 func open(ctx context.Context, from Source, metrics *metrics, requests *requestLog, log *slog.Logger) (*followed, error) {
 	at, err := export.Locate(ctx, from.Location)
@@ -75,7 +89,7 @@ func open(ctx context.Context, from Source, metrics *metrics, requests *requestL
 	name := strings.TrimSuffix(m.Name, "-"+number)
 	f := &followed{name: cmp.Or(from.Name, name), place: from.Location, log: log, metrics: metrics}
 	f.observer = metrics.observer(f.name, requests, log)
-	f.standing.Store(&standing{at: at})
+	f.stand(&standing{at: at})
 	return f, f.serve(m)
 }
 
@@ -123,26 +137,48 @@ func (f *followed) follow(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case now := <-tick.C:
-			f.look(ctx, now)
+		case <-tick.C:
+			f.look(ctx, time.Now())
 		}
 	}
 }
 
+// locate finds the artifact that the place means now.
+func (f *followed) locate(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, lookMost, fmt.Errorf("no answer within %v", lookMost))
+	defer cancel()
+	// As long as the pointer in a bucket stays, one request tells so.
+	if is := f.standing.Load(); bucket.IsURL(is.at) && is.at != f.place {
+		name, err := export.Newest(ctx, f.place)
+		if at := checkpoint.Join(f.place, name); err == nil && (at == is.at || at == is.left) {
+			return at, nil
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+			return "", err
+		}
+	}
+	return export.Locate(ctx, f.place)
+}
+
 // look takes in the artifact that the place means now, if it is another one.
 func (f *followed) look(ctx context.Context, now time.Time) {
+	began := time.Now()
+	newest, err := f.locate(ctx) // without the lock: a store that is slow to answer must not hold up back
+	now = now.Add(time.Since(began).Truncate(time.Second))
 	f.taking.Lock()
 	defer f.taking.Unlock()
 	is := *f.standing.Load()
-	newest, err := export.Locate(ctx, f.place)
+	if err == nil && is.failure != nil && is.refused == "" {
+		f.log.Info("the place of the model can be read again", "model", f.name, "place", f.place)
+	}
 	switch {
 	case err != nil:
 		newest = ""
 	case newest == is.left:
-		f.standing.Store(&standing{at: is.at, before: is.before, left: is.left})
+		f.stand(&standing{at: is.at, before: is.before, left: is.left})
 		return
 	case newest == is.at:
-		f.standing.Store(&standing{at: is.at, before: is.before})
+		f.stand(&standing{at: is.at, before: is.before})
 		return
 	default:
 		is.left = ""
@@ -161,7 +197,7 @@ func (f *followed) look(ctx context.Context, now time.Time) {
 	}
 	is.refused, is.failure = newest, err
 	is.retry, is.pause = now.Add(is.pause), min(2*is.pause, retryMost)
-	f.standing.Store(&is)
+	f.stand(&is)
 	f.log.Error("the model in service stays, because the newest cannot be loaded", "model", f.name, "hash", f.hash(), "error", err, "retry", is.retry.Format(time.TimeOnly))
 }
 
@@ -173,7 +209,7 @@ func (f *followed) take(ctx context.Context, at string) error {
 		return err
 	}
 	f.log.Info("another model answers", "model", f.name, "hash", m.Hash, "step", m.Step, "before", f.hash(), "from", at, "read", read, "took", time.Since(began).Round(time.Millisecond))
-	f.standing.Store(&standing{at: at, before: f.standing.Load().at})
+	f.stand(&standing{at: at, before: f.standing.Load().at})
 	f.metrics.changes.WithLabelValues(f.name).Inc()
 	if err := f.serve(m); err != nil {
 		f.log.Error("the model before could not be closed", "model", f.name, "error", err)
@@ -199,6 +235,6 @@ func (f *followed) back(ctx context.Context) error {
 	if err := f.take(ctx, is.before); err != nil {
 		return failure{http.StatusConflict, fmt.Errorf("go back to the model before: %w", err)}
 	}
-	f.standing.Store(&standing{at: is.before, before: is.at, left: is.at})
+	f.stand(&standing{at: is.before, before: is.at, left: is.at})
 	return nil
 }

@@ -21,7 +21,7 @@ type metrics struct {
 	seconds                   *prometheus.HistogramVec
 	records, refused, changes *prometheus.CounterVec
 	failed, logged            *prometheus.CounterVec
-	step                      *prometheus.GaugeVec
+	step, stale               *prometheus.GaugeVec
 }
 
 func newMetrics(to prometheus.Registerer) *metrics {
@@ -39,9 +39,10 @@ func newMetrics(to prometheus.Registerer) *metrics {
 		logged:  prometheus.NewCounterVec(prometheus.CounterOpts(opts("logged_records_total", "Records of sampled requests: written to a file, or lost.")), []string{"outcome"}),
 		changes: prometheus.NewCounterVec(prometheus.CounterOpts(opts("model_changes_total", "Models loaded after the first one.")), model),
 		step:    prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_step", "Step of the model in service.")), model),
+		stale:   prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_stale", "1 while the place of the model cannot be read or its newest model cannot be loaded, else 0.")), model),
 	}
 	if to != nil {
-		to.MustRegister(m.seconds, m.records, m.refused, m.failed, m.logged, m.changes, m.step)
+		to.MustRegister(m.seconds, m.records, m.refused, m.failed, m.logged, m.changes, m.step, m.stale)
 	}
 	return m
 }

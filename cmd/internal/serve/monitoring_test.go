@@ -16,6 +16,7 @@ func TestMonitoringAsksForMetricsThatExist(t *testing.T) {
 	m := newMetrics(registry)
 	m.observer("m", nil, nil)
 	m.changes.WithLabelValues("m")
+	m.stale.WithLabelValues("m")
 	m.step.WithLabelValues("m")
 	families, err := registry.Gather()
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 // Cache keeps copies of data in a directory, which processes may share. It has a folder
-// per file; who uses the file holds a lock on its folder, which ends with the process,
+// per file; who uses the file holds a lock in its folder, which ends with the process,
 // so that the room of all others can be had at any time. Nothing in it is missed when it
 // is deleted.
 type Cache struct {
@@ -38,6 +38,14 @@ const looksShare = 64
 
 // part ends the names of files that are being written.
 const part = ".part"
+
+// lockName is the file in a folder that its users lock. On NFS the lock of a directory would hold for one machine only.
+const lockName = "lock"
+
+// openLock opens the lock of a folder. NFS wants it open for writing.
+func openLock(dir string) (*os.File, error) {
+	return os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
+}
 
 // NewCache returns the cache in a directory, which is made when it is needed. A limit of
 // 0 is half of what is free there, the cache's own files counted as free.
@@ -73,7 +81,7 @@ func (c *Cache) folder(key string) (*folder, error) {
 		if err := os.MkdirAll(f.dir, 0o700); err != nil {
 			return fail(err)
 		}
-		lock, err := os.Open(f.dir)
+		lock, err := openLock(f.dir)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // its room was needed just now
 		}
@@ -83,7 +91,7 @@ func (c *Cache) folder(key string) (*folder, error) {
 		if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_SH); err != nil {
 			return fail(errors.Join(err, lock.Close()))
 		}
-		if same(lock, f.dir) {
+		if same(lock, lock.Name()) {
 			f.lock = lock
 			now := time.Now()
 			return f, os.Chtimes(f.dir, now, now)
@@ -215,7 +223,7 @@ func (c *Cache) look(n int64) error {
 		if c.used+n <= c.limit-c.limit/8 {
 			break
 		}
-		if remove(old.dir) {
+		if removeFolder(old.dir) {
 			c.used -= old.size
 		}
 	}
@@ -236,7 +244,7 @@ func (c *Cache) half() (int64, error) {
 func sizeOf(dir string) (n int64) {
 	files, _ := os.ReadDir(dir) // one that is deleted meanwhile has no size
 	for _, f := range files {
-		if strings.HasSuffix(f.Name(), part) && remove(filepath.Join(dir, f.Name())) {
+		if strings.HasSuffix(f.Name(), part) && removePart(filepath.Join(dir, f.Name())) {
 			continue
 		}
 		if info, err := f.Info(); err == nil {
@@ -246,14 +254,40 @@ func sizeOf(dir string) (n int64) {
 	return n
 }
 
-// remove deletes a folder or a file unless somebody uses it.
-func remove(path string) bool {
-	lock, err := os.Open(path)
+// unused takes the lock of a file, unless somebody has it.
+func unused(f *os.File) bool {
+	return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil && same(f, f.Name())
+}
+
+// removePart deletes a file unless somebody writes it.
+func removePart(path string) bool {
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return false
 	}
-	defer lock.Close() // read only
-	return syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil && os.RemoveAll(path) == nil
+	defer f.Close() // nothing was written
+	return unused(f) && os.Remove(path) == nil
+}
+
+// removeFolder deletes a folder unless somebody uses it. The lock goes last, so that whoever makes a new one finds
+// nothing that is about to go.
+func removeFolder(dir string) bool {
+	lock, err := openLock(dir)
+	if err != nil {
+		return false
+	}
+	defer syscall.Rmdir(dir) // it fails if a new user has come
+	defer lock.Close()       // nothing was written
+	if !unused(lock) {
+		return false
+	}
+	files, err := os.ReadDir(dir)
+	for _, f := range files {
+		if f.Name() != lockName {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, f.Name())))
+		}
+	}
+	return err == nil && os.Remove(lock.Name()) == nil
 }
 
 // ParseCache reads how a user names the cache: "DIR", "DIR,SIZE" or ",SIZE", where a size

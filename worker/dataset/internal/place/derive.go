@@ -171,7 +171,7 @@ func (f *Files) stream(ctx context.Context, file *File) (*source, error) {
 		return nil, err
 	}
 	r, w := io.Pipe()
-	f.ahead.Go(func() { w.CloseWithError(o.copy(ctx, w, 0, o.size)) })
+	f.ahead.Go(func() { w.CloseWithError(o.copy(ctx, w, 0, o.Size)) })
 	return &source{ReadCloser: r}, nil
 }
 

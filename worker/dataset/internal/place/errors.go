@@ -1,10 +1,10 @@
 package place
 
-import "errors"
+import "github.com/fathom-train/fathom/ps/bucket"
 
 // ErrChanged is wrapped by errors about a file that is not what it was when it was
 // found.
-var ErrChanged = errors.New("the file changed while it was in use")
+var ErrChanged = bucket.ErrChanged
 
 // Fault is something that whoever named a file can mend.
 type Fault struct {

@@ -10,10 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"gocloud.dev/blob"
 	"golang.org/x/sync/errgroup"
-
-	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // Input is an open file. ReadAt is safe for concurrent use.
@@ -36,14 +33,13 @@ type Files struct {
 
 	// mu guards what follows.
 	mu      sync.Mutex
-	buckets map[string]*blob.Bucket // by Location.Store
 	folders []*folder
 	left    []string // see Left
 }
 
 // New returns an empty set.
 func New(cache *Cache, log *slog.Logger) *Files {
-	f := &Files{cache: cache, log: log, buckets: map[string]*blob.Bucket{}}
+	f := &Files{cache: cache, log: log}
 	f.life, f.stop = context.WithCancel(context.Background())
 	return f
 }
@@ -61,25 +57,8 @@ func (f *Files) Close() error {
 	for _, d := range f.folders {
 		errs = append(errs, d.close())
 	}
-	for _, b := range f.buckets {
-		errs = append(errs, b.Close())
-	}
-	f.folders, f.buckets = nil, nil
+	f.folders = nil
 	return errors.Join(errs...)
-}
-
-// open opens the bucket of a location, once.
-func (f *Files) open(ctx context.Context, l bucket.Location) (*blob.Bucket, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if b := f.buckets[l.Store()]; b != nil {
-		return b, nil
-	}
-	b, err := bucket.Open(ctx, l)
-	if err == nil {
-		f.buckets[l.Store()] = b
-	}
-	return b, err
 }
 
 // folder takes a folder of the cache into use until the set is closed.
@@ -167,16 +146,8 @@ func (f *Files) raw(ctx context.Context, file *File) (*Content, error) {
 	}
 	return &Content{Size: file.Size, open: func() (Input, error) {
 		p := &pieces{object: o, folder: d, life: f.life, ahead: &f.ahead}
-		return &remote{io.NewSectionReader(p, 0, o.size)}, nil
+		return &remote{io.NewSectionReader(p, 0, o.Size)}, nil
 	}}, nil
-}
-
-func (f *Files) object(ctx context.Context, file *File) (*object, error) {
-	b, err := f.open(ctx, file.at)
-	if err != nil {
-		return nil, err
-	}
-	return &object{bucket: b, key: file.at.Path, name: file.Name, size: file.Size, version: file.Version, log: f.log, pauses: pauses}, nil
 }
 
 // remote is an open object.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/url"
 	"os"
@@ -12,9 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"gocloud.dev/blob"
-	"gocloud.dev/gcerrors"
 
 	"github.com/fathom-train/fathom/ps/bucket"
 )
@@ -303,19 +299,27 @@ func addLocal(found []match, p, inside string, depth int) ([]match, error) {
 // findObjects returns the objects that a location stands for. A store has no folders:
 // they are what names have in common before a slash.
 func (f *Files) findObjects(ctx context.Context, at bucket.Location) (found []match, err error) {
-	b, err := f.open(ctx, at)
+	store, err := bucket.Connect(ctx, at, f.log)
 	if err != nil {
 		return nil, &Fault{Msg: err.Error()}
 	}
 	at.Path = strings.Trim(at.Path, "/")
 	glob := strings.IndexAny(at.Path, `*?[\`)
+	// An empty object may stand for a folder of its name, so it counts only if nothing lies below it.
+	// Likewise a refusal: a role may have rights below a folder, and none for the folder's own name.
+	var empty []match
+	var refused error
 	if glob < 0 && at.Path != "" {
-		attrs, err := b.Attributes(ctx, at.Path)
-		if err == nil {
-			return []match{{File: File{Size: attrs.Size, Version: bucket.Version(attrs), at: at}}}, nil
-		}
-		if gcerrors.Code(err) != gcerrors.NotFound {
-			return nil, denied(at, err)
+		switch o, err := store.Stat(ctx, at.Path); {
+		case errors.Is(err, fs.ErrNotExist), o.Folder:
+		case errors.Is(err, fs.ErrPermission):
+			refused = err
+		case err != nil:
+			return nil, faultOf(err)
+		default:
+			if empty = []match{{File: File{Size: o.Size, Version: o.Version, at: at}}}; o.Size > 0 {
+				return empty, nil
+			}
 		}
 	}
 	prefix := at.Path + "/"
@@ -324,28 +328,31 @@ func (f *Files) findObjects(ctx context.Context, at bucket.Location) (found []ma
 	} else if at.Path == "" {
 		prefix = ""
 	}
-	for list := b.List(&blob.ListOptions{Prefix: prefix}); ; {
-		o, err := list.Next(ctx)
-		if err == io.EOF {
-			return found, nil
+	for o, err := range store.List(ctx, prefix) {
+		if refused != nil && errors.Is(err, fs.ErrPermission) {
+			return nil, &Fault{Msg: fmt.Sprintf("%v; it may not be read as a single file either", err)}
 		}
 		if err != nil {
-			return nil, denied(at, err)
+			return nil, faultOf(err)
 		}
 		ok, inside, err := matches(at.Path, o.Key)
 		if err != nil {
 			return nil, ErrPattern
 		}
-		if !ok || strings.HasSuffix(o.Key, "/") {
-			continue // such an object stands for a folder in the store's own pages
+		if !ok || o.Folder {
+			continue
 		}
-		m := match{inside: inside, File: File{Size: o.Size, Version: bucket.Version(o), at: at}}
+		m := match{inside: inside, File: File{Size: o.Size, Version: o.Version, at: at}}
 		m.at.Path = o.Key
 		if inside != "" {
 			m.Folder = at.Name()
 		}
 		found = append(found, m)
 	}
+	if len(found) == 0 {
+		return empty, faultOf(refused)
+	}
+	return found, nil
 }
 
 // matches reports whether a key or a folder above it matches the pattern, element by
@@ -363,13 +370,10 @@ func matches(pattern, key string) (ok bool, inside string, err error) {
 	return ok, strings.Join(elements[n:], "/"), err
 }
 
-// denied says why a store did not answer.
-func denied(at bucket.Location, err error) error {
-	switch gcerrors.Code(err) {
-	case gcerrors.PermissionDenied:
-		return &Fault{at.Name(), fmt.Sprintf("the store refuses it: are the credentials in the environment those for it? %v", err)}
-	case gcerrors.NotFound:
-		return &Fault{at.Name(), fmt.Sprintf("there is no bucket %q", at.Bucket)}
+// faultOf makes a Fault of a store's error that whoever named the data can mend.
+func faultOf(err error) error {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, bucket.ErrNoBucket) {
+		return &Fault{Msg: err.Error()}
 	}
-	return fmt.Errorf("look for data at %s: %w", at.Name(), err)
+	return err
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
-// IsObject reports whether the file lies in an object store.
-func (f *File) IsObject() bool { return f.at.Scheme != "file" }
+// AppearsWhole reports whether the file lies in a store that shows no file before it is complete.
+func (f *File) AppearsWhole() bool { return f.at.Scheme != "file" && !f.at.Grows() }
 
 // NameIn is a name with which Find returns this file alone. It is relative to the root if that is the
 // name that found it, because folders below the root may stand for columns.

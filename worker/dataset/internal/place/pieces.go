@@ -40,13 +40,13 @@ type pieces struct {
 // ReadAt implements io.ReaderAt.
 func (p *pieces) ReadAt(b []byte, off int64) (n int, err error) {
 	p.readAhead(off, int64(len(b)))
-	for n < len(b) && off < p.size {
+	for n < len(b) && off < p.Size {
 		piece := off / pieceBytes
 		f, err := p.fetch(p.life, piece)
 		if err != nil {
 			return n, err
 		}
-		end := min(len(b), n+int(min(p.size, (piece+1)*pieceBytes)-off))
+		end := min(len(b), n+int(min(p.Size, (piece+1)*pieceBytes)-off))
 		if f == nil {
 			err = p.readAlone(b[n:end], off)
 		} else {
@@ -68,7 +68,7 @@ func (p *pieces) ReadAt(b []byte, off int64) (n int, err error) {
 // fetch returns a piece as a file; nil where the cache has no room for it.
 func (p *pieces) fetch(ctx context.Context, piece int64) (*os.File, error) {
 	name := strconv.FormatInt(piece, 10)
-	size := min(pieceBytes, p.size-piece*pieceBytes)
+	size := min(pieceBytes, p.Size-piece*pieceBytes)
 	find := func() (*os.File, error) {
 		f, err := os.Open(filepath.Join(p.folder.dir, name))
 		if err != nil {
@@ -107,7 +107,7 @@ func (p *pieces) readAhead(off, n int64) {
 		return
 	}
 	now := off / pieceBytes
-	for piece := max(p.asked, now) + 1; piece <= now+piecesAhead && piece*pieceBytes < p.size; piece++ {
+	for piece := max(p.asked, now) + 1; piece <= now+piecesAhead && piece*pieceBytes < p.Size; piece++ {
 		p.asked = piece
 		p.ahead.Go(func() {
 			if f, _ := p.fetch(p.life, piece); f != nil {
@@ -126,7 +126,7 @@ func (p *pieces) readAlone(b []byte, off int64) error {
 	defer p.mu.Unlock()
 	if at := off - p.aloneAt; at < 0 || at+int64(len(b)) > int64(len(p.alone)) {
 		var buf bytes.Buffer
-		if err := p.copy(p.life, &buf, off, min(aloneBytes, p.size-off)); err != nil {
+		if err := p.copy(p.life, &buf, off, min(aloneBytes, p.Size-off)); err != nil {
 			return err
 		}
 		p.alone, p.aloneAt = buf.Bytes(), off

@@ -16,7 +16,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
@@ -291,30 +290,6 @@ func TestObjectThatChanges(t *testing.T) {
 	}
 	if !errors.Is(err, ErrChanged) {
 		t.Errorf("%v, want %v", err, ErrChanged)
-	}
-}
-
-// Tries that bring nothing end, and the error has the reason.
-// Fault P16: an object store is gone.
-func TestTriesEnd(t *testing.T) {
-	s := newStore(t)
-	s.put("a.csv", make([]byte, 1<<20))
-	files := newFiles(t, NewCache(t.TempDir(), 0))
-	found, err := files.Find(t.Context(), "", "s3://clicks/a.csv"+s.url, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	o, err := files.object(t.Context(), &found[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.pauses = []time.Duration{0, 0}
-	s.after = 1000
-	s.gets.Store(0)
-	s.broken.Store(1000)
-	err = o.copy(t.Context(), io.Discard, 0, o.size)
-	if n := s.gets.Load(); n != 3 || err == nil || !strings.Contains(err.Error(), "given up after 3 tries") || !errors.Is(err, io.ErrUnexpectedEOF) {
-		t.Errorf("after %d requests: %v", n, err)
 	}
 }
 

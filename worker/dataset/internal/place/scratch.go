@@ -66,5 +66,5 @@ func (s *Scratch) ReadAt(b []byte, at int64) (int, error) { return s.file.ReadAt
 // Close deletes the file.
 func (s *Scratch) Close() error {
 	s.folder.cache.giveBack(s.size)
-	return errors.Join(s.file.Close(), os.RemoveAll(s.folder.dir), s.folder.close())
+	return errors.Join(s.file.Close(), s.folder.close(), os.RemoveAll(s.folder.dir)) // NFS keeps a file that is open
 }

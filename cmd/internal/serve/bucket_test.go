@@ -1,0 +1,89 @@
+package serve
+
+import (
+	"bytes"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
+)
+
+// TestFollowingABucketThatHangs, as a role that has s3:GetObject alone: S3 answers it 403 for a missing key.
+func TestFollowingABucketThatHangs(t *testing.T) {
+	backend := s3mem.New()
+	if err := backend.CreateBucket("models"); err != nil {
+		t.Fatal(err)
+	}
+	store := gofakes3.New(backend).Server()
+	var hangs atomic.Bool
+	var requests atomic.Int64
+	hung := make(chan struct{})
+	writer := httptest.NewServer(store)
+	defer writer.Close()
+	reader := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		if hangs.Swap(false) {
+			hung <- struct{}{}
+			<-r.Context().Done()
+		} else if _, err := backend.HeadObject("models", strings.TrimPrefix(r.URL.Path, "/models/")); err != nil {
+			w.WriteHeader(http.StatusForbidden)
+		} else {
+			store.ServeHTTP(w, r)
+		}
+	}))
+	defer reader.Close()
+	t.Setenv("AWS_ACCESS_KEY_ID", "test")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	const place = "s3://models/clicks?region=us-east-1&use_path_style=true&endpoint="
+	handOut := func(name string, step uint64) {
+		t.Helper()
+		dir := filepath.Join(t.TempDir(), name)
+		write(t, dir, name, constant{step: step}, scoreOf(step))
+		if err := export.Store(t.Context(), dir, checkpoint.Join(place+writer.URL, name)); err != nil {
+			t.Fatal(err)
+		}
+		if err := export.SetNewest(t.Context(), place+writer.URL, name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var log bytes.Buffer
+	handOut("1", 1)
+	m, _ := followingLogged(t, place+reader.URL, slog.NewTextHandler(&log, nil))
+	requests.Store(0)
+	if m.look(t.Context(), time.Now()); requests.Load() != 1 {
+		t.Errorf("%d requests to learn that nothing has changed", requests.Load())
+	}
+
+	usual := lookMost
+	lookMost = time.Second
+	hangs.Store(true)
+	looked := make(chan struct{})
+	go func() { m.look(t.Context(), time.Now()); close(looked) }()
+	<-hung
+	if !m.taking.TryLock() {
+		t.Fatal("going back would wait for the store")
+	}
+	m.taking.Unlock()
+	<-looked
+	lookMost = usual
+	if s := m.status(); !strings.Contains(s.Error, "newest: no answer within 1s") || !strings.Contains(log.String(), s.Error) {
+		t.Errorf("the status is %+v, the log:\n%s", s, &log)
+	}
+
+	handOut("2", 2)
+	m.look(t.Context(), time.Now())
+	if s := m.status(); s.Step != 2 || s.Error != "" || strings.Contains(log.String(), "WARN") {
+		t.Errorf("the status is %+v, the log:\n%s", s, &log)
+	}
+}

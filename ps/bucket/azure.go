@@ -1,0 +1,157 @@
+//go:build !s3only
+
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
+	azblob "github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+	"gocloud.dev/blob"
+	"gocloud.dev/blob/azureblob"
+)
+
+func init() {
+	clouds["azblob"] = &cloud{open: openAzure, answer: answerOfAzure, details: detailsOfAzure,
+		beforeList: func(as func(any) bool) error {
+			var options *container.ListBlobsHierarchyOptions
+			if as(&options) {
+				options.Include.Metadata = true // it tells directories from empty files
+			}
+			return nil
+		}}
+}
+
+func openAzure(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
+	usual := azureblob.NewDefaultServiceURLOptions()
+	account := cmp.Or(u.Query().Get("storage_account"), usual.AccountName)
+	if account == "" {
+		return nil, errors.New("the storage account is not known: add ?storage_account=NAME, or set AZURE_STORAGE_ACCOUNT")
+	}
+	opener := azureblob.URLOpener{ServiceURLOptions: *usual,
+		MakeClient: func(service azureblob.ServiceURL, _ azureblob.ContainerName) (*container.Client, error) {
+			return clientOfAzure(usual, service, account, u.Host)
+		}}
+	return opener.OpenBucketURL(ctx, u)
+}
+
+// clientOfAzure takes the first credentials that the environment has. usual is what it says of the service, which the
+// location may have changed.
+func clientOfAzure(usual *azureblob.ServiceURLOptions, service azureblob.ServiceURL, account, name string) (*container.Client, error) {
+	address, err := url.JoinPath(string(service), name)
+	if err != nil {
+		return nil, err
+	}
+	options := &container.ClientOptions{ClientOptions: azcore.ClientOptions{
+		Transport:       watched((&http.Client{Transport: newTransport()}).Do),
+		Retry:           policy.RetryOptions{MaxRetries: attempts - 1, RetryDelay: pauseMin, MaxRetryDelay: pauseMax},
+		PerCallPolicies: []policy.Policy{literalNames{}},
+	}}
+	key, owner := os.Getenv("AZURE_STORAGE_KEY"), os.Getenv("AZURE_STORAGE_ACCOUNT")
+	connection := cmp.Or(os.Getenv("AZURE_STORAGE_CONNECTION_STRING"), os.Getenv("AZURE_STORAGEBLOB_CONNECTIONSTRING"))
+	if usual.SASToken != "" { // whoever gets a request has the token, so a job must not choose where it goes
+		if meant, err := azureblob.NewServiceURL(usual); err != nil || meant != service {
+			return nil, errors.New("AZURE_STORAGE_SAS_TOKEN is sent only to the account that AZURE_STORAGE_ACCOUNT names: set that variable, and name no other account or domain in the URL")
+		}
+	}
+	switch {
+	case key != "" && (owner != "" || usual.SASToken == "" && connection == ""):
+		credential, err := container.NewSharedKeyCredential(cmp.Or(owner, account), key)
+		if err != nil {
+			return nil, fmt.Errorf("AZURE_STORAGE_KEY: %w", err)
+		}
+		return container.NewClientWithSharedKeyCredential(address, credential, options)
+	case usual.SASToken != "":
+		return container.NewClientWithNoCredential(address, options)
+	case connection != "" && usual.AccountName != "" && usual.AccountName != account:
+		return nil, fmt.Errorf("the connection string in the environment is for the account %q, not for %q", usual.AccountName, account)
+	case connection != "":
+		return container.NewClientFromConnectionString(connection, name, options)
+	}
+	credential, err := azidentity.NewDefaultAzureCredential(&azidentity.DefaultAzureCredentialOptions{
+		ClientOptions: azcore.ClientOptions{Retry: policy.RetryOptions{TryTimeout: stall}}})
+	if err != nil {
+		return nil, err
+	}
+	return container.NewClient(address, credential, options)
+}
+
+// literalNames asks Azure for the names that were given. The driver spells characters such as % as __0x25__, and would
+// miss the blobs that other programs have written.
+type literalNames struct{}
+
+var (
+	escaped = regexp.MustCompile(`__0x[0-7]?[0-9a-f]__`)
+	prefix  = regexp.MustCompile(`\bprefix=[^&]*`)
+)
+
+// Do implements policy.Policy.
+func (literalNames) Do(r *policy.Request) (_ *http.Response, err error) {
+	literal := func(s string) string {
+		return escaped.ReplaceAllStringFunc(s, func(code string) string {
+			c, _ := strconv.ParseUint(strings.Trim(code, "_"), 0, 8) // the pattern has seen to that
+			return fmt.Sprintf("%%%02X", c)
+		})
+	}
+	u := r.Raw().URL
+	u.RawQuery = prefix.ReplaceAllStringFunc(u.RawQuery, literal)
+	u.RawPath = literal(u.EscapedPath())
+	if u.Path, err = url.PathUnescape(u.RawPath); err != nil {
+		return nil, err
+	}
+	return r.Next()
+}
+
+// messageOfAzure is the first line of the message in the XML of an error.
+var messageOfAzure = regexp.MustCompile(`<Message>([^<\n]*)`)
+
+func answerOfAzure(err error) answer {
+	var e *azcore.ResponseError
+	if !errors.As(err, &e) {
+		return answer{}
+	}
+	a := answer{status: e.StatusCode, code: e.ErrorCode}
+	if m := messageOfAzure.FindStringSubmatch(e.Error()); m != nil {
+		a.message = m[1]
+	}
+	return a
+}
+
+func detailsOfAzure(from source) (details, bool) {
+	var (
+		item container.BlobItem
+		head azblob.GetPropertiesResponse
+		get  azblob.DownloadStreamResponse
+	)
+	switch {
+	case from.As(&item):
+		return details{version: etag(value(item.Properties).ETag), key: value(item.Name), folder: isDirectory(item.Metadata)}, true
+	case from.As(&head):
+		return details{version: etag(head.ETag), folder: isDirectory(head.Metadata)}, true
+	case from.As(&get):
+		return details{version: etag(get.ETag), encoding: value(get.ContentEncoding)}, true
+	}
+	return details{}, false
+}
+
+// isDirectory knows the mark that Data Lake Storage and blobfuse give the blobs of directories.
+func isDirectory(metadata map[string]*string) bool {
+	for name, v := range metadata {
+		if strings.EqualFold(name, "hdi_isfolder") && strings.EqualFold(value(v), "true") {
+			return true
+		}
+	}
+	return false
+}
