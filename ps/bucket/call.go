@@ -136,10 +136,15 @@ func (c *call) failed(why string) {
 // as an answer that breaks off.
 func (c *call) retry(do func() error) error {
 	err := c.wait(func() error {
-		for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
+		began, pause := time.Now(), pauseMin
+		for n := 1; ; n, pause = n+1, min(2*pause, pauseMax) {
 			err := do()
 			if err == nil || c.ctx.Err() != nil || c.store.answer(err).status != 0 || errors.As(err, new(*Error)) {
 				return err
+			}
+			// The call's own count does not end this: an answer that came whole is a success to it, even if it is unreadable.
+			if n == attempts || n >= attemptsMin && time.Since(began) >= patience {
+				return &Error{What: c.what, Why: fmt.Sprintf("given up after %d attempts: %s", n, describe(err))}
 			}
 			if !errors.As(err, new(broken)) { // of those the call has heard
 				c.failed(describe(err))

@@ -35,7 +35,7 @@ func openS3(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
 		options.HTTPClient = usual.WithTransportOptions(func(t *http.Transport) { tune(t) })
 	}
 	options.HTTPClient = watched(options.HTTPClient.Do)
-	options.Retryer = retry.AddWithMaxBackoffDelay(options.Retryer, pauseMax)
+	options.Retryer = retry.AddWithMaxBackoffDelay(retryerOfS3{options.Retryer}, pauseMax)
 	options.RetryMaxAttempts = attempts
 	options.Logger = logging.Nop{}
 	options.ExpressCredentials = nil // they would use the client that loadS3 made
@@ -43,6 +43,14 @@ func openS3(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
 		options.Credentials = aws.NewCredentialsCache(aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) { return credentialsOfS3(ctx, u) }))
 	}
 	return s3blob.OpenBucket(ctx, s3.New(options), u.Host, settings)
+}
+
+// retryerOfS3 adds the statuses that only other vendors and proxies send, such as 429.
+type retryerOfS3 struct{ aws.Retryer }
+
+// IsErrorRetryable implements aws.Retryer.
+func (r retryerOfS3) IsErrorRetryable(err error) bool {
+	return passing[answerOfS3(err).status] || r.Retryer.IsErrorRetryable(err)
 }
 
 // loadS3 reads the settings of a URL, the environment and the files of AWS.
@@ -107,10 +115,14 @@ func setRegion(ctx context.Context, u *url.URL) error {
 func answerOfS3(err error) answer {
 	var response *awshttp.ResponseError
 	var api smithy.APIError
-	if !errors.As(err, &response) || !errors.As(err, &api) {
-		return answer{}
+	switch {
+	case !errors.As(err, &response):
+	case errors.As(err, &api):
+		return answer{response.HTTPStatusCode(), api.ErrorCode(), api.ErrorMessage()}
+	case response.HTTPStatusCode() >= http.StatusMultipleChoices: // a proxy's page
+		return answer{status: response.HTTPStatusCode()}
 	}
-	return answer{response.HTTPStatusCode(), api.ErrorCode(), api.ErrorMessage()}
+	return answer{}
 }
 
 func detailsOfS3(from source) (details, bool) {

@@ -173,6 +173,7 @@ func TestEveryCallBearsAFaultAndEndsInAnOutage(t *testing.T) {
 	}{
 		{"hangs once", 1, hang, "nothing came for 1s"},
 		{"503 five times", 5, answerWith(503, "SlowDown"), "503"},
+		{"429 once", 1, answerWith(429, "TooManyRequests"), "429"},
 		{"hangs", always, hang, "nothing came for 1s"},
 		{"503", always, answerWith(503, "SlowDown"), "503"},
 	}
@@ -251,6 +252,30 @@ func TestAnswersThatBreakOff(t *testing.T) {
 	s.fail(always, breakOff(0, hangUp))
 	if err := readAll(t.Context(), s.Store, "a"); err == nil || !strings.Contains(err.Error(), "given up") || !strings.Contains(err.Error(), "unexpected EOF") {
 		t.Errorf("every answer breaks off: %v", err)
+	}
+}
+
+// A proxy or a web server in front of the store answers with pages that the library cannot read.
+func TestAnswersThatAreNoXML(t *testing.T) {
+	t.Parallel()
+	page := func(status int) fault {
+		return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+			w.WriteHeader(status)
+			io.WriteString(w, "<html><head><meta charset=utf-8></head><p>Sorry</html>")
+		}
+	}
+	s := newFaulty(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*patience)
+	defer cancel()
+	for status, want := range map[int]error{404: fs.ErrNotExist, 403: fs.ErrPermission} {
+		s.fail(always, page(status))
+		if err := readAll(ctx, s.Store, "a"); !errors.Is(err, want) {
+			t.Errorf("%d: %v", status, err)
+		}
+	}
+	s.fail(always, page(200))
+	if err := calls["list"](ctx, s.Store); err == nil || !strings.Contains(err.Error(), "given up") {
+		t.Errorf("200: %v", err)
 	}
 }
 

@@ -20,6 +20,10 @@ func tune(t *http.Transport) *http.Transport {
 	return t
 }
 
+// passing are the statuses after which a request is sent again.
+var passing = map[int]bool{http.StatusRequestTimeout: true, http.StatusTooManyRequests: true, http.StatusInternalServerError: true,
+	http.StatusBadGateway: true, http.StatusServiceUnavailable: true, http.StatusGatewayTimeout: true}
+
 // watched is the HTTP client of all three libraries. It breaks off requests that stall, so that the library sends them
 // again, and tells the call to which a request belongs how it went.
 type watched func(*http.Request) (*http.Response, error)
@@ -44,7 +48,7 @@ func (send watched) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, x.broke(err)
 	}
 	status := response.StatusCode
-	x.failed = status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
+	x.failed = passing[status]
 	if x.call != nil {
 		x.call.store.reached.Store(true)
 		if x.failed {
