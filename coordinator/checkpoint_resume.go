@@ -106,9 +106,6 @@ func checkpointsLike(ctx context.Context, dir string, like *checkpoint.Manifest)
 		all, err := checkpoint.List(ctx, b)
 		for _, e := range all {
 			m := e.Manifest
-			if e.Err != nil && !errors.Is(e.Err, checkpoint.ErrDamaged) {
-				return e.Err
-			}
 			if m == nil || e.Name != m.Name() || m.Job != like.Job || m.SpecDigest != like.SpecDigest || m.DataDigest != like.DataDigest || m.Program != like.Program {
 				continue
 			}

@@ -72,3 +72,15 @@ func TestWaitingForAModelHasAnEnd(t *testing.T) {
 		}
 	}
 }
+
+// TestCoordinatorsThatPublishHaveMoreMemory, and are told where the model comes from and goes.
+func TestCoordinatorsThatPublishHaveMoreMemory(t *testing.T) {
+	const limit = "memory: \"1073741824\"\n"
+	k := newKube(t)
+	_, plain, _ := k.launch("--dry-run", "client", "-o", "yaml")
+	code, out, _ := k.launch("--dry-run", "client", "-o", "yaml", "--publish", "s3://models/$(x)", "--keep-models", "2", "--from", "s3://models/old")
+	want(t, code, exitDone, out, "- --publish\n        - s3://models/$$(x)\n        - --keep-models\n", `"model": "s3://models/old"`)
+	if strings.Count(out, limit) != strings.Count(plain, limit)+1 {
+		t.Errorf("no coordinator has a limit of 1 GiB:\n%s", out)
+	}
+}

@@ -35,6 +35,15 @@ func (p Publish) args() (args []string) {
 	return args
 }
 
+// coordinatorMemory is the limit of a coordinator. One that publishes sorts the rows of a model in two
+// buffers of 128 MiB, and then comes close to the usual limit.
+func (o Options) coordinatorMemory() int64 {
+	if o.Follow != nil || o.Publish.Models != "" {
+		return 2 * controlMemory
+	}
+	return controlMemory
+}
+
 // task are the arguments that tell a coordinator what to train, and where the models go.
 func (o Options) task() []string {
 	args := append([]string{"--submit", jobPath + "/" + JobFile}, o.Publish.args()...)

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -85,7 +86,7 @@ func (r render) coordinator() Object {
 	if r.o.Standing {
 		r.mountData(p) // to see new files, if it is to follow them
 	}
-	p.resources(r.o.Requests.ControlCPU, r.o.Requests.ControlMemory, controlMemory)
+	p.resources(r.o.Requests.ControlCPU, cmp.Or(r.o.Requests.ControlMemory, controlMemory), r.o.coordinatorMemory())
 	return r.statefulSet(compCoordinator, p, set{replicas: r.o.Coordinators})
 }
 

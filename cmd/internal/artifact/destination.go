@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/cmd/internal/checkpoints"
 	"github.com/fathom-train/fathom/cmd/internal/fault"
@@ -52,9 +53,20 @@ func To(ctx context.Context, location string, write func(Destination) error) err
 	return InScratch(func(dir string) error { return write(Destination{location, dir}) })
 }
 
+// scratchPrefix begins the names of this process's temporary directories. Those that exist at first are of a
+// process that was killed: a container that is restarted has the same process id, and keeps its volumes.
+var scratchPrefix = sync.OnceValue(func() string {
+	prefix := fmt.Sprintf("fathom-model-%d-", os.Getpid())
+	left, _ := filepath.Glob(filepath.Join(os.TempDir(), prefix+"*"))
+	for _, dir := range left {
+		_ = os.RemoveAll(dir) // it may be another user's, and only takes room
+	}
+	return prefix
+})
+
 // InScratch calls do with the name of a directory that does not exist yet, and is deleted afterwards.
 func InScratch(do func(dir string) error) error {
-	dir, err := os.MkdirTemp("", "fathom-model-")
+	dir, err := os.MkdirTemp("", scratchPrefix())
 	if err != nil {
 		return err
 	}
