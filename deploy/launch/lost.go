@@ -99,7 +99,7 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 		return nil, err
 	}
 	silent := map[string][]string{}
-	var stranded []string // claims
+	var stranded, pending []string // claims, pods
 	majority := ""
 	for _, set := range s.Components {
 		lost := 0
@@ -108,6 +108,7 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 			case p.silent():
 				silent[p.Spec.NodeName] = append(silent[p.Spec.NodeName], p.Metadata.Name)
 			case p.tied(volumes) != nil:
+				pending = append(pending, p.Metadata.Name)
 				all = append(all, Warning{Text: fmt.Sprintf("pod %s cannot be scheduled where its volume is", p.Metadata.Name)})
 			default:
 				continue
@@ -138,6 +139,9 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 	if len(stranded) > 0 {
 		remedy.Commands = []string{c.deleteClaims(stranded...)}
 	}
+	if len(pending) > 0 {
+		remedy.Commands = append(remedy.Commands, c.deletePods(pending...))
+	}
 	if len(dead) > 0 {
 		remedy.Commands = append(remedy.Commands, "kubectl delete node "+strings.Join(dead, " "))
 	}
@@ -147,6 +151,10 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 // deleteClaims does not wait, because a claim stays until its pod is gone.
 func (c *Cluster) deleteClaims(names ...string) string {
 	return fmt.Sprintf("kubectl delete pvc -n %s --wait=false %s", c.namespace, strings.Join(names, " "))
+}
+
+func (c *Cluster) deletePods(names ...string) string {
+	return fmt.Sprintf("kubectl delete pod -n %s %s", c.namespace, strings.Join(names, " "))
 }
 
 // replacesLostNodes reports whether the coordinators' Role lets them delete volume claims.
@@ -191,7 +199,7 @@ func (c *Cluster) crowding(set Component, domain string, there []string) Warning
 	return Warning{
 		Text: fmt.Sprintf("%s has %d of the %d pods of %s (%s), so losing it would stop the job. When there is room elsewhere and all pods are ready, move one pod at a time",
 			domain, len(there), set.Want, set.Label(), strings.Join(there, ", ")),
-		Commands: []string{c.deleteClaims(manifest.Claim(last)), fmt.Sprintf("kubectl delete pod -n %s %s", c.namespace, last)},
+		Commands: []string{c.deleteClaims(manifest.Claim(last)), c.deletePods(last)},
 	}
 }
 

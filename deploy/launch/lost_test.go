@@ -130,7 +130,8 @@ func TestTenderClearsAwayOnlyWhatCanBeSpared(t *testing.T) {
 		"evicted pods go, and their volumes may follow them": {lose: func(s *launchtest.Server) { silence(s, "n2", true, "ps-1", "worker-0") }, after: time.Minute, standby: true,
 			want: []string{"delete pods/quickstart-ps-1", "patch pods/quickstart-worker-0", "delete pods/quickstart-worker-0"}},
 		"volumes that cannot follow go": {lose: func(s *launchtest.Server) { tie(s, "etcd-1", gone); tie(s, "ps-1", gone) }, after: 2 * time.Minute,
-			want: []string{"delete persistentvolumeclaims/data-quickstart-etcd-1", "delete persistentvolumeclaims/data-quickstart-ps-1"}},
+			want: []string{"delete persistentvolumeclaims/data-quickstart-etcd-1", "delete pods/quickstart-etcd-1",
+				"delete persistentvolumeclaims/data-quickstart-ps-1", "delete pods/quickstart-ps-1"}},
 		"not at once":             {lose: func(s *launchtest.Server) { tie(s, "ps-1", gone) }, after: time.Second},
 		"not by a standby":        {lose: func(s *launchtest.Server) { tie(s, "ps-1", gone) }, after: time.Hour, standby: true},
 		"not of a drained node":   {lose: func(s *launchtest.Server) { tie(s, "ps-1", "1 node(s) were unschedulable, "+gone) }, after: 10 * time.Minute},
@@ -171,7 +172,8 @@ func TestRecoveryEndsTheOldEtcdBeforeNewCoordinatorsStart(t *testing.T) {
 	}
 	calls := s.Calls()[before:]
 	wantOrder(t, calls, "patch persistentvolumeclaims/data-quickstart-etcd-0", "delete persistentvolumeclaims/data-quickstart-etcd-0",
-		"delete persistentvolumeclaims/data-quickstart-ps-2", "delete pods/quickstart-etcd-0", "delete pods/quickstart-ps-2", "delete pods/quickstart-coordinator-0")
+		"delete persistentvolumeclaims/data-quickstart-ps-2", "delete pods/quickstart-etcd-0", "delete pods/quickstart-ps-2", "delete pods/quickstart-coordinator-0",
+		"patch statefulsets/quickstart-etcd")
 
 	s.Deny("delete pods")
 	before = len(s.Calls())

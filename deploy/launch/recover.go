@@ -21,6 +21,10 @@ import (
 // are gone. Otherwise new and old members of etcd would meet.
 const holdFinalizer = "fathom.dev/recover"
 
+// recovering are the permissions that a recovery takes.
+var recovering = []permission{{verb: "delete", resource: "pods"}, {verb: "patch", resource: "pods", sub: "status"},
+	{verb: "list", resource: claims.Resource}, {verb: "patch", resource: claims.Resource}, {verb: "delete", resource: claims.Resource}}
+
 // ShardsLed reports whether every shard that the servers hold has a leader.
 func ShardsLed(ctx context.Context, c client.API) (bool, error) {
 	groups, err := c.Groups(ctx, "")
@@ -34,9 +38,7 @@ func ShardsLed(ctx context.Context, c client.API) (bool, error) {
 // coordinators then find an empty cluster, and continue from the newest checkpoint. It can be
 // repeated after an interruption at any point.
 func (c *Cluster) Recover(ctx context.Context, job string, timeout time.Duration, report func(string)) error {
-	needed := []permission{{verb: "delete", resource: "pods"}, {verb: "patch", resource: "pods", sub: "status"},
-		{verb: "list", resource: claims.Resource}, {verb: "patch", resource: claims.Resource}, {verb: "delete", resource: claims.Resource}}
-	if missing, err := c.lacks(ctx, needed); err != nil {
+	if missing, err := c.lacks(ctx, recovering); err != nil {
 		return err
 	} else if len(missing) > 0 {
 		return fmt.Errorf("%w: in namespace %s you lack the permission to: %s; nothing was deleted", ErrRefused, c.namespace, listed(missing))
@@ -78,7 +80,29 @@ func (c *Cluster) startOver(ctx context.Context, job string, volumes []claim, ti
 			return err
 		}
 	}
-	return nil
+	return c.wake(ctx, job, volumes, timeout)
+}
+
+// wake has the StatefulSets make their pods as soon as the old claims are gone. They do not watch claims,
+// and have failed so often by now that their next attempt may be many minutes away.
+func (c *Cluster) wake(ctx context.Context, job string, old []claim, timeout time.Duration) error {
+	err := c.wait(ctx, job, timeout, func(State) (bool, error) {
+		left, err := list[claim](ctx, c, claims, job)
+		return !slices.ContainsFunc(left, func(v claim) bool {
+			return slices.ContainsFunc(old, func(o claim) bool { return o.Metadata.UID == v.Metadata.UID })
+		}), err
+	})
+	if err != nil {
+		return err
+	}
+	sets, err := list[set](ctx, c, statefulSets, job)
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{"fathom.dev/recovered":%q}}}`, time.Now().UTC().Format(time.RFC3339))
+	for _, s := range sets {
+		if _, err := c.at(statefulSets).Patch(ctx, s.Metadata.Name, types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
+			return c.explain("change statefulset/"+s.Metadata.Name, err)
+		}
+	}
+	return err
 }
 
 // hold adds the finalizer to a claim or removes it, by the key of a strategic merge patch.

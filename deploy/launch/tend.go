@@ -79,10 +79,7 @@ func (t Tender) once(ctx context.Context, c *Cluster, zones map[string]string, n
 		// Kubernetes has evicted the pod, and waits for a kubelet that will never confirm it.
 		// Coordinators that do not lead help, because this may be what restores etcd.
 		if deadline := p.Metadata.DeletionTimestamp; p.silent() && deadline != nil && now.Sub(deadline.Time) > overdueAfter {
-			err := c.abandon(ctx, p)
-			if faults = append(faults, err); err == nil {
-				t.acted("delete pod", p.Metadata.Name, "node "+p.Spec.NodeName+" does not respond")
-			}
+			faults = append(faults, t.abandon(ctx, c, p, "node "+p.Spec.NodeName+" does not respond"))
 		}
 	}
 	for _, p := range all {
@@ -99,7 +96,7 @@ func (t Tender) once(ctx context.Context, c *Cluster, zones map[string]string, n
 }
 
 // untie deletes the claim that keeps a pod from being scheduled, if the other replicas can do
-// without its data. The StatefulSet then makes a new one.
+// without its data. The pod goes, too, because that is what wakes its StatefulSet to make new ones.
 func (t Tender) untie(ctx context.Context, c *Cluster, p pod, all []pod) error {
 	volumes, err := list[claim](ctx, c, claims, t.Job)
 	if err != nil {
@@ -121,7 +118,15 @@ func (t Tender) untie(ctx context.Context, c *Cluster, p pod, all []pod) error {
 		return c.explain("delete the volume claim of "+p.Metadata.Name, err)
 	}
 	t.acted("delete volume claim", tied.Metadata.Name, "pod "+p.Metadata.Name+" cannot be scheduled where its volume is")
-	return nil
+	return t.abandon(ctx, c, p, "it needs a new volume claim")
+}
+
+func (t Tender) abandon(ctx context.Context, c *Cluster, p pod, why string) error {
+	err := c.abandon(ctx, p)
+	if err == nil {
+		t.acted("delete pod", p.Metadata.Name, why)
+	}
+	return err
 }
 
 func (t Tender) acted(action, target, why string) {
