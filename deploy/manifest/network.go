@@ -308,6 +308,9 @@ func (r render) monitor() Object {
 		"selector": Object{"matchLabels": Object{"app.kubernetes.io/name": "fathom", "app.kubernetes.io/instance": r.job.Metadata.Name}},
 		"podMetricsEndpoints": []any{Object{
 			"port": "metrics", "scheme": "https",
+			// The alerts keep the clusters of one namespace apart by this label.
+			"relabelings": []any{Object{"action": "replace", "targetLabel": "fathom_cluster",
+				"sourceLabels": []any{"__meta_kubernetes_pod_label_app_kubernetes_io_instance"}}},
 			"tlsConfig": Object{
 				"ca":        Object{"secret": ref(identity.CAFile)},
 				"cert":      Object{"secret": ref(identity.CertFile)},

@@ -1005,6 +1005,11 @@ metadata:
 spec:
   podMetricsEndpoints:
   - port: metrics
+    relabelings:
+    - action: replace
+      sourceLabels:
+      - __meta_kubernetes_pod_label_app_kubernetes_io_instance
+      targetLabel: fathom_cluster
     scheme: https
     tlsConfig:
       ca:
