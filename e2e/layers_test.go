@@ -181,10 +181,11 @@ var layers = map[string][]string{
 		"deploy/certs", "deploy/jobs", "deploy/launch", "deploy/launch/launchtest", "deploy/local", "deploy/manifest", "deploy/scale",
 		"proto", "proto/identity", "proto/text", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker", "worker/dataset"},
 	// process is what all tests of real processes share.
-	"e2e/browser": {"e2e/process", "proto"},
-	"e2e/process": {"cmd/cli", "proto", "proto/identity"},
-	"e2e":         {"proto", "proto/identity", "e2e/process"},
-	"e2e/pods":    {"proto", "proto/identity", "e2e/process"},
+	"e2e/browser":    {"e2e/process", "proto"},
+	"e2e/process":    {"cmd/cli", "proto", "proto/identity"},
+	"e2e":            {"proto", "proto/identity", "e2e/process"},
+	"e2e/kubernetes": {"e2e/process", "ps/bucket"},
+	"e2e/pods":       {"proto", "proto/identity", "e2e/process"},
 	// stores has the tests against emulators of the object stores.
 	"e2e/internal/stores": {"e2e/process"},
 	"e2e/search":          {}, // has nothing any more
@@ -221,7 +222,7 @@ var owners = map[string][]string{
 	"google.golang.org/protobuf":             {"cmd/internal/bench", "proto", "ps", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/serve", "cmd/internal/tensorboard", "cmd/internal/train", "compute/graph", "compute/graph/graphtest"},
 	"github.com/google/go-containerregistry": {"deploy/image"},
 	"sigs.k8s.io/yaml":                       {"deploy/manifest", "deploy/launch"},
-	"k8s.io/apimachinery":                    {"deploy/scale", "deploy/launch", "deploy/launch/launchtest"},
+	"k8s.io/apimachinery":                    {"deploy/scale", "deploy/manifest", "deploy/launch", "deploy/launch/launchtest"},
 	"k8s.io/client-go":                       {"deploy/scale", "deploy/launch"},
 	"k8s.io/klog/v2":                         {"deploy/launch"}, // only to silence it
 	"k8s.io/streaming":                       {"deploy/launch/launchtest"},

@@ -444,15 +444,13 @@ func event(pod, reason, message string) launchtest.Object {
 		"involvedObject": map[string]any{"kind": "Pod", "name": pod}}
 }
 
-// The documentation lists the rights that it takes, and that the coordinator gets.
+// The example lists the rights that it takes, and that the coordinator gets.
 func TestDocumentedRightsSuffice(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "kubernetes.md"))
+	file, err := os.ReadFile(filepath.Join("..", "examples", "rights.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## Rights\n")
-	_, text, _ := strings.Cut(section, "```yaml\n")
-	text, _, _ = strings.Cut(text, "```")
+	text, _, _ := strings.Cut(string(file), "\n---\n")
 	role := manifest.Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role"}
 	if err := yaml.Unmarshal([]byte(text), &role); err != nil {
 		t.Fatal(err)
@@ -461,8 +459,16 @@ func TestDocumentedRightsSuffice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, c := connect(t)
-	objects := rendered(t, manifest.Options{})
+	s, c := connect(t)
+	s.AddKind("apps/v1", "Deployment", "deployments")
+	s.AddKind("autoscaling/v2", "HorizontalPodAutoscaler", "horizontalpodautoscalers")
+	s.AddKind("monitoring.coreos.com/v1", "PodMonitor", "podmonitors")
+	s.AddKind("cert-manager.io/v1", "Certificate", "certificates")
+	objects, err := manifest.RenderServing(manifest.Serving{Name: name, Image: v1, Model: "s3://models", Least: 1, Most: 1, CPU: 1, Memory: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	objects = append(objects, rendered(t, manifest.Options{ReplaceLostNodes: true, Monitor: true, Issuer: "ca", PageHost: "watch.example.net"})...)
 	wants, err := c.needed(t.Context(), objects, true, true)
 	if err != nil {
 		t.Fatal(err)
@@ -476,7 +482,7 @@ func TestDocumentedRightsSuffice(t *testing.T) {
 			wants = append(wants, given...)
 		}
 	}
-	for _, p := range wants {
+	for _, p := range append(wants, recovering...) {
 		if p.name = ""; !slices.Contains(has, p) {
 			t.Errorf("lacks %s", p)
 		}
