@@ -49,6 +49,8 @@ type checkpoints struct {
 	// search that an automatic checkpoint was begun for.
 	written    *attempt
 	generation int
+	// pruning counts the commits that are still deleting old checkpoints.
+	pruning int
 }
 
 // attempt is one checkpoint under way. It is in memory only: with its leader dies
@@ -136,6 +138,9 @@ func (c *checkpoints) soon(now time.Time, tries int) uint64 {
 // begin begins the checkpoint that is due.
 func (c *checkpoints) begin(now time.Time) {
 	r := c.run
+	if w := c.written; w != nil && c.pruning > 0 && r.position.lastStep <= w.step {
+		return // it would be of the same step, and the pruning would take its files for leftovers
+	}
 	set := r.job.Spec.Checkpoint
 	requests := c.requests
 	c.requests = nil

@@ -47,6 +47,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 				install := w.apply
 				w.apply = func() {
 					install()
+					c.pruning++
 					for _, c := range r.position.status.GetCheckpoints() {
 						if strings.Contains(c.GetLocation(), m.Job+"-"+m.Run) { // of this generation
 							kept = append(kept, c.GetStep())
@@ -68,6 +69,9 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 		if err := withBucket(ctx, base, func(b checkpoint.Bucket) error { return checkpoint.Prune(ctx, b, run, kept) }); err != nil {
 			l.log.Warn("old checkpoints are not deleted", "job", r.name, "error", err)
 		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		c.pruning--
 	})
 }
 
@@ -97,6 +101,9 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 	w.apply = func() {
 		install()
 		c.attempt, c.failure, c.written = nil, "", a
+		if c.wanted == a.step { // it was asked for again while it was written
+			c.wanted = 0
+		}
 		a.finish(checkpointResult{info: info})
 		l.metrics.checkpoints.WithLabelValues("done").Inc()
 		l.metrics.checkpointSeconds.Observe(info.GetSeconds())

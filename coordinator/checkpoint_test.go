@@ -432,3 +432,30 @@ func TestAJobThatNeedsACheckpointSaysWhatKeepsItFromIt(t *testing.T) {
 		}
 	})
 }
+
+// TestTheCheckpointOfAValidationIsWrittenOnce: the pruning after a first one would delete the files of a second.
+func TestTheCheckpointOfAValidationIsWrittenOnce(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		c.coordinator("c0")
+		servers := c.servers("c0")
+		c.worker("worker-0", simWorker{digest: "d", stepMs: 500}, "c0")
+		ctl := c.control("c0")
+		await(t, ctl, submit(t, ctl, spec(t, "best", into(t.TempDir(), func(j *job.Job) { j.Spec.Train.RestoreBest = true }))), inPhase(proto.Phase_PHASE_DONE))
+		attempts := map[uint64]string{}
+		for _, s := range servers {
+			for _, o := range s.given() {
+				for _, g := range o.GetGroups() {
+					if order := g.GetCheckpoint(); order != nil {
+						if id := attempts[order.GetStep()]; id != "" && id != order.GetId() {
+							t.Fatalf("step %d is written by the attempts %s and %s", order.GetStep(), id, order.GetId())
+						}
+						attempts[order.GetStep()] = order.GetId()
+					}
+				}
+			}
+		}
+		if len(attempts) == 0 {
+			t.Error("no checkpoint was ordered")
+		}
+	})
+}
