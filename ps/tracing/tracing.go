@@ -8,7 +8,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"os"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -30,10 +29,15 @@ type Tracer struct {
 	every    uint64
 }
 
-// New returns a tracer of one in so many steps. It sends them by OTLP to the collector that
+// New returns a tracer of one in so many steps. It sends them by OTLP over gRPC to the collector that
 // OpenTelemetry's variables in the environment name. role and node name this process.
 func New(ctx context.Context, role, node string, every uint64) (*Tracer, error) {
-	exporter, err := newExporter(ctx)
+	return NewOver(ctx, "grpc", role, node, every)
+}
+
+// NewOver is New for one of OTLP's protocols: grpc or http/protobuf.
+func NewOver(ctx context.Context, protocol, role, node string, every uint64) (*Tracer, error) {
+	exporter, err := newExporter(ctx, protocol)
 	if err != nil {
 		return nil, fmt.Errorf("traces: %w", err)
 	}
@@ -42,19 +46,14 @@ func New(ctx context.Context, role, node string, every uint64) (*Tracer, error) 
 	return &Tracer{provider: p, tracer: p.Tracer("fathom"), every: every}, nil
 }
 
-// newExporter speaks the protocol that OpenTelemetry's variables name; without them, gRPC.
-func newExporter(ctx context.Context) (sdk.SpanExporter, error) {
-	variable := "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"
-	if os.Getenv(variable) == "" {
-		variable = "OTEL_EXPORTER_OTLP_PROTOCOL"
-	}
-	switch protocol := os.Getenv(variable); protocol {
-	case "", "grpc":
+func newExporter(ctx context.Context, protocol string) (sdk.SpanExporter, error) {
+	switch protocol {
+	case "grpc":
 		return otlptracegrpc.New(ctx)
 	case "http/protobuf":
 		return otlptracehttp.New(ctx)
 	default:
-		return nil, fmt.Errorf("%s=%q is not supported: use grpc or http/protobuf", variable, protocol)
+		return nil, fmt.Errorf("the OTLP protocol %q is not supported: use grpc or http/protobuf", protocol)
 	}
 }
 

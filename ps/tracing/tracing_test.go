@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -56,7 +55,7 @@ func (s *spans) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // What a worker and a server tell of a step becomes one trace.
 func TestTheProcessesShareTheTraceOfAStep(t *testing.T) {
-	for _, protocol := range []string{"", "http/protobuf"} {
+	for _, protocol := range []string{"grpc", "http/protobuf"} {
 		t.Run(protocol, func(t *testing.T) { shareTheTrace(t, protocol) })
 	}
 }
@@ -67,7 +66,7 @@ func shareTheTrace(t *testing.T, protocol string) {
 		t.Fatal(err)
 	}
 	got := &spans{names: map[string]string{}, of: map[string]string{}}
-	if protocol == "" {
+	if protocol == "grpc" {
 		server := grpc.NewServer()
 		collector.RegisterTraceServiceServer(server, got)
 		go func() { _ = server.Serve(l) }()
@@ -77,12 +76,11 @@ func shareTheTrace(t *testing.T, protocol string) {
 		go func() { _ = server.Serve(l) }()
 		defer server.Close()
 	}
-	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", protocol)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+l.Addr().String())
 	start := time.Now()
 	var all []*Tracer
 	for _, role := range []string{"worker", "ps"} {
-		tracer, err := New(t.Context(), role, role+"-0", 10)
+		tracer, err := NewOver(t.Context(), protocol, role, role+"-0", 10)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,14 +103,6 @@ func shareTheTrace(t *testing.T, protocol string) {
 	want := map[string]string{"step step=20": "", "pull lane=1": "step step=20", "commit shard=1": "step step=20", "late shard=1": ""}
 	if diff := cmp.Diff(want, parents); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
-	}
-}
-
-func TestAnUnknownProtocolIsRefused(t *testing.T) {
-	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")
-	t.Setenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/json")
-	if _, err := New(t.Context(), "ps", "ps-0", 1); err == nil || !strings.Contains(err.Error(), `TRACES_PROTOCOL="http/json" is not supported`) {
-		t.Errorf("error %v", err)
 	}
 }
 

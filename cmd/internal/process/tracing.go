@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -30,5 +31,6 @@ func (o *Options) tracer(ctx context.Context) (*tracing.Tracer, error) {
 		}
 		every = n
 	}
-	return tracing.New(ctx, string(o.Role), o.Name, every)
+	protocol := cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"), os.Getenv("OTEL_EXPORTER_OTLP_PROTOCOL"), "grpc")
+	return tracing.NewOver(ctx, protocol, string(o.Role), o.Name, every)
 }

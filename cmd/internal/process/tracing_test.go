@@ -1,6 +1,9 @@
 package process
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestTracesNeedACollectorAndANumber(t *testing.T) {
 	o := &Options{Role: "ps", Name: "ps-0"}
@@ -14,5 +17,14 @@ func TestTracesNeedACollectorAndANumber(t *testing.T) {
 		if _, err := o.tracer(t.Context()); err == nil {
 			t.Errorf("every %s steps is no number", every)
 		}
+	}
+}
+
+func TestAnUnknownTracingProtocolIsRefused(t *testing.T) {
+	t.Setenv(endpointEnv, "http://127.0.0.1:4317")
+	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")
+	t.Setenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/json")
+	if _, err := new(Options).tracer(t.Context()); err == nil || !strings.Contains(err.Error(), `"http/json" is not supported`) {
+		t.Errorf("error %v", err)
 	}
 }
