@@ -11,9 +11,10 @@ import (
 
 const (
 	// lookPause is between two looks for new files, and at least lookShare times as long as a look
-	// takes: a folder may have many.
-	lookPause = time.Second
-	lookShare = 20
+	// takes: a folder may have many. A look may also be slow because a request hung, hence lookPauseMax.
+	lookPauseMax = time.Minute
+	lookPause    = time.Second
+	lookShare    = 20
 	// arrivalsTimeout bounds a look, publishTimeout the export of a model.
 	arrivalsTimeout = 5 * time.Minute
 	publishTimeout  = 2 * time.Hour
@@ -114,7 +115,7 @@ func (l *leader) lookForFiles(ctx context.Context, f *follower) error {
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	f.looked = now.Add(max(lookPause, lookShare*now.Sub(begin)))
+	f.looked = now.Add(max(lookPause, min(lookShare*now.Sub(begin), lookPauseMax)))
 	f.seen, f.fresh = f.settling.Still(found, now), true
 	changed := f.chain.Changed(f.seen)
 	for _, file := range changed {
