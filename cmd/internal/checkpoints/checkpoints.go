@@ -110,11 +110,15 @@ func Newest(ctx context.Context, location string) (m *checkpoint.Manifest, at st
 	return m, at, err
 }
 
-// Exist reports whether the job may have been under way before. A store that cannot be asked may have checkpoints.
-func Exist(ctx context.Context, j *job.Job) bool {
+// Exist reports whether the job has been under way before. A store that cannot be asked is an error, because
+// it may have checkpoints.
+func Exist(ctx context.Context, j *job.Job) (bool, error) {
 	if j.Spec.Checkpoint.Dir == "" {
-		return false
+		return false, nil
 	}
 	_, _, err := Newest(ctx, j.Spec.Checkpoint.Dir)
-	return err == nil || errors.As(err, new(*bucket.Error))
+	if errors.As(err, new(*bucket.Error)) {
+		return false, fmt.Errorf("look for checkpoints of job %s: %w", j.Metadata.Name, err)
+	}
+	return err == nil, nil
 }

@@ -40,7 +40,10 @@ func (b Beginning) begin(ctx context.Context, c client.API, j *job.Job) (string,
 			return s.GetJob(), nil
 		case err == nil:
 			return b.again(ctx, c, j, s)
-		case checkpoints.Exist(ctx, j):
+		}
+		if exist, err := checkpoints.Exist(ctx, j); err != nil {
+			return "", err
+		} else if exist {
 			return "", fault.Input(fmt.Errorf("etcd no longer has job %s: its data were lost. Go on from the newest checkpoint in %s: add --from-checkpoint",
 				j.Metadata.Name, j.Spec.Checkpoint.Dir))
 		}
