@@ -77,3 +77,10 @@ groups:
         annotations:
           summary: More than one in a hundred requests for model {{ $labels.model }} gets no scores.
           action: Add replicas or processors.
+      - alert: FathomServingCannotUpdate
+        expr: fathom_serve_model_stale == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A server cannot read or load the newest version of model {{ $labels.model }}, and answers with an older one.
+          action: Its log and GET /v1/models say why.

@@ -156,3 +156,18 @@ tests:
         alertname: FathomServingRefuses
         exp_alerts:
           - {exp_labels: {severity: critical, namespace: feed, model: m}, exp_annotations: *refused}
+
+  - name: one server loses its bucket for a moment, another for good
+    interval: 1m
+    input_series:
+      - {series: 'fathom_serve_model_stale{instance="a",model="m"}', values: '0 1 1 0x20'}
+      - {series: 'fathom_serve_model_stale{instance="b",model="m"}', values: '0 1x22'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: FathomServingCannotUpdate, exp_alerts: []}
+      - eval_time: 15m
+        alertname: FathomServingCannotUpdate
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b, model: m}
+            exp_annotations:
+              summary: A server cannot read or load the newest version of model m, and answers with an older one.
+              action: Its log and GET /v1/models say why.
