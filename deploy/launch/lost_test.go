@@ -182,6 +182,18 @@ func TestRecoveryEndsTheOldEtcdBeforeNewCoordinatorsStart(t *testing.T) {
 	}
 }
 
+func TestAPurgeTakesThePodsOfALostNode(t *testing.T) {
+	s, c := connect(t)
+	launched(t, c, rendered(t, manifest.Options{}), false)
+	silence(s, "n2", false, "ps-1")
+	for purge, want := range map[bool][]string{false: nil, true: {"quickstart-ps-1"}} {
+		d, err := c.PlanDelete(t.Context(), name, purge)
+		if err != nil || !slices.EqualFunc(d.lost, want, func(p pod, name string) bool { return p.Metadata.Name == name }) {
+			t.Errorf("purge %v: %v, %v", purge, d, err)
+		}
+	}
+}
+
 func wantOrder(t *testing.T, calls []string, want ...string) {
 	t.Helper()
 	rest := calls

@@ -211,6 +211,8 @@ type Deletion struct {
 	// Objects and Volumes are named as kubectl does.
 	Objects, Volumes []string
 	all              []Change
+	// lost are pods on silent nodes, which would keep the purged volumes and the job's name for ever.
+	lost []pod
 }
 
 // PlanDelete lists what there is of a job: what was made for it and, with purge,
@@ -246,6 +248,10 @@ func (c *Cluster) PlanDelete(ctx context.Context, job string, purge bool) (*Dele
 		if d.Volumes, err = add(claims, "PersistentVolumeClaim", ofJob(job)); err != nil {
 			return nil, err
 		}
+		if d.lost, err = list[pod](ctx, c, pods, job); err != nil {
+			return nil, err
+		}
+		d.lost = slices.DeleteFunc(d.lost, func(p pod) bool { return !p.silent() })
 	}
 	return d, nil
 }
@@ -257,6 +263,14 @@ func (c *Cluster) Delete(ctx context.Context, d *Deletion, report func(object st
 			return c.explain("delete "+ch.Object, err)
 		}
 		report(ch.Object)
+	}
+	for _, p := range d.lost {
+		// Without the right, they go with their node.
+		if err := c.abandon(ctx, p); err == nil {
+			report("pod/" + p.Metadata.Name)
+		} else if !apierrors.IsForbidden(err) {
+			return err
+		}
 	}
 	return nil
 }
