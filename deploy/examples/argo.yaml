@@ -13,6 +13,12 @@ spec:
   entrypoint: train
   serviceAccountName: fathom
   securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
+  # Argo's own containers must meet the Pod Security standard restricted, too.
+  podSpecPatch: |
+    initContainers:
+    - {name: init, securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}
+    containers:
+    - {name: wait, securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}
   volumes:
   - {name: job, configMap: {name: clicks}}
   - {name: tmp, emptyDir: {}}
@@ -32,6 +38,7 @@ spec:
       - --env-secret=store
       - --rows=1000000
       - --publish=s3://models/clicks
+      - --replace-lost-nodes
       - --rm
       resources: {requests: {cpu: 50m, memory: 128Mi}, limits: {memory: 512Mi}}
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}

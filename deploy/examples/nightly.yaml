@@ -25,14 +25,19 @@ spec:
           containers:
           - name: launch
             image: registry.example/fathom:v1
+            env:
+            - {name: NIGHT, valueFrom: {fieldRef: {fieldPath: "metadata.labels['batch.kubernetes.io/job-name']"}}}
             args:
             - launch
             - /job/job.yaml
+            # Every night has its own name, so that a cluster that an earlier one left is not taken for its own.
+            - --set=metadata.name=$(NIGHT)
             - --image=registry.example/fathom:v1
             - --env-secret=store
             - --rows=1000000
             - --publish=s3://models/clicks
             - --keep-models=30
+            - --replace-lost-nodes
             - --rm
             resources: {requests: {cpu: 50m, memory: 128Mi}, limits: {memory: 512Mi}}
             securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}

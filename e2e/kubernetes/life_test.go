@@ -27,12 +27,21 @@ spec:
   train: {batch_size: 512, epochs: 1}
 `
 
-// impatient has Kubernetes give up a silent node after seconds instead of five minutes.
+// impatient has Kubernetes give up a silent node after seconds instead of five minutes. It also puts
+// the workers beside members of etcd, so that one node has both to lose.
 const impatient = `kind: Pod
 spec:
   terminationGracePeriodSeconds: 15
   tolerations:
   - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 15}
+---
+kind: Pod
+roles: [worker]
+spec:
+  affinity:
+    podAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+      - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app.kubernetes.io/component: etcd}}}
 `
 
 const (
@@ -71,18 +80,18 @@ func TestAJobLosesANodeAndIsServed(t *testing.T) {
 	need(t, "FATHOM_TEST_LOSE_NODE")
 	s := withJob(t)
 	s.write("impatient.yaml", impatient)
-	want := s.run(`fathom run job.yaml --set spec.train.epochs=30 --workdir local`, hash)
+	want := s.run(`fathom run job.yaml --set spec.train.epochs=60 --workdir local`, hash)
 
-	launch := `fathom launch job.yaml --set spec.train.epochs=30 --image $IMAGE $SITE --rows 1000 --patch impatient.yaml --replace-lost-nodes --publish "$MODELS"`
+	launch := `fathom launch job.yaml --set spec.train.epochs=60 --image $IMAGE $SITE --rows 1000 --patch impatient.yaml --replace-lost-nodes --publish "$MODELS"`
 	if out := s.quiet(launch + " --wait ready"); strings.Contains(out, "warning: node") {
 		t.Fatalf("the pods are not spread over three nodes:\n%s", out)
 	}
 	node := s.quiet(`nodes() { kubectl get pods -l app.kubernetes.io/component=$1 -o jsonpath='{range .items[*]}{.spec.nodeName}{"\n"}{end}'; }
-		{ nodes etcd; nodes ps; nodes coordinator; nodes worker; } | sort | uniq -c | sort -rn | awk 'NR == 1 {printf $2}'`)
+		{ nodes etcd; nodes ps; nodes coordinator; } | grep -Fxf <(nodes worker) | sort | uniq -c | sort -rn | awk 'NR == 1 {printf $2}'`)
 	s.await(`kubectl fathom status`, `clicks +training +epoch`)
 	s.run(`KUBECONFIG=$ADMIN; $FATHOM_TEST_LOSE_NODE ` + node)
 	s.await(`kubectl fathom status`, `node `+node+` does not respond; it has the pods`, `by themselves`)
-	s.await(`kubectl fathom status`, `etcd +3/3`, `coordinator +2/2`, `ps +3/3`)
+	s.await(`kubectl fathom status`, `etcd +3/3`, `coordinator +2/2`, `ps +3/3`, `worker.*done`)
 	s.run(launch, `model +`+want, `published .*/models/000001`)
 	if left := s.quiet(`kubectl get pods -o name --field-selector spec.nodeName=` + node + `,status.phase=Running`); left != "" {
 		t.Errorf("on the lost node: %s", left)

@@ -7,8 +7,9 @@ package kubernetes
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,8 +17,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"gocloud.dev/blob"
 
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/ps/bucket"
@@ -63,7 +62,8 @@ func newSite(t *testing.T) *site {
 			out, _ := s.try(`KUBECONFIG=$ADMIN; kubectl get pods,pvc -o wide -n $NS; kubectl logs -n $NS --prefix --tail 25 -l app.kubernetes.io/component=coordinator`)
 			t.Log(out)
 		}
-		s.quiet(`KUBECONFIG=$ADMIN kubectl delete namespace $NS --wait=false`)
+		// Pods that outlive their Job can keep a namespace from going.
+		s.quiet(`KUBECONFIG=$ADMIN; kubectl delete jobs --all -n $NS --cascade=foreground --timeout 2m; kubectl delete namespace $NS --wait=false`)
 	})
 	s.quiet(`export KUBECONFIG=$ADMIN
 		kubectl label namespace $NS pod-security.kubernetes.io/enforce=restricted
@@ -106,29 +106,33 @@ func (s *site) write(name, text string) {
 	s.check(os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600))
 }
 
-// inBucket calls do with an object of the test's folder.
-func (s *site) inBucket(path string, do func(b *blob.Bucket, key string) error) error {
+// object returns the store of the test's folder, and the key of a path in it.
+func (s *site) object(path string) (*bucket.Store, string) {
+	s.t.Helper()
 	at, err := bucket.Parse(s.url(path))
 	s.check(err)
-	b, err := bucket.Open(s.t.Context(), at)
+	store, err := bucket.Connect(s.t.Context(), at, slog.Default())
 	s.check(err)
-	return errors.Join(do(b, at.Path), b.Close())
+	return store, at.Path
 }
 
 func (s *site) put(path, text string) {
 	s.t.Helper()
-	s.check(s.inBucket(path, func(b *blob.Bucket, key string) error { return b.WriteAll(s.t.Context(), key, []byte(text), nil) }))
+	store, key := s.object(path)
+	s.check(store.Write(s.t.Context(), key, 0, func(w io.Writer) error { _, err := io.WriteString(w, text); return err }))
 }
 
 // get returns the text of an object, or else why there is none.
 func (s *site) get(path string) string {
-	var text []byte
-	if err := s.inBucket(path, func(b *blob.Bucket, key string) (err error) {
-		text, err = b.ReadAll(s.t.Context(), key)
-		return err
-	}); err != nil {
+	s.t.Helper()
+	store, key := s.object(path)
+	r, err := store.Read(s.t.Context(), key)
+	if err != nil {
 		return err.Error()
 	}
+	defer r.Close()
+	text, err := io.ReadAll(r)
+	s.check(err)
 	return string(text)
 }
 
