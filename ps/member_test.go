@@ -71,6 +71,9 @@ func TestLostReplicaBeginsAnewAsLearner(t *testing.T) {
 	tell(false, next, plan...)
 	eventually(t, "it has caught up", func() bool { return nodes[gone].group(0).Version == 3 })
 	push(t, nodes, 0, 4, 0)
+	if err := nodes[gone].server.Ready(); err == nil {
+		t.Error("it is ready before it votes, so another server might be taken away")
+	}
 	voter := &proto.Member{Node: successor.Node, Address: successor.Address, Replica: 1}
 	tell(false, next, append(members[:3:3], voter)...)
 	eventually(t, "it is a voter in place of the old one", func() bool {
@@ -78,6 +81,7 @@ func TestLostReplicaBeginsAnewAsLearner(t *testing.T) {
 		return len(g.Voters) == 3 && len(g.Learners) == 0
 	})
 	push(t, nodes, 0, 4, 1)
+	eventually(t, "it is ready", func() bool { return nodes[gone].server.Ready() == nil })
 	eventually(t, "all are at the same state", func() bool {
 		a, b := nodes[gone].group(0), nodes[(gone+1)%3].group(0)
 		return a.Version == 4 && b.Version == 4 && string(a.Hash) == string(b.Hash)

@@ -39,7 +39,7 @@ func (s *Server) report() *proto.NodeReport {
 }
 
 // Ready tells why the server should not be counted on yet: a replica that is
-// out of service, or that knows no leader. It does not look at who leads.
+// out of service, knows no leader, or is still being copied. It does not look at who leads.
 func (s *Server) Ready() error {
 	s.mu.RLock()
 	obeyed := s.obeyed
@@ -55,6 +55,11 @@ func (s *Server) Ready() error {
 		}
 		if node, _ := g.Leader(); node == "" {
 			return fmt.Errorf("shard %d: no leader is known", o.GetShard())
+		}
+		if slices.ContainsFunc(o.GetMembers(), func(m *proto.Member) bool {
+			return m.GetNode() == s.cfg.Node && m.GetRole() == proto.Role_ROLE_LEARNER
+		}) {
+			return fmt.Errorf("shard %d: its replica is catching up, and does not vote yet", o.GetShard())
 		}
 	}
 	return nil
