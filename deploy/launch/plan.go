@@ -52,8 +52,8 @@ type Change struct {
 	resource schema.GroupVersionResource
 	apply    *unstructured.Unstructured
 	kept     kept
-	// interrupted: these workers were stopped for an upgrade that did not end.
-	interrupted bool
+	// upgrades: the pods get another image, or were stopped for an upgrade that did not end.
+	upgrades bool
 }
 
 // Plan is what a launch would do, as the cluster itself said.
@@ -133,7 +133,7 @@ func (c *Cluster) planOne(ctx context.Context, job string, o manifest.Object, fo
 		if live.GetDeletionTimestamp() != nil {
 			return ch.replaced("the one before is being deleted"), nil
 		}
-		ch.interrupted = r == jobs && otherOwner(live, "suspend") == upgradeManager
+		ch.upgrades = imageOf(live.Object) != imageOf(wanted.Object) || otherOwner(live, "suspend") == upgradeManager
 		ch.kept, ch.Note = keepScaled(live, wanted, force)
 	}
 	after, err := c.applyOne(ctx, &ch, force, true)

@@ -33,9 +33,7 @@ type Upgrade struct {
 
 // Upgrades reports whether the plan gives pods another image, or continues an upgrade.
 func (p *Plan) Upgrades() bool {
-	return slices.ContainsFunc(p.Changes, func(ch Change) bool {
-		return ch.interrupted || ch.before != nil && ch.Action != Pruned && imageOf(ch.before) != imageOf(ch.apply.Object)
-	})
+	return slices.ContainsFunc(p.Changes, func(ch Change) bool { return ch.upgrades })
 }
 
 // imageOf is fathom's image in a set of pods; empty for other objects.

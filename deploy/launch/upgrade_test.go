@@ -118,3 +118,18 @@ func TestUpgradeLeavesSuspendedWorkersSuspended(t *testing.T) {
 	}
 	wantWorkers(t, c, false)
 }
+
+func TestAClusterThatIsBeingDeletedIsNotUpgraded(t *testing.T) {
+	s, c := connect(t)
+	launched(t, c, rendered(t, manifest.Options{}), false)
+	for _, resource := range []string{"statefulsets", "jobs"} {
+		for _, name := range s.Names(resource) {
+			going := s.Get(resource, name)
+			going["metadata"].(object)["deletionTimestamp"] = lossAt
+			s.Put(resource, going, "kubectl")
+		}
+	}
+	if p, err := c.Plan(t.Context(), name, rendered(t, manifest.Options{Image: v2}), false); err != nil || p.Upgrades() {
+		t.Errorf("there is nothing left to upgrade: %v", err)
+	}
+}
