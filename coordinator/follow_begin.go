@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -72,7 +73,7 @@ func (l *leader) beginFollowing(ctx context.Context, r *proto.FollowJob) error {
 
 // newFollower checks what is to be followed.
 func newFollower(r *proto.FollowJob) (*follower, error) {
-	f := &follower{record: followRecord{File: r.GetFile(), Text: string(r.GetText()), Sets: r.GetSets(), Models: r.GetModels(), Keep: int(r.GetKeep())}}
+	f := &follower{record: followRecord{File: r.GetFile(), Text: string(r.GetText()), Sets: slices.Clone(r.GetSets()), Models: r.GetModels(), Keep: int(r.GetKeep())}}
 	if f.record.Keep == 0 {
 		f.record.Keep = keepDefault
 	}
