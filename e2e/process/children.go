@@ -97,10 +97,10 @@ func stat(pid int) []string {
 	return strings.Fields(rest)
 }
 
-// stands reports whether the process stands still, or has ended.
-func (c Child) stands() bool {
+// obeyed reports whether the process has ended or, after SIGSTOP, stands still.
+func (c Child) obeyed(s syscall.Signal) bool {
 	f := stat(c.PID)
-	return len(f) == 0 || f[0] == "T" || f[0] == "Z"
+	return len(f) == 0 || f[0] == "Z" || f[0] == "T" && s == syscall.SIGSTOP
 }
 
 // used is the processor time of the process so far, to 10 ms.
@@ -184,7 +184,8 @@ func (r *Run) shardStatus(ctx context.Context, server Child) *proto.ShardStatusR
 func (r *Run) Credentials() string { return filepath.Join(r.Workdir, "credentials", "admin") }
 
 // Signal sends a signal to processes; one that is gone is no error, its
-// supervisor is about to start it again. After SIGSTOP they stand still.
+// supervisor is about to start it again. After SIGSTOP they stand still, and after SIGKILL
+// they have ended, so that the next look does not take them for their successors.
 func (r *Run) Signal(s syscall.Signal, victims ...Child) {
 	r.T.Helper()
 	Signal(r.T, s, victims...)
@@ -198,13 +199,13 @@ func Signal(t *testing.T, s syscall.Signal, victims ...Child) {
 			t.Error(err)
 		}
 	}
-	if s != syscall.SIGSTOP {
+	if s != syscall.SIGSTOP && s != syscall.SIGKILL {
 		return
 	}
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for _, v := range victims {
-		for !v.stands() && v.process.Signal(syscall.Signal(0)) == nil { // until it gets a processor
+		for !v.obeyed(s) && v.process.Signal(syscall.Signal(0)) == nil { // until it gets a processor
 			<-tick.C
 		}
 	}
