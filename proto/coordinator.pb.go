@@ -3968,6 +3968,7 @@ type DataReport struct {
 	Parts         []*Part                `protobuf:"bytes,5,rep,name=parts,proto3" json:"parts,omitempty"` // of a job in the order of time
 	Vectors       []*FieldVectors        `protobuf:"bytes,6,rep,name=vectors,proto3" json:"vectors,omitempty"`
 	Fields        []*FieldStatus         `protobuf:"bytes,7,rep,name=fields,proto3" json:"fields,omitempty"` // without what is measured in training
+	Fits          []*FieldFit            `protobuf:"bytes,8,rep,name=fits,proto3" json:"fits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4051,6 +4052,82 @@ func (x *DataReport) GetFields() []*FieldStatus {
 	return nil
 }
 
+func (x *DataReport) GetFits() []*FieldFit {
+	if x != nil {
+		return x.Fits
+	}
+	return nil
+}
+
+// FieldFit is what the training split gives a field's transform: edges, or a mean and a deviation.
+type FieldFit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Field         string                 `protobuf:"bytes,1,opt,name=field,proto3" json:"field,omitempty"`
+	Edges         []float32              `protobuf:"fixed32,2,rep,packed,name=edges,proto3" json:"edges,omitempty"`
+	Mean          float32                `protobuf:"fixed32,3,opt,name=mean,proto3" json:"mean,omitempty"`
+	Deviation     float32                `protobuf:"fixed32,4,opt,name=deviation,proto3" json:"deviation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FieldFit) Reset() {
+	*x = FieldFit{}
+	mi := &file_proto_coordinator_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FieldFit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FieldFit) ProtoMessage() {}
+
+func (x *FieldFit) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_coordinator_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FieldFit.ProtoReflect.Descriptor instead.
+func (*FieldFit) Descriptor() ([]byte, []int) {
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *FieldFit) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
+}
+
+func (x *FieldFit) GetEdges() []float32 {
+	if x != nil {
+		return x.Edges
+	}
+	return nil
+}
+
+func (x *FieldFit) GetMean() float32 {
+	if x != nil {
+		return x.Mean
+	}
+	return 0
+}
+
+func (x *FieldFit) GetDeviation() float32 {
+	if x != nil {
+		return x.Deviation
+	}
+	return 0
+}
+
 // FieldVectors are the vectors that a field of the job begins with.
 type FieldVectors struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4063,7 +4140,7 @@ type FieldVectors struct {
 
 func (x *FieldVectors) Reset() {
 	*x = FieldVectors{}
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4075,7 +4152,7 @@ func (x *FieldVectors) String() string {
 func (*FieldVectors) ProtoMessage() {}
 
 func (x *FieldVectors) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4088,7 +4165,7 @@ func (x *FieldVectors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldVectors.ProtoReflect.Descriptor instead.
 func (*FieldVectors) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FieldVectors) GetField() string {
@@ -4124,7 +4201,7 @@ type LaneReport struct {
 
 func (x *LaneReport) Reset() {
 	*x = LaneReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4136,7 +4213,7 @@ func (x *LaneReport) String() string {
 func (*LaneReport) ProtoMessage() {}
 
 func (x *LaneReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4149,7 +4226,7 @@ func (x *LaneReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneReport.ProtoReflect.Descriptor instead.
 func (*LaneReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *LaneReport) GetLane() uint32 {
@@ -4190,7 +4267,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4202,7 +4279,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4215,7 +4292,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Failure) GetMessage() string {
@@ -4250,7 +4327,7 @@ type NodeOrder struct {
 
 func (x *NodeOrder) Reset() {
 	*x = NodeOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4262,7 +4339,7 @@ func (x *NodeOrder) String() string {
 func (*NodeOrder) ProtoMessage() {}
 
 func (x *NodeOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4275,7 +4352,7 @@ func (x *NodeOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeOrder.ProtoReflect.Descriptor instead.
 func (*NodeOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *NodeOrder) GetRevision() uint64 {
@@ -4332,7 +4409,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4344,7 +4421,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4357,7 +4434,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Member) GetNode() string {
@@ -4414,7 +4491,7 @@ type GroupOrder struct {
 
 func (x *GroupOrder) Reset() {
 	*x = GroupOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4426,7 +4503,7 @@ func (x *GroupOrder) String() string {
 func (*GroupOrder) ProtoMessage() {}
 
 func (x *GroupOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4439,7 +4516,7 @@ func (x *GroupOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupOrder.ProtoReflect.Descriptor instead.
 func (*GroupOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *GroupOrder) GetJob() string {
@@ -4554,7 +4631,7 @@ type RestoreSource struct {
 
 func (x *RestoreSource) Reset() {
 	*x = RestoreSource{}
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4566,7 +4643,7 @@ func (x *RestoreSource) String() string {
 func (*RestoreSource) ProtoMessage() {}
 
 func (x *RestoreSource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4579,7 +4656,7 @@ func (x *RestoreSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreSource.ProtoReflect.Descriptor instead.
 func (*RestoreSource) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RestoreSource) GetLocation() string {
@@ -4644,7 +4721,7 @@ type CheckpointOrder struct {
 
 func (x *CheckpointOrder) Reset() {
 	*x = CheckpointOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4656,7 +4733,7 @@ func (x *CheckpointOrder) String() string {
 func (*CheckpointOrder) ProtoMessage() {}
 
 func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4669,7 +4746,7 @@ func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointOrder.ProtoReflect.Descriptor instead.
 func (*CheckpointOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CheckpointOrder) GetId() string {
@@ -4742,7 +4819,7 @@ type Schema struct {
 
 func (x *Schema) Reset() {
 	*x = Schema{}
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4754,7 +4831,7 @@ func (x *Schema) String() string {
 func (*Schema) ProtoMessage() {}
 
 func (x *Schema) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4767,7 +4844,7 @@ func (x *Schema) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schema.ProtoReflect.Descriptor instead.
 func (*Schema) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Schema) GetRun() uint64 {
@@ -4917,7 +4994,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4929,7 +5006,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4942,7 +5019,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Freeze) GetLayers() uint32 {
@@ -4980,7 +5057,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4992,7 +5069,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5005,7 +5082,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Table) GetId() uint32 {
@@ -5068,7 +5145,7 @@ type Carry struct {
 
 func (x *Carry) Reset() {
 	*x = Carry{}
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5080,7 +5157,7 @@ func (x *Carry) String() string {
 func (*Carry) ProtoMessage() {}
 
 func (x *Carry) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5093,7 +5170,7 @@ func (x *Carry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carry.ProtoReflect.Descriptor instead.
 func (*Carry) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Carry) GetColumn() string {
@@ -5193,7 +5270,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5205,7 +5282,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5218,7 +5295,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Column) GetName() string {
@@ -5260,7 +5337,7 @@ type Init struct {
 
 func (x *Init) Reset() {
 	*x = Init{}
-	mi := &file_proto_coordinator_proto_msgTypes[58]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5272,7 +5349,7 @@ func (x *Init) String() string {
 func (*Init) ProtoMessage() {}
 
 func (x *Init) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[58]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5285,7 +5362,7 @@ func (x *Init) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Init.ProtoReflect.Descriptor instead.
 func (*Init) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Init) GetKind() string {
@@ -5319,7 +5396,7 @@ type DenseTensor struct {
 
 func (x *DenseTensor) Reset() {
 	*x = DenseTensor{}
-	mi := &file_proto_coordinator_proto_msgTypes[59]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5331,7 +5408,7 @@ func (x *DenseTensor) String() string {
 func (*DenseTensor) ProtoMessage() {}
 
 func (x *DenseTensor) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[59]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5344,7 +5421,7 @@ func (x *DenseTensor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenseTensor.ProtoReflect.Descriptor instead.
 func (*DenseTensor) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *DenseTensor) GetId() uint32 {
@@ -5417,7 +5494,7 @@ type ShardRoute struct {
 
 func (x *ShardRoute) Reset() {
 	*x = ShardRoute{}
-	mi := &file_proto_coordinator_proto_msgTypes[60]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5429,7 +5506,7 @@ func (x *ShardRoute) String() string {
 func (*ShardRoute) ProtoMessage() {}
 
 func (x *ShardRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[60]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5442,7 +5519,7 @@ func (x *ShardRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardRoute.ProtoReflect.Descriptor instead.
 func (*ShardRoute) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ShardRoute) GetShard() uint32 {
@@ -5522,7 +5599,7 @@ type WorkerOrder struct {
 
 func (x *WorkerOrder) Reset() {
 	*x = WorkerOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[61]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5534,7 +5611,7 @@ func (x *WorkerOrder) String() string {
 func (*WorkerOrder) ProtoMessage() {}
 
 func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[61]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5547,7 +5624,7 @@ func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerOrder.ProtoReflect.Descriptor instead.
 func (*WorkerOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WorkerOrder) GetJob() string {
@@ -5715,7 +5792,7 @@ type EndedJob struct {
 
 func (x *EndedJob) Reset() {
 	*x = EndedJob{}
-	mi := &file_proto_coordinator_proto_msgTypes[62]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5727,7 +5804,7 @@ func (x *EndedJob) String() string {
 func (*EndedJob) ProtoMessage() {}
 
 func (x *EndedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[62]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5740,7 +5817,7 @@ func (x *EndedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedJob.ProtoReflect.Descriptor instead.
 func (*EndedJob) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *EndedJob) GetJob() string {
@@ -5785,7 +5862,7 @@ type EvaluationBlock struct {
 
 func (x *EvaluationBlock) Reset() {
 	*x = EvaluationBlock{}
-	mi := &file_proto_coordinator_proto_msgTypes[63]
+	mi := &file_proto_coordinator_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5797,7 +5874,7 @@ func (x *EvaluationBlock) String() string {
 func (*EvaluationBlock) ProtoMessage() {}
 
 func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[63]
+	mi := &file_proto_coordinator_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5810,7 +5887,7 @@ func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationBlock.ProtoReflect.Descriptor instead.
 func (*EvaluationBlock) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *EvaluationBlock) GetJob() string {
@@ -5898,7 +5975,7 @@ type EvaluationAck struct {
 
 func (x *EvaluationAck) Reset() {
 	*x = EvaluationAck{}
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5910,7 +5987,7 @@ func (x *EvaluationAck) String() string {
 func (*EvaluationAck) ProtoMessage() {}
 
 func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5923,7 +6000,7 @@ func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationAck.ProtoReflect.Descriptor instead.
 func (*EvaluationAck) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{64}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{65}
 }
 
 var File_proto_coordinator_proto protoreflect.FileDescriptor
@@ -6279,7 +6356,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\rFieldMeasures\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\x04R\x04step\x12\x14\n" +
 	"\x05norms\x18\x02 \x03(\x02R\x05norms\x12\x1c\n" +
-	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\xaa\x02\n" +
+	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\xd3\x02\n" +
 	"\n" +
 	"DataReport\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12,\n" +
@@ -6289,7 +6366,13 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\anotices\x18\x04 \x03(\v2\x11.fathom.v1.NoticeR\anotices\x12%\n" +
 	"\x05parts\x18\x05 \x03(\v2\x0f.fathom.v1.PartR\x05parts\x121\n" +
 	"\avectors\x18\x06 \x03(\v2\x17.fathom.v1.FieldVectorsR\avectors\x12.\n" +
-	"\x06fields\x18\a \x03(\v2\x16.fathom.v1.FieldStatusR\x06fields\"R\n" +
+	"\x06fields\x18\a \x03(\v2\x16.fathom.v1.FieldStatusR\x06fields\x12'\n" +
+	"\x04fits\x18\b \x03(\v2\x13.fathom.v1.FieldFitR\x04fits\"h\n" +
+	"\bFieldFit\x12\x14\n" +
+	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
+	"\x05edges\x18\x02 \x03(\x02R\x05edges\x12\x12\n" +
+	"\x04mean\x18\x03 \x01(\x02R\x04mean\x12\x1c\n" +
+	"\tdeviation\x18\x04 \x01(\x02R\tdeviation\"R\n" +
 	"\fFieldVectors\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\rR\x05width\x12\x16\n" +
@@ -6525,7 +6608,7 @@ func file_proto_coordinator_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
 var file_proto_coordinator_proto_goTypes = []any{
 	(Phase)(0),                // 0: fathom.v1.Phase
 	(Role)(0),                 // 1: fathom.v1.Role
@@ -6576,27 +6659,28 @@ var file_proto_coordinator_proto_goTypes = []any{
 	(*WorkerReport)(nil),      // 46: fathom.v1.WorkerReport
 	(*FieldMeasures)(nil),     // 47: fathom.v1.FieldMeasures
 	(*DataReport)(nil),        // 48: fathom.v1.DataReport
-	(*FieldVectors)(nil),      // 49: fathom.v1.FieldVectors
-	(*LaneReport)(nil),        // 50: fathom.v1.LaneReport
-	(*Failure)(nil),           // 51: fathom.v1.Failure
-	(*NodeOrder)(nil),         // 52: fathom.v1.NodeOrder
-	(*Member)(nil),            // 53: fathom.v1.Member
-	(*GroupOrder)(nil),        // 54: fathom.v1.GroupOrder
-	(*RestoreSource)(nil),     // 55: fathom.v1.RestoreSource
-	(*CheckpointOrder)(nil),   // 56: fathom.v1.CheckpointOrder
-	(*Schema)(nil),            // 57: fathom.v1.Schema
-	(*Freeze)(nil),            // 58: fathom.v1.Freeze
-	(*Table)(nil),             // 59: fathom.v1.Table
-	(*Carry)(nil),             // 60: fathom.v1.Carry
-	(*Column)(nil),            // 61: fathom.v1.Column
-	(*Init)(nil),              // 62: fathom.v1.Init
-	(*DenseTensor)(nil),       // 63: fathom.v1.DenseTensor
-	(*ShardRoute)(nil),        // 64: fathom.v1.ShardRoute
-	(*WorkerOrder)(nil),       // 65: fathom.v1.WorkerOrder
-	(*EndedJob)(nil),          // 66: fathom.v1.EndedJob
-	(*EvaluationBlock)(nil),   // 67: fathom.v1.EvaluationBlock
-	(*EvaluationAck)(nil),     // 68: fathom.v1.EvaluationAck
-	nil,                       // 69: fathom.v1.Score.ValuesEntry
+	(*FieldFit)(nil),          // 49: fathom.v1.FieldFit
+	(*FieldVectors)(nil),      // 50: fathom.v1.FieldVectors
+	(*LaneReport)(nil),        // 51: fathom.v1.LaneReport
+	(*Failure)(nil),           // 52: fathom.v1.Failure
+	(*NodeOrder)(nil),         // 53: fathom.v1.NodeOrder
+	(*Member)(nil),            // 54: fathom.v1.Member
+	(*GroupOrder)(nil),        // 55: fathom.v1.GroupOrder
+	(*RestoreSource)(nil),     // 56: fathom.v1.RestoreSource
+	(*CheckpointOrder)(nil),   // 57: fathom.v1.CheckpointOrder
+	(*Schema)(nil),            // 58: fathom.v1.Schema
+	(*Freeze)(nil),            // 59: fathom.v1.Freeze
+	(*Table)(nil),             // 60: fathom.v1.Table
+	(*Carry)(nil),             // 61: fathom.v1.Carry
+	(*Column)(nil),            // 62: fathom.v1.Column
+	(*Init)(nil),              // 63: fathom.v1.Init
+	(*DenseTensor)(nil),       // 64: fathom.v1.DenseTensor
+	(*ShardRoute)(nil),        // 65: fathom.v1.ShardRoute
+	(*WorkerOrder)(nil),       // 66: fathom.v1.WorkerOrder
+	(*EndedJob)(nil),          // 67: fathom.v1.EndedJob
+	(*EvaluationBlock)(nil),   // 68: fathom.v1.EvaluationBlock
+	(*EvaluationAck)(nil),     // 69: fathom.v1.EvaluationAck
+	nil,                       // 70: fathom.v1.Score.ValuesEntry
 }
 var file_proto_coordinator_proto_depIdxs = []int32{
 	26, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
@@ -6605,7 +6689,7 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	15, // 3: fathom.v1.Follower.links:type_name -> fathom.v1.FollowLink
 	14, // 4: fathom.v1.FollowLink.files:type_name -> fathom.v1.FollowedFile
 	3,  // 5: fathom.v1.Resharding.state:type_name -> fathom.v1.Resharding.State
-	64, // 6: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
+	65, // 6: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
 	21, // 7: fathom.v1.GroupsReply.replicas:type_name -> fathom.v1.ReplicaStatus
 	25, // 8: fathom.v1.NodesReply.nodes:type_name -> fathom.v1.NodeStatus
 	0,  // 9: fathom.v1.JobStatus.phase:type_name -> fathom.v1.Phase
@@ -6620,7 +6704,7 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	28, // 18: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
 	27, // 19: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
 	17, // 20: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
-	69, // 21: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	70, // 21: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
 	34, // 22: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
 	33, // 23: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
 	36, // 24: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
@@ -6633,69 +6717,70 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	45, // 31: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
 	44, // 32: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
 	48, // 33: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	50, // 34: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	51, // 35: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	51, // 34: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	52, // 35: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
 	47, // 36: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
 	31, // 37: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
 	38, // 38: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
 	31, // 39: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
 	29, // 40: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	49, // 41: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	50, // 41: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
 	28, // 42: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	54, // 43: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	65, // 44: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	40, // 45: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
-	1,  // 46: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	53, // 47: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	57, // 48: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	55, // 49: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	56, // 50: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	59, // 51: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
-	63, // 52: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
-	58, // 53: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
-	61, // 54: fathom.v1.Table.columns:type_name -> fathom.v1.Column
-	60, // 55: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
-	62, // 56: fathom.v1.Column.init:type_name -> fathom.v1.Init
-	62, // 57: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
-	53, // 58: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 59: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	64, // 60: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	66, // 61: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	34, // 62: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	0,  // 63: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	4,  // 64: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	6,  // 65: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	8,  // 66: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	8,  // 67: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	9,  // 68: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	22, // 69: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	23, // 70: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	18, // 71: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	8,  // 72: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	10, // 73: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	12, // 74: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	16, // 75: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	39, // 76: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	67, // 77: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	5,  // 78: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	7,  // 79: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	26, // 80: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	26, // 81: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	26, // 82: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	24, // 83: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	25, // 84: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	19, // 85: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	20, // 86: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	13, // 87: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	13, // 88: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	26, // 89: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	52, // 90: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	68, // 91: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	78, // [78:92] is the sub-list for method output_type
-	64, // [64:78] is the sub-list for method input_type
-	64, // [64:64] is the sub-list for extension type_name
-	64, // [64:64] is the sub-list for extension extendee
-	0,  // [0:64] is the sub-list for field type_name
+	49, // 43: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
+	55, // 44: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	66, // 45: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	40, // 46: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
+	1,  // 47: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	54, // 48: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	58, // 49: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	56, // 50: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	57, // 51: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	60, // 52: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
+	64, // 53: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
+	59, // 54: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
+	62, // 55: fathom.v1.Table.columns:type_name -> fathom.v1.Column
+	61, // 56: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
+	63, // 57: fathom.v1.Column.init:type_name -> fathom.v1.Init
+	63, // 58: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
+	54, // 59: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 60: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	65, // 61: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	67, // 62: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	34, // 63: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	0,  // 64: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	4,  // 65: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	6,  // 66: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	8,  // 67: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	8,  // 68: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	9,  // 69: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	22, // 70: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	23, // 71: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	18, // 72: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	8,  // 73: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	10, // 74: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	12, // 75: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	16, // 76: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	39, // 77: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	68, // 78: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	5,  // 79: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	7,  // 80: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	26, // 81: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	26, // 82: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	26, // 83: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	24, // 84: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	25, // 85: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	19, // 86: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	20, // 87: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	13, // 88: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	13, // 89: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	26, // 90: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	53, // 91: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	69, // 92: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	79, // [79:93] is the sub-list for method output_type
+	65, // [65:79] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }
@@ -6710,7 +6795,7 @@ func file_proto_coordinator_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_coordinator_proto_rawDesc), len(file_proto_coordinator_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   66,
+			NumMessages:   67,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

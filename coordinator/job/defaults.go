@@ -94,11 +94,16 @@ func (d Data) ResolvedFields() []Field {
 }
 
 func (f Field) withDefaults() Field {
-	setDefault(&f.Column, f.Name)
+	if !f.Crossed() {
+		setDefault(&f.Column, f.Name)
+	}
 	setDefault(&f.Type, "categorical")
 	switch f.Type {
 	case "numeric":
 		setDefault(&f.Transform, "none")
+		if f.Transform == TransformQuantile && len(f.Edges) == 0 {
+			setDefault(&f.Bins, DefaultBins)
+		}
 	case "categorical":
 		setDefault(&f.Pooling, "mean")
 		setDefault(&f.MaxValues, 64)

@@ -297,7 +297,7 @@ func fieldNodes(fields []Field) *yaml.Node {
 		for _, m := range members(v.Type())[1:] { // all but the name
 			without := f
 			reflect.ValueOf(&without).Elem().Field(m.index).SetZero()
-			if reflect.ValueOf(without.withDefaults()).Field(m.index).Equal(v.Field(m.index)) {
+			if reflect.DeepEqual(reflect.ValueOf(without.withDefaults()).Field(m.index).Interface(), v.Field(m.index).Interface()) {
 				s.Field(m.index).SetZero()
 			}
 		}

@@ -47,6 +47,13 @@ var effects = map[string]string{
 	"spec.data.fields[].column":      "it keeps its embeddings, which fit only if the new column has the same values",
 	"spec.data.fields[].type":        otherValues,
 	"spec.data.fields[].transform":   otherValues,
+	"spec.data.fields[].bins":        otherValues,
+	"spec.data.fields[].edges":       otherValues,
+	"spec.data.fields[].mean":        otherValues,
+	"spec.data.fields[].deviation":   otherValues,
+	"spec.data.fields[].part":        otherValues,
+	"spec.data.fields[].cross":       otherValues,
+	"spec.data.fields[].statistic":   otherValues,
 	"spec.data.fields[].separator":   otherValues,
 	"spec.data.fields[].pooling":     otherValues,
 	"spec.data.fields[].forms":       "times and decimals that are spelled differently than before may not find their embeddings",
@@ -163,7 +170,9 @@ func (c *changes) fieldList(old, now []Field) {
 		if fieldNamed(old, f.Name) >= 0 {
 			continue
 		}
-		if i := slices.IndexFunc(gone, func(was Field) bool { return was.Column == f.Column }); i >= 0 {
+		if i := slices.IndexFunc(gone, func(was Field) bool {
+			return was.Column == f.Column && was.Part == f.Part && slices.Equal(was.Cross, f.Cross)
+		}); i >= 0 {
 			c.add(fmt.Sprintf("field %s is renamed to %s", gone[i].Name, f.Name),
 				"embeddings are stored under the field's name, so all its values are new to the model; to keep them, keep the name and set column")
 			gone = slices.Delete(gone, i, i+1)

@@ -58,7 +58,7 @@ const (
 // rules has one entry for every field of the job, by pattern; a test compares
 // it with the types. Ranges of the model, the optimizers and the initial
 // distribution are checked by their own packages.
-var rules = merge(jobRules, dataRules, embeddingRules, trainRules, searchRules, gateRules,
+var rules = merge(jobRules, dataRules, transformRules, embeddingRules, trainRules, searchRules, gateRules,
 	optimizerRules("spec.train.optimizer"), optimizerRules("spec.train.dense_optimizer"))
 
 func merge(parts ...map[string]rule) map[string]rule {
@@ -174,11 +174,11 @@ var dataRules = map[string]rule{
 	"spec.data.shuffle_version":     means("The version of the [sample order](data.md#sample-order). With `1` every worker reads all data, and with `2` only its share. They differ only for more training records than `shuffle_window_rows`. A checkpoint continues with the version that it began with.").in(0, ShuffleByLane).byDefault("`2` for large data"),
 	"spec.data.cache_bytes":         means("The memory limit of each worker's cache of decoded records, in bytes.").in(1<<20, 1<<50),
 
-	"spec.data.fields[]":             means("A field is one input feature. It reads one column and looks up its values in an embedding table."),
+	"spec.data.fields[]":             means("A field is one input feature. It reads one column, or combines other fields, and looks up its values in an embedding table."),
 	"spec.data.fields[].name":        means("The name of the field. It is hashed together with each value to find the value's row, so equal values of different fields have different rows.").mustBeGiven(),
 	"spec.data.fields[].column":      means("The column to read, or a path such as `device.os` to a [field inside a struct](data.md#fields-inside-structs). For libffm it is the field number. For libsvm it is a feature index, a range of indices `lo-hi`, or `*` for all.").byDefault("the field's name"),
 	"spec.data.fields[].type":        means("Whether the column holds categories, such as ids, or numbers.").of("categorical", "numeric"),
-	"spec.data.fields[].transform":   means("How a numeric field is encoded.\n`none`: the field has one embedding, which is multiplied by the value x.\n`log`: the embedding is multiplied by sign(x) ln(1 + |x|).\n`bucket`: x becomes a category, floor(ln(x)^2) if x > 2 and floor(x) otherwise.").of("", "none", "log", "bucket").byDefault("`none` for numeric fields"),
+	"spec.data.fields[].transform":   means("How a numeric field is encoded.\n`none`: the field has one embedding, which is multiplied by the value x.\n`log`: the embedding is multiplied by sign(x) ln(1 + |x|).\n`bucket`: x becomes a category, floor(ln(x)^2) if x > 2 and floor(x) otherwise.\n`quantile`: the embedding is interpolated between those of the two nearest `edges`.\n`standard`: the embedding is multiplied by (x - `mean`) / `deviation`.").of("", "none", "log", "bucket", TransformQuantile, TransformStandard).byDefault("`none` for numeric fields"),
 	"spec.data.fields[].separator":   means("Makes a categorical field multi-valued by splitting its text at this string.").byDefault("one value per column"),
 	"spec.data.fields[].pooling":     means("How the embeddings of a multi-valued field are combined into one.").of("", "mean", "sum").byDefault("`mean` for categorical fields"),
 	"spec.data.fields[].max_values":  means("The maximum number of values of this field in one record. Longer lists are truncated.").in(0, 65535).byDefault("`64` for categorical fields"),

@@ -138,7 +138,7 @@ func (s Share) Range(n int64) (lo, hi int64) {
 	return n * int64(s.Number) / of, n * int64(s.Number+1) / of
 }
 
-// Field turns one column into keys of the embedding table.
+// Field turns one column, or a combination of other fields, into keys of the embedding table.
 type Field struct {
 	Name string `json:"name"`
 	// Column is the column read (default: the field's name).
@@ -147,8 +147,22 @@ type Field struct {
 	Type string `json:"type,omitempty"`
 	// Transform of a numeric field: none (default; the value scales the field's
 	// one row), log (the same with sign(x)*ln(1+|x|)), bucket (categorical
-	// floor(ln(x)^2) for x > 2, floor(x) otherwise, as for Criteo).
+	// floor(ln(x)^2) for x > 2, floor(x) otherwise, as for Criteo), TransformQuantile
+	// or TransformStandard.
 	Transform string `json:"transform,omitempty"`
+	// Bins is the most bins of a quantile field, or of each quantile field in a cross.
+	Bins int `json:"bins,omitempty"`
+	// Edges are the ascending edges of a quantile field's bins; empty until they are fitted.
+	Edges []float32 `json:"edges,omitempty"`
+	// Mean and Deviation are those of a standardized field; Deviation is 0 until they are fitted.
+	Mean      float32 `json:"mean,omitempty"`
+	Deviation float32 `json:"deviation,omitempty"`
+	// Part makes a category of one part of a timestamp: one of TimeParts.
+	Part string `json:"part,omitempty"`
+	// Cross names the fields whose combination is this field's value. Such a field reads no column.
+	Cross []string `json:"cross,omitempty"`
+	// Statistic replaces a value by a number about it: StatisticCount or StatisticTarget.
+	Statistic string `json:"statistic,omitempty"`
 	// Separator splits a categorical column into several values.
 	Separator string `json:"separator,omitempty"`
 	// Pooling of several values: mean (default) or sum.

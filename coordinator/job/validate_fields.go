@@ -30,12 +30,18 @@ func (c *checker) fields(d *Data) {
 		} else {
 			first[f.Name] = i
 		}
-		c.column(path, d, f)
+		if !f.Crossed() {
+			c.column(path, d, f)
+		}
 		c.kind(path, f)
+		c.transform(path, f)
 	}
 	for i, f := range d.Fields {
 		if f.Share != "" {
 			c.share(at("spec.data.fields", i)+".share", d, f, first)
+		}
+		if f.Crossed() {
+			c.cross(at("spec.data.fields", i), d, f)
 		}
 	}
 }
@@ -96,15 +102,7 @@ func (f Field) byValue() bool { return f.Type == "categorical" || f.Transform ==
 func (c *checker) share(path string, d *Data, f Field, first map[string]int) {
 	i, ok := first[f.Share]
 	if !ok {
-		names := make([]string, len(d.Fields))
-		for k, other := range d.Fields {
-			names[k] = other.Name
-		}
-		hint := ""
-		if near := text.Nearest(f.Share, names); near != "" && near != f.Name {
-			hint = "; did you mean " + near + "?"
-		}
-		c.fault(path, "there is no field %q%s", short(f.Share), hint)
+		c.noField(path, d, f, f.Share)
 		return
 	}
 	switch owner := d.Fields[i]; {
@@ -115,4 +113,17 @@ func (c *checker) share(path string, d *Data, f Field, first map[string]int) {
 	case !f.byValue() || !owner.byValue():
 		c.fault(path, "only fields with a row per value (categorical or bucket) can share rows")
 	}
+}
+
+// noField reports that f refers to a field that does not exist.
+func (c *checker) noField(path string, d *Data, f Field, name string) {
+	names := make([]string, len(d.Fields))
+	for k, other := range d.Fields {
+		names[k] = other.Name
+	}
+	hint := ""
+	if near := text.Nearest(name, names); near != "" && near != f.Name {
+		hint = "; did you mean " + near + "?"
+	}
+	c.fault(path, "there is no field %q%s", short(name), hint)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
@@ -132,14 +133,15 @@ func (v *Valley) WriteAverage(ctx context.Context, dir string) (*export.Manifest
 // fieldsOf are the fields of a job as far as records that were read for it depend on them.
 func fieldsOf(j *job.Job) (all []job.Field) {
 	for _, f := range j.Spec.Data.ResolvedFields() {
-		all = append(all, job.Field{Name: f.Name, Type: f.Type, Transform: f.Transform, Pooling: f.Pooling, Share: f.Share})
+		all = append(all, job.Field{Name: f.Name, Type: f.Type, Transform: f.Transform, Pooling: f.Pooling, Share: f.Share,
+			Bins: f.Bins, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation, Part: f.Part, Cross: f.Cross, Statistic: f.Statistic})
 	}
 	return all
 }
 
 // sameShape fails unless both models have the same fields, tables and tensors.
 func (m *Model) sameShape(o *Model) error {
-	if !slices.Equal(fieldsOf(m.Job), fieldsOf(o.Job)) {
+	if !reflect.DeepEqual(fieldsOf(m.Job), fieldsOf(o.Job)) {
 		return fmt.Errorf("%w: their fields differ, or the order of them; train both with one spec.data.fields", ErrOther)
 	}
 	if max(m.Job.Spec.Data.Rules, job.RulesFirst) != max(o.Job.Spec.Data.Rules, job.RulesFirst) {

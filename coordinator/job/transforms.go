@@ -1,0 +1,113 @@
+package job
+
+import (
+	"math"
+	"slices"
+)
+
+// The transforms of numeric fields that are fitted on the training split.
+const (
+	TransformQuantile = "quantile"
+	TransformStandard = "standard"
+)
+
+// The values of Field.Statistic.
+const (
+	StatisticCount  = "count"
+	StatisticTarget = "target"
+)
+
+const (
+	// DefaultBins is the number of bins of a quantile field that names none.
+	DefaultBins = 48
+	binsMax     = 1024
+	// crossMax is the most fields in a cross.
+	crossMax = 4
+)
+
+// TimeParts returns the values of Field.Part.
+func TimeParts() []string {
+	return []string{"year", "quarter", "month", "week", "day", "yearday", "weekday", "date", "hour", "minute", "second"}
+}
+
+// Crossed reports whether the field is computed from other fields, and so reads no column.
+func (f Field) Crossed() bool { return len(f.Cross) > 0 }
+
+var transformRules = map[string]rule{
+	"spec.data.fields[].bins": means("The maximum number of bins of a `quantile` field. In a field with `cross`, the bins of each `quantile` member are merged into at most this many.").
+		in(0, binsMax).byDefault("`48`; in a cross, the bins of the member"),
+	"spec.data.fields[].edges": means("The edges of the bins of a `quantile` field, in ascending order. Filled in by fathom, and kept when training continues. If you set them, `bins` has no effect.").
+		byDefault("quantiles of the training split"),
+	"spec.data.fields[].mean": means("What is subtracted from the values of a `standard` field. Filled in by fathom together with `deviation`.").
+		byDefault("the mean of the training split"),
+	"spec.data.fields[].deviation": means("What the values of a `standard` field are divided by. Filled in by fathom, and kept when training continues.").
+		byDefault("the standard deviation of the training split"),
+	"spec.data.fields[].part": means("Reads the column as a timestamp and uses one part of it as a category.").
+		of(append([]string{""}, TimeParts()...)...).byDefault("none: the whole value"),
+	"spec.data.fields[].cross": means("The names of 2 to 4 other fields. Each combination of their values is one value of this field, which reads no column. With `statistic`, one name is enough.").
+		byDefault("none"),
+	"spec.data.fields[].statistic": means("Replaces each value by a statistic of the training split.\n`count`: how often the value occurs.\n`target`: its smoothed rate of positives.").
+		of("", StatisticCount, StatisticTarget).byDefault("none"),
+}
+
+// transform checks the settings that belong to one transform.
+func (c *checker) transform(path string, f Field) {
+	quantile := f.Transform == TransformQuantile
+	if f.Bins != 0 && !quantile && !f.Crossed() {
+		c.fault(path+".bins", "only a cross and a field with transform: quantile have bins")
+	}
+	switch {
+	case len(f.Edges) > 0 && !quantile:
+		c.fault(path+".edges", "only a field with transform: quantile has edges")
+	case len(f.Edges) > binsMax+1:
+		c.fault(path+".edges", "%d edges, at most %d", len(f.Edges), binsMax+1)
+	default:
+		for i, e := range f.Edges {
+			if !finite32(e) || i > 0 && e <= f.Edges[i-1] {
+				c.fault(at(path+".edges", i), "%v: edges must be finite, and each larger than the one before as a 32-bit float", e)
+				break
+			}
+		}
+	}
+	switch {
+	case f.Mean == 0 && f.Deviation == 0:
+	case f.Transform != TransformStandard:
+		c.fault(path+".transform", "only a field with transform: standard has a mean and a deviation")
+	case !finite32(f.Mean):
+		c.fault(path+".mean", "%v is not a finite number", f.Mean)
+	case !finite32(f.Deviation) || f.Deviation <= 0:
+		c.fault(path+".deviation", "must be above 0; leave out both mean and deviation to have them fitted")
+	}
+	if f.Part != "" && (f.Type != "categorical" || f.Separator != "") {
+		c.fault(path+".part", "a part of a timestamp is one category: remove type and separator")
+	}
+	if f.Statistic != "" && f.Type != "categorical" {
+		c.fault(path+".statistic", "statistics are those of categories: remove type, or name a quantile field in cross")
+	}
+}
+
+func finite32(x float32) bool { return math.Abs(float64(x)) <= math.MaxFloat32 }
+
+// cross checks a field that combines others.
+func (c *checker) cross(path string, d *Data, f Field) {
+	if f.Column != "" || f.Type != "categorical" || f.Part != "" || f.Separator != "" || f.Forms != "" || f.Share != "" || f.Vectors != nil {
+		c.fault(path+".cross", "a cross is a category that reads no column: remove column, type, part, separator, forms, share and vectors")
+	}
+	if n := len(f.Cross); n > crossMax || n == 1 && f.Statistic == "" {
+		c.fault(path+".cross", "a cross has 2 to %d fields, not %d; one is enough only with a statistic", crossMax, n)
+		return
+	}
+	for i, name := range f.Cross {
+		path := at(path+".cross", i)
+		switch k := fieldNamed(d.Fields, name); {
+		case k < 0:
+			c.noField(path, d, f, name)
+		case slices.Index(f.Cross, name) < i:
+			c.fault(path, "field %s is in the cross already", name)
+		case d.Fields[k].Crossed() || d.Fields[k].Statistic != "":
+			c.fault(path, "field %s is a cross or a statistic itself: name the fields that it is made of", name)
+		case !d.Fields[k].byValue() && d.Fields[k].Transform != TransformQuantile:
+			c.fault(path, "field %s is a number without bins: give it transform: quantile", name)
+		}
+	}
+}
