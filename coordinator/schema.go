@@ -28,7 +28,7 @@ type layout struct {
 }
 
 func newLayout(j *job.Job) (*layout, error) {
-	tables, err := j.Tables()
+	tables, err := j.StoredTables()
 	if err != nil {
 		return nil, fmt.Errorf("tables of job %s: %w", j.Metadata.Name, err)
 	}
@@ -38,10 +38,12 @@ func newLayout(j *job.Job) (*layout, error) {
 	}
 	l := &layout{schemas: map[shard.ID]*proto.Schema{}, precisions: map[string]string{}}
 	for _, t := range tables {
-		w := table.Schema{ID: t.ID, Name: t.Name, MinCount: uint32(t.MinCount), ExpireSteps: uint64(t.ExpireSteps), Common: t.Common,
-			Boost: j.Spec.Train.NewRowBoost, Frequent: j.FrequentCount()}
+		w := table.Schema{ID: t.ID, Name: t.Name, MinCount: uint32(t.MinCount), ExpireSteps: uint64(t.ExpireSteps), Common: t.Common}
 		for _, c := range t.Columns {
 			w.Columns = append(w.Columns, table.Column(c))
+		}
+		if !w.Sums() {
+			w.Boost, w.Frequent = j.Spec.Train.NewRowBoost, j.FrequentCount()
 		}
 		l.tables, l.precisions[t.Name] = append(l.tables, w), t.Precision
 	}

@@ -95,9 +95,15 @@ func (s *widthSearch) carry(full *job.Job) error {
 	}
 	winner, _ := s.trials.Best() // stage has found it
 	set, dims := s.settings, s.trials.Space().Dims(winner.Candidate)
+	weights := set.RetrainFrom == job.FromSupernet
 	for i, t := range r.layout.tables {
+		if t.Sums() { // a winner that begins anew also counts anew
+			if weights {
+				r.layout.carry = append(r.layout.carry, fsm.Carry{Table: t.ID, From: uint16(len(from) + i - len(to)), Weights: true})
+			}
+			continue
+		}
 		of := slices.IndexFunc(from, func(o job.Table) bool { return o.Fields[0] == to[i].Fields[0] })
-		weights := set.RetrainFrom == job.FromSupernet
 		embeds := slices.ContainsFunc(t.Columns, func(c table.Column) bool { return c.Name == model.Embedding })
 		c := fsm.Carry{Table: t.ID, From: uint16(of), Weights: weights}
 		switch {

@@ -16,6 +16,8 @@ import (
 type FieldName struct {
 	Name, Share           string
 	MinCount, ExpireSteps int64
+	// Statistic is empty, Count or Target. Counter names the table that counts the values of such a field.
+	Statistic, Counter string
 }
 
 // builder makes a Plan.
@@ -48,6 +50,11 @@ func New(s Spec, columns []model.Column, fields []FieldName) (*Plan, error) {
 		if f.Share != "" {
 			b.plan.Fields[i] = b.plan.Fields[owner[f.Share]]
 		}
+		if f.Statistic != "" {
+			if err := b.statistic(i, f); err != nil {
+				return nil, err
+			}
+		}
 		for _, p := range b.plan.Fields[i] {
 			t := &b.plan.Tables[p.Table]
 			if !slices.Contains(t.Fields, i) {
@@ -55,7 +62,7 @@ func New(s Spec, columns []model.Column, fields []FieldName) (*Plan, error) {
 			}
 		}
 	}
-	if n := len(b.plan.Tables); n > TablesMax {
+	if n := len(b.plan.Tables) + len(b.plan.Counters); n > TablesMax {
 		return nil, fmt.Errorf("tables: %d tables, at most %d are possible", n, TablesMax)
 	}
 	for _, t := range b.plan.Tables {

@@ -15,6 +15,8 @@ type Plan struct {
 	Fields [][]Part
 	// Columns are the model's.
 	Columns []model.Column
+	// Counters are the tables that the fields with statistics compute them from.
+	Counters []Counter
 }
 
 // Table is one embedding table; its number in Plan.Tables is its id.
@@ -73,7 +75,7 @@ func (p *Plan) Tells(s Spec, field int) bool {
 	if n := len(parts); n > 0 && p.Tables[parts[n-1].Table].Head {
 		parts = parts[:n-1]
 	}
-	if len(parts) == 0 || parts[0].Key.Buckets > 0 {
+	if statistic, _ := p.StatisticOf(field); statistic != nil || len(parts) == 0 || parts[0].Key.Buckets > 0 {
 		return false
 	}
 	pruned := slices.ContainsFunc(s.Fields, func(f Field) bool { return f.OwnLinear })

@@ -19,6 +19,7 @@ const (
 	RowAdaGrad = "row_adagrad"
 	FTRL       = "ftrl"
 	EMA        = "ema"
+	Sum        = "sum"
 )
 
 // What is one layer of lamb or lars in a table.
@@ -45,7 +46,7 @@ const (
 // Config names an optimizer and its settings. The zero value of a setting
 // means its default (WithDefaults).
 type Config struct {
-	// Name is one of Names, or ema.
+	// Name is one of Names, ema or sum.
 	Name         string  `json:"name,omitempty"`
 	LearningRate float32 `json:"learning_rate,omitempty"`
 	// Beta1 and Beta2 are the decay rates of the two moments of lamb, adam, adamw

@@ -31,7 +31,7 @@ type definition struct {
 // settings.
 var definitions = []definition{
 	lambDefinition, adamDefinition, adamWDefinition, cowClipDefinition,
-	sgdDefinition, larsDefinition, adaGradDefinition, rowAdaGradDefinition, ftrlDefinition, emaDefinition,
+	sgdDefinition, larsDefinition, adaGradDefinition, rowAdaGradDefinition, ftrlDefinition, emaDefinition, sumDefinition,
 }
 
 // rateSettings are those of everything that has a learning rate.

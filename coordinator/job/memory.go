@@ -46,7 +46,7 @@ func (j *Job) MemoryPerServer(rows []int64) (Memory, error) {
 // MemoryOfServers is MemoryPerServer of some servers that have some of the shards
 // among them, such as a pool.
 func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error) {
-	tables, err := j.Tables()
+	tables, err := j.StoredTables()
 	if err != nil {
 		return Memory{}, err
 	}
@@ -119,7 +119,7 @@ const bucketsMax = 512
 // share a fixed number of rows. unknown stands for all tables together of which it
 // tells nothing. The job must be valid.
 func (j *Job) RowsMax(unknown int64) (rows []int64, known bool, err error) {
-	tables, err := j.Tables()
+	tables, err := j.StoredTables()
 	if err != nil {
 		return nil, false, err
 	}

@@ -45,7 +45,7 @@ func (j *Job) Needs(size Size, shards, servers int, everyFile bool) (Needs, erro
 	if err != nil {
 		return Needs{}, err
 	}
-	tables, err := j.Tables()
+	tables, err := j.StoredTables()
 	if err != nil {
 		return Needs{}, err
 	}

@@ -44,6 +44,7 @@ func (c *checker) fields(d *Data) {
 			c.cross(at("spec.data.fields", i), d, f)
 		}
 	}
+	c.statistics(d)
 }
 
 func unprintable(r rune) bool { return !unicode.IsPrint(r) }

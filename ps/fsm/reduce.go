@@ -134,6 +134,9 @@ func (m *model) sums() []exact.Sum {
 // gradientNorm sums the squares of the gradients that the open step applies.
 func (m *model) gradientNorm() (sum exact.Sum) {
 	for i, t := range m.tables {
+		if m.schema.Tables[i].Sums() {
+			continue
+		}
 		m.merged(i, func(int) {}, func(keys []shard.Key, _ []uint32, sums []float32) {
 			for j, k := range keys {
 				if !t.table.Drops(k) {

@@ -117,7 +117,7 @@ func (m *model) merged(ti int, start func(rows int), f func(keys []shard.Key, co
 		}
 		sums := m.merge.sums[:n*t.width]
 		t.table.ClearFrozen(m.merge.keys[:n], sums)
-		if clip < 1 {
+		if clip < 1 && !m.schema.Tables[ti].Sums() {
 			kernel.Scale(clip, sums)
 		}
 		f(m.merge.keys[:n], m.merge.counts[:n], sums)

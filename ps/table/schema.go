@@ -64,6 +64,9 @@ func (s Schema) Width() int {
 	return w
 }
 
+// Sums reports whether the rows are counters. What is pushed to them is added as it is, and is no gradient.
+func (s Schema) Sums() bool { return len(s.Columns) == 1 && s.Columns[0].Optimizer.Name == optim.Sum }
+
 // Validate reports all faults of the schema.
 func (s Schema) Validate() error {
 	var errs []error

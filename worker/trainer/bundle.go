@@ -31,8 +31,8 @@ func (b *bundle) request() []client.Rows {
 	for i := range b.tables {
 		b.keys = b.keys[:0]
 		for _, s := range b.slots {
-			s.tables[i].first = len(b.keys)
-			b.keys = append(b.keys, s.tables[i].unique.Keys...)
+			s.rows[i].first = len(b.keys)
+			b.keys = append(b.keys, s.rows[i].unique.Keys...)
 		}
 		all := &b.tables[i]
 		all.unique.Build(b.keys)
@@ -44,8 +44,8 @@ func (b *bundle) request() []client.Rows {
 
 // handTo gives a slot its rows, and reports whether it was the last.
 func (b *bundle) handTo(s *slot) (last bool) {
-	for i := 0; len(b.slots) > 1 && i < len(s.tables); i++ {
-		r, all := &s.tables[i], &b.tables[i]
+	for i := 0; len(b.slots) > 1 && i < len(s.rows); i++ {
+		r, all := &s.rows[i], &b.tables[i]
 		for u, at := range all.unique.Index[r.first:][:len(r.unique.Keys)] {
 			copy(r.values[u*r.width:(u+1)*r.width], all.values[int(at)*r.width:])
 		}
@@ -80,4 +80,9 @@ func (t *Trainer) readRows(s *slot) {
 	t.readCommon(s)
 	t.countOnce(s)
 	t.round(s)
+	t.weigh(s)
+	t.tally(s)
+	if s.held != nil {
+		t.weigh(s.held)
+	}
 }

@@ -110,6 +110,7 @@ func (t *Trainer) scan(ctx context.Context, split string, version uint64, ranges
 		}
 		t.readCommon(s)
 		t.round(s)
+		t.weigh(s)
 		dense = nil // once is enough
 		if err := f(s, lo); err != nil {
 			return err

@@ -33,7 +33,10 @@ type slot struct {
 
 	data   dataset.Batch
 	shared int // the first fields that all samples have in common, if a Scorer knows
-	tables []tableRows
+	// rows are those of all tables by id; tables are the first of them, the embedding tables.
+	rows, tables []tableRows
+	statistics   statistics
+
 	bundle *bundle // that pulls its rows
 	dense  *denseSet
 	// keys are those of the rows by table, in order of occurrence.
@@ -106,6 +109,9 @@ type pipeline struct {
 // runPipeline trains the steps from first to last. again tells that the shards went past a step
 // meanwhile and the caller should ask for the version again.
 func (t *Trainer) runPipeline(ctx context.Context, lanes []int, first, last uint64, progress Progress) (again bool, err error) {
+	if t.counted, err = t.carriesCounters(ctx); err != nil {
+		return false, err
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	p := &pipeline{Trainer: t, g: g, lanes: lanes, threads: min(gemm.Threads(), len(lanes)), progress: progress,
 		relays: t.relays(), adding: newAdder(lanes, t.cfg.Job.AddsLanes())}

@@ -41,12 +41,18 @@ func (s *slot) showAll() {
 	}
 }
 
+// makeRoom gives a new slot its tables.
+func (t *Trainer) makeRoom(s *slot) {
+	if n := len(t.plan.Tables); s.rows == nil {
+		s.rows, s.keys = make([]tableRows, n+len(t.plan.Counters)), make([][]shard.Key, n)
+		s.tables, s.statistics.counters = s.rows[:n], s.rows[n:]
+	}
+}
+
 // find sets the rows that a slot's samples read, without their values.
 func (t *Trainer) find(s *slot) {
-	if len(s.tables) != len(t.plan.Tables) {
-		s.tables = make([]tableRows, len(t.plan.Tables))
-		s.keys = make([][]shard.Key, len(t.plan.Tables))
-	}
+	t.makeRoom(s)
+	t.findCounters(s)
 	if t.plain {
 		s.keys[0] = append(s.data.Keys, t.plan.Tables[0].Common...)
 	} else {
@@ -76,8 +82,8 @@ func (s *slot) samples() embedding.Samples {
 // request is what the slot wants to read.
 func (s *slot) request() []client.Rows {
 	s.asked = s.asked[:0]
-	for i := range s.tables {
-		r := &s.tables[i]
+	for i := range s.rows {
+		r := &s.rows[i]
 		s.asked = append(s.asked, client.Rows{Table: uint16(i), Width: r.width, Keys: r.unique.Keys, Packing: r.packing, Values: r.values})
 	}
 	return s.asked
@@ -93,6 +99,7 @@ func (s *slot) gradients() []client.RowGradients {
 		r := &s.tables[i]
 		s.pushed = append(s.pushed, client.RowGradients{Table: uint16(i), Width: r.width, Keys: r.unique.Keys, Counts: r.unique.Counts, Values: r.grads})
 	}
+	s.pushed = s.statistics.pushed(s.pushed, len(s.tables))
 	return s.pushed
 }
 

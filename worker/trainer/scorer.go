@@ -26,11 +26,14 @@ func NewScorer(j *job.Job, w Weights, dense [][]float32, packed model.Weights) (
 		return nil, err
 	}
 	model.OnlyScores(t.net, dense, packed)
-	return &Scorer{t: t, s: slot{dense: &denseSet{values: dense}, tables: make([]tableRows, len(t.plan.Tables))}}, nil
+	s := &Scorer{t: t, s: slot{dense: &denseSet{values: dense}}}
+	t.makeRoom(&s.s)
+	return s, nil
 }
 
 // Score returns the probabilities of the samples, valid until the next call.
 func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, error) {
+	s.s.statistics.read = s.s.samples() // expand writes there, which must not be the memory of earlier records
 	s.s.data, s.s.shared = r.Batch, r.Shared
 	if len(s.t.ofInput) > 0 { // they change the values of single samples
 		s.s.shared = 0
@@ -42,6 +45,7 @@ func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, erro
 		}
 		s.t.readCommon(&s.s)
 		s.t.round(&s.s)
+		s.t.weigh(&s.s)
 		s.t.gather(&s.s, false)
 	}
 	scores := s.t.score(&s.s, s.t.negativeRate())
@@ -65,7 +69,7 @@ type Filler interface {
 func (s *Scorer) fill(r *dataset.Records) bool {
 	t, entries := s.t, r.N*r.Fields
 	w, ok := t.cfg.Weights.(Filler)
-	if !ok || !t.plain || t.super != nil || len(t.ofRows)+len(t.ofInput)+len(t.plan.Tables[0].Common) > 0 ||
+	if !ok || !t.plain || t.super != nil || len(t.ofRows)+len(t.ofInput)+len(t.plan.Counters)+len(t.plan.Tables[0].Common) > 0 ||
 		kernel.Singles(r.Offsets, r.Weights) != entries {
 		return false
 	}
@@ -78,9 +82,16 @@ func (s *Scorer) fill(r *dataset.Records) bool {
 // find is Trainer.find for few samples: sorting their keys would take longer than reading some
 // rows twice.
 func (s *Scorer) find(r *dataset.Records) {
-	lookups := r.Lookups
+	lookups, places := r.Lookups, r.Index
+	if len(s.t.plan.Counters) > 0 {
+		s.t.expand(&s.s)
+		lookups, places = nil, nil
+		for i, keys := range s.s.statistics.keys {
+			s.s.statistics.counters[i].oneByOne(keys, embedding.CounterWidth, nil, 0)
+		}
+	}
 	if len(lookups) == 0 {
-		lookups = r.Keys
+		lookups = s.s.data.Keys
 	}
 	if s.t.plain {
 		s.s.keys = append(s.s.keys[:0], append(lookups, s.t.plan.Tables[0].Common...))
@@ -89,20 +100,26 @@ func (s *Scorer) find(r *dataset.Records) {
 	}
 	for i := range s.s.tables {
 		of, to := &s.t.plan.Tables[i], &s.s.tables[i]
-		to.width, to.oov = of.Width, -1
+		to.oov = -1
 		if of.OOV {
 			to.oov = len(s.s.keys[i])
 			s.s.keys[i] = append(s.s.keys[i], embedding.OOVKey)
 		}
-		index := to.unique.Index[:0]
-		from := 0 // all behind are read one by one, in their order
-		if s.t.plain && len(r.Index) > 0 {
-			index, from = append(index, r.Index...), len(lookups)
+		if s.t.plain && len(places) > 0 {
+			to.oneByOne(s.s.keys[i], of.Width, places, len(lookups))
+		} else {
+			to.oneByOne(s.s.keys[i], of.Width, nil, 0)
 		}
-		for at := from; at < len(s.s.keys[i]); at++ {
-			index = append(index, int32(at))
-		}
-		to.unique.Keys, to.unique.Index, to.unique.Counts = s.s.keys[i], index, grow(to.unique.Counts, len(s.s.keys[i]))
-		to.values = grow(to.values, len(s.s.keys[i])*to.width)
 	}
+}
+
+// oneByOne sets the rows to those of keys, repeated or not. The first occurrences read the given places, and
+// those behind them the keys from one on, in their order.
+func (r *tableRows) oneByOne(keys []shard.Key, width int, places []int32, from int) {
+	index := append(r.unique.Index[:0], places...)
+	for at := from; at < len(keys); at++ {
+		index = append(index, int32(at))
+	}
+	r.unique.Keys, r.unique.Index, r.unique.Counts = keys, index, grow(r.unique.Counts, len(keys))
+	r.width, r.values = width, grow(r.values, len(keys)*width)
 }

@@ -31,6 +31,7 @@ func (t *Trainer) load(ctx context.Context, s *slot, step uint64, lane int) erro
 		return fmt.Errorf("read the samples of step %d lane %d: %w", step, lane, err)
 	}
 	t.find(s)
+	t.drawFolds(s)
 	if t.softGates != nil { // they learn on the validation split
 		return t.softGates.load(ctx, s)
 	}

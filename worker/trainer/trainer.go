@@ -65,6 +65,8 @@ type Trainer struct {
 	// row of one table per occurrence, as wide as the columns side by side.
 	plan  *embedding.Plan
 	plain bool
+	// counted says that the counters have all training records from the start.
+	counted bool
 	// packings are those of the tables; empty: rows come as float32.
 	packings []wire.Packing
 	// ofRows and ofInput are the stages in front of the gather and behind it.

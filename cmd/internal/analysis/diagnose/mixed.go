@@ -108,12 +108,13 @@ func (m *mixed) Shards() int { return 1 }
 
 // Read implements export.Source.
 func (m *mixed) Read(ctx context.Context, _ int, rows func(int, []shard.Key, []float32) error, dense func(uint16, []float32) error) error {
-	for t, of := range m.a.Plan.Tables {
+	for t, of := range m.a.Artifact.Manifest.Tables {
+		width := of.Schema.Width()
 		hand := func(keys []shard.Key) error {
 			if len(keys) == 0 {
 				return nil
 			}
-			w := client.Rows{Table: uint16(t), Width: of.Width, Keys: keys, Values: make([]float32, len(keys)*of.Width)}
+			w := client.Rows{Table: uint16(t), Width: width, Keys: keys, Values: make([]float32, len(keys)*width)}
 			if err := m.Pull(ctx, 0, []client.Rows{w}, nil); err != nil {
 				return err
 			}

@@ -189,7 +189,7 @@ func (x *mixed) at(ctx context.Context, share float32, records *probe.Records) (
 		blend(t, x.dense[i], share)
 		m.dense = append(m.dense, t)
 	}
-	rows := probe.NewRows(m, len(x.a.Plan.Tables))
+	rows := probe.NewRows(m, len(x.a.Artifact.Manifest.Tables))
 	if err := m.observe(ctx, rows, records); err != nil {
 		return nil, nil, err
 	}

@@ -33,15 +33,26 @@ func Open(a *export.Artifact, j *job.Job) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Model{Artifact: a, Job: j, Plan: plan, Rows: NewRows(a, len(plan.Tables))}
+	m := &Model{Artifact: a, Job: j, Plan: plan, Rows: NewRows(a, len(a.Manifest.Tables))}
 	for i := range a.Manifest.Tensors {
 		m.Dense = append(m.Dense, a.Dense(i))
 	}
 	return m, nil
 }
 
+// Seen returns samples with the keys and weights that the model looks up: statistics take the place of values.
+func Seen(ctx context.Context, plan *embedding.Plan, from trainer.Weights, s embedding.Samples) (embedding.Samples, error) {
+	return plan.Resolve(s, func(table int, keys []shard.Key, values []float32) error {
+		return from.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: embedding.CounterWidth, Keys: keys, Values: values}}, nil)
+	})
+}
+
 // Input returns what the model sees of samples: for every column, [n, fields*width].
 func Input(ctx context.Context, plan *embedding.Plan, from trainer.Weights, s embedding.Samples) ([][]float32, error) {
+	s, err := Seen(ctx, plan, from, s)
+	if err != nil {
+		return nil, err
+	}
 	tables := make([]embedding.TableRows, len(plan.Tables))
 	for t, keys := range plan.Keys(nil, s) {
 		width, of := plan.Tables[t].Width, &tables[t]
@@ -94,14 +105,13 @@ func (r *Records) Reads(field int) []Value {
 
 // Vectors returns those of values of a field, as the model sees them in a column.
 func (m *Model) Vectors(ctx context.Context, field, column int, of []Value) (all []float32, err error) {
-	alone := *m.Plan
-	alone.Fields = m.Plan.Fields[field : field+1]
+	alone := m.Plan.Only(field)
 	for some := range slices.Chunk(of, PieceRows) {
 		s := embedding.Samples{N: len(some), Offsets: []int32{0}}
 		for i, r := range some {
 			s.Keys, s.Weights, s.Offsets = append(s.Keys, r.Key), append(s.Weights, 1), append(s.Offsets, int32(i+1))
 		}
-		columns, err := Input(ctx, &alone, m.Rows, s)
+		columns, err := Input(ctx, alone, m.Rows, s)
 		if err != nil {
 			return nil, err
 		}

@@ -57,6 +57,12 @@ func newSplit(from *export.Artifact, j, rounded *job.Job, forms []Form) (*split,
 		}
 		s.tables = append(s.tables, d)
 	}
+	for c := range now.Counters { // they stay as they are
+		d := derived{from: len(before.Tables) + c}
+		d.schema = from.Manifest.Tables[d.from].Schema
+		d.schema.ID = uint16(len(s.tables))
+		s.tables = append(s.tables, d)
+	}
 	s.changes = s.changes || len(now.Tables) != len(before.Tables)
 	return s, nil
 }

@@ -66,11 +66,15 @@ func (m *Model) readsOf(ctx context.Context, records []*dataset.Batch) ([]reads,
 	for t := range all {
 		all[t] = reads{}
 	}
-	for _, b := range records {
-		for entry := range b.N * b.Fields {
-			p := kernel.Exp64(-losses[entry/b.Fields])
+	for _, read := range records {
+		b, err := probe.Seen(ctx, m.Plan, m.Rows, embedding.Samples{N: read.N, Keys: read.Keys, Weights: read.Weights, Offsets: read.Offsets})
+		if err != nil {
+			return nil, nil, err
+		}
+		for entry := range b.N * read.Fields {
+			p := kernel.Exp64(-losses[entry/read.Fields])
 			for o := b.Offsets[entry]; o < b.Offsets[entry+1]; o++ {
-				for _, part := range m.Plan.Fields[entry%b.Fields] {
+				for _, part := range m.Plan.Fields[entry%read.Fields] {
 					all[part.Table][part.Key.Row(b.Keys[o])] += float64(p * (1 - p) * float64(b.Weights[o]*b.Weights[o]))
 				}
 			}

@@ -38,12 +38,12 @@ func About(j *job.Job, trained []byte, tables []table.Schema, phase uint32) (exp
 
 // PrecisionOf is export.About.Precision of a job.
 func PrecisionOf(j *job.Job) (string, error) {
-	plan, err := j.Embedding()
+	tables, err := j.StoredTables()
 	if err != nil {
 		return "", err
 	}
 	var each []string
-	for _, t := range plan.Tables {
+	for _, t := range tables {
 		each = append(each, t.Precision)
 	}
 	switch {
@@ -132,7 +132,7 @@ func embeddingWidth(t table.Schema) int {
 
 // sameTables wants the tables of a job to be the given ones.
 func sameTables(j *job.Job, tables []table.Schema) error {
-	want, err := j.Tables()
+	want, err := j.StoredTables()
 	if err != nil {
 		return err
 	}

@@ -55,6 +55,9 @@ func NewVectors(ctx context.Context, of *export.Artifact, j *job.Job, d job.Data
 		}
 		return nil, fmt.Errorf("the model has no field %q: it has %v", field, names)
 	}
+	if fields[at].Statistic != "" {
+		return nil, fmt.Errorf("field %s is a statistic, so its values have no embeddings of their own", field)
+	}
 	v := &Vectors{model: of, plan: *plan, source: d, field: field}
 	v.plan.Fields = plan.Fields[at : at+1]
 	v.column = slices.IndexFunc(plan.Columns, func(c model.Column) bool { return c.Name == model.Embedding })

@@ -27,25 +27,28 @@ func Write(ctx context.Context, dir string, j *job.Job, batches iter.Seq[*datase
 	if err != nil {
 		return nil, err
 	}
-	tables, err := j.Tables()
+	tables, err := j.StoredTables()
 	if err != nil {
 		return nil, err
 	}
-	w := &weights{seed: j.Spec.Train.Seed, schema: fsm.Schema{Seed: j.Spec.Train.Seed}, keys: make([][]shard.Key, len(plan.Tables))}
+	w := &weights{seed: j.Spec.Train.Seed, schema: fsm.Schema{Seed: j.Spec.Train.Seed}, keys: make([][]shard.Key, len(tables))}
 	for i, of := range tables {
 		s := table.Schema{ID: of.ID, Name: of.Name}
 		for _, c := range of.Columns {
 			s.Columns = append(s.Columns, table.Column{Name: c.Name, Width: c.Width, Init: c.Init, Optimizer: c.Optimizer})
 		}
 		w.schema.Tables = append(w.schema.Tables, s)
-		if plan.Tables[i].OOV {
+		if i < len(plan.Tables) && plan.Tables[i].OOV {
 			w.keys[i] = append(w.keys[i], embedding.OOVKey)
 		}
 	}
 	var read [][]shard.Key
+	var seen embedding.Samples
 	for b := range batches {
-		read = plan.Keys(read, embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets})
-		for i, keys := range read {
+		s := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
+		plan.Expand(&seen, s)
+		read = plan.Keys(read, seen)
+		for i, keys := range slices.Concat(read, plan.CounterKeys(nil, s)) {
 			slices.Sort(keys)
 			w.keys[i] = append(w.keys[i], slices.Compact(keys)...)
 		}
@@ -100,6 +103,9 @@ func (w *weights) Read(_ context.Context, _ int, rows func(int, []shard.Key, []f
 		for keys := range slices.Chunk(slices.Compact(w.keys[i]), rowsAtOnce) {
 			for at, k := range keys {
 				init.Fill(values[at*width:(at+1)*width], random.Stream(w.seed, random.InitRow, 1, uint64(i), uint64(k)))
+			}
+			for at := 0; s.Sums() && at < len(keys)*width; at++ {
+				values[at] = float32(int(max(0, 100*values[at]))) // counts are whole and not negative
 			}
 			if err := rows(i, keys, values[:len(keys)*width]); err != nil {
 				return err

@@ -126,7 +126,7 @@ type scored struct {
 }
 
 func (m *model) score(ctx context.Context, sample *probe.Records) (*scored, error) {
-	scorer, err := trainer.NewScorer(m.Job, probe.NewRows(m.Artifact, len(m.Plan.Tables)), m.Dense, networks.Weights{})
+	scorer, err := trainer.NewScorer(m.Job, probe.NewRows(m.Artifact, len(m.Artifact.Manifest.Tables)), m.Dense, networks.Weights{})
 	if err != nil {
 		return nil, err
 	}

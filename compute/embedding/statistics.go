@@ -1,0 +1,210 @@
+package embedding
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/fathom-train/fathom/shard"
+)
+
+// A field with a statistic has no row per value. It has a few rows with fixed keys, and their weights are
+// computed from how many negative and positive training records had the value. These numbers are rows of
+// counter tables. Each training record belongs to one fold, and is trained on the counts of the other folds,
+// so that its own label never reaches its input.
+//
+//	keys = p.CounterKeys(keys, samples)        // by counter table
+//	p.Expand(&seen, samples)                   // the fixed keys in the place of the values
+//	p.Weigh(seen, samples, counters, folds)    // once the counters are pulled
+
+const (
+	// Folds is the number of folds.
+	Folds = 8
+	// CounterWidth is that of a row of counters: the negatives and the positives of each fold in turn.
+	CounterWidth = 2 * Folds
+	// CounterColumn names the only column of a counter table.
+	CounterColumn = "counts"
+	// TotalKey is the key of the row that counts all records: the second number of SplitMix64.
+	TotalKey shard.Key = 0x6e789e6aa1b965f4
+)
+
+// Counter is a table of counters. Its id is its place in Plan.Counters plus the number of Plan.Tables.
+type Counter struct {
+	Name string
+	// Statistics are the fields that read it. All have the same values, and the first one counts them.
+	Statistics []Statistic
+	// ExpireSteps is after how many steps without its value a row leaves; 0: it stays.
+	ExpireSteps int64
+}
+
+// Statistic is a field with a statistic.
+type Statistic struct {
+	Field int
+	// Kind is Count or Target.
+	Kind string
+	// Rows are the keys that the field looks up in the embedding tables.
+	Rows []shard.Key
+}
+
+// statistic enters a field that has one.
+func (b *builder) statistic(field int, f FieldName) error {
+	if _, taken := b.named[f.Counter]; taken {
+		return fmt.Errorf("tables: the counts of field %s would be in a table called %s, like that of a field: give that field another name", f.Name, f.Counter)
+	}
+	p := b.plan
+	at := slices.IndexFunc(p.Counters, func(c Counter) bool { return c.Name == f.Counter })
+	if at < 0 {
+		at, p.Counters = len(p.Counters), append(p.Counters, Counter{Name: f.Counter, ExpireSteps: b.spec.ExpireSteps})
+	}
+	s := Statistic{Field: field, Kind: f.Statistic}
+	for i := range statisticRows(f.Statistic) {
+		s.Rows = append(s.Rows, shard.NewHasher(f.Name).Int(int64(i)))
+	}
+	p.Counters[at].Statistics = append(p.Counters[at].Statistics, s)
+	return nil
+}
+
+// StatisticOf returns the statistic of a field and the place of its table in Counters; nil if it has none.
+func (p *Plan) StatisticOf(field int) (s *Statistic, counter int) {
+	for c := range p.Counters {
+		for i := range p.Counters[c].Statistics {
+			if s := &p.Counters[c].Statistics[i]; s.Field == field {
+				return s, c
+			}
+		}
+	}
+	return nil, -1
+}
+
+// Only returns the plan for samples that have only one of the fields. The tables keep their ids.
+func (p *Plan) Only(field int) *Plan {
+	only := *p
+	only.Fields, only.Counters = p.Fields[field:field+1], nil
+	if s, c := p.StatisticOf(field); s != nil {
+		only.Counters = make([]Counter, c+1)
+		only.Counters[c].Statistics = []Statistic{{Kind: s.Kind, Rows: s.Rows}}
+	}
+	return &only
+}
+
+// CounterKeys returns, by counter table, TotalKey and then the keys of each of its fields in the order
+// of the occurrences. It reuses dst.
+func (p *Plan) CounterKeys(dst [][]shard.Key, s Samples) [][]shard.Key {
+	dst = slices.Grow(dst[:0], len(p.Counters))[:len(p.Counters)]
+	for c := range dst {
+		keys := append(dst[c][:0], TotalKey)
+		for _, of := range p.Counters[c].Statistics {
+			for entry := of.Field; entry < s.N*len(p.Fields); entry += len(p.Fields) {
+				keys = append(keys, s.Keys[s.Offsets[entry]:s.Offsets[entry+1]]...)
+			}
+		}
+		dst[c] = keys
+	}
+	return dst
+}
+
+// Expand overwrites seen with the samples as Keys, Gather and Scatter take them: a field with a statistic has
+// the keys of its rows, with weights of zero until Weigh sets them. The two must not share memory.
+func (p *Plan) Expand(seen *Samples, s Samples) {
+	rows := make([][]shard.Key, len(p.Fields))
+	for _, c := range p.Counters {
+		for _, of := range c.Statistics {
+			rows[of.Field] = of.Rows
+		}
+	}
+	keys, weights, offsets := seen.Keys[:0], seen.Weights[:0], append(seen.Offsets[:0], 0)
+	entry := 0
+	for range s.N {
+		for _, fixed := range rows {
+			for _, k := range fixed {
+				keys, weights = append(keys, k), append(weights, 0)
+			}
+			for o := s.Offsets[entry]; fixed == nil && o < s.Offsets[entry+1]; o++ {
+				keys, weights = append(keys, s.Keys[o]), append(weights, s.Weights[o])
+			}
+			offsets = append(offsets, int32(len(keys)))
+			entry++
+		}
+	}
+	*seen = Samples{N: s.N, Keys: keys, Weights: weights, Offsets: offsets}
+}
+
+// TallyOf sums a row of counters over all folds.
+func TallyOf(row []float32) Tally { return tallyWithout(row, Folds) }
+
+func tallyWithout(row []float32, fold uint8) (t Tally) {
+	for f := range uint8(Folds) {
+		if f != fold {
+			t.Negatives, t.Positives = t.Negatives+float64(row[2*f]), t.Positives+float64(row[2*f+1])
+		}
+	}
+	return t
+}
+
+// Weigh sets the weights that Expand has left open. counters are the rows of CounterKeys. folds has the fold
+// that each sample must not see; without them the samples see all.
+func (p *Plan) Weigh(seen, s Samples, counters []TableRows, folds []uint8) {
+	for c, rows := range counters {
+		row := func(occurrence int) []float32 { return rows.Values[int(rows.Index[occurrence])*CounterWidth:] }
+		next := 1
+		for _, of := range p.Counters[c].Statistics {
+			var formulas [Folds + 1]Formula
+			for fold := range uint8(len(formulas)) {
+				if len(folds) > 0 || fold == Folds {
+					formulas[fold] = NewFormula(of.Kind, tallyWithout(row(0), fold))
+				}
+			}
+			for i := range s.N {
+				entry, fold := i*len(p.Fields)+of.Field, uint8(Folds)
+				if len(folds) > 0 {
+					fold = folds[i]
+				}
+				weights := seen.Weights[seen.Offsets[entry]:seen.Offsets[entry+1]]
+				for _, w := range s.Weights[s.Offsets[entry]:s.Offsets[entry+1]] {
+					formulas[fold].Add(weights, tallyWithout(row(next), fold), w)
+					next++
+				}
+			}
+		}
+	}
+}
+
+// Tally adds the samples to the Grads of the counters, which the servers add to the rows.
+func (p *Plan) Tally(counters []TableRows, s Samples, labels []float32, folds []uint8) {
+	for c, rows := range counters {
+		next, field := 1, p.Counters[c].Statistics[0].Field
+		for i, fold := range folds {
+			entry, at := i*len(p.Fields)+field, 2*int(fold)
+			if labels[i] == 1 {
+				at++
+			}
+			rows.Grads[int(rows.Index[0])*CounterWidth+at]++
+			for range s.Offsets[entry+1] - s.Offsets[entry] {
+				rows.Grads[int(rows.Index[next])*CounterWidth+at]++
+				next++
+			}
+		}
+	}
+}
+
+// Resolve does Expand and Weigh for scoring, for callers that do not mind another pull. pull fills in the rows
+// of ascending keys.
+func (p *Plan) Resolve(s Samples, pull func(table int, keys []shard.Key, values []float32) error) (seen Samples, err error) {
+	if len(p.Counters) == 0 {
+		return s, nil
+	}
+	counters := make([]TableRows, len(p.Counters))
+	for c, keys := range p.CounterKeys(nil, s) {
+		different := slices.Compact(slices.Sorted(slices.Values(keys)))
+		counters[c].Values = make([]float32, len(different)*CounterWidth)
+		if err := pull(len(p.Tables)+c, different, counters[c].Values); err != nil {
+			return seen, err
+		}
+		for _, k := range keys {
+			at, _ := slices.BinarySearch(different, k)
+			counters[c].Index = append(counters[c].Index, int32(at))
+		}
+	}
+	p.Expand(&seen, s)
+	p.Weigh(seen, s, counters, nil)
+	return seen, nil
+}

@@ -1,0 +1,68 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/optim"
+)
+
+// counter names the table that counts the values of a field with a statistic. Statistics of the same cross
+// share one, unless their values could differ or the name would be ambiguous.
+func (f Field) counter() string {
+	if f.Statistic == "" {
+		return ""
+	}
+	plain := Field{Cross: f.Cross}.withDefaults()
+	if f = f.withDefaults(); !f.Crossed() || f.MaxValues != plain.MaxValues || f.KeepValues == KeepLast ||
+		slices.ContainsFunc(f.Cross, func(name string) bool { return strings.Contains(name, ",") }) {
+		return f.Name + ".counts"
+	}
+	name := strings.Join(f.Cross, ",") + ".cross"
+	if f.Bins > 0 {
+		name += fmt.Sprint(f.Bins)
+	}
+	return name
+}
+
+// KeyName is the name that the values of the field are hashed with. Fields that share rows or counters have the same.
+func (f Field) KeyName() string {
+	if f.Crossed() && f.Statistic != "" {
+		return f.counter()
+	}
+	return cmp.Or(f.Share, f.Name)
+}
+
+// StoredTables returns all tables of the model by id: those of Tables, and behind them the counters of the
+// fields with statistics.
+func (j *Job) StoredTables() ([]Table, error) {
+	tables, err := j.Tables()
+	if err != nil {
+		return nil, err
+	}
+	plan, err := j.Embedding()
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range plan.Counters {
+		tables = append(tables, Table{ID: uint16(len(tables)), Name: c.Name, Fields: []int{c.Statistics[0].Field}, ExpireSteps: c.ExpireSteps, Precision: embedding.F32,
+			Columns: []Column{{Name: embedding.CounterColumn, Width: embedding.CounterWidth, Optimizer: optim.Config{Name: optim.Sum}}}})
+	}
+	return tables, nil
+}
+
+// statistics checks the fields that have one.
+func (c *checker) statistics(d *Data) {
+	for i, f := range d.Fields {
+		path := at("spec.data.fields", i)
+		if f.Statistic != "" && (f.Share != "" || f.Vectors != nil || f.MinCount != 0 || f.ExpireSteps != 0) {
+			c.fault(path+".statistic", "field %s has no embedding per value: remove share, vectors, min_count and expire_steps", f.Name)
+		}
+		if k := fieldNamed(d.Fields, f.Share); f.Share != "" && k >= 0 && d.Fields[k].Statistic != "" {
+			c.fault(path+".share", "field %s is a statistic, and has no embedding per value to share", f.Share)
+		}
+	}
+}

@@ -1,0 +1,117 @@
+package trainer
+
+import (
+	"context"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/ps/client"
+	"github.com/fathom-train/fathom/ps/fsm"
+	"github.com/fathom-train/fathom/shard"
+)
+
+// statistics is what a slot has for the fields with statistics (embedding.Counter).
+type statistics struct {
+	// read are the samples as they were read. The slot's data have the fixed keys of such fields instead.
+	read embedding.Samples
+	// counters are the last of the slot's rows, and keys are theirs in order of occurrence.
+	counters []tableRows
+	keys     [][]shard.Key
+	// folds are those of the samples in training, and empty in scoring.
+	folds   []uint8
+	numbers []int64
+	// counts says that the samples are added to the counters.
+	counts bool
+}
+
+// carriesCounters reports whether the counters are those of a search's supernet, which has counted all records.
+func (t *Trainer) carriesCounters(ctx context.Context) (bool, error) {
+	if len(t.plan.Counters) == 0 || t.cfg.Base == 0 {
+		return false, nil
+	}
+	schema, _, err := t.cfg.Client.Describe(ctx, 0, t.cfg.Base)
+	return slices.ContainsFunc(schema.Carry, func(c fsm.Carry) bool { return int(c.Table) == len(t.plan.Tables) }), err
+}
+
+// drawFolds gives each sample of a lane its fold. It follows from the record's place in the files, so it is
+// the same in every epoch and says nothing about the label. Records are counted in the first epoch only.
+func (t *Trainer) drawFolds(s *slot) {
+	if len(t.plan.Counters) == 0 {
+		return
+	}
+	c := &s.statistics
+	c.counts = s.epoch == 1 && !t.counted
+	c.numbers = t.order.Numbers(c.numbers[:0], t.cfg.Job.Spec.Train.Seed, s.epoch, s.lo, s.hi)
+	c.folds = c.folds[:0]
+	// Without the seed: a job that continues on the same files must leave out the same records.
+	stream := random.Stream(0, random.Counters, 0, 0, 0)
+	for _, n := range c.numbers {
+		c.folds = append(c.folds, uint8(random.Below(stream, uint64(n), embedding.Folds)))
+	}
+}
+
+// expand swaps the slot's samples for those that the model sees, and sets the keys of their counters.
+func (t *Trainer) expand(s *slot) {
+	c := &s.statistics
+	seen := c.read // for its memory
+	c.read = s.samples()
+	t.plan.Expand(&seen, c.read)
+	s.data.Keys, s.data.Weights, s.data.Offsets = seen.Keys, seen.Weights, seen.Offsets
+	c.keys = t.plan.CounterKeys(c.keys, c.read)
+}
+
+// findCounters sets the counters that a slot's samples read, without their values.
+func (t *Trainer) findCounters(s *slot) {
+	if len(t.plan.Counters) == 0 {
+		return
+	}
+	t.expand(s)
+	for i, keys := range s.statistics.keys {
+		r := &s.statistics.counters[i]
+		r.unique.Build(keys)
+		r.width, r.values = embedding.CounterWidth, grow(r.values, len(r.unique.Keys)*embedding.CounterWidth)
+	}
+}
+
+// planned returns the counters as the plan takes them.
+func (c *statistics) planned() []embedding.TableRows {
+	rows := make([]embedding.TableRows, len(c.counters))
+	for i := range c.counters {
+		r := &c.counters[i]
+		rows[i] = embedding.TableRows{Values: r.values, Index: r.unique.Index, Grads: r.grads}
+	}
+	return rows
+}
+
+// weigh computes the statistics of a slot's samples from the counters that it has pulled.
+func (t *Trainer) weigh(s *slot) {
+	if c := &s.statistics; len(c.counters) > 0 {
+		t.plan.Weigh(s.samples(), c.read, c.planned(), c.folds)
+	}
+}
+
+// tally sets what a lane pushes to the counters. Where rows expire, later epochs push zeros to keep them.
+func (t *Trainer) tally(s *slot) {
+	c := &s.statistics
+	for i := range c.counters {
+		r := &c.counters[i]
+		if r.grads = r.grads[:0]; c.counts || t.plan.Counters[i].ExpireSteps > 0 {
+			r.grads = grow(r.grads, len(r.values))
+			clear(r.grads)
+		}
+	}
+	if c.counts {
+		t.plan.Tally(c.planned(), c.read, s.data.Labels, c.folds)
+	}
+}
+
+// pushed appends what tally has set; first is the id of the first counter table.
+func (c *statistics) pushed(dst []client.RowGradients, first int) []client.RowGradients {
+	for i := range c.counters {
+		if r := &c.counters[i]; len(r.grads) > 0 {
+			dst = append(dst, client.RowGradients{Table: uint16(first + i), Width: r.width, Keys: r.unique.Keys, Counts: r.unique.Counts, Values: r.grads})
+		}
+	}
+	return dst
+}
