@@ -232,7 +232,7 @@ var everyOptimizer = []Config{
 	{Name: AdamW}, {Name: LAMB, Convention: Apex, Coupled: true, SumGradients: true, WeightDecay: 0.01},
 	{Name: LARS, WeightDecay: 0.01, TrustFloor: 0.1}, {Name: CowClip, WeightDecay: 0.01, ClipRatio: 0.1},
 	{Name: SGD, Momentum: 0.9, Nesterov: true, WeightDecay: 0.01}, {Name: AdaGrad}, {Name: RowAdaGrad, Accumulator: 0.1}, {Name: FTRL, L1: 0.01},
-	{Name: Adam, WarmupSteps: 100, Schedule: Cosine, DecaySteps: 500},
+	{Name: Adam, WarmupSteps: 100, Schedule: Cosine, DecaySteps: 500}, {Name: Sum},
 }
 
 // PERSIA takes an approximate square root in some lanes of a vector only.
@@ -296,7 +296,7 @@ func TestUpdateKeepsItsBits(t *testing.T) {
 		"sgd 8cf5147755439e6c", "sgd 3b98aa29e1118692", "ema 476f284d17f38edf",
 		"adamw a045b2af17ff6b31", "lamb 42c682804bd3955c", "lars 270fa48fd485bb1e", "cowclip 12e5b81be99c93bf",
 		"sgd 24e6e2e9d237e8f7", "adagrad cbf70fb43a15a165", "row_adagrad 853f15396ba38495", "ftrl 572b6087e6e4aa5d",
-		"adam 8ab5638290ea4087",
+		"adam 8ab5638290ea4087", "sum 71a160c113ec7f0b",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)

@@ -3,6 +3,7 @@ package optim
 import (
 	"math"
 
+	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/random"
 )
 
@@ -26,6 +27,6 @@ func (sum) Update(w, slots, g []float32, s Step) {
 			draw := random.Unit64(random.Stream(0, random.Counters, s.T, uint64(i), math.Float64bits(exact)))
 			exact = math.Floor(float64(exact/gap)+draw) * gap
 		}
-		w[i] = float32(exact)
+		w[i] = kernel.Canonical(float32(exact))
 	}
 }

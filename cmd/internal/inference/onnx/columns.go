@@ -58,6 +58,9 @@ func (b *builder) weighed(of bag, values graph.Value, width int) graph.Value {
 	if of.weights == "" {
 		return values
 	}
+	if of.fixed {
+		return b.Do("MatMul", of.weights, values)
+	}
 	shape := b.With("Concat", graph.Attrs{"axis": 0}, b.Do("Shape", of.weights), b.Ints(width))
 	values = b.Do("Mul", b.Do("Reshape", values, shape), b.Do("Unsqueeze", of.weights, b.Ints(2)))
 	if of.list {

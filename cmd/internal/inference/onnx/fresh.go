@@ -42,6 +42,9 @@ func (b *builder) setNumbers() error {
 func (b *builder) told(field int, keys []shard.Key) (map[shard.Key]bool, error) {
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
+	if s, counter := b.plan.StatisticOf(field); s != nil {
+		return b.counted(counter, keys)
+	}
 	known := map[shard.Key]bool{}
 	for _, p := range b.plan.Fields[field] {
 		rows := make([]shard.Key, len(keys))

@@ -124,13 +124,18 @@ func zero(row []float32) bool {
 func (b *builder) row(table int, k shard.Key) ([]float32, error) {
 	of := b.plan.Tables[table]
 	row := make([]float32, of.Width)
-	err := b.from.Pull(b.ctx, 0, []client.Rows{{Table: uint16(table), Width: len(row), Keys: []shard.Key{k}, Values: row}}, nil)
+	err := b.pull(table, k, row)
 	at := 0
 	for _, c := range of.Columns {
 		embedding.Round(embedding.Stored(c.Name, of.Precision), row[at:at+c.Width])
 		at += c.Width
 	}
 	return row, err
+}
+
+// pull reads one row as it is stored.
+func (b *builder) pull(table int, k shard.Key, row []float32) error {
+	return b.from.Pull(b.ctx, 0, []client.Rows{{Table: uint16(table), Width: len(row), Keys: []shard.Key{k}, Values: row}}, nil)
 }
 
 // formatOf is the type of embeddings in a precision. Those of whole numbers are exact as float16.

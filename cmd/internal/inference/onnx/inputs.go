@@ -21,6 +21,8 @@ type bag struct {
 	// weights are [samples, fields], of a list [samples, elements]; empty: all are 1.
 	weights graph.Value
 	list    bool
+	// fixed says that all samples have the same keys [elements, 1], of one field. Only the weights differ.
+	fixed bool
 }
 
 const (

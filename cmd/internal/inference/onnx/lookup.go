@@ -44,9 +44,6 @@ func (b *builder) newLookups() ([]*lookup, error) {
 	}
 	finds = slices.DeleteFunc(finds, func(l *lookup) bool { return len(l.tables) == 0 })
 	for _, l := range finds {
-		if l.rows > math.MaxInt32/2 {
-			return nil, fmt.Errorf("%d rows are more than one tensor of an ONNX file is good for: at most %d", l.rows, math.MaxInt32/2)
-		}
 		if err := b.index(l); err != nil {
 			return nil, err
 		}
@@ -59,6 +56,9 @@ func (b *builder) newLookups() ([]*lookup, error) {
 
 // index finds out where the keys with the same first bits begin.
 func (b *builder) index(l *lookup) error {
+	if l.rows > math.MaxInt32/2 {
+		return fmt.Errorf("%d rows are more than one tensor of an ONNX file is good for: at most %d", l.rows, math.MaxInt32/2)
+	}
 	first := max(1, bits.Len(uint(l.rows)))
 	l.shift = 64 - first
 	l.begins = make([]int32, 1<<first+1)

@@ -66,7 +66,7 @@ func (b *builder) rows(table int, err *error) iter.Seq[keyed] {
 
 // scan calls f for the rows of a table and for those of its new keys, by ascending key.
 func (b *builder) scan(table int, f func(k shard.Key, row []float32) error) error {
-	width, more := b.plan.Tables[table].Width, b.fresh[table]
+	width, more := b.from.Manifest.Tables[table].Schema.Width(), b.fresh[table]
 	begin := func(n int) error {
 		for _, k := range more[:n] {
 			row, err := b.row(table, k)

@@ -73,8 +73,11 @@ func newBuilder(ctx context.Context, from *export.Artifact, j *job.Job, o Option
 	if b.finds, err = b.newLookups(); err != nil {
 		return nil, err
 	}
-	columns := b.columns(b.inputs())
-	columns = b.selected(columns)
+	bags, err := b.statistics(b.inputs())
+	if err != nil {
+		return nil, err
+	}
+	columns := b.selected(b.columns(bags))
 	logits := described.Graph(b.Graph, b.tensors(0, len(net.Params())), columns[:len(b.plan.Columns)])
 	b.Output(Output, b.probability(logits), graph.Float32, "n")
 	if err := b.Check(); err != nil {

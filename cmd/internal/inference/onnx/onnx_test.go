@@ -53,6 +53,9 @@ func (m known) Read(_ context.Context, _ int, rows func(int, []shard.Key, []floa
 			if k%5 == 0 && k != embedding.OOVKey {
 				clear(row) // as if it was pruned
 			}
+			for i := 0; m.schema.Tables[t].Sums() && i < len(row); i++ {
+				row[i] = float32(int(max(0, 10*row[i])))
+			}
 			if err := rows(t, []shard.Key{k}, row); err != nil {
 				return err
 			}
@@ -149,18 +152,21 @@ func newMadeOf(t *testing.T, records string, settings ...string) *made {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tables, err := j.Tables()
+	tables, err := j.StoredTables()
 	if err != nil {
 		t.Fatal(err)
 	}
-	src := known{schema: fsm.Schema{Seed: 1}, keys: plan.Keys(nil, m.samples(m.batch.N-2))}
+	var seen embedding.Samples
+	plan.Expand(&seen, m.samples(m.batch.N-2))
+	src := known{schema: fsm.Schema{Seed: 1}, keys: append(plan.Keys(nil, seen), plan.CounterKeys(nil, m.samples(m.batch.N-2))...)}
 	for i, of := range tables {
-		s := table.Schema{ID: of.ID, Name: of.Name, Closed: plan.Tables[i].OOV, MinCount: uint32(of.MinCount), Common: of.Common}
+		oov := i < len(plan.Tables) && plan.Tables[i].OOV
+		s := table.Schema{ID: of.ID, Name: of.Name, Closed: oov, MinCount: uint32(of.MinCount), Common: of.Common}
 		for _, c := range of.Columns {
 			s.Columns = append(s.Columns, table.Column{Name: c.Name, Width: c.Width, Init: c.Init, Optimizer: c.Optimizer})
 		}
 		src.schema.Tables = append(src.schema.Tables, s)
-		if plan.Tables[i].OOV {
+		if oov {
 			src.keys[i] = append(src.keys[i], embedding.OOVKey)
 		}
 		slices.Sort(src.keys[i])
@@ -253,36 +259,41 @@ func (m *made) inputs(t *testing.T, ports []graph.Port) map[string]graphtest.Ten
 // TestScoresAreThoseOfPredict: whatever the tables, the fields and the model are.
 func TestScoresAreThoseOfPredict(t *testing.T) {
 	const own = "spec.embedding.tables=per_field"
+	const statistics = `spec.data.fields=[{name: user}, {name: rate, column: user, statistic: target}, {name: price, type: numeric},
+		{name: tags, separator: "|", statistic: target}, {name: item, statistic: count}]`
 	for name, settings := range map[string][]string{
-		"shared":       {},
-		"lr":           {"spec.model={name: lr}"},
-		"dnn":          {"spec.model={name: dnn, embedding_dim: 3, hidden: [4], batch_norm: true}"},
-		"steered":      {"spec.model={name: finalmlp, embedding_dim: 3, hidden: [4], hidden2: [4], gate_hidden: [3], context1: [0], context2: [2]}"},
-		"bf16":         {"spec.train.compute=bf16", "spec.model.hidden=[8, 8]"},
-		"negatives":    {"spec.data.negative_rate=0.1"},
-		"missing":      {`spec.data.missing=["-2", "i2", "1000"]`},
-		"sum":          {"spec.data.fields[2].pooling=sum"},
-		"f16":          {"spec.embedding.precision=f16"},
-		"f8":           {"spec.embedding.precision=f8"},
-		"int4":         {"spec.embedding.precision=int4"},
-		"precisions":   {own, "spec.embedding.fields=[{name: user, precision: int8}, {name: tags, precision: int2}, {name: item, precision: f8}]"},
-		"per_field":    {own},
-		"width":        {"spec.embedding.width=2"},
-		"widths":       {own, "spec.embedding.fields=[{name: user, width: 2}, {name: tags, width: 1}, {name: item, method: none}]"},
-		"dims":         {own, "spec.embedding.fields=[{name: user, width: 2, dims: [0, 3]}, {name: tags, width: 2, dims: [1, 2], own_linear: true}]"},
-		"none":         {own, "spec.embedding.fields=[{name: tags, method: none}]", "spec.model={name: dnn, embedding_dim: 4, hidden: [3]}"},
-		"oov":          {own, "spec.embedding.fields=[{name: user, own_linear: true, oov: true}, {name: tags, own_linear: true, oov: true, width: 3}, {name: item, own_linear: true}]"},
-		"hash":         {"spec.embedding={method: hash, buckets: 5}"},
-		"hash_and_own": {own, "spec.embedding.fields=[{name: user, method: hash, buckets: 3, own_linear: true}]"},
-		"qr_mult":      {"spec.embedding={method: qr, buckets: 3, remainders: 2}"},
-		"qr_add":       {"spec.embedding={method: qr, buckets: 3, remainders: 2, combine: add}"},
-		"qr_concat":    {"spec.embedding={method: qr, buckets: 3, remainders: 2, combine: concat}"},
-		"unified":      {"spec.embedding={method: unified, buckets: 7, shared_tables: 2, chunk_width: 1}"},
-		"min_count":    {"spec.embedding.min_count=2"},
-		"scales":       {"spec.embedding={precision: int3, scales: [0.01, 0.02, 0.1, 0.04]}"},
-		"head":         {"spec.embedding={width: 2, precision: int1, head: {min_count: 2, precision: int4}}"},
-		"heads":        {own, "spec.embedding.fields=[{name: user, method: none, head: {width: 3}}, {name: tags, method: hash, buckets: 3, head: {}}]"},
-		"selector":     {"spec.embedding.selector={clusters: 3, hidden: 4}"},
+		"shared":           {},
+		"statistics":       {statistics},
+		"statistics, qr":   {statistics, "spec.embedding={method: qr, buckets: 5, remainders: 3, precision: f16}"},
+		"statistics alone": {"spec.data.fields=[{name: user, statistic: target}]", "spec.model={name: lr}", own},
+		"lr":               {"spec.model={name: lr}"},
+		"dnn":              {"spec.model={name: dnn, embedding_dim: 3, hidden: [4], batch_norm: true}"},
+		"steered":          {"spec.model={name: finalmlp, embedding_dim: 3, hidden: [4], hidden2: [4], gate_hidden: [3], context1: [0], context2: [2]}"},
+		"bf16":             {"spec.train.compute=bf16", "spec.model.hidden=[8, 8]"},
+		"negatives":        {"spec.data.negative_rate=0.1"},
+		"missing":          {`spec.data.missing=["-2", "i2", "1000"]`},
+		"sum":              {"spec.data.fields[2].pooling=sum"},
+		"f16":              {"spec.embedding.precision=f16"},
+		"f8":               {"spec.embedding.precision=f8"},
+		"int4":             {"spec.embedding.precision=int4"},
+		"precisions":       {own, "spec.embedding.fields=[{name: user, precision: int8}, {name: tags, precision: int2}, {name: item, precision: f8}]"},
+		"per_field":        {own},
+		"width":            {"spec.embedding.width=2"},
+		"widths":           {own, "spec.embedding.fields=[{name: user, width: 2}, {name: tags, width: 1}, {name: item, method: none}]"},
+		"dims":             {own, "spec.embedding.fields=[{name: user, width: 2, dims: [0, 3]}, {name: tags, width: 2, dims: [1, 2], own_linear: true}]"},
+		"none":             {own, "spec.embedding.fields=[{name: tags, method: none}]", "spec.model={name: dnn, embedding_dim: 4, hidden: [3]}"},
+		"oov":              {own, "spec.embedding.fields=[{name: user, own_linear: true, oov: true}, {name: tags, own_linear: true, oov: true, width: 3}, {name: item, own_linear: true}]"},
+		"hash":             {"spec.embedding={method: hash, buckets: 5}"},
+		"hash_and_own":     {own, "spec.embedding.fields=[{name: user, method: hash, buckets: 3, own_linear: true}]"},
+		"qr_mult":          {"spec.embedding={method: qr, buckets: 3, remainders: 2}"},
+		"qr_add":           {"spec.embedding={method: qr, buckets: 3, remainders: 2, combine: add}"},
+		"qr_concat":        {"spec.embedding={method: qr, buckets: 3, remainders: 2, combine: concat}"},
+		"unified":          {"spec.embedding={method: unified, buckets: 7, shared_tables: 2, chunk_width: 1}"},
+		"min_count":        {"spec.embedding.min_count=2"},
+		"scales":           {"spec.embedding={precision: int3, scales: [0.01, 0.02, 0.1, 0.04]}"},
+		"head":             {"spec.embedding={width: 2, precision: int1, head: {min_count: 2, precision: int4}}"},
+		"heads":            {own, "spec.embedding.fields=[{name: user, method: none, head: {width: 3}}, {name: tags, method: hash, buckets: 3, head: {}}]"},
+		"selector":         {"spec.embedding.selector={clusters: 3, hidden: 4}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMade(t, settings...)
@@ -298,8 +309,9 @@ func TestScoresAreThoseOfPredict(t *testing.T) {
 // TestTextsAsInputs: the model knows the values that the data have, and has its tables in a file beside it.
 func TestTextsAsInputs(t *testing.T) {
 	for name, settings := range map[string][]string{
-		"texts":      {},
-		"texts_hash": {"spec.embedding={method: hash, buckets: 5}"},
+		"texts":            {},
+		"texts_statistics": {"spec.data.fields=[{name: user, statistic: target}, {name: tags, separator: '|', statistic: count}, {name: item}]"},
+		"texts_hash":       {"spec.embedding={method: hash, buckets: 5}"},
 		// Values without a row begin with one, as in predict.
 		"texts_new":       {"spec.train.embedding_init={kind: normal, scale: 0.3}"},
 		"texts_new_split": {"spec.train.embedding_init={kind: uniform, scale: 0.3}", "spec.embedding.tables=per_field", "spec.embedding.precision=f16"},

@@ -26,13 +26,16 @@ func (b *builder) unreachable() (all []Unreachable, err error) {
 		keys := []shard.Key{embedding.OOVKey}
 		for _, i := range table.Fields {
 			f := b.fields[i]
-			if b.texts[f.Name] != nil {
+			reads := func() []shard.Key { return b.inputKeys(i) }
+			if s, _ := b.plan.StatisticOf(i); s != nil {
+				reads = func() []shard.Key { return s.Rows }
+			} else if b.texts[f.Name] != nil {
 				names = append(names, f.Name)
 			}
 			keys = append(keys, hasherOf(f).Common())
 			for _, p := range b.plan.Fields[i] {
 				if p.Table == t {
-					for _, k := range b.inputKeys(i) {
+					for _, k := range reads() {
 						keys = append(keys, p.Key.Row(k))
 					}
 				}
@@ -54,7 +57,8 @@ func (b *builder) unreachable() (all []Unreachable, err error) {
 		all[at].Of += rows
 		all[at].Rows += rows - int64(len(slices.DeleteFunc(has, func(has bool) bool { return !has })))
 	}
-	return slices.DeleteFunc(all, func(u Unreachable) bool { return u.Rows == 0 }), nil
+	counts, err := b.unreachableCounts()
+	return slices.DeleteFunc(append(all, counts...), func(u Unreachable) bool { return u.Rows == 0 }), err
 }
 
 // inputKeys returns the keys that the input of a field can stand for.
