@@ -34,7 +34,7 @@ var layers = map[string][]string{
 	"compute/random": {},
 	"compute/kernel": {"compute/random"},
 	"compute/gemm":   {"compute/kernel"},
-	"compute/optim":  {"compute/kernel"},
+	"compute/optim":  {"compute/kernel", "compute/random"},
 	// graph is the forward pass for other people's runtimes; graphtest runs it in tests.
 	"compute/graph":           {},
 	"compute/graph/graphtest": {"compute/graph"},

@@ -2,12 +2,10 @@ package trainer
 
 import (
 	"context"
-	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/ps/client"
-	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -31,7 +29,12 @@ func (t *Trainer) carriesCounters(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	schema, _, err := t.cfg.Client.Describe(ctx, 0, t.cfg.Base)
-	return slices.ContainsFunc(schema.Carry, func(c fsm.Carry) bool { return int(c.Table) == len(t.plan.Tables) }), err
+	for _, c := range schema.Carry {
+		if int(c.Table) == len(t.plan.Tables) {
+			return true, err
+		}
+	}
+	return false, err
 }
 
 // drawFolds gives each sample of a lane its fold. It follows from the record's place in the files, so it is
