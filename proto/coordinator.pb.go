@@ -1769,10 +1769,13 @@ type JobStatus struct {
 	Parts []*Part `protobuf:"bytes,70,rep,name=parts,proto3" json:"parts,omitempty"`
 	Part  uint32  `protobuf:"varint,71,opt,name=part,proto3" json:"part,omitempty"`
 	// first_step is how many steps the model that this job, or this stage of a search, goes on from had.
-	FirstStep     uint64         `protobuf:"varint,72,opt,name=first_step,json=firstStep,proto3" json:"first_step,omitempty"`
-	Fields        []*FieldStatus `protobuf:"bytes,73,rep,name=fields,proto3" json:"fields,omitempty"`           // not in lists of jobs
-	Publication   *Publication   `protobuf:"bytes,74,opt,name=publication,proto3" json:"publication,omitempty"` // absent unless the coordinators publish the job's model
-	Resharding    *Resharding    `protobuf:"bytes,80,opt,name=resharding,proto3" json:"resharding,omitempty"`   // the newest; absent: there was none
+	FirstStep   uint64         `protobuf:"varint,72,opt,name=first_step,json=firstStep,proto3" json:"first_step,omitempty"`
+	Fields      []*FieldStatus `protobuf:"bytes,73,rep,name=fields,proto3" json:"fields,omitempty"`           // not in lists of jobs
+	Publication *Publication   `protobuf:"bytes,74,opt,name=publication,proto3" json:"publication,omitempty"` // absent unless the coordinators publish the job's model
+	Resharding  *Resharding    `protobuf:"bytes,80,opt,name=resharding,proto3" json:"resharding,omitempty"`   // the newest; absent: there was none
+	// earliest_end is the first step at which early stopping can end the job, given its validations so far;
+	// eta_seconds is then the time until that step. It is 0 if the job runs to the last of its steps.
+	EarliestEnd   uint64 `protobuf:"varint,90,opt,name=earliest_end,json=earliestEnd,proto3" json:"earliest_end,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2085,6 +2088,13 @@ func (x *JobStatus) GetResharding() *Resharding {
 		return x.Resharding
 	}
 	return nil
+}
+
+func (x *JobStatus) GetEarliestEnd() uint64 {
+	if x != nil {
+		return x.EarliestEnd
+	}
+	return 0
 }
 
 // Publication tells whether the model of a job has reached its place of models.
@@ -6126,7 +6136,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x15certificate_ends_unix\x18\x1a \x01(\x03R\x13certificateEndsUnix\x12#\n" +
 	"\rstage_seconds\x18\x1b \x03(\x01R\fstageSeconds\x12\x12\n" +
 	"\x04host\x18\x1c \x01(\tR\x04host\x12\x12\n" +
-	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xa8\v\n" +
+	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xcb\v\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x16\n" +
@@ -6175,7 +6185,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\vpublication\x18J \x01(\v2\x16.fathom.v1.PublicationR\vpublication\x125\n" +
 	"\n" +
 	"resharding\x18P \x01(\v2\x15.fathom.v1.ReshardingR\n" +
-	"resharding\"\x82\x01\n" +
+	"resharding\x12!\n" +
+	"\fearliest_end\x18Z \x01(\x04R\vearliestEnd\"\x82\x01\n" +
 	"\vPublication\x12\x16\n" +
 	"\x06models\x18\x01 \x01(\tR\x06models\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\tR\x05model\x12\x14\n" +
