@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -12,7 +13,9 @@ import (
 
 // open reports whether settings of the job wait for the workers to read the data. Its tables are
 // not formed before: widths and optimizers are part of them.
-func (r *run) open() bool { return len(r.job.Spec.Auto) > 0 || r.job.Spec.Data.VectorsOpen() }
+func (r *run) open() bool {
+	return len(r.job.Spec.Auto) > 0 || r.job.Spec.Data.VectorsOpen() || r.job.Spec.Data.NeedsFit()
+}
 
 // settled is the submitted job with what it left open worked out for the training
 // split and the vectors that were found, and the job of its first stage.
@@ -26,6 +29,13 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 	}
 	if full, err = full.WithVectors(found); err != nil {
 		return nil, nil, err
+	}
+	var fits []job.Fit
+	for _, f := range data.GetFits() {
+		fits = append(fits, job.Fit{Field: f.GetField(), Edges: f.GetEdges(), Mean: f.GetMean(), Deviation: f.GetDeviation()})
+	}
+	if full.Spec.Data = full.Spec.Data.WithFits(fits); full.Spec.Data.NeedsFit() {
+		return nil, nil, errors.New("the workers have not fitted the transforms of the fields: they must run the coordinator's version of fathom")
 	}
 	var ids int64
 	for _, f := range data.GetFields() {

@@ -401,6 +401,7 @@ func (j *Job) Like(of *Job) *Job {
 		}
 	}
 	s.vectorsLike(of, true)
+	s.Spec.Data = s.Spec.Data.FittedLike(of.Spec.Data)
 	return s
 }
 

@@ -39,6 +39,8 @@ func (c *checker) comeAndGo(j *Job) {
 		method := j.methodOf(f.Name)
 		switch {
 		case f.MinCount == 0 && f.ExpireSteps == 0:
+		case f.Transform == TransformQuantile:
+			c.fault(path, "the bins of field %s always keep their rows: remove it", f.Name)
 		case !f.byValue():
 			c.fault(path, "field %s has one row for all values: remove it", f.Name)
 		case f.Share != "":

@@ -86,6 +86,7 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	next.keepSizes(before)
 	next.keepOrder(before)
 	next.keepForms(before)
+	next.Spec.Data = next.Spec.Data.FittedLike(before.Spec.Data)
 	next.keepNetwork(before)
 	next.vectorsLike(before, false)
 	err := next.keepWidths(before)

@@ -52,6 +52,7 @@ var effects = map[string]string{
 	"spec.data.fields[].mean":        otherValues,
 	"spec.data.fields[].deviation":   otherValues,
 	"spec.data.fields[].part":        otherValues,
+	"spec.data.fields[].time_format": otherValues,
 	"spec.data.fields[].cross":       otherValues,
 	"spec.data.fields[].statistic":   otherValues,
 	"spec.data.fields[].separator":   otherValues,

@@ -68,6 +68,9 @@ func (j *Job) Embedding() (*embedding.Plan, error) {
 		fields = append(fields, embedding.FieldName{Name: f.Name, Share: f.Share, MinCount: f.MinCount, ExpireSteps: f.ExpireSteps, Statistic: f.Statistic, Counter: f.counter()})
 	}
 	plan, err := embedding.New(j.embeddingSpec(), m.Columns(), fields)
+	if err == nil {
+		keepBins(plan, j.Spec.Data.ResolvedFields())
+	}
 	if s := j.Spec.Search; err == nil && s != nil {
 		for i := range plan.Tables {
 			plan.Tables[i].OOV = s.OOV

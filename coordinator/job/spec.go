@@ -159,6 +159,8 @@ type Field struct {
 	Deviation float32 `json:"deviation,omitempty"`
 	// Part makes a category of one part of a timestamp: one of TimeParts.
 	Part string `json:"part,omitempty"`
+	// TimeFormat says that the numbers in the column of a part are digits of a date: one of TimeFormats.
+	TimeFormat string `json:"time_format,omitempty"`
 	// Cross names the fields whose combination is this field's value. Such a field reads no column.
 	Cross []string `json:"cross,omitempty"`
 	// Statistic replaces a value by a number about it: StatisticCount or StatisticTarget.

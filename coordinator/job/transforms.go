@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
@@ -21,6 +22,10 @@ const (
 	// DefaultBins is the number of bins of a quantile field that names none.
 	DefaultBins = 48
 	binsMax     = 1024
+	// edgesMax bounds the edges of all fields together, so that the fitted job stays below textBytesMax.
+	edgesMax = 50_000
+	// StandardMax bounds the size of a standardized value, so that an outlier cannot wreck a step or a score.
+	StandardMax = 10
 	// crossMax is the most fields in a cross.
 	crossMax = 4
 )
@@ -29,6 +34,14 @@ const (
 func TimeParts() []string {
 	return []string{"year", "quarter", "month", "week", "day", "yearday", "weekday", "date", "hour", "minute", "second"}
 }
+
+// TimeFormats returns the values of Field.TimeFormat.
+func TimeFormats() []string {
+	return []string{"yyyymmdd", "yyyymmddhh", "yyyymmddhhmm", "yyyymmddhhmmss", "yymmdd", "yymmddhh"}
+}
+
+// BinsOf returns how many bins a quantile field with so many edges has as a member of the cross. Each edge begins one.
+func (f Field) BinsOf(edges int) int { return min(cmp.Or(f.Bins, edges), edges) }
 
 // Crossed reports whether the field is computed from other fields, and so reads no column.
 func (f Field) Crossed() bool { return len(f.Cross) > 0 }
@@ -42,8 +55,10 @@ var transformRules = map[string]rule{
 		byDefault("the mean of the training split"),
 	"spec.data.fields[].deviation": means("What the values of a `standard` field are divided by. Filled in by fathom, and kept when training continues.").
 		byDefault("the standard deviation of the training split"),
-	"spec.data.fields[].part": means("Reads the column as a timestamp and uses one part of it as a category.").
+	"spec.data.fields[].part": means("Reads the column as a timestamp and uses one part of it, in UTC, as a category.").
 		of(append([]string{""}, TimeParts()...)...).byDefault("none: the whole value"),
+	"spec.data.fields[].time_format": means("How the digits of a number such as 20260408 make up the time of a field with `part`.").
+		of(append([]string{""}, TimeFormats()...)...).byDefault("numbers count seconds, milliseconds, microseconds or nanoseconds since 1970"),
 	"spec.data.fields[].cross": means("The names of 2 to 4 other fields. Each combination of their values is one value of this field, which reads no column. With `statistic`, one name is enough.").
 		byDefault("none"),
 	"spec.data.fields[].statistic": means("Replaces each value by a statistic of the training split.\n`count`: how often the value occurs.\n`target`: its smoothed rate of positives.").
@@ -78,11 +93,30 @@ func (c *checker) transform(path string, f Field) {
 	case !finite32(f.Deviation) || f.Deviation <= 0:
 		c.fault(path+".deviation", "must be above 0; leave out both mean and deviation to have them fitted")
 	}
-	if f.Part != "" && (f.Type != "categorical" || f.Separator != "") {
-		c.fault(path+".part", "a part of a timestamp is one category: remove type and separator")
+	if f.Part != "" && (f.Type != "categorical" || f.Separator != "" || f.Vectors != nil) {
+		c.fault(path+".part", "a part of a timestamp is one category: remove type, separator and vectors")
+	}
+	if f.TimeFormat != "" && f.Part == "" {
+		c.fault(path+".time_format", "only a field with part has a time_format")
 	}
 	if f.Statistic != "" && f.Type != "categorical" {
 		c.fault(path+".statistic", "statistics are those of categories: remove type, or name a quantile field in cross")
+	}
+}
+
+// transforms checks what concerns the transforms of all fields.
+func (c *checker) transforms(d *Data) {
+	edges := 0
+	for i, f := range d.Fields {
+		if f.Transform == TransformQuantile {
+			edges += cmp.Or(len(f.Edges), f.Bins+1)
+		}
+		if f.Part != "" && d.format().Sparse() {
+			c.fault(at("spec.data.fields", i)+".part", "%s files have no timestamps", d.Format)
+		}
+	}
+	if edges > edgesMax {
+		c.fault("spec.data.fields", "the quantile fields have up to %d edges together, at most %d: set fewer bins, or use transform: standard for some", edges, edgesMax)
 	}
 }
 

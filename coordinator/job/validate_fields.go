@@ -20,6 +20,7 @@ func (c *checker) fields(d *Data) {
 		c.fault("spec.data.fields", "%d fields, at most %d", len(d.Fields), fieldsMax)
 		return
 	}
+	c.transforms(d)
 	first := map[string]int{}
 	for i, f := range d.Fields {
 		path := at("spec.data.fields", i)

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
-	"slices"
 	"sync"
 
 	"github.com/zeebo/xxh3"
@@ -16,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
@@ -29,6 +29,9 @@ import (
 type Set struct {
 	files      *place.Files
 	schema     *schema.Schema
+	fields     []job.Field // of the model, as the job has them
+	fits       []job.Fit
+	derived    *derive.Plan // nil if batches are delivered as they were read
 	format     string
 	windowRows int64
 	inTime     bool // see Part
@@ -78,7 +81,10 @@ func Open(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
 	if err := s.readVectors(ctx, d); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	if err := s.indexAll(ctx, sources, d.MaxBadRecords); err != nil {
+	if err = s.indexAll(ctx, sources, d.MaxBadRecords); err == nil {
+		err = s.fit(s.vocabulary.fits())
+	}
+	if err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -129,7 +135,11 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	if !labelled && !schema.Sparse(d.Format) {
 		sc.DropLabel()
 	}
-	s := &Set{files: source.NewFiles(log), schema: sc, format: d.Format, vocabulary: newVocabulary(sc), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
+	crosses, err := derive.New(job.Data{Fields: fields}.WithoutFits().Fields)
+	if err != nil {
+		return nil, err
+	}
+	s := &Set{files: source.NewFiles(log), schema: sc, fields: fields, format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
 	s.cache = newCache(d.CacheBytes, s.read)
 	s.spill = &spill{files: s.files, log: log}
 	s.encoders.New = func() any { return encode.New(sc) }
@@ -140,7 +150,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 
 // blank returns a set of the same files that knows nothing of them yet. It reads no rows, and needs no Close.
 func (s *Set) blank() *Set {
-	return &Set{files: s.files, schema: s.schema, format: s.format, inTime: s.inTime, teacher: s.teacher, splits: map[string]*Split{},
+	return &Set{files: s.files, schema: s.schema, fields: s.fields, format: s.format, inTime: s.inTime, teacher: s.teacher, splits: map[string]*Split{},
 		encoders: sync.Pool{New: s.encoders.New}, log: s.log}
 }
 
@@ -265,7 +275,7 @@ func (s *Set) Close() error {
 func (s *Set) Digest() string { return s.digest }
 
 // Fields returns the number of fields of every sample.
-func (s *Set) Fields() int { return len(s.schema.Fields) }
+func (s *Set) Fields() int { return len(s.fields) }
 
 // Split returns the split "train", "valid" or "test"; false when the job names
 // no data for it.
@@ -284,7 +294,7 @@ func (s *Set) computeDigest(d job.Data) string {
 	if len(fields) == 0 {
 		fields = synthetic.Fields(*d.Synthetic)
 	}
-	fields = slices.Clone(fields)
+	fields = job.Data{Fields: fields}.WithoutFits().Fields
 	for i := range fields {
 		fields[i].Vectors = nil
 	}

@@ -85,7 +85,7 @@ func (o *Order) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 	if hi > end {
 		return fmt.Errorf("read rows [%d, %d) of %s, which are of two files in the order of time: %w", lo, hi, p.name, ErrRange)
 	}
-	block.Reset((*block.Batch)(dst), int(hi-lo), p.set.Fields())
+	block.Reset((*block.Batch)(dst), int(hi-lo), len(p.set.schema.Fields))
 	g := p.gathers.Get().(*gather)
 	defer func() {
 		g.release()
@@ -108,7 +108,7 @@ func (o *Order) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 		g.blocks, lo = append(g.blocks, w.blocks...), lo+n
 	}
 	g.fill(dst)
-	return checkSize(dst)
+	return p.set.deliver(dst)
 }
 
 // Locate returns where the row is that stands at a position of an epoch, as Split.Locate does.

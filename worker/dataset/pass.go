@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"github.com/zeebo/xxh3"
 
@@ -106,8 +105,8 @@ func (p *Pass) bytes() (n int64) {
 
 // identify computes the key and the shape.
 func (p *Pass) identify(ctx context.Context, build string) error {
-	d := p.data
-	d.Root, d.CacheBytes, d.ShuffleVersion, d.Fields = "", 0, 0, slices.Clone(d.Fields)
+	d := p.data.WithoutFits()
+	d.Root, d.CacheBytes, d.ShuffleVersion = "", 0, 0
 	shape, key := xxh3.New(), xxh3.New()
 	for i, f := range d.Fields {
 		if f.Vectors == nil {
@@ -191,6 +190,7 @@ type report struct {
 	BadRecords int64
 	Labelled   bool
 	Vectors    []job.FoundVectors
+	Fits       []job.Fit
 	Notices    []Notice
 	// Fields is JSON, since gob takes a pointer to 0 for none.
 	Fields []byte
@@ -225,6 +225,9 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 	}
 	if err := json.Unmarshal(x.Report.Fields, &s.toldFields); err != nil {
 		return nil, errors.Join(fmt.Errorf("decode the index of the data: %w", err), p.Close())
+	}
+	if err := s.fit(x.Report.Fits); err != nil {
+		return nil, errors.Join(err, p.Close())
 	}
 	if x.Key != "" && x.Key == p.key && s.teacher == nil {
 		if err := s.files.Keep(ctx, p.key, encoded); err != nil {

@@ -157,7 +157,7 @@ func (p *Pass) scanned(st *passState, found []*result) (Round, error) {
 // finish takes in what was decoded, in the order in which Open does, and makes the index.
 func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Round, error) {
 	s := p.set.blank()
-	s.vocabulary = newSampledVocabulary(s.schema)
+	s.vocabulary = newSampledVocabulary(p.set)
 	if err := s.readVectors(ctx, p.data); err != nil {
 		return Round{}, err
 	}
@@ -201,8 +201,8 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 	if err := source.CheckColumns(schema.SplitNames[0], seen, first, s.schema); err != nil {
 		return Round{}, err
 	}
-	x.Report = report{Digest: s.computeDigest(p.data), BadRecords: s.badRecords, Labelled: s.labelled, Vectors: s.Vectors(), Notices: s.Notices()}
-	if x.Report.Fields, err = json.Marshal(s.FieldValues()); err != nil {
+	x.Report = report{Digest: s.computeDigest(p.data), BadRecords: s.badRecords, Labelled: s.labelled, Vectors: s.Vectors(), Fits: s.vocabulary.fits(), Notices: s.Notices()}
+	if x.Report.Fields, err = json.Marshal(s.readValues()); err != nil {
 		return Round{}, fmt.Errorf("encode the index of the data: %w", err)
 	}
 	return Round{Index: encodeGob(x), Key: x.Key, Digest: x.Report.Digest}, nil

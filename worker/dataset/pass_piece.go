@@ -101,7 +101,7 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 	for _, run := range runs {
 		p.files[run.File].Follow(run.Habits)
 	}
-	values := newSampledVocabulary(p.set.schema)
+	values := newSampledVocabulary(p.set)
 	decoders, errs := make([]*runDecoder, groups), make([]error, groups)
 	var failed atomic.Int64 // a group that has
 	failed.Store(int64(groups))

@@ -28,6 +28,13 @@ func (v *Values) Total(n int) (total int) {
 			total += max(n, len(c.Keys))
 		}
 	}
+	if v.derived != nil {
+		for i := range v.derived.Fields {
+			if f := &v.derived.Fields[i]; f.From < 0 || f.Edges() > 1 {
+				total += n
+			}
+		}
+	}
 	return total
 }
 
@@ -40,7 +47,7 @@ func (v *Values) Take(r *Records, n int) {
 			c.One(f.Hash.Missing(), 1)
 		}
 	}
-	fields := v.e.Cols[:len(v.e.Schema.Fields)]
+	fields := v.modelColumns(v.e.Cols[:len(v.e.Schema.Fields)], n)
 	r.Reset()
 	r.N, r.Fields = n, len(fields)
 	for r.Shared < len(fields) && fields[r.Shared].Rows() == 1 {

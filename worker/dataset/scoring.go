@@ -63,6 +63,11 @@ func OpenScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	if err == nil {
 		err = s.noteAbsent(sources[split])
 	}
+	if err == nil && split == "train" {
+		err = s.fit(s.vocabulary.fits())
+	} else if err == nil {
+		err = s.fit(nil)
+	}
 	if err != nil {
 		s.Close()
 		return nil, err

@@ -95,7 +95,7 @@ func (s *Set) listNotices() (all []Notice) {
 // make several fields read the same values.
 func (s *Set) settingNotices() (all []Notice) {
 	first := map[fieldReading]string{}
-	for i := range s.vocabulary.fields {
+	for i := range s.schema.Fields {
 		f := &s.vocabulary.fields[i]
 		note := func(format string, a ...any) {
 			all = append(all, Notice{Field: f.Name, Text: fmt.Sprintf(format, a...)})
@@ -113,7 +113,7 @@ func (s *Set) settingNotices() (all []Notice) {
 		if f.Hash != shard.NewHasher(f.Name) {
 			continue // it looks the values up in another field's embeddings
 		}
-		how := fieldReading{source.ColumnRead(s.format, f.Field), f.Separator, f.Numeric, f.Sum, f.KeepLast, int(f.Transform), f.ValuesMax}
+		how := fieldReading{source.ColumnRead(s.format, f.Field), f.Separator, f.Part, f.Statistic, f.Numeric, f.Sum, f.KeepLast, int(f.Transform), f.ValuesMax}
 		if other, ok := first[how]; !ok {
 			first[how] = f.Name
 		} else if how.column != f.Column {
@@ -137,7 +137,7 @@ func (s *Set) settingNotices() (all []Notice) {
 
 // fieldReading is all that decides which values a field has.
 type fieldReading struct {
-	column, separator      string
-	numeric, sum, keepLast bool
-	transform, valuesMax   int
+	column, separator, part, statistic string
+	numeric, sum, keepLast             bool
+	transform, valuesMax               int
 }

@@ -78,7 +78,7 @@ func (p *Split) Read(ctx context.Context, dst *Batch, lo, hi int64) error {
 	if err := p.check(lo, hi); err != nil {
 		return err
 	}
-	block.Reset((*block.Batch)(dst), int(hi-lo), p.set.Fields())
+	block.Reset((*block.Batch)(dst), int(hi-lo), len(p.set.schema.Fields))
 	for i := sort.Search(len(p.units), func(i int) bool { return p.start[i+1] > lo }); lo < hi; i++ {
 		b, err := p.inOrder(ctx, i)
 		if err != nil {
@@ -88,7 +88,7 @@ func (p *Split) Read(ctx context.Context, dst *Batch, lo, hi int64) error {
 			b.AppendRow((*block.Batch)(dst), int(lo-p.start[i]))
 		}
 	}
-	return checkSize(dst)
+	return p.set.deliver(dst)
 }
 
 // ReadEpoch fills dst with the rows at positions [lo, hi) of an epoch's order.
@@ -98,9 +98,9 @@ func (p *Split) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 	if err := p.check(lo, hi); err != nil {
 		return err
 	}
-	block.Reset((*block.Batch)(dst), int(hi-lo), p.set.Fields())
+	block.Reset((*block.Batch)(dst), int(hi-lo), len(p.set.schema.Fields))
 	if lo == hi {
-		return nil
+		return p.set.deliver(dst)
 	}
 	order := p.shuffle(seed, epoch)
 	g := p.gathers.Get().(*gather)
@@ -114,7 +114,7 @@ func (p *Split) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 	}
 	g.fill(dst)
 	p.readAhead(order, hi-1)
-	return checkSize(dst)
+	return p.set.deliver(dst)
 }
 
 // check refuses a range that the split does not have.

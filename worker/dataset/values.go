@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
@@ -26,7 +27,9 @@ type Values struct {
 	readers [][]int // by column: the fields that read it
 	records []int   // by column: how many it has
 	items   []shard.Key
-	sent    *Sent // what is kept as it was sent; nil: nothing
+	derived *derive.Plan
+	columns []encode.Column // of the model, if derived is not nil
+	sent    *Sent           // what is kept as it was sent; nil: nothing
 }
 
 // Value is one value of a record as it was sent; the zero value is a missing one.
@@ -73,6 +76,9 @@ func NewValues(d job.Data) (*Values, error) {
 	}
 	v := &Values{e: encode.New(s), names: s.Columns, kinds: kindsOf(s, schema.Sparse(d.Format)),
 		index: newColumnIndex(s.Columns), readers: make([][]int, len(s.Columns)), records: make([]int, len(s.Columns))}
+	if v.derived, err = derive.New(d.Fields); err != nil {
+		return nil, err
+	}
 	for i, f := range s.Fields {
 		v.readers[f.Col] = append(v.readers[f.Col], i)
 	}
@@ -81,7 +87,7 @@ func NewValues(d job.Data) (*Values, error) {
 
 // Another returns an empty reader of the same columns, which shares all that never changes. Several goroutines may call it.
 func (v *Values) Another() *Values {
-	return &Values{e: encode.New(v.e.Schema), names: v.names, kinds: v.kinds, index: v.index, readers: v.readers, records: make([]int, len(v.records))}
+	return &Values{e: encode.New(v.e.Schema), names: v.names, kinds: v.kinds, index: v.index, readers: v.readers, derived: v.derived, records: make([]int, len(v.records))}
 }
 
 // Columns are the names of the columns; their places are what the other methods take.
@@ -242,6 +248,13 @@ func (v *Values) number(f *schema.Field, x Value) float64 {
 
 // key is what a categorical field reads.
 func (v *Values) key(i int, f *schema.Field, x Value) (k shard.Key) {
+	switch {
+	case f.Part == "":
+	case x.kind == valueText:
+		return v.e.PartOfText(0, f, x.text)
+	default:
+		return v.e.PartOfNumber(0, f, v.number(f, x))
+	}
 	if f.Speller != nil && x.kind != valueText {
 		if text, ok := x.appendText(nil); ok {
 			x = Text(text)

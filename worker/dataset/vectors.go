@@ -333,11 +333,8 @@ type begun struct {
 
 // readVectors reads the vectors of all fields that begin with some.
 func (s *Set) readVectors(ctx context.Context, d job.Data) error {
-	for i, f := range d.Fields {
-		if f.Vectors == nil {
-			continue
-		}
-		b := begun{field: i, file: f.Vectors.File}
+	for _, f := range d.Begun() {
+		b := begun{field: s.vocabulary.named(f.Name), file: f.Vectors.File}
 		var all []vectorID
 		found, err := ReadVectors(ctx, d, f.Name, s.log, func(keys []shard.Key, vectors []float32) error {
 			width := len(vectors) / len(keys)

@@ -8,9 +8,11 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
@@ -31,11 +33,18 @@ const (
 // vocabulary knows which values of every field the training split has, and counts how
 // many of the other splits' it has not. Splits are added one after the other, training
 // first; the units of one by several goroutines at once.
-type vocabulary struct{ fields []fieldVocabulary }
+type vocabulary struct {
+	// fields are those of the schema, and then the crosses.
+	fields []fieldVocabulary
+	// crosses is nil without any. Nothing is fitted in it, so a quantile field takes part only as present or missing.
+	crosses *derive.Plan
+}
 
 type fieldVocabulary struct {
 	*schema.Field
-	words *words
+	crossed bool
+	words   *words
+	summary *summary // nil unless the field needs a fit
 
 	mu       sync.Mutex // guards what follows
 	largest  float32    // of the values that go into the model as they are
@@ -55,29 +64,46 @@ type words struct {
 	known keySample
 }
 
-func newVocabulary(s *schema.Schema) *vocabulary {
-	v := &vocabulary{fields: make([]fieldVocabulary, len(s.Fields))}
+// newVocabulary returns an empty one for the fields of a model, of which the schema has those that read a column.
+func newVocabulary(s *schema.Schema, crosses *derive.Plan, model []job.Field) *vocabulary {
+	fields, summaries := slices.Clone(s.Fields), newSummaries(model)
+	for _, f := range model {
+		if f.Crossed() {
+			fields = append(fields, schema.Field{Name: f.Name, Hash: shard.NewHasher(f.Name)})
+		}
+	}
+	v := &vocabulary{fields: make([]fieldVocabulary, len(fields)), crosses: crosses}
 	shared := map[shard.Hasher]*words{}
 	for i := range v.fields {
-		f := &s.Fields[i]
+		f := &fields[i]
 		if shared[f.Hash] == nil {
 			shared[f.Hash] = &words{}
 		}
-		v.fields[i] = fieldVocabulary{Field: f, words: shared[f.Hash], of: map[string]int64{}, lack: map[string]int64{}}
+		v.fields[i] = fieldVocabulary{Field: f, crossed: i >= len(s.Fields), words: shared[f.Hash], summary: summaries[f.Name], of: map[string]int64{}, lack: map[string]int64{}}
 	}
 	return v
 }
 
 // add takes in a unit of a split.
 func (v *vocabulary) add(split string, b *block.Block) {
-	for i := range v.fields {
-		f := &v.fields[i]
+	addBlock(v.fields[:b.Fields], split, b)
+	if v.crosses != nil {
+		addBlock(v.fields[b.Fields:], split, v.crosses.Crosses(b))
+	}
+}
+
+func addBlock(fields []fieldVocabulary, split string, b *block.Block) {
+	for i := range fields {
+		f := &fields[i]
 		if f.Numeric && b.Weights != nil {
 			f.measure(b, i)
 		}
 		if split == schema.SplitNames[0] {
 			f.words.learn(b, i)
 			f.count(b, i)
+			if f.summary != nil {
+				f.summarize(b, i)
+			}
 		} else {
 			f.compare(split, b, i)
 		}
@@ -241,8 +267,13 @@ func (f *fieldVocabulary) storedForms() string {
 // FieldValues describes the values of every field, in their order.
 func (s *Set) FieldValues() []FieldValues {
 	if s.told != nil {
-		return s.toldFields
+		return s.derivedValues(s.toldFields)
 	}
+	return s.derivedValues(s.readValues())
+}
+
+// readValues describes the values of the vocabulary's fields.
+func (s *Set) readValues() []FieldValues {
 	all := make([]FieldValues, len(s.vocabulary.fields))
 	unknown := s.vocabulary.unknown()
 	for i := range all {
@@ -266,15 +297,26 @@ func (v *vocabulary) notices() (all []Notice) {
 	for i := range v.fields {
 		if f := &v.fields[i]; f.largest >= rangeHigh && f.Transform == schema.TransformNone {
 			all = append(all, Notice{Field: f.Name, Text: fmt.Sprintf(
-				"its numbers are up to %.3g and go into the model as they are: set transform to log or bucket", f.largest)})
+				"its numbers are up to %.3g and go into the model as they are: set transform to quantile, log or bucket", f.largest)})
 		}
 	}
-	unknown := v.unknown()
+	unknown := slices.DeleteFunc(v.unknown(), func(u UnknownValues) bool { // new combinations and dates are no sign of a mistake
+		f := &v.fields[v.named(u.Field)]
+		return f.crossed || f.Part != ""
+	})
 	for _, split := range schema.SplitNames[1:] {
 		// A model that goes on from another one may have met them there.
 		all = append(all, lackNotices(split, unknown, "are not in the training files", "the training files lack")...)
 	}
 	return all
+}
+
+// named returns the place of a field.
+func (v *vocabulary) named(name string) (at int) {
+	for v.fields[at].Name != name {
+		at++
+	}
+	return at
 }
 
 // UnknownNotices puts the shares of a split's values that a model does not know into words.

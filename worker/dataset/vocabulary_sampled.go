@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
@@ -14,9 +15,10 @@ const sampledKeysMax = 1 << 18
 
 // newSampledVocabulary returns a vocabulary for a shared pass. Nobody there has all of the training split when the others
 // are read, so it keeps samples of their values, too, and compareSamples ends it.
-func newSampledVocabulary(s *schema.Schema) *vocabulary {
-	v := newVocabulary(s)
-	limit := min(sampledMax, 1<<(bits.Len(uint(sampledKeysMax/max(len(s.Fields), 1)))-1))
+// It summarizes fields that are fitted already, too: the index also serves jobs in which they are not.
+func newSampledVocabulary(s *Set) *vocabulary {
+	v := newVocabulary(s.schema, s.vocabulary.crosses, job.Data{Fields: s.fields}.WithoutFits().Fields)
+	limit := min(sampledMax, 1<<(bits.Len(uint(sampledKeysMax/max(len(v.fields), 1)))-1))
 	for i := range v.fields {
 		f := &v.fields[i]
 		f.words.known.limit, f.met = limit, map[string]*keyCounts{}
@@ -55,6 +57,7 @@ type valueFacts struct {
 	Largest          float32
 	Records, Missing int64
 	Several          bool
+	Summary          *summary
 	Samples          [len(schema.SplitNames)]sampleFacts
 }
 
@@ -72,7 +75,7 @@ func (v *vocabulary) facts() []valueFacts {
 	told := map[*words]bool{}
 	for i := range all {
 		f := &v.fields[i]
-		all[i] = valueFacts{Largest: f.largest, Records: f.records, Missing: f.missing, Several: f.several}
+		all[i] = valueFacts{Largest: f.largest, Records: f.records, Missing: f.missing, Several: f.several, Summary: f.summary}
 		if !told[f.words] {
 			told[f.words], all[i].Samples[0] = true, sampleFacts{Level: f.words.known.level, Keys: slices.Collect(f.words.known.all())}
 		}
@@ -93,6 +96,9 @@ func (v *vocabulary) merge(all []valueFacts) {
 		f := &v.fields[i]
 		f.largest, f.several = max(f.largest, facts.Largest), f.several || facts.Several
 		f.records, f.missing = f.records+facts.Records, f.missing+facts.Missing
+		if f.summary != nil {
+			f.summary.merge(facts.Summary)
+		}
 		f.words.known.raise(facts.Samples[0].Level)
 		f.words.known.addAll(facts.Samples[0].Keys)
 		for split, name := range schema.SplitNames[1:] {

@@ -23,7 +23,7 @@ func unitOf(s *schema.Schema, users, items []string) *block.Block {
 
 func TestVocabularyTellsUnknownValues(t *testing.T) {
 	s := &schema.Schema{Fields: []schema.Field{{Name: "user", Hash: shard.NewHasher("user")}, {Name: "item", Hash: shard.NewHasher("item")}}}
-	v := newVocabulary(s)
+	v := newVocabulary(s, nil, nil)
 	v.add("train", unitOf(s, []string{"a", "b"}, []string{"1", "1"}))
 	v.add("train", unitOf(s, []string{"c", "b"}, []string{"2", "1"}))
 	v.add("valid", unitOf(s, []string{"a", "c", "d", "b"}, []string{"1.0", "2.0", "1.0", "2"}))
@@ -42,7 +42,7 @@ func TestMissingValuesOfTrainingAreCounted(t *testing.T) {
 	user, tags := s.Fields[0].Hash, s.Fields[1].Hash
 	indexed := &block.Block{Rows: 3, Fields: 2, Index: []uint16{0, 0, 1, 0, 1, 0}, First: []int32{0, 2, 3}, Keys: []shard.Key{user.Int(1), user.Missing(), tags.Int(1)}}
 	lists := &block.Block{Rows: 2, Fields: 2, Offsets: []int32{0, 1, 3, 4, 5}, Keys: []shard.Key{user.Missing(), tags.Int(1), tags.Int(2), user.Int(2), tags.Missing()}}
-	set := &Set{vocabulary: newVocabulary(s)}
+	set := &Set{vocabulary: newVocabulary(s, nil, nil)}
 	set.vocabulary.add("train", indexed)
 	set.vocabulary.add("train", lists)
 	set.vocabulary.add("valid", indexed)
@@ -60,7 +60,7 @@ func TestVocabularyOfManyValuesIsASample(t *testing.T) {
 		}
 		return b
 	}
-	v := newVocabulary(s)
+	v := newVocabulary(s, nil, nil)
 	for i := range int64(30) {
 		v.add("train", unit(10_000*i, 10_000*(i+1)))
 	}
@@ -75,7 +75,7 @@ func TestVocabularyOfManyValuesIsASample(t *testing.T) {
 
 func TestHugeNumbersAreNamed(t *testing.T) {
 	s := &schema.Schema{Fields: []schema.Field{{Name: "ts", Numeric: true}, {Name: "price", Numeric: true, Transform: schema.TransformLog}}}
-	v := newVocabulary(s)
+	v := newVocabulary(s, nil, nil)
 	v.add("train", &block.Block{Rows: 1, Fields: 2, Keys: make([]shard.Key, 2), Weights: []float32{1.7e9, 1e5}})
 	if n := v.notices(); len(n) != 1 || n[0].Field != "ts" {
 		t.Errorf("notices: %+v", n)

@@ -5,6 +5,7 @@ package block
 import (
 	"bytes"
 	"encoding/binary"
+	"iter"
 	"math"
 	"slices"
 	"unsafe"
@@ -266,6 +267,27 @@ func (b *Block) Span(r, at int) (lo, hi int) {
 		return lo, lo + 1
 	}
 	return int(b.Offsets[lo]), int(b.Offsets[lo+1])
+}
+
+// Numbers yields the numbers of a numeric field: the weights of the rows that have its key for a value.
+func (b *Block) Numbers(at int, value shard.Key) iter.Seq[float32] {
+	return func(yield func(float32) bool) {
+		weighted := slices.Index(b.Weighted, int32(at))
+		for r := range b.Rows {
+			key, _ := b.Span(r, at)
+			weight := key
+			if b.Index != nil {
+				key, weight = int(b.First[at])+int(b.Index[key]), r*len(b.Weighted)+weighted
+			}
+			x := float32(1)
+			if b.Weights != nil && (b.Index == nil || weighted >= 0) {
+				x = b.Weights[weight]
+			}
+			if b.Keys[key] == value && !yield(x) {
+				return
+			}
+		}
+	}
 }
 
 // Marks returns the means of four bytes of the keys, times 256. Keys are hashes, so that another mix of values moves each of

@@ -118,7 +118,7 @@ func (e *Encoder) encodeEntries(i int, f *schema.Field, d *dictCache, entries ar
 		return err
 	}
 	d.forget()
-	d.col, d.repeats, d.faults, d.events = sub.Cols[i], f.Numeric, nil, nil
+	d.col, d.repeats, d.faults, d.events = sub.Cols[i], f.Numeric || f.Part != "", nil, nil
 	if len(sub.Faults)+len(sub.Events) > 0 {
 		d.faults, d.events = make(map[int]string), make(map[int]event)
 	}

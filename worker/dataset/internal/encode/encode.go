@@ -150,6 +150,9 @@ func (e *Encoder) encodeColumn(i int, f *schema.Field, a arrow.Array) error {
 	if f.Numeric {
 		return e.encodeNumbers(f, c, a)
 	}
+	if f.Part != "" {
+		return e.encodeParts(f, c, a)
+	}
 	if l, ok := a.(array.ListLike); ok {
 		return e.encodeList(i, f, c, l)
 	}

@@ -75,7 +75,7 @@ func (e *Encoder) AddBracketed(row, i int, f *schema.Field, c *Column, text stri
 
 // Observe adds the forms of a column's values to those of its field.
 func (e *Encoder) Observe(forms *spelling.Forms, f *schema.Field, a arrow.Array) {
-	if e.Schema.Normal == nil || e.Schema.Sparse || f.Separator != "" {
+	if e.Schema.Normal == nil || e.Schema.Sparse || f.Separator != "" || f.Part != "" {
 		return
 	}
 	switch a := cells.Entries(a).(type) {

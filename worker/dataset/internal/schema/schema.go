@@ -17,9 +17,11 @@ import (
 type transform int
 
 const (
-	TransformNone   transform = iota // the value scales the field's one row
-	TransformLog                     // sign(x)*ln(1+|x|) scales the field's one row
-	TransformBucket                  // the value becomes a category
+	TransformNone     transform = iota // the value scales the field's one row
+	TransformLog                       // sign(x)*ln(1+|x|) scales the field's one row
+	TransformBucket                    // the value becomes a category
+	TransformQuantile                  // read like TransformNone; package derive does the rest
+	TransformStandard                  // likewise
 )
 
 const (
@@ -29,7 +31,7 @@ const (
 	maxValuesDefault = 64
 )
 
-// Field is one field of the model, ready for encoding.
+// Field is one field of the model that reads a column, ready for encoding.
 type Field struct {
 	Name, Column string
 	Hash         shard.Hasher
@@ -46,6 +48,10 @@ type Field struct {
 	// Bracketed says that the field had lists in training, so that a text such as [a, b] is one. Single says that it
 	// never had several values, so that requests with several are refused.
 	Bracketed, Single bool
+	// Part and TimeFormat are those of job.Field.
+	Part, TimeFormat string
+	// Statistic is that of job.Field. It does not change how values are read.
+	Statistic string
 	// Col indexes Schema.Columns; -1 is column 0 of the record batch.
 	Col int
 }
@@ -56,7 +62,7 @@ type Schema struct {
 	Label string
 	// Unlabelled says that there is no column of labels: see DropLabel.
 	Unlabelled bool
-	Fields     []Field
+	Fields     []Field // without the crosses
 	Columns    []string
 	// Weight and Group read the weight and the group of a sample, or are nil.
 	Weight, Group *Field
@@ -115,6 +121,9 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		return col
 	}
 	for i, jf := range fields {
+		if jf.Crossed() {
+			continue
+		}
 		f, err := newField(jf)
 		if err != nil {
 			return nil, fmt.Errorf("data.fields[%d]: %w", i, err)
@@ -123,7 +132,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 			return nil, fmt.Errorf("data.fields[%d]: %w", i, &fault.InputError{
 				Msg: fmt.Sprintf("field %q reads the label column %q: the model would see the answer", f.Name, s.Label)})
 		}
-		if s.Normal != nil && f.Separator == "" {
+		if s.Normal != nil && f.Separator == "" && f.Part == "" {
 			f.Forms = spelling.Parse(jf.Forms)
 			f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
 		}
@@ -199,7 +208,8 @@ func (s *Schema) Named(i int) *Field {
 
 // newField fills in the defaults of one field and refuses what it cannot do.
 func newField(j job.Field) (Field, error) {
-	f := Field{Name: j.Name, Column: j.Column, Separator: j.Separator, ValuesMax: j.MaxValues, KeepLast: j.KeepValues == job.KeepLast}
+	f := Field{Name: j.Name, Column: j.Column, Separator: j.Separator, ValuesMax: j.MaxValues, KeepLast: j.KeepValues == job.KeepLast,
+		Part: j.Part, TimeFormat: j.TimeFormat, Statistic: j.Statistic}
 	fail := func(format string, a ...any) (Field, error) {
 		return f, &fault.InputError{Msg: fmt.Sprintf("field %q: ", j.Name) + fmt.Sprintf(format, a...)}
 	}
@@ -230,8 +240,12 @@ func newField(j job.Field) (Field, error) {
 		f.Transform = TransformLog
 	case "bucket":
 		f.Transform = TransformBucket
+	case job.TransformQuantile:
+		f.Transform = TransformQuantile
+	case job.TransformStandard:
+		f.Transform = TransformStandard
 	default:
-		return fail("transform %q is none of none, log, bucket", j.Transform)
+		return fail("transform %q is none of none, log, bucket, quantile, standard", j.Transform)
 	}
 	switch j.Pooling {
 	case "", "mean":

@@ -38,6 +38,11 @@ func ISO(v []byte, order string) ([]byte, error) {
 	if fits(v, Date) {
 		return v, nil
 	}
+	return rewriteDate(v, order)
+}
+
+// rewriteDate is ISO for any spelling.
+func rewriteDate(v []byte, order string) ([]byte, error) {
 	for _, d := range dates {
 		m := d.FindStringSubmatch(string(v))
 		if m == nil {

@@ -1,0 +1,182 @@
+// Package derive computes the fields of a model from the values that were read: the two rows of a quantile field, the
+// weight of a standardized one, and the key of a cross. Blocks hold the raw numbers and no crosses, so that neither the
+// cache nor the index of the data depends on what is fitted. The package also has the summaries that fits are made of.
+package derive
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+)
+
+// Plan has the fields of a model, in their order. It is safe for concurrent use.
+type Plan struct {
+	Fields  []Field
+	scratch sync.Pool // of *block.Batch
+}
+
+// Field is one field of a model. "Raw" fields are those that read a column, numbered without the crosses.
+type Field struct {
+	Name string
+	// From is the raw field, and -1 in a cross.
+	From    int
+	Members []Member
+
+	hash    shard.Hasher
+	missing shard.Key
+	edges   []float32
+	// deviation is 0 unless the field is standardized.
+	mean, deviation float64
+}
+
+// Member is a field of a cross.
+type Member struct {
+	*Field
+	// bins is into how many the bins of a quantile field are merged.
+	bins int
+}
+
+// New returns the plan of some fields, or nil if all of them are used as they are read. A field that has not been fitted is
+// left as it is.
+func New(fields []job.Field) (*Plan, error) {
+	if !slices.ContainsFunc(fields, func(f job.Field) bool { return f.Crossed() || len(f.Edges) > 0 || f.Deviation != 0 }) {
+		return nil, nil
+	}
+	p := &Plan{Fields: make([]Field, len(fields)), scratch: sync.Pool{New: func() any { return new(block.Batch) }}}
+	raw := map[string]*Field{}
+	for i, f := range fields {
+		h := shard.NewHasher(cmp.Or(f.Share, f.Name))
+		p.Fields[i] = Field{Name: f.Name, From: -1, hash: h, missing: h.Missing(), edges: f.Edges, mean: float64(f.Mean), deviation: float64(f.Deviation)}
+		if !f.Crossed() {
+			p.Fields[i].From = len(raw)
+			raw[f.Name] = &p.Fields[i]
+		}
+	}
+	for i, f := range fields {
+		for _, name := range f.Cross {
+			of := raw[name]
+			if of == nil {
+				return nil, &fault.InputError{Msg: fmt.Sprintf("field %q: cross names %q, which is no field that reads a column", f.Name, name)}
+			}
+			p.Fields[i].Members = append(p.Fields[i].Members, Member{of, f.BinsOf(len(of.edges))})
+		}
+	}
+	return p, nil
+}
+
+// Edges is the number of edges of a quantile field, and 0 for any other.
+func (f *Field) Edges() int { return len(f.edges) }
+
+// Bins is the number of bins that a quantile field has in the cross, and 0 for any other.
+func (m Member) Bins() int { return m.bins }
+
+// Unchanged reports whether the field is a raw one as it was read.
+func (f *Field) Unchanged() bool { return f.From >= 0 && len(f.edges) == 0 && f.deviation == 0 }
+
+// bin returns the last edge that is not above x, or the first one.
+func (f *Field) bin(x float32) (at int) {
+	for n := len(f.edges); n > 1; n -= n / 2 {
+		if f.edges[at+n/2] <= x {
+			at += n / 2
+		}
+	}
+	return at
+}
+
+// Append appends the one or two values that a quantile or standardized field has for a raw key and its number.
+func (f *Field) Append(keys []shard.Key, weights []float32, k shard.Key, x float32) ([]shard.Key, []float32) {
+	if k == f.missing {
+		return append(keys, k), append(weights, 1)
+	}
+	if f.deviation != 0 {
+		z := (float64(x) - f.mean) / f.deviation
+		return append(keys, k), append(weights, float32(min(max(z, -job.StandardMax), job.StandardMax)))
+	}
+	at := f.bin(x)
+	keys = append(keys, f.hash.Mixed(uint64(at)))
+	if at == len(f.edges)-1 || x <= f.edges[at] {
+		return keys, append(weights, 1)
+	}
+	lo, hi := float64(f.edges[at]), float64(f.edges[at+1])
+	share := float32((float64(x) - lo) / (hi - lo))
+	return append(keys, f.hash.Mixed(uint64(at+1))), append(weights, 1-share, share)
+}
+
+// Seed is what the key of a cross begins as. Mix adds its members, one after the other.
+func (f *Field) Seed() shard.Key { return shard.Key(f.hash) }
+
+// Mix adds the key of a member to that of a cross.
+func Mix(cross, member shard.Key) shard.Key { return shard.Hasher(cross).Mixed(uint64(member)) }
+
+// Key returns what a member adds to a cross, from its raw keys and its number if it has one. A list counts as a whole, in any order.
+func (m Member) Key(keys []shard.Key, x float32) (sum shard.Key) {
+	if m.bins > 0 && keys[0] != m.missing {
+		return m.hash.Mixed(uint64(m.bin(x) * m.bins / len(m.edges)))
+	}
+	for _, k := range keys {
+		sum += k
+	}
+	return sum
+}
+
+// Apply turns a batch of the raw fields into one of the model's. A nil plan leaves it as it is.
+func (p *Plan) Apply(b *block.Batch) {
+	if p == nil {
+		return
+	}
+	other := p.scratch.Get().(*block.Batch)
+	defer p.scratch.Put(other)
+	most := len(b.Keys) + b.N*len(p.Fields)
+	keys, weights := slices.Grow(other.Keys[:0], most), slices.Grow(other.Weights[:0], most)
+	offsets := append(slices.Grow(other.Offsets[:0], b.N*len(p.Fields)+1), 0)
+	for r := range b.N {
+		row := b.Offsets[r*b.Fields:][:b.Fields+1]
+		for i := range p.Fields {
+			switch f := &p.Fields[i]; {
+			case f.From < 0:
+				keys, weights = append(keys, f.cross(b, row)), append(weights, 1)
+			case f.Unchanged():
+				for at := row[f.From]; at < row[f.From+1]; at++ {
+					keys, weights = append(keys, b.Keys[at]), append(weights, b.Weights[at])
+				}
+			default:
+				keys, weights = f.Append(keys, weights, b.Keys[row[f.From]], b.Weights[row[f.From]])
+			}
+			offsets = append(offsets, int32(len(keys)))
+		}
+	}
+	other.Keys, other.Weights, other.Offsets = b.Keys, b.Weights, b.Offsets
+	b.Fields, b.Keys, b.Weights, b.Offsets = len(p.Fields), keys, weights, offsets
+}
+
+// cross returns the key of a cross in the row of a raw batch that has these offsets.
+func (f *Field) cross(b *block.Batch, row []int32) shard.Key {
+	k := f.Seed()
+	for _, m := range f.Members {
+		k = Mix(k, m.Key(b.Keys[row[m.From]:row[m.From+1]], b.Weights[row[m.From]]))
+	}
+	return k
+}
+
+// Crosses returns the rows of a block with the crosses as their only fields.
+func (p *Plan) Crosses(b *block.Block) *block.Block {
+	out := &block.Block{Rows: b.Rows, Fields: len(p.Fields) - b.Fields}
+	out.Keys = make([]shard.Key, 0, out.Rows*out.Fields)
+	var row block.Batch
+	for r := range b.Rows {
+		block.Reset(&row, 1, b.Fields)
+		b.AppendRow(&row, r)
+		for i := range p.Fields {
+			if f := &p.Fields[i]; f.From < 0 {
+				out.Keys = append(out.Keys, f.cross(&row, row.Offsets))
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,96 @@
+package derive
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// Histogram counts numbers in bounded memory. It is exact up to Limit different ones. Beyond that, it ignores as few of
+// their last bits as it must, so what it holds depends only on the numbers, not on their order or on how they were divided.
+type Histogram struct {
+	Limit int
+	// Level is the number of bits that are ignored.
+	Level   int
+	Cells   []Cell
+	Largest float32
+	places  map[uint32]int32 // in Cells
+}
+
+// Cell counts the numbers that differ only in the ignored bits.
+type Cell struct {
+	Least float32
+	Count int64
+}
+
+// Add counts a number so many times.
+func (h *Histogram) Add(x float32, times int64) {
+	if x == 0 {
+		x = 0 // not -0
+	}
+	if len(h.Cells) == 0 {
+		h.places, h.Largest = map[uint32]int32{}, x
+	}
+	h.Largest = max(h.Largest, x)
+	h.put(Cell{x, times})
+	for len(h.Cells) > h.Limit {
+		h.raise(h.Level + 1)
+	}
+}
+
+func (h *Histogram) put(c Cell) {
+	key := math.Float32bits(c.Least) >> h.Level
+	if at, ok := h.places[key]; ok {
+		to := &h.Cells[at]
+		to.Least, to.Count = min(to.Least, c.Least), to.Count+c.Count
+		return
+	}
+	h.places[key], h.Cells = int32(len(h.Cells)), append(h.Cells, c)
+}
+
+func (h *Histogram) raise(level int) {
+	cells := h.Cells
+	h.Level, h.Cells = level, cells[:0]
+	clear(h.places)
+	for _, c := range cells {
+		h.put(c)
+	}
+}
+
+// Merge adds the counts of a histogram of the same limit.
+func (h *Histogram) Merge(other *Histogram) {
+	if other.Level > h.Level {
+		h.raise(other.Level)
+	}
+	for _, c := range other.Cells {
+		h.Add(c.Least, c.Count)
+		h.Largest = max(h.Largest, other.Largest)
+	}
+}
+
+// Edges returns at most bins+1 ascending edges, from the least number to the largest, and at least one. A number that would
+// fill a bin gets exactly one, and the others share the remaining bins evenly.
+func (h *Histogram) Edges(bins int) []float32 {
+	cells := slices.Clone(h.Cells)
+	var light int64 // the count of the numbers that share bins
+	for _, c := range cells {
+		light += c.Count
+	}
+	slices.SortFunc(cells, func(a, b Cell) int { return cmp.Compare(b.Count, a.Count) })
+	left := int64(bins)
+	for _, c := range cells {
+		if left == 1 || c.Count*left < light {
+			break
+		}
+		light, left = light-c.Count, left-1
+	}
+	slices.SortFunc(cells, func(a, b Cell) int { return cmp.Compare(a.Least, b.Least) })
+	var edges []float32
+	var before, next int64 // in units of which a bin has `light`
+	for _, c := range cells {
+		if before += min(c.Count*left, light); before > next || len(cells) <= bins+1 {
+			edges, next = append(edges, c.Least), next+light
+		}
+	}
+	return slices.Compact(append(edges, h.Largest))
+}
