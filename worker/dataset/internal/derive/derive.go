@@ -4,7 +4,6 @@
 package derive
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -51,7 +50,7 @@ func New(fields []job.Field) (*Plan, error) {
 	p := &Plan{Fields: make([]Field, len(fields)), scratch: sync.Pool{New: func() any { return new(block.Batch) }}}
 	raw := map[string]*Field{}
 	for i, f := range fields {
-		h := shard.NewHasher(cmp.Or(f.Share, f.Name))
+		h := shard.NewHasher(f.KeyName())
 		p.Fields[i] = Field{Name: f.Name, From: -1, hash: h, missing: h.Missing(), edges: f.Edges, mean: float64(f.Mean), deviation: float64(f.Deviation)}
 		if !f.Crossed() {
 			p.Fields[i].From = len(raw)
