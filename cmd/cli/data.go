@@ -150,7 +150,7 @@ func (a *app) proposeFields(ctx context.Context, d job.Data, o output) error {
 		}
 		return writeJSON(a.out, found)
 	}
-	made, err := draft.Look(ctx, d, "")
+	made, err := draft.Look(ctx, draft.Options{Data: d})
 	if err != nil {
 		return err
 	}

@@ -139,7 +139,7 @@ func (a *app) describedData(ctx context.Context, f *diagnoseFlags, args []string
 		d.Root = "."
 	}
 	f.records.reading.apply(&d)
-	made, err := draft.Look(ctx, d, f.label)
+	made, err := draft.Look(ctx, draft.Options{Data: d, Label: f.label})
 	if err != nil {
 		return job.Data{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,9 +21,9 @@ import (
 
 // initFlags are the flags of fathom init.
 type initFlags struct {
-	out, label, example string
-	valid, test         []string
-	reading             reading
+	out, label, positive, example string
+	valid, test, types            []string
+	reading                       reading
 }
 
 func (a *app) newInit() *cobra.Command {
@@ -35,8 +36,11 @@ func (a *app) newInit() *cobra.Command {
 DATA are files, folders or URLs that hold one table, as CSV, TSV, JSON Lines, libsvm,
 libffm, Parquet or Arrow. fathom samples the records and writes a job that is ready to
 train. A comment explains each guess: the label, the type of every column, the columns
-that are left out, and which records are held out. Files named valid or test beside a
-file named train become the validation and test splits.
+that are left out, and which records are held out. If the label is not clear, fathom
+lists the candidates and asks for --label.
+
+Files named train, valid and test become these splits. Name all of them, their folder,
+or only the training file.
 
 With --example, fathom writes a job for generated data or a public data set instead.`,
 		Args: cobra.ArbitraryArgs,
@@ -55,6 +59,8 @@ With --example, fathom writes a job for generated data or a public data set inst
 	}
 	cmd.Flags().StringVar(&f.out, "out", "", "the job file to write (default job.yaml, or NAME.yaml of an example)")
 	cmd.Flags().StringVar(&f.label, "label", "", "column of the label (default: found by its name or values)")
+	cmd.Flags().StringVar(&f.positive, "positive-label", "", `the label that counts as positive, such as yes or "<30", or a condition such as ">= 4"`)
+	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(draft.Types(), ", ")+" (repeatable)")
 	cmd.Flags().StringSliceVar(&f.valid, "valid", nil, "files of the validation split (default: held out of DATA)")
 	cmd.Flags().StringSliceVar(&f.test, "test", nil, "files of the test split (default: held out of DATA)")
 	cmd.Flags().StringVar(&f.example, "example", "", "write this example: "+strings.Join(exampleNames(), ", "))
@@ -98,10 +104,12 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	}
 	d := job.Data{Rules: job.RulesDefault, Train: files, Valid: f.valid, Test: f.test, Root: "."}
 	f.reading.apply(&d)
-	if len(files) == 1 && len(f.valid) == 0 {
-		draft.Siblings(&d, files[0])
+	draft.FindSplits(&d)
+	types, err := columnTypes(f.types)
+	if err != nil {
+		return err
 	}
-	made, err := draft.Look(ctx, d, f.label)
+	made, err := draft.Look(ctx, draft.Options{Data: d, Label: f.label, Positive: f.positive, Types: types})
 	if err != nil {
 		return err
 	}
@@ -111,7 +119,7 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	if err := made.WriteIn(filepath.Dir(out)); err != nil {
 		return err
 	}
-	body := made.YAML(draft.JobName(files[0]))
+	body := made.YAML(made.Name())
 	if _, err := job.Parse(out, body, nil); err != nil {
 		return fault.Input(fmt.Errorf("these files and flags make no valid job: %w", err))
 	}
@@ -123,6 +131,23 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	}
 	_, err = fmt.Fprintf(a.out, "\n%s is written; read it, then train with\n  fathom run %s\n", text.Line(out), text.Shell(out))
 	return err
+}
+
+// columnTypes reads the values of --type.
+func columnTypes(flags []string) (map[string]string, error) {
+	types := map[string]string{}
+	for _, flag := range flags {
+		at := strings.LastIndexByte(flag, '=')
+		if at < 0 || !slices.Contains(draft.Types(), flag[at+1:]) {
+			return nil, fault.Input(fmt.Errorf("--type %q is not COLUMN=TYPE with one of the types %s", flag, strings.Join(draft.Types(), ", ")))
+		}
+		column, kind := flag[:at], flag[at+1:]
+		if other, twice := types[column]; twice && other != kind {
+			return nil, fault.Input(fmt.Errorf("--type makes column %q both %s and %s: give it one type", column, other, kind))
+		}
+		types[column] = kind
+	}
+	return types, nil
 }
 
 // writeNew writes a file that must not be there.

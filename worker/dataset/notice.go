@@ -166,6 +166,10 @@ func (s *Set) learn(f *findings) error {
 	}
 	bad := *cmp.Or(f.Minus, f.Zero)
 	bad.Msg = "labels are -1 here and 0 at " + strings.TrimSuffix(s.zero.Error(), ": ") + ": negatives are one of them; data.positive_label can say which label is 1"
+	if p := s.schema.Positive; p != nil {
+		bad = *s.minus
+		bad.Msg = "labels are texts here and numbers at " + strings.TrimSuffix(s.zero.Error(), ": ") + ": correct them; " + p.Remedy()
+	}
 	return &bad
 }
 

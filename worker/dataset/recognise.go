@@ -223,118 +223,6 @@ func nameable(all []string) (names, twice []string) {
 	return names, twice
 }
 
-// Table is a look at the training files: columns and some of their records.
-type Table struct {
-	// Columns are the names, Stored the types that the files give them.
-	Columns, Stored []string
-	// Unusable are the columns that no field can read. They are not among Columns, and neither are structs: their
-	// fields are, by paths such as device.os.
-	Unusable []UnusableColumn
-	// Rows are some of the records as text, evenly spread over the files; Total is how
-	// many the files have that were looked at.
-	Rows  [][]string
-	Total int64
-	// Broken describes the first record met that cannot be cut into columns, or is nil. Rows has none of those.
-	Broken error
-}
-
-// UnusableColumn is a column that no field can read, and why.
-type UnusableColumn struct{ Name, Why string }
-
-// Bounds of a Table.
-const (
-	cellsMax    = 4_000_000
-	rowsWanted  = 40_000
-	filesLooked = 16
-)
-
-// Look reads some records of the training files, whose format is known.
-func Look(ctx context.Context, d job.Data) (*Table, error) {
-	in := source.NewFiles(slog.New(slog.DiscardHandler))
-	defer in.Close() // read only
-	files, err := someFiles(ctx, in, d, schema.SplitNames[0], d.Train, filesLooked)
-	if err != nil {
-		return nil, err
-	}
-	if len(files) == 0 {
-		return nil, &InputError{Msg: "there are no files to look at"}
-	}
-	t := &Table{}
-	var unusable []source.Unusable
-	if t.Columns, unusable, err = source.UsableColumns(files[0], d); err != nil {
-		return nil, err
-	}
-	for _, c := range unusable {
-		t.Unusable = append(t.Unusable, UnusableColumn(c))
-	}
-	if len(t.Columns) == 0 && len(unusable) > 0 {
-		return nil, files[0].Bad("no column can be used; column %q: %s", unusable[0].Name, unusable[0].Why)
-	}
-	var twice []string
-	t.Columns, twice = nameable(t.Columns)
-	for _, name := range twice {
-		t.Unusable = append(t.Unusable, UnusableColumn{name, "several columns have this name"})
-	}
-	if len(t.Columns) == 0 {
-		return nil, files[0].Bad("it has no column with a name of its own")
-	}
-	s, sources, err := openTexts(ctx, d, t.Columns, files)
-	if err != nil {
-		return nil, err
-	}
-	defer s.Close()
-	var units []*source.Unit
-	for _, src := range sources {
-		u, err := src.Scan(ctx)
-		if err != nil {
-			return nil, err
-		}
-		units = append(units, u...)
-	}
-	for _, u := range units {
-		t.Total += int64(u.Records)
-	}
-	if t.Total == 0 {
-		return nil, &InputError{File: files[0].Path, Msg: "there are no records in it"}
-	}
-	if err := t.read(ctx, s, units); err != nil || len(t.Rows) == 0 {
-		return nil, cmp.Or(err, t.Broken)
-	}
-	return t, nil
-}
-
-// read takes every n-th record of units that are evenly spread.
-func (t *Table) read(ctx context.Context, s *Set, units []*source.Unit) error {
-	want := min(rowsWanted, max(1, cellsMax/len(t.Columns)))
-	const unitsWanted = 16
-	chosen := min(unitsWanted, len(units))
-	for i := range chosen {
-		u := units[i*len(units)/chosen]
-		step, n := max(1, u.Records*chosen/want), 0
-		err := s.eachTextOf(ctx, u, func(r *cells.Records, row []string, bad bool) bool {
-			if bad {
-				if t.Broken == nil {
-					t.Broken = firstBroken(r)
-				}
-				return true
-			}
-			if t.Stored == nil {
-				for c := range t.Columns {
-					t.Stored = append(t.Stored, cells.StoredType(r.Rec.Column(1+s.schema.Fields[c].Col).DataType()).String())
-				}
-			}
-			if n++; n%step == 0 || len(t.Rows) == 0 {
-				t.Rows = append(t.Rows, append([]string(nil), row...))
-			}
-			return true
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // SparseFields proposes the fields of libsvm and libffm files: all features together, or
 // the field numbers of the first records.
 func SparseFields(ctx context.Context, d job.Data) ([]job.Field, error) {
@@ -384,3 +272,6 @@ func DecimalPoint(text string) (_ string, ok bool) {
 	v, err := source.WithPoint(nil, []byte(text))
 	return string(v), err == nil
 }
+
+// Condition returns the test that a job.Data.PositiveLabel such as ">= 4" makes of numbers, or nil if it is only a text.
+func Condition(positiveLabel string) func(x float64) bool { return schema.Condition(positiveLabel) }

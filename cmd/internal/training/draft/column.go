@@ -1,8 +1,8 @@
 package draft
 
 import (
+	"cmp"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +23,8 @@ type column struct {
 	bytes        int // of all texts
 	odd          []string
 	json         bool   // of JSON Lines, whose lists and objects are texts here
+	records      int64  // about how many the files have
+	time         bool   // by --type
 	unusable     string // why no field can read it
 }
 
@@ -30,7 +32,7 @@ type column struct {
 var missing = append(job.MissingTexts(), "")
 
 // oddMissing are texts that mean a missing number in some files only.
-var oddMissing = []string{"NA", "na", "?", "-", "--", ".", "none", "nil", "undefined", "unknown", "(null)", "#VALUE!", "#DIV/0!"}
+var oddMissing = []string{"NA", "na", "?", "-", "--", ".", "none", "nil", "undefined", "unknown", "Unknown", "UNKNOWN", "missing", "Missing", "N.A.", "Null", "(null)", "#VALUE!", "#DIV/0!"}
 
 func newColumn(name, stored string, texts []string) *column {
 	c := &column{name: name, stored: stored, texts: texts, counts: map[string]int{}, whole: true, min: math.Inf(1), max: math.Inf(-1)}
@@ -66,7 +68,7 @@ func (c *column) number(t string, n int) {
 
 // findOddMissing looks for texts that stand for missing numbers.
 func (c *column) findOddMissing() {
-	if c.numbers == c.present || 2*c.numbers < c.present {
+	if c.numbers == c.present || 2*c.numbers < c.present && len(c.counts) <= fewValues {
 		return
 	}
 	odd := 0
@@ -83,6 +85,11 @@ func (c *column) findOddMissing() {
 	c.present = c.numbers
 	for _, t := range c.odd {
 		delete(c.counts, t)
+	}
+	for i, t := range c.texts {
+		if slices.Contains(c.odd, t) {
+			c.texts[i] = ""
+		}
 	}
 }
 
@@ -109,17 +116,20 @@ func (c *column) values() []string {
 	return all
 }
 
-// words are the parts of a column's name in lower case: userID and user-id are user, id.
-func (c *column) words() []string {
-	spaced := camel.ReplaceAllString(c.name, "$1 $2")
-	return strings.FieldsFunc(strings.ToLower(spaced), func(r rune) bool { return !('a' <= r && r <= 'z' || r >= 0x80) })
+// unique reports whether nearly every record of the files has a value of its own. In a sample of one record in n,
+// values recur up to n times less often than in the files.
+func (c *column) unique() bool {
+	times := max(1, float64(c.records)/float64(len(c.texts)))
+	return c.present >= enough && 20*times*float64(c.present-len(c.counts)) < float64(c.present)
 }
 
-var camel = regexp.MustCompile(`([a-z0-9])([A-Z])`)
-
-// named reports whether a word of the name is among some.
-func (c *column) named(words ...string) bool {
-	return slices.ContainsFunc(c.words(), func(w string) bool { return slices.Contains(words, w) })
+// number returns the number in a text, or NaN.
+func number(text string) float64 {
+	v, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return math.NaN()
+	}
+	return v
 }
 
 // order compares two values as the holdout does.
@@ -127,13 +137,5 @@ func (c *column) order(a, b string) int {
 	if !c.numeric() {
 		return strings.Compare(a, b)
 	}
-	x, _ := strconv.ParseFloat(a, 64) // numeric has parsed them
-	y, _ := strconv.ParseFloat(b, 64)
-	switch {
-	case x < y:
-		return -1
-	case x > y:
-		return 1
-	}
-	return 0
+	return cmp.Compare(number(a), number(b))
 }

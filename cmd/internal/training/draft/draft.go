@@ -5,6 +5,8 @@ package draft
 
 import (
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -14,11 +16,16 @@ import (
 
 // Options are what the user has said.
 type Options struct {
-	// Label names the column of the label; empty: find it.
-	Label string
+	// Label names the column of the label, and Positive its positive values; empty: find out.
+	Label, Positive string
+	// Types has one of Types for some columns.
+	Types map[string]string
 	// Data has the files and how to read them.
 	Data job.Data
 }
+
+// Tables are looks at the files of the splits. Valid and Test are nil if those have none.
+type Tables struct{ Train, Valid, Test *dataset.Table }
 
 // Draft is a proposed job.
 type Draft struct {
@@ -26,13 +33,12 @@ type Draft struct {
 	root    string // of the data, as the job has it
 	label   *label
 	fields  []field
-	holdout string // why the splits are as they are
-	records int64
-	remarks []string // what the user should check
+	taken   map[string]bool // the names of columns and fields
+	holdout string          // why the splits are as they are
+	remarks []string        // what the user should check
 }
 
-// New proposes a job for files with columns.
-func New(t *dataset.Table, o Options) (*Draft, error) {
+func columnsOf(t *dataset.Table, format string) []*column {
 	columns := make([]*column, len(t.Columns))
 	for i, name := range t.Columns {
 		texts := make([]string, len(t.Rows))
@@ -40,66 +46,191 @@ func New(t *dataset.Table, o Options) (*Draft, error) {
 			texts[r] = row[i]
 		}
 		columns[i] = newColumn(name, t.Stored[i], texts)
-		columns[i].json = o.Data.Format == job.FormatJSONL
+		columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
 	}
-	d := &Draft{data: o.Data, records: t.Total}
+	return columns
+}
+
+// New proposes a job for files with columns.
+func New(tables Tables, o Options) (*Draft, error) {
+	t := tables.Train
+	columns := columnsOf(t, o.Data.Format)
+	d := &Draft{data: o.Data, taken: map[string]bool{}}
 	findDecimal(columns, &d.data)
 	if remark := findDates(columns, &d.data); remark != "" {
 		d.remarks = append(d.remarks, remark)
 	}
-	var err error
-	if d.label, err = findLabel(columns, o.Label); err != nil {
+	for _, c := range columns {
+		c.time = o.Types[c.name] == typeTime
+	}
+	if err := d.findLabel(columns, tables, o); err != nil {
 		return nil, fmt.Errorf("%w%s", err, cause(t, o))
 	}
+	s, later := d.divide(columns, tables)
+	if err := d.findFields(columns, t, o, s); err != nil {
+		return nil, err
+	}
+	d.dropUnknown(s, later)
+	if !slices.ContainsFunc(d.fields, func(f field) bool { return !f.left }) {
+		var why []string
+		for _, f := range d.fields {
+			why = append(why, fmt.Sprintf("%q: %s", f.Name, f.why))
+		}
+		return nil, fmt.Errorf("no column is left to learn the label %q from (--type keeps one); %s%s", d.label.name, strings.Join(why, "; "), cause(t, o))
+	}
+	d.choose(s)
+	d.limit()
+	d.findMissing(later)
+	return d, nil
+}
+
+// findLabel sets the label, and remarks on the records and files that lack it.
+func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err error) {
+	if o.Label == "" {
+		columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return o.Types[c.name] != "" })
+	}
+	if d.label, err = findLabel(columns, o.Label, o.Positive); err != nil {
+		return err
+	}
+	d.data.Label, d.data.PositiveLabel = d.label.name, d.label.positive
+	t := tables.Train
 	if t.Broken != nil {
 		d.remarks = append(d.remarks, fmt.Sprintf("%v; correct such records, or set max_bad_records", t.Broken))
 	}
 	if lack := len(t.Rows) - d.label.present; lack > 0 {
 		d.remarks = append(d.remarks, fmt.Sprintf("%d of the %d records looked at have no label; remove them, or set max_bad_records", lack, len(t.Rows)))
 	}
-	d.data.Label, d.data.PositiveLabel = d.label.name, d.label.positive
-	var odd []string
-	used := 0
+	if test := tables.Test; test != nil && !slices.Contains(test.Columns, d.label.name) {
+		d.remarks = append(d.remarks, fmt.Sprintf("%s has no label, so it is not the test split; score it with fathom predict", d.data.Test[0]))
+		d.data.Test = nil
+	}
+	return nil
+}
+
+// findFields gives every column but the label its type.
+func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sample) error {
+	for _, c := range columns {
+		d.taken[c.name] = true
+	}
+	for _, c := range t.Unusable {
+		d.taken[c.Name] = d.taken[c.Name] || o.Types[c.Name] == typeDrop
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.Types)) {
+		if name == d.label.name {
+			return fmt.Errorf("--type names the label %q, which is no field", name)
+		} else if !d.taken[name] {
+			return fmt.Errorf("--type names the column %q, but the columns that can be read are %s", name, names(columns))
+		}
+	}
 	for _, c := range columns {
 		if c == d.label.column {
 			continue
 		}
-		f := newField(c, d.label)
-		if !f.left {
-			if used++; used > job.FieldsMax {
-				f = f.leave("a job has at most %d fields, and the files have %d columns", job.FieldsMax, len(columns))
-			}
+		fields, err := d.fieldsOf(c, o.Types[c.name], s)
+		if err != nil {
+			return err
 		}
-		if d.fields = append(d.fields, f); f.left {
-			continue
-		}
-		for _, t := range c.odd {
-			if !slices.Contains(odd, t) {
-				odd = append(odd, t)
-			}
-		}
+		d.fields = append(d.fields, fields...)
 	}
 	for _, c := range t.Unusable {
 		d.fields = append(d.fields, field{Field: job.Field{Name: c.Name}}.leave("%s", c.Why))
 	}
-	if len(odd) > 0 {
-		d.data.Missing = append(job.MissingTexts(), odd...)
-	}
-	if used == 0 {
-		var why []string
-		for _, f := range d.fields {
-			why = append(why, fmt.Sprintf("%q: %s", f.Name, f.why))
+	return nil
+}
+
+// divide decides the holdout. It returns the records that training will see and, by column, the values of those that
+// validate. There are none of the latter if they are held out at random.
+func (d *Draft) divide(columns []*column, tables Tables) (s *sample, later map[string]*column) {
+	s, later = &sample{records: tables.Train.Estimated}, map[string]*column{}
+	clock, h := d.holdOut(columns), d.data.Holdout
+	var valid []int
+	for r, t := range d.label.texts {
+		switch {
+		case t == "":
+		case clock == nil || clock.order(clock.texts[r], h.ValidFrom) < 0:
+			s.rows, s.labels = append(s.rows, r), append(s.labels, d.label.is[r])
+		case h.TestFrom == "" || clock.order(clock.texts[r], h.TestFrom) < 0:
+			valid = append(valid, r)
 		}
-		return nil, fmt.Errorf("no column is left to learn the label %q from; %s%s", d.label.name, strings.Join(why, "; "), cause(t, o))
 	}
-	d.holdOut(columns)
-	return d, nil
+	if s.byTime = clock != nil; s.byTime {
+		for _, c := range columns {
+			texts := make([]string, len(valid))
+			for i, r := range valid {
+				texts[i] = c.texts[r]
+			}
+			later[c.name] = newColumn(c.name, c.stored, texts)
+		}
+	} else if tables.Valid != nil {
+		for _, c := range columnsOf(tables.Valid, d.data.Format) {
+			later[c.name] = c
+		}
+		s.byTime = slices.ContainsFunc(columns, func(c *column) bool {
+			from, _, ok := c.newest(false)
+			other := later[c.name]
+			return ok && other != nil && other.every(func(t string) bool { return c.order(t, from) >= 0 })
+		})
+	}
+	return s, later
+}
+
+// dropUnknown leaves out the categories whose values in validation training hardly ever has.
+func (d *Draft) dropUnknown(s *sample, later map[string]*column) {
+	for i, f := range d.fields {
+		if f.left || f.given || f.Part != "" || f.Type == typeNumeric && !f.unsure || f.several() {
+			continue
+		}
+		var values []string
+		if c := later[f.of.name]; c != nil {
+			for _, t := range c.texts {
+				values = append(values, f.text(t))
+			}
+		}
+		switch share := s.unknown(f, values); {
+		case share < unknownMax:
+		case f.unsure:
+			d.fields[i].unsure = false
+		default:
+			d.fields[i] = f.leave("%.0f%% of its values in validation are unknown to training", math.Floor(100*share))
+		}
+	}
+}
+
+// limit leaves out the fields that are too many for a job.
+func (d *Draft) limit() {
+	used := 0
+	for _, second := range []bool{false, true} { // every column comes before the second field of any
+		for i, f := range d.fields {
+			if !f.left && second == (f.of == nil || f.Name != f.of.name) {
+				if used++; used > job.FieldsMax {
+					d.fields[i] = f.leave("a job has at most %d fields", job.FieldsMax)
+				}
+			}
+		}
+	}
+}
+
+// findMissing lists the texts that stand for missing numbers in the job.
+func (d *Draft) findMissing(later map[string]*column) {
+	var odd []string
+	for _, f := range d.fields {
+		if f.left || f.of == nil || !f.of.numeric() {
+			continue
+		}
+		odd = append(odd, f.of.odd...)
+		if c := later[f.of.name]; c != nil {
+			odd = append(odd, c.odd...)
+		}
+	}
+	if slices.Sort(odd); len(odd) > 0 {
+		d.data.Missing = append(job.MissingTexts(), slices.Compact(odd)...)
+	}
 }
 
 // cause names what may be behind columns that make no sense, after a semicolon, or is empty.
 func cause(t *dataset.Table, o Options) string {
 	for _, c := range t.Unusable {
-		if c.Name == o.Label || o.Label == "" && slices.Contains(labelNames, strings.ToLower(c.Name)) {
+		if c.Name == o.Label || o.Label == "" && slices.Contains(slices.Concat(labelNames, outcomes), strings.ToLower(c.Name)) {
 			return fmt.Sprintf("; column %q cannot be read: %s", c.Name, c.Why)
 		}
 	}
@@ -121,43 +252,4 @@ func NewSparse(fields []job.Field, o Options) *Draft {
 	}
 	d.holdOut(nil)
 	return d
-}
-
-// holdOut takes the splits that have no files out of the training files: the newest
-// records where a column tells their time, else some at random.
-func (d *Draft) holdOut(columns []*column) {
-	if len(d.data.Valid) > 0 {
-		d.holdout = "the validation split has files of its own"
-		return
-	}
-	test := len(d.data.Test) == 0
-	h := &job.Holdout{}
-	d.data.Holdout = h
-	for _, c := range columns {
-		if valid, last, ok := c.newest(test); ok && c != d.label.column && c.unusable == "" {
-			h.Column, h.ValidFrom, h.TestFrom = c.name, valid, last
-			d.holdout = "by time: the newest records validate, as the model will meet newer ones"
-			return
-		}
-	}
-	d.holdout = "at random, as no column has the time of a record"
-	if h.Valid = 0.1; test {
-		h.Test = 0.1
-	}
-}
-
-// newest returns the values of a time from which on a tenth of the records validate and,
-// with test, the last tenth is the test split.
-func (c *column) newest(test bool) (valid, last string, ok bool) {
-	if !c.isTime() || 100*c.present < 99*len(c.texts) {
-		return "", "", false
-	}
-	times := slices.DeleteFunc(slices.Clone(c.texts), func(t string) bool { return t == "" })
-	slices.SortFunc(times, c.order)
-	valid = times[len(times)*9/10]
-	if test {
-		valid, last = times[len(times)*8/10], valid
-	}
-	ok = c.order(times[0], valid) < 0 && (last == "" || c.order(valid, last) < 0)
-	return valid, last, ok
 }

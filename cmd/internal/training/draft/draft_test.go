@@ -13,15 +13,15 @@ import (
 )
 
 // table makes a look at n records; row returns a record.
-func table(columns []string, n int, row func(i int) []string) *dataset.Table {
-	t := &dataset.Table{Columns: columns, Total: int64(n)}
+func table(columns []string, n int, row func(i int) []string) Tables {
+	t := &dataset.Table{Columns: columns, Total: int64(n), Estimated: int64(n)}
 	for range columns {
 		t.Stored = append(t.Stored, "binary")
 	}
 	for i := range n {
 		t.Rows = append(t.Rows, row(i))
 	}
-	return t
+	return Tables{Train: t}
 }
 
 // shop is an export with most kinds of columns; the label follows the item and the price.
@@ -61,11 +61,11 @@ func TestDraftOfAShop(t *testing.T) {
 	for _, f := range data.Fields {
 		got[f.Name] = strings.TrimSpace(f.Type + " " + f.Transform + f.Separator)
 	}
-	want := map[string]string{"zip": "categorical", "price": "numeric log", "quantity": "categorical", "tags": "categorical |"}
+	want := map[string]string{"zip": "categorical", "price": "numeric quantile", "quantity": "numeric quantile", "tags": "categorical |"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("fields (-want +got):\n%s\n%s", diff, d.YAML("orders"))
 	}
-	for _, why := range []string{`"order id": a different value`, "currency: it is always EUR", "shipped: it gives the label away", "ordered_at: a time", "fathom_score: written by fathom serve"} {
+	for _, why := range []string{`"order id": a different value`, "currency: it is always EUR", "shipped: it gives the label away", "ordered_at: a time on which", "fathom_score: written by fathom serve"} {
 		if !strings.Contains(string(d.YAML("orders")), why) {
 			t.Errorf("the job does not say %q:\n%s", why, d.YAML("orders"))
 		}
@@ -131,19 +131,6 @@ func TestTimesInSeconds(t *testing.T) {
 		}
 		if got := d.data.Holdout.Column == c.name; got != c.want {
 			t.Errorf("%s from %d on: a time %v, want %v", c.name, c.first, got, c.want)
-		}
-	}
-}
-
-func TestJobNamesCanBeLaunched(t *testing.T) {
-	for file, want := range map[string]string{
-		"s3://data/one/clicks.csv?region=x&endpoint=http://10.99.0.1:9000": "clicks",
-		"s3://views?endpoint=http://10.99.0.1:9000":                        "views",
-		"days/2026-12-04.csv": "job-2026-12-04",
-		"train.csv":           "first",
-	} {
-		if got := JobName(file); got != want {
-			t.Errorf("%s gives the name %s, want %s", file, got, want)
 		}
 	}
 }

@@ -3,7 +3,9 @@ package draft
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
+	"math"
+	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -11,19 +13,38 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// field is a column of the model, or one that is left out.
+// field is a field of the model, or a column that is left out.
 type field struct {
 	job.Field
 	why  string
 	left bool
+	// unsure marks a numeric field whose values could be categories as well.
+	unsure bool
+	// given marks a field whose type the user has named.
+	given bool
+	of    *column // nil if it reads none
 }
 
 const (
-	// fewValues is how many different numbers are categories whatever they mean.
-	fewValues = 100
+	// fewValues is how many different numbers lose nothing as categories, and manyValues how many may all be ids.
+	fewValues, manyValues = 12, 100
 	// enough is how many records are needed to say that a column differs in all.
 	enough = 500
+	// nameMax is the most bytes in the name of a field.
+	nameMax = 128
 )
+
+// The types that a user can give a column.
+const (
+	typeNumeric     = "numeric"
+	typeCategorical = "categorical"
+	typeBoth        = "both"
+	typeTime        = "time"
+	typeDrop        = "drop"
+)
+
+// Types lists the values of Options.Types.
+func Types() []string { return []string{typeNumeric, typeCategorical, typeBoth, typeTime, typeDrop} }
 
 // leave returns the field as one that is left out.
 func (f field) leave(format string, a ...any) field {
@@ -31,127 +52,151 @@ func (f field) leave(format string, a ...any) field {
 	return f
 }
 
-// newField decides what becomes of a column.
-func newField(c *column, l *label) field {
-	f := field{Field: job.Field{Name: c.name}}
-	leave := f.leave
+func (f field) asNumber() field {
+	f.Type, f.Transform, f.unsure = typeNumeric, job.TransformQuantile, false
+	f.why = fmt.Sprintf("%.8g to %.8g", f.of.min, f.of.max)
+	return f
+}
+
+func (f field) asCategory() field {
+	f.Type, f.Transform, f.Bins, f.unsure = "", "", 0, false
+	f.why = fmt.Sprintf("%d different values", len(f.of.counts))
+	if f.of.numeric() && len(f.of.counts) > fewValues {
+		f.why = fmt.Sprintf("%d different numbers, taken as ids", len(f.of.counts))
+	}
+	return f
+}
+
+// several reports whether a record may have several values.
+func (f field) several() bool { return f.Separator != "" || f.of != nil && f.of.lists() }
+
+// text returns the value that the field makes of a text of its column.
+func (f field) text(t string) string {
+	if f.Part != "" {
+		if at, ok := dataset.ParseTime(t, f.TimeFormat, ""); ok {
+			return strconv.FormatInt(dataset.TimePart(f.Part, at), 10)
+		}
+	}
+	return strings.TrimSuffix(t, ".0") // as pandas writes the ids of a column with gaps
+}
+
+// category returns a second field for the column of a numeric one.
+func (d *Draft) category(f field) field {
+	f = f.asCategory()
+	f.Name, f.Column = d.freeName(f.Name+"_id"), f.of.name
+	f.why = fmt.Sprintf("the same column as %d categories, as single values may matter", len(f.of.counts))
+	return f
+}
+
+// freeName returns a name like the given one that no field and no column has.
+func (d *Draft) freeName(like string) string {
+	like = strings.ToValidUTF8(like[:min(len(like), nameMax-8)], "")
+	name := like
+	for n := 2; d.taken[name]; n++ {
+		name = fmt.Sprintf("%s_%d", like, n)
+	}
+	d.taken[name] = true
+	return name
+}
+
+func (d *Draft) insert(at int, f field) { d.fields = slices.Insert(d.fields, at, f) }
+
+// lists reports whether the values are lists or maps, however they are written.
+func (c *column) lists() bool {
+	return c.list() || c.bracketed() || c.json && !c.every(func(t string) bool { return t[0] != '[' && t[0] != '{' || !json.Valid([]byte(t)) })
+}
+
+// fieldsOf decides what becomes of a column. kind is what the user has said, or empty.
+func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
+	f := field{Field: job.Field{Name: c.name}, of: c, given: kind != ""}
 	different := len(c.counts)
 	switch {
-	case c.name == "" || len(c.name) > 128 || strings.ContainsFunc(c.name, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return leave("its name is not 1 to 128 bytes of printable text")
+	case kind == typeDrop:
+		f = f.leave("by --type")
+	case c.name == "" || len(c.name) > nameMax || strings.ContainsFunc(c.name, func(r rune) bool { return !unicode.IsPrint(r) }):
+		f = f.leave("its name is not 1 to %d bytes of printable text", nameMax)
+	case f.given:
+		return d.givenFields(f, kind, s)
 	case strings.HasPrefix(c.name, dataset.AnsweredPrefix):
-		return leave("written by fathom serve --log-requests")
+		f = f.leave("written by fathom serve --log-requests")
 	case c.unusable != "":
-		return leave("%s", c.unusable)
+		f = f.leave("%s", c.unusable)
 	case different == 0:
-		return leave("it has no values")
+		f = f.leave("it has no values")
 	case different == 1 && c.present == len(c.texts):
-		return leave("it is always %s", c.values()[0])
-	case l.toldBy(c):
-		return leave("it gives the label away: known only afterwards?")
-	case c.list() || c.bracketed() || c.json && !c.every(func(t string) bool { return !json.Valid([]byte(t)) || t[0] != '[' && t[0] != '{' }):
-		return c.listField(f)
+		f = f.leave("it is always %s", c.values()[0])
+	case d.label.toldBy(c):
+		f = f.leave("it gives the label away, so it is probably known only afterwards")
+	case c.lists():
+		f = c.listField(f)
 	case c.isTime():
-		return leave("a time, different in every record")
-	case c.numeric() && !c.isID():
-		return c.numericField(f)
-	case c.present >= enough && 20*different > 19*c.present:
-		return leave("a different value in nearly every record")
-	case c.numeric():
-		f.why = fmt.Sprintf("%d different numbers", different)
-		return f
-	}
-	if f.Separator = c.separator(); f.Separator != "" {
-		f.why = "several values in a record"
-		return f
-	}
-	if c.bytes > 40*c.present && 2*different > c.present {
-		return leave("free text")
-	}
-	f.why = fmt.Sprintf("%d different values", different)
-	return f
-}
-
-// toldBy reports whether a column gives the label away: its values, each of which occurs
-// often, have one label each.
-func (l *label) toldBy(c *column) bool {
-	of := map[string][2]int{}
-	positives := 0
-	for i, t := range c.texts {
-		n := of[t]
-		if l.isPositive(l.texts[i]) {
-			n[1]++
-			positives++
-		} else {
-			n[0]++
-		}
-		of[t] = n
-	}
-	const often = 20
-	if positives < often || len(c.texts)-positives < often || len(of) < 2 || len(c.texts) < often*len(of) {
-		return false
-	}
-	wrong := 0
-	for _, n := range of {
-		wrong += min(n[0], n[1])
-	}
-	return 1000*wrong < len(c.texts)
-}
-
-// isID reports whether numbers are names of things.
-func (c *column) isID() bool {
-	return c.whole && (c.zeros || len(c.counts) <= fewValues || !c.isAmount())
-}
-
-// isAmount reports whether whole numbers count something: by the name, else because small
-// ones are much more frequent than large ones.
-func (c *column) isAmount() bool {
-	if c.named("id", "ids", "uid", "key", "code", "zip", "postal", "hash", "phone", "sku", "no") {
-		return false
-	}
-	if c.named("count", "cnt", "num", "number", "amount", "price", "cost", "age", "days", "hours", "minutes", "seconds", "views", "visits",
-		"clicks", "duration", "total", "sum", "qty", "quantity", "size", "length", "width", "height", "score", "position", "pos", "rank", "bid", "budget") {
-		return true
-	}
-	small := 0
-	for t, n := range c.counts {
-		if c.order(t, fmt.Sprint(c.max/20)) < 0 {
-			small += n
-		}
-	}
-	return c.min >= 0 && 10*small > 9*c.present && 10*c.counts[c.values()[0]] > c.present
-}
-
-// numericField chooses the transform by the range.
-func (c *column) numericField(f field) field {
-	f.Type, f.why = "numeric", fmt.Sprintf("%.4g to %.4g", c.min, c.max)
-	switch {
+		return d.timeFields(f, s), nil
+	case !c.numeric():
+		f = c.textField(f)
+	case different <= 2:
+		f = f.asCategory()
 	case c.whole:
-		f.Transform = "bucket"
-	case max(c.max, -c.min) > 20:
-		f.Transform = "log"
+		f = c.wholeField(f, s)
+	default:
+		f = f.asNumber()
 	}
-	return f
+	return []field{f}, nil
 }
 
-// date matches how programs write dates and times; epochs are seconds or milliseconds.
-var date = regexp.MustCompile(`^\d{4}-\d\d-\d\d([ T]\d\d:\d\d.*)?$`)
-
-// isTime reports whether a column says when a record was made.
-func (c *column) isTime() bool {
-	if c.named("date", "day", "dt", "ds") && c.every(isDay) {
-		return true
-	}
-	if c.numeric() {
-		// Without a name that says so, numbers are times from 1998 on; before 1973 none are.
-		named, since := c.named("time", "timestamp", "ts", "date", "datetime", "at", "epoch", "created", "updated", "seconds"), 9e8
-		if named {
-			since = 1e8
+// givenFields makes fields of the type that the user has named.
+func (d *Draft) givenFields(f field, kind string, s *sample) ([]field, error) {
+	c := f.of
+	switch {
+	case kind == typeCategorical && c.lists():
+		return []field{c.listField(f)}, nil
+	case kind == typeCategorical:
+		f.why = "by --type"
+		return []field{f}, nil
+	case kind == typeTime:
+		if t := c.failing(func(t string) bool { _, ok := dataset.ParseTime(t, "", ""); return ok }); t != "" || c.present == 0 {
+			return nil, fmt.Errorf("--type: column %q has the value %.40q, which is no date or time", c.name, t)
 		}
-		epoch := c.min > since && c.max < 3e9 || c.min > 1e3*since && c.max < 3e12
-		return epoch && len(c.counts) > fewValues && (named || !c.named("id", "key", "code"))
+		return d.timeFields(f, s), nil
+	case !c.numeric() && !c.isTime():
+		return nil, fmt.Errorf("--type: column %q has the value %.40q, which is no number: correct it, or make the column categorical", c.name, c.notNumber())
 	}
-	return c.every(date.MatchString)
+	f = f.asNumber()
+	if f.why = "by --type"; kind == typeBoth {
+		return []field{f, d.category(f)}, nil
+	}
+	return []field{f}, nil
+}
+
+// failing returns the most frequent value that does not pass a test, or "".
+func (c *column) failing(test func(string) bool) string {
+	for _, t := range c.values() {
+		if !test(t) {
+			return t
+		}
+	}
+	return ""
+}
+
+func (c *column) notNumber() string {
+	return c.failing(func(t string) bool { return !math.IsNaN(number(t)) && !math.IsInf(number(t), 0) })
+}
+
+// textField decides what becomes of a column that has other texts than numbers.
+func (c *column) textField(f field) field {
+	switch {
+	case c.unique():
+		f = f.leave("a different value in nearly every record")
+	case c.separator() != "":
+		f.Separator, f.why = c.separator(), "several values in a record"
+	case c.bytes > 40*c.present && 2*len(c.counts) > c.present && c.failing(func(t string) bool { return !strings.Contains(t, " ") }) != "":
+		f = f.leave("free text")
+	default:
+		f = f.asCategory()
+	}
+	if 100*c.numbers > 98*c.present && len(c.counts) > manyValues {
+		f.why += fmt.Sprintf("; most are numbers, but not %.24q", c.notNumber())
+	}
+	return f
 }
 
 // separator finds what cuts texts into values that recur more than the texts do.

@@ -37,7 +37,7 @@ func TestJobsRunFromAnotherDirectory(t *testing.T) {
 	}{
 		"lists as text": {text: lines("label,tags\n", func(i int) string { return []string{`,"['a', 'b']"`, ",['b']", ",[]", `,"[a, c]"`}[i%4] }), want: []string{"{name: tags, forms: list}"}},
 		"decimal commas": {text: lines("label;price;lat\n", func(i int) string { return fmt.Sprintf(";%d,%02d;52.%03d", i%9, i%97, i) }),
-			want: []string{`decimal: ","`, "{name: price, type: numeric}", "left out: lat: beside decimal commas"}},
+			want: []string{`decimal: ","`, "{name: price, type: numeric, transform: quantile}", "left out: lat: beside decimal commas"}},
 		"thousands":       {text: lines("label,user,n\n", func(i int) string { return user(i) + fmt.Sprintf(`,"1,%03d"`, i) }), want: []string{"left out: \"n\": its commas may separate thousands"}},
 		"encoding":        {text: lines("label,city\n", func(i int) string { return []string{",\x93\x8c", ",\x91\xe5"}[i%2] }), encoding: "shift_jis", want: []string{"encoding: shift_jis"}},
 		"Spark":           {text: lines("label,q\n", func(i int) string { return []string{`,"tv 55\""`, ",shoes"}[i%2] }), want: []string{"quotes: backslash"}},
@@ -75,7 +75,7 @@ func TestJobsRunFromAnotherDirectory(t *testing.T) {
 }
 
 func draftAndOpen(t *testing.T, d job.Data) (text string, err error) {
-	made, err := Look(t.Context(), d, "")
+	made, err := Look(t.Context(), Options{Data: d})
 	if err != nil {
 		return "", err
 	}
@@ -110,7 +110,7 @@ func TestColumnsThatAreLeftOut(t *testing.T) {
 		}
 		return row
 	})
-	look.Stored[1], look.Unusable = "list<item: struct<item: utf8, at: int64>>", []dataset.UnusableColumn{{Name: "grid", Why: "lists of lists"}}
+	look.Train.Stored[1], look.Train.Unusable = "list<item: struct<item: utf8, at: int64>>", []dataset.UnusableColumn{{Name: "grid", Why: "lists of lists"}}
 	d, err := New(look, Options{Data: job.Data{Format: "parquet", Train: []string{"a"}}})
 	if err != nil {
 		t.Fatal(err)

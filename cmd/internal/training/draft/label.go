@@ -4,54 +4,123 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-)
 
-// labelNames are usual names of the label, the surest first.
-var labelNames = []string{"label", "clicked", "click", "isclick", "is_click", "target", "y", "converted", "conversion", "is_conversion",
-	"purchased", "purchase", "bought", "ordered", "installed", "subscribed", "churn", "churned", "response", "outcome", "liked", "like",
-	"positive", "rating", "stars"}
+	"github.com/fathom-train/fathom/worker/dataset"
+)
 
 // label is the column to predict and what counts as positive.
 type label struct {
 	*column
 	positive string // job.Data.PositiveLabel
+	guessed  bool   // other values could be meant as well
 	why      string
+	is       []bool // by record
 }
 
-// yes are the words of a positive label that has to be named.
-var yes = []string{"yes", "y", "t", "clicked", "click", "positive", "pos", "converted", "bought", "good"}
+var (
+	// labelNames say that a column is the label, the surest first.
+	labelNames = []string{"label", "target", "y"}
+	// outcomes are what is usually predicted.
+	outcomes = strings.Fields(`click clicked isclick converted conversion purchased purchase bought ordered installed subscribed churn churned
+		exited attrition fraud isfraud fraudulent spam survived readmitted defaulted attributed liked`)
+	// maybeOutcomes are names of labels, and as often of other columns.
+	maybeOutcomes = strings.Fields(`class response outcome result status default like positive diagnosis action`)
+	ratings       = []string{"rating", "stars"}
+	// attributes have two values and are hardly ever predicted.
+	attributes = strings.Fields(`sex gender male female married weekend isweekend holiday mobile member premium`)
+	// yes are the words of a positive label that has to be named.
+	yes = []string{"yes", "y", "t", "true", "clicked", "click", "positive", "pos", "converted", "bought", "good"}
+)
 
-// findLabel takes the column that was named, else the one with a usual name, else the
-// only one with two values.
-func findLabel(columns []*column, name string) (*label, error) {
+// classesMax is the most values of a column that is proposed as the label.
+const classesMax = 10
+
+// findLabel takes the column that was named, or else the one that can be told from all others.
+func findLabel(columns []*column, name, positive string) (*label, error) {
 	if name != "" {
 		for _, c := range columns {
 			if c.name == name {
-				return newLabel(c, "by --label")
+				return newLabel(c, "by --label", positive)
 			}
 		}
 		return nil, fmt.Errorf("there is no column %q for the label; the columns are %s", name, names(columns))
 	}
-	for _, usual := range labelNames {
-		for _, c := range columns {
-			if strings.EqualFold(c.name, usual) && len(c.counts) > 1 {
-				return newLabel(c, "by its name")
-			}
-		}
+	c, why, candidates := guessLabel(columns)
+	if c != nil {
+		return newLabel(c, why, positive)
 	}
-	var two []*column
-	for _, c := range columns {
-		if c.binary() || c.pairOf("n y", "no yes", "f t") {
-			two = append(two, c)
-		}
-	}
-	switch len(two) {
-	case 0:
+	if len(candidates) == 0 {
 		return nil, fmt.Errorf("no column looks like a label with two values: name it with --label; the columns are %s", names(columns))
-	case 1:
-		return newLabel(two[0], "as the only column with the values of a label")
 	}
-	return nil, fmt.Errorf("several columns could be the label: name one with --label: %s", names(two))
+	var listed []string
+	for _, c := range candidates {
+		listed = append(listed, fmt.Sprintf("%q (%s)", c.name, c.examples()))
+	}
+	if len(listed) == 1 {
+		return nil, fmt.Errorf("the label could be %s, but nothing says so: name it with --label; the columns are %s", listed[0], names(columns))
+	}
+	return nil, fmt.Errorf("several columns could be the label: name one with --label: %s", some(listed, 12))
+}
+
+// guessLabel returns the label and how it was found, or else the candidates, the likeliest first.
+func guessLabel(columns []*column) (found *column, why string, candidates []*column) {
+	having := func(test func(*column) bool) []*column {
+		return slices.DeleteFunc(slices.Clone(columns), func(c *column) bool {
+			return len(c.counts) < 2 || strings.HasPrefix(c.name, dataset.AnsweredPrefix) || !test(c)
+		})
+	}
+	for _, name := range labelNames {
+		if all := having(func(c *column) bool {
+			return strings.EqualFold(c.name, name) && (name == labelNames[0] || len(c.counts) <= classesMax)
+		}); len(all) == 1 {
+			return all[0], "by its name", nil
+		}
+	}
+	if len(columns) == 0 {
+		return nil, "", nil
+	}
+	last := columns[len(columns)-1]
+	atEnd := func(c *column) bool { return c == columns[0] || c == last }
+	few := func(c *column) bool { return len(c.counts) <= classesMax }
+	two := func(c *column) bool { return len(c.counts) == 2 }
+
+	named := having(func(c *column) bool {
+		return c.called(outcomes) && (few(c) || c.mostlyZero()) || two(c) && c.called(maybeOutcomes) && atEnd(c) ||
+			two(c) && c.named(labelNames[:2]...) || two(c) && c == last && c.named(outcomes...)
+	})
+	if len(named) == 1 {
+		return named[0], "by its name", nil
+	}
+	flags := having(func(c *column) bool { return c.flag() && !c.named(attributes...) })
+	rated := having(func(c *column) bool { return c.called(ratings) && c.numeric() && len(c.counts) <= 2*classesMax+1 })
+	suggestive := having(func(c *column) bool { return len(c.counts) <= 5 && c.named(slices.Concat(outcomes, maybeOutcomes)...) })
+	// Tables usually end in their label, if they do not begin with it.
+	ending := having(func(c *column) bool {
+		return c == last && !c.named(attributes...) && (two(c) || len(c.counts) <= 5 && !c.numeric())
+	})
+	switch {
+	case len(named) > 0:
+	case len(rated) == 1 && len(flags) == 0 && !slices.ContainsFunc(slices.Concat(suggestive, ending), two):
+		return rated[0], "by its name", nil
+	case len(flags) == 1 && (flags[0] == last || len(rated) == 0 && !slices.ContainsFunc(suggestive, func(c *column) bool { return c != flags[0] }) &&
+		(len(ending) == 0 || flags[0] == columns[0] && !two(last))):
+		return flags[0], "as the only column with the values of a label", nil
+	}
+	for _, c := range slices.Concat(named, ending, having(func(c *column) bool { return two(c) && atEnd(c) }), rated, suggestive, flags, having(two)) {
+		if !slices.Contains(candidates, c) {
+			candidates = append(candidates, c)
+		}
+	}
+	return nil, "", candidates
+}
+
+// called reports whether the name is one of some words, or a question for it such as is_fraud.
+func (c *column) called(names []string) bool {
+	words := wordsOf(c.name)
+	if len(words) == 2 && slices.Contains([]string{"is", "has", "was", "did"}, words[0]) {
+		words = words[1:]
+	}
+	return len(words) == 1 && slices.Contains(names, words[0])
 }
 
 // binary reports whether a column has the values of a label that needs no setting.
@@ -59,43 +128,97 @@ func (c *column) binary() bool {
 	return c.pairOf("0 1", "0.0 1.0", "-1 1", "+1 -1", "-1.0 1.0", "false true")
 }
 
+// flag reports whether the values are yes and no, however they are written.
+func (c *column) flag() bool { return c.binary() || c.pairOf("n y", "no yes", "f t") }
+
 // pairOf reports whether a column has two values, and these are one of the pairs.
 func (c *column) pairOf(pairs ...string) bool {
-	v := c.values()
+	if len(c.counts) != 2 {
+		return false
+	}
+	v := strings.Fields(strings.ToLower(strings.Join(c.values(), " ")))
 	slices.Sort(v)
-	return len(v) == 2 && slices.Contains(pairs, strings.ToLower(strings.Join(v, " ")))
+	return slices.Contains(pairs, strings.Join(v, " "))
 }
 
-// newLabel finds out what is positive.
-func newLabel(c *column, why string) (*label, error) {
-	l := &label{column: c, why: why}
+// mostlyZero reports whether a column counts something that seldom happens.
+func (c *column) mostlyZero() bool {
+	return c.numeric() && c.min == 0 && 2*(c.counts["0"]+c.counts["0.0"]) > c.present
+}
+
+// examples lists the most frequent values.
+func (c *column) examples() string {
+	values := c.values()
+	for i, v := range values[:min(len(values), 5)] {
+		values[i] = fmt.Sprintf("%.24q", v)
+	}
+	return some(values, 5)
+}
+
+// newLabel finds out what is positive, unless the user has said it.
+func newLabel(c *column, why, positive string) (*label, error) {
+	l := &label{column: c, why: why, positive: positive}
 	values := c.values()
 	switch {
-	case c.binary():
 	case len(values) < 2:
-		return nil, fmt.Errorf("column %q cannot be the label: in the records looked at it is always %s", c.name, strings.Join(append(values, "missing")[:1], ""))
+		return nil, fmt.Errorf("column %q cannot be the label: in the records looked at it is always %s", c.name, append(values, "missing")[0])
+	case positive != "", c.binary():
 	case c.numeric():
-		l.positive = c.bound()
+		l.positive, l.guessed = c.bound(), true
 	case len(values) == 2:
-		l.positive = values[1] // the rarer one
+		l.positive, l.guessed = values[1], true // the rarer one
 		for _, v := range values {
 			if slices.Contains(yes, strings.ToLower(v)) {
-				l.positive = v
+				l.positive, l.guessed = v, false
 			}
 		}
 	default:
-		return nil, fmt.Errorf("column %q cannot be the label: it has %d different texts, such as %q; name another one with --label", c.name, len(values), values[0])
+		return nil, fmt.Errorf("the label %q has %d different texts (%s): name the positive one with --positive-label, or another column with --label",
+			c.name, len(values), c.examples())
+	}
+	if dataset.Condition(l.positive) != nil && c.counts[l.positive] > 0 {
+		l.positive = "= " + l.positive
+	}
+	isPositive := l.test()
+	for _, t := range c.texts {
+		l.is = append(l.is, t != "" && isPositive(t))
+	}
+	if n := l.positives(); n == 0 || n == c.present {
+		return nil, fmt.Errorf("--positive-label %q fits %d of the %d labels looked at; column %q has the values %s", l.positive, n, c.present, c.name, c.examples())
 	}
 	return l, nil
+}
+
+// test returns what tells whether a text is a positive label.
+func (l *label) test() func(string) bool {
+	text := l.positive
+	if literal, ok := strings.CutPrefix(text, "="); ok && dataset.Condition(literal) != nil {
+		text = strings.TrimSpace(literal)
+	} else if holds := dataset.Condition(text); holds != nil {
+		return func(t string) bool { return holds(number(t)) }
+	}
+	if text == "" {
+		return func(t string) bool { return number(t) == 1 || strings.EqualFold(t, "true") }
+	}
+	return func(t string) bool { return t == text || t == text+".0" && l.numeric() }
+}
+
+func (l *label) positives() (n int) {
+	for _, is := range l.is {
+		if is {
+			n++
+		}
+	}
+	return n
 }
 
 // bound is from which number on a label is positive: above 0 for counts, else what comes
 // nearest to half of the records.
 func (c *column) bound() string {
-	values := c.values()
-	if c.min == 0 && 2*c.counts[values[0]] > c.present && c.order(values[0], "0") == 0 {
+	if c.mostlyZero() {
 		return "> 0"
 	}
+	values := c.values()
 	slices.SortFunc(values, c.order)
 	above, best, from := c.present, c.present, ""
 	for i, v := range values[1:] {
@@ -107,17 +230,29 @@ func (c *column) bound() string {
 	return ">= " + from
 }
 
-// isPositive tells the label of a record for what is compared with it.
-func (l *label) isPositive(text string) bool {
-	switch {
-	case strings.HasPrefix(l.positive, ">= "):
-		return text != "" && l.order(text, l.positive[3:]) >= 0
-	case l.positive == "> 0":
-		return text != "" && l.order(text, "0") > 0
-	case l.positive != "":
-		return text == l.positive
+// toldBy reports whether a column gives the label away: its values, each of which occurs
+// often, have one label each.
+func (l *label) toldBy(c *column) bool {
+	const often = 20
+	rarer := min(l.positives(), len(l.is)-l.positives())
+	if rarer < often || len(c.texts) < often*len(c.counts) {
+		return false
 	}
-	return text == "1" || text == "+1" || text == "1.0" || strings.EqualFold(text, "true")
+	of := map[string][2]int{}
+	for i, t := range c.texts {
+		n := of[t]
+		if l.is[i] {
+			n[1]++
+		} else {
+			n[0]++
+		}
+		of[t] = n
+	}
+	wrong := 0
+	for _, n := range of {
+		wrong += min(n[0], n[1])
+	}
+	return 1000*wrong < len(c.texts) && often*wrong < rarer && len(of) < rarer
 }
 
 func names(columns []*column) string {
@@ -125,9 +260,13 @@ func names(columns []*column) string {
 	for _, c := range columns {
 		all = append(all, fmt.Sprintf("%q", c.name))
 	}
-	const most = 20
+	return some(all, 20)
+}
+
+// some joins the first texts, and counts the others.
+func some(all []string, most int) string {
 	if len(all) > most {
-		all = append(all[:most], fmt.Sprintf("and %d more", len(columns)-most))
+		all = append(all[:most:most], fmt.Sprintf("and %d more", len(all)-most))
 	}
 	return strings.Join(all, ", ")
 }

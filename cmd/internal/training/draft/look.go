@@ -2,12 +2,10 @@ package draft
 
 import (
 	"context"
+	"fmt"
 	"os"
-	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -15,24 +13,38 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
+// validRecords is the most records of the validation files that are looked at.
+const validRecords = 40_000
+
 // Look finds out how to read the data and proposes a job for them.
-func Look(ctx context.Context, d job.Data, label string) (*Draft, error) {
-	d, err := dataset.Recognise(ctx, d)
-	if err != nil {
+func Look(ctx context.Context, o Options) (_ *Draft, err error) {
+	if o.Data, err = dataset.Recognise(ctx, o.Data); err != nil {
 		return nil, err
 	}
+	d := o.Data
 	if job.FormatNamed(d.Format).Sparse() {
+		if len(o.Types) > 0 {
+			return nil, fault.Input(fmt.Errorf("--type names columns, and %s files have none: edit the job's fields", d.Format))
+		}
 		fields, err := dataset.SparseFields(ctx, d)
 		if err != nil {
 			return nil, err
 		}
-		return NewSparse(fields, Options{Data: d}), nil
+		o.Data.PositiveLabel = o.Positive
+		return NewSparse(fields, o), nil
 	}
-	table, err := dataset.Look(ctx, d)
+	var t Tables
+	t.Train, err = dataset.LookAt(ctx, d, "train", sampleRecords)
+	if err == nil && len(d.Valid) > 0 {
+		t.Valid, err = dataset.LookAt(ctx, d, "valid", validRecords)
+	}
+	if err == nil && len(d.Test) > 0 {
+		t.Test, err = dataset.LookAt(ctx, d, "test", 1) // for its columns
+	}
 	if err != nil {
 		return nil, err
 	}
-	made, err := New(table, Options{Data: d, Label: label})
+	made, err := New(t, o)
 	if err != nil {
 		return nil, fault.Input(err)
 	}
@@ -65,43 +77,4 @@ func sameDir(a, b string) bool {
 	x, errA := os.Stat(a)
 	y, errB := os.Stat(b)
 	return errA == nil && errB == nil && os.SameFile(x, y)
-}
-
-// splitWords are how files of the other splits are called.
-var splitWords = map[string][]string{"valid": {"valid", "validation", "val", "dev"}, "test": {"test"}}
-
-// Siblings takes files beside train.csv as the splits that they are named after.
-func Siblings(d *job.Data, file string) {
-	name := path.Base(filepath.ToSlash(file))
-	if strings.Contains(file, "://") || !strings.Contains(name, "train") {
-		return
-	}
-	for split, files := range map[string]*[]string{"valid": &d.Valid, "test": &d.Test} {
-		for _, word := range splitWords[split] {
-			other := filepath.Join(filepath.Dir(file), strings.Replace(name, "train", word, 1))
-			if info, err := os.Stat(other); len(*files) == 0 && err == nil && info.Mode().IsRegular() {
-				*files = []string{other}
-			}
-		}
-	}
-}
-
-var notInName = regexp.MustCompile(`[^a-z0-9]+`)
-
-// JobName makes a job's name out of that of the data.
-func JobName(file string) string {
-	if at, err := bucket.Parse(file); err == nil {
-		file = at.Name() // without the settings of its store
-	}
-	name := path.Base(filepath.ToSlash(file))
-	name, _, _ = strings.Cut(name, ".")
-	name = strings.Trim(notInName.ReplaceAllString(strings.ToLower(name), "-"), "-")
-	name = strings.Trim(name[:min(len(name), 40)], "-")
-	if name == "" || slices.Contains([]string{"train", "data"}, name) {
-		return "first"
-	}
-	if name[0] <= '9' { // Kubernetes before 1.36 wants a letter first
-		return "job-" + name
-	}
-	return name
 }

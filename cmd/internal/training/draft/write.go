@@ -92,12 +92,11 @@ func holdout(h *job.Holdout) string {
 }
 
 func (d *Draft) writeLabel(w *writer) {
-	if d.label == nil {
-		return
+	if d.label != nil {
+		w.line(2, fmt.Sprintf("label: %s  # found %s", quote(d.label.name), d.label.why))
 	}
-	w.line(2, fmt.Sprintf("label: %s  # found %s", quote(d.label.name), d.label.why))
-	if d.label.positive != "" {
-		w.line(2, fmt.Sprintf("positive_label: %s  # all else is negative", quote(d.label.positive)))
+	if d.data.PositiveLabel != "" {
+		w.line(2, fmt.Sprintf("positive_label: %s  # all else is negative", quote(d.data.PositiveLabel)))
 	}
 }
 
@@ -105,7 +104,7 @@ func (d *Draft) writeFields(w *writer) {
 	w.line(2, "fields:")
 	for _, f := range d.fields {
 		if !f.left {
-			w.line(3, fmt.Sprintf("- {%s}  # %s", settings(f.Field), comment(f.why)))
+			w.line(3, fmt.Sprintf("- {%s}  # %s", settings(f.Field), comment(f.reason())))
 		}
 	}
 	for _, f := range d.fields {
@@ -115,13 +114,33 @@ func (d *Draft) writeFields(w *writer) {
 	}
 }
 
+// reason says why a field is there.
+func (f field) reason() string {
+	switch {
+	case f.why != "":
+		return f.why
+	case f.Statistic == job.StatisticTarget:
+		return "the rate of positives of each value, which says something also of rare ones"
+	case f.Statistic == job.StatisticCount:
+		return "how often each value occurs"
+	}
+	return "the combination says more than its parts"
+}
+
 // settings are those of a field that are given.
 func settings(f job.Field) string {
 	parts := []string{"name: " + quote(f.Name)}
-	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"type", f.Type}, {"transform", f.Transform}, {"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}} {
+	if f.Crossed() {
+		parts = append(parts, "cross: "+list(f.Cross))
+	}
+	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"type", f.Type}, {"transform", f.Transform}, {"part", f.Part}, {"time_format", f.TimeFormat},
+		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}} {
 		if s.value != "" {
 			parts = append(parts, s.name+": "+quote(s.value))
 		}
+	}
+	if f.Bins != 0 {
+		parts = append(parts, "bins: "+strconv.Itoa(f.Bins))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -174,22 +193,46 @@ func (d *Draft) Summary() (lines []string) {
 		if d.label.positive != "" {
 			what += "; positive is " + quote(d.label.positive)
 		}
-		lines = append(lines, what)
-	}
-	var left []string
-	for _, f := range d.fields {
-		if f.left {
-			left = append(left, quote(f.Name))
+		lines = append(lines, fmt.Sprintf("%s (%.3g%% of the records)", what, 100*float64(d.label.positives())/float64(d.label.present)))
+		if d.label.guessed {
+			lines = append(lines, "which labels are positive is a guess; --positive-label names others")
 		}
 	}
-	lines = append(lines, fmt.Sprintf("%d fields; left out: %d (the job says why)", len(d.fields)-len(left), len(left)))
-	if most := 8; len(left) > most {
-		left = append(left[:most], "...")
+	var numbers, categories, made, left []string
+	for _, f := range d.fields {
+		switch name := quote(f.Name); {
+		case f.left:
+			left = append(left, fmt.Sprintf("left out %s: %s", name, f.why))
+		case f.Crossed() || f.Statistic != "":
+			made = append(made, name)
+		case f.Type == typeNumeric:
+			numbers = append(numbers, name)
+		default:
+			categories = append(categories, name)
+		}
 	}
-	if len(left) > 0 {
-		lines[len(lines)-1] += ": " + strings.Join(left, ", ")
+	const most = 8
+	for _, kind := range []struct {
+		what  string
+		names []string
+	}{{"numbers", numbers}, {"categories", categories}, {"crosses and statistics", made}} {
+		if len(kind.names) > 0 {
+			lines = append(lines, kind.what+": "+some(kind.names, most))
+		}
 	}
-	if d.data.Holdout != nil {
+	if len(left) > most {
+		left = append(left[:most], fmt.Sprintf("left out %d more; the job says why", len(left)-most))
+	}
+	lines = append(lines, left...)
+	if len(d.data.Valid) > 0 {
+		lines = append(lines, "validation split: "+some(d.data.Valid, 2))
+	}
+	if len(d.data.Test) > 0 {
+		lines = append(lines, "test split: "+some(d.data.Test, 2))
+	}
+	if d.data.Holdout != nil && len(d.data.Test) > 0 {
+		lines = append(lines, "validation records are held out "+d.holdout)
+	} else if d.data.Holdout != nil {
 		lines = append(lines, "validation and test records are held out "+d.holdout)
 	}
 	return append(lines, d.remarks...)

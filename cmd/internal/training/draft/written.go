@@ -6,7 +6,6 @@ import (
 	"math"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -33,7 +32,7 @@ func (c *column) rewritten(rewrite func(string) string) *column {
 		}
 	}
 	other := newColumn(c.name, c.stored, texts)
-	other.json = c.json
+	other.json, other.records = c.json, c.records
 	return other
 }
 
@@ -138,6 +137,9 @@ func (c *column) bracketed() bool {
 // weightMax is the size from which on a number is no weight, but a time or an id.
 const weightMax = 1e6
 
+// listsParsed is how many different lists tell what a column holds.
+const listsParsed = 10_000
+
 // listField decides what becomes of a column of lists or maps.
 func (c *column) listField(f field) field {
 	var items []string
@@ -147,7 +149,7 @@ func (c *column) listField(f field) field {
 		w, ok := v.(float64)
 		pairs, heaviest, numbers = true, max(heaviest, math.Abs(w)), numbers && ok
 	}
-	for _, t := range c.values() {
+	for _, t := range c.values()[:min(len(c.counts), listsParsed)] {
 		var object map[string]any
 		var list []json.RawMessage
 		switch {
@@ -207,11 +209,4 @@ func pairOf(element []byte) (first string, weight any) {
 		return first, tokens[4]
 	}
 	return "", nil
-}
-
-// isDay reports whether a number is a date such as 20260408.
-func isDay(text string) bool {
-	_, err := time.Parse("20060102", text)
-	n, _ := strconv.Atoi(text)
-	return err == nil && n > 1970_0000 && n < 2100_0000
 }

@@ -100,19 +100,31 @@ func (e *Encoder) textLabel(r int, v []byte) uint8 {
 	return block.LabelNone
 }
 
-// readPositives reads labels of which the job names the positive one.
+// readPositives reads labels of which the job names the positive one. A setting such as "<30" is a condition where
+// there are numbers, and a text where there are none. The negatives are then LabelMinus, so that data of both kinds are refused.
 func (e *Encoder) readPositives(p *schema.PositiveLabel, a arrow.Array) error {
+	negative := uint8(block.LabelNegative)
 	if p.Bound != nil {
-		values, err := e.fieldNumbers(&p.Field, a)
-		for r, v := range values {
-			e.Labels[r] = block.LabelNegative
-			if math.IsNaN(v) {
-				e.noLabel(r)
-			} else if p.Bound(v) {
-				e.Labels[r] = block.LabelPositive
-			}
+		faults := len(e.Faults)
+		values, err := e.fieldNumbers(&p.Number, a)
+		if err != nil {
+			return err
 		}
-		return err
+		if cells.TextOf(a) == nil || slices.ContainsFunc(values, func(v float64) bool { return !math.IsNaN(v) }) {
+			for i := faults; i < len(e.Faults) && cells.TextOf(a) != nil; i++ {
+				e.Faults[i].Msg += "; " + p.Remedy()
+			}
+			for r, v := range values {
+				e.Labels[r] = block.LabelNegative
+				if math.IsNaN(v) {
+					e.noLabel(r)
+				} else if p.Bound(v) {
+					e.Labels[r] = block.LabelPositive
+				}
+			}
+			return nil
+		}
+		e.Faults, negative = e.Faults[:faults], block.LabelMinus
 	}
 	slot := len(e.Cols) - 1
 	if err := e.EncodeField(slot, &p.Field, a); err != nil {
@@ -120,7 +132,7 @@ func (e *Encoder) readPositives(p *schema.PositiveLabel, a arrow.Array) error {
 	}
 	missing := p.Field.Hash.Missing()
 	for r, k := range e.Cols[slot].Keys {
-		e.Labels[r] = block.LabelNegative
+		e.Labels[r] = negative
 		switch k {
 		case missing:
 			e.noLabel(r)

@@ -13,35 +13,22 @@ import (
 // PositiveLabel says which labels are 1 (job.Data.PositiveLabel).
 type PositiveLabel struct {
 	Text string
-	// Bound is of numbers, such as >= 4; nil when a text is compared.
-	Bound func(x float64) bool
-	Key   shard.Key // of the text
+	// Bound is the condition that the setting spells, such as >= 4, or nil. It applies to labels that are numbers,
+	// which Number reads.
+	Bound  func(x float64) bool
+	Number Field
+	// Key is that of the setting as a text. It applies to all other labels, which Field reads.
+	Key   shard.Key
 	Field Field
 }
 
 // newPositiveLabel parses the setting.
 func newPositiveLabel(text string, n *normal.Normalizer) (*PositiveLabel, error) {
-	p := &PositiveLabel{Text: text, Field: Field{Name: "label", Hash: shard.NewHasher("label"), ValuesMax: 1, Col: -1}}
-	for _, op := range []struct {
-		sign  string
-		bound func(x, y float64) bool
-	}{
-		{">=", func(x, y float64) bool { return x >= y }},
-		{"<=", func(x, y float64) bool { return x <= y }},
-		{">", func(x, y float64) bool { return x > y }},
-		{"<", func(x, y float64) bool { return x < y }},
-	} {
-		number, ok := strings.CutPrefix(strings.TrimSpace(text), op.sign)
-		if !ok {
-			continue
-		}
-		y, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-		if err != nil {
-			break // a text that begins so
-		}
-		p.Bound = func(x float64) bool { return op.bound(x, y) }
-		p.Field.Numeric = true
-		return p, nil
+	p := &PositiveLabel{Text: text, Bound: Condition(text), Field: Field{Name: "label", Hash: shard.NewHasher("label"), ValuesMax: 1, Col: -1}}
+	p.Number = p.Field
+	p.Number.Numeric = true
+	if literal, ok := strings.CutPrefix(strings.TrimSpace(text), "="); ok && Condition(literal) != nil {
+		text = strings.TrimSpace(literal)
 	}
 	v := n.Value(new([]byte), []byte(text))
 	if len(v) == 0 {
@@ -49,4 +36,29 @@ func newPositiveLabel(text string, n *normal.Normalizer) (*PositiveLabel, error)
 	}
 	p.Key = p.Field.Hash.Bytes(v)
 	return p, nil
+}
+
+// Condition returns the test that a text such as ">= 4" spells, or nil.
+func Condition(text string) func(x float64) bool {
+	for _, op := range []struct {
+		sign  string
+		holds func(x, y float64) bool
+	}{
+		{">=", func(x, y float64) bool { return x >= y }},
+		{"<=", func(x, y float64) bool { return x <= y }},
+		{">", func(x, y float64) bool { return x > y }},
+		{"<", func(x, y float64) bool { return x < y }},
+	} {
+		if number, ok := strings.CutPrefix(strings.TrimSpace(text), op.sign); ok {
+			if y, err := strconv.ParseFloat(strings.TrimSpace(number), 64); err == nil {
+				return func(x float64) bool { return op.holds(x, y) }
+			}
+		}
+	}
+	return nil
+}
+
+// Remedy says how to write a condition that is meant as a text.
+func (p *PositiveLabel) Remedy() string {
+	return fmt.Sprintf("if data.positive_label is a text and no condition, write it as %q", "= "+strings.TrimSpace(p.Text))
 }

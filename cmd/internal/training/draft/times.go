@@ -1,0 +1,142 @@
+package draft
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// date matches how programs write dates and times; epochs are seconds or milliseconds.
+var date = regexp.MustCompile(`^\d{4}-\d\d-\d\d([ T]\d\d:\d\d.*)?$`)
+
+// isTime reports whether the values are dates or times.
+func (c *column) isTime() bool {
+	if !c.numeric() {
+		return c.every(date.MatchString)
+	}
+	named := c.named("time", "timestamp", "ts", "date", "datetime", "at", "epoch", "created", "updated", "seconds")
+	if !named && c.hint() == idHint {
+		return false
+	}
+	if c.timeFormat() != "" {
+		return named || c.named("day", "hour", "dt", "ds") || len(c.counts) > 40 && c.min >= 1e7 // that many numbers are no dates by chance
+	}
+	// Without a name that says so, numbers are times from 1998 on; before 1973 none are.
+	since := 9e8
+	if named {
+		since = 1e8
+	}
+	for _, unit := range []float64{1, 1e3} {
+		if c.min > since*unit && c.max < 3e9*unit {
+			return len(c.counts) > manyValues || named
+		}
+	}
+	return false
+}
+
+// timeFormat returns the job.Field.TimeFormat that all values have, such as 20260408 or 26040813, or "".
+func (c *column) timeFormat() string {
+	for _, format := range job.TimeFormats() {
+		if c.numeric() && c.every(func(t string) bool {
+			at, ok := dataset.ParseTime(t, format, "")
+			return ok && len(t) == len(format) && at.Year() >= 1900 && at.Year() < 2100
+		}) {
+			return format
+		}
+	}
+	return ""
+}
+
+// timeFields returns the parts of a time that come round often enough to be learned, and the time as a number for what
+// changes slowly. Unless the user has named the type, the label must depend on them, as each request will need the column.
+func (d *Draft) timeFields(f field, s *sample) (all []field) {
+	var times []time.Time
+	format := f.of.timeFormat()
+	for t := range f.of.counts {
+		if at, ok := dataset.ParseTime(t, format, ""); ok {
+			times = append(times, at)
+		}
+	}
+	if len(times) == len(f.of.counts) {
+		days := slices.MaxFunc(times, time.Time.Compare).Sub(slices.MinFunc(times, time.Time.Compare)).Hours() / 24
+		for _, p := range []struct {
+			part string
+			days float64
+		}{{"hour", 1.5}, {"weekday", 14}, {"day", 90}, {"month", 540}} {
+			first := dataset.TimePart(p.part, times[0])
+			if days >= p.days && slices.ContainsFunc(times, func(t time.Time) bool { return dataset.TimePart(p.part, t) != first }) {
+				part := field{Field: job.Field{Column: f.Name, Part: p.part, TimeFormat: format}, of: f.of, why: fmt.Sprintf("it recurs in the %.0f days of the data", days)}
+				if f.given || s.dependsOn(s.texts(part)) {
+					part.Name = d.freeName(f.Name + "_" + p.part)
+					all = append(all, part)
+				}
+			}
+		}
+	}
+	f = f.asNumber()
+	f.why = "the time itself, for what changes slowly"
+	if f.given || s.dependsOn(periods(s.numbers(f))) {
+		return append(all, f)
+	}
+	if len(all) == 0 {
+		return []field{f.leave("a time on which the label does not depend")}
+	}
+	return all
+}
+
+// periods divides times into a few periods of equally many.
+func periods(times []float64) []string {
+	edges := dataset.QuantileEdges(times, 16)
+	all := make([]string, len(times))
+	for i, t := range times {
+		all[i] = strconv.Itoa(slices.IndexFunc(edges, func(e float32) bool { return float32(t) <= e }))
+	}
+	return all
+}
+
+// holdOut takes the splits that have no files out of the training files: the newest
+// records where a column tells their time, else some at random. It returns that column.
+func (d *Draft) holdOut(columns []*column) *column {
+	if len(d.data.Valid) > 0 {
+		return nil
+	}
+	test := len(d.data.Test) == 0
+	h := &job.Holdout{}
+	d.data.Holdout = h
+	for _, c := range columns {
+		if c == d.label.column || c.unusable != "" || c.named("birth", "birthday", "birthdate", "dob", "born", "expiry", "expires", "expiration") {
+			continue
+		}
+		if valid, last, ok := c.newest(test); ok {
+			h.Column, h.ValidFrom, h.TestFrom = c.name, valid, last
+			d.holdout = "by time: the newest records validate, as the model will meet newer ones"
+			return c
+		}
+	}
+	d.holdout = "at random, as no column has the time of a record"
+	if h.Valid = 0.1; test {
+		h.Test = 0.1
+	}
+	return nil
+}
+
+// newest returns the values of a time from which on a tenth of the records validate and,
+// with test, the last tenth is the test split.
+func (c *column) newest(test bool) (valid, last string, ok bool) {
+	if 100*c.present < 99*len(c.texts) || !c.time && !c.isTime() {
+		return "", "", false
+	}
+	times := slices.DeleteFunc(slices.Clone(c.texts), func(t string) bool { return t == "" })
+	slices.SortFunc(times, c.order)
+	valid = times[len(times)*9/10]
+	if test {
+		valid, last = times[len(times)*8/10], valid
+	}
+	ok = c.order(times[0], valid) < 0 && (last == "" || c.order(valid, last) < 0)
+	return valid, last, ok
+}

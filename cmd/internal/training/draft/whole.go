@@ -1,0 +1,168 @@
+package draft
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// level is one value of a column of numbers, with the records that have it.
+type level struct {
+	value        float64
+	n, positives int
+}
+
+// levels are in ascending order.
+type levels []level
+
+func (c *column) levels(s *sample) levels {
+	at := make(map[string]int, len(c.counts))
+	var all levels
+	for k, r := range s.rows {
+		t := c.texts[r]
+		if t == "" {
+			continue
+		}
+		i, ok := at[t]
+		if !ok {
+			i, at[t], all = len(all), len(all), append(all, level{value: number(t)})
+		}
+		if all[i].n++; s.labels[k] {
+			all[i].positives++
+		}
+	}
+	slices.SortStableFunc(all, func(a, b level) int { return cmp.Compare(a.value, b.value) })
+	return all
+}
+
+// share is the part of the records whose level passes a test.
+func (ls levels) share(test func(i int, l level) bool) float64 {
+	some, all := 0, 0
+	for i, l := range ls {
+		if all += l.n; test(i, l) {
+			some += l.n
+		}
+	}
+	return float64(some) / float64(all)
+}
+
+// hashed reports whether most numbers are larger than anything that is counted.
+func (ls levels) hashed() bool {
+	return ls.share(func(_ int, l level) bool { return math.Abs(l.value) > 1e13 }) > 0.5
+}
+
+// coded reports whether large numbers recur exactly, though they are not round and the numbers beside them are
+// much rarer or more frequent. Measurements do not do that.
+func (ls levels) coded() bool {
+	return ls.share(func(i int, l level) bool {
+		beside := 0
+		if i+1 < len(ls) && ls[i+1].value == l.value+1 {
+			beside = ls[i+1].n
+		}
+		off := float64(l.n - beside)
+		return math.Abs(l.value) >= 3000 && math.Mod(l.value, 10) != 0 && l.n >= 5 && off*off >= 5*float64(l.n+beside) && 3*math.Abs(off) > float64(l.n+beside)
+	}) > 0.3
+}
+
+// counted reports whether the numbers begin near 0, and become rarer from one peak on, as counts do.
+func (ls levels) counted() bool {
+	rises := 0 // after the first fall
+	fell := false
+	for i := 1; i < len(ls); i++ {
+		off := float64(ls[i].n - ls[i-1].n)
+		if off*off > 9*float64(ls[i].n+ls[i-1].n) {
+			if fell = fell || off < 0; fell && off > 0 {
+				rises++
+			}
+		}
+	}
+	return fell && rises == 0 && math.Abs(ls[0].value) <= 1
+}
+
+// effects says how the label depends on the numbers. own: a value has a rate of positives that its neighbors do
+// not share, as an id has. trend: whole ranges of values differ by more than that explains, as those of an amount do.
+func (ls levels) effects() (own, trend bool) {
+	n, positives := 0, 0
+	for _, l := range ls {
+		n, positives = n+l.n, positives+l.positives
+	}
+	p := float64(positives) / float64(n)
+	if positives == 0 || positives == n {
+		return false, false
+	}
+	rate := func(l level) float64 { return float64(l.positives) / float64(l.n) }
+
+	// What neighbors differ by beyond chance estimates the variance of the values' own rates.
+	var excess, weight, squares float64
+	for i := 1; i < len(ls); i++ {
+		a, b := ls[i-1], ls[i]
+		if min(a.n, b.n) < 2 {
+			continue
+		}
+		w := min(float64(a.n*b.n)/float64(a.n+b.n), 20/p) // no pair decides alone
+		chance := func(l level) float64 { return rate(l) * (1 - rate(l)) / float64(l.n-1) }
+		e := float64((rate(a)-rate(b))*(rate(a)-rate(b))) - chance(a) - chance(b)
+		excess, weight, squares = excess+float64(w*e), weight+w, squares+float64(w*e*w*e)
+	}
+	variance := 0.0
+	if excess > 0 {
+		variance = excess / weight / 2
+	}
+
+	const bins, chiSquareMax = 8, 35 // chance exceeds it once in 100,000 times
+	var sums, weights [bins]float64
+	var sum, all float64
+	for i, l := range ls {
+		w, b := 1/(variance+p*(1-p)/float64(l.n)), i*bins/len(ls)
+		sums[b], weights[b], sum, all = sums[b]+float64(w*rate(l)), weights[b]+w, sum+float64(w*rate(l)), all+w
+	}
+	chiSquare := 0.0
+	for b, w := range weights {
+		if w > 0 {
+			off := sums[b]/w - sum/all
+			chiSquare += float64(w * off * off)
+		}
+	}
+	return excess > 3*math.Sqrt(squares), chiSquare > chiSquareMax
+}
+
+// wholeField decides whether whole numbers measure something or name something: by their shape, by how the label
+// depends on them, and by the column's name.
+func (c *column) wholeField(f field, s *sample) field {
+	ls, hint := c.levels(s), c.hint()
+	own, trend := ls.effects()
+	unsure := f.asNumber()
+	unsure.unsure = true
+	switch {
+	case c.zeros && hint != amountHint, hint == idHint, ls.hashed():
+		return f.asCategory()
+	case hint == amountHint && own:
+		return unsure
+	case hint == amountHint:
+		return f.asNumber()
+	case c.unique() && !trend && (c.max-c.min < 2*float64(c.records) && c.min >= 0 && len(c.counts) == c.present || c.ascending()):
+		return f.leave("it numbers the records")
+	case ls.coded() && !(trend && !own):
+		return f.asCategory()
+	case len(ls) <= fewValues && ls.counted():
+		return unsure
+	case len(ls) <= fewValues:
+		return f.asCategory() // which loses nothing
+	case trend && !own, c.unique():
+		return f.asNumber()
+	case own && len(ls) > manyValues && c.max-c.min < 1.5*float64(len(ls)) && (!trend || len(ls) > 10*manyValues):
+		return f.asCategory() // ids that were dealt out in turn, perhaps in an order that matters
+	}
+	return unsure
+}
+
+// ascending reports whether the records are nearly in the order of the column.
+func (c *column) ascending() bool {
+	falls := 0
+	for i := 1; i < len(c.texts); i++ {
+		if number(c.texts[i]) < number(c.texts[i-1]) {
+			falls++
+		}
+	}
+	return 100*falls < len(c.texts)
+}
