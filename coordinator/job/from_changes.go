@@ -193,8 +193,11 @@ func (c *changes) fieldList(old, now []Field) {
 // field adds what differs in how a field reads its column.
 func (c *changes) field(was, is Field) {
 	only := func(f Field) fields { return leaves(&Job{Spec: Spec{Data: Data{Fields: []Field{f}}}}) }
+	refitted := func(name string) bool { // it follows from another change
+		return (is.NeedsFit() || was.Transform != is.Transform) && (name == "edges" || name == "mean" || name == "deviation")
+	}
 	for _, d := range differences(only(was), only(is)) {
-		if name, ok := strings.CutPrefix(d.Path, "spec.data.fields[0]."); ok && (was.Type == is.Type || name == "type") {
+		if name, ok := strings.CutPrefix(d.Path, "spec.data.fields[0]."); ok && (was.Type == is.Type || name == "type") && !refitted(name) {
 			c.setting("field "+is.Name+": ", name, d)
 		}
 	}

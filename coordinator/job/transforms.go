@@ -40,6 +40,10 @@ func TimeFormats() []string {
 	return []string{"yyyymmdd", "yyyymmddhh", "yyyymmddhhmm", "yyyymmddhhmmss", "yymmdd", "yymmddhh"}
 }
 
+// ExpectsNewValues reports whether values that training has not met say nothing about the data: new combinations
+// and new dates come all the time.
+func (f Field) ExpectsNewValues() bool { return f.Crossed() || f.Part != "" }
+
 // BinsOf returns how many bins a quantile field with so many edges has as a member of the cross. Each edge begins one.
 func (f Field) BinsOf(edges int) int { return min(cmp.Or(f.Bins, edges), edges) }
 

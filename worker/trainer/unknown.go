@@ -89,6 +89,9 @@ func (m *Unknown) Notices() []dataset.Notice {
 	var never, rare []dataset.UnknownValues
 	for _, u := range m.Shares() {
 		field := slices.IndexFunc(m.fields, func(f job.Field) bool { return f.Name == u.Field })
+		if m.fields[field].ExpectsNewValues() {
+			continue
+		}
 		if slices.ContainsFunc(m.plan.Fields[field], func(p embedding.Part) bool { return m.plan.Tables[p.Table].ComesAndGoes() }) {
 			rare = append(rare, u)
 		} else {

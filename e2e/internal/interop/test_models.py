@@ -58,6 +58,42 @@ def test_onnx_runtime_gives_the_scores_of_predict(fathom, train, tmp_path, model
     assert session.run(["prediction"], {name: column[:0] for name, column in inputs.items()})[0].shape == (0,)
 
 
+def test_transforms_are_those_of_numpy_and_onnx_runtime(fathom, write_job, tmp_path):
+    r = np.random.default_rng(1)
+    seconds = r.integers(1_600_000_000, 1_800_000_000, 3000)
+    records = pd.DataFrame({"user": [f"u{i}" for i in r.integers(0, 40, 3000)], "price": r.lognormal(3, 1, 3000).astype(np.float32)})
+    records["time"] = pd.to_datetime(seconds, unit="s", utc=True)
+    records["label"] = (r.random(3000) < (records.time.dt.hour + records.price.clip(0, 24)) / 48).astype(int)
+    train, new = records[:2400], records[2400:].copy()
+    new.loc[2400:2402, "price"] = np.array([np.nan, -1e9, 1e9], np.float32)
+    train.to_parquet(tmp_path / "train.parquet")
+    new.to_csv(tmp_path / "new.csv", index=False)
+    parts = ["year", "week", "weekday", "hour"]
+    fields = [
+        {"name": "user"},
+        {"name": "price", "type": "numeric", "transform": "quantile", "bins": 8},
+        {"name": "scaled", "column": "price", "type": "numeric", "transform": "standard"},
+        *({"name": part, "column": "time", "part": part} for part in parts),
+        {"name": "all", "cross": ["user", "price", "weekday"], "bins": 3},
+    ]
+    data = {"format": "parquet", "train": ["train.parquet"], "fields": fields}
+    fathom("run", write_job(tmp_path / "job.yaml", data=data, train={"epochs": 2}, cluster={"shards": 1}), "--workdir", tmp_path / "run")
+    artifact = tmp_path / "run/artifact"
+    fitted = json.loads((artifact / "manifest.json").read_text())["manifest"]["spec"]["spec"]["data"]["fields"]
+    prices = np.sort(train.price.to_numpy(np.float64))
+    assert fitted[1]["edges"] == pytest.approx([*prices[::300], prices[-1]])
+    assert (fitted[2]["mean"], fitted[2]["deviation"]) == pytest.approx((prices.mean(), prices.std()))
+
+    want = [p["prediction"] for p in fathom("predict", "--model", artifact, "--data", tmp_path / "new.csv")["predictions"]]
+    exported = fathom("export", "--format", "onnx", "--model", artifact, "--values", tmp_path / "train.parquet", "--out", tmp_path / "onnx")
+    assert "unreachable" not in exported
+    session = ort.InferenceSession(tmp_path / "onnx/model.onnx")
+    inputs = {"user": new[["user"]].to_numpy(object)} | dict.fromkeys(["price", "scaled"], new[["price"]].to_numpy(np.float32))
+    inputs |= dict.fromkeys(parts, seconds[2400:, None].astype(np.float64))
+    assert session.run(["prediction"], inputs)[0] == pytest.approx(want, abs=1e-5)
+    assert session.run(["prediction"], {name: column[:0] for name, column in inputs.items()})[0].shape == (0,)
+
+
 def test_go_has_saved_cases():
     assert len(CASES) > len(MODELS)
 

@@ -61,8 +61,15 @@ func (b *builder) weighed(of bag, values graph.Value, width int) graph.Value {
 	if of.fixed {
 		return b.Do("MatMul", of.weights, values)
 	}
+	last := 2
+	if of.pair {
+		last = 3
+	}
 	shape := b.With("Concat", graph.Attrs{"axis": 0}, b.Do("Shape", of.weights), b.Ints(width))
-	values = b.Do("Mul", b.Do("Reshape", values, shape), b.Do("Unsqueeze", of.weights, b.Ints(2)))
+	values = b.Do("Mul", b.Do("Reshape", values, shape), b.Do("Unsqueeze", of.weights, b.Ints(last)))
+	if of.pair {
+		values = b.Sum(values, 1)
+	}
 	if of.list {
 		return b.Sum(values, 1)
 	}

@@ -21,6 +21,10 @@ type bag struct {
 	// weights are [samples, fields], of a list [samples, elements]; empty: all are 1.
 	weights graph.Value
 	list    bool
+	// whole is the key [samples, 1] that a list has in crosses, if it is in any.
+	whole graph.Value
+	// pair says that every sample has two rows of keys, which are added up. The weights are [samples, 2, fields].
+	pair bool
 	// fixed says that all samples have the same keys [elements, 1], of one field. Only the weights differ.
 	fixed bool
 }
@@ -45,65 +49,92 @@ func isSparse(format string) bool { return format == "libsvm" || format == "libf
 // formats that have nothing else, and the given ones.
 func (b *builder) setLists(names []string) error {
 	for _, f := range b.fields {
-		if f.Type != "numeric" && (f.Separator != "" || slices.Contains(strings.Split(f.Forms, ","), "list") || isSparse(b.job.Spec.Data.Format)) {
+		if hasTexts(f) && (f.Separator != "" || slices.Contains(strings.Split(f.Forms, ","), "list") || isSparse(b.job.Spec.Data.Format)) {
 			b.lists[f.Name] = true
 		}
 	}
 	for _, name := range names {
-		i := slices.IndexFunc(b.fields, func(f job.Field) bool { return f.Name == name })
+		i := b.fieldNamed(name)
 		if i < 0 {
 			return fmt.Errorf("%w: lists: the model has no field %q", ErrOptions, name)
 		}
 		if b.fields[i].Type == "numeric" {
 			return fmt.Errorf("%w: lists: field %s is numeric, it has one value", ErrOptions, name)
 		}
+		if !hasTexts(b.fields[i]) {
+			return fmt.Errorf("%w: lists: field %s is a cross or a part of a time, it has one value", ErrOptions, name)
+		}
 		b.lists[name] = true
 	}
 	return nil
 }
 
+// hasTexts reports whether the keys of a field are those of texts in its column.
+func hasTexts(f job.Field) bool { return f.Type != "numeric" && f.Part == "" && !f.Crossed() }
+
 // nameOfRows is the field whose rows a field reads.
-func nameOfRows(f job.Field) string { return cmp.Or(f.Share, f.Name) }
+func nameOfRows(f job.Field) string { return f.KeyName() }
 
 func hasherOf(f job.Field) shard.Hasher { return shard.NewHasher(nameOfRows(f)) }
 
-// inputs adds an input for every field, and makes keys and weights of them.
+// inputs adds an input for every field that reads a column, and makes keys and weights of all fields.
 func (b *builder) inputs() (bags []bag) {
 	byKind := map[string][]int{}
-	var single []int
 	var lists []bag
 	for i, f := range b.fields {
-		if b.lists[f.Name] {
+		switch {
+		case b.lists[f.Name]:
 			lists = append(lists, b.listInput(i, f))
-			continue
+		case f.Crossed():
+			byKind["cross"] = append(byKind["cross"], i)
+		case f.Part != "":
+			byKind["part"] = append(byKind["part"], i)
+		default:
+			kind := cmp.Or(f.Transform, f.Type)
+			byKind[kind] = append(byKind[kind], i)
 		}
-		kind := f.Type
-		if kind == "numeric" {
-			kind = f.Transform
-		}
-		byKind[kind] = append(byKind[kind], i)
-		single = append(single, i)
-	}
-	if len(single) == 0 {
-		return lists
 	}
 	var order []int
 	var keys, weights []graph.Value
-	for _, kind := range []string{"categorical", "bucket", "none", "log"} {
+	for _, kind := range []string{"categorical", "part", "bucket", "none", "log", job.TransformStandard} {
 		if of := byKind[kind]; len(of) > 0 {
 			k, w := b.singleInputs(kind, of)
 			keys, weights, order = append(keys, k), append(weights, w), append(order, of...)
 		}
 	}
+	var bins binned
+	if of := byKind[job.TransformQuantile]; len(of) > 0 {
+		bins = b.quantileInputs(of)
+		bags = append(bags, b.pairs(bins))
+	}
+	if of := byKind["cross"]; len(of) > 0 {
+		if len(keys) > 0 {
+			keys = []graph.Value{b.joined(keys)}
+		}
+		k := b.crossKeys(of, func(cross job.Field, field int) graph.Value {
+			if at := slices.Index(bins.fields, field); at >= 0 {
+				return b.binKeys(b.Pick(bins.at, 1, []int{at}), []int{field}, func(edge, edges int) int { return edge * cross.BinsOf(edges) / edges })
+			}
+			if at := slices.Index(order, field); at >= 0 {
+				return b.Pick(keys[0], 1, []int{at})
+			}
+			return lists[slices.IndexFunc(lists, func(l bag) bool { return l.fields[0] == field })].whole
+		})
+		keys, weights, order = append(keys, k), append(weights, b.ones(k)), append(order, of...)
+	}
+	if len(order) == 0 {
+		return append(bags, lists...)
+	}
+	single := slices.Sorted(slices.Values(order))
 	at := make([]int, len(single)) // where the keys of each field are
 	for i, f := range single {
 		at[i] = slices.Index(order, f)
 	}
 	out := bag{fields: single, keys: b.arrange(b.joined(keys), at, len(order))}
-	if len(byKind["none"])+len(byKind["log"]) > 0 {
+	if len(byKind["none"])+len(byKind["log"])+len(byKind[job.TransformStandard]) > 0 {
 		out.weights = b.arrange(b.joined(weights), at, len(order))
 	}
-	return append([]bag{out}, lists...)
+	return slices.Concat([]bag{out}, bags, lists)
 }
 
 // joined puts matrices side by side.
@@ -122,48 +153,47 @@ func (b *builder) arrange(x graph.Value, at []int, width int) graph.Value {
 	return b.Pick(x, 1, at)
 }
 
-// constants has one key for every field.
-func (b *builder) constants(fields []int, of func(f job.Field) int64) graph.Value {
-	values := make([]int64, len(fields))
-	for i, f := range fields {
-		values[i] = of(b.fields[f])
-	}
-	return graph.Numbers(b.Graph, values, len(values))
-}
-
 func missingKey(f job.Field) int64 { return int64(hasherOf(f).Missing()) }
 
 // singleInputs adds the inputs [n, 1] of fields of one kind and returns keys and weights [n, fields].
 func (b *builder) singleInputs(kind string, fields []int) (keys, weights graph.Value) {
-	var in []graph.Value
-	for _, i := range fields {
-		if f := b.fields[i]; kind == "categorical" {
-			in = append(in, b.category(f, "1"))
-		} else {
-			in = append(in, b.Input(f.Name, graph.Float32, "n", "1"))
-		}
+	if kind == "part" {
+		keys = b.each(fields, b.partInput)
+		return keys, b.ones(keys)
 	}
-	x, missing := b.joined(in), b.constants(fields, missingKey)
+	missing := byField(b, fields, missingKey)
 	if kind == "categorical" {
+		x := b.each(fields, func(f job.Field) graph.Value { return b.category(f, "1") })
 		keys = b.Do("Where", b.Do("Equal", x, b.int64(noKey)), missing, x)
 		return keys, b.ones(keys)
 	}
-	x = b.withoutMissing(x)
+	x := b.numberInputs(fields)
+	absent := b.Do("IsNaN", x)
 	switch kind {
 	case "bucket":
-		absent := b.Do("IsNaN", x)
 		keys = b.Do("Where", absent, missing, b.bucketKeys(b.Do("Where", absent, b.Scalar(0), x), fields))
 		return keys, b.ones(keys)
 	case "log": // sign(x) ln(1+|x|)
 		x = b.Do("Mul", b.Do("Sign", x), b.Do("Log", b.Do("Add", b.Do("Abs", x), b.Scalar(1))))
+	case job.TransformStandard:
+		x = b.standardized(x, fields)
 	}
-	absent := b.Do("IsNaN", x)
-	value := b.constants(fields, func(f job.Field) int64 { return int64(hasherOf(f).Value()) })
+	value := byField(b, fields, func(f job.Field) int64 { return int64(hasherOf(f).Value()) })
 	return b.Do("Where", absent, missing, value), b.Do("Where", absent, b.Scalar(1), x)
 }
 
-// withoutMissing replaces the numbers that mean that there is none.
-func (b *builder) withoutMissing(x graph.Value) graph.Value {
+// each puts the values [n, 1] of some fields side by side.
+func (b *builder) each(fields []int, of func(f job.Field) graph.Value) graph.Value {
+	var all []graph.Value
+	for _, i := range fields {
+		all = append(all, of(b.fields[i]))
+	}
+	return b.joined(all)
+}
+
+// numberInputs adds the inputs of numeric fields and returns them [n, fields], with NaN for the numbers that mean that there is none.
+func (b *builder) numberInputs(fields []int) graph.Value {
+	x := b.each(fields, func(f job.Field) graph.Value { return b.Input(f.Name, graph.Float32, "n", "1") })
 	for _, text := range b.job.Spec.Data.Missing {
 		if v, err := strconv.ParseFloat(text, 32); err == nil {
 			x = b.Do("Where", b.Do("Equal", x, b.Scalar(float32(v))), b.Scalar(float32(math.NaN())), x)
@@ -219,8 +249,12 @@ func (b *builder) listInput(i int, f job.Field) bag {
 	}
 	empty := b.Do("Equal", n, zero)
 	keys := b.joined([]graph.Value{b.Do("Where", none, missing, x), b.Do("Where", empty, missing, missing)})
+	var whole graph.Value
+	if b.crossed(f.Name) {
+		whole = b.Do("Where", empty, missing, b.listKey(x))
+	}
 	return bag{
-		fields: []int{i}, list: true,
+		fields: []int{i}, list: true, whole: whole,
 		keys:    b.Reshape(keys, -1, 1),
 		weights: b.joined([]graph.Value{weights, b.Do("Where", empty, one, zero)}),
 	}

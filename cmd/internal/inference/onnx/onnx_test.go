@@ -1,6 +1,7 @@
 package onnx
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,6 +114,7 @@ type made struct {
 	job     *job.Job
 	data    *dataset.Set
 	batch   dataset.Batch
+	columns []string
 	records [][]string
 }
 
@@ -134,7 +136,7 @@ func newMadeOf(t *testing.T, records string, settings ...string) *made {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &made{dir: dir, job: j}
+	m := &made{dir: dir, job: j, columns: strings.Split(records[:strings.Index(records, "\n")], ",")}
 	d := j.Spec.Data
 	d.Train, d.Test = nil, []string{files}
 	if m.data, err = dataset.OpenScoring(t.Context(), d, "test", slog.New(slog.DiscardHandler)); err != nil {
@@ -210,7 +212,6 @@ func (m *made) scores(t *testing.T) (all []float32) {
 // inputs are the records as the graph takes them.
 func (m *made) inputs(t *testing.T, ports []graph.Port) map[string]graphtest.Tensor {
 	t.Helper()
-	columns := []string{"user", "item", "tags", "price", "age", "clicks"}
 	in := map[string]graphtest.Tensor{}
 	for _, p := range ports {
 		f := slices.IndexFunc(m.job.Spec.Data.Fields, func(f job.Field) bool { return f.Name == string(p.Name) })
@@ -220,7 +221,7 @@ func (m *made) inputs(t *testing.T, ports []graph.Port) map[string]graphtest.Ten
 			x.Shape[1] = 4
 		}
 		for i, r := range m.records {
-			text := r[slices.Index(columns, field.Column)]
+			text := r[slices.Index(m.columns, field.Column)]
 			switch {
 			case p.Type == graph.Text && field.Separator != "":
 				items := strings.Split(text, field.Separator)
@@ -229,6 +230,12 @@ func (m *made) inputs(t *testing.T, ports []graph.Port) map[string]graphtest.Ten
 				}
 			case p.Type == graph.Text:
 				x.Data = append(x.Data, text)
+			case p.Type == graph.Float64:
+				v, err := strconv.ParseFloat(cmp.Or(text, "NaN"), 64)
+				if err != nil {
+					t.Fatal(err)
+				}
+				x.Data = append(x.Data, v)
 			case p.Type == graph.Float32 && text == "":
 				x.Data = append(x.Data, float32(math.NaN()))
 			case p.Type == graph.Float32:

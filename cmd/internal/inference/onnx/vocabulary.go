@@ -28,7 +28,7 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 	var fields []*vocabulary
 	var columns []string
 	for _, f := range d.ResolvedFields() {
-		if f.Type == "numeric" {
+		if !hasTexts(f) {
 			continue
 		}
 		one := d
@@ -44,6 +44,9 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 		if !slices.Contains(columns, f.Column) {
 			columns = append(columns, f.Column)
 		}
+	}
+	if len(columns) == 0 {
+		return all, nil
 	}
 	for row, err := range dataset.Texts(ctx, d, columns) {
 		if err != nil {
@@ -125,7 +128,9 @@ func (b *builder) setTexts(all map[string]*vocabulary) error {
 			return err
 		}
 		missing := hasherOf(f).Missing()
-		maps.DeleteFunc(v.keys, func(_ string, k shard.Key) bool { return !known[k] && k != missing })
+		if !b.crossed(f.Name) { // else a cross may know the value
+			maps.DeleteFunc(v.keys, func(_ string, k shard.Key) bool { return !known[k] && k != missing })
+		}
 		for text, k := range v.keys {
 			if k == missing {
 				v.keys[text] = noKey

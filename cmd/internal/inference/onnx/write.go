@@ -65,7 +65,7 @@ func write(ctx context.Context, dir string, from *export.Artifact, j *job.Job, o
 	if err != nil {
 		return nil, err
 	}
-	unreachable, err := b.unreachable()
+	unreachable, err := b.unreachable(o.Values)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
@@ -50,7 +51,7 @@ type segments struct {
 // addSegments takes in the labelled records that have one value in a field. p.met has seen the batch.
 func (p *Predictions) addSegments(scores []float32, b *dataset.Batch) {
 	for i, f := range p.met.Fields() {
-		if f.Type == "numeric" {
+		if f.Type == "numeric" || f.Crossed() {
 			continue
 		}
 		if len(p.segments) == 0 {
@@ -127,7 +128,7 @@ func (p *Predictions) textOf(ctx context.Context, f job.Field, key shard.Key, ot
 		d.Test = d.Train
 	}
 	one := d
-	one.Fields = []job.Field{{Name: cmp.Or(f.Share, f.Name), Column: f.Column, Separator: f.Separator}}
+	one.Fields = []job.Field{{Name: cmp.Or(f.Share, f.Name), Column: f.Column, Separator: f.Separator, Part: f.Part, TimeFormat: f.TimeFormat}}
 	reader, err := dataset.NewValues(one)
 	if err != nil {
 		return "", err
@@ -143,6 +144,11 @@ func (p *Predictions) textOf(ctx context.Context, f job.Field, key shard.Key, ot
 			continue
 		}
 		if reader.Take(&read, 1); len(read.Keys) == 1 && read.Keys[0] == key {
+			if t, ok := dataset.ParseTime(row[0], f.TimeFormat, d.DateOrder); ok && f.Part == "date" {
+				return t.Format(time.DateOnly), nil
+			} else if ok && f.Part != "" {
+				return fmt.Sprint(dataset.TimePart(f.Part, t)), nil
+			}
 			return cmp.Or(row[0], "(missing)"), nil
 		}
 	}

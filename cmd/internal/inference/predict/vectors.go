@@ -31,7 +31,8 @@ type Vectors struct {
 	data   *dataset.Set
 
 	// turn, if any, is applied to every vector.
-	turn func(vector []float32)
+	turn  func(vector []float32)
+	reads string // the field's column
 
 	// Formulas watches the values that are written as CSV.
 	Formulas Formulas
@@ -58,7 +59,10 @@ func NewVectors(ctx context.Context, of *export.Artifact, j *job.Job, d job.Data
 	if fields[at].Statistic != "" {
 		return nil, fmt.Errorf("field %s is a statistic, so its values have no embeddings of their own", field)
 	}
-	v := &Vectors{model: of, plan: *plan, source: d, field: field}
+	if fields[at].Crossed() {
+		return nil, fmt.Errorf("field %s is a cross, which has no column of values to list: choose one of %v", field, fields[at].Cross)
+	}
+	v := &Vectors{model: of, plan: *plan, source: d, field: field, reads: fields[at].Column}
 	v.plan.Fields = plan.Fields[at : at+1]
 	v.column = slices.IndexFunc(plan.Columns, func(c model.Column) bool { return c.Name == model.Embedding })
 	if v.column < 0 || len(plan.Fields[at]) == 0 {
@@ -156,7 +160,7 @@ func (v *Vectors) WriteGone(ctx context.Context, to *bufio.Writer, before *Vecto
 
 // each calls f for all records, some at a time, with the texts of their values.
 func (v *Vectors) each(ctx context.Context, f func(b *dataset.Batch, ids []string) error) error {
-	next, stop := iter.Pull2(dataset.Texts(ctx, v.source, []string{v.field}))
+	next, stop := iter.Pull2(dataset.Texts(ctx, v.source, []string{v.reads}))
 	defer stop()
 	records, _ := v.data.Split("test") // OpenScoring has opened it
 	var b dataset.Batch

@@ -163,6 +163,9 @@ func cardinalities(sample *probe.Records, fields []job.Field) map[string]float64
 	}
 	all := map[string]float64{}
 	for f, absent := range missingKeys(fields) {
+		if fields[f].ExpectsNewValues() { // a file has one month or two, and the members of a cross are checked themselves
+			continue
+		}
 		times := map[value]int64{}
 		var n, pairs int64
 		for _, b := range sample.Pieces {
@@ -174,6 +177,9 @@ func cardinalities(sample *probe.Records, fields []job.Field) map[string]float64
 					}
 					n, pairs = n+1, pairs+times[v]
 					times[v]++
+					if fields[f].Type == "numeric" {
+						break // the first of two rows tells the number
+					}
 				}
 			}
 		}
@@ -215,7 +221,7 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 		half = sample.N / 2
 	}
 	for f, absent := range missingKeys(fields) {
-		if !by.Plan.Tells(by.Job.Spec.Embedding, f) {
+		if !by.Plan.Tells(by.Job.Spec.Embedding, f) || fields[f].ExpectsNewValues() {
 			continue
 		}
 		early, times := map[shard.Key]bool{}, map[shard.Key]int{}

@@ -21,6 +21,8 @@ type field struct {
 	// What the artifact says about training.
 	trainingMissing, trainingUnknown *float64
 	several                          bool
+	// computed says that the values are not those of a request, so that a strict one may have new ones.
+	computed bool
 }
 
 func fieldsOf(j *job.Job, m *export.Manifest) (all []field, err error) {
@@ -29,7 +31,7 @@ func fieldsOf(j *job.Job, m *export.Manifest) (all []field, err error) {
 		return nil, err
 	}
 	for i, of := range j.Spec.Data.ResolvedFields() {
-		f := field{name: of.Name, column: cmp.Or(of.Column, of.Name), missing: shard.NewHasher(cmp.Or(of.Share, of.Name)).Missing()}
+		f := field{name: of.Name, computed: of.ExpectsNewValues(), column: cmp.Or(of.Column, of.Name), missing: shard.NewHasher(cmp.Or(of.Share, of.Name)).Missing()}
 		if of.Type != "numeric" && plan.Tells(j.Spec.Embedding, i) {
 			for _, part := range plan.Fields[i] {
 				f.tables = append(f.tables, part.Table)
@@ -67,7 +69,7 @@ func (r *Request) checkKnown() error {
 		for i := range r.model.fields {
 			f, at := &r.model.fields[i], n*b.Fields+i
 			for _, k := range b.Keys[b.Offsets[at]:b.Offsets[at+1]] {
-				if k != f.missing && !r.model.knows(f, k) {
+				if k != f.missing && !f.computed && !r.model.knows(f, k) {
 					return fmt.Errorf("record %d: the model does not know the value of column %q", n, f.column)
 				}
 			}

@@ -1,0 +1,129 @@
+package onnx
+
+import (
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/graph"
+	"github.com/fathom-train/fathom/coordinator/job"
+)
+
+// The fitted transforms and the crosses, as worker/dataset/internal/derive computes them.
+
+func (b *builder) cast(x graph.Value, to graph.Type) graph.Value {
+	return b.With("Cast", graph.Attrs{"to": int(to)}, x)
+}
+
+// byField has one number for every field.
+func byField[T float32 | float64 | int64](b *builder, fields []int, of func(f job.Field) T) graph.Value {
+	values := make([]T, len(fields))
+	for i, f := range fields {
+		values[i] = of(b.fields[f])
+	}
+	return graph.Numbers(b.Graph, values, len(values))
+}
+
+// standardized returns the weights of the numbers x [n, fields].
+func (b *builder) standardized(x graph.Value, fields []int) graph.Value {
+	x = b.Do("Sub", b.cast(x, graph.Float64), byField(b, fields, func(f job.Field) float64 { return float64(f.Mean) }))
+	x = b.cast(b.Do("Div", x, byField(b, fields, func(f job.Field) float64 { return float64(f.Deviation) })), graph.Float32)
+	return b.Do("Min", b.Do("Max", x, b.Scalar(-job.StandardMax)), b.Scalar(job.StandardMax))
+}
+
+// binned is where the numbers of the quantile fields lie among their edges.
+type binned struct {
+	fields []int
+	// at [n, fields] is the number of the last edge that is not above a value, and for a missing value the number of edges.
+	at graph.Value
+	// share [n, fields] is how far a value is on its way to the next edge.
+	share graph.Value
+}
+
+// quantileInputs adds the inputs of the quantile fields.
+func (b *builder) quantileInputs(fields []int) binned {
+	most := 0
+	for _, f := range fields {
+		most = max(most, len(b.fields[f].Edges))
+	}
+	var edges []float32
+	var widths []float64
+	var begins []int64
+	for _, f := range fields {
+		own := b.fields[f].Edges
+		begins = append(begins, int64(len(edges)))
+		edges = append(append(edges, own...), slices.Repeat([]float32{float32(math.Inf(1))}, most-len(own))...)
+		for i := range most {
+			if widths = append(widths, 1); i+1 < len(own) {
+				widths[len(widths)-1] = float64(own[i+1]) - float64(own[i])
+			}
+		}
+	}
+	x := b.numberInputs(fields)
+	absent, first := b.Do("IsNaN", x), byField(b, fields, func(f job.Field) float32 { return f.Edges[0] })
+	x = b.Do("Max", b.Do("Where", absent, first, x), first)
+	x = b.Do("Min", x, byField(b, fields, func(f job.Field) float32 { return f.Edges[len(f.Edges)-1] }))
+	all := graph.Numbers(b.Graph, edges, len(fields), most)
+	above := b.Sum(b.cast(b.Do("Greater", all, b.Do("Unsqueeze", x, b.Ints(2))), graph.Float32), 2)
+	at := b.Do("Sub", b.int64(int64(most-1)), b.cast(above, graph.Int64))
+	place := b.Do("Add", at, graph.Numbers(b.Graph, begins, len(begins)))
+	way := b.Do("Sub", b.cast(x, graph.Float64), b.cast(b.Do("Gather", b.Reshape(all, -1), place), graph.Float64))
+	return binned{
+		fields: fields,
+		at:     b.Do("Where", absent, byField(b, fields, func(f job.Field) int64 { return int64(len(f.Edges)) }), at),
+		share:  b.cast(b.Do("Div", way, b.Do("Gather", graph.Numbers(b.Graph, widths, len(widths)), place)), graph.Float32),
+	}
+}
+
+// binKeys looks up the keys of places [n, fields] among the edges. number says which key an edge has.
+func (b *builder) binKeys(at graph.Value, fields []int, number func(edge, edges int) int) graph.Value {
+	var keys, begins []int64
+	for _, i := range fields {
+		f := b.fields[i]
+		begins = append(begins, int64(len(keys)))
+		for edge := range f.Edges {
+			keys = append(keys, int64(hasherOf(f).Mixed(uint64(number(edge, len(f.Edges))))))
+		}
+		keys = append(keys, missingKey(f))
+	}
+	return b.Do("Gather", graph.Numbers(b.Graph, keys, len(keys)), b.Do("Add", at, graph.Numbers(b.Graph, begins, len(begins))))
+}
+
+// pairs returns the two rows of every quantile field. The second one has no weight at an edge and for a missing value.
+func (b *builder) pairs(q binned) bag {
+	lower := b.binKeys(q.at, q.fields, func(edge, _ int) int { return edge })
+	upper := b.binKeys(q.at, q.fields, func(edge, edges int) int { return min(edge+1, edges-1) })
+	weights := b.joined([]graph.Value{b.Do("Sub", b.Scalar(1), q.share), q.share})
+	return bag{fields: q.fields, pair: true,
+		keys: b.Reshape(b.joined([]graph.Value{lower, upper}), -1, len(q.fields)), weights: b.Reshape(weights, -1, 2, len(q.fields))}
+}
+
+// listKey returns the sum [n, 1] of keys [n, elements]. They are added in halves: runtimes need not let a sum overflow.
+func (b *builder) listKey(keys graph.Value) graph.Value {
+	high, unit := b.shifted(keys, 32), b.int64(1<<32)
+	low := b.Do("Sub", keys, b.Do("Mul", high, unit))
+	return b.Do("Add", b.Do("Mul", b.RowSum(high), unit), b.RowSum(low))
+}
+
+// crossKeys returns the keys [n, crosses]. member returns the key [n, 1] that a field has in a cross.
+func (b *builder) crossKeys(crosses []int, member func(cross job.Field, field int) graph.Value) graph.Value {
+	keys := byField(b, crosses, func(f job.Field) int64 { return int64(hasherOf(f)) })
+	for round := 0; slices.ContainsFunc(crosses, func(f int) bool { return len(b.fields[f].Cross) > round }); round++ {
+		var members []graph.Value
+		for _, i := range crosses {
+			f := b.fields[i]
+			members = append(members, member(f, b.fieldNamed(f.Cross[min(round, len(f.Cross)-1)])))
+		}
+		goesOn := b.Do("Greater", byField(b, crosses, func(f job.Field) int64 { return int64(len(f.Cross)) }), b.int64(int64(round)))
+		keys = b.Do("Where", goesOn, b.mix(b.Do("BitwiseXor", b.joined(members), keys)), keys)
+	}
+	return keys
+}
+
+func (b *builder) fieldNamed(name string) int {
+	return slices.IndexFunc(b.fields, func(f job.Field) bool { return f.Name == name })
+}
+
+// crossed reports whether a field is a member of a cross.
+func (b *builder) crossed(name string) bool {
+	return slices.ContainsFunc(b.fields, func(f job.Field) bool { return slices.Contains(f.Cross, name) })
+}
