@@ -37,7 +37,7 @@ func (a *app) newPredict() *cobra.Command {
 		Short: "Score records with an exported model",
 		Long: `Score records with an exported model (batch inference).
 
-DIR is an artifact that fathom run or fathom export wrote. Its checksums are verified
+DIR is an artifact that fathom run, tune or export wrote. Its checksums are verified
 first. FILE needs the columns that the model's fields read; labels are optional.
 --split scores a split of the model's job instead, and checks that the metrics are
 bit-identical to those reported in training.
@@ -138,7 +138,7 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err := a.beginComputing(); err != nil {
 		return err
 	}
-	model, j, err := artifact.OpenAt(ctx, f.model)
+	model, err := artifact.OpenModels(ctx, f.model)
 	if err != nil {
 		return err
 	}
@@ -148,12 +148,12 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	d, split, err := f.data(ctx, j.Spec.Data)
+	d, split, err := f.data(ctx, model.Members[0].Job.Spec.Data)
 	if err != nil {
 		return err
 	}
 	log := slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	scorer, err := predict.New(ctx, model, j, d, split, predict.Options{JSON: f.format == "json", Parquet: f.format == "parquet", Keep: f.keep,
+	scorer, err := predict.New(ctx, model, d, split, predict.Options{JSON: f.format == "json", Parquet: f.format == "parquet", Keep: f.keep,
 		Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part, Reported: f.split, Log: log})
 	if err != nil {
 		return err

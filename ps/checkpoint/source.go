@@ -47,6 +47,16 @@ type artifact struct {
 	} `json:"tensors"`
 }
 
+// IsEnsemble reports whether the text of a manifest is that of an ensemble, which ps/export reads.
+func IsEnsemble(text []byte) bool {
+	var outer struct {
+		Manifest struct {
+			Members json.RawMessage `json:"members"`
+		} `json:"manifest"`
+	}
+	return json.Unmarshal(text, &outer) == nil && outer.Manifest.Members != nil
+}
+
 // ReadSource reads what lies in a bucket.
 func ReadSource(ctx context.Context, b Bucket) (*Source, error) {
 	m, err := ReadManifest(ctx, b, "")
@@ -66,6 +76,9 @@ func ReadSource(ctx context.Context, b Bucket) (*Source, error) {
 	text, readErr := readText(ctx, b, ManifestName)
 	if readErr != nil {
 		return nil, readErr
+	}
+	if IsEnsemble(text) {
+		return nil, errors.New("it is an ensemble, and this needs a single model: name one of its folders, such as member-1")
 	}
 	var outer envelope
 	var a artifact

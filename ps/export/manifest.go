@@ -229,6 +229,11 @@ func unseal(name string, text []byte, format int, v any) error {
 // parseManifest reads manifest.json and checks it against its checksum and
 // against itself.
 func parseManifest(text []byte) (*Manifest, error) {
+	if e, err := parseEnsemble(text); err != nil {
+		return nil, err
+	} else if e != nil {
+		return nil, e.refusal()
+	}
 	m := new(Manifest)
 	if err := unseal(ManifestName, text, formatIncremental, m); err != nil {
 		return nil, err

@@ -85,10 +85,11 @@ type serveRecords struct {
 
 // records reads those of the files.
 func (o *ServeOptions) records(ctx context.Context) (*serveRecords, error) {
-	model, j, err := artifact.OpenAt(ctx, o.Model)
+	model, err := artifact.OpenModels(ctx, o.Model)
 	if err != nil {
 		return nil, err
 	}
+	j := model.Members[0].Job
 	if err := model.Close(); err != nil {
 		return nil, err
 	}

@@ -33,6 +33,9 @@ func Newest(ctx context.Context, place string) (string, error) {
 
 // hashAt reads the hash of the artifact at a location.
 func hashAt(ctx context.Context, location string) (hash string, err error) {
+	if e, _ := export.EnsembleAt(ctx, location); e != nil { // what is wrong shows below
+		return e.StateHash, nil
+	}
 	err = checkpoints.WithBucket(ctx, location, func(b checkpoint.Bucket) error {
 		m, err := checkpoint.ReadSource(ctx, b)
 		if err == nil {

@@ -145,7 +145,7 @@ func (s Store) Back(ctx context.Context, version string) (err error) {
 
 // check reads a model and verifies its checksums.
 func (s Store) check(ctx context.Context, name string) error {
-	a, _, err := OpenAt(ctx, checkpoint.Join(s.place, name))
+	a, err := OpenModels(ctx, checkpoint.Join(s.place, name))
 	if err != nil {
 		return err
 	}

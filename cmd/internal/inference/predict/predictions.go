@@ -15,16 +15,17 @@ import (
 	"maps"
 	"math"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
@@ -42,16 +43,18 @@ type Options struct {
 	// Part is the share of the test files to score, or of their records if there are fewer files than parts.
 	Part job.Share
 	Log  *slog.Logger
+	// metricsOnly leaves out the unknown values and the segments.
+	metricsOnly bool
 }
 
 // Predictions scores the records of a split with a model, and computes their metrics.
 type Predictions struct {
 	Options
-	model   *export.Artifact
-	source  job.Data
-	split   string
-	data    *dataset.Set
-	trainer *trainer.Trainer
+	models   *artifact.Models
+	source   job.Data
+	split    string
+	data     *dataset.Set
+	trainers []*trainer.Trainer // one for each member
 
 	to *bufio.Writer
 	// labelled says that records have labels; kept returns the values of the columns
@@ -70,8 +73,8 @@ type Predictions struct {
 // scored names the records that are scored in messages.
 const scored = "these data"
 
-// New opens a split of the data d, to be scored with a model and the job in it.
-func New(ctx context.Context, model *export.Artifact, j *job.Job, d job.Data, split string, o Options) (*Predictions, error) {
+// New opens a split of the data d, to be scored with a model or an ensemble.
+func New(ctx context.Context, models *artifact.Models, d job.Data, split string, o Options) (*Predictions, error) {
 	gemm.SetThreads(runtime.GOMAXPROCS(0))
 	if o.Part.Of > 1 {
 		files, err := dataset.CountTestFiles(ctx, d)
@@ -86,11 +89,16 @@ func New(ctx context.Context, model *export.Artifact, j *job.Job, d job.Data, sp
 	if err != nil {
 		return nil, err
 	}
-	p := &Predictions{Options: o, model: model, source: d, split: split, data: data, labelled: data.Labelled()}
-	if p.trainer, err = trainer.New(trainer.Config{Job: j, Data: data, Weights: model}); err == nil {
-		p.met, err = trainer.NewUnknown(j, scored, model.Has)
+	p := &Predictions{Options: o, models: models, source: d, split: split, data: data, labelled: data.Labelled()}
+	for _, m := range models.Members {
+		t, err := trainer.New(trainer.Config{Job: m.Job, Data: data, Weights: m.Artifact})
+		if err != nil {
+			return nil, errors.Join(err, data.Close())
+		}
+		p.trainers = append(p.trainers, t)
 	}
-	if err != nil {
+	first := models.Members[0]
+	if p.met, err = trainer.NewUnknown(first.Job, scored, first.Has); err != nil {
 		return nil, errors.Join(err, data.Close())
 	}
 	return p, nil
@@ -138,13 +146,15 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 	for lo, block := first, 0; lo < end; lo, block = lo+job.EvaluationBlockRows, block+1 {
 		acc := &eval.Accumulator{}
 		hi := min(lo+job.EvaluationBlockRows, end)
-		err := p.trainer.Predict(ctx, p.split, 0, lo, hi, func(_ int64, probabilities []float32, b *dataset.Batch) error {
+		err := p.predict(ctx, lo, hi, func(_ int64, probabilities []float32, b *dataset.Batch) error {
 			for i, v := range probabilities {
 				if err := p.add(v, b.Labels[i]); err != nil {
 					return err
 				}
 			}
-			addLabelled(acc, probabilities, b)
+			if addLabelled(acc, probabilities, b); p.metricsOnly {
+				return nil
+			}
 			if err := p.met.Add(b); err != nil || !p.labelled {
 				return err
 			}
@@ -306,7 +316,7 @@ func (p *Predictions) end() {
 	if !p.JSON {
 		return
 	}
-	e := predictionsEnd{Job: p.model.Manifest.Name, StateHash: p.model.Manifest.StateHash, Samples: p.rows, Unknown: p.met.Shares(), Notices: p.notices()}
+	e := predictionsEnd{Job: p.models.Name, StateHash: p.models.Hash, Samples: p.rows, Unknown: p.met.Shares(), Notices: p.notices()}
 	if p.labelled {
 		q := p.quality()
 		e.AUC, e.LogLoss, e.GAUC, e.Values, e.Prediction, e.Label = &q.AUC, &q.LogLoss, q.GAUC, q.Values, q.MeanPrediction, q.MeanLabel
@@ -346,7 +356,9 @@ func (p *Predictions) notices() []dataset.Notice {
 // compare looks for the reported score of a split and reports whether this is it, to
 // the last bit.
 func (p *Predictions) compare() (reported checkpoint.Score, same, ok bool) {
-	reported, ok = p.model.Manifest.Score(p.Reported)
+	if i := slices.IndexFunc(p.models.Scores, func(s checkpoint.Score) bool { return s.Split == p.Reported }); i >= 0 {
+		reported, ok = p.models.Scores[i], true
+	}
 	same = reported.Samples == p.result.Samples && math.Float64bits(reported.AUC) == math.Float64bits(p.result.AUC) &&
 		math.Float64bits(reported.LogLoss) == math.Float64bits(p.result.LogLoss) && math.Float64bits(reported.GAUC) == math.Float64bits(p.result.GAUC) &&
 		maps.Equal(reported.Values, p.result.Values)
@@ -355,7 +367,7 @@ func (p *Predictions) compare() (reported checkpoint.Score, same, ok bool) {
 
 // Summary returns the metrics and warnings as lines of text.
 func (p *Predictions) Summary() (lines []string) {
-	line := fmt.Sprintf("%s: %s records", p.model.Manifest.Name, show.Grouped(uint64(p.rows)))
+	line := fmt.Sprintf("%s: %s records", p.models.Name, show.Grouped(uint64(p.rows)))
 	if !p.labelled {
 		lines = append(lines, line+", no labels")
 	} else {

@@ -175,7 +175,7 @@ func AddSegments(ctx context.Context, r *report.Result, j *job.Job) (err error) 
 	defer func() { err = errors.Join(err, model.Close()) }()
 	d := trained.Spec.Data
 	d.Root, d.CacheBytes = j.Spec.Data.Root, j.Spec.Data.CacheBytes
-	p, err := New(ctx, model, trained, d, split, Options{Log: slog.New(slog.DiscardHandler)})
+	p, err := New(ctx, artifact.Single(model, trained), d, split, Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package train
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -37,6 +38,8 @@ func FindModel(ctx context.Context, from string) (location string, whole bool, e
 	if _, err := os.Stat(filepath.Join(dir, JobFile)); err != nil {
 		if _, err := export.ReadManifest(dir); err == nil {
 			return dir, true, nil
+		} else if errors.Is(err, export.ErrEnsemble) {
+			return "", false, fault.Input(fmt.Errorf("--from %w", err))
 		}
 		_, location, err := checkpoints.Newest(ctx, dir)
 		return location, true, err

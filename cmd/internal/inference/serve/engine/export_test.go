@@ -1,10 +1,8 @@
 package engine
 
-import "github.com/fathom-train/fathom/worker/trainer"
-
 // Busy takes all processors of the model until free is called.
 func (m *Model) Busy() (free func()) {
-	var taken []*trainer.Scorer
+	var taken []*scorer
 	for range cap(m.scorers) {
 		taken = append(taken, <-m.scorers)
 	}

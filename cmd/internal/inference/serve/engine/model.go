@@ -39,11 +39,12 @@ type Model struct {
 
 	artifact *export.Artifact
 	tables   *tables
+	others   []*Model // of an ensemble: its members behind the first, of which only the tables are used
 	fields   []field
 	values   *dataset.Values // the pattern of those of requests
 	census   census
 	requests sync.Pool
-	scorers  chan *trainer.Scorer
+	scorers  chan *scorer
 	waiting  atomic.Int64
 	small    together
 	// users is a reference count: one for the opener, and one for each open request.
@@ -59,16 +60,16 @@ func Open(ctx context.Context, location string) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, j, err := artifact.OpenAt(ctx, location)
+	all, err := artifact.OpenModels(ctx, location)
 	if err != nil {
 		return nil, err
 	}
-	return newModel(ctx, location, a, j, nil)
+	return newModels(ctx, location, all)
 }
 
 // Next loads the model at a location by applying its delta to this model. See export.OpenNext.
 func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
-	if next, err := export.ReadManifest(location); err == nil && !next.Incremental() {
+	if next, err := export.ReadManifest(location); err == nil && !next.Incremental() || errors.Is(err, export.ErrEnsemble) {
 		return nil, export.ErrNoChanges // a whole model on this machine needs no copy
 	}
 	a, j, err := artifact.OpenNext(ctx, location, m.artifact)
@@ -107,13 +108,13 @@ func (m *Model) load(ctx context.Context, j *job.Job, before *tables) (err error
 		dense[i] = m.artifact.Dense(i)
 	}
 	packed := model.Weights{}
-	m.scorers = make(chan *trainer.Scorer, processors)
+	m.scorers = make(chan *scorer, processors)
 	for range cap(m.scorers) {
 		s, err := trainer.NewScorer(j, m.tables, dense, packed)
 		if err != nil {
 			return err
 		}
-		m.scorers <- s
+		m.scorers <- &scorer{first: s}
 	}
 	values, err := dataset.NewValues(j.Spec.Data)
 	if err != nil {
@@ -147,7 +148,11 @@ func (m *Model) Close() error {
 	if m.tables != nil {
 		m.tables.close()
 	}
-	return m.artifact.Close()
+	err := m.artifact.Close()
+	for _, other := range m.others {
+		err = errors.Join(err, other.Close())
+	}
+	return err
 }
 
 // take adds a reference, unless the model is already freed.

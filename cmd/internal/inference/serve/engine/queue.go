@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 const (
@@ -24,7 +22,7 @@ type Stages struct {
 }
 
 // scorer waits for a free scorer. Each model has its own, so a busy model does not fill the queue of another.
-func (m *Model) scorer(ctx context.Context) (*trainer.Scorer, error) {
+func (m *Model) scorer(ctx context.Context) (*scorer, error) {
 	select {
 	case s := <-m.scorers:
 		return s, nil

@@ -1,0 +1,123 @@
+package artifact
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
+)
+
+// Member is a single model with the job in it.
+type Member struct {
+	*export.Artifact
+	Job *job.Job
+}
+
+// Models is what gives the scores of an artifact: a single model, or the members of an ensemble. The first member
+// says how records are read.
+type Models struct {
+	Name, Hash string
+	// Scores are those that were reported of the whole.
+	Scores  []checkpoint.Score
+	Members []Member
+}
+
+// Single returns the Models of one that is open.
+func Single(a *export.Artifact, j *job.Job) *Models {
+	return &Models{Name: a.Manifest.Name, Hash: a.Manifest.StateHash, Scores: a.Manifest.Scores, Members: []Member{{a, j}}}
+}
+
+// OpenModels is OpenAt for those who can score with an ensemble, too.
+func OpenModels(ctx context.Context, location string) (*Models, error) {
+	if newest, err := export.Locate(ctx, location); err == nil { // else OpenAt says what is wrong
+		location = newest
+	}
+	a, j, err := OpenAt(ctx, location)
+	if err == nil {
+		return Single(a, j), nil
+	}
+	if !errors.Is(err, export.ErrEnsemble) {
+		return nil, err
+	}
+	e, readErr := export.EnsembleAt(ctx, location)
+	if e == nil {
+		return nil, errors.Join(readErr, err)
+	}
+	m := &Models{Name: e.Name, Hash: e.StateHash, Scores: e.Scores}
+	for i := range e.Members {
+		err := m.Add(ctx, checkpoint.Join(location, export.MemberDir(i)))
+		if err == nil {
+			err = e.Check(i, m.Members[i].Manifest)
+		}
+		if err != nil {
+			return nil, errors.Join(fmt.Errorf("ensemble %s: %w", location, err), m.Close())
+		}
+	}
+	return m, nil
+}
+
+// Add opens another member, which must read records as the first one does.
+func (m *Models) Add(ctx context.Context, location string) error {
+	a, j, err := OpenAt(ctx, location)
+	if err != nil {
+		return err
+	}
+	if len(m.Members) > 0 && !ReadAlike(m.Members[0].Job, j) {
+		return errors.Join(fault.Input(fmt.Errorf("%s reads other data or fields than the first member", location)), a.Close())
+	}
+	m.Members = append(m.Members, Member{a, j})
+	return nil
+}
+
+// ReadAlike reports whether the records that were read for one model can be scored by another.
+func ReadAlike(a, b *job.Job) bool {
+	x, y := a.Spec.Data, b.Spec.Data
+	x.ShuffleVersion, x.ShuffleWindowRows = y.ShuffleVersion, y.ShuffleWindowRows
+	return reflect.DeepEqual(x, y)
+}
+
+// Close closes the members.
+func (m *Models) Close() (err error) {
+	for _, member := range m.Members {
+		err = errors.Join(err, member.Close())
+	}
+	return err
+}
+
+// Mean averages the probabilities that members give to the same records. Batch and online inference both use it,
+// and add the members in their order, so that they get the same bits.
+type Mean struct {
+	sums    []float64
+	members int
+	mean    []float32
+}
+
+// Begin forgets what was added, and adds the first member's probabilities.
+func (m *Mean) Begin(probabilities []float32) {
+	m.sums, m.members = m.sums[:0], 1
+	for _, p := range probabilities {
+		m.sums = append(m.sums, float64(p))
+	}
+}
+
+// Add adds those of the next member.
+func (m *Mean) Add(probabilities []float32) {
+	m.members++
+	for i, p := range probabilities {
+		m.sums[i] += float64(p)
+	}
+}
+
+// Result is valid until it is called again.
+func (m *Mean) Result() []float32 {
+	m.mean = m.mean[:0]
+	for _, sum := range m.sums {
+		m.mean = append(m.mean, float32(sum/float64(m.members)))
+	}
+	return m.mean
+}
