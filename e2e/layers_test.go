@@ -190,6 +190,10 @@ var layers = map[string][]string{
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
 	"cmd/internal/training/train": {"compute/kernel", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/platform/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},
+	// tune runs trials as jobs of a cluster, and makes an ensemble of the best.
+	"cmd/internal/training/tune": {"cmd/internal/inference/artifact", "cmd/internal/inference/predict", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version",
+		"cmd/internal/reporting/live", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/training/train", "compute/eval", "compute/gemm", "compute/model",
+		"coordinator/client", "coordinator/job", "proto", "proto/text", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "worker/trainer"},
 	// gate decides whether the model of a job may be published.
 	"cmd/internal/training/gate": {"compute/kernel", "cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/reporting/report", "cmd/internal/training/checkpoints",
 		"compute/eval", "compute/model", "compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset", "worker/trainer"},
@@ -204,7 +208,7 @@ var layers = map[string][]string{
 	"cmd/cli": {
 		"cmd/internal/inference/artifact", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/training/checkpoints", "cmd/internal/analysis/diagnose", "cmd/internal/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "cmd/internal/platform/fault", "cmd/internal/training/follow", "cmd/internal/training/gate", "cmd/internal/training/hashes",
 		"cmd/internal/reporting/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/inference/scheduling",
-		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "cmd/internal/platform/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/inference/untrained", "cmd/internal/platform/version",
+		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "cmd/internal/platform/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/inference/untrained", "cmd/internal/platform/version",
 		"compute/kernel", "compute/model", "coordinator", "coordinator/client", "coordinator/job", "coordinator/placement", "coordinator/store",
 		"deploy/certs", "deploy/jobs", "deploy/launch", "deploy/launch/launchtest", "deploy/local", "deploy/manifest", "deploy/scale",
 		"proto", "proto/identity", "proto/text", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker", "worker/dataset"},
@@ -249,14 +253,14 @@ var owners = map[string][]string{
 	"github.com/spf13/cobra":                 {"cmd/cli"},
 	"github.com/mattn/go-isatty":             {"cmd/internal/reporting/progress"},
 	"github.com/prometheus/client_golang":    {"ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
-	"google.golang.org/grpc":                 {"proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "cmd/internal/inference/artifact", "cmd/internal/training/train", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process", "cmd/internal/training/follow"},
+	"google.golang.org/grpc":                 {"proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "cmd/internal/inference/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process", "cmd/internal/training/follow"},
 	"go.opentelemetry.io/otel":               {"ps/tracing"},
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"},                                                     // of its test
 	"github.com/go-json-experiment/json":     {"cmd/internal/inference/serve", "worker/dataset/internal/source"}, // until it is encoding/json/v2
 	"golang.org/x/text":                      {"worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/place"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},
 	"golang.org/x/net":                       {"cmd/internal/analysis/bench"}, // frames of HTTP/2
-	"google.golang.org/protobuf":             {"cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "compute/graph", "compute/graph/graphtest"},
+	"google.golang.org/protobuf":             {"cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
 	"github.com/google/go-containerregistry": {"deploy/image"},
 	"sigs.k8s.io/yaml":                       {"deploy/manifest", "deploy/launch"},
 	"k8s.io/apimachinery":                    {"deploy/scale", "deploy/manifest", "deploy/launch", "deploy/launch/launchtest"},

@@ -31,6 +31,11 @@ func (a *app) loadGiven(path string, sets []string) (*job.Job, job.Given, error)
 	if err != nil {
 		return nil, nil, fault.Input(fmt.Errorf("read job: %w", err))
 	}
+	return resolveJob(path, text, sets)
+}
+
+// resolveJob is loadGiven for a text that was read already.
+func resolveJob(path string, text []byte, sets []string) (*job.Job, job.Given, error) {
 	j, given, err := job.ParseGiven(path, text, sets)
 	if err != nil {
 		return nil, nil, err

@@ -29,6 +29,7 @@ type Board struct {
 	happened []report.Event
 	told     int // events so far
 	cluster  cluster
+	trials   *report.Trials
 }
 
 // followed is a job, and how its training went.
@@ -58,6 +59,28 @@ func (b *Board) Status(s *proto.JobStatus) {
 		b.happen(now, pause)
 	}
 	b.events.Status(s)
+}
+
+// Trials shows the table of a tuning, which must not be changed afterwards.
+func (b *Board) Trials(t *report.Trials) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.trials = t
+	b.change()
+}
+
+// linkedTrials returns the table of trials with links to the jobs that the board has heard of. mu is held.
+func (b *Board) linkedTrials() *report.Trials {
+	if b.trials == nil {
+		return nil
+	}
+	t := &report.Trials{Heads: b.trials.Heads, Rows: slices.Clone(b.trials.Rows)}
+	for i, row := range t.Rows {
+		if slices.ContainsFunc(b.jobs, func(f *followed) bool { return f.name == row.Job }) {
+			t.Rows[i].Link = jobLink(row.Job)
+		}
+	}
+	return t
 }
 
 // list adds a job of which only the phase is told.

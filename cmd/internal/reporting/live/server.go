@@ -88,12 +88,13 @@ func (p *Page) page(ctx context.Context, wanted, earlier []string) (*report.Page
 	var shown []followed
 	for _, f := range b.jobs {
 		here := slices.Contains(wanted, f.name)
-		live.Jobs = append(live.Jobs, report.JobLink{Name: f.name, Phase: report.Phase(f.status.GetPhase()), Link: "?" + url.Values{"job": {f.name}}.Encode(), Shown: here})
+		live.Jobs = append(live.Jobs, report.JobLink{Name: f.name, Phase: report.Phase(f.status.GetPhase()), Link: jobLink(f.name), Shown: here})
 		if here {
 			shown = append(shown, *f)
 		}
 	}
 	slices.Reverse(live.Jobs)
+	live.Trials = b.linkedTrials()
 	now := b.now()
 	b.mu.Unlock()
 	page := &report.Page{Title: "fathom", Live: live}
@@ -112,11 +113,15 @@ func (p *Page) page(ctx context.Context, wanted, earlier []string) (*report.Page
 		run.Fields = f.fields
 		page.Runs = append(page.Runs, run)
 	}
-	if len(shown) == 1 {
+	if live.Trials != nil {
+		page.Title = "Trials"
+	} else if len(shown) == 1 {
 		page.Title = shown[0].name
 	}
 	return page, p.addEarlier(page, wanted, earlier)
 }
+
+func jobLink(name string) string { return "?" + url.Values{"job": {name}}.Encode() }
 
 // Server serves a page to whoever has its address.
 type Server struct {

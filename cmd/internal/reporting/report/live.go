@@ -16,6 +16,7 @@ type Live struct {
 	Script   string // its nonce
 	After    string // where to look when nobody answers here any more; empty: nowhere
 	Jobs     []JobLink
+	Trials   *Trials // of a tuning, which stand for its Jobs
 	Earlier  []Links // to runs to compare with
 	Nodes    []Node
 	Spent    []Share // what the time of workers is spent on, if it is known

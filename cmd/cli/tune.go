@@ -1,0 +1,295 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/cmd/internal/platform/process"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/cmd/internal/training/train"
+	"github.com/fathom-train/fathom/cmd/internal/training/tune"
+	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/export"
+)
+
+// tuneFlags are the flags of fathom tune. Of those of run, it has the few that it sets.
+type tuneFlags struct {
+	runFlags
+	control         controlFlags
+	time            time.Duration
+	trials, members int
+	pins            []string
+}
+
+// tuneTime is the budget if none is given.
+const tuneTime = 10 * time.Minute
+
+func (a *app) newTune() *cobra.Command {
+	f := tuneFlags{runFlags: runFlags{sizes: map[string]*int{}}}
+	cmd := &cobra.Command{
+		Use:   "tune JOB.yaml",
+		Short: "Find a better model and settings for a job, and build an ensemble",
+		Long: `Find a better model and settings for a job, and build an ensemble.
+
+The first trials are the job as it is, lr and fm. Later ones vary the model, its sizes,
+dropout, weight decay, the learning rates and the seed. Trials are compared on the
+validation split, and those that fall behind are ended early. They run on a local
+cluster, or on the one that --coordinator or $` + coordinatorEnv + ` names.
+
+The working directory then contains the best job in best.yaml, its model in artifact,
+and the result in result.json. If the mean of the best models is better still, it is
+in ensemble, which fathom predict and fathom serve take like any other model.
+
+With --trials and without --time, the result is the same on every cluster. To continue
+an interrupted tuning, use --resume --workdir DIR without a job file. A larger --time or
+--trials then extends it, also after it has ended.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.check(cmd, args); err != nil {
+				return fault.Input(err)
+			}
+			if err := a.beginComputing(); err != nil {
+				return err
+			}
+			return a.tune(cmd, args, &f)
+		},
+	}
+	cmd.Flags().DurationVar(&f.time, "time", 0, "end after this much wall-clock time, such as 90s or 2h (default 10m, or none with --trials)")
+	cmd.Flags().IntVar(&f.trials, "trials", 0, "end after this many trials, at least 3")
+	cmd.Flags().IntVar(&f.members, "ensemble", tune.EnsembleSize, "largest number of models in the ensemble; 1 builds none")
+	cmd.Flags().StringSliceVar(&f.pins, "pin", nil, "setting that all trials leave as it is in the job, such as spec.model.embedding_dim (repeatable)")
+	addSets(cmd, &f.sets)
+	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of the trials and the result (default a new one in the temporary directory)")
+	cmd.Flags().BoolVar(&f.resume, "resume", false, "continue with the tuning in --workdir")
+	for _, s := range sizeFlags {
+		f.sizes[s.flag] = cmd.Flags().Int(s.flag, 0, s.usage+" (default as in the job)")
+	}
+	cmd.Flags().Var(&f.page, "page", "address of the page with the trials, or off (default a free port on 127.0.0.1; off with -o json)")
+	f.control.addTarget(cmd)
+	f.output.add(cmd)
+	return cmd
+}
+
+func (f *tuneFlags) check(cmd *cobra.Command, args []string) error {
+	switch {
+	case cmd.Flags().Changed("time") && f.time <= 0:
+		return fmt.Errorf("--time %v: want a positive duration, such as 10m", f.time)
+	case cmd.Flags().Changed("trials") && (f.trials < tune.TrialsMin || f.trials > tune.TrialsMax):
+		return fmt.Errorf("--trials %d: want %d to %d; the first three are the job itself, lr and fm", f.trials, tune.TrialsMin, tune.TrialsMax)
+	case f.members < 1 || f.members > export.MembersMax:
+		return fmt.Errorf("--ensemble %d: want 1 to %d", f.members, export.MembersMax)
+	case !f.resume && len(args) == 0:
+		return errors.New("no job is named: fathom tune JOB.yaml")
+	case f.resume && (f.workdir == "" || len(args) > 0):
+		return errors.New("--resume takes --workdir DIR and no job file: the tuning there has its job")
+	case f.resume && (len(f.pins) > 0 || slices.ContainsFunc(f.sets, func(s string) bool { return !strings.HasPrefix(s, rootSet) })):
+		return errors.New("a tuning continues with the job and the pins that it began with: of --set, only spec.data.root is possible")
+	}
+	return nil
+}
+
+const rootSet = "spec.data.root="
+
+// beginTuning returns the state of a new tuning.
+func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
+	file, err := a.readJob(path)
+	if err != nil {
+		return nil, fault.Input(fmt.Errorf("read job: %w", err))
+	}
+	j, _, err := resolveJob(path, file, f.sets)
+	if err != nil {
+		return nil, err
+	}
+	s, err := tune.New(j, path, file, f.sets, f.pins)
+	if err != nil {
+		return nil, fault.Input(err)
+	}
+	s.Budget.Seconds = tuneTime.Seconds()
+	return s, nil
+}
+
+// resumeTuning returns the state of the tuning in a working directory.
+func resumeTuning(dir string, sets []string) (*tune.State, error) {
+	s, err := tune.Load(dir)
+	for _, set := range sets {
+		if err == nil {
+			set, err = bucket.Absolute(strings.TrimPrefix(set, rootSet))
+		}
+		if err == nil {
+			err = s.MoveData(set)
+		}
+	}
+	return s, err
+}
+
+func (a *app) tune(cmd *cobra.Command, args []string, f *tuneFlags) (err error) {
+	board := live.NewBoard(a.now)
+	t := &tune.Tuner{View: tune.NewView(a.err, f.output == outputJSON, board), Now: a.now}
+	if f.resume {
+		t.Dir, err = filepath.Abs(f.workdir)
+	} else if t.State, err = a.beginTuning(args[0], f); err == nil {
+		t.Dir, err = train.MakeWorkdir(f.workdir)
+	}
+	if err != nil {
+		return err
+	}
+	unlock, err := tune.Lock(t.Dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, unlock()) }()
+	if f.resume {
+		if t.State, err = resumeTuning(t.Dir, f.sets); err != nil {
+			return err
+		}
+	}
+	if f.time > 0 || f.trials > 0 {
+		t.Budget = tune.Budget{Trials: f.trials, Seconds: f.time.Seconds()}
+	}
+	if cmd.Flags().Changed("ensemble") {
+		t.Members = f.members
+	}
+	if err := a.placeTrials(cmd, t, f); err != nil {
+		return err
+	}
+	if err := t.Begin(cmd.Context()); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, t.Close()) }()
+	a.tellRun(&f.runFlags, "%s: working in %s", t.Name, text.Line(t.Dir))
+	if n := len(t.Trials); n > 0 {
+		a.tellRun(&f.runFlags, "%s: continues after trial %d", t.Name, n)
+	}
+	stopPage, err := a.servePage(&f.runFlags, &live.Page{Board: board, After: "Its result is " + filepath.Join(t.Dir, train.ResultFile) + "."})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stopPage()) }()
+	r, err := a.runTrials(cmd.Context(), t, f)
+	if err != nil {
+		if cmd.Context().Err() != nil {
+			err = errInterrupted
+		}
+		if exitCode(err) != exitInput {
+			err = fmt.Errorf("%w\nit continues with: fathom tune --resume --workdir %s", err, text.Shell(t.Dir))
+		}
+		return err
+	}
+	return a.printResult(f.output, r)
+}
+
+// placeTrials decides whether the trials run on a cluster that exists, and where their checkpoints go.
+func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error {
+	for _, s := range sizeFlags {
+		if cmd.Flags().Changed(s.flag) {
+			t.ClusterSets = append(t.ClusterSets, s.path+"="+strconv.Itoa(*f.sizes[s.flag]))
+		}
+	}
+	j, given, err := t.JobWith(t.ClusterSets)
+	if err != nil {
+		return err
+	}
+	kubernetes, err := a.inCluster(&f.control.cluster)
+	if err != nil {
+		return err
+	}
+	addresses := f.control.coordinators
+	if env := os.Getenv(coordinatorEnv); len(addresses) == 0 && env != "" {
+		addresses = strings.Split(env, ",")
+	}
+	if t.Shared = kubernetes || len(addresses) > 0; t.Shared {
+		t.OwnCheckpoints = j.Spec.Checkpoint.Dir == ""
+		if t.OwnCheckpoints && (kubernetes || slices.ContainsFunc(addresses, func(a string) bool { return !loopback(a) })) {
+			return fault.Input(errors.New("trials keep their best model in a checkpoint: add --set spec.checkpoint.dir=DIR, a directory or URL that all processes of the cluster reach"))
+		}
+		return nil
+	}
+	train.OneServer(j, given)
+	train.OneWorker(j, given, runtime.GOMAXPROCS(0))
+	train.FitMemory(j, ps.MachineMemory(), cmd.Flags().Changed("workers"))
+	c := j.Spec.Cluster
+	t.OwnCheckpoints = true
+	t.ClusterSets = append(t.ClusterSets, fmt.Sprint("spec.cluster.workers=", c.Workers), fmt.Sprint("spec.cluster.ps=", c.PS), fmt.Sprint("spec.cluster.replicas=", c.Replicas))
+	if c != t.Layout || len(f.sets) > 0 { // the trial that was interrupted begins again
+		t.Layout = c
+		return os.RemoveAll(filepath.Join(t.Dir, train.DataDir))
+	}
+	return nil
+}
+
+// runTrials uses up the budget, and writes the result.
+func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tune.Result, err error) {
+	run := func(ctx context.Context, c client.API, self *identity.Source) error {
+		defer t.View.Close()
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		go t.View.Board.WatchCluster(ctx, c)
+		return t.Run(ctx, tune.Cluster{Control: c, Export: func(ctx context.Context, s *proto.JobStatus, dir string) error {
+			_, err := a.exportServers(ctx, c, self, s, dir, func(float64) {})
+			return err
+		}})
+	}
+	var cpu map[string]float64
+	switch {
+	case !t.Wanted():
+	case t.Shared:
+		err = a.withServers(&f.control, "", func(c client.API, self *identity.Source) error { return run(ctx, c, self) })
+	default:
+		cpu, err = a.onLocalCluster(ctx, t, f, run)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if r, err = t.Finish(ctx); err != nil {
+		return nil, err
+	}
+	r.CPUSeconds = cpu
+	if err := report.WriteFile(filepath.Join(t.Dir, train.ResultFile), r); err != nil {
+		return nil, err
+	}
+	return r, errors.Join(os.RemoveAll(filepath.Join(t.Dir, train.DataDir)), os.RemoveAll(filepath.Join(t.Dir, train.CheckpointsDir)))
+}
+
+// onLocalCluster calls run with a cluster in the working directory, and returns the CPU seconds by role.
+func (a *app) onLocalCluster(ctx context.Context, t *tune.Tuner, f *tuneFlags, run func(context.Context, client.API, *identity.Source) error) (map[string]float64, error) {
+	if err := process.CheckOpenFiles(); err != nil {
+		return nil, err
+	}
+	j, _, err := t.JobWith(t.ClusterSets)
+	if err != nil {
+		return nil, err
+	}
+	c, err := a.startCluster(ctx, j, t.Dir, train.Options{Insecure: f.control.security.insecure, Waits: func(why string) { a.tellRun(&f.runFlags, "%s: %s", t.Name, why) }}, t.View.Board.Restarted)
+	if err != nil {
+		return nil, fmt.Errorf("start the cluster: %w", err)
+	}
+	a.interrupts.onSecond(c.Kill)
+	up, stop := train.WhileUp(ctx, c)
+	defer stop()
+	err = a.withCluster(c, func(control client.API) error { return run(up, control, c.Identity()) })
+	if err != nil && up.Err() != nil {
+		err = context.Cause(up)
+	}
+	cpu, stopErr := c.Stop()
+	if err = errors.Join(err, stopErr); exitCode(err) == exitFailed {
+		err = a.explainFailure(err, t.Dir)
+	}
+	return cpu, err
+}

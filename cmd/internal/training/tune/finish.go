@@ -1,0 +1,149 @@
+package tune
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
+	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
+	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/cmd/internal/platform/version"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/cmd/internal/training/train"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/ps/newfile"
+)
+
+// Result is what a tuning has found.
+type Result struct {
+	Job    string   `json:"job"`
+	Metric string   `json:"metric"`
+	Trials []*Trial `json:"trials"`
+	// BestJob is the file of the job that trains Best.
+	BestJob  string `json:"best_job"`
+	Best     Model  `json:"best"`
+	Ensemble *Model `json:"ensemble,omitempty"`
+	// Artifact is the directory of the ensemble if there is one, and else of the best model.
+	Artifact    string   `json:"artifact"`
+	Notes       []string `json:"notes,omitempty"`
+	WallSeconds float64  `json:"wall_seconds"`
+	// CPUSeconds is by role, of the local cluster since the tuning began or was resumed.
+	CPUSeconds map[string]float64 `json:"cpu_seconds,omitempty"`
+}
+
+// Model is the model of one trial, or the ensemble of several.
+type Model struct {
+	Trials    []int  `json:"trials"`
+	Artifact  string `json:"artifact"`
+	ModelHash string `json:"model_hash"`
+	// Metrics are by split.
+	Metrics map[string]report.Quality `json:"metrics"`
+}
+
+// Finish writes the best job, its model and the ensemble, in place of those of an earlier end. Only here is the test split scored.
+func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
+	done := t.ranked()
+	switch {
+	case len(t.Trials) == 0:
+		return nil, fmt.Errorf("the first trial did not end within %s: give it a larger --time", show.Seconds(t.Budget.Seconds))
+	case len(done) == 0:
+		return nil, fmt.Errorf("no trial has trained a model; the first one failed: %s", t.Trials[0].Error)
+	}
+	best := done[0]
+	r := &Result{Job: t.Name, Metric: t.Metric, Trials: t.Trials, BestJob: filepath.Join(t.Dir, BestJobFile), Artifact: filepath.Join(t.Dir, train.ArtifactDir)}
+	r.Best = Model{Trials: []int{best.Number}, Artifact: r.Artifact, ModelHash: best.ModelHash, Metrics: map[string]report.Quality{"valid": *best.Valid}}
+	if err := t.writeJob(r.BestJob, best); err != nil {
+		return nil, err
+	}
+	for _, name := range []string{train.ArtifactDir, ensembleDir} {
+		if err := os.RemoveAll(filepath.Join(t.Dir, name)); err != nil {
+			return nil, err
+		}
+	}
+	if err := export.Link(t.artifactOf(best), r.Artifact); err != nil {
+		return nil, err
+	}
+	if next := t.propose(); next != nil && next.Baseline {
+		r.Notes = append(r.Notes, "The time was too short to try both lr and fm.")
+	}
+	if t.unreadable != nil {
+		r.Notes = append(r.Notes, fmt.Sprintf("There is no ensemble and no test score, because this machine cannot read the data: %v", t.unreadable))
+	} else if err := t.scoreModels(ctx, r, best); err != nil {
+		return nil, err
+	}
+	r.WallSeconds = t.spent()
+	return r, nil
+}
+
+func (t *Tuner) writeJob(path string, best *Trial) error {
+	text, err := job.Edit(BestJobFile, []byte(t.Job), best.Sets)
+	if err != nil {
+		return err
+	}
+	return newfile.Write(path, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "# The best job of fathom tune: trial %d of %d (%s).\n%s", best.Number, len(t.Trials), best.changes(), text)
+		return err
+	})
+}
+
+// scoreModels adds the ensemble, if it is better than the best trial, and the test scores.
+func (t *Tuner) scoreModels(ctx context.Context, r *Result, best *Trial) error {
+	if err := t.scoreCandidates(ctx); err != nil {
+		return err
+	}
+	var test []string
+	if d := t.base.Spec.Data; len(d.Test) > 0 || d.Holdout.Tests() || d.Synthetic != nil && d.Synthetic.TestRows > 0 {
+		test = []string{"test"}
+	}
+	members := t.scoring.choose(t.candidatesKept(), t.Members, t.value)
+	if len(members) > 1 {
+		m := &Model{Artifact: filepath.Join(t.Dir, ensembleDir), Metrics: map[string]report.Quality{}}
+		e := &export.Ensemble{Program: version.Read().Fathom, Name: t.Name}
+		var dirs []string
+		for _, member := range members {
+			m.Trials, dirs = append(m.Trials, member.Number), append(dirs, t.artifactOf(member))
+		}
+		var err error
+		if e.Scores, err = t.evaluate(ctx, dirs, slices.Concat([]string{"valid"}, test), m); err != nil {
+			return err
+		}
+		if t.value(m.Metrics["valid"]) > t.value(*best.Valid) {
+			if err := export.WriteEnsemble(m.Artifact, e, dirs); err != nil {
+				return err
+			}
+			m.ModelHash, r.Ensemble, r.Artifact = e.StateHash, m, m.Artifact
+		}
+	}
+	if r.Ensemble == nil && t.Members > 1 {
+		r.Notes = append(r.Notes, "No ensemble was better than the best trial on the validation split.")
+	}
+	_, err := t.evaluate(ctx, []string{r.Best.Artifact}, test, &r.Best)
+	return err
+}
+
+// evaluate scores splits with the mean of the models in some directories, and adds the metrics to m.
+func (t *Tuner) evaluate(ctx context.Context, dirs, splits []string, m *Model) (scores []checkpoint.Score, err error) {
+	models := &artifact.Models{}
+	defer func() { err = errors.Join(err, models.Close()) }()
+	for _, dir := range dirs {
+		if err := models.Add(ctx, dir); err != nil {
+			return nil, err
+		}
+	}
+	for _, split := range splits {
+		r, err := predict.Evaluate(ctx, models, t.dataOf(models.Members[0].Job), split)
+		if err != nil {
+			return nil, fmt.Errorf("score the %s split: %w", split, err)
+		}
+		m.Metrics[split] = qualityOf(r)
+		scores = append(scores, checkpoint.Score{Split: split, Samples: r.Samples, AUC: r.AUC, LogLoss: r.LogLoss, GAUC: r.GAUC, Values: r.Values})
+	}
+	return scores, nil
+}

@@ -1,0 +1,110 @@
+package tune
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+)
+
+// The outcomes of a trial.
+const (
+	Done    = "done"
+	Pruned  = "pruned"
+	Failed  = "failed"
+	Running = "running"
+)
+
+// Trial is one job of a tuning. Except for Seconds and Error, it is the same on every cluster.
+type Trial struct {
+	Number int `json:"number"`
+	// Recipe says in short how it differs from the job, and Sets says so as arguments of --set.
+	Recipe   string   `json:"changes"`
+	Sets     []string `json:"sets,omitempty"`
+	Baseline bool     `json:"baseline,omitempty"`
+	Outcome  string   `json:"outcome"`
+	// Valid is the score of its model, or of its best validation if it was pruned.
+	Valid  *report.Quality `json:"valid,omitempty"`
+	Epochs uint64          `json:"epochs,omitempty"`
+	// Curve has the best value of the monitored metric up to each validation. Losses are negated, so that more is better.
+	Curve     []float64 `json:"curve,omitempty"`
+	ModelHash string    `json:"model_hash,omitempty"`
+	Error     string    `json:"error,omitempty"`
+	Seconds   float64   `json:"seconds"`
+}
+
+// value is the monitored value of a score; more is better.
+func (s *State) value(q report.Quality) float64 {
+	switch s.Metric {
+	case job.MetricAUC:
+		return float64(q.AUC)
+	case job.MetricGAUC:
+		return q.GAUC
+	case job.MetricLogLoss:
+		return -q.LogLoss
+	case job.MetricAUCLogLoss:
+		return float64(q.AUC) - q.LogLoss
+	}
+	if m, _ := eval.MetricNamed(s.Metric); m.Less {
+		return -q.Values[s.Metric]
+	}
+	return q.Values[s.Metric]
+}
+
+// ranked returns the trials that are done, the best first. Of equal ones the earlier comes first.
+func (s *State) ranked() []*Trial {
+	done := slices.DeleteFunc(slices.Clone(s.Trials), func(t *Trial) bool { return t.Outcome != Done })
+	slices.SortStableFunc(done, func(a, b *Trial) int { return cmp.Compare(s.value(*b.Valid), s.value(*a.Valid)) })
+	return done
+}
+
+// follow fills in a trial from the validations of its job, and reports whether it is pruned. It looks at them one by one
+// and ignores those behind the one that prunes, so that it does not matter how far the job came before it was cancelled.
+func (s *State) follow(t *Trial, scores []*proto.Score) (pruned bool) {
+	t.Curve, t.Valid, t.Epochs = nil, nil, 0
+	done := s.ranked()
+	for _, score := range scores {
+		q := report.QualityOf(score)
+		if score.GetSplit() != "valid" || score.GetCalibrated() || !q.AUC.Defined() {
+			continue
+		}
+		if t.Valid == nil || s.value(q) > s.value(*t.Valid) {
+			t.Valid = &q
+		}
+		t.Curve, t.Epochs = append(t.Curve, s.value(*t.Valid)), score.GetEpoch()
+		if !t.Baseline && s.behind(t.Curve, done) {
+			return true
+		}
+	}
+	return false
+}
+
+const (
+	// A trial is compared with the best rivalsMax trials, if there are rivalsMin, from its graceValidations-th validation on.
+	rivalsMin, rivalsMax, graceValidations = 3, 7, 3
+	// tolerance is how far it may be behind them, as a share of their distance from a perfect score.
+	tolerance = 0.02
+)
+
+// behind is the median stopping rule. A curve that still rises is credited with as much again as its last two validations
+// have gained, because low learning rates start slowly.
+func (s *State) behind(curve []float64, done []*Trial) bool {
+	n := len(curve)
+	if n < graceValidations || len(done) < rivalsMin {
+		return false
+	}
+	var rivals []float64
+	for _, t := range done[:min(len(done), rivalsMax)] {
+		rivals = append(rivals, t.Curve[min(n, len(t.Curve))-1])
+	}
+	slices.Sort(rivals)
+	median, perfect := rivals[(len(rivals)-1)/2], 1.0
+	if m, _ := eval.MetricNamed(s.Metric); m.Less {
+		perfect = 0
+	}
+	gain := curve[n-1] - curve[n-graceValidations]
+	return curve[n-1]+gain < median-float64(tolerance*(perfect-median))
+}

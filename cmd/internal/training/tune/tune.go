@@ -1,0 +1,320 @@
+package tune
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	protobuf "google.golang.org/protobuf/proto"
+
+	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/cmd/internal/training/train"
+	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// Tuner runs the trials of a tuning.
+type Tuner struct {
+	*State
+	Dir string
+	// ClusterSets size the cluster in every trial's job, and do not change its model.
+	ClusterSets []string
+	// OwnCheckpoints puts the trials' checkpoints into Dir, and deletes them as soon as they are of no use.
+	OwnCheckpoints bool
+	View           *View
+	Now            func() time.Time
+
+	base    *job.Job
+	began   time.Time
+	before  float64 // seconds that were spent before began
+	scoring *scoring
+	// unreadable is why this machine cannot score the data, if only the cluster's workers can read them.
+	unreadable error
+}
+
+// Cluster is where trials run.
+type Cluster struct {
+	Control client.API
+	// Export writes the model of a job that is done to a directory.
+	Export func(ctx context.Context, s *proto.JobStatus, dir string) error
+}
+
+// errTimeIsUp is why the trial is given up that runs when the budget ends.
+var errTimeIsUp = errors.New("the time is up")
+
+// Begin starts the clock, checks that the data are there, and stores the state. Close must be called afterwards.
+func (t *Tuner) Begin(ctx context.Context) (err error) {
+	t.began, t.before, t.scoring = t.Now(), t.Seconds, &scoring{}
+	if t.base, _, err = t.JobWith(nil); err != nil {
+		return err
+	}
+	if d := t.base.Spec.Data; d.Format != job.FormatSynthetic {
+		if t.unreadable = dataset.Present(ctx, d); t.unreadable != nil && !t.Shared {
+			return t.unreadable
+		}
+	}
+	return t.save()
+}
+
+// Close stores the time that was spent, and closes the validation data.
+func (t *Tuner) Close() error { return errors.Join(t.save(), t.scoring.close()) }
+
+func (t *Tuner) spent() float64 { return t.before + t.Now().Sub(t.began).Seconds() }
+
+func (t *Tuner) save() error {
+	t.Seconds = t.spent()
+	return t.Save(t.Dir)
+}
+
+// stopSeconds is about how long it takes to cancel a trial and to stop a local cluster.
+const stopSeconds = 0.5
+
+// left is how many seconds of a budget in time remain for trials. The rest is for what Finish does: it scores the
+// ensemble on two splits and the best model on one.
+func (t *Tuner) left() float64 {
+	members := float64(min(t.Members, len(t.Trials)+1))
+	return t.Budget.Seconds - t.spent() - stopSeconds - 3*t.scoring.openSeconds - (2*members+2)*t.scoring.memberSeconds
+}
+
+// Wanted reports whether the budget allows for another trial. One that is unlikely to end in time is not begun.
+func (t *Tuner) Wanted() bool {
+	if n := len(t.Trials); n >= TrialsMax || t.Budget.Trials > 0 && n >= t.Budget.Trials {
+		return false
+	}
+	shortest := 0.0
+	if done := t.ranked(); len(done) > 0 && len(t.Trials) >= len(baselines) {
+		shortest = done[0].Seconds
+		for _, trial := range done[:min(len(done), parents)] {
+			shortest = min(shortest, trial.Seconds)
+		}
+	}
+	return t.Budget.Seconds == 0 || t.left() > shortest/2
+}
+
+// Run runs trials until the budget is used up. A trial that is interrupted is not recorded, and so is the next one again.
+func (t *Tuner) Run(ctx context.Context, c Cluster) error {
+	for {
+		if err := t.scoreCandidates(ctx); err != nil || !t.Wanted() {
+			return err
+		}
+		trial := t.propose()
+		if trial == nil {
+			return nil
+		}
+		began := t.spent()
+		if trial.Outcome == "" {
+			if err := t.try(ctx, c, trial); errors.Is(err, errTimeIsUp) {
+				return nil
+			} else if err != nil {
+				return err
+			}
+		}
+		trial.Seconds = t.spent() - began
+		t.Trials = append(t.Trials, trial)
+		if err := t.save(); err != nil {
+			return err
+		}
+		t.View.ended(t.State, trial)
+		if err := t.tidy(); err != nil {
+			return err
+		}
+	}
+}
+
+// errPruned ends the watching of a trial's job.
+var errPruned = errors.New("pruned")
+
+// try runs a trial and fills in its outcome.
+func (t *Tuner) try(ctx context.Context, c Cluster, trial *Trial) error {
+	watch := ctx
+	if t.Budget.Seconds > 0 {
+		var stop func()
+		watch, stop = context.WithTimeoutCause(ctx, time.Duration(t.left()*float64(time.Second)), errTimeIsUp)
+		defer stop()
+	}
+	name := t.jobName(trial)
+	trial.Outcome = Running
+	var last *proto.JobStatus
+	err := t.submit(watch, c.Control, trial)
+	if err == nil {
+		err = c.Control.Watch(watch, name, func(s *proto.JobStatus) error {
+			last = withoutTest(s)
+			pruned := t.follow(trial, last.GetScores())
+			if t.View.running(t.State, trial, last, t.spent()); pruned {
+				return errPruned
+			}
+			return nil
+		})
+	}
+	switch {
+	case errors.Is(err, errPruned):
+		trial.Outcome = Pruned
+		return t.cancel(ctx, c.Control, name)
+	case err != nil && watch.Err() != nil:
+		if t.Shared { // a local cluster is stopped, and continues the job when the tuning is resumed
+			return errors.Join(context.Cause(watch), t.cancel(ctx, c.Control, name))
+		}
+		return context.Cause(watch)
+	case err != nil:
+		return err
+	case !client.Ended(last.GetPhase()):
+		return fmt.Errorf("watch job %s: the coordinator stopped reporting before the job had ended", name)
+	}
+	return t.conclude(ctx, c, trial, last)
+}
+
+// submit hands a trial's job to the cluster, unless that still has it from before an interruption.
+func (t *Tuner) submit(ctx context.Context, c client.API, trial *Trial) error {
+	j, _, err := t.JobWith(slices.Concat(trial.Sets, t.ClusterSets))
+	if err != nil {
+		return err
+	}
+	j.Metadata.Name = t.jobName(trial)
+	j.Spec.Checkpoint.AtEnd = false
+	if t.OwnCheckpoints {
+		j.Spec.Checkpoint.Dir = t.checkpoints(trial.Number)
+	}
+	if d := &j.Spec.Data; d.Synthetic != nil {
+		d.Synthetic.TestRows = 0
+	} else {
+		d.Test = nil
+	}
+	s, err := c.Status(ctx, j.Metadata.Name)
+	if err == nil && client.Ended(s.GetPhase()) || status.Code(err) == codes.NotFound { // the servers may have dropped a model that is done
+		_, err = c.Submit(ctx, j.JSON())
+	}
+	return err
+}
+
+// cancelMost is how long the coordinator is waited for to cancel a trial.
+const cancelMost = 30 * time.Second
+
+func (t *Tuner) cancel(ctx context.Context, c client.API, name string) error {
+	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), cancelMost)
+	defer stop()
+	s, err := c.Cancel(ctx, name)
+	if status.Code(err) == codes.NotFound { // it was not submitted yet
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("cancel job %s: %w", name, err)
+	}
+	t.View.Board.Status(withoutTest(s))
+	return nil
+}
+
+// withoutTest drops the scores of test records that are held out of the training files. A trial's job must keep these
+// records apart, and so its coordinator scores them, but nobody is to see that.
+func withoutTest(s *proto.JobStatus) *proto.JobStatus {
+	isTest := func(score *proto.Score) bool { return score.GetSplit() == "test" }
+	if slices.ContainsFunc(s.GetScores(), isTest) {
+		s = protobuf.CloneOf(s)
+		s.Scores = slices.DeleteFunc(s.Scores, isTest)
+	}
+	return s
+}
+
+// conclude fills in the outcome of a trial whose job has ended, and exports its model if it is among the best.
+func (t *Tuner) conclude(ctx context.Context, c Cluster, trial *Trial, s *proto.JobStatus) error {
+	if err := t.count(s); err != nil {
+		return err
+	}
+	// What is wrong with the data, or with the job as it is, would let every trial fail.
+	if s.GetPhase() == proto.Phase_PHASE_CANCELLED || s.GetPhase() == proto.Phase_PHASE_FAILED && (len(s.GetSplits()) == 0 || s.GetErrorIsInput()) && trial.Number == 1 {
+		return train.Ended(s)
+	}
+	if s.GetPhase() == proto.Phase_PHASE_FAILED {
+		trial.Outcome, trial.Error, trial.Valid, trial.Curve, trial.Epochs = Failed, s.GetError(), nil, nil, 0
+		return nil
+	}
+	r, err := report.New(s)
+	if err != nil {
+		return err
+	}
+	if len(trial.Curve) == 0 {
+		return fault.Input(errors.New("the validation split is empty or has only one label, so that trials cannot be compared: give it more records"))
+	}
+	trial.Outcome, trial.Valid, trial.ModelHash = Done, new(r.Metrics["valid"]), s.GetModelHash()
+	if kept := t.candidatesKept(); len(kept) == t.keeps() && t.value(*trial.Valid) <= t.value(*kept[len(kept)-1].Valid) {
+		return nil
+	}
+	// The artifact is that of the job which the user would run.
+	s = protobuf.CloneOf(s)
+	for _, spec := range []*[]byte{&s.Spec, &s.TrainedSpec} {
+		if len(*spec) == 0 {
+			continue
+		}
+		j, err := job.FromJSON(*spec)
+		if err != nil {
+			return err
+		}
+		j.Metadata.Name, j.Spec.Data.Test, j.Spec.Data.Synthetic = t.Name, t.base.Spec.Data.Test, t.base.Spec.Data.Synthetic
+		*spec = j.JSON()
+	}
+	if err := os.RemoveAll(t.artifactOf(trial)); err != nil { // of an attempt that was killed
+		return err
+	}
+	if err := c.Export(ctx, s, t.artifactOf(trial)); err != nil {
+		return fmt.Errorf("export the model of trial %d: %w", trial.Number, err)
+	}
+	return nil
+}
+
+// count notes the size of the training split, which must stay the same.
+func (t *Tuner) count(s *proto.JobStatus) error {
+	for _, split := range s.GetSplits() {
+		if split.GetSplit() != "train" {
+			continue
+		}
+		now := Counts{Rows: int64(split.GetRows()), Positives: split.GetPositives(), Parts: len(s.GetParts())}
+		if len(t.Trials) > 0 && now.Rows != t.Counts.Rows {
+			return fault.Input(fmt.Errorf("the training data have changed from %s to %s records, so that trials cannot be compared: begin a new tuning",
+				show.Grouped(t.Counts.Rows), show.Grouped(now.Rows)))
+		}
+		t.Counts = now
+	}
+	return nil
+}
+
+// keeps is how many of the best models are kept, to choose the members of the ensemble from.
+func (t *Tuner) keeps() int { return 2*t.Members - 1 }
+
+// candidatesKept returns the best trials, whose models are kept. Some may be gone, if the ensemble was smaller at first.
+func (t *Tuner) candidatesKept() []*Trial {
+	done := t.ranked()
+	return slices.DeleteFunc(done[:min(len(done), t.keeps())], func(trial *Trial) bool {
+		_, err := os.Stat(t.artifactOf(trial))
+		return errors.Is(err, os.ErrNotExist)
+	})
+}
+
+func (t *Tuner) artifactOf(trial *Trial) string {
+	return filepath.Join(t.Dir, trialsDir, strconv.Itoa(trial.Number))
+}
+
+func (t *Tuner) checkpoints(trial int) string {
+	return filepath.Join(t.Dir, train.CheckpointsDir, strconv.Itoa(trial))
+}
+
+// tidy deletes the models that are no longer among the best, and the checkpoints of the trial before the last. The servers
+// may still be writing one of the last.
+func (t *Tuner) tidy() error {
+	err := os.RemoveAll(t.checkpoints(len(t.Trials) - 1))
+	done := t.ranked()
+	for _, trial := range done[min(len(done), t.keeps()):] {
+		err = errors.Join(err, os.RemoveAll(t.artifactOf(trial)))
+		delete(t.scoring.of, trial.Number)
+	}
+	return err
+}
