@@ -226,7 +226,7 @@ var layers = map[string][]string{
 	"e2e/search":          {}, // has nothing any more
 	"e2e/security":        {"proto", "proto/identity", "e2e/process"},
 	"e2e/scale":           {"coordinator/job", "e2e/process"},
-	"e2e/serving":         {"proto", "e2e/process"},
+	"e2e/serving":         {"proto", "e2e/process", "ps/export"},
 	// sim runs everything in one process, on simulated time, network and disks.
 	// drawn combines features at random; invariants checks what must hold for all such jobs.
 	"e2e/internal/drawn": {"compute/embedding", "compute/model", "compute/optim", "coordinator/job"},

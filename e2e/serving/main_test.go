@@ -92,26 +92,32 @@ func model(t *testing.T, n int) trained {
 		write(t, filepath.Join(dir, "job.yaml"), job)
 		args := append([]string{"run", filepath.Join(dir, "job.yaml"), "--set", fmt.Sprintf("spec.train.seed=%d", n)}, process.Alone...)
 		hash := process.StartRunIn(t, filepath.Join(dir, "run"), nil, args...).Result(limit).ModelHash
-		out, _ := process.CLI(t, 0, "predict", "--model", filepath.Join(dir, "run", "artifact"), "--data", filepath.Join(dir, "clicks.csv"))
-		lines := strings.Fields(out)[1:]
-		var scores []float32
-		for _, line := range lines {
-			score, _, _ := strings.Cut(line, ",") // the label follows
-			p, err := strconv.ParseFloat(score, 32)
-			if err != nil {
-				t.Fatal(err)
-			}
-			scores = append(scores, float32(p))
-		}
-		if len(scores) != len(records) {
-			t.Fatalf("%d scores of %d records", len(scores), len(records))
-		}
+		scores := predicted(t, filepath.Join(dir, "run", "artifact"), filepath.Join(dir, "clicks.csv"))
 		m.trained = trained{dir: filepath.Join(dir, "run", "artifact"), hash: hash, scores: scores}
 	})
 	if m.hash == "" {
 		t.Fatal("the model could not be trained in another test")
 	}
 	return m.trained
+}
+
+// predicted returns the scores that fathom predict gives to the file with the records.
+func predicted(t *testing.T, model, data string) (scores []float32) {
+	t.Helper()
+	out, _ := process.CLI(t, 0, "predict", "--model", model, "--data", data)
+	lines := strings.Fields(out)[1:]
+	for _, line := range lines {
+		score, _, _ := strings.Cut(line, ",") // the label follows
+		p, err := strconv.ParseFloat(score, 32)
+		if err != nil {
+			t.Fatal(err)
+		}
+		scores = append(scores, float32(p))
+	}
+	if len(scores) != len(records) {
+		t.Fatalf("%d scores of %d records", len(scores), len(records))
+	}
+	return scores
 }
 
 func write(t *testing.T, path, text string) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"runtime"
 	"slices"
 
@@ -113,6 +114,9 @@ func qualityOf(r eval.Result) report.Quality {
 // The split is noisy, and more members usually do better on new records.
 const gainKept = 0.75
 
+// lossAllowed is by what share the log loss of an ensemble may exceed that of its first member.
+const lossAllowed = 0.002
+
 // choose selects up to most members from candidates, of which the first is the best (greedy forward selection). It adds
 // whichever improves the mean most, and returns the largest of these ensembles that is nearly as good as the best of them.
 func (s *scoring) choose(candidates []*Trial, most int, value func(report.Quality) float64) []*Trial {
@@ -123,20 +127,28 @@ func (s *scoring) choose(candidates []*Trial, most int, value func(report.Qualit
 	sums, mean, acc := make([]float64, len(s.labels)), make([]float32, len(s.labels)), &eval.Accumulator{}
 	var chosen []*Trial
 	var values []float64
-	valueWith := func(t *Trial) float64 {
+	with := func(t *Trial) report.Quality {
 		for i, p := range s.of[t.Number] {
 			mean[i] = float32((sums[i] + float64(p)) / float64(len(chosen)+1))
 		}
 		acc.Reset()
 		acc.Add(mean, s.labels, s.groups)
-		return value(qualityOf(eval.Merge([]*eval.Accumulator{acc})))
+		return qualityOf(eval.Merge([]*eval.Accumulator{acc}))
 	}
-	for len(chosen) < most && len(candidates) > 0 {
-		next, best := 0, valueWith(candidates[0])
-		for i := 1; i < len(candidates) && len(chosen) > 0; i++ {
-			if v := valueWith(candidates[i]); v > best {
-				next, best = i, v
+	alone := with(candidates[0])
+	for len(chosen) < most {
+		next, best := 0, value(alone)
+		if len(chosen) > 0 {
+			next, best = -1, math.Inf(-1)
+			for i, t := range candidates {
+				// A member with poor probabilities may improve the ranking, but spoils those of the mean.
+				if q := with(t); q.LogLoss <= alone.LogLoss*(1+lossAllowed) && value(q) > best {
+					next, best = i, value(q)
+				}
 			}
+		}
+		if next < 0 {
+			break
 		}
 		for i, p := range s.of[candidates[next].Number] {
 			sums[i] += float64(p)

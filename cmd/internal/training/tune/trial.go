@@ -89,22 +89,24 @@ const (
 	tolerance = 0.02
 )
 
-// behind is the median stopping rule. A curve that still rises is credited with as much again as its last two validations
-// have gained, because low learning rates start slowly.
+// behind is a median stopping rule: it reports whether a curve is unlikely to end as well as the median of the best trials.
+// Some curves rise late, for example when the learning rate is lowered. So a curve is credited with the most that any of
+// those trials gained from the same validation on, or with what its own last two validations gained.
 func (s *State) behind(curve []float64, done []*Trial) bool {
 	n := len(curve)
 	if n < graceValidations || len(done) < rivalsMin {
 		return false
 	}
-	var rivals []float64
+	var ends []float64
+	credit := curve[n-1] - curve[n-graceValidations]
 	for _, t := range done[:min(len(done), rivalsMax)] {
-		rivals = append(rivals, t.Curve[min(n, len(t.Curve))-1])
+		end := t.Curve[len(t.Curve)-1]
+		ends, credit = append(ends, end), max(credit, end-t.Curve[min(n, len(t.Curve))-1])
 	}
-	slices.Sort(rivals)
-	median, perfect := rivals[(len(rivals)-1)/2], 1.0
+	slices.Sort(ends)
+	median, perfect := ends[(len(ends)-1)/2], 1.0
 	if m, _ := eval.MetricNamed(s.Metric); m.Less {
 		perfect = 0
 	}
-	gain := curve[n-1] - curve[n-graceValidations]
-	return curve[n-1]+gain < median-float64(tolerance*(perfect-median))
+	return curve[n-1]+credit < median-float64(tolerance*(perfect-median))
 }
