@@ -17,8 +17,8 @@ type statistics struct {
 	counters []tableRows
 	keys     [][]shard.Key
 	// folds are those of the samples in training, and empty in scoring.
-	folds   []uint8
-	numbers []int64
+	folds      []uint8
+	identities []uint64
 	// counts says that the samples are added to the counters.
 	counts bool
 }
@@ -37,20 +37,20 @@ func (t *Trainer) carriesCounters(ctx context.Context) (bool, error) {
 	return false, err
 }
 
-// drawFolds gives each sample of a lane its fold. It follows from the record's place in the files, so it is
-// the same in every epoch and says nothing about the label. Records are counted in the first epoch only.
+// drawFolds gives each sample of a lane its fold. It follows from the record's place in its file, so it is
+// the same in every epoch and says nothing about its label. Records are counted in the first epoch only.
 func (t *Trainer) drawFolds(s *slot) {
 	if len(t.plan.Counters) == 0 {
 		return
 	}
 	c := &s.statistics
 	c.counts = s.epoch == 1 && !t.counted
-	c.numbers = t.order.Numbers(c.numbers[:0], t.cfg.Job.Spec.Train.Seed, s.epoch, s.lo, s.hi)
+	c.identities = t.order.Identities(c.identities[:0], t.cfg.Job.Spec.Train.Seed, s.epoch, s.lo, s.hi)
 	c.folds = c.folds[:0]
 	// Without the seed: a job that continues on the same files must leave out the same records.
 	stream := random.Stream(0, random.Counters, 0, 0, 0)
-	for _, n := range c.numbers {
-		c.folds = append(c.folds, uint8(random.Below(stream, uint64(n), embedding.Folds)))
+	for _, n := range c.identities {
+		c.folds = append(c.folds, uint8(random.Below(stream, n, embedding.Folds)))
 	}
 }
 

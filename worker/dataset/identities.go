@@ -1,0 +1,39 @@
+package dataset
+
+// identity is a number that stays with a row when files are added before it, left out or renamed, and when the job's fields
+// change. The block's positives tell daily files apart that list the same users in the same order.
+func (u *unit) identity(row int) uint64 {
+	return uint64(u.positives)<<40 | uint64(u.rows)<<20 | uint64(row)
+}
+
+// Identities appends a number for each row that ReadEpoch has read at the positions [lo, hi). It is the same in every epoch,
+// and in later jobs with the same file. Rows of different blocks may have the same.
+func (o *Order) Identities(dst []uint64, seed, epoch uint64, lo, hi int64) []uint64 {
+	if lo == hi {
+		return dst
+	}
+	p := o.split
+	part, first, _ := o.partOf(lo)
+	if o.deals[part] == nil {
+		for order := p.shuffle(seed, epoch); lo < hi; {
+			c := order.Enter(order.WindowOf(lo))
+			for end := min(hi, c.To); lo < end; lo++ {
+				at, row := c.Locate(lo)
+				dst = append(dst, p.units[order.Units[at]].identity(row))
+			}
+		}
+		return dst
+	}
+	for deal := o.deals[part](); lo < hi; {
+		lane, at, n := deal.Place(lo - first)
+		w := deal.Window(lane, deal.WindowOf(lane, at))
+		n = min(n, hi-lo, w.To-at)
+		stream := w.Stream(seed, epoch, first, lane)
+		for i := range n {
+			slice, row := w.Locate(stream, at+i)
+			dst = append(dst, p.units[p.parts[part]+w.Slices[slice].Unit].identity(row))
+		}
+		lo += n
+	}
+	return dst
+}
