@@ -20,7 +20,7 @@ spec:
   data:
     format: csv
     train: ["day*.csv"]
-    fields: [{name: user}, {name: item}]
+    fields: [{name: user}, {name: item}, {name: rate, column: item, statistic: target}]
   model: {name: fm, embedding_dim: 4}
   cluster: {workers: 1, ps: 1, shards: 2}
 `

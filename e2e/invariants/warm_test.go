@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/drawn"
 	"github.com/fathom-train/fathom/e2e/process"
 )
@@ -39,6 +40,9 @@ func TestWarmStartKeepsEveryScore(t *testing.T) {
 			if !strings.Contains(line, "optimizer.name") { // which affects only the steps that follow
 				t.Errorf("a false alarm: %s", line)
 			}
+		}
+		if slices.ContainsFunc(j.Parsed.Spec.Data.Fields, func(f job.Field) bool { return f.Statistic != "" }) {
+			return // even an idle day is counted, which changes the scores: see TestStatisticsCountEveryDayOnce
 		}
 		records := filepath.Join(j.Dir, drawn.TestFile)
 		want := predict(t, model, records)

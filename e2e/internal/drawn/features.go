@@ -45,6 +45,7 @@ var features = [][]choice{
 	append(each("spec.data.fields[2].column=%s", []string{"slot", "tier", "member"}), nil), // a timestamp, a decimal or a boolean as a category
 	{nil, nil, {"spec.data.negative_rate=0.5"}, {"spec.train.positive_weight=2"}},
 	{nil, {"spec.calibration.method=platt"}},
+	{nil, nil, nil, {"spec.data.fields[2].statistic=target"}, {"spec.data.fields[0].statistic=count", "spec.data.fields[3].statistic=target"}},
 }
 
 func each(format string, values []string) (all []choice) {
