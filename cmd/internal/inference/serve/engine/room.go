@@ -6,12 +6,16 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/ps/export"
 )
 
 // bytesOf is about the memory that tables take: that of their files, and the room that is left in buckets.
 func bytesOf(tables ...export.Table) (n uint64) {
 	for _, t := range tables {
+		if t.Schema.Sums() {
+			t.Bytes /= embedding.Folds
+		}
 		n += uint64(t.Bytes) + bucketBytes/bucketMean*uint64(t.Rows)
 	}
 	return n

@@ -32,10 +32,15 @@ type packed struct {
 type packedColumn struct {
 	precision string
 	width     int
+	// counts says that it is the counters of statistics. Scoring needs only their sums over the folds.
+	counts bool
 }
 
 // words is how many floats the weights of a column take.
 func (c packedColumn) words() int {
+	if c.counts {
+		return 2
+	}
 	return int((embedding.RowBytes(c.precision, c.width) + 3) / 4)
 }
 
@@ -59,10 +64,10 @@ func load(ctx context.Context, a *export.Artifact, before *tables) (*tables, err
 // loadTable reads the base of a table of an artifact.
 func loadTable(ctx context.Context, a *export.Artifact, at int) (*packed, error) {
 	of := a.Manifest.Tables[at]
-	p := &packed{width: of.Schema.Width(), plain: a.Manifest.PrecisionOf(at) == embedding.F32}
+	p := &packed{width: of.Schema.Width(), plain: a.Manifest.PrecisionOf(at) == embedding.F32 && !of.Schema.Sums()}
 	words := 0
 	for _, c := range of.Schema.Columns {
-		column := packedColumn{precision: embedding.Stored(c.Name, a.Manifest.PrecisionOf(at)), width: c.Width}
+		column := packedColumn{precision: embedding.Stored(c.Name, a.Manifest.PrecisionOf(at)), width: c.Width, counts: of.Schema.Sums()}
 		if p.plain {
 			column.precision = embedding.F32
 		}
@@ -133,9 +138,13 @@ func (t *tables) bytes() (n int) {
 // pack encodes weights into a row. They are already rounded to the table's precision.
 func (p *packed) pack(row, weights []float32) {
 	for _, c := range p.columns {
-		if c.precision == embedding.F32 {
+		switch {
+		case c.counts:
+			sum := embedding.TallyOf(weights)
+			row[0], row[1] = float32(sum.Negatives), float32(sum.Positives)
+		case c.precision == embedding.F32:
 			copy(row, weights[:c.width])
-		} else {
+		default:
 			embedding.Encode(c.precision, asBytes(row)[:0], weights[:c.width])
 		}
 		row, weights = row[c.words():], weights[c.width:]
@@ -145,9 +154,12 @@ func (p *packed) pack(row, weights []float32) {
 // unpack is the inverse of pack.
 func (p *packed) unpack(weights, row []float32) {
 	for _, c := range p.columns {
-		if c.precision == embedding.F32 {
+		switch {
+		case c.counts: // as if all records were in the first fold
+			clear(weights[copy(weights, row[:2]):c.width])
+		case c.precision == embedding.F32:
 			copy(weights[:c.width], row)
-		} else {
+		default:
 			embedding.Decode(c.precision, weights[:c.width], asBytes(row))
 		}
 		row, weights = row[c.words():], weights[c.width:]
