@@ -26,6 +26,8 @@ type Bits struct {
 	Budget int64       `json:"budget_bytes"`
 	Bytes  int64       `json:"bytes"`
 	Fields []FieldBits `json:"fields"`
+	// CounterBytes is what the counts of fields with statistics take beside the budget.
+	CounterBytes int64 `json:"counter_bytes,omitempty"`
 	// Before and After are the metrics on the half of the records that was not used to rank the values.
 	Records int64        `json:"records"`
 	Before  *probe.Score `json:"before"`
@@ -88,6 +90,9 @@ func (m *Model) Bits(ctx context.Context, records *probe.Records, budget int64) 
 		return nil, err
 	}
 	b := &Bits{Budget: budget, Bytes: m.headBytes(), Before: trial.before, Records: int64(len(trial.before.Losses)), judging: trial.judging}
+	for _, t := range m.Artifact.Manifest.Tables[len(m.Plan.Tables):] {
+		b.CounterBytes += t.Bytes
+	}
 	ranks, choices, least := make([]*ranking, len(groups)), make([][]FieldBits, len(groups)), b.Bytes
 	for i, g := range groups {
 		if ranks[i], err = trial.rank(ctx, g); err != nil {
@@ -167,6 +172,9 @@ func (b *Bits) Write(w io.Writer) {
 	}
 	if b.Fields[0].Name == "" {
 		fmt.Fprintln(w, "\nAll fields share tables, and therefore one precision. To choose a precision per field, train with\nspec.embedding.tables: per_field.")
+	}
+	if b.CounterBytes > 0 {
+		fmt.Fprintf(w, "\nThe budget is that of the embeddings. The counts of the fields with a statistic take\nanother %s bytes, which only removing such fields saves.\n", show.Grouped(b.CounterBytes))
 	}
 	fmt.Fprintf(w, "\n%s of %s bytes\non %s records: AUC %.4f (was %.4f), log loss %.4f (was %.4f)\n", show.Grouped(b.Bytes), show.Grouped(b.Budget),
 		show.Grouped(b.Records), b.After.AUC, b.Before.AUC, b.After.LogLoss, b.Before.LogLoss)
