@@ -71,15 +71,29 @@ func (t *Table) Extend(c model.Column) {
 // Tells reports whether a value of a field that has no row is one that training has not met: values
 // of some fields share rows, have none, or have lost theirs in a search.
 func (p *Plan) Tells(s Spec, field int) bool {
+	if statistic, _ := p.StatisticOf(field); statistic != nil {
+		return true
+	}
 	parts := p.Fields[field]
 	if n := len(parts); n > 0 && p.Tables[parts[n-1].Table].Head {
 		parts = parts[:n-1]
 	}
-	if statistic, _ := p.StatisticOf(field); statistic != nil || len(parts) == 0 || parts[0].Key.Buckets > 0 {
+	if len(parts) == 0 || parts[0].Key.Buckets > 0 {
 		return false
 	}
 	pruned := slices.ContainsFunc(s.Fields, func(f Field) bool { return f.OwnLinear })
 	return !pruned || len(parts) > 1 // the first-order weights keep all rows
+}
+
+// Holders returns the ids of the tables in which the values of a field have rows, and whether values wait for these or lose them.
+func (p *Plan) Holders(field int) (tables []int, comeAndGo bool) {
+	if s, c := p.StatisticOf(field); s != nil {
+		return []int{len(p.Tables) + c}, p.Counters[c].ExpireSteps > 0
+	}
+	for _, part := range p.Fields[field] {
+		tables, comeAndGo = append(tables, part.Table), comeAndGo || p.Tables[part.Table].ComesAndGoes()
+	}
+	return tables, comeAndGo
 }
 
 // Part is what one occurrence of a field's key reads from one table.

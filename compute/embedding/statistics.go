@@ -137,7 +137,8 @@ func tallyWithout(row []float32, fold uint8) (t Tally) {
 			t.Negatives, t.Positives = t.Negatives+float64(row[2*f]), t.Positives+float64(row[2*f+1])
 		}
 	}
-	return t
+	// Rounded, so that whoever keeps only these sums as float32 computes the same.
+	return Tally{float64(float32(t.Negatives)), float64(float32(t.Positives))}
 }
 
 // Weigh sets the weights that Expand has left open. counters are the rows of CounterKeys. folds has the fold

@@ -65,7 +65,8 @@ func (j *Job) Embedding() (*embedding.Plan, error) {
 	}
 	var fields []embedding.FieldName
 	for _, f := range j.Spec.Data.ResolvedFields() {
-		fields = append(fields, embedding.FieldName{Name: f.Name, Share: f.Share, MinCount: f.MinCount, ExpireSteps: f.ExpireSteps, Statistic: f.Statistic, Counter: f.counter()})
+		fields = append(fields, embedding.FieldName{Name: f.Name, Share: f.Share, MinCount: f.MinCount, ExpireSteps: f.ExpireSteps,
+			Statistic: f.Statistic, Counter: f.counter()})
 	}
 	plan, err := embedding.New(j.embeddingSpec(), m.Columns(), fields)
 	if err == nil {

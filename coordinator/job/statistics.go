@@ -11,14 +11,12 @@ import (
 )
 
 // counter names the table that counts the values of a field with a statistic. Statistics of the same cross
-// share one, unless their values could differ or the name would be ambiguous.
+// share one, unless its name would be ambiguous.
 func (f Field) counter() string {
 	if f.Statistic == "" {
 		return ""
 	}
-	plain := Field{Cross: f.Cross}.withDefaults()
-	if f = f.withDefaults(); !f.Crossed() || f.MaxValues != plain.MaxValues || f.KeepValues == KeepLast ||
-		slices.ContainsFunc(f.Cross, func(name string) bool { return strings.Contains(name, ",") }) {
+	if !f.Crossed() || slices.ContainsFunc(f.Cross, func(name string) bool { return strings.Contains(name, ",") }) {
 		return f.Name + ".counts"
 	}
 	name := strings.Join(f.Cross, ",") + ".cross"

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/drawn"
 	"github.com/fathom-train/fathom/e2e/process"
 )
@@ -22,6 +21,8 @@ import (
 func TestWarmStartKeepsEveryScore(t *testing.T) {
 	announcement := regexp.MustCompile(`warm start: .*`)
 	drawn.Each(t, func(t *testing.T, j *drawn.Job) {
+		// Even an idle day is counted, which changes statistics: TestStatisticsCountEveryDayOnce is about those.
+		j.Sets = slices.DeleteFunc(j.Sets, func(set string) bool { return strings.Contains(set, ".statistic=") })
 		first, _ := train(t, j)
 		model := filepath.Join(first, "artifact")
 		from, change := []string{first, model}[drawn.Pick(j.Number, -1, 2)], j.Change()
@@ -40,9 +41,6 @@ func TestWarmStartKeepsEveryScore(t *testing.T) {
 			if !strings.Contains(line, "optimizer.name") { // which affects only the steps that follow
 				t.Errorf("a false alarm: %s", line)
 			}
-		}
-		if slices.ContainsFunc(j.Parsed.Spec.Data.Fields, func(f job.Field) bool { return f.Statistic != "" }) {
-			return // even an idle day is counted, which changes the scores: see TestStatisticsCountEveryDayOnce
 		}
 		records := filepath.Join(j.Dir, drawn.TestFile)
 		want := predict(t, model, records)

@@ -47,7 +47,7 @@ func (t *Trainer) predict(ctx context.Context, split string, version uint64, lo,
 				return fmt.Errorf("the score of %s is not a number at version %d: check the numeric fields for extreme values", t.locate(ctx, split, first+int64(i)), version)
 			}
 		}
-		return f(first, t.probs, &s.data)
+		return f(first, t.probs, s.asRead())
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // statistics is what a slot has for the fields with statistics (embedding.Counter).
@@ -62,6 +63,15 @@ func (t *Trainer) expand(s *slot) {
 	t.plan.Expand(&seen, c.read)
 	s.data.Keys, s.data.Weights, s.data.Offsets = seen.Keys, seen.Weights, seen.Offsets
 	c.keys = t.plan.CounterKeys(c.keys, c.read)
+}
+
+// asRead returns the slot's samples with the values of all fields.
+func (s *slot) asRead() *dataset.Batch {
+	b := s.data
+	if c := &s.statistics; len(c.counters) > 0 {
+		b.Keys, b.Weights, b.Offsets = c.read.Keys, c.read.Weights, c.read.Offsets
+	}
+	return &b
 }
 
 // findCounters sets the counters that a slot's samples read, without their values.

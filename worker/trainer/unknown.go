@@ -50,8 +50,9 @@ func (m *Unknown) Add(b *dataset.Batch) error {
 		slices.Sort(m.keys)
 		different := slices.Compact(slices.Clone(m.keys))
 		known := make([]bool, len(different))
-		for _, part := range m.plan.Fields[i] {
-			has, err := m.has(part.Table, different)
+		tables, _ := m.plan.Holders(i)
+		for _, table := range tables {
+			has, err := m.has(table, different)
 			if err != nil {
 				return err
 			}
@@ -92,7 +93,7 @@ func (m *Unknown) Notices() []dataset.Notice {
 		if m.fields[field].ExpectsNewValues() {
 			continue
 		}
-		if slices.ContainsFunc(m.plan.Fields[field], func(p embedding.Part) bool { return m.plan.Tables[p.Table].ComesAndGoes() }) {
+		if _, comeAndGo := m.plan.Holders(field); comeAndGo {
 			rare = append(rare, u)
 		} else {
 			never = append(never, u)
@@ -121,7 +122,10 @@ func (t *Trainer) NewValues(ctx context.Context) ([]dataset.Notice, error) {
 		return nil, err
 	}
 	m, err := NewUnknown(t.cfg.Job, "the new data", func(table int, keys []shard.Key) ([]bool, error) {
-		width := t.plan.Tables[table].Width
+		width := embedding.CounterWidth
+		if table < len(t.plan.Tables) {
+			width = t.plan.Tables[table].Width
+		}
 		rows := client.Rows{Table: uint16(table), Width: width, Keys: keys, Scoring: true, Values: make([]float32, len(keys)*width)}
 		err := t.cfg.Client.Pull(ctx, t.cfg.Start, []client.Rows{rows}, nil)
 		has := make([]bool, 0, len(keys))

@@ -122,8 +122,9 @@ func (m *Model) blindSpot(records *probe.Records, field int, of job.Field) (stri
 	for i, r := range reads {
 		keys[i] = r.Key
 	}
-	for _, part := range m.Plan.Fields[field] {
-		has, err := m.Artifact.Has(part.Table, keys)
+	tables, _ := m.Plan.Holders(field)
+	for _, table := range tables {
+		has, err := m.Artifact.Has(table, keys)
 		if err != nil {
 			return "", err
 		}

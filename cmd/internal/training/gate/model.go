@@ -104,8 +104,9 @@ func (m *model) knows(field int, keys []shard.Key) ([]bool, error) {
 	if m == nil {
 		return known, nil
 	}
-	for _, part := range m.Plan.Fields[field] {
-		has, err := m.Artifact.Has(part.Table, keys)
+	tables, _ := m.Plan.Holders(field)
+	for _, table := range tables {
+		has, err := m.Artifact.Has(table, keys)
 		if err != nil {
 			return nil, err
 		}

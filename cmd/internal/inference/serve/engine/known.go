@@ -3,9 +3,7 @@ package engine
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
-	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
@@ -32,13 +30,12 @@ func fieldsOf(j *job.Job, m *export.Manifest) (all []field, err error) {
 	}
 	for i, of := range j.Spec.Data.ResolvedFields() {
 		f := field{name: of.Name, computed: of.ExpectsNewValues(), column: cmp.Or(of.Column, of.Name), missing: shard.NewHasher(cmp.Or(of.Share, of.Name)).Missing()}
+		tables, comeAndGo := plan.Holders(i)
 		if of.Type != "numeric" && plan.Tells(j.Spec.Embedding, i) {
-			for _, part := range plan.Fields[i] {
-				f.tables = append(f.tables, part.Table)
-			}
+			f.tables = tables
 		}
 		// Where values of the training files may lack a row, the share that those files lacked is not comparable.
-		comparable := len(f.tables) > 0 && !slices.ContainsFunc(plan.Fields[i], func(p embedding.Part) bool { return plan.Tables[p.Table].ComesAndGoes() })
+		comparable := len(f.tables) > 0 && !comeAndGo
 		for _, trained := range m.Fields {
 			if trained.Name != f.name {
 				continue
