@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -22,6 +23,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 	}
 	if r := l.active(); r != nil && r.entry == e {
 		l.measure(r, s, now)
+		s.EarliestEnd = r.earliestEnd()
 		if r.phase() == proto.Phase_PHASE_TRAINING {
 			s.TrainSeconds += seconds(now.Sub(time.Unix(0, r.position.enteredNano)))
 			if rate := r.progress.rate(now); rate > 0 {
@@ -29,7 +31,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 			}
 			s.EtaSeconds = 0
 			if s.SamplesPerSecond > 0 {
-				s.EtaSeconds = float64(r.samples(s.GetSteps())-r.samples(s.GetStep())) / s.SamplesPerSecond
+				s.EtaSeconds = float64(r.samples(max(cmp.Or(s.GetEarliestEnd(), s.GetSteps()), s.GetStep()))-r.samples(s.GetStep())) / s.SamplesPerSecond
 			}
 		}
 		s.Tables = r.sumTables(r.newest(l.nodes))
@@ -116,7 +118,6 @@ func (l *leader) detail(e *entry, now time.Time) string {
 
 // does is what a run does, or what it waits for.
 func (l *leader) does(r *run, now time.Time) string {
-	s := r.position.status
 	switch r.phase() {
 	case proto.Phase_PHASE_STARTING:
 		return l.startDetail(r, now)
@@ -125,9 +126,9 @@ func (l *leader) does(r *run, now time.Time) string {
 			return wait
 		}
 		if r.step() >= r.position.lastStep {
-			return whereabouts(s) + ": compares the replicas"
+			return r.whereabouts() + ": compares the replicas"
 		}
-		return whereabouts(s) + r.place.changes()
+		return r.whereabouts() + r.place.changes()
 	}
 	if wait := l.trainWait(r, now); wait != "" {
 		return wait
@@ -143,15 +144,40 @@ func (l *leader) does(r *run, now time.Time) string {
 	if r.position.split == splitTrain {
 		what = "scores it before it trains on it"
 	}
-	return fmt.Sprintf("%s: %s, %d of %d blocks", whereabouts(s), what, e.blocks-e.share.Left(), e.blocks)
+	return fmt.Sprintf("%s: %s, %d of %d blocks", r.whereabouts(), what, e.blocks-e.share.Left(), e.blocks)
 }
 
 // whereabouts names the epoch that is under way, or in the order of time the part.
-func whereabouts(s *proto.JobStatus) string {
+func (r *run) whereabouts() string {
+	s := r.position.status
 	if n := s.GetPart(); n > 0 && int(n) <= len(s.GetParts()) {
 		return fmt.Sprintf("part %d of %d, %s", n, len(s.GetParts()), s.GetParts()[n-1].GetName())
 	}
+	if r.earliestEnd() > 0 {
+		return fmt.Sprintf("epoch %d of at most %d", s.GetEpoch(), s.GetEpochs())
+	}
 	return fmt.Sprintf("epoch %d of %d", s.GetEpoch(), s.GetEpochs())
+}
+
+// earliestEnd is the step at which early stopping ends the training if no validation is better from now on. It is 0 if the last epoch
+// ends it anyway.
+func (r *run) earliestEnd() uint64 {
+	s, t, first := r.position.status, &r.job.Spec.Train, r.position.start
+	if t.EarlyStopping == nil || s.GetEpochs() == 0 || s.GetSteps() <= first || r.job.Spec.Data.InTime() {
+		return 0
+	}
+	epoch := (s.GetSteps() - first) / s.GetEpochs()
+	steps := func(validations int) uint64 { return epoch * uint64(validations) / uint64(max(t.Monitor.PerEpoch, 1)) }
+	best := max(first+steps(1), first+epoch*uint64(t.Monitor.MinEpochs))
+	for _, score := range r.position.stageScores() {
+		if score.GetBest() {
+			best = max(best, score.GetVersion())
+		}
+	}
+	if end := max(best+steps(t.EarlyStopping.Patience), r.position.lastStep); end < s.GetSteps() {
+		return end
+	}
+	return 0
 }
 
 func (l *leader) startDetail(r *run, now time.Time) string {

@@ -175,7 +175,9 @@ var layers = map[string][]string{
 	// matrix is the algebra of looking into models, diagnose what is found there.
 	"cmd/internal/analysis/matrix": {},
 	// probe scores records with changed models, for diagnose and for quantize, which stores embeddings in fewer bits.
-	"cmd/internal/analysis/probe":    {"compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"cmd/internal/analysis/probe": {"compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	// explain adds the linear baseline and the feature importance to the result of a run.
+	"cmd/internal/analysis/explain":  {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/reporting/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
 	"cmd/internal/analysis/quantize": {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/platform/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/analysis/matrix", "cmd/internal/platform/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
@@ -206,7 +208,7 @@ var layers = map[string][]string{
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
 	"cmd/cli": {
-		"cmd/internal/inference/artifact", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/training/checkpoints", "cmd/internal/analysis/diagnose", "cmd/internal/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "cmd/internal/platform/fault", "cmd/internal/training/follow", "cmd/internal/training/gate", "cmd/internal/training/hashes",
+		"cmd/internal/inference/artifact", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/training/checkpoints", "cmd/internal/analysis/diagnose", "cmd/internal/analysis/explain", "cmd/internal/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "cmd/internal/platform/fault", "cmd/internal/training/follow", "cmd/internal/training/gate", "cmd/internal/training/hashes",
 		"cmd/internal/reporting/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "cmd/internal/platform/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/inference/untrained", "cmd/internal/platform/version",
 		"compute/kernel", "compute/model", "coordinator", "coordinator/client", "coordinator/job", "coordinator/placement", "coordinator/store",

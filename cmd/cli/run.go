@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/internal/analysis/explain"
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
@@ -280,6 +281,9 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		if err := predict.AddSegments(ctx, results[i], one); err != nil {
 			fmt.Fprintf(a.err, "%s: the report lacks the calibration by segment: %v\n", results[i].Job, err)
 		}
+		if err := explain.Add(ctx, results[i], one); err != nil {
+			fmt.Fprintf(a.err, "%s: the report lacks the linear baseline or the feature importance: %v\n", results[i].Job, err)
+		}
 	}
 	told := train.Outcome(j, results, cpu, c.Restarts(), times)
 	if err := report.WriteFile(filepath.Join(dir, train.ResultFile), told); err != nil {
@@ -298,7 +302,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 			tell("%s: %s", r.Job, trouble)
 		}
 	}
-	if err := a.printResult(f.output, told); err != nil {
+	if err := a.printFollowed(f.output, told); err != nil {
 		return err
 	}
 	if v := results[0].Gate; f.failOnGate && !v.Passed {

@@ -35,12 +35,20 @@ JSON object per line, and the result goes to standard output.`,
 				if err != nil {
 					return err
 				}
-				return a.printResult(f.output, r)
+				return a.printFollowed(f.output, r)
 			})
 		},
 	}
 	f.add(cmd)
 	return cmd
+}
+
+// printFollowed writes the result of a job whose progress has been shown, which had the notices about the data.
+func (a *app) printFollowed(o output, r report.Outcome) error {
+	if o == outputText {
+		r = report.WithoutNotices(r)
+	}
+	return a.printResult(o, r)
 }
 
 // printResult writes a result in the wanted form.

@@ -78,7 +78,33 @@ func (s *Set) Notices() []Notice {
 		out = append(out, s.vectorNotices()...)
 		out = append(out, s.vocabulary.notices()...)
 	}
+	out = joinFields(out)
 	return out[:min(len(out), noticesMax)]
+}
+
+// joinFields makes one notice of those that say the same of several fields.
+func joinFields(all []Notice) (joined []Notice) {
+	others := map[Notice][]string{}
+	for _, n := range all {
+		alike := n
+		alike.Field = ""
+		if _, seen := others[alike]; !seen || n.Field == "" {
+			joined, others[alike] = append(joined, n), nil
+		} else {
+			others[alike] = append(others[alike], n.Field)
+		}
+	}
+	for i, n := range joined {
+		n.Field = ""
+		names := others[n]
+		if more := len(names) - noticesOfAKind; more > 0 {
+			names = append(names[:noticesOfAKind], fmt.Sprintf("%d more", more))
+		}
+		if len(names) > 0 {
+			joined[i].Text += " (the same goes for " + strings.Join(names, ", ") + ")"
+		}
+	}
+	return joined
 }
 
 // findings are what the record batches of a unit have that is unusual.
@@ -200,23 +226,23 @@ func noticeOf(t *fault.Tally, s *schema.Schema) Notice {
 		n.Text = counted(t.Count, "value is a whole number", "values are whole numbers") +
 			" beyond what the floating-point numbers of the file can tell apart: store ids as integers or text"
 	case fault.OddUnlabelled:
-		n.Text = counted(t.Count, "record has", "records have") + " no label and no part in the score"
+		n.Text = counted(t.Count, "record has", "records have") + " no label and no part in the score: add the labels if they should count"
 	case fault.OddBytes:
 		n.Text = counted(t.Count, "line is", "lines are") + " not UTF-8 and read as windows-1252: set data.encoding if that is wrong"
 		if s.Encoding != "" {
 			n.Text = counted(t.Count, "line has", "lines have") + " characters that are not " + s.Encoding + ": is data.encoding right?"
 		}
 	case fault.OddHeader:
-		n.Text = counted(t.Count, "line is", "lines are") + " the header again, and left out: were files joined?"
+		n.Text = counted(t.Count, "line is", "lines are") + " the header again, and left out: were files joined? Name each by itself instead"
 	case fault.OddQuotes:
 		n.Text = counted(t.Count, "quoted value spans", "quoted values span") + fmt.Sprintf(
 			" up to %d lines: set data.quotes to none if quotes mean nothing in this file", t.Most)
 	case fault.OddTitle:
-		n.Text = "this line has the names of the columns; the title above it is skipped"
+		n.Text = "this line has the names of the columns; the title above it is skipped: set data.header to false if it is a record"
 	case fault.OddQuoted:
 		n.Text = fmt.Sprintf("line %d has a quoted value, but the quotes of this line are not those of CSV, so all quotes are read as text: set data.quotes to double or none", t.Most)
 	case fault.OddRow:
-		n.Text = counted(t.Count, "row has", "rows have") + " nothing but separators and no part in the data"
+		n.Text = counted(t.Count, "row has", "rows have") + " nothing but separators and no part in the data: check the export if records are missing"
 	}
 	return n
 }

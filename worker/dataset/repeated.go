@@ -69,6 +69,7 @@ func (s *Set) noteRepeatedIn(earlier, later string, sources map[string][]source.
 	if earlier == schema.SplitNames[0] {
 		first.Text += ": the score will look better than the model is"
 	}
+	first.Text += "; give each split its own records"
 	s.repeated = append(s.repeated, first)
 }
 

@@ -103,12 +103,12 @@ func (s *Set) settingNotices() (all []Notice) {
 		switch {
 		case f.records == 0 || s.teacher != nil:
 		case f.missing == f.records:
-			note("no training record has a value in column %q", f.Column)
+			note("no training record has a value in column %q: check the column, or remove the field", f.Column)
 		case f.several || f.ValuesMax == 1 || s.schema.Sparse:
 		case f.Separator != "":
-			note("its separator %q splits no value of the training data", f.Separator)
+			note("its separator %q splits no value of the training data: correct or remove it", f.Separator)
 		case f.KeepLast || f.Sum:
-			note("no training record has several values, so pooling and keep_values change nothing: does it need a separator?")
+			note("no training record has several values, so pooling and keep_values change nothing: does it need a separator? If not, remove them")
 		}
 		if f.Hash != shard.NewHasher(f.Name) {
 			continue // it looks the values up in another field's embeddings
@@ -124,7 +124,7 @@ func (s *Set) settingNotices() (all []Notice) {
 	}
 	for _, text := range s.schema.Missing {
 		if !s.hints.Missing[text] {
-			all = append(all, Notice{Text: fmt.Sprintf("data.missing lists %q, which no column of the job has", text)})
+			all = append(all, Notice{Text: fmt.Sprintf("data.missing lists %q, which no column of the job has: correct or remove it", text)})
 		}
 	}
 	if h := s.schema.Held; h != nil {

@@ -294,15 +294,29 @@ func (s *Set) readValues() []FieldValues {
 
 // notices says what share of the values is unknown, and which fields look wrong.
 func (v *vocabulary) notices() (all []Notice) {
+	var large []string
+	largest := 0.0
 	for i := range v.fields {
 		if f := &v.fields[i]; f.largest >= rangeHigh && f.Transform == schema.TransformNone {
-			all = append(all, Notice{Field: f.Name, Text: fmt.Sprintf(
-				"its numbers are up to %.3g and go into the model as they are: set transform to quantile, log or bucket", f.largest)})
+			large, largest = append(large, f.Name), max(largest, float64(f.largest))
 		}
+	}
+	for _, name := range large { // alike, so that they become one notice
+		all = append(all, Notice{Field: name, Text: fmt.Sprintf(
+			"its numbers are up to %.3g and go into the model as they are: set transform to quantile, log or bucket", largest)})
 	}
 	unknown := slices.DeleteFunc(v.unknown(), func(u UnknownValues) bool { // new combinations and dates are no sign of a mistake
 		f := &v.fields[v.named(u.Field)]
 		return f.crossed || f.Part != ""
+	})
+	// The test split is told of only where it is worse than validation.
+	valid := map[string]float64{}
+	unknown = slices.DeleteFunc(unknown, func(u UnknownValues) bool {
+		before, validated := valid[u.Field]
+		if u.Split == schema.SplitNames[1] {
+			valid[u.Field] = u.Share
+		}
+		return validated && (u.Share < unknownHigh || before >= unknownHigh)
 	})
 	for _, split := range schema.SplitNames[1:] {
 		// A model that goes on from another one may have met them there.
@@ -329,7 +343,7 @@ func RowlessNotices(split string, unknown []UnknownValues) []Notice {
 	return lackNotices(split, unknown, "training met never, too rarely (min_count) or too long ago (expire_steps)", "the model has no row for")
 }
 
-func lackNotices(split string, unknown []UnknownValues, lacked, lacks string) (all []Notice) {
+func lackNotices(split string, unknown []UnknownValues, lacked, lacks string) []Notice {
 	some := slices.DeleteFunc(slices.Clone(unknown), func(u UnknownValues) bool { return u.Split != split || u.Share < unknownTold })
 	if len(some) == 0 {
 		return nil
@@ -342,20 +356,23 @@ func lackNotices(split string, unknown []UnknownValues, lacked, lacks string) (a
 	if more := len(some) - len(parts); more > 0 {
 		parts = append(parts, fmt.Sprintf("and %d more", more))
 	}
-	all = append(all, Notice{Unmet: true, Text: "values of " + split + " that " + lacked + ": " + strings.Join(parts, ", ")})
+	n := Notice{Unmet: true, Text: "values of " + split + " that " + lacked + ": " + strings.Join(parts, ", ")}
 	high := 0
 	for high < len(some) && some[high].Share >= unknownHigh {
 		high++
 	}
-	if high > 0 {
-		names := make([]string, min(high, unknownShown))
-		for i := range names {
-			names[i] = text.Line(some[i].Field)
-		}
-		all = append(all, Notice{Unmet: true, Split: split, Text: fmt.Sprintf("%s most values of %s: are these the same columns, with their values spelled alike?",
-			lacks, strings.Join(names, ", "))})
+	if high == 0 {
+		n.Text += "; that is usual for ids, and otherwise check their spelling"
+		return []Notice{n}
 	}
-	return all
+	names := make([]string, min(high, unknownShown))
+	for i := range names {
+		names[i] = text.Line(some[i].Field)
+	}
+	n.Split = split
+	n.Text += fmt.Sprintf("; %s most values of %s: are these the same columns, with their values spelled alike? If so, consider removing such fields",
+		lacks, strings.Join(names, ", "))
+	return []Notice{n}
 }
 
 // percent never rounds to all or nothing.

@@ -32,7 +32,7 @@ func TestVocabularyTellsUnknownValues(t *testing.T) {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 	notices := v.notices()
-	if len(notices) != 2 || notices[0].Text != "values of valid that are not in the training files: item 75%, user 25%" || !strings.Contains(notices[1].Text, "most values of item:") {
+	if len(notices) != 1 || !strings.HasPrefix(notices[0].Text, "values of valid that are not in the training files: item 75%, user 25%;") || !strings.Contains(notices[0].Text, "most values of item:") {
 		t.Errorf("notices: %+v", notices)
 	}
 }

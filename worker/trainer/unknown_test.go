@@ -18,7 +18,8 @@ func TestWhyValuesHaveNoRow(t *testing.T) {
 	}
 	var text []string
 	for _, n := range m.Notices() {
-		text = append(text, n.Text)
+		finding, _, _ := strings.Cut(n.Text, ";")
+		text = append(text, finding)
 	}
 	want := "values of these data that training never met: user 30%\n" +
 		"values of these data that training met never, too rarely (min_count) or too long ago (expire_steps): page 40%"

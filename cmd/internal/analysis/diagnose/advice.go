@@ -27,10 +27,10 @@ const (
 	manyValues = 256
 )
 
-// tied reports whether a field has pretrained or shared embeddings. They carry information that counts of the field's
-// own values do not show, and other fields may depend on them.
+// tied reports whether a field has pretrained or shared embeddings, or is in a cross. It then carries information that counts of its
+// own values do not show, and other fields may depend on it.
 func tied(fields []job.Field, f job.Field) bool {
-	return f.Vectors != nil || f.Share != "" || slices.ContainsFunc(fields, func(o job.Field) bool { return o.Share == f.Name })
+	return f.Vectors != nil || f.Share != "" || slices.ContainsFunc(fields, func(o job.Field) bool { return o.Share == f.Name || slices.Contains(o.Cross, f.Name) })
 }
 
 // advise returns the advice about a field before any training, given the fields that are listed above it. Counts cannot

@@ -42,10 +42,11 @@ func columnOf(r *probe.Records, field int, of job.Field) *column {
 		key shard.Key
 		bin int
 	}
-	c := &column{starts: make([]int32, 1, r.N+1), exact: true}
+	c := &column{starts: make([]int32, 1, r.N+1), exact: of.Statistic == ""}
 	weight := r.Pieces[0].Weights[r.Pieces[0].Offsets[field]]
 	var bounds []float32
-	if of.Type == "numeric" && of.Transform != "bucket" { // else all numbers have one key, and are its weight
+	quantile := of.Transform == job.TransformQuantile                  // its first key is its bin
+	if of.Type == "numeric" && of.Transform != "bucket" && !quantile { // all numbers have one key, and are its weight
 		bounds = boundsOf(r, field)
 	}
 	seen := numbers[value]{}
@@ -58,7 +59,10 @@ func columnOf(r *probe.Records, field int, of job.Field) *column {
 				if len(bounds) > 0 {
 					v.bin, _ = slices.BinarySearch(bounds, p.Weights[o])
 				}
-				c.of = append(c.of, seen.of(v))
+				if c.of = append(c.of, seen.of(v)); quantile {
+					c.exact = false
+					break
+				}
 			}
 			c.starts = append(c.starts, int32(len(c.of)))
 		}

@@ -29,7 +29,7 @@ type liveProgress struct {
 	mu       sync.Mutex
 	newest   *proto.JobStatus
 	restarts map[string]int
-	noted    int // notices, which stay above the block
+	noticed  noticed // they stay above the block
 	phase    proto.Phase
 	last     time.Time
 }
@@ -63,8 +63,8 @@ func (p *liveProgress) draw(now time.Time) {
 	}
 	var above []string
 	width := p.screen.width()
-	for all := report.NoticesOf(p.newest); p.noted < len(all); p.noted++ {
-		above = append(above, show.Wrap("data: "+all[p.noted].String(), width-1)...)
+	for _, n := range p.noticed.news(p.newest) {
+		above = append(above, show.Wrap("data: "+n.String(), width-1)...)
 	}
 	lines := Lines(p.newest, p.restarts, width)
 	if trouble := report.Trouble(p.newest, now); trouble != "" {
@@ -92,7 +92,7 @@ func Lines(s *proto.JobStatus, restarts map[string]int, width int) []string {
 		facts = append(facts, show.Rate(s.GetSamplesPerSecond())+" samples/s")
 	}
 	if s.GetEtaSeconds() > 0 {
-		facts = append(facts, show.Seconds(s.GetEtaSeconds())+" left")
+		facts = append(facts, report.AtLeast(s)+show.Seconds(s.GetEtaSeconds())+" left")
 	}
 	if s.GetLoss() > 0 {
 		facts = append(facts, fmt.Sprintf("loss %.4f", s.GetLoss()))
@@ -121,7 +121,18 @@ func epoch(s *proto.JobStatus) string {
 	if s.GetPart() > 0 {
 		return fmt.Sprintf("part %d/%d", s.GetPart(), len(s.GetParts()))
 	}
+	if s.GetEarliestEnd() > 0 {
+		return fmt.Sprintf("epoch %d of at most %d", s.GetEpoch(), s.GetEpochs())
+	}
 	return fmt.Sprintf("epoch %d/%d", s.GetEpoch(), s.GetEpochs())
+}
+
+// outOf stands between the steps that are made and their total.
+func outOf(s *proto.JobStatus) string {
+	if s.GetEarliestEnd() > 0 {
+		return " of " + report.AtLeast(s)
+	}
+	return "/"
 }
 
 // namesEpoch reports whether the detail begins with it already.
@@ -132,7 +143,7 @@ func namesEpoch(s *proto.JobStatus) bool {
 // bar draws the share of steps done.
 func bar(s *proto.JobStatus, width int) string {
 	made, of := report.Steps(s)
-	tail := fmt.Sprintf(" %3.0f%%  step %s/%s", 100*report.Fraction(s), show.Grouped(made), show.Grouped(of))
+	tail := fmt.Sprintf(" %3.0f%%  step %s%s%s", 100*report.Fraction(s), show.Grouped(made), outOf(s), show.Grouped(of))
 	cells := min(40, width-len(tail)-3)
 	if cells < 5 {
 		return strings.TrimSpace(tail)

@@ -117,10 +117,10 @@ func eventText(e event) string {
 		}
 	}
 	made, of := report.Steps(s)
-	text := fmt.Sprintf("training: %s, step %d/%d (%.0f%%), %s samples/s",
-		epoch(s), made, of, 100*report.Fraction(s), show.Rate(s.GetSamplesPerSecond()))
+	text := fmt.Sprintf("training: %s, step %d%s%d (%.0f%%), %s samples/s",
+		epoch(s), made, outOf(s), of, 100*report.Fraction(s), show.Rate(s.GetSamplesPerSecond()))
 	if s.GetEtaSeconds() > 0 {
-		text += ", " + show.Seconds(s.GetEtaSeconds()) + " left"
+		text += ", " + report.AtLeast(s) + show.Seconds(s.GetEtaSeconds()) + " left"
 	}
 	if s.GetLoss() > 0 {
 		text += fmt.Sprintf(", loss %.4f", s.GetLoss())
@@ -128,6 +128,8 @@ func eventText(e event) string {
 	if s.GetDetail() != "" && !namesEpoch(s) {
 		text += "; " + s.GetDetail()
 	} else if beside, found := strings.CutPrefix(s.GetDetail(), fmt.Sprintf("epoch %d of %d", s.GetEpoch(), s.GetEpochs())); found {
+		text += beside
+	} else if beside, found := strings.CutPrefix(s.GetDetail(), epoch(s)); found && s.GetEarliestEnd() > 0 {
 		text += beside
 	}
 	return text

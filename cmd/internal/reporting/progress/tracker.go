@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
@@ -40,26 +41,40 @@ const (
 // tracker finds in a sequence of statuses what is worth a line: every change of
 // phase and every score at once, the rest at a bounded rate.
 type tracker struct {
-	job    string
-	phase  proto.Phase
-	detail string
-	scores int
-	noted  int // notices
-	step   uint64
-	last   time.Time // of the newest line
+	job     string
+	phase   proto.Phase
+	detail  string
+	scores  int
+	noticed noticed
+	step    uint64
+	last    time.Time // of the newest line
 	// troubled is when it was last told that checkpoints cannot be written; zero: they can.
 	troubled time.Time
+}
+
+// noticed are the notices that have been told, also of the jobs of earlier seeds.
+type noticed []dataset.Notice
+
+// news returns the other notices of a job, and counts them as told.
+func (told *noticed) news(s *proto.JobStatus) []dataset.Notice {
+	before := len(*told)
+	for _, n := range report.NoticesOf(s) {
+		if !slices.Contains(*told, n) {
+			*told = append(*told, n)
+		}
+	}
+	return (*told)[before:]
 }
 
 // next returns the events that the status, seen now, brings.
 func (t *tracker) next(now time.Time, s *proto.JobStatus) []event {
 	if s.GetJob() != t.job { // the next seed's
-		*t = tracker{job: s.GetJob()}
+		*t = tracker{job: s.GetJob(), noticed: t.noticed}
 	}
 	var events []event
 	due := now.Sub(t.last) >= progressEvery
-	for all := report.NoticesOf(s); t.noted < len(all); t.noted++ {
-		events = append(events, event{kind: eventNotice, status: s, notice: &all[t.noted]})
+	for _, n := range t.noticed.news(s) {
+		events = append(events, event{kind: eventNotice, status: s, notice: &n})
 	}
 	for ; t.scores < len(s.GetScores()); t.scores++ {
 		events = append(events, event{kind: eventScore, status: s, score: s.GetScores()[t.scores]})

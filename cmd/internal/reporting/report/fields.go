@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/history"
@@ -57,14 +58,13 @@ func fieldFaults(fields []Field, course []history.Fields) map[string]string {
 	gradient := median(fields, func(i int) float64 { return fields[i].Gradient })
 	grown := median(fields, func(i int) float64 { return growths[i] })
 	for i, f := range fields {
-		const cure = "lower the learning rate or raise the regularization; if it has numbers, transform: log or bucket keeps large ones small"
 		switch {
 		case norm > 0 && f.Norm > normFar*norm:
-			faults[f.Name] = fmt.Sprintf("its embeddings are %.0f times as large as those of other fields: %s", f.Norm/norm, cure)
+			faults[f.Name] = fmt.Sprintf("its embeddings are %.0f times as large as those of other fields", f.Norm/norm)
 		case gradient > 0 && f.Gradient > gradientFar*gradient:
-			faults[f.Name] = fmt.Sprintf("its gradients are %.0f times as large as those of other fields: %s", f.Gradient/gradient, cure)
+			faults[f.Name] = fmt.Sprintf("its gradients are %.0f times as large as those of other fields", f.Gradient/gradient)
 		case grown > 0 && growths[i] > growthFar*grown:
-			faults[f.Name] = fmt.Sprintf("its embeddings have become %.0f times as large in the second half of the steps, and keep growing: %s", growths[i], cure)
+			faults[f.Name] = fmt.Sprintf("its embeddings have become %.0f times as large in the second half of the steps, and keep growing", growths[i])
 		}
 	}
 	return faults
@@ -103,10 +103,14 @@ type columns struct{ Unknown, Width, Norm bool }
 // addFields adds the fields, and warnings about those that cause trouble.
 func (s *section) addFields(r *Run) {
 	faults := fieldFaults(r.Result.Fields, r.Fields)
+	var told []string
 	for _, f := range r.Result.Fields {
 		if fault := faults[f.Name]; fault != "" {
-			s.Warnings = append(s.Warnings, "Field "+f.Name+": "+fault+".")
+			told = append(told, "Field "+f.Name+": "+fault+". ")
 		}
+	}
+	if len(told) > 0 {
+		s.Warnings = append(s.Warnings, strings.Join(told, "")+"Lower the learning rate or raise the regularization; for numbers, transform: quantile keeps large ones small.")
 	}
 	lines, more := r.fieldLines(faults)
 	if more > 0 {

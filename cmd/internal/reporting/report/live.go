@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
@@ -94,8 +95,8 @@ func RunOf(s *proto.JobStatus, moments []history.Moment, now time.Time) (*Run, e
 		}
 	}
 	made, of := Steps(s)
-	add(s.GetEtaSeconds() > 0, show.Seconds(s.GetEtaSeconds()), "left")
-	add(of > 0, show.Grouped(made), "of "+show.Grouped(of)+" steps")
+	add(s.GetEtaSeconds() > 0, show.Seconds(s.GetEtaSeconds()), strings.TrimSpace("left "+AtLeast(s)))
+	add(of > 0, show.Grouped(made), "of "+AtLeast(s)+show.Grouped(of)+" steps")
 	add(s.GetSamplesPerSecond() > 0, show.Rate(s.GetSamplesPerSecond()), "samples/s")
 	add(s.GetLoss() > 0, fmt.Sprintf("%.4f", s.GetLoss()), "training loss")
 	if trouble := Trouble(s, now); trouble != "" {

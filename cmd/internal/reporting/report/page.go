@@ -74,13 +74,17 @@ type section struct {
 	Warnings []string
 	Notes    []string
 	Scores   [][]string
-	Tables   [][]string
-	IDs      [][]string
-	Costs    [][]string
-	State    *state // of a job that goes on
-	Curves   []*plot
-	Fields   [][]fieldLine // in tables beside each other
-	Has      columns       // of Fields
+	// Simple compares the model with the simple baselines.
+	Simple      [][]string
+	SimpleNotes []string
+	Importance  *importanceChart
+	Tables      [][]string
+	IDs         [][]string
+	Costs       [][]string
+	State       *state // of a job that goes on
+	Curves      []*plot
+	Fields      [][]fieldLine // in tables beside each other
+	Has         columns       // of Fields
 	// Reliability and Segments show the calibration.
 	Reliability *plot
 	Segments    [][]string
@@ -148,6 +152,9 @@ func newSection(run *Run) section {
 		} else {
 			s.Warnings = append(s.Warnings, "Data: "+n.String())
 		}
+	}
+	if run.state == nil {
+		s.Simple, s.SimpleNotes, s.Importance = r.comparisonRows(), r.comparisonNotes(), r.Importance.chart(featuresShown)
 	}
 	s.addFields(run)
 	if c := r.Calibration; c != nil && len(c.Reliability) > 1 {

@@ -33,6 +33,11 @@ type Result struct {
 	// Metrics holds the last score of every split that was evaluated.
 	Metrics map[string]Quality `json:"metrics"`
 	Epochs  []Epoch            `json:"epochs"`
+	// Compared has the model beside the simple baselines, by split. Linear describes one of them, if it was trained.
+	Compared map[string]Comparison `json:"baseline_scores,omitempty"`
+	Linear   *Linear               `json:"linear_baseline,omitempty"`
+	// Importance is there after fathom run has exported the model.
+	Importance *Importance `json:"feature_importance,omitempty"`
 	// Calibration is there when the job has held-out records.
 	Calibration *Calibrated `json:"calibration,omitempty"`
 	// Parts are there when the job was trained in the order of time.
@@ -126,7 +131,8 @@ func New(s *proto.JobStatus) (*Result, error) {
 	}
 	r.Parts, r.Fields = PartsOf(s), fieldsOf(s)
 	r.addScores(s.GetScores(), s.GetStage(), j.Spec.Train.RestoreBest)
-	r.Warnings, r.Notices = r.warnings(), NoticesOf(s)
+	r.Notices = NoticesOf(s)
+	r.addConstant()
 	r.addCalibration(s, j)
 	if text := s.GetSearch(); len(text) > 0 {
 		r.Search = new(search.Report)
@@ -174,16 +180,6 @@ func (r *Result) addScores(scores []*proto.Score, stage string, restored bool) {
 				LearningRateFactor: s.GetLearningRateFactor(), Best: s.GetBest(), Valid: &q})
 		}
 	}
-}
-
-// warnings says what is wrong with the scores, for people.
-func (r *Result) warnings() (lines []string) {
-	for _, split := range splitOrder {
-		if q, ok := r.Metrics[split]; ok {
-			lines = append(lines, q.Faults(split)...)
-		}
-	}
-	return lines
 }
 
 // teacherShare is how far the test AUC has come on the way from 0.5, a coin, to

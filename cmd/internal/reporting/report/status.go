@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 	"time"
@@ -24,8 +25,10 @@ type Status struct {
 	Steps            uint64  `json:"steps"`
 	SamplesPerSecond float64 `json:"samples_per_second"`
 	ETASeconds       float64 `json:"eta_seconds"`
-	Loss             float64 `json:"loss"`
-	Scores           []Score `json:"scores"`
+	// EarliestEnd is the first step at which early stopping can end the job; ETASeconds is then the time until it.
+	EarliestEnd uint64  `json:"earliest_end,omitempty"`
+	Loss        float64 `json:"loss"`
+	Scores      []Score `json:"scores"`
 	// Parts are those of a job in the order of time, Part is the one under way, from 1.
 	Part    uint32     `json:"part,omitempty"`
 	Parts   []Part     `json:"parts,omitempty"`
@@ -96,7 +99,7 @@ type Score struct {
 func StatusOf(s *proto.JobStatus) Status {
 	j := Status{
 		Job: s.GetJob(), Phase: Phase(s.GetPhase()), Detail: s.GetDetail(), Error: s.GetError(), InputError: s.GetErrorIsInput(),
-		Epoch: s.GetEpoch(), Epochs: s.GetEpochs(), Step: s.GetStep(), Steps: s.GetSteps(),
+		Epoch: s.GetEpoch(), Epochs: s.GetEpochs(), Step: s.GetStep(), Steps: s.GetSteps(), EarliestEnd: s.GetEarliestEnd(),
 		SamplesPerSecond: show.Finite(s.GetSamplesPerSecond()), ETASeconds: show.Finite(s.GetEtaSeconds()), Loss: show.Finite(s.GetLoss()),
 		Scores: []Score{}, Part: s.GetPart(), Parts: PartsOf(s),
 		Created: unixNano(s.GetCreatedUnixNano()), Started: unixNano(s.GetStartedUnixNano()), Ended: unixNano(s.GetEndedUnixNano()),
@@ -129,7 +132,15 @@ func unixNano(n int64) *time.Time {
 // Steps is how many steps the job, or the stage of its search, has made itself, and of how many.
 func Steps(s *proto.JobStatus) (made, of uint64) {
 	first := min(s.GetFirstStep(), s.GetStep())
-	return s.GetStep() - first, max(s.GetSteps(), first) - first
+	return s.GetStep() - first, max(cmp.Or(s.GetEarliestEnd(), s.GetSteps()), first) - first
+}
+
+// AtLeast goes before the total of Steps and before the time left, which early stopping leaves open.
+func AtLeast(s *proto.JobStatus) string {
+	if s.GetEarliestEnd() > 0 {
+		return "at least "
+	}
+	return ""
 }
 
 // Fraction is how much of Steps is done, between 0 and 1.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // splitOrder is the order in which splits are listed.
@@ -31,9 +32,9 @@ func (r *Result) WriteSummary(w io.Writer) {
 	if share, ok := r.teacherShare(); ok {
 		lines = append(lines, fmt.Sprintf("%.2f of the way from 0.5 to the teacher's %.4f", share, r.TeacherAUC))
 	}
-	for _, n := range r.Notices {
-		lines = append(lines, show.Wrap("data: "+n.String(), 80)...)
-	}
+	lines = append(lines, r.comparisonLines()...)
+	lines = append(lines, r.Importance.lines()...)
+	lines = append(lines, warningLines(r.Warnings, r.Notices)...)
 	lines = append(lines, "")
 	lines = append(lines, r.tableLines()...)
 	lines = append(lines, "")
@@ -63,10 +64,31 @@ func (r *Result) scoreLines() []string {
 	if c := r.Calibration; c != nil && c.Slope != 0 {
 		lines = append(lines, fmt.Sprintf("calibrated with slope %.3f and offset %+.3f", c.Slope, c.Offset))
 	}
-	for _, w := range r.Warnings {
-		lines = append(lines, show.Wrap(w, 80)...)
-	}
 	return lines
+}
+
+// warningLines begins with an empty line, if there are any.
+func warningLines(warnings []string, notices []dataset.Notice) (lines []string) {
+	for _, w := range warnings {
+		lines = append(lines, show.Wrap("warning: "+w, 80)...)
+	}
+	for _, n := range notices {
+		lines = append(lines, show.Wrap("data: "+n.String(), 80)...)
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return append([]string{""}, lines...)
+}
+
+// WithoutNotices returns the outcome for people who have seen the notices in the progress.
+func WithoutNotices(o Outcome) Outcome {
+	if r, ok := o.(*Result); ok {
+		brief := *r
+		brief.Notices = nil
+		return &brief
+	}
+	return o
 }
 
 func (r *Result) tableLines() []string { return show.Columns("lrrrr", r.tableRows()) }

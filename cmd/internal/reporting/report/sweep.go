@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/profile"
@@ -138,7 +139,11 @@ func (s *Sweep) WriteSummary(w io.Writer) {
 		}
 	}
 	fmt.Fprintf(w, "%s: done with %d seeds\n\n", s.Job, len(s.Seeds))
-	lines := append(show.Columns("llllrl", rows), "", "size     "+s.sizeLine())
+	lines := show.Columns("llllrl", rows)
+	if first := s.Seeds[0].Result; first.Importance != nil || len(first.Warnings) > 0 {
+		lines = slices.Concat(lines, []string{"", fmt.Sprintf("with seed %d:", s.Seeds[0].Seed)}, first.comparisonLines(), first.Importance.lines(), warningLines(first.Warnings, nil))
+	}
+	lines = append(lines, "", "size     "+s.sizeLine())
 	lines = append(lines, usageLines(s.CPUSeconds, s.Restarts)...)
 	for _, line := range append(lines, s.Profile.Lines()...) {
 		fmt.Fprintln(w, show.Clip(line, 80))

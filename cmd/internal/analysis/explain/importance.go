@@ -1,0 +1,65 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+const (
+	// Every column costs one scoring of between so many records.
+	permutedMin, permutedMax = 200, 20_000
+	// workShare is how many samples were trained on for each that is scored here. Scoring one takes a small part of the time of training on it.
+	workShare = 4
+)
+
+// importance measures how much AUC the model loses when a column has the values of other records. work is how many samples it was
+// trained on. The result is nil if all labels are the same.
+func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sample, work int64) (*report.Importance, error) {
+	labels, columns := s.Labels(), s.Columns()
+	if !bothLabels(labels) {
+		return nil, nil
+	}
+	rows := balanced(labels, int(min(max(work/workShare/int64(len(columns)+1), permutedMin), permutedMax)))
+	before, err := scoreOf(ctx, m, s, rows, nil, "")
+	if err != nil {
+		return nil, err
+	}
+	donors := make([]int, len(rows)) // from all records, so that values are as frequent as in the split
+	for i := range donors {
+		donors[i] = int(random.Permute(1, uint64(len(labels)), uint64(i)))
+	}
+	all := &report.Importance{Method: "permutation", Split: split, Samples: uint64(len(rows))}
+	for _, column := range columns {
+		after, err := scoreOf(ctx, m, s, rows, donors, column)
+		if err != nil {
+			return nil, err
+		}
+		all.Features = append(all.Features, report.Feature{Name: column, AUCLoss: before.AUC - after.AUC})
+	}
+	slices.SortStableFunc(all.Features, func(a, b report.Feature) int { return cmp.Compare(b.AUCLoss, a.AUCLoss) })
+	return all, nil
+}
+
+// balanced draws n records, half of each label as far as there are enough. The AUC does not depend on the share of the positives,
+// but its precision depends on the number of the rarer label.
+func balanced(labels []float32, n int) (rows []int) {
+	var of [2][]int
+	for r, l := range labels {
+		of[int(l)] = append(of[int(l)], r)
+	}
+	if len(of[0]) > len(of[1]) {
+		of[0], of[1] = of[1], of[0]
+	}
+	for i, all := range of {
+		for k := range min(len(all), (n-len(rows))/(2-i)) {
+			rows = append(rows, all[random.Permute(0, uint64(len(all)), uint64(k))])
+		}
+	}
+	return rows
+}

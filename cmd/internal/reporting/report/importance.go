@@ -1,0 +1,67 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/proto/text"
+)
+
+// Importance says how much the model relies on each column of the data.
+type Importance struct {
+	Method  string `json:"method"`
+	Split   string `json:"split"`
+	Samples uint64 `json:"samples"`
+	// Features has the most important first.
+	Features []Feature `json:"features"`
+}
+
+// Feature is a column, with the AUC that the model loses when its values are shuffled.
+type Feature struct {
+	Name    string  `json:"name"`
+	AUCLoss float64 `json:"auc_loss"`
+}
+
+// How many features the terminal and the page show.
+const featuresPrinted, featuresShown = 10, 60
+
+// featureBar is a feature with its loss as a percentage of the largest.
+type featureBar struct {
+	Name, Loss string
+	Percent    float64
+}
+
+// importanceChart is the most important features, with what to say about them.
+type importanceChart struct {
+	Bars    []featureBar
+	Records string
+	More    int
+}
+
+func (i *Importance) chart(most int) *importanceChart {
+	if i == nil || len(i.Features) == 0 {
+		return nil
+	}
+	c := &importanceChart{Records: show.Grouped(i.Samples) + " records of " + i.Split, More: max(0, len(i.Features)-most)}
+	for _, f := range i.Features[:len(i.Features)-c.More] {
+		c.Bars = append(c.Bars, featureBar{f.Name, strings.Replace(fmt.Sprintf("%.4f", f.AUCLoss), "-0.0000", "0.0000", 1), 100 * max(0, f.AUCLoss) / max(i.Features[0].AUCLoss, 1e-4)})
+	}
+	return c
+}
+
+func (i *Importance) lines() []string {
+	c := i.chart(featuresPrinted)
+	if c == nil {
+		return nil
+	}
+	var rows [][]string
+	for _, b := range c.Bars {
+		rows = append(rows, []string{show.Clip(text.Line(b.Name), 36), b.Loss, strings.Repeat("#", int(b.Percent*0.3+0.5))})
+	}
+	lines := append([]string{"", "feature importance: auc lost by shuffling, on " + c.Records}, show.Columns("lrl", rows)...)
+	if c.More > 0 {
+		lines = append(lines, fmt.Sprintf("%d more are in %s", c.More, ResultFile))
+	}
+	return lines
+}

@@ -1,0 +1,183 @@
+package dataset
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+
+	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
+	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+)
+
+const (
+	// sampleValues bounds the values of all fields in a Sample.
+	sampleValues = 8 << 20
+	// sampleUnits is from how many places of large data a Sample is taken at least.
+	sampleUnits = 32
+)
+
+// Sampler draws records from the splits of a job that has been trained. Unlike Open, it decodes only what it needs.
+type Sampler struct {
+	set   *Set
+	data  job.Data
+	units map[string][]*source.Unit // by the split whose files they are
+}
+
+// NewSampler takes the data of a trained model's job, whose transforms are fitted.
+func NewSampler(d job.Data) (*Sampler, error) {
+	d.NegativeRate = 1
+	s, err := newSet(d, false, true, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+	if err := s.fit(nil); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return &Sampler{s, d, map[string][]*source.Unit{}}, nil
+}
+
+// Close lets go of the files. Samples stay usable.
+func (s *Sampler) Close() error { return s.set.Close() }
+
+// Sample is some records of a split, in memory.
+type Sample struct {
+	set *Set
+	raw block.Batch // of the fields that read a column
+	// Whole reports whether these are all records of the split.
+	Whole bool
+}
+
+// Sample draws about want of the rows that a split has, evenly spread and the same every time.
+func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*Sample, error) {
+	units, err := s.unitsOf(ctx, split, rows > filesLooked*want)
+	if err != nil {
+		return nil, err
+	}
+	var records int64
+	for _, u := range units {
+		records += int64(u.Records)
+	}
+	share := 1.0
+	if rows > want {
+		share = float64(want) / float64(min(rows, records))
+	}
+	taken := min(len(units), max(sampleUnits, int(math.Ceil(share*float64(len(units))))))
+	keep := share * float64(len(units)) / float64(taken)
+
+	out := &Sample{set: s.set, Whole: rows <= want}
+	block.Reset(&out.raw, 0, len(s.set.schema.Fields))
+	for i := range taken {
+		at := (2*i + 1) * len(units) / (2 * taken)
+		b, err := s.set.load(ctx, &unit{Unit: units[at], split: split, number: at}, func(*encode.Encoder, []fault.Record, *cells.Records) {})
+		if err != nil {
+			return nil, err
+		}
+		for r := range b.Rows {
+			if random.Unit64(random.Word(uint64(at), uint64(r))) < keep {
+				b.AppendRow(&out.raw, r)
+			}
+		}
+		for out.raw.N = len(out.raw.Labels); len(out.raw.Keys) > sampleValues; keep /= 2 {
+			var half []int
+			for r := 0; r+1 < out.raw.N; r += 2 {
+				half = append(half, r+int(random.Below(uint64(i), uint64(r), 2)))
+			}
+			out.raw, out.Whole = *out.pick(half, nil, ""), false
+		}
+	}
+	return out, nil
+}
+
+// unitsOf cuts the files of a split into units. With some, a few files may stand for all.
+func (s *Sampler) unitsOf(ctx context.Context, split string, some bool) (all []*source.Unit, err error) {
+	d := s.data
+	if s.set.schema.HeldOut(split) {
+		split = "train"
+	}
+	if all := s.units[split]; all != nil {
+		return all, nil
+	}
+	sources := map[string][]source.Source{}
+	patterns := map[string][]string{"train": d.Train, "valid": d.Valid, "test": d.Test}[split]
+	var files []source.File
+	switch {
+	case d.Format == job.FormatSynthetic:
+		err = s.set.addSynthetic(d, sources)
+	case some && d.Holdout == nil: // a holdout goes by the place of a record among all files
+		files, err = someFiles(ctx, s.set.files, d, split, patterns, 4*filesLooked)
+	default:
+		files, err = source.Resolve(ctx, s.set.files, d, split, patterns)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range files {
+		src, err := source.Open(f, d, s.set.schema)
+		if err != nil {
+			return nil, err
+		}
+		sources[split] = append(sources[split], src)
+	}
+	for _, src := range sources[split] {
+		units, err := src.Scan(ctx)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, units...)
+	}
+	s.units[split] = all
+	return all, nil
+}
+
+// Labels returns those of all records.
+func (s *Sample) Labels() []float32 { return s.raw.Labels }
+
+// Columns returns the columns that the fields read, each once.
+func (s *Sample) Columns() (all []string) {
+	seen := map[string]bool{}
+	for _, f := range s.set.schema.Fields {
+		if !seen[f.Column] {
+			all, seen[f.Column] = append(all, f.Column), true
+		}
+	}
+	return all
+}
+
+// Batch returns some of the records as the model sees them.
+func (s *Sample) Batch(rows []int) *Batch { return s.Mixed(rows, nil, "") }
+
+// Mixed is Batch, but record rows[i] has the value that record donors[i] has in a column. All fields that depend on the column
+// follow, crosses too.
+func (s *Sample) Mixed(rows, donors []int, column string) *Batch {
+	b := s.pick(rows, donors, column)
+	s.set.derived.Apply(b)
+	return (*Batch)(b)
+}
+
+func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
+	from, to := &s.raw, new(block.Batch)
+	block.Reset(to, len(rows), from.Fields)
+	for i, r := range rows {
+		to.Labels = append(to.Labels, from.Labels[r])
+		if len(from.Samples) > 0 {
+			to.Samples = append(to.Samples, from.Samples[r])
+		}
+		for f := range from.Fields {
+			at := r*from.Fields + f
+			if donors != nil && s.set.schema.Fields[f].Column == column {
+				at = donors[i]*from.Fields + f
+			}
+			for k := from.Offsets[at]; k < from.Offsets[at+1]; k++ {
+				to.Keys, to.Weights = append(to.Keys, from.Keys[k]), append(to.Weights, from.Weights[k])
+			}
+			to.Offsets = append(to.Offsets, int32(len(to.Keys)))
+		}
+	}
+	return to
+}
