@@ -12,8 +12,10 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/newfile"
 )
@@ -91,6 +93,11 @@ func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, 
 
 // exportWhole writes a copy of an artifact that needs no files of earlier models.
 func (a *app) exportWhole(ctx context.Context, model string, output output, out artifact.Destination) error {
+	if e, members, err := artifact.CopyEnsemble(ctx, model, out); err != nil {
+		return err
+	} else if e != nil {
+		return a.tellEnsemble(output, out.Name, e, members)
+	}
 	return withModel(ctx, model, out.Dir, nil, func(from *export.Artifact, _ *job.Job) error {
 		m, err := export.Write(ctx, out.Dir, from.Manifest.About, export.FromArtifact(from))
 		if errors.Is(err, export.ErrExists) {
@@ -132,6 +139,20 @@ func withModel(ctx context.Context, model, dir string, whole func(dir string) (*
 		return fmt.Errorf("%s: %w", model, err)
 	}
 	return f(from, j)
+}
+
+// tellEnsemble reports the sizes of all members together.
+func (a *app) tellEnsemble(output output, dir string, e *export.Ensemble, members []*export.Manifest) error {
+	all := &report.Artifact{Dir: dir, StateHash: e.StateHash, Step: members[0].Step}
+	for _, m := range members {
+		one := report.ArtifactOf(dir, m)
+		all.TableBytes, all.DenseBytes, all.FileBytes = all.TableBytes+one.TableBytes, all.DenseBytes+one.DenseBytes, all.FileBytes+one.FileBytes
+	}
+	if output == outputJSON {
+		return writeJSON(a.out, all)
+	}
+	fmt.Fprintf(a.out, "%s, an ensemble of %d: %s in %s\n", text.Line(e.Name), len(members), all.Sizes(), dir)
+	return nil
 }
 
 func (a *app) tellChanges(output output, dir string, c *export.Changes) error {

@@ -21,6 +21,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/cmd/internal/training/tune"
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/text"
@@ -184,8 +185,8 @@ func (a *app) tune(cmd *cobra.Command, args []string, f *tuneFlags) (err error) 
 	defer func() { err = errors.Join(err, stopPage()) }()
 	r, err := a.runTrials(cmd.Context(), t, f)
 	if err != nil {
-		if cmd.Context().Err() != nil {
-			err = errInterrupted
+		if cmd.Context().Err() != nil && !errors.Is(err, errInterrupted) {
+			err = fmt.Errorf("%w: %v", errInterrupted, err) // such as a trial that could not be cancelled
 		}
 		if exitCode(err) != exitInput {
 			err = fmt.Errorf("%w\nit continues with: fathom tune --resume --workdir %s", err, text.Shell(t.Dir))
@@ -215,7 +216,7 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 		addresses = strings.Split(env, ",")
 	}
 	if t.Shared = kubernetes || len(addresses) > 0; t.Shared {
-		t.OwnCheckpoints = j.Spec.Checkpoint.Dir == ""
+		t.Layout, t.OwnCheckpoints = job.Cluster{}, j.Spec.Checkpoint.Dir == ""
 		if t.OwnCheckpoints && (kubernetes || slices.ContainsFunc(addresses, func(a string) bool { return !loopback(a) })) {
 			return fault.Input(errors.New("trials keep their best model in a checkpoint: add --set spec.checkpoint.dir=DIR, a directory or URL that all processes of the cluster reach"))
 		}

@@ -34,6 +34,9 @@ func TestEnsembleIsServedAndReplacedLikeAnyModel(t *testing.T) {
 	if got := predicted(t, both.dir, filepath.Join(shared, "0", "clicks.csv")); !slices.Equal(got, both.scores) {
 		t.Errorf("fathom predict gives %v, want %v", got[:5], both.scores[:5])
 	}
+	copied := filepath.Join(t.TempDir(), "copy")
+	process.CLI(t, 0, "export", "--model", both.dir, "--out", copied)
+	both.dir = copied
 	p := place{t, t.TempDir()}
 	p.publish("1", single, whole)
 	s := serve(t, "--model", "clicks="+p.dir)

@@ -89,6 +89,35 @@ func (m *Models) Close() (err error) {
 	return err
 }
 
+// CopyEnsemble checks the ensemble at a location and copies it. It returns its manifest and those of its members, or nil
+// if there is no ensemble.
+func CopyEnsemble(ctx context.Context, location string, to Destination) (e *export.Ensemble, members []*export.Manifest, err error) {
+	if location, err = export.Locate(ctx, location); err != nil {
+		return nil, nil, nil // what is wrong shows when it is taken for a single model
+	}
+	if e, _ = export.EnsembleAt(ctx, location); e == nil {
+		return nil, nil, nil // likewise
+	}
+	err = Local(ctx, location, func(dir string) error {
+		m, err := OpenModels(ctx, dir)
+		if err != nil {
+			return err
+		}
+		var dirs []string
+		for i, member := range m.Members {
+			members, dirs = append(members, member.Manifest), append(dirs, checkpoint.Join(dir, export.MemberDir(i)))
+		}
+		return errors.Join(m.Close(), export.WriteEnsemble(to.Dir, e, dirs))
+	})
+	if errors.Is(err, export.ErrExists) {
+		return nil, nil, fault.Input(err)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return e, members, to.Deliver(ctx, export.ManifestName)
+}
+
 // Mean averages the probabilities that members give to the same records. Batch and online inference both use it,
 // and add the members in their order, so that they get the same bits.
 type Mean struct {

@@ -58,8 +58,6 @@ type State struct {
 	Members int `json:"members"`
 	// Layout is the size of the local cluster whose data are in the working directory.
 	Layout job.Cluster `json:"layout"`
-	// Shared says that a running cluster is used instead.
-	Shared bool `json:"shared,omitempty"`
 
 	Counts  Counts   `json:"counts"`
 	Trials  []*Trial `json:"trials"`

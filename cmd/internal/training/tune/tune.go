@@ -1,6 +1,7 @@
 package tune
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ import (
 type Tuner struct {
 	*State
 	Dir string
+	// Shared says that the cluster runs without the tuning, perhaps on other machines.
+	Shared bool
 	// ClusterSets size the cluster in every trial's job, and do not change its model.
 	ClusterSets []string
 	// OwnCheckpoints puts the trials' checkpoints into Dir, and deletes them as soon as they are of no use.
@@ -137,11 +140,10 @@ var errPruned = errors.New("pruned")
 
 // try runs a trial and fills in its outcome.
 func (t *Tuner) try(ctx context.Context, c Cluster, trial *Trial) error {
-	watch := ctx
-	if t.Budget.Seconds > 0 {
-		var stop func()
-		watch, stop = context.WithTimeoutCause(ctx, time.Duration(t.left()*float64(time.Second)), errTimeIsUp)
-		defer stop()
+	watch, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	if t.Budget.Seconds > 0 { // not a deadline, which the coordinator would be told, and might report first
+		defer time.AfterFunc(time.Duration(t.left()*float64(time.Second)), func() { stop(errTimeIsUp) }).Stop()
 	}
 	name := t.jobName(trial)
 	trial.Outcome = Running
@@ -163,7 +165,7 @@ func (t *Tuner) try(ctx context.Context, c Cluster, trial *Trial) error {
 		return t.cancel(ctx, c.Control, name)
 	case err != nil && watch.Err() != nil:
 		if t.Shared { // a local cluster is stopped, and continues the job when the tuning is resumed
-			return errors.Join(context.Cause(watch), t.cancel(ctx, c.Control, name))
+			return cmp.Or(t.cancel(ctx, c.Control, name), context.Cause(watch))
 		}
 		return context.Cause(watch)
 	case err != nil:
