@@ -79,7 +79,7 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	if restored != "" {
 		fmt.Fprintf(a.err, "%s: continued from the checkpoint %s\n", name, text.Line(restored))
 	}
-	if err := a.printResult(outputText, done); err != nil {
+	if err := a.printFollowed(outputText, done); err != nil {
 		return err
 	}
 	return a.handOver(ctx, c, name, f)

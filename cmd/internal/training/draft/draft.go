@@ -188,7 +188,7 @@ func (d *Draft) dropUnknown(s *sample, later map[string]*column) {
 		}
 		switch share := s.unknown(f, values); {
 		case share < unknownMax:
-		case f.unsure:
+		case f.unsure && !s.outside(f, values):
 			d.fields[i].unsure = false
 		default:
 			d.fields[i] = f.leave("%.0f%% of its values in validation are unknown to training", math.Floor(100*share))

@@ -90,5 +90,17 @@ func (s *sample) unknown(f field, later []string) float64 {
 	return max(0, 1-times*float64(known)/float64(len(later)))
 }
 
+// outside reports whether nearly all of some later numbers are above those of training, as ids are that are dealt out in turn.
+func (s *sample) outside(f field, later []string) bool {
+	largest := math.Inf(-1)
+	for _, v := range s.numbers(f) {
+		if v > largest {
+			largest = v
+		}
+	}
+	above := slices.DeleteFunc(slices.Clone(later), func(t string) bool { return !(number(t) > largest) })
+	return float64(len(above)) > unknownMax*float64(len(later))
+}
+
 // inRuns reports whether most values are the same as the one before.
 func inRuns(texts []string) bool { return 2*len(slices.Compact(slices.Clone(texts))) < len(texts) }
