@@ -34,7 +34,7 @@ type linear struct {
 	entries []entry
 	begin   []int32
 	labels  []float32
-	counts  []float32 // the weights of the records; empty: 1
+	counts  []float32 // the weights of the records, with a mean of 1 as the penalties expect; empty: all 1
 	logits  []float64
 }
 
@@ -52,7 +52,14 @@ type records struct {
 }
 
 func newLinear(b *dataset.Batch) *linear {
-	l := &linear{feature: map[shard.Key]int32{}, labels: b.Labels, counts: b.Samples, logits: make([]float64, b.N)}
+	l := &linear{feature: map[shard.Key]int32{}, labels: b.Labels, logits: make([]float64, b.N)}
+	sum := 0.0
+	for _, w := range b.Samples {
+		sum += float64(w)
+	}
+	for _, w := range b.Samples {
+		l.counts = append(l.counts, float32(float64(w)*float64(b.N)/max(sum, 1e-30)))
+	}
 	features, sizes := make([]int32, len(b.Keys)), []int32{int32(b.N)}
 	for i, k := range b.Keys {
 		f, ok := l.feature[k]
