@@ -48,7 +48,8 @@ func shops(t *testing.T) (sets []string, byShop, byTag map[string]embedding.Tall
 	return []string{fmt.Sprintf("spec.data={format: csv, root: %q, train: [train.csv], test: [test.csv]}", dir), "spec.train.epochs=3"}, byShop, byTag
 }
 
-const shopStatistics = `spec.data.fields=[{name: rate, column: shop, statistic: target}, {name: shop}, {name: tags, separator: "|", statistic: count}]`
+const shopStatistics = `spec.data.fields=[{name: rate, column: shop, statistic: target}, {name: shop}, {name: tags, separator: "|", statistic: count},
+	{name: pair_rate, cross: [shop, noise], statistic: target}, {name: noise}, {name: pair_count, cross: [shop, noise], statistic: count}]`
 
 func TestEveryRecordIsCountedOnce(t *testing.T) {
 	t.Parallel()
