@@ -22,7 +22,7 @@ type Formula struct {
 }
 
 // priorWeight is the Fisher information of the prior about the log odds: the same at every base rate.
-const priorWeight = 0.5
+const priorWeight = 0.3
 
 // NewFormula returns the formula of a statistic, given the tally of all records.
 func NewFormula(kind string, all Tally) Formula {
@@ -32,15 +32,26 @@ func NewFormula(kind string, all Tally) Formula {
 }
 
 // statisticRows is the number of rows of a field with a statistic.
-func statisticRows(string) int { return 1 }
+func statisticRows(kind string) int {
+	if kind == Count {
+		return 1
+	}
+	return 4
+}
 
 // Add adds scale times the weights of a value to dst, which has one element for each row.
 func (f *Formula) Add(dst []float32, value Tally, scale float32) {
-	var x float64
+	records := value.Negatives + value.Positives
 	if f.kind == Count {
-		x = kernel.Ln(1+value.Negatives+value.Positives) / f.lnRecords
-	} else { // the smoothed log odds of the value, minus those of the base rate
-		x = kernel.Ln((1 + value.Positives/f.prior.Positives) / (1 + value.Negatives/f.prior.Negatives))
+		dst[0] += float32(scale * float32(kernel.Ln(1+records)/f.lnRecords))
+		return
 	}
-	dst[0] += float32(scale * float32(x))
+	// The smoothed log odds of the value minus those of the base rate, if each record counts so many times.
+	odds := func(times float64) float64 {
+		return kernel.Ln((1 + float64(times*value.Positives)/f.prior.Positives) / (1 + float64(times*value.Negatives)/f.prior.Negatives))
+	}
+	// How far a rate can be trusted differs from field to field. The model learns that from two smoothings and the count.
+	for i, x := range [...]float64{odds(1), odds(8) / 2, records / (records + 1), kernel.Ln(1+records) / 4} {
+		dst[i] += float32(scale * float32(x))
+	}
 }
