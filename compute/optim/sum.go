@@ -25,7 +25,7 @@ func (sum) Update(w, slots, g []float32, s Step) {
 			_, exponent := math.Frexp(exact)
 			gap := math.Ldexp(1, exponent-24)
 			draw := random.Unit64(random.Stream(0, random.Counters, s.T, uint64(i), math.Float64bits(exact)))
-			exact = math.Floor(float64(exact/gap)+draw) * gap
+			exact = math.Floor(exact/gap+float64(draw)) * gap
 		}
 		w[i] = kernel.Canonical(float32(exact))
 	}
