@@ -94,7 +94,7 @@ func (m *Model) advise(ctx context.Context, u *Use, records *probe.Records, spre
 				continue
 			}
 		}
-		if d := use.Dimensions; d != nil && d.Used > 0 && 4*d.Used <= d.Width && len(m.Plan.Fields[i]) == 1 && len(records.Reads(i)) >= manyValues {
+		if d := use.Dimensions; d != nil && f.Statistic == "" && d.Used > 0 && 4*d.Used <= d.Width && len(m.Plan.Fields[i]) == 1 && len(records.Reads(i)) >= manyValues {
 			narrow = append(narrow, i)
 		}
 	}
