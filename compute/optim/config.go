@@ -112,6 +112,8 @@ type Config struct {
 	// from it: WarmupSteps, Schedule and, with EveryRow, rows without an update count the
 	// steps behind them.
 	Since int64 `json:"since,omitempty"`
+	// AverageSteps is at every how many steps the weights are their moving average; 0: never. It needs an update at every step.
+	AverageSteps int64 `json:"average_steps,omitempty"`
 	// Warm makes ftrl update the weights that it finds, instead of deriving them from its state.
 	Warm bool `json:"warm,omitempty"`
 }
@@ -179,7 +181,7 @@ func (c Config) Dense() Config {
 	if c.Layerwise() {
 		c.Granularity = Row
 	}
-	c.EveryRow = false
+	c.EveryRow, c.AverageSteps = false, 0
 	return c
 }
 

@@ -64,5 +64,8 @@ func New(c Config) (Optimizer, error) {
 		return nil, err
 	}
 	d, _ := find(c.Name)
+	if c.AverageSteps > 0 {
+		return averaged(d.build(c), c.AverageSteps), nil
+	}
 	return d.build(c), nil
 }

@@ -46,14 +46,14 @@ func byRows() []string {
 	return []string{autoLanes, autoBatchSize, autoEpochs, autoSearchEpochs, autoRestoreBest, autoBiasInit, autoBiasRate, autoFixedNorm,
 		autoBoost, autoFrequent, rowOptimizer + autoBeta1,
 		rowOptimizer + autoRate, rowOptimizer + autoSteps, rowOptimizer + autoDecay, rowOptimizer + autoEveryRow,
-		denseOptimizer + autoRate, denseOptimizer + autoSteps, autoShuffle}
+		denseOptimizer + autoRate, denseOptimizer + autoSteps, autoShuffle, autoAverage, autoPeriod}
 }
 
 // autoSettings lists all that Spec.Auto may name. Those that are not by the rows have
 // their values at once, and are named because they go with the others: a job that goes on
 // from a checkpoint has all of them from there (Like).
 func autoSettings() []string {
-	all := append(byRows(), "train.early_stopping", "train.plateau", "model.batch_norm", "model.hidden", autoEmbeddingDim, autoTables, autoShards)
+	all := append(byRows(), autoStopping, autoPlateau, autoMetric, autoCalibration, autoBatchNorm, "model.hidden", autoEmbeddingDim, autoTables, autoShards)
 	for _, o := range []string{rowOptimizer, denseOptimizer} {
 		all = append(all, o+".trust_floor", o+".trust_max", o+".schedule", o+".coupled")
 	}
@@ -110,6 +110,8 @@ func (j *Job) prior() float64 {
 	switch m := j.Spec.Model; {
 	case m.BatchNorm:
 		return 2000
+	case len(m.Hidden) > 0 && j.Spec.Train.AverageWeights:
+		return averagedPrior
 	case len(m.Hidden) > 0:
 		return 100
 	}
@@ -174,8 +176,9 @@ func (j *Job) leaveOpen(given func(path string) bool) {
 		o.open(autoBoost, autoFrequent, rowOptimizer+autoBeta1)
 	}
 	if j.Spec.From != nil {
-		o.open("model.batch_norm", "model.hidden", autoEmbeddingDim, autoTables) // of the model before, see GoOn
+		o.open(autoBatchNorm, "model.hidden", autoEmbeddingDim, autoTables) // of the model before, see GoOn
 	}
+	o.openPlain()
 }
 
 // stopByValidation lets the validations decide when the training ends, where there are any.
@@ -184,10 +187,10 @@ func (o opener) stopByValidation() {
 	if !o.job.Spec.Data.validates() {
 		return
 	}
-	if o.open("train.early_stopping") {
+	if o.open(autoStopping) {
 		t.EarlyStopping = &EarlyStopping{}
 	}
-	if o.open("train.plateau") {
+	if o.open(autoPlateau) {
 		t.Plateau = &Plateau{}
 	}
 	if t.Mode != ModeAsync {
@@ -223,7 +226,7 @@ func (o opener) normalise() {
 	m := &o.job.Spec.Model
 	named := *m
 	setDefault(&named.Name, defaultModel)
-	if m.Tower != "" || len(named.WithDefaults().Hidden) == 0 || !o.open("model.batch_norm") {
+	if m.Tower != "" || len(named.WithDefaults().Hidden) == 0 || !o.open(autoBatchNorm) {
 		return
 	}
 	m.BatchNorm = !o.job.Spec.Data.InTime() // there it has the statistics of older parts
@@ -234,12 +237,17 @@ func (o opener) normalise() {
 
 // ForRows returns the job with the settings that Spec.Auto names worked out for a
 // training split of so many rows. It names none any more.
-func (j *Job) ForRows(rows int64) *Job {
+func (j *Job) ForRows(rows int64) *Job { return j.forRows(rows, 0.5) }
+
+// forRows is ForRows where the rarer label has a known share.
+func (j *Job) forRows(rows int64, rarer float64) *Job {
 	s := j.apart()
 	t := &s.Spec.Train
 	s.Spec.Auto = nil
 	open := func(path string) bool { return slices.Contains(j.Spec.Auto, path) }
 	goesOn, calm, denseCalm := s.Spec.From != nil, 1.0, 1.0
+	decays := rows <= autoDecayRows && !goesOn
+	s.settlePlain(open, j.plain(rarer*float64(rows)), decays)
 	if m := s.Spec.Model; goesOn && (m.BatchNorm || m.BatchNorm2) {
 		calm, denseCalm = autoRowCalm, autoDenseCalm
 		if s.Spec.From.NewLayers {
@@ -276,11 +284,16 @@ func (j *Job) ForRows(rows int64) *Job {
 	if open(autoRestoreBest) {
 		t.RestoreBest = s.Spec.Checkpoint.Dir != "" && !goesOn // where else would it be kept
 	}
-	if open(rowOptimizer+autoDecay) && rows <= autoDecayRows && !goesOn {
-		t.Optimizer.WeightDecay = round(min(1, j.prior()/float64(max(rows, 1))))
+	if open(rowOptimizer+autoDecay) && decays {
+		t.Optimizer.WeightDecay = round(min(1, s.prior()/float64(max(rows, 1))))
 	}
 	if open(rowOptimizer + autoEveryRow) {
-		t.Optimizer.EveryRow = t.Optimizer.WeightDecay > 0
+		t.Optimizer.EveryRow = t.Optimizer.WeightDecay > 0 || t.AverageWeights
+	}
+	if open(autoPeriod) {
+		if t.Optimizer.AverageSteps = 0; t.AverageWeights {
+			t.Optimizer.AverageSteps = s.StepsPerEpoch(rows)
+		}
 	}
 	if open(autoBoost) && calm < 1 {
 		t.NewRowBoost = autoBoostCheckpoint

@@ -53,10 +53,10 @@ const (
 
 // ForData is ForRows for a training split whose share of positives is known, too; a negative one is not.
 func (j *Job) ForData(rows int64, positives float64) *Job {
-	s := j.ForRows(rows)
 	if positives < 0 {
-		return s
+		return j.ForRows(rows)
 	}
+	s := j.forRows(rows, min(positives, 1-positives))
 	t := &s.Spec.Train
 	// Half a record of each class keeps the odds finite.
 	half := 0.5 / float64(rows)

@@ -153,7 +153,7 @@ func (j *Job) keepNetwork(before *Job) {
 	if slices.Contains(j.Spec.Auto, "model.hidden") {
 		m.Hidden = was.Hidden
 	}
-	if slices.Contains(j.Spec.Auto, "model.batch_norm") {
+	if slices.Contains(j.Spec.Auto, autoBatchNorm) {
 		m.BatchNorm = was.BatchNorm
 	}
 	if slices.Contains(j.Spec.Auto, autoEmbeddingDim) {

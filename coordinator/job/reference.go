@@ -86,7 +86,7 @@ var jobRules = map[string]rule{
 	"spec.model.hidden":           means("The sizes of the hidden layers of the MLP, from first to last. Leave it out for models without an MLP: `lr`, `fm`, `fwfm`, `ffm`, `afm`, `autoint`, and `cross_structure: crossnet_only`.").byDefault("`[128, 64]` if the job sets neither `batch_norm` nor the network's `learning_rate`; `[100, 100, 100]` with the towers `hourglass` and `parallel`; otherwise `[400, 400, 400]`"),
 	"spec.model.dropout":          means("The dropout probability, below 1. It applies to the hidden units of the MLP, or to the attention weights (`autoint`, `autoint_plus`, `afm`).").in(0, 1),
 	"spec.model.fixed_batch_norm": means("Makes batch normalization use its running statistics in training too, and keeps them fixed. Otherwise a file that covers only one segment of the traffic would shift all scores.").byDefault("`true` in a warm start that adds no layers; otherwise `false`"),
-	"spec.model.batch_norm":       means("Applies batch normalization to every hidden layer of the MLP, before the activation. The statistics are computed per lane (see `spec.train.lanes`).").byDefault("`true` for a plain MLP whose `learning_rate` is left out, except with `order: time`; otherwise `false`"),
+	"spec.model.batch_norm":       means("Applies batch normalization to every hidden layer of the MLP, before the activation. The statistics are computed per lane (see `spec.train.lanes`).").byDefault("`true` for a plain MLP whose `learning_rate` is left out, except with `order: time` or the [plain defaults](#plain-defaults); otherwise `false`"),
 
 	"spec.model.tower":          means("The structure of the MLP. All choices except `mlp` are experimental.\n`mlp`: a stack of fully connected layers.\n`hourglass`: a stack of residual blocks, one per entry of `hidden`, each of which adds W relu(W norm(z) + b) + b to a wide vector z.\n`parallel`: the same blocks side by side, all reading the initial z.\n`routed`: an MLP in which a record uses half of the units, three eighths that all records share and one eighth that a router selects (following MoHD).").of(append([]string{""}, model.Towers()...)...).byDefault("`mlp`"),
 	"spec.model.tower_width":    means("The length of the wide vector that the residual blocks add to (experimental towers `hourglass` and `parallel`).").in(0, model.HiddenWidthMax).byDefault("`400` with these towers"),
@@ -122,7 +122,7 @@ var jobRules = map[string]rule{
 	"spec.checkpoint.at_end": means("Keeps a checkpoint of the final model, so that a later job can warm-start from it with the optimizer state intact."),
 
 	"spec.calibration":        means("Corrects the predicted probabilities after training. See [calibration](calibration.md)."),
-	"spec.calibration.method": means("`platt` fits a slope and an offset of the logit on the validation split, and stores them in the model. `none` fits nothing and turns off the warning about a bad calibration.").of("", CalibrationPlatt, CalibrationNone).byDefault("nothing is fitted, and a bad calibration is warned about"),
+	"spec.calibration.method": means("`platt` fits a slope and an offset of the logit on the validation split, and stores them in the model. `none` fits nothing and turns off the warning about a bad calibration.").of("", CalibrationPlatt, CalibrationNone).byDefault("`platt` with the [plain defaults](#plain-defaults); otherwise nothing is fitted, and a bad calibration is warned about"),
 	"spec.calibration.slope":  means("Filled in by fathom. The factor that the logit is multiplied by. A warm start inherits it from the earlier model.").in(0, eval.SlopeMax),
 	"spec.calibration.offset": means("Filled in by fathom. The number that is then added to the logit.").in(-1000, 1000),
 
@@ -260,7 +260,7 @@ var trainRules = map[string]rule{
 	"spec.train.seed":                    means("The random seed for shuffling, weight initialization and dropout."),
 	"spec.train.seeds":                   means("Trains the job once for each of up to 100 seeds, under the names NAME-seed-N, and reports the mean and standard deviation of the metrics.").byDefault("none: one training, with `seed`"),
 	"spec.train.monitor":                 means("How often the model is validated, and what counts as an improvement for `early_stopping`, `plateau` and `restore_best`. Requires validation data."),
-	"spec.train.monitor.metric":          means("The validation metric: " + metricsDoc() + ".").of(Metrics()...),
+	"spec.train.monitor.metric":          means("The validation metric: " + metricsDoc() + ".").of(Metrics()...).byDefault("`auc`; `log_loss` with the [plain defaults](#plain-defaults)"),
 	"spec.train.monitor.per_epoch":       means("The number of evenly spaced validations per epoch. The last one is at the end of the epoch.").in(1, 1000),
 	"spec.train.monitor.min_delta":       means("The margin by which a validation must beat the best one so far to count as an improvement.").in(0, 1),
 	"spec.train.monitor.min_epochs":      means("Validations without improvement are ignored until this many epochs are complete. Use it for models that start slowly.").in(0, 10000),
@@ -270,6 +270,7 @@ var trainRules = map[string]rule{
 	"spec.train.plateau.least":           means("The learning rates are never reduced below this fraction of their original values.").in(0, 1),
 	"spec.train.early_stopping":          means("Stops training when the validation metric stops improving. Write `{}` to turn it on with its defaults.").byDefault("on if `epochs` is left out and there is validation data; otherwise off"),
 	"spec.train.restore_best":            means("Tests and exports the model of the best validation instead of the last model. Requires `spec.checkpoint.dir`, which `fathom run` sets. In a search, it applies to the final retraining.").byDefault("`true` if `epochs` is left out, there is validation data, `spec.checkpoint.dir` is set, the mode is `sync` and the job is not a warm start; otherwise `false`"),
+	"spec.train.average_weights":         means("Keeps a moving average of all weights over about the last third of the steps, and makes it the model that is validated, checkpointed and exported at the end of each epoch. Training goes on from the weights themselves. It takes a third more memory, and needs `optimizer.every_row`.").byDefault("`true` with the [plain defaults](#plain-defaults) and at most 500,000 training records"),
 	"spec.train.early_stopping.patience": means("The number of consecutive validations without improvement before training stops.").in(1, 10000),
 	"spec.train.positive_weight":         means("The loss weight of positive records; negative records have weight 1. It is multiplied by `spec.data.weight`. A value above 1 makes the model predict more than the true rate of positives.").in(0, 1<<20),
 	"spec.train.mode":                    means("`sync` waits for all lanes of a step, and trains a bit-identical model on every run and cluster. `async` applies each lane as soon as it is ready, still exactly once, so two runs give different models. `async` is faster when workers differ greatly in speed, and slower otherwise, because the servers then make one update per lane instead of one per step.").of(ModeSync, ModeAsync),
@@ -327,11 +328,12 @@ func optimizerRules(path string) map[string]rule {
 		path + ".warm":        means("Makes ftrl start each update from the current weights instead of deriving them from its own state, so that a change of the learning rate does not rescale them (ftrl).").byDefault("`false`; always on in a warm start and for embeddings with pretrained vectors"),
 		path + ".l1":          means("The L1 penalty, which sets weights with little evidence to exactly zero (ftrl)."),
 
-		path + ".warmup_steps": means("The number of steps over which the learning rate rises linearly from 0.").in(0, optim.StepsMax),
-		path + ".schedule":     means("The learning rate schedule after the warm-up. `step` multiplies the rate by `decay_rate` every `decay_steps`. `cosine` and `linear` lower it over `decay_steps` to `least_rate` times its initial value. Reductions by `spec.train.plateau` apply on top.").of("", optim.Constant, optim.StepDown, optim.Cosine, optim.Linear).byDefault("`constant`; `linear` for lamb without a `learning_rate`"),
-		path + ".decay_steps":  means("The length of the `cosine` and `linear` schedules, or the interval of the `step` schedule, in steps.").in(0, optim.StepsMax).byDefault("`0`; the whole training with the default `linear` schedule"),
-		path + ".decay_rate":   means("The factor of the `step` schedule, at most 1.").byDefault("`0.1` for `step`"),
-		path + ".least_rate":   means("The final learning rate of the `cosine` and `linear` schedules, as a fraction of the initial one."),
-		path + ".since":        means("Filled in by fathom in a warm start. It is the step count of the earlier model, from which the warm-up and the schedule start counting.").in(0, optim.StepsMax),
+		path + ".warmup_steps":  means("The number of steps over which the learning rate rises linearly from 0.").in(0, optim.StepsMax),
+		path + ".schedule":      means("The learning rate schedule after the warm-up. `step` multiplies the rate by `decay_rate` every `decay_steps`. `cosine` and `linear` lower it over `decay_steps` to `least_rate` times its initial value. Reductions by `spec.train.plateau` apply on top.").of("", optim.Constant, optim.StepDown, optim.Cosine, optim.Linear).byDefault("`constant`; `linear` for lamb without a `learning_rate`"),
+		path + ".decay_steps":   means("The length of the `cosine` and `linear` schedules, or the interval of the `step` schedule, in steps.").in(0, optim.StepsMax).byDefault("`0`; the whole training with the default `linear` schedule"),
+		path + ".decay_rate":    means("The factor of the `step` schedule, at most 1.").byDefault("`0.1` for `step`"),
+		path + ".least_rate":    means("The final learning rate of the `cosine` and `linear` schedules, as a fraction of the initial one."),
+		path + ".average_steps": means("Filled in by fathom for `spec.train.average_weights`. It is the number of steps in an epoch.").in(0, optim.StepsMax),
+		path + ".since":         means("Filled in by fathom in a warm start. It is the step count of the earlier model, from which the warm-up and the schedule start counting.").in(0, optim.StepsMax),
 	}
 }

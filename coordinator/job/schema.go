@@ -173,6 +173,9 @@ func (j *Job) Dense() ([]Dense, error) {
 		all = append(all, d)
 	}
 	j.tuneOutputBias(all)
+	for i := range all {
+		all[i].Optimizer.AverageSteps = j.Spec.Train.Optimizer.AverageSteps
+	}
 	if j.Spec.Train.Freeze != nil {
 		numberLayers(all)
 	}

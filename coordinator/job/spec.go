@@ -225,6 +225,8 @@ type Train struct {
 	// RestoreBest scores the test split, and ends, with the model of the best
 	// validation instead of the last one.
 	RestoreBest bool `json:"restore_best,omitempty"`
+	// AverageWeights makes a moving average of the weights the model at the end of each epoch.
+	AverageWeights bool `json:"average_weights,omitempty"`
 	// Mode is sync, the bit-identical mode, or async.
 	Mode string `json:"mode"`
 	// PipelineDepth k makes step s start from version s-1-k, so that a step is

@@ -40,6 +40,7 @@ func (j *Job) Validate() error {
 	c.search(j)
 	c.from(j)
 	c.calibration(j)
+	c.average(j)
 	c.gate(j.Spec.Gate.Filled())
 	c.order(j)
 	c.auto(j)

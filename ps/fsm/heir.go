@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -88,8 +89,8 @@ func (h *Heir) rows(to, from *table.Table, block []byte, step uint64) error {
 		to.InsertRow(k, func(dst []float32) {
 			for _, c := range columns {
 				copy(to.Part(c.to, dst).Weights, from.Part(c.from, row).Weights)
-				if state, was := to.State(c.to, dst), from.State(c.from, row); c.slots && len(state) == len(was) {
-					copy(state, was) // today's vectors decide which rows are frozen
+				if c.slots {
+					copySlots(to.State(c.to, dst), from.State(c.from, row), c.average) // today's vectors decide which rows are frozen
 				}
 			}
 			copy(to.Seen(dst), from.Seen(row))
@@ -170,12 +171,25 @@ func (h *Heir) AddTensor(of DenseTensor, data []float32) {
 		return
 	}
 	d := h.model.dense[i]
-	if n := of.Size; len(data) == len(d.data) && of.Optimizer.Name == d.schema.Optimizer.Name {
-		copy(d.data, data)
-	} else {
-		copy(d.data, data[:n])
+	copy(d.data, data[:of.Size])
+	if of.Optimizer.Name == d.schema.Optimizer.Name {
+		copySlots(d.data[of.Size:], data[of.Size:], averageSlots(of.Optimizer, of.Size))
 	}
 	d.rehash()
+}
+
+// copySlots takes over the slots of an optimizer if they fit, without the last ones that served the averaging of weights.
+func copySlots(to, from []float32, average int) {
+	if len(to) == len(from)-average {
+		copy(to, from)
+	}
+}
+
+func averageSlots(c optim.Config, weights int) int {
+	if c.AverageSteps == 0 {
+		return 0
+	}
+	return weights
 }
 
 // heirOf returns the table that takes over the rows of one with this schema; nil: none does.
@@ -214,6 +228,7 @@ type sharedColumn struct {
 	from, to int // numbers of the column
 	at       int // of its first weight in the old row
 	slots    bool
+	average  int // of the old slots, see copySlots
 }
 
 // sharedColumns finds them.
@@ -222,7 +237,7 @@ func sharedColumns(from, to table.Schema) (all []sharedColumn) {
 	for i, old := range from.Columns {
 		for j, now := range to.Columns {
 			if old.Name == now.Name {
-				all = append(all, sharedColumn{i, j, at, SameOptimizer(old, now)})
+				all = append(all, sharedColumn{i, j, at, SameOptimizer(old, now), averageSlots(old.Optimizer, old.Width)})
 			}
 		}
 		at += old.Width

@@ -40,6 +40,7 @@ var features = [][]choice{
 	append(each("spec.embedding.precision=%s", embedding.Precisions()), nil, nil, nil),
 	append(each("spec.train.optimizer={name: %s, learning_rate: 0.05}", optim.Names()), nil, nil,
 		choice{"spec.train.optimizer={name: adam, learning_rate: 0.02, weight_decay: 0.001, every_row: true}"},
+		choice{"spec.train.optimizer={name: adam, learning_rate: 0.02, every_row: true}", "spec.train.average_weights=true"},
 		choice{"spec.train.optimizer={name: ftrl, learning_rate: 0.5, l1: 0.001, weight_decay: 0.1}"}),
 	{nil, nil, {"spec.embedding.min_count=3"}, {"spec.embedding.min_count=2", "spec.embedding.expire_steps=1000"}, {"spec.embedding.expire_steps=1000"}},
 	append(each("spec.data.fields[2].column=%s", []string{"slot", "tier", "member"}), nil), // a timestamp, a decimal or a boolean as a category

@@ -1,0 +1,71 @@
+package optim
+
+import "github.com/fathom-train/fathom/compute/kernel"
+
+const (
+	// averageEvery is the distance of the steps that are averaged. Neighboring steps hardly differ.
+	averageEvery = 8
+	// averageSpan is the share of the steps so far that the average remembers.
+	averageSpan = 0.3
+)
+
+// averaging keeps a moving average of the weights in a slot behind those of another optimizer. Every period steps, the
+// weights and the average change places for one step. So a validation, a checkpoint or an export at such a step sees
+// the average, although none of them knows about it.
+type averaging struct {
+	Optimizer
+	period uint64
+}
+
+// averagingLayer is averaging for a Layerwise optimizer.
+type averagingLayer struct {
+	averaging
+	layer Layerwise
+}
+
+func averaged(o Optimizer, period int64) Optimizer {
+	a := averaging{o, uint64(period)}
+	if l, ok := o.(Layerwise); ok {
+		return averagingLayer{a, l}
+	}
+	return a
+}
+
+// Slots adds one for each weight.
+func (o averaging) Slots(n int) int { return o.Optimizer.Slots(n) + n }
+
+// Update implements Optimizer. It must be called for every step.
+func (o averaging) Update(w, slots, g []float32, s Step) {
+	own, average := slots[:len(slots)-len(w)], slots[len(slots)-len(w):]
+	since := (s.T-1)%o.period + 1
+	if since == 1 && s.T > 1 {
+		exchange(w, average)
+	}
+	o.Optimizer.Update(w, own, g, s)
+	if since%averageEvery != 0 && since != o.period {
+		return
+	}
+	steps := (since-1)%averageEvery + 1 // since the average has last moved
+	share := float32(min(1, float64(steps)/float64(averageSpan*float64(s.T))))
+	kernel.Scale(1-share, average)
+	kernel.Axpy(share, w, average)
+	if since == o.period {
+		exchange(w, average)
+	}
+}
+
+func exchange(a, b []float32) {
+	for i := range a {
+		a[i], b[i] = b[i], a[i]
+	}
+}
+
+// Norms implements Layerwise.
+func (o averagingLayer) Norms(w, slots, g []float32, s Step) (weight2, direction2 float32) {
+	return o.layer.Norms(w, slots[:len(slots)-len(w)], g, s)
+}
+
+// Ratio implements Layerwise.
+func (o averagingLayer) Ratio(weight2, direction2 float64) float32 {
+	return o.layer.Ratio(weight2, direction2)
+}

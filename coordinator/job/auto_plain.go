@@ -1,0 +1,119 @@
+package job
+
+import "slices"
+
+// Batch normalization gets the most out of embeddings of ids, if there are enough labels. With few of them its statistics
+// are noise, and it magnifies rare values until the model is worse than a constant. Fitted features do not need it. Such
+// jobs get the plain defaults of this file; docs/accuracy.md has what they reach.
+
+const (
+	autoBatchNorm   = "model.batch_norm"
+	autoMetric      = "train.monitor.metric"
+	autoStopping    = "train.early_stopping"
+	autoPlateau     = "train.plateau"
+	autoAverage     = "train.average_weights"
+	autoPeriod      = rowOptimizer + ".average_steps"
+	autoCalibration = "calibration.method"
+
+	// autoFewLabels is below how many records of the rarer label a job has the plain defaults.
+	autoFewLabels = 10_000
+	// averagedPatience is that of early stopping. An average improves in small steps, so one more miss is allowed.
+	averagedPatience = 3
+	// averagedPrior is Job.prior for a network whose weights are averaged, and so may be noisier.
+	averagedPrior = 300
+)
+
+// engineered reports whether a field is fitted on the data or made from others.
+func (d Data) engineered() bool {
+	return slices.ContainsFunc(d.Fields, func(f Field) bool {
+		return f.Transform == TransformQuantile || f.Transform == TransformStandard || f.Part != "" || f.Crossed() || f.Statistic != ""
+	})
+}
+
+// openPlain leaves open what the plain defaults change. They are for a training from scratch that validations end.
+func (o opener) openPlain() {
+	j, t := o.job, &o.job.Spec.Train
+	if slices.Contains(j.Spec.Auto, autoEpochs) && j.Spec.Data.validates() && j.Spec.From == nil && j.Spec.Search == nil {
+		o.open(autoMetric)
+		if t.PositiveWeight == 0 || t.PositiveWeight == 1 { // otherwise the user wants other odds
+			o.open(autoCalibration)
+		}
+		if !o.given(autoPlateau) {
+			o.open(autoAverage)
+		}
+	}
+	if t.AverageWeights || slices.Contains(j.Spec.Auto, autoAverage) {
+		j.Spec.Auto = append(slices.DeleteFunc(j.Spec.Auto, func(path string) bool { return path == autoPeriod }), autoPeriod)
+	}
+}
+
+// plain reports whether the job has the plain defaults, given the number of training records with the rarer label.
+func (j *Job) plain(rarer float64) bool {
+	open := func(path string) bool { return slices.Contains(j.Spec.Auto, path) }
+	if j.Spec.From != nil || j.Spec.Model.BatchNorm && !open(autoBatchNorm) {
+		return false
+	}
+	validated := open(autoMetric) || open(autoAverage) // see openPlain
+	return j.Spec.Data.engineered() || rarer < autoFewLabels && validated && open(rowOptimizer+autoRate)
+}
+
+// settlePlain works out the open settings of this file. decays says that the default weight decay reaches every row.
+func (j *Job) settlePlain(open func(path string) bool, plain, decays bool) {
+	t := &j.Spec.Train
+	if plain && open(autoBatchNorm) {
+		j.Spec.Model.BatchNorm = false
+	}
+	if open(autoAverage) {
+		everyRow := t.Optimizer.EveryRow
+		if open(rowOptimizer + autoEveryRow) {
+			everyRow = decays
+		}
+		t.AverageWeights = plain && everyRow && j.cannotAverage() == ""
+	}
+	if (plain || t.AverageWeights) && open(autoMetric) && t.PositiveWeight == 1 && j.Spec.Data.Weight == "" {
+		t.Monitor.Metric = MetricLogLoss // far less noisy than the AUC where a label is rare
+	}
+	if plain && open(autoCalibration) {
+		j.Spec.Calibration.Method = CalibrationPlatt
+	}
+	if !t.AverageWeights {
+		return
+	}
+	if open(autoPlateau) {
+		t.Plateau = nil // the average takes the noise out instead
+	}
+	if open(autoStopping) {
+		t.EarlyStopping = &EarlyStopping{Patience: averagedPatience}
+	}
+}
+
+// cannotAverage names the setting that keeps the weights from being averaged, and why; it is empty if there is none.
+func (j *Job) cannotAverage() string {
+	switch t := &j.Spec.Train; {
+	case j.Spec.From != nil || t.NewRowBoost != 0 || t.FrequentShare != 0:
+		return "a warm start, whose learning rates fall to 0 instead"
+	case j.Spec.Search != nil:
+		return "spec.search, which changes the tables between its stages"
+	case j.Spec.Data.InTime() || t.Monitor.PerEpoch > 1:
+		return "validations within an epoch, because the average is the model only at the end of one"
+	case t.Freeze != nil:
+		return "spec.train.freeze, which skips the updates of some layers"
+	}
+	return ""
+}
+
+func (c *checker) average(j *Job) {
+	const path = "spec." + autoAverage
+	t := &j.Spec.Train
+	if o := t.DenseOptimizer; o != nil && o.AverageSteps != 0 || !t.AverageWeights && t.Optimizer.AverageSteps != 0 {
+		c.fault("spec.train", "fathom fills in average_steps: leave it out, and set average_weights")
+	}
+	if !t.AverageWeights {
+		return
+	}
+	if why := j.cannotAverage(); why != "" {
+		c.fault(path, "does not go with %s: leave it out", why)
+	} else if !t.Optimizer.EveryRow {
+		c.fault(path, "needs spec.train.optimizer.every_row, because the average of every row moves at every step: set that, or leave this out")
+	}
+}
