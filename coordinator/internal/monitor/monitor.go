@@ -36,7 +36,7 @@ func Judge(t *job.Train, scores []*proto.Score) Verdict {
 			continue // there is nothing to judge by
 		}
 		switch {
-		case v.Best == nil || better(t.Monitor, s, v.Best):
+		case v.Best == nil || better(t, s, v.Best):
 			v.Best, without = s, 0
 			continue
 		case int(s.GetEpoch()) <= t.Monitor.MinEpochs:
@@ -53,10 +53,17 @@ func Judge(t *job.Train, scores []*proto.Score) Verdict {
 	return v
 }
 
-// better reports whether a is an improvement on b.
-func better(m job.Monitor, a, b *proto.Score) bool {
+// better reports whether a is an improvement on b. Whatever the metric, a model that predicts better than a constant is
+// one on a model that does not, unless the job asks for other odds than those of the data.
+func better(t *job.Train, a, b *proto.Score) bool {
+	if t.PositiveWeight == 1 && useful(a) != useful(b) {
+		return useful(a)
+	}
+	m := t.Monitor
 	return Value(m.Metric, a) >= Value(m.Metric, b)+m.MinDelta
 }
+
+func useful(s *proto.Score) bool { return s.GetLogLoss() < eval.BaseLogLoss(s.GetMeanLabel()) }
 
 // Value is the monitored value of a score; more is better.
 func Value(metric string, s *proto.Score) float64 {

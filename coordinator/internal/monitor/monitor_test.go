@@ -114,3 +114,16 @@ func TestVerdictsFollowFromOneAnother(t *testing.T) {
 		}
 	})
 }
+
+func TestAModelWorseThanAConstantIsNotTheBest(t *testing.T) {
+	all := scores(.60, .62, .61)
+	for i, loss := range []float64{.0140, .0900, .0139} { // the constant has 0.0144
+		all[i].LogLoss, all[i].MeanLabel = loss, 0.002
+	}
+	train := fuxi()
+	for weight, want := range map[float32]uint64{1: 3, 20: 2} {
+		if train.PositiveWeight = weight; Judge(train, all).Best.GetEpoch() != want {
+			t.Errorf("positive_weight %v: the best is %v, want epoch %d", weight, Judge(train, all).Best, want)
+		}
+	}
+}
