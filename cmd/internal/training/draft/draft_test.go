@@ -59,7 +59,9 @@ func TestDraftOfAShop(t *testing.T) {
 	}
 	got := map[string]string{}
 	for _, f := range data.Fields {
-		got[f.Name] = strings.TrimSpace(f.Type + " " + f.Transform + f.Separator)
+		if !f.Crossed() {
+			got[f.Name] = strings.TrimSpace(f.Type + " " + f.Transform + f.Separator)
+		}
 	}
 	want := map[string]string{"zip": "categorical", "price": "numeric quantile", "quantity": "numeric quantile", "tags": "categorical |"}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -24,8 +24,7 @@ func (d *Draft) YAML(name string) []byte {
 	w.b.Write(d.Data())
 	w.line(1, "model: {name: deepfm}")
 	w.line(1, "train:")
-	w.line(2, "early_stopping: {patience: 2}  # ends when two validations in a row are no better")
-	w.line(2, "restore_best: true             # and keeps the best model")
+	w.line(2, "restore_best: true  # keeps the best model; training ends when the validations no longer improve")
 	w.line(1, "calibration: {method: platt}  # corrects the probabilities on the validation records")
 	return w.b.Bytes()
 }
@@ -104,7 +103,7 @@ func (d *Draft) writeFields(w *writer) {
 	w.line(2, "fields:")
 	for _, f := range d.fields {
 		if !f.left {
-			w.line(3, fmt.Sprintf("- {%s}  # %s", settings(f.Field), comment(f.reason())))
+			w.line(3, fmt.Sprintf("- {%s}  # %s", settings(f.Field), comment(f.why)))
 		}
 	}
 	for _, f := range d.fields {
@@ -112,19 +111,6 @@ func (d *Draft) writeFields(w *writer) {
 			w.line(3, fmt.Sprintf("# left out: %s: %s", quote(f.Name), comment(f.why)))
 		}
 	}
-}
-
-// reason says why a field is there.
-func (f field) reason() string {
-	switch {
-	case f.why != "":
-		return f.why
-	case f.Statistic == job.StatisticTarget:
-		return "the rate of positives of each value, which says something also of rare ones"
-	case f.Statistic == job.StatisticCount:
-		return "how often each value occurs"
-	}
-	return "the combination says more than its parts"
 }
 
 // settings are those of a field that are given.
