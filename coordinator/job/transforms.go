@@ -59,11 +59,11 @@ var transformRules = map[string]rule{
 		byDefault("the mean of the training split"),
 	"spec.data.fields[].deviation": means("What the values of a `standard` field are divided by. Filled in by fathom, and kept when training continues.").
 		byDefault("the standard deviation of the training split"),
-	"spec.data.fields[].part": means("Reads the column as a timestamp and uses one part of it, in UTC, as a category.").
+	"spec.data.fields[].part": means("Reads the column as a timestamp and uses [one part of it](features.md#parts-of-a-timestamp), in UTC, as a category.").
 		of(append([]string{""}, TimeParts()...)...).byDefault("none: the whole value"),
 	"spec.data.fields[].time_format": means("How the digits of a number such as 20260408 make up the time of a field with `part`.").
 		of(append([]string{""}, TimeFormats()...)...).byDefault("numbers count seconds, milliseconds, microseconds or nanoseconds since 1970"),
-	"spec.data.fields[].cross": means("The names of 2 to 4 other fields. Each combination of their values is one value of this field, which reads no column. With `statistic`, one name is enough.").
+	"spec.data.fields[].cross": means("The names of 2 to 4 other fields. Each combination of their values is one value of this [cross](features.md#crosses), which reads no column. With `statistic`, one name is enough.").
 		byDefault("none"),
 	"spec.data.fields[].statistic": means("Replaces each value by a statistic of the training split.\n`count`: how often the value occurs.\n`target`: its smoothed rate of positives.").
 		of("", StatisticCount, StatisticTarget).byDefault("none"),

@@ -53,6 +53,14 @@ func onnxScores(t *testing.T, model string, records []map[string]any, args ...st
 			x.Shape[1] = listLength
 		}
 		for _, r := range records {
+			if port.Type == graph.Float64 { // the time of a part
+				when, err := time.Parse(time.RFC3339, fmt.Sprint(r[string(port.Name)]))
+				if err != nil {
+					t.Fatal(err)
+				}
+				x.Data = append(x.Data, float64(when.Unix()))
+				continue
+			}
 			x.Data = append(x.Data, elements(r[string(port.Name)], port.Type == graph.Text, x.Shape[1])...)
 		}
 		in[string(port.Name)] = x

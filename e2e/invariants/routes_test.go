@@ -149,6 +149,9 @@ func writeParquet(t *testing.T, records []map[string]any) (path string) {
 func tensorsOf(j *drawn.Job, records []map[string]any) (tensors []map[string]any, request *proto.ModelInferRequest) {
 	request = &proto.ModelInferRequest{ModelName: "drawn"}
 	for _, f := range j.Parsed.Spec.Data.ResolvedFields() {
+		if f.Crossed() {
+			continue
+		}
 		in := &proto.ModelInferRequest_InferInputTensor{Name: f.Column, Datatype: "BYTES", Shape: []int64{int64(len(records)), 1}, Contents: &proto.InferTensorContents{}}
 		if f.Separator != "" {
 			in.Shape[1] = listLength

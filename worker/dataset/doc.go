@@ -38,6 +38,9 @@
 //     name, when there is no Column) that is none of these means all indices.
 //     The index is the feature's text. A line may end in a "# comment".
 //
+// Blocks have the raw numbers of quantile and standardized fields, and no crosses. Opening a set fits the transforms
+// that the job leaves open, and package derive applies them to every batch that is read, and to requests.
+//
 // # Order
 //
 // Split.ReadEpoch reads by position in an epoch's order, which is a pure

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -113,6 +114,11 @@ func (s *Set) Report(ctx context.Context) (*Report, error) {
 	for i, w := range s.PlantedWidths() {
 		rep.Fields[i].PlantedWidth = &w.Width
 	}
+	for i, v := range s.FieldValues() {
+		if f := s.fields[i]; f.Crossed() {
+			rep.Fields = slices.Insert(rep.Fields, i, FieldReport{Name: f.Name, Type: "cross", Distinct: v.Distinct, ValuesPerRow: 1, Top: []ValueCount{}})
+		}
+	}
 	rep.TeacherAUC, _ = s.TeacherAUC()
 	return rep, nil
 }
@@ -157,7 +163,7 @@ func (s *Set) describe(ctx context.Context, p *Split) ([]FieldReport, error) {
 			}
 			for i := range stats {
 				f := &s.schema.Fields[i]
-				stats[i].add(f, s.schema.Normal, &e.Cols[i], e.Bad, r.Rec.Column(1+f.Col))
+				stats[i].add(f, s.schema, &e.Cols[i], e.Bad, r.Rec.Column(1+f.Col))
 			}
 			return context.Cause(ctx)
 		})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
@@ -37,7 +38,7 @@ type fieldStats struct {
 }
 
 // add takes in an encoded column.
-func (t *fieldStats) add(f *schema.Field, n *normal.Normalizer, c *encode.Column, bad []bool, a arrow.Array) {
+func (t *fieldStats) add(f *schema.Field, s *schema.Schema, c *encode.Column, bad []bool, a arrow.Array) {
 	if t.top == nil {
 		t.stored = cells.StoredType(a.DataType()).String()
 		t.top = make(map[shard.Key]*ValueCount)
@@ -57,9 +58,9 @@ func (t *fieldStats) add(f *schema.Field, n *normal.Normalizer, c *encode.Column
 			v := t.top[k]
 			if v == nil {
 				if texts == nil {
-					texts = shownTexts(f, n, a, r)
+					texts = shownTexts(f, s.Normal, a, r)
 				}
-				v = &ValueCount{Value: valueName(f, k, texts, i)}
+				v = &ValueCount{Value: valueName(f, k, texts, i, s.DateOrder)}
 				t.track(k, v)
 			}
 			v.Count++
@@ -77,12 +78,14 @@ func (t *fieldStats) add(f *schema.Field, n *normal.Normalizer, c *encode.Column
 
 // valueName returns how a key is shown: the i-th value of a row that has it,
 // but a numeric field shows what became of the value.
-func valueName(f *schema.Field, k shard.Key, texts []string, i int) string {
+func valueName(f *schema.Field, k shard.Key, texts []string, i int, dateOrder string) string {
 	switch {
 	case k == f.Hash.Missing() || i >= len(texts):
 		return missingValue
 	case k == f.Hash.Value():
 		return inspectNotText
+	case f.Part != "":
+		return PartText(job.Field{Part: f.Part, TimeFormat: f.TimeFormat}, texts[i], dateOrder)
 	case f.Transform == schema.TransformBucket:
 		v, err := strconv.ParseFloat(texts[i], 64)
 		if err == nil {

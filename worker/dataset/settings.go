@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -23,16 +24,23 @@ type hints struct {
 	Lists map[string]string
 	// Missing has those of schema.Missing that occur.
 	Missing map[string]bool
+	// Digits has, by the name of a part without a time_format, those of job.TimeFormats that all values so far would fit.
+	Digits map[string][]string
 }
 
-// hintRows is how many records of a batch are searched for lists.
+func newHints() hints { return hints{map[string]string{}, map[string]bool{}, map[string][]string{}} }
+
+// hintRows is how many records of a batch are searched for lists and digits of dates.
 const hintRows = 32
 
 // take looks at a record batch.
 func (h *hints) take(s *schema.Schema, r *cells.Records) {
-	found := hints{map[string]string{}, map[string]bool{}}
+	found := newHints()
 	for _, f := range s.Fields {
 		a := cells.Entries(r.Rec.Column(1 + f.Col))
+		if f.Part != "" && f.TimeFormat == "" {
+			found.noteDigits(s, f.Name, a)
+		}
 		at := cells.TextOf(a)
 		for row := 0; at != nil && !f.Numeric && !f.Bracketed && !f.Forms.Has(spelling.Text) && row < min(a.Len(), hintRows); row++ {
 			if v := at(row); a.IsValid(row) && bytes.HasPrefix(v, []byte{'['}) {
@@ -47,6 +55,23 @@ func (h *hints) take(s *schema.Schema, r *cells.Records) {
 		found.Missing[text] = h.Missing[text] || slices.ContainsFunc(r.Rec.Columns(), func(a arrow.Array) bool { return mayHave(a, text) })
 	}
 	h.add(found)
+}
+
+// noteDigits looks whether the values of a column could be dates such as 20260408.
+func (h *hints) noteDigits(s *schema.Schema, field string, a arrow.Array) {
+	formats := job.TimeFormats()
+	for row := 0; row < a.Len() && len(formats) > 0; row += max(1, a.Len()/hintRows) {
+		v := s.Normal.Value(new([]byte), []byte(cells.Shown(a, row)))
+		if len(v) == 0 {
+			continue
+		}
+		x, notNumber := strconv.ParseFloat(string(v), 64)
+		formats = slices.DeleteFunc(formats, func(format string) bool {
+			t, err := spelling.TimeOfNumber(x, format)
+			return notNumber != nil || err != nil || t.Year() < 1900
+		})
+		h.Digits[field] = formats
+	}
 }
 
 // mayHave reports whether a text may be among the values of a column.
@@ -65,12 +90,18 @@ func mayHave(a arrow.Array, text string) bool {
 // add takes in the hints of later records.
 func (h *hints) add(later hints) {
 	if h.Lists == nil {
-		*h = hints{map[string]string{}, map[string]bool{}}
+		*h = newHints()
 	}
 	for field, text := range later.Lists {
 		if h.Lists[field] == "" {
 			h.Lists[field] = text
 		}
+	}
+	for field, formats := range later.Digits {
+		if before, ok := h.Digits[field]; ok {
+			formats = slices.DeleteFunc(before, func(format string) bool { return !slices.Contains(formats, format) })
+		}
+		h.Digits[field] = slices.Clone(formats)
 	}
 	for text, found := range later.Missing {
 		h.Missing[text] = h.Missing[text] || found
@@ -104,6 +135,8 @@ func (s *Set) settingNotices() (all []Notice) {
 		case f.records == 0 || s.teacher != nil:
 		case f.missing == f.records:
 			note("no training record has a value in column %q: check the column, or remove the field", f.Column)
+		case len(s.hints.Digits[f.Name]) > 0:
+			note("its numbers are read as a count since 1970, but look like the digits of dates: if they are, set time_format: %s", s.hints.Digits[f.Name][0])
 		case f.several || f.ValuesMax == 1 || s.schema.Sparse:
 		case f.Separator != "":
 			note("its separator %q splits no value of the training data: correct or remove it", f.Separator)

@@ -156,3 +156,15 @@ func ParseTime(text, timeFormat, dateOrder string) (time.Time, bool) {
 
 // TimePart returns one of job.TimeParts of a time.
 func TimePart(part string, t time.Time) int64 { return spelling.Part(part, t.UTC()) }
+
+// PartText returns how the value is shown that a field has for a text in its column.
+func PartText(f job.Field, text, dateOrder string) string {
+	switch t, ok := ParseTime(text, f.TimeFormat, dateOrder); {
+	case !ok || f.Part == "":
+		return text
+	case f.Part == "date":
+		return t.Format(time.DateOnly)
+	default:
+		return fmt.Sprint(TimePart(f.Part, t))
+	}
+}

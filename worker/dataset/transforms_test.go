@@ -181,6 +181,14 @@ func TestTimesInAnySpelling(t *testing.T) {
 	refused(t, "label,t\n0,soon\n", newest("csv", job.Field{Name: "t", Part: "hour"}), `"soon" of field "t" is not a time`)
 }
 
+func TestDigitsOfDatesAreNoticed(t *testing.T) {
+	d := newest("csv", job.Field{Name: "t", Part: "day"})
+	checkNotices(t, mustOpen(t, "label,t\n0,20260408\n1,\n1,20261231\n", d), "set time_format: yyyymmdd")
+	if notices := mustOpen(t, "label,t\n0,20260408\n1,20261331\n", d).Notices(); len(notices) > 0 {
+		t.Errorf("seconds: %v", notices)
+	}
+}
+
 func TestPartsOfTypedColumns(t *testing.T) {
 	names := []string{"label", "stamp", "date", "millis", "digits"}
 	types := []arrow.DataType{arrow.PrimitiveTypes.Int8, &arrow.TimestampType{Unit: arrow.Microsecond}, arrow.FixedWidthTypes.Date32, arrow.PrimitiveTypes.Int64, arrow.PrimitiveTypes.Int32}

@@ -90,7 +90,7 @@ func (m *Unknown) Notices() []dataset.Notice {
 	var never, rare []dataset.UnknownValues
 	for _, u := range m.Shares() {
 		field := slices.IndexFunc(m.fields, func(f job.Field) bool { return f.Name == u.Field })
-		if m.fields[field].ExpectsNewValues() {
+		if f := m.fields[field]; f.ExpectsNewValues() || f.Transform == job.TransformQuantile { // no spelling makes them unknown
 			continue
 		}
 		if _, comeAndGo := m.plan.Holders(field); comeAndGo {

@@ -47,6 +47,11 @@ var features = [][]choice{
 	{nil, nil, {"spec.data.negative_rate=0.5"}, {"spec.train.positive_weight=2"}},
 	{nil, {"spec.calibration.method=platt"}},
 	{nil, nil, nil, {"spec.data.fields[2].statistic=target"}, {"spec.data.fields[0].statistic=count", "spec.data.fields[3].statistic=target"}},
+	{nil, // feature transforms
+		{"spec.data.fields[4].transform=standard", "spec.data.fields[2]={name: city, column: slot, part: hour}"},
+		{"spec.data.fields[4].transform=quantile"},
+		{"spec.data.fields[4].transform=quantile", "spec.data.fields[5]={name: age, cross: [city, tags, price], bins: 3}"},
+	},
 }
 
 func each(format string, values []string) (all []choice) {

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
@@ -144,12 +143,7 @@ func (p *Predictions) textOf(ctx context.Context, f job.Field, key shard.Key, ot
 			continue
 		}
 		if reader.Take(&read, 1); len(read.Keys) == 1 && read.Keys[0] == key {
-			if t, ok := dataset.ParseTime(row[0], f.TimeFormat, d.DateOrder); ok && f.Part == "date" {
-				return t.Format(time.DateOnly), nil
-			} else if ok && f.Part != "" {
-				return fmt.Sprint(dataset.TimePart(f.Part, t)), nil
-			}
-			return cmp.Or(row[0], "(missing)"), nil
+			return cmp.Or(dataset.PartText(f, row[0], d.DateOrder), "(missing)"), nil
 		}
 	}
 	return otherwise, nil
