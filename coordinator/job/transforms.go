@@ -24,6 +24,8 @@ const (
 	binsMax     = 1024
 	// edgesMax bounds the edges of all fields together, so that the fitted job stays below textBytesMax.
 	edgesMax = 50_000
+	// EdgeWeight is what the rows of a number's two edges weigh together. The row that all bins share weighs up to 1.
+	EdgeWeight = 0.4
 	// StandardMax bounds the size of a standardized value, so that an outlier cannot wreck a step or a score.
 	StandardMax = 10
 	// crossMax is the most fields in a cross.

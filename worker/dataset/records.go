@@ -30,8 +30,10 @@ func (v *Values) Total(n int) (total int) {
 	}
 	if v.derived != nil {
 		for i := range v.derived.Fields {
-			if f := &v.derived.Fields[i]; f.From < 0 || f.Edges() > 1 {
+			if f := &v.derived.Fields[i]; f.From < 0 {
 				total += n
+			} else if f.Edges() > 1 {
+				total += 2 * n
 			}
 		}
 	}

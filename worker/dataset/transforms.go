@@ -122,7 +122,9 @@ func (s *Set) derivedValues(read []FieldValues) []FieldValues {
 		f := &s.derived.Fields[i]
 		if f.From >= 0 {
 			v := read[f.From]
-			v.Distinct += int64(max(f.Edges()-1, 0)) // all numbers were read as one value
+			if f.Edges() > 1 {
+				v.Distinct += int64(f.Edges()) // all numbers were read as one value, whose row the bins share
+			}
 			all = append(all, v)
 			continue
 		}

@@ -68,7 +68,8 @@ func TestNumbersAreFittedOnTheTrainingSplit(t *testing.T) {
 		t.Fatal(diff)
 	}
 	b, q := all(t, s, "valid"), shard.NewHasher("q")
-	for row, want := range [][]shard.Key{{q.Mixed(0)}, {q.Mixed(0)}, {q.Mixed(1), q.Mixed(2)}, {q.Mixed(2)}, {q.Missing()}, {q.Mixed(2)}} {
+	for row, want := range [][]shard.Key{{q.Mixed(0), q.Value()}, {q.Mixed(0), q.Value()}, {q.Mixed(1), q.Mixed(2), q.Value()},
+		{q.Mixed(2), q.Value()}, {q.Missing()}, {q.Mixed(2), q.Value()}} {
 		if got, _ := cell(b, row, 0); !slices.Equal(got, want) {
 			t.Errorf("row %d has keys %v, want %v", row, got, want)
 		}
@@ -76,8 +77,9 @@ func TestNumbersAreFittedOnTheTrainingSplit(t *testing.T) {
 	for _, c := range []struct {
 		row, field int
 		want       []float32
-	}{{2, 0, []float32{0.75, 0.25}}, {2, 4, []float32{0.25, 0.75}}, {0, 1, []float32{-10}}, {2, 1, []float32{0}}, {4, 1, []float32{1}},
-		{0, 2, []float32{0}}, {2, 2, []float32{10}}, {2, 3, []float32{1}}} {
+	}{{2, 0, []float32{0.3, 0.1, 0.25}}, {2, 4, []float32{0.1, 0.3, 0.5}}, {0, 0, []float32{0.4, -1}}, {5, 0, []float32{0.4, 1}}, {4, 0, []float32{1}},
+		{0, 1, []float32{-10}}, {2, 1, []float32{0}}, {4, 1, []float32{1}},
+		{0, 2, []float32{0}}, {2, 2, []float32{10}}, {2, 3, []float32{0.4}}} {
 		if _, got := cell(b, c.row, c.field); !slices.Equal(got, c.want) {
 			t.Errorf("row %d, field %d: weights %v, want %v", c.row, c.field, got, c.want)
 		}
@@ -124,7 +126,7 @@ func TestCrosses(t *testing.T) {
 	if k, _ := cell(b, 0, 0); k[0] != 0x54f38493efc4a772 {
 		t.Errorf("the key of a cross is %#x", uint64(k[0]))
 	}
-	if v := s.FieldValues(); v[0].Field != "ab" || v[0].Distinct != 4 || v[3].Distinct != 5 {
+	if v := s.FieldValues(); v[0].Field != "ab" || v[0].Distinct != 4 || v[3].Distinct != 6 {
 		t.Errorf("values: %+v", v)
 	}
 }

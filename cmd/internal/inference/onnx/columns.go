@@ -62,12 +62,12 @@ func (b *builder) weighed(of bag, values graph.Value, width int) graph.Value {
 		return b.Do("MatMul", of.weights, values)
 	}
 	last := 2
-	if of.pair {
+	if of.layered {
 		last = 3
 	}
 	shape := b.With("Concat", graph.Attrs{"axis": 0}, b.Do("Shape", of.weights), b.Ints(width))
 	values = b.Do("Mul", b.Do("Reshape", values, shape), b.Do("Unsqueeze", of.weights, b.Ints(last)))
-	if of.pair {
+	if of.layered {
 		values = b.Sum(values, 1)
 	}
 	if of.list {

@@ -23,8 +23,8 @@ type bag struct {
 	list    bool
 	// whole is the key [samples, 1] that a list has in crosses, if it is in any.
 	whole graph.Value
-	// pair says that every sample has two rows of keys, which are added up. The weights are [samples, 2, fields].
-	pair bool
+	// layered says that every sample has several rows of keys, which are added up. The weights are [samples, layers, fields].
+	layered bool
 	// fixed says that all samples have the same keys [elements, 1], of one field. Only the weights differ.
 	fixed bool
 }
@@ -105,7 +105,7 @@ func (b *builder) inputs() (bags []bag) {
 	var bins binned
 	if of := byKind[job.TransformQuantile]; len(of) > 0 {
 		bins = b.quantileInputs(of)
-		bags = append(bags, b.pairs(bins))
+		bags = append(bags, b.layers(bins))
 	}
 	if of := byKind["cross"]; len(of) > 0 {
 		if len(keys) > 0 {

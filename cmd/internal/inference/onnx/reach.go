@@ -123,6 +123,7 @@ func (b *builder) inputKeys(field int) []shard.Key {
 			keys = append(keys, h.Mixed(uint64(v)))
 		}
 	case f.Part != "" || f.Transform == job.TransformQuantile:
+		keys = append(keys, h.Value())
 		for v := range cmp.Or(len(f.Edges), lastYear+1) {
 			keys = append(keys, h.Mixed(uint64(v)))
 		}

@@ -36,7 +36,8 @@ type binned struct {
 	// at [n, fields] is the number of the last edge that is not above a value, and for a missing value the number of edges.
 	at graph.Value
 	// share [n, fields] is how far a value is on its way to the next edge.
-	share graph.Value
+	share  graph.Value
+	absent graph.Value
 }
 
 // quantileInputs adds the inputs of the quantile fields.
@@ -69,6 +70,7 @@ func (b *builder) quantileInputs(fields []int) binned {
 	way := b.Do("Sub", b.cast(x, graph.Float64), b.cast(b.Do("Gather", b.Reshape(all, -1), place), graph.Float64))
 	return binned{
 		fields: fields,
+		absent: absent,
 		at:     b.Do("Where", absent, byField(b, fields, func(f job.Field) int64 { return int64(len(f.Edges)) }), at),
 		share:  b.cast(b.Do("Div", way, b.Do("Gather", graph.Numbers(b.Graph, widths, len(widths)), place)), graph.Float32),
 	}
@@ -88,13 +90,20 @@ func (b *builder) binKeys(at graph.Value, fields []int, number func(edge, edges 
 	return b.Do("Gather", graph.Numbers(b.Graph, keys, len(keys)), b.Do("Add", at, graph.Numbers(b.Graph, begins, len(begins))))
 }
 
-// pairs returns the two rows of every quantile field. The second one has no weight at an edge and for a missing value.
-func (b *builder) pairs(q binned) bag {
+// layers returns the three rows of every quantile field: those of two edges, and the one that all bins share. A row that a
+// value does not have gets no weight.
+func (b *builder) layers(q binned) bag {
 	lower := b.binKeys(q.at, q.fields, func(edge, _ int) int { return edge })
 	upper := b.binKeys(q.at, q.fields, func(edge, edges int) int { return min(edge+1, edges-1) })
-	weights := b.joined([]graph.Value{b.Do("Sub", b.Scalar(1), q.share), q.share})
-	return bag{fields: q.fields, pair: true,
-		keys: b.Reshape(b.joined([]graph.Value{lower, upper}), -1, len(q.fields)), weights: b.Reshape(weights, -1, 2, len(q.fields))}
+	trend := b.Do("Where", q.absent, lower, byField(b, q.fields, func(f job.Field) int64 { return int64(hasherOf(f).Value()) }))
+	rank := b.Do("Mul", b.Do("Add", b.cast(q.at, graph.Float32), q.share), b.Scalar(2))
+	rank = b.Do("Div", rank, byField(b, q.fields, func(f job.Field) float32 { return float32(max(len(f.Edges)-1, 1)) }))
+	rank = b.Do("Sub", rank, byField(b, q.fields, func(f job.Field) float32 { return float32(min(len(f.Edges)-1, 1)) })) // 0 of a constant
+	one, edge := b.Scalar(1), b.Scalar(job.EdgeWeight)
+	weights := b.joined([]graph.Value{b.Do("Where", q.absent, one, b.Do("Mul", b.Do("Sub", one, q.share), edge)),
+		b.Do("Mul", q.share, edge), b.Do("Where", q.absent, b.Scalar(0), rank)})
+	return bag{fields: q.fields, layered: true,
+		keys: b.Reshape(b.joined([]graph.Value{lower, upper, trend}), -1, len(q.fields)), weights: b.Reshape(weights, -1, 3, len(q.fields))}
 }
 
 // listKey returns the sum [n, 1] of keys [n, elements]. They are added in halves: runtimes need not let a sum overflow.

@@ -178,7 +178,7 @@ func cardinalities(sample *probe.Records, fields []job.Field) map[string]float64
 					n, pairs = n+1, pairs+times[v]
 					times[v]++
 					if fields[f].Type == "numeric" {
-						break // the first of two rows tells the number
+						break // the first of its rows tells the number
 					}
 				}
 			}

@@ -1,4 +1,4 @@
-// Package derive computes the fields of a model from the values that were read: the two rows of a quantile field, the
+// Package derive computes the fields of a model from the values that were read: the rows of a quantile field, the
 // weight of a standardized one, and the key of a cross. Blocks hold the raw numbers and no crosses, so that neither the
 // cache nor the index of the data depends on what is fitted. The package also has the summaries that fits are made of.
 package derive
@@ -88,7 +88,7 @@ func (f *Field) bin(x float32) (at int) {
 	return at
 }
 
-// Append appends the one or two values that a quantile or standardized field has for a raw key and its number.
+// Append appends the up to three values that a quantile or standardized field has for a raw key and its number.
 func (f *Field) Append(keys []shard.Key, weights []float32, k shard.Key, x float32) ([]shard.Key, []float32) {
 	if k == f.missing {
 		return append(keys, k), append(weights, 1)
@@ -97,14 +97,21 @@ func (f *Field) Append(keys []shard.Key, weights []float32, k shard.Key, x float
 		z := (float64(x) - f.mean) / f.deviation
 		return append(keys, k), append(weights, float32(min(max(z, -job.StandardMax), job.StandardMax)))
 	}
-	at := f.bin(x)
-	keys = append(keys, f.hash.Mixed(uint64(at)))
-	if at == len(f.edges)-1 || x <= f.edges[at] {
-		return keys, append(weights, 1)
+	at, last := f.bin(x), len(f.edges)-1
+	var share float32
+	if at == last || x <= f.edges[at] {
+		keys, weights = append(keys, f.hash.Mixed(uint64(at))), append(weights, job.EdgeWeight)
+	} else {
+		lo, hi := float64(f.edges[at]), float64(f.edges[at+1])
+		share = float32((float64(x) - lo) / (hi - lo))
+		keys = append(keys, f.hash.Mixed(uint64(at)), f.hash.Mixed(uint64(at+1)))
+		weights = append(weights, job.EdgeWeight*(1-share), job.EdgeWeight*share)
 	}
-	lo, hi := float64(f.edges[at]), float64(f.edges[at+1])
-	share := float32((float64(x) - lo) / (hi - lo))
-	return append(keys, f.hash.Mixed(uint64(at+1))), append(weights, 1-share, share)
+	if last == 0 {
+		return keys, weights
+	}
+	// All bins share the row of k, so that a trend is learned from all records.
+	return append(keys, k), append(weights, 2*(float32(at)+share)/float32(last)-1)
 }
 
 // Seed is what the key of a cross begins as. Mix adds its members, one after the other.
@@ -131,7 +138,7 @@ func (p *Plan) Apply(b *block.Batch) {
 	}
 	other := p.scratch.Get().(*block.Batch)
 	defer p.scratch.Put(other)
-	most := len(b.Keys) + b.N*len(p.Fields)
+	most := len(b.Keys) + 2*b.N*len(p.Fields)
 	keys, weights := slices.Grow(other.Keys[:0], most), slices.Grow(other.Weights[:0], most)
 	offsets := append(slices.Grow(other.Offsets[:0], b.N*len(p.Fields)+1), 0)
 	for r := range b.N {
