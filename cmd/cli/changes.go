@@ -115,7 +115,12 @@ func (a *app) exportWhole(ctx context.Context, model string, output output, out 
 
 // withModel calls f with the artifact in a directory. Without one, whole writes it to a temporary
 // one beside dir.
-func withModel(ctx context.Context, model, dir string, whole func(dir string) (*export.Manifest, error), f func(*export.Artifact, *job.Job) error) (err error) {
+func withModel(ctx context.Context, model, dir string, whole func(dir string) (*export.Manifest, error), f func(*export.Artifact, *job.Job) error) error {
+	return withModels(ctx, model, dir, whole, artifact.OpenSingle, func(m *artifact.Models) error { return f(m.Members[0].Artifact, m.Members[0].Job) })
+}
+
+// withModels is withModel for those who may take an ensemble, as open does.
+func withModels(ctx context.Context, model, dir string, whole func(dir string) (*export.Manifest, error), open func(context.Context, string) (*artifact.Models, error), f func(*artifact.Models) error) (err error) {
 	if model == "" {
 		if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 			return err
@@ -130,15 +135,17 @@ func withModel(ctx context.Context, model, dir string, whole func(dir string) (*
 			return err
 		}
 	}
-	from, j, err := artifact.OpenAt(ctx, model)
+	from, err := open(ctx, model)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, from.Close()) }()
-	if err := artifact.CheckRange(ctx, from); err != nil {
-		return fmt.Errorf("%s: %w", model, err)
+	for _, m := range from.Members {
+		if err := artifact.CheckRange(ctx, m.Artifact); err != nil {
+			return fmt.Errorf("%s: %w", model, err)
+		}
 	}
-	return f(from, j)
+	return f(from)
 }
 
 // tellEnsemble reports the sizes of all members together.

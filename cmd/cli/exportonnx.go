@@ -73,16 +73,16 @@ func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model
 	if model != "" && !none {
 		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
 	}
-	return withModel(ctx, model, to.Dir, whole, func(from *export.Artifact, j *job.Job) error {
+	return withModels(ctx, model, to.Dir, whole, artifact.OpenModels, func(from *artifact.Models) error {
 		o := onnx.Options{Lists: f.lists}
 		if len(f.values) > 0 {
-			d, err := valuesOf(ctx, j.Spec.Data, f.values)
+			d, err := valuesOf(ctx, from.Members[0].Job.Spec.Data, f.values)
 			if err != nil {
 				return err
 			}
 			o.Values = &d
 		}
-		r, err := onnx.Write(ctx, to.Dir, from, j, o)
+		r, err := onnx.WriteModels(ctx, to.Dir, from, o)
 		if errors.Is(err, export.ErrExists) || errors.Is(err, onnx.ErrOptions) {
 			return fault.Input(err)
 		}
@@ -92,7 +92,7 @@ func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model
 		if err != nil {
 			return fmt.Errorf("write the ONNX file: %w", err)
 		}
-		return a.tellONNX(output, checkpoint.Join(to.Name, onnx.ModelFile), from.Manifest, r)
+		return a.tellONNX(output, checkpoint.Join(to.Name, onnx.ModelFile), from, r)
 	})
 }
 
@@ -108,9 +108,10 @@ func valuesOf(ctx context.Context, d job.Data, files []string) (_ job.Data, err 
 	return dataset.Fit(ctx, d)
 }
 
-func (a *app) tellONNX(output output, file string, m *export.Manifest, r *onnx.Result) error {
+func (a *app) tellONNX(output output, file string, m *artifact.Models, r *onnx.Result) error {
+	step := m.Members[0].Manifest.Step
 	if output == outputJSON {
-		out := onnxResult{File: file, Opset: r.Opset, FileBytes: r.Bytes, Step: m.Step, StateHash: m.StateHash, Unreachable: r.Unreachable}
+		out := onnxResult{File: file, Opset: r.Opset, FileBytes: r.Bytes, Step: step, StateHash: m.Hash, Unreachable: r.Unreachable}
 		for _, p := range r.Inputs {
 			out.Inputs = append(out.Inputs, onnxInput{string(p.Name), p.Type.String(), strings.Join(p.Dims, ",")})
 		}
@@ -122,6 +123,6 @@ func (a *app) tellONNX(output output, file string, m *export.Manifest, r *onnx.R
 	if len(r.Unreachable) > 0 {
 		fmt.Fprintln(a.err, "It treats their values as unknown. Give all training files to --values, including those of earlier days.")
 	}
-	fmt.Fprintf(a.out, "%s, step %d: %d inputs, opset %d, %s in %s\n", m.Name, m.Step, len(r.Inputs), r.Opset, show.Bytes(r.Bytes), file)
+	fmt.Fprintf(a.out, "%s, step %d: %d inputs, opset %d, %s in %s\n", m.Name, step, len(r.Inputs), r.Opset, show.Bytes(r.Bytes), file)
 	return nil
 }

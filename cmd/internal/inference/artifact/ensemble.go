@@ -32,17 +32,23 @@ func Single(a *export.Artifact, j *job.Job) *Models {
 	return &Models{Name: a.Manifest.Name, Hash: a.Manifest.StateHash, Scores: a.Manifest.Scores, Members: []Member{{a, j}}}
 }
 
+// OpenSingle is OpenModels, except that it refuses an ensemble.
+func OpenSingle(ctx context.Context, location string) (*Models, error) {
+	a, j, err := OpenAt(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	return Single(a, j), nil
+}
+
 // OpenModels is OpenAt for those who can score with an ensemble, too.
 func OpenModels(ctx context.Context, location string) (*Models, error) {
 	if newest, err := export.Locate(ctx, location); err == nil { // else OpenAt says what is wrong
 		location = newest
 	}
-	a, j, err := OpenAt(ctx, location)
-	if err == nil {
-		return Single(a, j), nil
-	}
+	single, err := OpenSingle(ctx, location)
 	if !errors.Is(err, export.ErrEnsemble) {
-		return nil, err
+		return single, err
 	}
 	e, readErr := export.EnsembleAt(ctx, location)
 	if e == nil {

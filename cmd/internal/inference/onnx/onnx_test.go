@@ -116,6 +116,7 @@ type made struct {
 	batch   dataset.Batch
 	columns []string
 	records [][]string
+	others  []*made // the further members of its ensemble
 }
 
 // make writes and opens an artifact of a job with some settings, which has rows for the
@@ -206,7 +207,12 @@ func (m *made) scores(t *testing.T) (all []float32) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	return all
+	var mean artifact.Mean
+	mean.Begin(all)
+	for _, other := range m.others {
+		mean.Add(other.scores(t))
+	}
+	return mean.Result()
 }
 
 // inputs are the records as the graph takes them.
@@ -327,7 +333,7 @@ func TestTextsAsInputs(t *testing.T) {
 		d := m.job.Spec.Data
 		d.Train, d.Test = nil, []string{filepath.Join(m.dir, "test.csv")}
 		dir := filepath.Join(m.dir, "onnx")
-		r, err := write(t.Context(), dir, m.from, m.job, Options{Values: &d}, place{inside: 1000, large: 100})
+		r, err := write(t.Context(), dir, artifact.Single(m.from, m.job), Options{Values: &d}, place{inside: 1000, large: 100})
 		if err != nil {
 			t.Fatal(err)
 		}

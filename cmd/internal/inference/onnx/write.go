@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
@@ -54,22 +55,22 @@ type Result struct {
 
 // Write writes the model to a directory, which must not exist and is there whole or not at all.
 func Write(ctx context.Context, dir string, from *export.Artifact, j *job.Job, o Options) (*Result, error) {
-	return write(ctx, dir, from, j, o, places)
+	return WriteModels(ctx, dir, artifact.Single(from, j), o)
 }
 
-func write(ctx context.Context, dir string, from *export.Artifact, j *job.Job, o Options, to place) (r *Result, err error) {
+// WriteModels is Write for a single model or an ensemble.
+func WriteModels(ctx context.Context, dir string, models *artifact.Models, o Options) (*Result, error) {
+	return write(ctx, dir, models, o, places)
+}
+
+func write(ctx context.Context, dir string, models *artifact.Models, o Options, to place) (r *Result, err error) {
 	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, export.ErrExists), err)
 	}
-	b, err := newBuilder(ctx, from, j, o)
+	g, unreachable, err := graphOf(ctx, models, o)
 	if err != nil {
 		return nil, err
 	}
-	unreachable, err := b.unreachable(o.Values)
-	if err != nil {
-		return nil, err
-	}
-	g := b.Graph
 	dir = filepath.Clean(dir)
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return nil, err
@@ -89,8 +90,8 @@ func write(ctx context.Context, dir string, from *export.Artifact, j *job.Job, o
 			return nil, err
 		}
 	}
-	m := from.Manifest
-	facts := map[string]string{"job": m.Name, "state_hash": m.StateHash, "step": strconv.FormatUint(m.Step, 10), "program": m.Program}
+	m := models.Members[0].Manifest
+	facts := map[string]string{"job": models.Name, "state_hash": models.Hash, "step": strconv.FormatUint(m.Step, 10), "program": m.Program}
 	if err := r.file(filepath.Join(temporary, ModelFile), func(w io.Writer) error { return g.Write(w, facts) }); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,68 @@
+package onnx
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
+	"github.com/fathom-train/fathom/compute/graph"
+	"github.com/fathom-train/fathom/ps/export"
+)
+
+// graphOf describes a single model, or the mean of an ensemble's members. The unreachable rows are those of the first.
+func graphOf(ctx context.Context, models *artifact.Models, o Options) (_ *graph.Graph, unreachable []Unreachable, err error) {
+	mean := &graph.Graph{}
+	var sum graph.Value
+	for i, m := range models.Members {
+		b, err := newBuilder(ctx, m.Artifact, m.Job, o)
+		if err == nil && i == 0 {
+			unreachable, err = b.unreachable(o.Values)
+		}
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case len(models.Members) == 1:
+			return b.Graph, unreachable, nil
+		case i == 0:
+			mean.Inputs = b.Inputs
+			sum = include(mean, b.Graph, export.MemberDir(i))
+		case reflect.DeepEqual(b.Inputs, mean.Inputs):
+			sum = mean.Do("Add", sum, include(mean, b.Graph, export.MemberDir(i)))
+		default:
+			return nil, nil, fmt.Errorf("%w: %s has other inputs than the first member: export the members one by one", ErrOptions, export.MemberDir(i))
+		}
+	}
+	mean.Output(Output, mean.Do("Div", sum, mean.Scalar(float32(len(models.Members)))), graph.Float32, "n")
+	if err := mean.Check(); err != nil {
+		return nil, nil, fmt.Errorf("%w: %w", ErrOptions, err)
+	}
+	return mean, unreachable, nil
+}
+
+// include moves a member's graph into g, and returns its output. All its values but the inputs get a prefix.
+func include(g, member *graph.Graph, prefix string) graph.Value {
+	kept := map[graph.Value]bool{"": true}
+	for _, p := range member.Inputs {
+		kept[p.Name] = true
+	}
+	rename := func(v graph.Value) graph.Value {
+		if kept[v] {
+			return v
+		}
+		return graph.Value(prefix) + "/" + v
+	}
+	for _, t := range member.Tensors {
+		t.Name = rename(t.Name)
+		g.Tensors = append(g.Tensors, t)
+	}
+	for _, n := range member.Nodes {
+		n.In, n.Out = slices.Clone(n.In), rename(n.Out)
+		for i, v := range n.In {
+			n.In[i] = rename(v)
+		}
+		g.Nodes = append(g.Nodes, n)
+	}
+	return rename(Output)
+}
