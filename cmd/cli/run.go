@@ -282,7 +282,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 			fmt.Fprintf(a.err, "%s: the report lacks the calibration by segment: %v\n", results[i].Job, err)
 		}
 		if err := explain.Add(ctx, results[i], one); err != nil {
-			fmt.Fprintf(a.err, "%s: the report lacks the linear baseline or the feature importance: %v\n", results[i].Job, err)
+			results[i].Warnings = append(results[i].Warnings, text.Line(fmt.Sprintf("the linear baseline or the feature importance is missing: %v; try fathom diagnose --model", err)))
 		}
 	}
 	told := train.Outcome(j, results, cpu, c.Restarts(), times)

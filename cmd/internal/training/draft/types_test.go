@@ -77,7 +77,7 @@ func TestFieldsThatValidationDoesNotKnow(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
 	log := table([]string{"click", "hour", "session", "user"}, 4800, func(i int) []string {
-		return []string{flag(r.IntN(50) < i/10%24), fmt.Sprintf("1410%02d%02d", 1+i/240, i/10%24), fmt.Sprint(i/20+r.IntN(2)), fmt.Sprint("u", r.IntN(100_000))}
+		return []string{flag(r.IntN(50) < i/10%24), fmt.Sprintf("1410%02d%02d", 1+i/240, i/10%24), fmt.Sprint(i/20 + r.IntN(2)), fmt.Sprint("u", r.IntN(100_000))}
 	})
 	wantKinds(t, typed(t, log, Options{}), "session=left user=left hour_hour=category hour_weekday= hour=")
 	wantKinds(t, typed(t, log, Options{Types: map[string]string{"hour": "time"}}), "hour_hour=category hour_weekday=category hour_month= hour=number")
