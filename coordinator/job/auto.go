@@ -46,7 +46,7 @@ func byRows() []string {
 	return []string{autoLanes, autoBatchSize, autoEpochs, autoSearchEpochs, autoRestoreBest, autoBiasInit, autoBiasRate, autoFixedNorm,
 		autoBoost, autoFrequent, rowOptimizer + autoBeta1,
 		rowOptimizer + autoRate, rowOptimizer + autoSteps, rowOptimizer + autoDecay, rowOptimizer + autoEveryRow,
-		denseOptimizer + autoRate, denseOptimizer + autoSteps, autoShuffle, autoAverage, autoPeriod}
+		denseOptimizer + autoRate, denseOptimizer + autoSteps, autoShuffle, autoAverage, autoPeriod, autoLinearDecay}
 }
 
 // autoSettings lists all that Spec.Auto may name. Those that are not by the rows have
@@ -115,8 +115,10 @@ func (j *Job) prior() float64 {
 	case len(m.Hidden) > 0:
 		return 100
 	}
-	return 5
+	return linearPrior
 }
+
+const linearPrior = 5
 
 // opener notes in Spec.Auto what the text of a job does not give.
 type opener struct {
@@ -286,6 +288,11 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 	}
 	if open(rowOptimizer+autoDecay) && decays {
 		t.Optimizer.WeightDecay = round(min(1, s.prior()/float64(max(rows, 1))))
+	}
+	if open(autoLinearDecay) {
+		if t.LinearWeightDecay = 0; t.AverageWeights && rarer*float64(rows) < autoScarceLabels && s.prior() > linearPrior {
+			t.LinearWeightDecay = round(min(1, linearPrior/float64(max(rows, 1))))
+		}
 	}
 	if open(rowOptimizer + autoEveryRow) {
 		t.Optimizer.EveryRow = t.Optimizer.WeightDecay > 0 || t.AverageWeights

@@ -14,9 +14,12 @@ const (
 	autoAverage     = "train.average_weights"
 	autoPeriod      = rowOptimizer + ".average_steps"
 	autoCalibration = "calibration.method"
+	autoLinearDecay = "train.linear_weight_decay"
 
 	// autoFewLabels is below how many records of the rarer label a job has the plain defaults.
 	autoFewLabels = 10_000
+	// autoScarceLabels is below how many a network learns little, so that the linear part must be free to do the work.
+	autoScarceLabels = 500
 	// averagedPatience is that of early stopping. An average improves in small steps, so one more miss is allowed.
 	averagedPatience = 3
 	// averagedPrior is Job.prior for a network whose weights are averaged, and so may be noisier.
@@ -40,6 +43,9 @@ func (o opener) openPlain() {
 		}
 		if !o.given(autoPlateau) {
 			o.open(autoAverage)
+		}
+		if slices.Contains(j.Spec.Auto, rowOptimizer+autoDecay) {
+			o.open(autoLinearDecay)
 		}
 	}
 	if t.AverageWeights || slices.Contains(j.Spec.Auto, autoAverage) {

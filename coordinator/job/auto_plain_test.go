@@ -74,3 +74,24 @@ func TestAveragingIsRefusedWithTheReason(t *testing.T) {
 		}
 	}
 }
+
+func TestScarceLabelsFreeTheLinearWeights(t *testing.T) {
+	t.Parallel()
+	j, err := Parse("job.yaml", []byte(plainJob), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for positives, want := range map[float64]string{0.0005: "linear 5e-05 embedding 0.003 ", 0.05: "linear 0.003 embedding 0.003 "} {
+		tables, err := j.ForData(100_000, positives).Tables()
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		for _, c := range tables[0].Columns {
+			got += fmt.Sprint(c.Name, " ", c.Optimizer.WeightDecay, " ")
+		}
+		if got != want {
+			t.Errorf("%v positive: the weight decays are %s, want %s", positives, got, want)
+		}
+	}
+}

@@ -75,7 +75,7 @@ var effects = map[string]string{
 	"spec.train.restore_best": harmless, "spec.train.mode": harmless, "spec.train.pipeline_depth": harmless, "spec.train.staleness": harmless,
 	"spec.train.transfer": harmless, "spec.train.scale_rule": harmless, "spec.train.base_batch_size": harmless, "spec.train.clip_norm": harmless,
 	"spec.train.noise_scale": harmless, "spec.train.freeze": harmless, "spec.train.embedding_init": harmless,
-	"spec.train.average_weights": harmless, "spec.train.bias_init": harmless, "spec.train.bias_learning_rate": harmless, "spec.train.new_row_boost": harmless, "spec.train.frequent_share": harmless,
+	"spec.train.average_weights": harmless, "spec.train.linear_weight_decay": harmless, "spec.train.bias_init": harmless, "spec.train.bias_learning_rate": harmless, "spec.train.new_row_boost": harmless, "spec.train.frequent_share": harmless,
 	"spec.train.optimizer": harmless, "spec.train.dense_optimizer": harmless,
 	"spec.train.optimizer.name":       "the embeddings are kept and the optimizer's state starts over, so its first steps can be too large",
 	"spec.train.dense_optimizer.name": "the network is kept and the optimizer's state starts over, so its first steps can be too large",

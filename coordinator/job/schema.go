@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"math"
 	"regexp"
 
@@ -134,6 +135,7 @@ func (j *Job) Tables() ([]Table, error) {
 			optimizer := rows
 			if c.Name == model.Linear {
 				optimizer = optimizer.Unclipped()
+				optimizer.WeightDecay = cmp.Or(j.Spec.Train.LinearWeightDecay, optimizer.WeightDecay)
 			}
 			t.Columns = append(t.Columns, Column{Name: c.Name, Width: c.Width, Init: init, Optimizer: optimizer,
 				Frozen: c.Name == model.Embedding && j.Spec.Data.frozen(of.Fields)})

@@ -247,6 +247,8 @@ type Train struct {
 	// the tensors of the network.
 	Optimizer      optim.Config  `json:"optimizer"`
 	DenseOptimizer *optim.Config `json:"dense_optimizer,omitempty"`
+	// LinearWeightDecay replaces the weight decay of Optimizer for the first-order weights; 0: it does not.
+	LinearWeightDecay float32 `json:"linear_weight_decay,omitempty"`
 	// ScaleRule turns rates and decays that are right for BaseBatchSize into those
 	// for BatchSize: one of ScaleRules.
 	ScaleRule string `json:"scale_rule"`
