@@ -36,6 +36,8 @@ type Result struct {
 	WallSeconds float64  `json:"wall_seconds"`
 	// CPUSeconds is by role, of the local cluster since the tuning began or was resumed.
 	CPUSeconds map[string]float64 `json:"cpu_seconds,omitempty"`
+
+	ranked []*Trial
 }
 
 // Model is the model of one trial, or the ensemble of several.
@@ -57,7 +59,7 @@ func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 		return nil, fmt.Errorf("no trial has trained a model; the first one failed: %s", t.Trials[0].Error)
 	}
 	best := done[0]
-	r := &Result{Job: t.Name, Metric: t.Metric, Trials: t.Trials, BestJob: filepath.Join(t.Dir, BestJobFile), Artifact: filepath.Join(t.Dir, train.ArtifactDir)}
+	r := &Result{Job: t.Name, Metric: t.Metric, Trials: t.Trials, ranked: done, BestJob: filepath.Join(t.Dir, BestJobFile), Artifact: filepath.Join(t.Dir, train.ArtifactDir)}
 	r.Best = Model{Trials: []int{best.Number}, Artifact: r.Artifact, ModelHash: best.ModelHash, Metrics: map[string]report.Quality{"valid": *best.Valid}}
 	if err := t.writeJob(r.BestJob, best); err != nil {
 		return nil, err

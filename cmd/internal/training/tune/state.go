@@ -54,6 +54,8 @@ type State struct {
 	Seed   uint64   `json:"seed,string"`
 	Pinned []string `json:"pinned,omitempty"`
 	Budget Budget   `json:"budget"`
+	// OtherOdds says that the job has a positive_weight.
+	OtherOdds bool `json:"other_odds,omitempty"`
 	// Members is the largest size of the ensemble.
 	Members int `json:"members"`
 	// Layout is the size of the local cluster whose data are in the working directory.
@@ -78,7 +80,7 @@ func New(j *job.Job, file string, text []byte, sets, pins []string) (*State, err
 		return nil, errors.New("the job has no validation split to compare trials on: set spec.data.synthetic.valid_rows")
 	}
 	s := &State{Format: stateFormat, ID: strings.ToLower(rand.Text()[:4]), Job: string(text), Name: j.Metadata.Name, Metric: j.Spec.Train.Monitor.Metric, Seed: j.Spec.Train.Seed, Members: EnsembleSize}
-	sets = slices.Clone(sets)
+	s.OtherOdds, sets = j.Spec.Train.PositiveWeight != 1, slices.Clone(sets)
 	if seeds := j.Spec.Train.Seeds; len(seeds) > 0 {
 		s.Seed = seeds[0]
 		sets = append(sets, "spec.train.seeds=null", seedPath+"="+strconv.FormatUint(s.Seed, 10))

@@ -54,10 +54,22 @@ func (s *State) value(q report.Quality) float64 {
 	return q.Values[s.Metric]
 }
 
+// order sorts the better of two trials first. As in early stopping, a model whose probabilities are worse than a constant
+// loses whatever the metric, unless the job asks for other odds than those of the data.
+func (s *State) order(a, b *Trial) int {
+	useless := func(t *Trial) int {
+		if q := t.Valid; !s.OtherOdds && q.MeanLabel != nil && q.LogLoss >= eval.BaseLogLoss(*q.MeanLabel) {
+			return 1
+		}
+		return 0
+	}
+	return cmp.Or(useless(a)-useless(b), cmp.Compare(s.value(*b.Valid), s.value(*a.Valid)))
+}
+
 // ranked returns the trials that are done, the best first. Of equal ones the earlier comes first.
 func (s *State) ranked() []*Trial {
 	done := slices.DeleteFunc(slices.Clone(s.Trials), func(t *Trial) bool { return t.Outcome != Done })
-	slices.SortStableFunc(done, func(a, b *Trial) int { return cmp.Compare(s.value(*b.Valid), s.value(*a.Valid)) })
+	slices.SortStableFunc(done, s.order)
 	return done
 }
 

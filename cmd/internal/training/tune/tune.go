@@ -248,7 +248,7 @@ func (t *Tuner) conclude(ctx context.Context, c Cluster, trial *Trial, s *proto.
 		return fault.Input(errors.New("the validation split is empty or has only one label, so that trials cannot be compared: give it more records"))
 	}
 	trial.Outcome, trial.Valid, trial.ModelHash = Done, new(r.Metrics["valid"]), s.GetModelHash()
-	if kept := t.candidatesKept(); len(kept) == t.keeps() && t.value(*trial.Valid) <= t.value(*kept[len(kept)-1].Valid) {
+	if kept := t.candidatesKept(); len(kept) == t.keeps() && t.order(trial, kept[len(kept)-1]) >= 0 {
 		return nil
 	}
 	// The artifact is that of the job which the user would run.

@@ -179,6 +179,19 @@ func TestPruningDoesNotDependOnWhenTheCurveIsSeen(t *testing.T) {
 	}
 }
 
+func TestModelWorseThanAConstantIsNotTheBest(t *testing.T) {
+	for weight, want := range map[string]int{"1": 2, "10": 1} {
+		s := state(t, []string{"spec.train.positive_weight=" + weight})
+		s.Trials = []*Trial{
+			{Number: 1, Outcome: Done, Valid: &report.Quality{AUC: 0.9, LogLoss: 0.7, MeanLabel: new(0.5)}},
+			{Number: 2, Outcome: Done, Valid: &report.Quality{AUC: 0.8, LogLoss: 0.6, MeanLabel: new(0.5)}},
+		}
+		if got := s.ranked()[0].Number; got != want {
+			t.Errorf("with the positive weight %s, trial %d is the best", weight, got)
+		}
+	}
+}
+
 func TestEnsembleTakesMembersThatHelp(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	s := &scoring{of: map[int][]float32{}}

@@ -183,8 +183,7 @@ const shownMax = 15
 
 // WriteSummary writes the result for people.
 func (r *Result) WriteSummary(w io.Writer) {
-	s := State{Metric: r.Metric, Trials: r.Trials}
-	order := s.ranked()
+	order := slices.Clone(r.ranked)
 	for _, t := range r.Trials {
 		if t.Outcome != Done {
 			order = append(order, t)
