@@ -43,6 +43,7 @@ var wallClock = map[string]string{
 	"worker/dataset/internal/spelling/times.go": "times in the data",
 	"worker/dataset/internal/cells/typed.go":    "times in the data",
 	"worker/dataset/sentfile.go":                "when a request was answered, in its file",
+	"worker/dataset/internal/spelling/parts.go": "times in the data, never the present one",
 	"proto/identity/source.go":                  "when a certificate ends, shown",
 	"deploy/image/image.go":                     "1970, in place of the time",
 }

@@ -128,7 +128,7 @@ func (b *builder) setTexts(all map[string]*vocabulary) error {
 			return err
 		}
 		missing := hasherOf(f).Missing()
-		if !b.crossed(f.Name) { // else a cross may know the value
+		if !b.crossed(f.Name) && b.job.Spec.Embedding.Selector == nil { // both read keys that have no row
 			maps.DeleteFunc(v.keys, func(_ string, k shard.Key) bool { return !known[k] && k != missing })
 		}
 		for text, k := range v.keys {
