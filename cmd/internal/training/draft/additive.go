@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/kernel"
 )
 
@@ -46,8 +47,23 @@ func binned(numbers []float64, edges []float32, bins int) coded {
 	})
 }
 
+// with codes the combinations of two values.
 func (a coded) with(b coded) coded {
-	return codedBy(len(a.codes), func(i int) uint64 { return uint64(a.codes[i])<<32 | uint64(b.codes[i]) })
+	n := len(a.codes)
+	pair := func(i int) int { return int(a.codes[i])*b.values + int(b.codes[i]) }
+	if a.values*b.values > 16*n {
+		return codedBy(n, pair)
+	}
+	c, known := coded{codes: make([]int32, n)}, make([]int32, a.values*b.values) // much faster than a map
+	for i := range n {
+		code := &known[pair(i)]
+		if *code == 0 {
+			c.values++
+			*code = int32(c.values)
+		}
+		c.codes[i] = *code - 1
+	}
+	return c
 }
 
 // folds is the number of parts of the sample in the cross-validation.
@@ -62,6 +78,8 @@ type additive struct {
 	labels []bool
 	fold   []uint8
 	terms  []*term
+	// constant is the summed log loss of the base rate.
+	constant float64
 	// By record: the logit, the label minus the prediction, and the curvature of the loss.
 	logit, residual, curvature []perFold
 }
@@ -73,7 +91,7 @@ type term struct {
 }
 
 // penalties are tried for every term. Each is the inverse of the variance that its weights are believed to have.
-var penalties = []float32{1, 4, 16, 64}
+var penalties = [...]float32{1, 4, 16, 64}
 
 // newAdditive starts from the base rate. With byTime the folds are periods, so that it gains nothing to memorize a day.
 func newAdditive(labels []bool, byTime bool) *additive {
@@ -88,6 +106,7 @@ func newAdditive(labels []bool, byTime bool) *additive {
 			positives++
 		}
 	}
+	m.constant = float64(n) * eval.BaseLogLoss(positives/float64(n+1))
 	base := float32(kernel.Ln(positives / (float64(n+1) - positives)))
 	m.shift(func(int) perFold { return perFold{base, base, base, base} })
 	return m
@@ -123,19 +142,18 @@ func (m *additive) sums(c coded) (residual, curvature []perFold) {
 // gain estimates by how much a new term would lower the summed log loss of held-out records, with its best penalty.
 func (m *additive) gain(c coded) (gain float64, penalty float32) {
 	residual, curvature := m.sums(c)
-	for _, l2 := range penalties {
-		var slope, bend float64 // of the loss along a Newton step
-		for i, v := range c.codes {
-			k := m.fold[i]
+	var slope, bend [len(penalties)]float64 // of the loss along a Newton step
+	for i, v := range c.codes {
+		k := m.fold[i]
+		for j, l2 := range penalties {
 			step := residual[v][k] / (curvature[v][k] + l2)
-			slope += float64(m.residual[i][k] * step)
-			bend += float64(m.curvature[i][k] * step * step)
+			slope[j] += float64(m.residual[i][k] * step)
+			bend[j] += float64(m.curvature[i][k] * step * step)
 		}
-		if slope <= 0 {
-			continue
-		}
-		length := min(1, slope/bend)
-		if g := length * (slope - float64(length*bend/2)); g > gain {
+	}
+	for j, l2 := range penalties {
+		length := min(1, slope[j]/bend[j])
+		if g := length * (slope[j] - float64(length*bend[j]/2)); slope[j] > 0 && g > gain {
 			gain, penalty = g, l2
 		}
 	}

@@ -12,8 +12,10 @@ import (
 
 const (
 	// gainMin is by how much something must lower the cross-validated log loss, summed over the sample, to be chosen.
-	// Noise seldom reaches it. A second field for a column must reach twinGainMin.
-	gainMin, twinGainMin = 4, 10
+	// Noise seldom reaches it. A second field for a column must reach twinGainMin, and more if it takes a row for most records.
+	gainMin, twinGainMin, rareTwinGainMin = 4, 10, 40
+	// gainShare is the least share of the constant's loss that is worth another field, however large the sample.
+	gainShare = 1e-4
 	// crossesMax and membersMax bound the crosses that are chosen, and the fields that are tried in them.
 	crossesMax, membersMax = 20, 16
 	// orderMax is the most fields in a chosen cross, and crossBins the bins of a number in one.
@@ -39,8 +41,8 @@ type chooser struct {
 	*Draft
 	s     *sample
 	model *additive
-	// twins are the second fields of columns, by the number of the first. They are inserted last, so that numbers hold.
-	twins map[int]field
+	// gainMin is what a cross or a statistic must gain.
+	gainMin float64
 }
 
 // choose settles the columns that could be numbers or categories, and adds the crosses and target statistics that a
@@ -49,9 +51,10 @@ func (d *Draft) choose(s *sample) {
 	if len(s.labels) == 0 {
 		return
 	}
-	c := &chooser{Draft: d, s: s, model: newAdditive(s.labels, s.byTime), twins: map[int]field{}}
+	c := &chooser{Draft: d, s: s, model: newAdditive(s.labels, s.byTime)}
+	c.gainMin = max(gainMin, gainShare*c.model.constant)
 	singles := c.fitSingles()
-	c.findTwins(singles)
+	twins := c.findTwins(singles)
 	var made []field
 	for _, one := range singles {
 		if f := d.fields[one.of[0]]; f.Type != typeNumeric && !f.several() && one.values > rateValues && one.gain > c.least(one.coded) && c.rated(one.coded) {
@@ -62,7 +65,7 @@ func (d *Draft) choose(s *sample) {
 		made = append(made, c.fieldOf(cross))
 	}
 	for i := len(d.fields) - 1; i >= 0; i-- {
-		if twin, ok := c.twins[i]; ok {
+		if twin, ok := twins[i]; ok {
 			d.insert(i+1, twin)
 		}
 	}
@@ -72,7 +75,8 @@ func (d *Draft) choose(s *sample) {
 // fitSingles fits the model to all fields, and returns them as they would take part in a cross.
 func (c *chooser) fitSingles() (singles []candidate) {
 	const rounds = 4
-	for i, f := range c.fields {
+	for i := 0; i < len(c.fields); i++ { // they grow
+		f := c.fields[i]
 		if f.left {
 			continue
 		}
@@ -86,13 +90,12 @@ func (c *chooser) fitSingles() (singles []candidate) {
 		}
 		gain, penalty := c.model.gain(one)
 		if f.unsure {
+			// The values may name something if neighbors have little in common, or if they say nothing alone.
 			exact := categories(c.s.texts(f))
-			switch g, p := c.model.gain(exact); {
-			case g > 2*gain+gainMin: // neighboring values have little in common
-				c.fields[i] = f.asCategory()
-				one, fine, gain, penalty = exact, coded{}, g, p
-			case max(g, gain) <= gainMin: // it may matter together with other fields
-				c.twins[i] = c.category(f)
+			g, _ := c.model.gain(exact)
+			if g > 2*gain+rareTwinGainMin || !c.mostlyRare(exact) && (g > 2*gain+twinGainMin || max(g, gain) <= gainMin) {
+				c.fields[i].given = true // settled
+				c.insert(i+1, c.category(f))
 			}
 		}
 		singles = append(singles, candidate{one, []int{i}, gain})
@@ -111,19 +114,22 @@ func (c *chooser) fitSingles() (singles []candidate) {
 }
 
 // findTwins uses a number as a category too, if its exact values say more than its bins, as the amounts in a tax form do.
-func (c *chooser) findTwins(singles []candidate) {
+// It returns the second fields by the number of the first.
+func (c *chooser) findTwins(singles []candidate) map[int]field {
+	twins := map[int]field{}
 	for _, one := range singles {
 		i := one.of[0]
 		f := c.fields[i]
-		if _, has := c.twins[i]; has || f.Type != typeNumeric || f.given || !f.of.numeric() {
+		if f.Type != typeNumeric || f.given || !f.of.numeric() {
 			continue
 		}
 		exact := categories(c.s.texts(f))
-		if gain, penalty := c.model.gain(exact); gain > twinGainMin && exact.values > job.DefaultBins && c.rareShare(exact) < 0.5 {
+		if gain, penalty := c.model.gain(exact); gain > twinGainMin && exact.values > job.DefaultBins && !c.mostlyRare(exact) {
 			c.model.keep(exact, penalty)
-			c.twins[i] = c.category(f)
+			twins[i] = c.category(f)
 		}
 	}
+	return twins
 }
 
 // findCrosses adds one cross after the other, always the one that gains most. It tries all pairs of the fields that say
@@ -185,17 +191,19 @@ func (c *chooser) rareShare(of coded) float64 {
 	return float64(rare) / float64(sampled)
 }
 
+func (c *chooser) mostlyRare(of coded) bool { return c.rareShare(of) >= 0.5 }
+
 // least is the gain that a term needs. That of rare values is underestimated, because each fold lacks some of them.
 func (c *chooser) least(of coded) float64 {
-	if c.rareShare(of) >= 0.5 {
-		return gainMin / 2
+	if c.mostlyRare(of) {
+		return c.gainMin / 2
 	}
-	return gainMin
+	return c.gainMin
 }
 
 // rated reports whether values are better known by their target statistic than by an embedding alone.
 func (c *chooser) rated(of coded) bool {
-	return c.s.records < enoughRecords || c.s.records < manyRecords && c.rareShare(of) >= 0.5
+	return c.s.records < enoughRecords || c.s.records < manyRecords && c.mostlyRare(of)
 }
 
 // fieldOf returns the field of a cross, or of the statistic of a single field.
