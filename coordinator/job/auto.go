@@ -110,7 +110,7 @@ func (j *Job) prior() float64 {
 	switch m := j.Spec.Model; {
 	case m.BatchNorm:
 		return 2000
-	case len(m.Hidden) > 0 && j.Spec.Train.AverageWeights:
+	case len(m.Hidden) > 0 && j.averages():
 		return averagedPrior
 	case len(m.Hidden) > 0:
 		return 100
@@ -290,15 +290,15 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 		t.Optimizer.WeightDecay = round(min(1, s.prior()/float64(max(rows, 1))))
 	}
 	if open(autoLinearDecay) {
-		if t.LinearWeightDecay = 0; t.AverageWeights && rarer*float64(rows) < autoScarceLabels && s.prior() > linearPrior {
+		if t.LinearWeightDecay = 0; s.averages() && rarer*float64(rows) < autoScarceLabels && s.prior() > linearPrior {
 			t.LinearWeightDecay = round(min(1, linearPrior/float64(max(rows, 1))))
 		}
 	}
 	if open(rowOptimizer + autoEveryRow) {
-		t.Optimizer.EveryRow = t.Optimizer.WeightDecay > 0 || t.AverageWeights
+		t.Optimizer.EveryRow = t.Optimizer.WeightDecay > 0 || s.averages()
 	}
 	if open(autoPeriod) {
-		if t.Optimizer.AverageSteps = 0; t.AverageWeights {
+		if t.Optimizer.AverageSteps = 0; s.averages() {
 			t.Optimizer.AverageSteps = s.StepsPerEpoch(rows)
 		}
 	}

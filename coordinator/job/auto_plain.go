@@ -63,7 +63,7 @@ func (j *Job) plain(rarer float64) bool {
 	return j.Spec.Data.engineered() || rarer < autoFewLabels && validated && open(rowOptimizer+autoRate)
 }
 
-// settlePlain works out the open settings of this file. decays says that the default weight decay reaches every row.
+// settlePlain works out the open settings of this file. decays says that the job has the default weight decay, if it leaves that open.
 func (j *Job) settlePlain(open func(path string) bool, plain, decays bool) {
 	t := &j.Spec.Train
 	if plain && open(autoBatchNorm) {
@@ -76,13 +76,13 @@ func (j *Job) settlePlain(open func(path string) bool, plain, decays bool) {
 		}
 		t.AverageWeights = plain && everyRow && j.cannotAverage() == ""
 	}
-	if (plain || t.AverageWeights) && open(autoMetric) && t.PositiveWeight == 1 && j.Spec.Data.Weight == "" {
+	if (plain || j.averages()) && open(autoMetric) && t.PositiveWeight == 1 && j.Spec.Data.Weight == "" {
 		t.Monitor.Metric = MetricLogLoss // far less noisy than the AUC where a label is rare
 	}
 	if plain && open(autoCalibration) {
 		j.Spec.Calibration.Method = CalibrationPlatt
 	}
-	if !t.AverageWeights {
+	if !j.averages() {
 		return
 	}
 	if open(autoPlateau) {
@@ -93,11 +93,15 @@ func (j *Job) settlePlain(open func(path string) bool, plain, decays bool) {
 	}
 }
 
+// averages reports whether the weights are averaged. Those of a warm start are not: its learning rates fall to 0 instead,
+// and one job file serves both the first day and the later ones.
+func (j *Job) averages() bool { return j.Spec.Train.AverageWeights && j.Spec.From == nil }
+
 // cannotAverage names the setting that keeps the weights from being averaged, and why; it is empty if there is none.
 func (j *Job) cannotAverage() string {
 	switch t := &j.Spec.Train; {
-	case j.Spec.From != nil || t.NewRowBoost != 0 || t.FrequentShare != 0:
-		return "a warm start, whose learning rates fall to 0 instead"
+	case t.NewRowBoost != 0 || t.FrequentShare != 0:
+		return "new_row_boost and frequent_share, which scale the changes of rows"
 	case j.Spec.Search != nil:
 		return "spec.search, which changes the tables between its stages"
 	case j.Spec.Data.InTime() || t.Monitor.PerEpoch > 1:
@@ -114,7 +118,7 @@ func (c *checker) average(j *Job) {
 	if o := t.DenseOptimizer; o != nil && o.AverageSteps != 0 || !t.AverageWeights && t.Optimizer.AverageSteps != 0 {
 		c.fault("spec.train", "fathom fills in average_steps: leave it out, and set average_weights")
 	}
-	if !t.AverageWeights {
+	if !j.averages() {
 		return
 	}
 	if why := j.cannotAverage(); why != "" {

@@ -33,6 +33,7 @@ func TestPlainDefaults(t *testing.T) {
 		{2_000_000, 0.0005, nil, plain},
 		{200_000, 0.3, []string{quantile}, "norm false, average 98, plateau false, log_loss, platt"},
 		{1_000_000_000, 0.3, []string{quantile}, plain},
+		{5_000, 0.3, []string{"spec.train.average_weights=true", "spec.from.model=yesterday"}, normalized},
 		// What a job names stays.
 		{5_000, 0.3, []string{"spec.model.batch_norm=true"}, normalized},
 		{5_000, 0.3, []string{"spec.train.epochs=3"}, "norm true, average 0, plateau false, auc, "},
@@ -65,7 +66,6 @@ func TestAveragingIsRefusedWithTheReason(t *testing.T) {
 	for set, want := range map[string]string{
 		"spec.train.optimizer.learning_rate=0.1":     "needs spec.train.optimizer.every_row",
 		"spec.train.monitor.per_epoch=2":             "validations within an epoch",
-		"spec.from.model=yesterday":                  "a warm start",
 		"spec.search={budget: {fraction: 0.5}}":      "spec.search",
 		"spec.train.dense_optimizer.average_steps=3": "fathom fills in average_steps",
 	} {

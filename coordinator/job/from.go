@@ -62,7 +62,7 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	}
 	from.StateHash = hash
 	next := j.apart()
-	next.Spec.From = &from
+	next.Spec.From, next.Spec.Train.Optimizer.AverageSteps = &from, 0
 	if from.Schedule == ScheduleRestart {
 		next.Spec.Train.Optimizer.Since = int64(steps)
 		if o := next.Spec.Train.DenseOptimizer; o != nil {
