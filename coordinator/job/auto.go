@@ -248,8 +248,9 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 	s.Spec.Auto = nil
 	open := func(path string) bool { return slices.Contains(j.Spec.Auto, path) }
 	goesOn, calm, denseCalm := s.Spec.From != nil, 1.0, 1.0
-	decays := rows <= autoDecayRows && !goesOn
-	s.settlePlain(open, j.plain(rarer*float64(rows)), decays)
+	plain := j.plain(rarer * float64(rows))
+	decays := !goesOn && (rows <= autoDecayRows || rows <= plainDecayRows && plain && open(autoAverage))
+	s.settlePlain(open, plain, decays)
 	if m := s.Spec.Model; goesOn && (m.BatchNorm || m.BatchNorm2) {
 		calm, denseCalm = autoRowCalm, autoDenseCalm
 		if s.Spec.From.NewLayers {
@@ -286,8 +287,10 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 	if open(autoRestoreBest) {
 		t.RestoreBest = s.Spec.Checkpoint.Dir != "" && !goesOn // where else would it be kept
 	}
-	if open(rowOptimizer+autoDecay) && decays {
-		t.Optimizer.WeightDecay = round(min(1, s.prior()/float64(max(rows, 1))))
+	if open(rowOptimizer + autoDecay) {
+		if t.Optimizer.WeightDecay = 0; decays {
+			t.Optimizer.WeightDecay = round(min(1, s.prior()/float64(max(rows, 1))))
+		}
 	}
 	if open(autoLinearDecay) {
 		if t.LinearWeightDecay = 0; s.averages() && rarer*float64(rows) < autoScarceLabels && s.prior() > linearPrior {

@@ -20,6 +20,9 @@ const (
 	autoFewLabels = 10_000
 	// autoScarceLabels is below how many a network learns little, so that the linear part must be free to do the work.
 	autoScarceLabels = 500
+	// plainDecayRows takes the place of autoDecayRows where validations end the training. Without decay, the second epoch
+	// overfits; beyond this, there is hardly time for one.
+	plainDecayRows = 5_000_000
 	// averagedPatience is that of early stopping. An average improves in small steps, so one more miss is allowed.
 	averagedPatience = 3
 	// averagedPrior is Job.prior for a network whose weights are averaged, and so may be noisier.
@@ -82,14 +85,18 @@ func (j *Job) settlePlain(open func(path string) bool, plain, decays bool) {
 	if plain && open(autoCalibration) {
 		j.Spec.Calibration.Method = CalibrationPlatt
 	}
-	if !j.averages() {
+	if !open(autoPeriod) {
 		return
 	}
+	stopping := Train{Plateau: &Plateau{}, EarlyStopping: &EarlyStopping{}}.withDefaults()
+	if j.averages() { // which takes the noise out, as lower learning rates would
+		stopping.Plateau, stopping.EarlyStopping.Patience = nil, averagedPatience
+	}
 	if open(autoPlateau) {
-		t.Plateau = nil // the average takes the noise out instead
+		t.Plateau = stopping.Plateau
 	}
 	if open(autoStopping) {
-		t.EarlyStopping = &EarlyStopping{Patience: averagedPatience}
+		t.EarlyStopping = stopping.EarlyStopping
 	}
 }
 

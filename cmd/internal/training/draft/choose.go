@@ -193,9 +193,9 @@ func (c *chooser) rareShare(of coded) float64 {
 
 func (c *chooser) mostlyRare(of coded) bool { return c.rareShare(of) >= 0.5 }
 
-// least is the gain that a term needs. That of rare values is underestimated, because each fold lacks some of them.
+// least is the gain that a term needs. In small data that of rare values is underestimated, because each fold lacks some of them.
 func (c *chooser) least(of coded) float64 {
-	if c.mostlyRare(of) {
+	if c.s.records < enoughRecords && c.mostlyRare(of) {
 		return c.gainMin / 2
 	}
 	return c.gainMin
