@@ -26,7 +26,7 @@ const (
 	rateValues = 50
 	// From enoughRecords on, embeddings learn frequent values better than a rate does. From manyRecords on, the counters
 	// of values that hardly recur would take gigabytes.
-	enoughRecords, manyRecords = 150_000, 5_000_000
+	enoughRecords, manyRecords = 250_000, 5_000_000
 )
 
 // candidate is one field, or a cross of several.
