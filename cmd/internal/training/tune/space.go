@@ -29,13 +29,13 @@ var baselines = []string{"", "model=lr", "model=fm"}
 // openings follow. They are far apart, because an ensemble gains most from good members that differ.
 var openings = []string{
 	"model=dnn",
+	"dim*2 dropout=0.2",
 	"model=dnn dim*2 dense_rate*0.5",
 	"model=dcnv2",
 	"dense_rate*0.4",
 	"model=dnn hidden*2 decay*0.4",
 	"decay*3",
 	"model=ipnn dropout=0.1",
-	"dim*2 dropout=0.2",
 }
 
 // moves are then applied in turn to the best few trials so far.
