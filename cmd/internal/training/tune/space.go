@@ -23,7 +23,7 @@ var knobs = []knob{
 	{name: "dense_rate", path: "spec.train.dense_optimizer.learning_rate", alone: true},
 }
 
-// baselines are the first trials. They are never ended early.
+// baselines are the first trials.
 var baselines = []string{"", "model=lr", "model=fm"}
 
 // openings follow. They are far apart, because an ensemble gains most from good members that differ.

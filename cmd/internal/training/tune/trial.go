@@ -87,7 +87,7 @@ func (s *State) follow(t *Trial, scores []*proto.Score) (pruned bool) {
 			t.Valid = &q
 		}
 		t.Curve, t.Epochs = append(t.Curve, s.value(*t.Valid)), score.GetEpoch()
-		if !t.Baseline && s.behind(t.Curve, done) {
+		if (!t.Baseline || len(t.Curve) >= graceOfBaselines) && s.behind(t.Curve, done) {
 			return true
 		}
 	}
@@ -95,8 +95,10 @@ func (s *State) follow(t *Trial, scores []*proto.Score) (pruned bool) {
 }
 
 const (
-	// A trial is compared with the best rivalsMax trials, if there are rivalsMin, from its graceValidations-th validation on.
-	rivalsMin, rivalsMax, graceValidations = 3, 7, 3
+	// A trial is compared with the best rivalsMax trials, from its graceValidations-th validation on.
+	rivalsMax, graceValidations = 7, 3
+	// graceOfBaselines is longer, because lr and fm learn slowly. Left alone, they can take most of a short budget.
+	graceOfBaselines = 8
 	// tolerance is how far it may be behind them, as a share of their distance from a perfect score.
 	tolerance = 0.02
 )
@@ -106,7 +108,7 @@ const (
 // those trials gained from the same validation on, or with what its own last two validations gained.
 func (s *State) behind(curve []float64, done []*Trial) bool {
 	n := len(curve)
-	if n < graceValidations || len(done) < rivalsMin {
+	if n < graceValidations || len(done) == 0 {
 		return false
 	}
 	var ends []float64

@@ -153,7 +153,7 @@ func TestJobsThatCannotBeTunedAreRefused(t *testing.T) {
 
 func TestPruningDoesNotDependOnWhenTheCurveIsSeen(t *testing.T) {
 	s := state(t, nil)
-	for range rivalsMin {
+	for range 3 {
 		s.Trials = append(s.Trials, &Trial{Outcome: Done, Valid: &report.Quality{AUC: 0.8}, Curve: []float64{0.7, 0.75, 0.78, 0.8}})
 	}
 	for _, c := range []struct {
@@ -163,7 +163,7 @@ func TestPruningDoesNotDependOnWhenTheCurveIsSeen(t *testing.T) {
 		prunedAt int
 	}{
 		{"flat", false, []float64{0.7, 0.7, 0.7, 0.9, 0.9}, 3},
-		{"a flat baseline", true, []float64{0.7, 0.7, 0.7, 0.7}, 0},
+		{"a flat baseline", true, slices.Repeat([]float64{0.7}, 10), graceOfBaselines},
 		{"slow, but rising", false, []float64{0.6, 0.65, 0.7, 0.75, 0.8}, 0},
 		{"within what others still gained", false, []float64{0.78, 0.78, 0.78, 0.78, 0.78}, 4},
 		{"nearly as good", false, []float64{0.798, 0.7, 0.7, 0.7, 0.7}, 0},
