@@ -60,6 +60,8 @@ type Config struct {
 	// EveryRow updates the rows of a table at every step, with a gradient of zero
 	// where the step does not reach them, as dense matrices are updated.
 	EveryRow bool `json:"every_row,omitempty"`
+	// RowWise keeps one second moment for all weights of a row (lamb, adam, adamw).
+	RowWise bool `json:"row_wise,omitempty"`
 	// Momentum is that of sgd and lars, or the share of the new value in ema.
 	Momentum float32 `json:"momentum,omitempty"`
 	// Nesterov looks ahead by the momentum (sgd).
@@ -181,7 +183,7 @@ func (c Config) Dense() Config {
 	if c.Layerwise() {
 		c.Granularity = Row
 	}
-	c.EveryRow, c.AverageSteps = false, 0
+	c.EveryRow, c.RowWise, c.AverageSteps = false, false, 0
 	return c
 }
 

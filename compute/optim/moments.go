@@ -12,21 +12,21 @@ import (
 var (
 	lambDefinition = definition{
 		name: LAMB, about: "Adam with layer-wise learning rates, for large batches", layerwise: true,
-		settings: "every_row beta1 beta2 epsilon weight_decay granularity convention coupled sum_gradients trust_floor trust_min trust_max exclude_vectors",
+		settings: "every_row row_wise beta1 beta2 epsilon weight_decay granularity convention coupled sum_gradients trust_floor trust_min trust_max exclude_vectors",
 		defaults: Config{LearningRate: 1e-3, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-6, Convention: TFA, Granularity: Row},
-		build:    func(c Config) Optimizer { return newMoments(c) },
+		build:    withMoments,
 	}
 	adamDefinition = definition{
 		name:     Adam,
-		settings: "every_row beta1 beta2 epsilon weight_decay",
+		settings: "every_row row_wise beta1 beta2 epsilon weight_decay",
 		defaults: Config{LearningRate: 1e-3, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8},
-		build:    func(c Config) Optimizer { return newMoments(c) },
+		build:    withMoments,
 	}
 	adamWDefinition = definition{
 		name: AdamW, about: "Adam with decoupled weight decay",
-		settings: "every_row beta1 beta2 epsilon weight_decay",
+		settings: "every_row row_wise beta1 beta2 epsilon weight_decay",
 		defaults: Config{LearningRate: 1e-3, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8, WeightDecay: 1e-2},
-		build:    func(c Config) Optimizer { return newMoments(c) },
+		build:    withMoments,
 	}
 )
 
