@@ -97,9 +97,16 @@ func (p *Plan) ReadCommon(table int, s Samples, rows TableRows, counts []uint32)
 			counts[row] = 0
 		}
 	}
-	entry, next := 0, 0
-	for range s.N {
-		for _, parts := range p.Fields {
+	fields := make([]int, 0, 64) // those that read the table
+	for f, parts := range p.Fields {
+		if slices.ContainsFunc(parts, func(p Part) bool { return p.Table == table }) {
+			fields = append(fields, f)
+		}
+	}
+	next := 0
+	for i := range s.N {
+		for _, f := range fields {
+			entry, parts := i*len(p.Fields)+f, p.Fields[f]
 			for range s.Offsets[entry+1] - s.Offsets[entry] {
 				for j := range parts {
 					if parts[j].Table != table {
@@ -114,7 +121,6 @@ func (p *Plan) ReadCommon(table int, s Samples, rows TableRows, counts []uint32)
 					next++
 				}
 			}
-			entry++
 		}
 	}
 }
