@@ -56,6 +56,24 @@ func Even(n int) Map {
 	return m
 }
 
+// Regions is the number of equal ranges of keys among which a memory budget is divided.
+const Regions = 1 << regionBits
+
+const regionBits = 8
+
+// Region returns the number of the region of a key.
+func Region(k Key) int { return int(k >> (64 - regionBits)) }
+
+// EvenRegions is Even for up to Regions shards, none of which ends within a region.
+func EvenRegions(n int) Map {
+	m := Even(n)
+	for i := 1; i < n; i++ {
+		lo := Key(Region(m.Shards[i].Range.Lo)) << (64 - regionBits)
+		m.Shards[i].Range.Lo, m.Shards[i-1].Range.Hi = lo, lo-1
+	}
+	return m
+}
+
 // Validate reports the first place where the map does not cover every key
 // exactly once in ascending order, or names a shard twice.
 func (m Map) Validate() error {

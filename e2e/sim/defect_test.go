@@ -66,8 +66,8 @@ var defects = []defect{
 	m.lookup(version, m.images[len(m.images)-int(behind):], req, dst)
 `},
 	{"a row that leaves is gone from the versions before, too", "ps/fsm/expire.go",
-		"\tif len(gone) > 0 {\n",
-		"\tif len(gone) > 0 && !defect(\"a row that leaves is gone from the versions before, too\") {\n"},
+		"\tif len(rows) > 0 {\n",
+		"\tif len(rows) > 0 && !defect(\"a row that leaves is gone from the versions before, too\") {\n"},
 	{"a push without an answer is taken for done", "ps/client/remote.go",
 		"\treturn r.invoke(ctx, route, i, place, method, req, reply, attemptTimeout)\n",
 		`	if method == proto.ParameterServer_Push_FullMethodName && defect("a push without an answer is taken for done") {

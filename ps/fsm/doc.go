@@ -12,7 +12,7 @@
 // Adding lanes as they arrive would save the memory of the open steps, but the sums
 // would depend on the order of arrival.
 //
-// Whether a value has a row (min_count, expire_steps) follows from the steps applied,
+// Whether a value has a row (min_count, expire_steps, a budget) follows from the steps applied,
 // and is read with the version that a step is computed on. So all lanes agree, and
 // gradients of a row that is not there are dropped: they went to the common row, or
 // the row has left since.

@@ -3,23 +3,39 @@ package fsm
 import (
 	"slices"
 
+	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
 
-// expire takes out the rows of a table whose values were not seen for too long. Whoever computes a
-// step on a version before this one still reads them: img, which may be nil, keeps them.
-func (m *model) expire(ti int, step uint64, img *image) {
-	t := m.tables[ti]
-	if img == nil {
-		t.table.Expire(step, nil)
-		return
+// expire takes out the rows whose values were not seen for too long, and then those that the budget has no room for.
+// Whoever computes a step on a version before this one still reads them: img, which may be nil, keeps them.
+func (m *model) expire(step uint64, img *image) {
+	var gone [][]goneRow // by table
+	keep := func(ti int, k shard.Key, before []float32) {
+		if img == nil {
+			return
+		}
+		if gone == nil {
+			gone = make([][]goneRow, len(m.tables))
+		}
+		if _, updated := img.tables[ti].seek(0, k); !updated {
+			gone[ti] = append(gone[ti], goneRow{k, slices.Clone(before)})
+		}
 	}
-	var gone []goneRow
-	t.table.Expire(step, func(k shard.Key, before []float32) {
-		gone = append(gone, goneRow{k, slices.Clone(before)})
-	})
-	if len(gone) > 0 {
-		img.tables[ti].merge(gone, t.before)
+	var budgeted []*table.Table
+	for ti, t := range m.tables {
+		t.table.Expire(step, func(k shard.Key, before []float32) { keep(ti, k, before) })
+		if m.schema.Budget > 0 {
+			budgeted = append(budgeted, t.table)
+		}
+	}
+	if budgeted != nil {
+		table.Evict(budgeted, m.schema.Budget, step, keep)
+	}
+	for ti, rows := range gone {
+		if len(rows) > 0 {
+			img.tables[ti].merge(rows, m.tables[ti].before)
+		}
 	}
 }
 
@@ -37,16 +53,13 @@ func (t *imageTable) merge(rows []goneRow, width int) {
 		}
 		return 1
 	})
-	keys, weights := t.keys, t.weights
-	t.keys = make([]shard.Key, 0, len(keys)+len(rows))
-	t.weights = make([]float32, 0, len(weights)+len(rows)*width)
-	for len(keys) > 0 || len(rows) > 0 {
-		if len(rows) == 0 || len(keys) > 0 && keys[0] < rows[0].key {
-			t.keys, t.weights = append(t.keys, keys[0]), append(t.weights, weights[:width]...)
-			keys, weights = keys[1:], weights[width:]
-			continue
-		}
-		t.keys, t.weights = append(t.keys, rows[0].key), append(t.weights, rows[0].before...)
-		rows = rows[1:]
+	old, n := len(t.keys), len(t.keys)+len(rows)
+	t.keys, t.weights = slices.Grow(t.keys, len(rows))[:n], slices.Grow(t.weights, len(rows)*width)[:n*width]
+	for i, row := range slices.Backward(rows) { // in place, because under a budget rows leave in most steps
+		at, _ := slices.BinarySearch(t.keys[:old], row.key)
+		copy(t.keys[at+i+1:], t.keys[at:old])
+		copy(t.weights[(at+i+1)*width:], t.weights[at*width:old*width])
+		t.keys[at+i], old = row.key, at
+		copy(t.weights[(at+i)*width:], row.before)
 	}
 }

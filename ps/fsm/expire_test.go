@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -18,14 +19,16 @@ import (
 func comeAndGo(t *rapid.T, lanes int) Schema {
 	s := example(lanes, rapid.IntRange(0, 3).Draw(t, "images"))
 	s.Tables = slices.Clone(s.Tables)
+	s.Budget = rapid.SampledFrom([]int64{0, 0, 100, 160}).Draw(t, "bytes of a region") * shard.Regions
 	for i := range s.Tables {
 		of := &s.Tables[i]
+		of.Uses, of.State = s.Budget > 0, rapid.SampledFrom([]string{"", table.BF16, table.Int8}).Draw(t, "state")
 		of.MinCount = rapid.SampledFrom([]uint32{0, 2, 5}).Draw(t, "min count")
 		of.ExpireSteps = rapid.SampledFrom([]uint64{0, 1, 4}).Draw(t, "expire steps")
 		of.Common = []shard.Key{0, 3 * (math.MaxUint64 / 39)}
 	}
 	if rapid.Bool().Draw(t, "lazy") {
-		s.Tables[1].Columns = slices.Clone(s.Tables[1].Columns)
+		s.Tables[1].Columns, s.Tables[1].State = slices.Clone(s.Tables[1].Columns), ""
 		s.Tables[1].Columns[0].Optimizer = optim.Config{Name: optim.Adam, WeightDecay: .1, EveryRow: true}
 	}
 	return s

@@ -82,19 +82,24 @@ func (h *Heir) rows(to, from *table.Table, block []byte, step uint64) error {
 		if _, twice := to.Row(k); twice {
 			return damaged("key %#x of table %q is there twice", uint64(k), from.Schema().Name)
 		}
-		if from.Lazy() {
+		if row = from.Whole(row); from.Lazy() {
 			row = slices.Clone(row)
 			from.WeightsAt(weights, row, step)
 		}
 		to.InsertRow(k, func(dst []float32) {
 			for _, c := range columns {
 				copy(to.Part(c.to, dst).Weights, from.Part(c.from, row).Weights)
-				if c.slots {
-					copySlots(to.State(c.to, dst), from.State(c.from, row), c.average) // today's vectors decide which rows are frozen
+				slots, old := to.State(c.to, dst), from.State(c.from, row) // today's vectors decide which rows are frozen
+				switch {
+				case c.slots && c.rowWise:
+					optim.ConvertMoments(slots, old[:len(old)-c.average], len(to.Part(c.to, dst).Weights))
+				case c.slots:
+					copySlots(slots, old, c.average)
 				}
 			}
 			copy(to.Seen(dst), from.Seen(row))
 			to.InheritAge(dst, from, row)
+			to.InheritUses(dst, from, row)
 		})
 	}
 	return nil
@@ -228,7 +233,8 @@ type sharedColumn struct {
 	from, to int // numbers of the column
 	at       int // of its first weight in the old row
 	slots    bool
-	average  int // of the old slots, see copySlots
+	average  int  // of the old slots, see copySlots
+	rowWise  bool // in only one of the two
 }
 
 // sharedColumns finds them.
@@ -237,7 +243,7 @@ func sharedColumns(from, to table.Schema) (all []sharedColumn) {
 	for i, old := range from.Columns {
 		for j, now := range to.Columns {
 			if old.Name == now.Name {
-				all = append(all, sharedColumn{i, j, at, SameOptimizer(old, now), averageSlots(old.Optimizer, old.Width)})
+				all = append(all, sharedColumn{i, j, at, SameOptimizer(old, now), averageSlots(old.Optimizer, old.Width), old.Optimizer.RowWise != now.Optimizer.RowWise})
 			}
 		}
 		at += old.Width

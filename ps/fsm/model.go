@@ -138,14 +138,14 @@ func (m *model) stats() Stats {
 		rows := uint64(t.table.Rows())
 		ts := TableStats{ID: t.id, Name: m.schema.Tables[i].Name, Rows: rows, Expired: t.table.Expired(), MemoryBytes: uint64(t.table.Bytes())}
 		s := t.table.Schema()
-		ts.ComeAndGo = s.MinCount > 1 || s.ExpireSteps > 0
+		ts.ComeAndGo = s.MinCount > 1 || s.ExpireSteps > 0 || m.schema.Budget > 0
 		if w := t.table.Waiting(); w != nil {
 			ts.Waiting = uint64(w.Rows())
 		}
 		for j, c := range m.schema.Tables[i].Columns {
 			n := rows * uint64(c.Width)
 			ts.Columns = append(ts.Columns, ColumnStats{
-				Name: c.Name, Parameters: n, Bytes: 4 * n, StateBytes: 4 * rows * uint64(c.Width+t.table.Slots(j)),
+				Name: c.Name, Parameters: n, Bytes: 4 * n, StateBytes: rows * uint64(t.table.StateBytes(j)),
 			})
 		}
 		st.Tables = append(st.Tables, ts)

@@ -90,9 +90,7 @@ func (s *State) settle() (news bool) {
 			return news
 		}
 		if m.schema.Async {
-			for i := range m.tables {
-				m.expire(i, m.open().T, nil)
-			}
+			m.expire(m.open().T, nil)
 			m.version++ // its lanes were applied one by one
 		} else {
 			m.step()

@@ -73,6 +73,8 @@ type Schema struct {
 	// they do not. NoiseDense are the ids of all trained tensors of the model.
 	NoiseScale float32  `json:"noise_scale,omitempty"`
 	NoiseDense []uint16 `json:"noise_dense,omitempty"`
+	// Budget bounds the bytes of the tables of all shards together (table.Evict); 0: nothing does.
+	Budget int64 `json:"budget,omitempty"`
 	// Freeze trains some layers of the network at a time, if set.
 	Freeze *Freeze        `json:"freeze,omitempty"`
 	Tables []table.Schema `json:"tables"`
@@ -144,6 +146,9 @@ func (s Schema) Validate() error {
 			fault("table %d twice", t.ID)
 		}
 		tables[t.ID] = true
+		if s.Budget > 0 && !t.Uses {
+			fault("table %d does not count the occurrences that the budget goes by", t.ID)
+		}
 		if err := t.Validate(); err != nil {
 			errs = append(errs, err)
 		}

@@ -77,8 +77,8 @@ func (m *model) step() {
 	for i := range m.tables {
 		m.stepTable(i, step, img)
 		m.sweep(i, step.T)
-		m.expire(i, step.T, img)
 	}
+	m.expire(step.T, img)
 	m.stepDense(step, img)
 	m.merge.forget()
 	m.version++

@@ -28,6 +28,26 @@ func (c *CheckpointReader) Weights(factors []table.Factor, rows func(table int, 
 	}, func(t DenseTensor, data []float32) error { return dense(t, data[:t.Size]) })
 }
 
+// Frequencies is Weights for tables with Uses. It hands over each row's table.Frequency.
+func (c *CheckpointReader) Frequencies(rows func(table int, keys []shard.Key, frequencies []float32) error) error {
+	var keys []shard.Key
+	var frequencies []float32
+	return c.contents(nil, func(which int, of *table.Table, block []byte) error {
+		if which >= len(c.Header.Schema.Tables) {
+			return nil
+		}
+		if !of.Schema().Uses {
+			return damaged("table %q does not count how often its values occur", of.Schema().Name)
+		}
+		keys, frequencies = keys[:0], frequencies[:0]
+		for stored := range slices.Chunk(block, of.RowBytes()) {
+			row, _ := floatsOf(stored[8:8+4*of.RowFloats()], of.RowFloats()) // the length is right
+			keys, frequencies = append(keys, shard.Key(binary.LittleEndian.Uint64(stored))), append(frequencies, of.Frequency(row, c.step()))
+		}
+		return rows(which, keys, frequencies)
+	}, func(DenseTensor, []float32) error { return nil })
+}
+
 // step is the one that the optimizers counted last.
 func (c *CheckpointReader) step() uint64 { return c.Header.Version - c.Header.Schema.Base }
 
@@ -111,7 +131,7 @@ func appendRows(keys []shard.Key, weights []float32, t *table.Table, block []byt
 			return nil, nil, err
 		}
 		n := len(weights)
-		weights = append(weights, row[:t.Width()]...)
+		weights = append(weights, t.Whole(row)[:t.Width()]...)
 		if t.Lazy() {
 			t.WeightsAt(weights[n:], slices.Clone(row), step)
 		}

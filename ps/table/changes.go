@@ -86,11 +86,11 @@ func (s Schema) Continues(before Schema) bool {
 		return errX == nil && errY == nil && x.Slots(a.Width) == y.Slots(b.Width) &&
 			!a.Frozen && !b.Frozen && !a.Optimizer.EveryRow
 	}
-	return s.ID == before.ID && s.Name == before.Name && slices.EqualFunc(s.Columns, before.Columns, same) &&
+	return s.ID == before.ID && s.Uses == before.Uses && s.State == before.State && s.Name == before.Name && slices.EqualFunc(s.Columns, before.Columns, same) &&
 		(s.ExpireSteps > 0) == (before.ExpireSteps > 0) && (s.MinCount > 1) == (before.MinCount > 1) && (s.Boost > 0 || before.Boost == 0)
 }
 
-// Continue writes a whole row of a table that this one Continues as a row of this one: it has had the steps that it
+// Continue writes a stored row of a table that this one Continues as a row of this one: it has had the steps that it
 // missed, and gets an age if it has none. It changes the old row.
 func (t *Table) Continue(dst []float32, from *Table, old []float32) {
 	n := from.rowFloats
@@ -99,7 +99,7 @@ func (t *Table) Continue(dst []float32, from *Table, old []float32) {
 		n--
 	}
 	copy(dst, old[:n])
-	t.InheritAge(dst, from, old)
+	t.InheritAge(dst[:t.rowFloats], from, old)
 }
 
 // Like reports whether Continue would leave the rows of a table as they are.
@@ -112,7 +112,7 @@ func (t *Table) TakeOver(from *Table) {
 		t.waiting.TakeOver(from.waiting)
 	}
 	t.index, from.index = from.index, t.index // the rows keep their numbers
-	t.rows = from.rows
+	t.rows, t.regions, from.regions = from.rows, from.regions, t.regions
 	if t.Like(from) {
 		t.pool, from.pool, t.base, t.hash = from.pool, t.pool, from.base, from.hash
 	} else {

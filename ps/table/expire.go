@@ -52,7 +52,7 @@ func (t *Table) Expire(step uint64, gone func(k shard.Key, before []float32)) {
 	slices.SortFunc(due, func(a, b uint32) int { return int(b) - int(a) })
 	for _, row := range due {
 		if gone != nil {
-			gone(*t.key(row), t.floats(t.at(row))[:t.RowBefore()])
+			gone(*t.key(row), t.before(row))
 		}
 		t.remove(row)
 	}
@@ -61,6 +61,9 @@ func (t *Table) Expire(step uint64, gone func(k shard.Key, before []float32)) {
 		t.trim()
 	}
 }
+
+// before returns as much of a row as UpdateRows would write, valid until the next call.
+func (t *Table) before(row uint32) []float32 { return t.open(t.at(row))[:t.RowBefore()] }
 
 // due lists the rows that leave at a step.
 func (t *Table) due(step uint64) (rows []uint32) {
@@ -76,7 +79,7 @@ func (t *Table) due(step uint64) (rows []uint32) {
 					break
 				}
 				row := t.floats(t.at(n - 1))
-				if seen := uint64(math.Float32bits(row[t.seen])); seen < last && !t.common(b.keys[j]) && !t.frozen(row) {
+				if seen := uint64(math.Float32bits(*t.word(row, t.seen))); seen < last && !t.common(b.keys[j]) && !t.frozen(row) {
 					rows = append(rows, n-1)
 				}
 			}
@@ -91,7 +94,9 @@ func (t *Table) remove(row uint32) {
 	t.take(k)
 	t.hash = subHash(t.hash, t.term(k, mem))
 	t.index.remove(k, spread(k))
-	t.rows--
+	if t.rows--; t.uses > 0 {
+		t.regions[shard.Region(k)]--
+	}
 	t.left(k)
 	if last := uint32(t.rows); row != last {
 		moved := *t.key(last)

@@ -39,7 +39,7 @@ func (t *Table) GatherOr(dst []float32, keys []shard.Key, absent func(dst []floa
 // read writes the weights of keys whose rows were looked up.
 func (t *Table) read(dst []float32, keys []shard.Key, rows []uint32, absent func(dst []float32, k shard.Key)) {
 	var at [2][group]unsafe.Pointer
-	lines := lines(4*t.width, t.stride)
+	lines := lines(min(4*t.width, t.stride), t.stride)
 	next := t.ask(&at[0], rows, lines)
 	for i := 0; len(keys) > 0; i++ {
 		n := next
@@ -49,6 +49,8 @@ func (t *Table) read(dst []float32, keys []shard.Key, rows []uint32, absent func
 			switch {
 			case mem == nil:
 				absent(out, keys[j])
+			case t.runs != nil:
+				t.unpack(out, t.floats(mem))
 			case len(out) == 16:
 				*(*[16]float32)(out) = *(*[16]float32)(mem)
 			default:

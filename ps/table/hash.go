@@ -2,7 +2,6 @@ package table
 
 import (
 	"math/bits"
-	"unsafe"
 
 	"github.com/zeebo/xxh3"
 )
@@ -10,8 +9,7 @@ import (
 // HashFloats returns the 128-bit XXH3 of the little-endian bytes of v: low
 // word, high word. State hashes are sums of it.
 func HashFloats(v []float32, seed uint64) [2]uint64 {
-	b := unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), 4*len(v))
-	h := xxh3.Hash128Seed(b, seed)
+	h := xxh3.Hash128Seed(asBytes(v), seed)
 	return [2]uint64{h.Lo, h.Hi}
 }
 

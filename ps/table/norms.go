@@ -25,7 +25,7 @@ func (t *Table) Ratio(column int, weight2, direction2 float64) float32 {
 func (t *Table) Norms(keys []shard.Key, g []float32, step optim.Step, column int, add func(weight2, direction2 float32)) {
 	c := &t.columns[column]
 	o := c.optimizer.(optim.Layerwise)
-	absent := make([]float32, t.rowFloats) // slots of zero
+	absent := make([]float32, t.wholeFloats) // slots of zero
 	for i, k := range keys {
 		f, ok := t.Row(k)
 		if !ok {

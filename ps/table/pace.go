@@ -31,14 +31,14 @@ func (t *Table) scaleUpdate(row []float32, factor float32) {
 	}
 }
 
-// InheritAge gives a whole row the age of one in another table. A row that has not counted its updates
+// InheritAge gives a row the age of one in another table. A row that has not counted its updates
 // is taken to be trained; from is nil for those of an exported model.
 func (t *Table) InheritAge(row []float32, from *Table, old []float32) {
 	switch {
 	case t.age == 0:
 	case from != nil && from.age > 0:
-		row[t.age] = old[from.age]
+		*t.word(row, t.age) = *from.word(old, from.age)
 	default:
-		row[t.age] = boostEnd
+		*t.word(row, t.age) = boostEnd
 	}
 }

@@ -42,6 +42,10 @@ type Schema struct {
 	// Common are the keys of rows that neither wait nor leave: what values without a
 	// row read.
 	Common []shard.Key `json:"common,omitempty"`
+	// Uses lets every row count how often its value occurs, for memory budgets: see uses.go.
+	Uses bool `json:"uses,omitempty"`
+	// State is the format of weights and slots, BF16 or Int8: see state.go. Empty means float32.
+	State string `json:"state,omitempty"`
 }
 
 const (
@@ -93,6 +97,9 @@ func (s Schema) Validate() error {
 			continue
 		}
 		width += c.Width
+		if s.State != "" && (s.State != BF16 && s.State != Int8 || c.Frozen || c.Optimizer.EveryRow) {
+			fault("column %q cannot be stored as %q", c.Name, s.State)
+		}
 		if err := c.Init.Validate(); err != nil {
 			fault("column %q: init: %w", c.Name, err)
 		}

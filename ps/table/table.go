@@ -40,9 +40,18 @@ type Table struct {
 	seed      uint64
 	columns   []column
 	width     int
-	rowFloats int
+	rowFloats int  // of a row as it is stored
 	stride    int  // bytes of a row in a page
 	rowBits   uint // log2 of the rows of a page
+
+	// wholeFloats is the length of a row in float32. With a State, runs say how it is stored, and opened is room for one.
+	wholeFloats int
+	runs        []run
+	opened      []float32
+
+	// uses is where a row counts the occurrences of its value, 0: nowhere. regions then has the rows of each shard.Region.
+	uses    int
+	regions []uint32
 
 	pool *pool
 	base []unsafe.Pointer // of the pages
@@ -100,9 +109,14 @@ func New(s Schema, seed uint64) (*Table, error) {
 			t.lazy, t.since = true, uint64(c.Optimizer.Since)
 		}
 	}
+	numbers := t.rowFloats
 	if s.ExpireSteps > 0 {
 		t.seen = t.rowFloats
 		t.rowFloats++
+	}
+	if s.Uses {
+		t.uses, t.regions = t.rowFloats, make([]uint32, shard.Regions)
+		t.rowFloats += usesWords
 	}
 	if s.Boost > 0 {
 		t.age = t.rowFloats
@@ -111,6 +125,10 @@ func New(s Schema, seed uint64) (*Table, error) {
 	if t.lazy {
 		t.rowFloats++ // the last step the row has seen
 		t.zeros, t.made = make([]float32, t.width), &made{}
+	}
+	if t.wholeFloats = t.rowFloats; s.State != "" {
+		runs, words := t.packing()
+		t.runs, t.opened, t.rowFloats = runs, make([]float32, t.wholeFloats), t.rowFloats-numbers+words
 	}
 	t.stride = 4 * t.rowFloats
 	// A power of two, so that finding a row takes no division.
@@ -135,7 +153,7 @@ func (t *Table) Schema() Schema { return t.schema }
 // Width returns the weights of one row.
 func (t *Table) Width() int { return t.width }
 
-// RowFloats returns the weights and slots of one row.
+// RowFloats returns the 32-bit words of one row as it is stored.
 func (t *Table) RowFloats() int { return t.rowFloats }
 
 // RowBytes returns the bytes of one row in a block of View.Block and Load.
@@ -182,7 +200,7 @@ func (t *Table) Row(k shard.Key) ([]float32, bool) {
 	if row == none {
 		return nil, false
 	}
-	return t.floats(t.at(row)), true
+	return t.Whole(t.floats(t.at(row))), true
 }
 
 // Init writes the initial weights of a key: element j of a column depends only
@@ -217,8 +235,12 @@ func (t *Table) update(before []float32, k shard.Key, h uint64, row uint32, g []
 			t.absent(before)
 		}
 		if t.waiting != nil && t.waiting.wait(k, h, step, t.schema.MinCount) {
-			t.admit(k, h, step.T)
+			t.admit(k, h, step)
 		}
+		return
+	}
+	if row == none && t.uses > 0 && t.schema.Sums() && slices.Max(g) == 0 {
+		clear(before) // a later epoch only says that counters are still in use, and must not bring back evicted ones
 		return
 	}
 	if row != none {
@@ -226,9 +248,11 @@ func (t *Table) update(before []float32, k shard.Key, h uint64, row uint32, g []
 		t.hash = subHash(t.hash, t.term(k, mem))
 	} else {
 		mem = t.create(k, h)
-		t.Init(t.floats(mem), k)
 	}
-	f := t.floats(mem)
+	f := t.open(mem)
+	if row == none {
+		t.Init(f, k)
+	}
 	if before != nil {
 		copy(before, f)
 	}
@@ -238,6 +262,7 @@ func (t *Table) update(before []float32, k shard.Key, h uint64, row uint32, g []
 		f[t.rowFloats-1] = math.Float32frombits(uint32(step.T))
 	}
 	t.see(f, step.T)
+	t.use(f, step.T, step.Count)
 	pace := t.pace(f, step.Count)
 	if pace != 1 {
 		t.unpaced = append(t.unpaced[:0], f[:t.width]...)
@@ -256,7 +281,7 @@ func (t *Table) update(before []float32, k shard.Key, h uint64, row uint32, g []
 	if pace != 1 {
 		t.scaleUpdate(f, pace)
 	}
-	t.hash = AddHash(t.hash, t.term(k, mem))
+	t.store(k, mem, step.T)
 }
 
 // Insert creates the row of a key that has none, closed or not: with its initial
@@ -264,14 +289,15 @@ func (t *Table) update(before []float32, k shard.Key, h uint64, row uint32, g []
 func (t *Table) Insert(k shard.Key, set func(weights []float32)) {
 	t.take(k)
 	mem := t.create(k, spread(k))
-	row := t.floats(mem)
+	row := t.open(mem)
 	w := row[:t.width]
 	t.Init(w, k)
 	t.see(row, t.now)
 	if set != nil {
 		set(w)
 	}
-	t.hash = AddHash(t.hash, t.term(k, mem))
+	t.assumeUses(row)
+	t.store(k, mem, t.now)
 }
 
 // InsertRow creates the row of a key that has none, as it is after the steps so far (SetNow)
@@ -282,14 +308,15 @@ func (t *Table) InsertRow(k shard.Key, set func(row []float32)) {
 	}
 	t.take(k)
 	mem := t.create(k, spread(k))
-	row := t.floats(mem)
+	row := t.open(mem)
 	t.Init(row, k)
 	if t.lazy {
 		t.lead(row, t.now)
 	}
 	t.see(row, t.now)
 	set(row)
-	t.hash = AddHash(t.hash, t.term(k, mem))
+	t.assumeUses(row)
+	t.store(k, mem, t.now)
 }
 
 // ChangeRow lets set change the row of a key that has one, weights and slots.
@@ -297,8 +324,8 @@ func (t *Table) ChangeRow(k shard.Key, set func(row []float32)) {
 	t.take(k)
 	mem := t.writable(t.index.find(k, spread(k)))
 	t.hash = subHash(t.hash, t.term(k, mem))
-	set(t.floats(mem))
-	t.hash = AddHash(t.hash, t.term(k, mem))
+	set(t.open(mem))
+	t.store(k, mem, t.now)
 }
 
 // Part is where a column stands in a row.
@@ -315,7 +342,7 @@ func (t *Table) Part(column int, row []float32) Part {
 func (t *Table) Scan(lo, hi int, f func(k shard.Key, weights []float32)) {
 	for n := lo; n < min(hi, t.rows); n++ {
 		k := *t.key(uint32(n))
-		row := t.floats(t.at(uint32(n)))
+		row := t.Whole(t.floats(t.at(uint32(n))))
 		if t.lazy {
 			row = slices.Clone(row)
 			t.lead(row, t.now)
@@ -333,7 +360,9 @@ func (t *Table) create(k shard.Key, h uint64) unsafe.Pointer {
 	if t.rows == len(t.base)<<t.rowBits {
 		t.base = append(t.base, t.pool.get())
 	}
-	t.rows++
+	if t.rows++; t.uses > 0 {
+		t.regions[shard.Region(k)]++
+	}
 	mem := t.writable(n) // a view may have a row that stood here before
 	clear(unsafe.Slice((*byte)(mem), t.stride))
 	*t.key(n) = k
@@ -370,7 +399,7 @@ func (t *Table) writable(row uint32) unsafe.Pointer {
 	return mem
 }
 
-// floats returns weights and slots of a row's memory.
+// floats returns the words of a row's memory.
 func (t *Table) floats(mem unsafe.Pointer) []float32 {
 	return unsafe.Slice((*float32)(mem), t.rowFloats)
 }
@@ -388,3 +417,12 @@ func rowTerm(id uint16, k shard.Key, row []float32) [2]uint64 {
 
 // Slots returns the optimizer slots of a column of one row.
 func (t *Table) Slots(column int) int { return t.columns[column].slotsWidth }
+
+// StateBytes returns what the weights and slots of a column of one row take.
+func (t *Table) StateBytes(column int) int {
+	if t.runs == nil {
+		return 4 * (t.columns[column].width + t.Slots(column))
+	}
+	slots := t.runs[len(t.columns)+2*column:]
+	return t.runs[column].bytes() + slots[0].bytes() + slots[1].bytes()
+}

@@ -21,17 +21,21 @@ const WaitingSuffix = "\x00waiting"
 // own keeps the hashes of both apart.
 func (s Schema) Waiting() Schema {
 	return Schema{
-		ID: ^s.ID, Name: s.Name + WaitingSuffix, ExpireSteps: s.ExpireSteps,
+		ID: ^s.ID, Name: s.Name + WaitingSuffix, ExpireSteps: s.ExpireSteps, Uses: s.Uses,
 		Columns: []Column{{Name: "count", Width: 1, Optimizer: optim.Config{Name: optim.SGD}}},
 	}
 }
 
 // WaitingFloats is RowFloats of such a table.
 func (s Schema) WaitingFloats() int {
+	n := 1
 	if s.ExpireSteps > 0 {
-		return 2
+		n++
 	}
-	return 1
+	if s.Uses {
+		n += usesWords
+	}
+	return n
 }
 
 // Waiting returns the table of the values that have no row yet, to be stored and loaded; nil
@@ -58,18 +62,17 @@ func (t *Table) absent(dst []float32) {
 	}
 }
 
-// wait counts the occurrences of a key that has no row, and reports whether they are enough: then
-// it does not wait any more.
+// wait counts the occurrences of a key that has no row, and reports whether they are enough to admit it.
 func (t *Table) wait(k shard.Key, h uint64, step optim.Step, enough uint32) bool {
 	row, n := t.index.find(k, h), step.Count
 	if row != none {
 		n += math.Float32bits(t.floats(t.at(row))[0])
 	}
 	if n >= enough {
-		if row != none {
-			t.remove(row)
-		}
 		return true
+	}
+	if n == 0 && t.uses > 0 { // a later epoch, which counts nothing
+		return false
 	}
 	var mem unsafe.Pointer
 	if row == none {
@@ -81,6 +84,7 @@ func (t *Table) wait(k shard.Key, h uint64, step optim.Step, enough uint32) bool
 	f := t.floats(mem)
 	f[0] = math.Float32frombits(n)
 	t.see(f, step.T)
+	t.use(f, step.T, step.Count)
 	t.hash = AddHash(t.hash, t.term(k, mem))
 	return false
 }
@@ -94,21 +98,26 @@ func (t *Table) drop(k shard.Key) {
 
 // admit makes the row of a value that has waited. No gradient is its own yet, and steps that
 // update every row reach it from the next one on.
-func (t *Table) admit(k shard.Key, h, step uint64) {
+func (t *Table) admit(k shard.Key, h uint64, step optim.Step) {
 	mem := t.create(k, h)
-	row := t.floats(mem)
+	row := t.open(mem)
 	t.Init(row, k)
-	t.see(row, step)
-	if t.lazy {
-		row[t.rowFloats-1] = math.Float32frombits(uint32(step))
+	if waited := t.waiting.index.find(k, h); waited != none {
+		t.InheritUses(row, t.waiting, t.waiting.floats(t.waiting.at(waited)))
+		t.waiting.remove(waited)
 	}
-	t.hash = AddHash(t.hash, t.term(k, mem))
+	t.see(row, step.T)
+	t.use(row, step.T, step.Count)
+	if t.lazy {
+		row[t.rowFloats-1] = math.Float32frombits(uint32(step.T))
+	}
+	t.store(k, mem, step.T)
 }
 
 // Growth returns how many bytes an update with so many occurrences of a key adds to rows, waiting
 // values and index, whose places take indexBytes each.
 func (t *Table) Growth(k shard.Key, count uint32, indexBytes int) int {
-	if _, ok := t.Row(k); ok || t.schema.Closed {
+	if t.index.find(k, spread(k)) != none || t.schema.Closed {
 		return 0
 	}
 	if !t.opens(k) {
