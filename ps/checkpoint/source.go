@@ -16,7 +16,9 @@ import (
 // Source is a trained model that another job can go on from: a checkpoint, with all that the
 // optimizers know, or an exported artifact, which has the weights alone.
 type Source struct {
-	Artifact  bool
+	Artifact bool
+	// Compact says that the artifact was fitted into a budget. It has no whole keys, so no job can go on from it.
+	Compact   bool
 	Step      uint64
 	StateHash string
 	// Spec is the job that the model is of.
@@ -38,6 +40,7 @@ type artifact struct {
 	Step        uint64          `json:"step"`
 	Spec        json.RawMessage `json:"spec"`
 	Fields      []Field         `json:"fields"`
+	Budget      json.RawMessage `json:"budget"`
 	Tables      []struct {
 		Schema Table `json:"schema"`
 	} `json:"tables"`
@@ -89,7 +92,7 @@ func ReadSource(ctx context.Context, b Bucket) (*Source, error) {
 	if err := json.Compact(&compact, outer.Manifest); err != nil || fmt.Sprintf("%x", sha256.Sum256(compact.Bytes())) != outer.SHA256 {
 		return nil, damaged(ManifestName, "the SHA-256 of its text is another")
 	}
-	s := &Source{Artifact: true, Step: a.Step, StateHash: a.StateHash, Spec: a.Spec, Fields: a.Fields}
+	s := &Source{Artifact: true, Compact: a.Budget != nil, Step: a.Step, StateHash: a.StateHash, Spec: a.Spec, Fields: a.Fields}
 	for _, t := range a.Tables {
 		s.Schema.Tables = append(s.Schema.Tables, t.Schema)
 	}

@@ -82,6 +82,9 @@ func (a *Artifact) sharedTable(of *Manifest, at int) *tableFile {
 // WriteChanges writes what makes the artifact to out of the artifact since to dir, which must
 // not exist.
 func WriteChanges(ctx context.Context, dir string, since, to *Artifact) (c *Changes, err error) {
+	if since.Manifest.Compact() || to.Manifest.Compact() {
+		return nil, ErrCompact
+	}
 	if to.Manifest.Incremental() { // the changes say which bytes come out
 		if to, err = to.whole(ctx); err != nil {
 			return nil, err

@@ -151,6 +151,9 @@ func (a *Artifact) Scan(ctx context.Context, at int, f func(keys []shard.Key, we
 
 // scan is Scan for one file.
 func (t *tableFile) scan(ctx context.Context, f func(keys []shard.Key, weights []float32) error) error {
+	if t.compact != nil {
+		return ErrCompact
+	}
 	type batch struct {
 		*rowBatch
 		err error
@@ -190,5 +193,9 @@ func (a *Artifact) Dense(id int) []float32 { return a.dense[id] }
 // Absent writes the weights of a key that has no row in a table.
 func (a *Artifact) Absent(at int, dst []float32, k shard.Key) {
 	t := a.tables[at]
+	if t.compact != nil {
+		t.compact.decode(dst, nil, bitReader{})
+		return
+	}
 	t.absent.GatherAt(dst, []shard.Key{k}, t.updates)
 }

@@ -120,8 +120,12 @@ func (t *tableFile) stored(i int, reused [][]byte) ([][]byte, error) {
 	return buffers, nil
 }
 
-// gather writes the weights of keys, which ascend.
+// gather writes the weights of keys. It is fastest if they ascend.
 func (t *tableFile) gather(keys []shard.Key, dst []float32) error {
+	if t.compact != nil {
+		t.compact.Gather(dst, keys)
+		return nil
+	}
 	width := t.schema.Width()
 	return t.lookUp(keys, func(n int, row storedRow) { t.decode(dst[n*width:], row) }, func(n int) {
 		t.mu.Lock()
@@ -130,7 +134,7 @@ func (t *tableFile) gather(keys []shard.Key, dst []float32) error {
 	})
 }
 
-// find calls found for every key, by its place among keys, that has a row, and absent for the others. The keys ascend.
+// find calls found for every key, by its place among keys, that has a row, and absent for the others.
 func (t *tableFile) find(keys []shard.Key, found func(n int, row storedRow), absent func(n int)) (err error) {
 	defer recovered(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // the disk may fail, or the file be cut short

@@ -119,6 +119,8 @@ type Manifest struct {
 	Tables  []Table  `json:"tables"`
 	// Dense is the file of the dense tensors.
 	Dense File `json:"dense"`
+	// Budget is the report on how a compact artifact was fitted into its budget.
+	Budget json.RawMessage `json:"budget,omitempty"`
 }
 
 // Factor is what the learning rates are multiplied with from an update on. It is
@@ -139,6 +141,17 @@ type Table struct {
 	File       File  `json:"file"`
 	// Layers are those of an incremental artifact, newest first: then File is that of the first.
 	Layers []Layer `json:"layers,omitempty"`
+}
+
+// servedKeyBytes is what a key takes in the index of fathom serve. A test there holds it against a table.
+const servedKeyBytes = 21
+
+// ServedBytes is about the memory that fathom serve needs for a table that is not compact.
+func (t Table) ServedBytes() int64 {
+	if t.Schema.Sums() {
+		t.Bytes /= embedding.Folds
+	}
+	return t.Bytes + servedKeyBytes*t.Rows
 }
 
 // rowBytes is what the weights of a row take.
@@ -235,7 +248,7 @@ func parseManifest(text []byte) (*Manifest, error) {
 		return nil, e.refusal()
 	}
 	m := new(Manifest)
-	if err := unseal(ManifestName, text, formatIncremental, m); err != nil {
+	if err := unseal(ManifestName, text, formatCompact, m); err != nil {
 		return nil, err
 	}
 	return m, m.check()
@@ -289,7 +302,7 @@ func (m *Manifest) check() error {
 	if m.KeyFunction != KeyFunction {
 		return fmt.Errorf("%w: its keys are made by %q, this program's by %q", ErrFormat, m.KeyFunction, KeyFunction)
 	}
-	if m.Incremental() != (m.Format == formatIncremental) {
+	if m.Incremental() != (m.Format == formatIncremental) || m.Format == formatEnsemble {
 		return fmt.Errorf("%w: it has format %d, which does not fit its tables", ErrFormat, m.Format)
 	}
 	each := strings.Fields(m.Precision)
@@ -319,8 +332,11 @@ func (m *Manifest) check() error {
 				return fmt.Errorf("%w: its embeddings are stored as %q, this program reads %s", ErrFormat, p, strings.Join(embedding.Precisions(), ", "))
 			}
 		}
-		width := int64(t.Schema.Width())
-		if t.Rows < 0 || t.Rows > math.MaxInt64/(4*width) || t.Parameters != t.Rows*width || t.Bytes != t.Rows*rowBytes(t.Schema, m.PrecisionOf(i)) {
+		width, bytes := int64(t.Schema.Width()), t.Rows*rowBytes(t.Schema, m.PrecisionOf(i))
+		if m.Compact() {
+			bytes = t.File.Bytes
+		}
+		if t.Rows < 0 || t.Rows > math.MaxInt64/(4*width) || t.Parameters != t.Rows*width || t.Bytes != bytes {
 			return damaged("table %q of width %d has %d rows, %d parameters, %d bytes", t.Schema.Name, width, t.Rows, t.Parameters, t.Bytes)
 		}
 		if err := cmp.Or(file(t.File), t.checkLayers()); err != nil {

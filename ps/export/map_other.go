@@ -8,3 +8,5 @@ import "os"
 func mapFile(f *os.File) ([]byte, error) { return os.ReadFile(f.Name()) }
 
 func unmap([]byte) error { return nil }
+
+func mapMemory(n int) ([]byte, error) { return make([]byte, n), nil }

@@ -23,6 +23,11 @@ func mapFile(f *os.File) ([]byte, error) {
 	return b, nil
 }
 
+// mapMemory returns memory outside the Go heap, where it would let as much garbage pile up beside it.
+func mapMemory(n int) ([]byte, error) {
+	return unix.Mmap(-1, 0, n, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+}
+
 func unmap(b []byte) error {
 	if b == nil {
 		return nil

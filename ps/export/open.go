@@ -62,6 +62,12 @@ func open(dir string, other *Artifact) (a *Artifact, err error) {
 	for i, d := range m.Tables {
 		t := &tableFile{schema: d.Schema, precision: m.PrecisionOf(i), updates: m.Updates}
 		a.tables = append(a.tables, t)
+		if m.Compact() {
+			if err := t.openCompact(dir, d); err != nil {
+				return a, err
+			}
+			continue
+		}
 		if t.absent, err = table.New(d.Schema, m.Seed); err != nil {
 			return a, damaged("%w", err)
 		}
@@ -151,6 +157,12 @@ func (a *Artifact) Has(at int, keys []shard.Key) ([]bool, error) {
 	}
 	t := a.tables[at]
 	has := make([]bool, len(keys))
+	if t.compact != nil {
+		for n, k := range keys {
+			has[n] = t.compact.Has(k)
+		}
+		return has, nil
+	}
 	err := t.lookUp(keys, func(n int, _ storedRow) { has[n] = true }, func(int) {})
 	return has, err
 }
@@ -162,6 +174,8 @@ type tableFile struct {
 	formats   []columnFormat
 	file      *os.File
 	updates   uint64
+	// compact is the table, if it is one. It lies in mapped, and nothing else below is set.
+	compact *CompactTable
 	// absent has no rows: it knows what a key without one reads as.
 	absent *table.Table
 	// last has the largest key of every record batch.

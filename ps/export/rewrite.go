@@ -12,13 +12,25 @@ import (
 // FromArtifact is the model of an artifact, to be written in another format.
 func FromArtifact(a *Artifact) Source { return written{a} }
 
+// Copy writes the model to dir as an artifact that needs no other.
+func (a *Artifact) Copy(ctx context.Context, dir string) (*Manifest, error) {
+	if !a.Manifest.Compact() {
+		return Write(ctx, dir, a.Manifest.About, FromArtifact(a))
+	}
+	var tables []*CompactTable
+	for _, t := range a.tables {
+		tables = append(tables, t.compact)
+	}
+	return WriteCompact(dir, a, a.Manifest.About, tables, a.Manifest.Budget)
+}
+
 // whole writes and opens a temporary copy that needs no other artifact.
 func (a *Artifact) whole(ctx context.Context) (*Artifact, error) {
 	return openTemporary(nil, func(dir string) error {
 		if err := os.Remove(dir); err != nil {
 			return err
 		}
-		_, err := Write(ctx, dir, a.Manifest.About, FromArtifact(a))
+		_, err := a.Copy(ctx, dir)
 		return err
 	})
 }

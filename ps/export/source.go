@@ -22,6 +22,26 @@ func FromCheckpoint(b checkpoint.Bucket, m *checkpoint.Manifest) Source {
 	return &stored{bucket: b, step: m.Step, files: files}
 }
 
+// Frequencies is FromCheckpoint for a job with a budget, with no tensors and a single weight in each row: how often
+// per step its value occurs.
+func Frequencies(b checkpoint.Bucket, m *checkpoint.Manifest) Source {
+	return frequencies{FromCheckpoint(b, m).(*stored)}
+}
+
+type frequencies struct{ *stored }
+
+func (s frequencies) Head(ctx context.Context) (Head, error) {
+	h, err := s.stored.Head(ctx)
+	for i, t := range h.Schema.Tables {
+		h.Schema.Tables[i] = table.Schema{ID: t.ID, Name: t.Name, Closed: true, Columns: []table.Column{{Name: "frequency", Width: 1}}}
+	}
+	return h, err
+}
+
+func (s frequencies) Read(ctx context.Context, i int, rows func(int, []shard.Key, []float32) error, _ func(uint16, []float32) error) error {
+	return s.with(ctx, i, func(_ io.Reader, c *fsm.CheckpointReader) error { return c.Frequencies(rows) })
+}
+
 // stored reads the files of a checkpoint, each from start to end.
 type stored struct {
 	bucket  checkpoint.Bucket

@@ -43,6 +43,7 @@ func trained(h Head) Head {
 	h.Schema.Tables = slices.Clone(h.Schema.Tables)
 	for i := range h.Schema.Tables {
 		t := &h.Schema.Tables[i]
+		t.Uses, t.State = false, ""
 		if t.Boost, t.Frequent = 0, 0; len(t.Common) == 0 {
 			t.Closed, t.MinCount, t.ExpireSteps = true, 0, 0
 		}
