@@ -134,6 +134,8 @@ func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admi
 		switch {
 		case spec.Train.RestoreBest:
 			return nil, fmt.Errorf("spec.train.restore_best: %w", errNoPlace)
+		case spec.Budget.Serves():
+			return nil, fmt.Errorf("spec.budget.serving: %w", errNoPlace)
 		case spec.Checkpoint.AtEnd:
 			return nil, fmt.Errorf("spec.checkpoint.at_end: %w", errNoPlace)
 		case spec.Search != nil && spec.Search.KeepSupernet:

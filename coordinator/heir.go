@@ -52,6 +52,9 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	if err != nil {
 		return nil, err
 	}
+	if of.Compact {
+		return nil, errors.New("the model was fitted into a budget and no longer has whole keys: continue from its checkpoint, or name the working directory or the model store that has it")
+	}
 	version, err := updatesOf(of)
 	if err != nil {
 		return nil, err
@@ -77,6 +80,11 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	}
 	if of.Artifact && next.Spec.From.Schedule == job.ScheduleContinue {
 		changes = append(changes, "spec.from.schedule is continue, and an artifact has no step count: the warm-up and the schedule start over")
+	}
+	if from := next.Spec.From; next.Spec.Budget.Any() && !of.Artifact && version < of.Step { // a winner's updates are counted anew
+		from.SearchRows, from.SearchSteps = of.Rows, version
+	} else if due := from.SearchDue(of.Rows, version); due != "" {
+		changes = append(changes, due)
 	}
 	for _, c := range changes {
 		l.log.Warn("the warm start changes the model", "job", j.Metadata.Name, "change", c)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -91,7 +90,7 @@ func (l *leader) relief(r *run, now time.Time) (shards int) {
 	least := f.fullest(len(r.shards))
 	for _, each := range []int{1, 2, 4, 8} {
 		n := each * f.servers
-		if n > len(r.shards) && n <= job.ShardsMax && f.servers >= f.replicas && float64(f.fullest(n)) < reliefShare*float64(least) && l.fits(f, n, now) == nil {
+		if n > len(r.shards) && n <= r.job.MostShards() && f.servers >= f.replicas && float64(f.fullest(n)) < reliefShare*float64(least) && l.fits(f, n, now) == nil {
 			shards, least = n, f.fullest(n)
 		}
 	}

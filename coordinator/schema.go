@@ -38,7 +38,8 @@ func newLayout(j *job.Job) (*layout, error) {
 	}
 	l := &layout{schemas: map[shard.ID]*proto.Schema{}, precisions: map[string]string{}}
 	for _, t := range tables {
-		w := table.Schema{ID: t.ID, Name: t.Name, MinCount: uint32(t.MinCount), ExpireSteps: uint64(t.ExpireSteps), Common: t.Common}
+		w := table.Schema{ID: t.ID, Name: t.Name, MinCount: uint32(t.MinCount), ExpireSteps: uint64(t.ExpireSteps), Common: t.Common,
+			Uses: j.Spec.Budget.Any(), State: t.State}
 		for _, c := range t.Columns {
 			w.Columns = append(w.Columns, table.Column(c))
 		}
@@ -86,6 +87,7 @@ func (r *run) schema(s shard.ID) *proto.Schema {
 		Job: r.groupJob(), Run: r.groupRun(), Seed: r.job.Spec.Train.Seed, Lanes: r.job.Spec.Train.Lanes,
 		PreImages: r.job.PreImages(), PipelineDepth: r.job.Depth(), Async: r.job.Async(), Tables: r.layout.tables, Carry: r.layout.carry,
 		ClipNorm: r.job.Spec.Train.ClipNorm, NoiseScale: r.job.Spec.Train.NoiseScale, NoiseDense: r.layout.noise, Freeze: r.layout.freeze,
+		Budget: r.job.Spec.Budget.TrainingBytes(),
 	}
 	if r.position.stage == stageRetrain {
 		w.Phase, w.Base, w.CarryDense = 1, r.position.start, r.search.settings.RetrainFrom == job.FromSupernet

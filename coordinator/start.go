@@ -83,7 +83,7 @@ func (l *leader) placeShards(r *run, now time.Time) *write {
 	}
 	placed = l.stayPut(r, placed, now)
 	p := &place{MapVersion: 1, Dense: shard.PlaceDense(r.layout.sizes, cluster.Shards), Relayed: r.job.Relays(r.layout.sizes)}
-	for i, s := range shard.Even(cluster.Shards).Shards {
+	for i, s := range r.job.ShardMap().Shards {
 		sp := shardPlace{ID: s.ID, Lo: uint64(s.Range.Lo), Hi: uint64(s.Range.Hi)}
 		for _, name := range placed[i] {
 			sp.Members = append(sp.Members, member{Node: name, Address: l.nodes[name].address, Pool: l.nodes[name].report.GetPool()})

@@ -71,7 +71,7 @@ var layers = map[string][]string{
 	"ps/internal/relay": {"proto", "ps/wire", "ps/fsm"},
 	"ps/client":         {"ps/internal/relay", "shard", "compute/exact", "proto", "ps/wire", "ps/frame", "ps/table", "ps/fsm"},
 	// export is the artifact: a trained model as files.
-	"ps/export": {"ps/internal/machine", "proto/text", "shard", "ps/bucket", "ps/newfile", "compute/embedding", "ps/table", "ps/fsm", "ps/checkpoint", "ps/client"},
+	"ps/export": {"compute/kernel", "compute/optim", "ps/internal/machine", "proto/text", "shard", "ps/bucket", "ps/newfile", "compute/embedding", "ps/table", "ps/fsm", "ps/checkpoint", "ps/client"},
 	// machine knows the memory that a process may use.
 	"ps/internal/machine": {},
 	// job says which fields have pretrained vectors; the reader of their files is handed in.
@@ -150,7 +150,7 @@ var layers = map[string][]string{
 	// version is the build that runs, checkpoints are found where people say they are, hashes are those
 	// of a run's steps, and artifact joins a model's tables and its job.
 	"cmd/internal/platform/version":     {"compute/kernel"},
-	"cmd/internal/training/checkpoints": {"cmd/internal/platform/fault", "coordinator/job", "ps/bucket", "ps/checkpoint", "ps/fsm"},
+	"cmd/internal/training/checkpoints": {"proto", "cmd/internal/platform/fault", "coordinator/job", "ps/bucket", "ps/checkpoint", "ps/fsm"},
 	"cmd/internal/training/hashes":      {"cmd/internal/platform/fault", "coordinator/client", "proto", "proto/identity", "ps/fsm"},
 	"cmd/internal/inference/artifact": {"ps/bucket", "cmd/internal/training/checkpoints", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version", "compute/embedding", "compute/model", "coordinator/client", "coordinator/job",
 		"proto", "proto/identity", "ps/checkpoint", "ps/client", "ps/export", "ps/fsm", "ps/table", "shard"},
@@ -177,7 +177,9 @@ var layers = map[string][]string{
 	// probe scores records with changed models, for diagnose and for quantize, which stores embeddings in fewer bits.
 	"cmd/internal/analysis/probe": {"compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
-	"cmd/internal/analysis/explain":  {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/reporting/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
+	"cmd/internal/analysis/explain": {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/reporting/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
+	"cmd/internal/analysis/budget": {"cmd/internal/analysis/matrix", "cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/reporting/report",
+		"cmd/internal/training/checkpoints", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/analysis/quantize": {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/platform/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/analysis/matrix", "cmd/internal/platform/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
@@ -190,7 +192,7 @@ var layers = map[string][]string{
 	"cmd/internal/inference/serve/triton": {},
 	"cmd/internal/inference/serve":        {"cmd/internal/inference/artifact", "cmd/internal/inference/serve/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
-	"cmd/internal/training/train": {"compute/kernel", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/platform/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator/client", "coordinator/job",
+	"cmd/internal/training/train": {"cmd/internal/analysis/budget", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/platform/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},
 	// tune runs trials as jobs of a cluster, and makes an ensemble of the best.
 	"cmd/internal/training/tune": {"cmd/internal/inference/artifact", "cmd/internal/inference/predict", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version",
@@ -200,7 +202,7 @@ var layers = map[string][]string{
 	"cmd/internal/training/gate": {"compute/kernel", "cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/reporting/report", "cmd/internal/training/checkpoints",
 		"compute/eval", "compute/model", "compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
-	"cmd/internal/training/follow": {"compute/gemm", "cmd/internal/training/gate", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",
+	"cmd/internal/training/follow": {"cmd/internal/analysis/budget", "compute/gemm", "cmd/internal/training/gate", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/dataset"},
 	// logs are those of one process, embedded is an etcd server within a coordinator's.
 	"cmd/internal/reporting/logs":    {"cmd/internal/platform/fault", "coordinator/client", "deploy/local", "proto", "proto/identity"},
@@ -208,7 +210,7 @@ var layers = map[string][]string{
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
 	"cmd/cli": {
-		"cmd/internal/inference/artifact", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/training/checkpoints", "cmd/internal/analysis/diagnose", "cmd/internal/analysis/explain", "cmd/internal/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "cmd/internal/platform/fault", "cmd/internal/training/follow", "cmd/internal/training/gate", "cmd/internal/training/hashes",
+		"cmd/internal/inference/artifact", "cmd/internal/analysis/bench", "cmd/internal/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/training/checkpoints", "cmd/internal/analysis/diagnose", "cmd/internal/analysis/explain", "cmd/internal/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "cmd/internal/platform/fault", "cmd/internal/training/follow", "cmd/internal/training/gate", "cmd/internal/training/hashes",
 		"cmd/internal/reporting/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "cmd/internal/platform/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/inference/untrained", "cmd/internal/platform/version",
 		"compute/kernel", "compute/model", "coordinator", "coordinator/client", "coordinator/job", "coordinator/placement", "coordinator/store",

@@ -233,8 +233,9 @@ func TestOneBudgetBuysWidthsRowsAndBits(t *testing.T) {
 	if n := s.Best.Bytes; n != stored || n > s.LimitBytes || s.LimitBytes != 4*s.FullParameters/10 {
 		t.Errorf("%d bytes are reported, of at most %d (full: %d weights), and %d stored", n, s.LimitBytes, s.FullParameters, stored)
 	}
-	if len(sizes.Baselines) != 3 || sizes.Baselines[0].Bytes != 4*s.FullParameters || sizes.Baselines[1].Bytes > s.LimitBytes || sizes.Baselines[2].Bytes > s.LimitBytes {
-		t.Errorf("it is compared with %+v, within %d bytes", sizes.Baselines, s.LimitBytes)
+	differs := func(bytes int64) bool { return 50*max(bytes-stored, stored-bytes) > stored }
+	if len(sizes.Baselines) != 3 || sizes.Baselines[0].Bytes != 4*s.FullParameters || differs(sizes.Baselines[1].Bytes) || differs(sizes.Baselines[2].Bytes) {
+		t.Errorf("it is compared with %+v, and has %d bytes", sizes.Baselines, stored)
 	}
 	if got := start(t, nil, "run", job, "--ps", "2", "--replicas", "1", "--shards", "3", "--workers", "2").Result(limit); got.ModelHash != want.ModelHash {
 		t.Errorf("model %s on another cluster, want %s", got.ModelHash, want.ModelHash)

@@ -99,7 +99,7 @@ func (a *app) exportWhole(ctx context.Context, model string, output output, out 
 		return a.tellEnsemble(output, out.Name, e, members)
 	}
 	return withModel(ctx, model, out.Dir, nil, func(from *export.Artifact, _ *job.Job) error {
-		m, err := export.Write(ctx, out.Dir, from.Manifest.About, export.FromArtifact(from))
+		m, err := from.Copy(ctx, out.Dir)
 		if errors.Is(err, export.ErrExists) {
 			return fault.Input(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -55,7 +56,7 @@ func exitCode(err error) int {
 		return coded.code
 	case errors.Is(err, worker.ErrJobFailed):
 		return exitInput // nothing that a restart of the worker changes
-	case fault.IsInput(err), errors.As(err, &usage), errors.As(err, &faults), errors.As(err, &data):
+	case fault.IsInput(err), errors.Is(err, export.ErrCompact), errors.As(err, &usage), errors.As(err, &faults), errors.As(err, &data):
 		return exitInput
 	}
 	switch rpcStatus(err).Code() {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
+	"github.com/fathom-train/fathom/cmd/internal/analysis/budget"
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
@@ -25,6 +26,7 @@ func (a *app) newExport() *cobra.Command {
 		c    changesFlags
 		o    onnxFlags
 		r    roundFlags
+		b    budget.Options
 	)
 	cmd := &cobra.Command{
 		Use:   "export [JOB] --out DIR",
@@ -49,6 +51,10 @@ The model to export is one of these:
   --model        an existing artifact, to quantize, convert or compare. By itself, it
                  copies a model out of a store, with the files that it shares there.
 
+Budgets (docs/budgets.md): a job or checkpoint that was trained with --budget is
+exported within that budget, which reads a sample of its data. --serving-budget
+tries another size without training again.
+
 Quantization (docs/quantization.md): --precision int4 stores all embeddings with 4
 bits per weight. --precision FIELD=int8 applies to one field, if that field has its
 own table. With int4/dimension or int4/table, all rows share their scales, which
@@ -72,12 +78,13 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 			if from != "" && len(args) > 0 {
 				return fault.Input(errors.New("give either a job or --checkpoint"))
 			}
+			b.Root = r.records.root
 			whole := func(dir string) (m *export.Manifest, err error) {
 				if from != "" {
-					return artifact.FromCheckpoint(cmd.Context(), from, dir)
+					return budget.Export(cmd.Context(), from, dir, b)
 				}
 				err = a.withServers(&f, optional(args), func(c client.API, self *identity.Source) (err error) {
-					m, err = a.exportJob(cmd.Context(), c, self, optional(args), dir)
+					m, err = a.exportJob(cmd.Context(), c, self, optional(args), dir, b)
 					return err
 				})
 				return m, err
@@ -116,8 +123,10 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 	}
 	cmd.Flags().StringVar(&from, "checkpoint", "", "directory or URL of a checkpoint, or of a folder of checkpoints, to export instead of a job")
 	cmd.Flags().StringVar(&out, "out", "", "directory or URL to write; it must not exist yet")
+	cmd.Flags().StringVar(&b.Serving, "serving-budget", "", "for a job that was trained with a budget: fit the whole model into another size, such as 200MB or 5%, or none for the full model")
 	r.add(cmd)
 	c.add(cmd)
+	cmd.MarkFlagsMutuallyExclusive("serving-budget", "model")
 	o.add(cmd)
 	f.add(cmd)
 	return cmd
@@ -141,14 +150,14 @@ func (a *app) withServers(f *controlFlags, job string, do func(client.API, *iden
 }
 
 // exportJob exports a job by its name; the empty name means the newest.
-func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source, name, dir string) (*export.Manifest, error) {
+func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source, name, dir string, o budget.Options) (*export.Manifest, error) {
 	s, err := c.Status(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	switch s.GetPhase() {
 	case proto.Phase_PHASE_DONE:
-		return a.exportServers(ctx, c, self, s, dir, func(float64) {})
+		return a.exportDone(ctx, c, self, s, dir, o, func(float64) {})
 	case proto.Phase_PHASE_FAILED, proto.Phase_PHASE_CANCELLED:
 		return nil, fault.Input(fmt.Errorf("job %s has no trained model: it is %s; export its newest checkpoint with --checkpoint", s.GetJob(), report.Phase(s.GetPhase())))
 	}
@@ -157,13 +166,23 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 	if err != nil {
 		return nil, err
 	}
-	return artifact.FromCheckpoint(ctx, info.GetLocation(), dir)
+	return budget.Export(ctx, info.GetLocation(), dir, o)
 }
 
 func (a *app) tellArtifact(output output, dir string, m *export.Manifest) error {
+	b, err := report.BudgetOf(m)
+	if err != nil {
+		return err
+	}
 	if output == outputJSON {
-		return writeJSON(a.out, report.ArtifactOf(dir, m))
+		return writeJSON(a.out, struct {
+			*report.Artifact
+			Budget *report.Budget `json:"budget,omitempty"`
+		}{report.ArtifactOf(dir, m), b})
 	}
 	fmt.Fprintf(a.out, "%s, step %d: %s in %s\n", m.Name, m.Step, report.ArtifactOf(dir, m).Sizes(), dir)
+	for _, line := range b.Lines() {
+		fmt.Fprintln(a.out, line)
+	}
 	return nil
 }

@@ -105,6 +105,7 @@ and 2 after an error.`,
 	f.kube.add(cmd)
 	f.follow.addForPods(cmd)
 	addSets(cmd, &f.sets)
+	addBudgets(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&f.on, "on", onKubernetes, "where to train: kubernetes, or local, which is the same as fathom run")
 	flags.StringVar(&f.dryRun, "dry-run", "", "client: only render; server: let the cluster check it all and change nothing")

@@ -9,14 +9,14 @@ import (
 func TestMemoryLimitIsRead(t *testing.T) {
 	machine := ps.MachineMemory()
 	for text, want := range map[string]uint64{
-		"none": 0, "1000": 1000, "512MiB": 512 << 20, "1.5GiB": 3 << 29, "2TiB": 2 << 40, "50%": machine / 2,
+		"none": 0, "1000": 1000, "8GB": 8e9, "512MiB": 512 << 20, "1.5GiB": 3 << 29, "2TiB": 2 << 40, "50%": machine / 2,
 	} {
 		var m memoryLimit
 		if err := m.Set(text); err != nil || m.limit() != want {
 			t.Errorf("%q: %d, %v; want %d", text, m.limit(), err, want)
 		}
 	}
-	for _, text := range []string{"", "0", "-1GiB", "8GB", "110%", "many", "1e30", "NaN", "Inf", "%"} {
+	for _, text := range []string{"", "0", "-1GiB", "8G", "110%", "many", "1e30", "NaN", "Inf", "%"} {
 		if err := new(memoryLimit).Set(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}

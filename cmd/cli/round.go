@@ -31,16 +31,16 @@ func (f *roundFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.budget, "budget", "", "quantize the embeddings to fit a size, such as 64MiB or 10% of their size in float32")
 	cmd.Flags().StringArrayVar(&f.records.files, "data", nil, "with --budget: file, glob, folder or URL with labelled records to measure the quantization error on")
 	cmd.Flags().StringVar(&f.records.split, "split", "", "with --budget: measure on a split of the model's job instead: train, valid or test")
-	cmd.Flags().StringVar(&f.records.root, "root", "", "with --budget: directory or URL that file names are relative to (default the current directory)")
+	cmd.Flags().StringVar(&f.records.root, "root", "", "with a budget: directory or URL that the names of data files are relative to (default the current directory, or for a serving budget that of the job)")
 	cmd.MarkFlagsMutuallyExclusive("precision", "budget")
 }
 
 // chosen reports whether the model is to be rounded.
 func (f *roundFlags) chosen(c changesFlags, onnx bool) (bool, error) {
 	rounds, r := len(f.precisions) > 0 || f.budget != "", &f.records
-	_, valid := parseBytes(f.budget, 0)
+	_, valid := job.ParseBytes(f.budget, 0)
 	switch {
-	case f.budget == "" && (len(r.files) > 0 || r.split+r.root != ""):
+	case f.budget == "" && (len(r.files) > 0 || r.split != "" || r.root != "" && c.model != ""):
 		return false, errors.New("--data, --split and --root need --budget")
 	case f.budget != "" && !valid:
 		return false, fmt.Errorf("--budget %q: want bytes such as 64MiB, or a share such as 10%%", f.budget)
@@ -118,7 +118,7 @@ func (a *app) chooseBits(ctx context.Context, f *roundFlags, from *export.Artifa
 	if err != nil {
 		return nil, err
 	}
-	budget, _ := parseBytes(f.budget, uint64(m.FullBytes())) // chosen has checked it
+	budget, _ := job.ParseBytes(f.budget, uint64(m.FullBytes())) // chosen has checked it
 	bits, err := m.Bits(ctx, records, int64(budget))
 	if errors.Is(err, quantize.ErrBudget) {
 		return nil, fault.Input(err)

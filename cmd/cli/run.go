@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/internal/analysis/budget"
 	"github.com/fathom-train/fathom/cmd/internal/analysis/explain"
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
@@ -27,9 +28,11 @@ import (
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
 )
 
 // runFlags are the flags of fathom run.
@@ -51,7 +54,7 @@ type runFlags struct {
 	follow   followFlags
 	// failOnGate turns the verdict of the publishing gate into the exit status.
 	failOnGate bool
-	// compare trains what the winner of a search is compared with.
+	// compare trains what a small model is compared with.
 	compare bool
 	// noExport leaves the trained model on the servers.
 	noExport bool
@@ -85,6 +88,9 @@ This starts a local cluster, trains the job, prints the result and stops the clu
 The working directory then contains the trained model in artifact, a report for the
 browser in report.html, the result in result.json, and the logs. The first Ctrl-C
 stops the cluster cleanly, and a second one kills it.
+
+With --budget 5% or --budget 200MB, the exported model is fitted into that size, and
+the result compares it with the full one (docs/budgets.md).
 
 To continue an interrupted or killed run, use --resume --workdir DIR without a job
 file. No acknowledged update is lost, because the servers' logs have them all. Add
@@ -177,10 +183,11 @@ another size.`,
 		f.sizes[s.flag] = cmd.Flags().Int(s.flag, 0, s.usage+" (default as in the job)")
 	}
 	addSets(cmd, &f.sets)
+	addBudgets(cmd)
 	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of logs, data and result (default a new one in the temporary directory)")
 	cmd.Flags().BoolVar(&f.keep, "keep", false, "keep the parameter servers' data directories when the job is done")
 	cmd.Flags().BoolVar(&f.noExport, "no-export", false, "do not write the trained model to artifact/ in the working directory")
-	cmd.Flags().BoolVar(&f.compare, "compare", false, "after a search, also train up to three baselines: the full model and, within the search's budget, the same dimension for all fields and the hashing trick")
+	cmd.Flags().BoolVar(&f.compare, "compare", false, "with --budget or a search, also train baselines of the same size: the same dimension for all fields, and the hashing trick")
 	cmd.Flags().StringVar(&f.profile, "profile", "", "write pprof files of every process to this directory, and show where the time went")
 	cmd.Flags().BoolVar(&f.insecure, "insecure", false, "disable TLS between the processes, so that every user of this machine can reach them")
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "continue with the run in --workdir")
@@ -192,7 +199,6 @@ another size.`,
 	cmd.MarkFlagsMutuallyExclusive("follow", "fail-on-gate")
 	cmd.MarkFlagsMutuallyExclusive("follow", "no-export")
 	cmd.MarkFlagsMutuallyExclusive("follow", "compare")
-	cmd.MarkFlagsMutuallyExclusive("resume", "compare")
 	cmd.MarkFlagsMutuallyExclusive("follow", "profile")
 	cmd.Flags().Var(&f.page, "page", "address of the training page, or off (default a free port on 127.0.0.1; off with -o json)")
 	cmd.Flags().StringVar(&f.tensorboard, "tensorboard", "", "write TensorBoard event files to this directory, with one TensorBoard run per job")
@@ -207,6 +213,12 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	profileDir, err := profile.MakeDir(f.profile)
 	if err != nil {
 		return err
+	}
+	baselines := filepath.Join(dir, train.BaselinesDir)
+	if f.compare {
+		if err := os.MkdirAll(baselines, 0o755); err != nil {
+			return err
+		}
 	}
 	tell := func(format string, args ...any) { a.tellRun(f, format, args...) }
 	tell("%s: working in %s", j.Metadata.Name, text.Line(dir))
@@ -238,9 +250,14 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	}
 	a.interrupts.onSecond(c.Kill)
 	tell("%s: for fathom nodes, status and logs:\n  export %s", j.Metadata.Name, environment(c))
-	training := train.Session{Cluster: c, Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, Export: a.exportServers, ProfileDir: profileDir}
+	training := train.Session{Cluster: c, Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, ProfileDir: profileDir}
+	training.Export = func(ctx context.Context, c client.API, self *identity.Source, s *proto.JobStatus, dir string, told func(float64)) (*export.Manifest, error) {
+		return a.exportDone(ctx, c, self, s, dir, budget.Options{Root: f.dataRoot}, told)
+	}
 	if !f.noExport {
 		training.ExportDir = filepath.Join(dir, train.ArtifactDir)
+	} else if f.compare { // which scores the model
+		training.ExportDir = filepath.Join(baselines, train.ArtifactDir)
 	}
 	training.Judge = func(ctx context.Context, s *proto.JobStatus, r *report.Result) error { return a.judge(ctx, s, r, f) }
 	var results []*report.Result
@@ -255,8 +272,11 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		}
 		if f.compare {
 			for i, one := range j.PerSeed() {
-				if err := training.Compare(ctx, one, results[i]); err != nil {
+				if err := training.Compare(ctx, one, results[i], baselines); err != nil {
 					return err
+				}
+				if f.noExport {
+					results[i].Artifact = nil
 				}
 			}
 		}
@@ -293,7 +313,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		return err
 	}
 	if !f.keep {
-		if err := os.RemoveAll(filepath.Join(dir, train.DataDir)); err != nil {
+		if err := errors.Join(os.RemoveAll(filepath.Join(dir, train.DataDir)), os.RemoveAll(baselines)); err != nil {
 			return fmt.Errorf("remove the servers' data: %w", err)
 		}
 	}

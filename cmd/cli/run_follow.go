@@ -228,6 +228,7 @@ func (a *app) tellEvents(ctx context.Context, c client.API, events *follow.Event
 			if e.Job != "" && !e.Earlier {
 				if s, err := c.Status(ctx, e.Job); err == nil { // the scores are not worth an end
 					events.Describe(&e, s)
+					e.AddBudget(ctx, s)
 				}
 			}
 			if o == outputJSON {

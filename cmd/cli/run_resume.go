@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
@@ -41,6 +42,11 @@ func (a *app) resume(ctx context.Context, sets []string, f *runFlags) error {
 	}
 	if err := f.checkGated(r.Job); err != nil {
 		return err
+	}
+	if _, err := os.Stat(filepath.Join(dir, train.BaselinesDir)); err == nil {
+		f.compare = true
+	} else if err := train.CheckCompare(r.Job); f.compare && err != nil {
+		return fault.Input(err)
 	}
 	if r.From != nil {
 		a.tellRun(f, "%s: continues from step %d, %s", r.From.Job, r.From.Step, r.Restore)

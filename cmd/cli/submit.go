@@ -46,6 +46,7 @@ func (a *app) newSubmit() *cobra.Command {
 	}
 	f.add(cmd)
 	addSets(cmd, &sets)
+	addBudgets(cmd)
 	follow.add(cmd, publishesFollowed)
 	return cmd
 }

@@ -17,6 +17,8 @@ type Plan struct {
 	Columns []model.Column
 	// Counters are the tables that the fields with statistics compute them from.
 	Counters []Counter
+	// Budgeted says that a memory budget may have taken the row of any rare value.
+	Budgeted bool
 }
 
 // Table is one embedding table; its number in Plan.Tables is its id.
@@ -88,12 +90,12 @@ func (p *Plan) Tells(s Spec, field int) bool {
 // Holders returns the ids of the tables in which the values of a field have rows, and whether values wait for these or lose them.
 func (p *Plan) Holders(field int) (tables []int, comeAndGo bool) {
 	if s, c := p.StatisticOf(field); s != nil {
-		return []int{len(p.Tables) + c}, p.Counters[c].ExpireSteps > 0
+		return []int{len(p.Tables) + c}, p.Budgeted || p.Counters[c].ExpireSteps > 0
 	}
 	for _, part := range p.Fields[field] {
 		tables, comeAndGo = append(tables, part.Table), comeAndGo || p.Tables[part.Table].ComesAndGoes()
 	}
-	return tables, comeAndGo
+	return tables, comeAndGo || p.Budgeted
 }
 
 // Part is what one occurrence of a field's key reads from one table.

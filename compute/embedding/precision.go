@@ -12,7 +12,7 @@ import (
 )
 
 // The formats of the embedding weights that a model reads and an artifact stores, besides those of
-// whole numbers. The servers always train float32.
+// whole numbers. The servers have formats of their own (table.Schema.State).
 const (
 	F32 = "f32"
 	// F16 is IEEE 754's binary16: 1 bit for the sign, 5 for the exponent, 10 for the fraction.

@@ -181,6 +181,7 @@ func (j *Job) leaveOpen(given func(path string) bool) {
 		o.open(autoBatchNorm, "model.hidden", autoEmbeddingDim, autoTables) // of the model before, see GoOn
 	}
 	o.openPlain()
+	o.openBudget()
 }
 
 // stopByValidation lets the validations decide when the training ends, where there are any.
@@ -249,7 +250,7 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 	open := func(path string) bool { return slices.Contains(j.Spec.Auto, path) }
 	goesOn, calm, denseCalm := s.Spec.From != nil, 1.0, 1.0
 	plain := j.plain(rarer * float64(rows))
-	decays := !goesOn && (rows <= autoDecayRows || rows <= plainDecayRows && plain && open(autoAverage))
+	decays := !goesOn && !t.roundsState() && (rows <= autoDecayRows || rows <= plainDecayRows && plain && open(autoAverage))
 	s.settlePlain(open, plain, decays)
 	if m := s.Spec.Model; goesOn && (m.BatchNorm || m.BatchNorm2) {
 		calm, denseCalm = autoRowCalm, autoDenseCalm

@@ -30,6 +30,7 @@ func (j Job) WithDefaults() Job {
 	if j.Spec.Search != nil || j.rowsComeAndGo() {
 		setDefault(&j.Spec.Embedding.Tables, embedding.PerField)
 	}
+	j.budgetDefaults()
 	j.Spec.Embedding = j.Spec.Embedding.WithDefaults()
 	j.Spec.Train = j.Spec.Train.withDefaults()
 	if j.Spec.Search != nil {

@@ -27,6 +27,9 @@ type From struct {
 	// Lanes bounds the default number of lanes: the most that the earlier models were trained with, if those
 	// were more than a small job's. Filled in like the hash.
 	Lanes int `json:"lanes,omitempty"`
+	// SearchRows and SearchSteps are those of the model whose search a job with a budget keeps. Filled in like the hash.
+	SearchRows  uint64 `json:"search_rows,omitempty"`
+	SearchSteps uint64 `json:"search_steps,omitempty"`
 	// Schedule says where the schedule of the learning rates begins.
 	Schedule string `json:"schedule,omitempty"`
 }
@@ -83,6 +86,7 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	if slices.Contains(j.Spec.Auto, autoBiasInit) {
 		next.Spec.Train.BiasInit = before.Spec.Train.BiasInit // tells ForData the base rate before
 	}
+	next.keepBudgets(before)
 	next.keepSizes(before)
 	next.keepOrder(before)
 	next.keepForms(before)

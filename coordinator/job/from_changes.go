@@ -26,7 +26,9 @@ const (
 var effects = map[string]string{
 	"apiVersion": harmless, "kind": harmless, "metadata": harmless,
 	"spec.auto": harmless, "spec.cluster": harmless, "spec.checkpoint": harmless, "spec.from": harmless, "spec.calibration": harmless, "spec.gate": harmless,
-	"spec.search": harmless, // its result is in spec.embedding
+	"spec.budget.serving": harmless, "spec.budget.training": "the rarest values lose their rows if the model does not fit",
+	"spec.train.state_precision": "scores change slightly, by rounding",
+	"spec.search":                harmless, // its result is in spec.embedding
 
 	"spec.data.root": harmless, "spec.data.format": harmless, "spec.data.train": harmless, "spec.data.valid": harmless,
 	"spec.data.test": harmless, "spec.data.order": harmless, "spec.data.holdout": harmless, "spec.data.header": harmless,

@@ -53,3 +53,11 @@ func (c *checker) holdout(d *Data) {
 		c.fault(path+".test", "spec.data.test names files already")
 	}
 }
+
+// Has reports whether the data have the split valid or test.
+func (d Data) Has(split string) bool {
+	if split == "valid" {
+		return d.validates()
+	}
+	return len(d.Test) > 0 || d.Holdout.Tests() || d.Synthetic != nil && d.Synthetic.TestRows > 0
+}

@@ -63,7 +63,11 @@ func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error)
 			if err != nil {
 				return Memory{}, fmt.Errorf("column %s: %w", c.Name, err)
 			}
-			row += 4 * n
+			if t.State == "" {
+				row += 4 * n
+			} else {
+				row += 2 * n // from above for int8
+			}
 			if c.Optimizer.EveryRow {
 				row += 4 // the last step it has seen, once per row: from above
 			}
@@ -74,8 +78,14 @@ func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error)
 		if j.Spec.Train.NewRowBoost > 0 {
 			row += 4 // the number of its updates
 		}
+		if j.Spec.Budget.Any() {
+			row += 8 // how often its value occurs
+		}
 		m.Row = max(m.Row, row)
 		tableBytes += rows[i] * row
+	}
+	if budget := j.Spec.Budget.TrainingBytes(); budget > 0 {
+		tableBytes = min(tableBytes, budget)
 	}
 	for _, d := range dense {
 		n, err := floatsOf(d.Size, d.Optimizer)

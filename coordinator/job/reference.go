@@ -58,7 +58,7 @@ const (
 // rules has one entry for every field of the job, by pattern; a test compares
 // it with the types. Ranges of the model, the optimizers and the initial
 // distribution are checked by their own packages.
-var rules = merge(jobRules, dataRules, transformRules, embeddingRules, trainRules, searchRules, gateRules,
+var rules = merge(jobRules, dataRules, transformRules, embeddingRules, trainRules, searchRules, gateRules, budgetRules,
 	optimizerRules("spec.train.optimizer"), optimizerRules("spec.train.dense_optimizer"))
 
 func merge(parts ...map[string]rule) map[string]rule {
@@ -308,6 +308,7 @@ func optimizerRules(path string) map[string]rule {
 		path + ".epsilon":       means("A small constant in the denominator of the update, for numerical stability. It is added to the root of the squared gradients, or for lars to the gradient norm.").byDefault(optim.Defaults("epsilon")),
 		path + ".weight_decay":  means("The weight decay. lamb and adamw add this fraction of each weight to its update (decoupled decay). The other optimizers add it to the gradient; for ftrl it is the L2 penalty.").byDefault("`0`; " + optim.Defaults("weight_decay") + "; for embeddings under lamb without a `learning_rate`, it [depends on the data](#data-dependent-defaults)"),
 		path + ".every_row":     means("Updates every row of a table at every step, as a dense optimizer would, so that weight decay and momentum also act on rows that are not in the batch (all except ftrl). Otherwise only the rows in the batch are updated.").byDefault("`false`; `true` with the data-dependent weight decay"),
+		path + ".row_wise":      means("Keeps one second moment for each embedding instead of one for each of its weights, which saves nearly a third of a row on the servers" + of("row_wise")),
 		path + ".momentum":      means("The momentum" + of("momentum")).byDefault("`0`; " + optim.Defaults("momentum")),
 		path + ".nesterov":      means("Uses Nesterov momentum" + of("nesterov")),
 

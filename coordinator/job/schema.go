@@ -38,6 +38,8 @@ type Table struct {
 	Common                []shard.Key
 	// Precision is the format that its embeddings are stored in.
 	Precision string
+	// State is the format of its rows on the servers; empty: float32.
+	State string
 }
 
 // Dense is one tensor of the network. Running tensors are statistics, not
@@ -72,6 +74,7 @@ func (j *Job) Embedding() (*embedding.Plan, error) {
 	plan, err := embedding.New(j.embeddingSpec(), m.Columns(), fields)
 	if err == nil {
 		keepBins(plan, j.Spec.Data.ResolvedFields())
+		plan.Budgeted = j.Spec.Budget.Any()
 	}
 	if s := j.Spec.Search; err == nil && s != nil {
 		for i := range plan.Tables {
@@ -140,6 +143,7 @@ func (j *Job) Tables() ([]Table, error) {
 			t.Columns = append(t.Columns, Column{Name: c.Name, Width: c.Width, Init: init, Optimizer: optimizer,
 				Frozen: c.Name == model.Embedding && j.Spec.Data.frozen(of.Fields)})
 		}
+		t.State = j.stateOf(t.Columns)
 		tables = append(tables, t)
 	}
 	return tables, nil

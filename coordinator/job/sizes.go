@@ -90,7 +90,7 @@ func (j *Job) ForIDs(ids int64) (*Job, error) {
 		return nil, err
 	}
 	s := j.apart()
-	s.Spec.Cluster.Shards = max(j.Spec.Cluster.Shards, ShardsFor(j.Spec.Cluster.PS, whole.Rows))
+	s.Spec.Cluster.Shards = max(j.Spec.Cluster.Shards, min(ShardsFor(j.Spec.Cluster.PS, whole.Rows), j.MostShards()))
 	return s, nil
 }
 

@@ -34,7 +34,7 @@ type Metadata struct {
 }
 
 // Spec describes the data, the model and the training. Data, Model, Embedding, Train,
-// Search and From fully determine the trained model; Cluster, Checkpoint and Gate never
+// Search, Budget and From fully determine the trained model; Cluster, Checkpoint and Gate never
 // affect it. reference.go has the user's description of every setting.
 type Spec struct {
 	Data  Data       `json:"data"`
@@ -43,7 +43,9 @@ type Spec struct {
 	Embedding embedding.Spec `json:"embedding"`
 	Train     Train          `json:"train"`
 	// Search makes the job a dimension search; nil: the model is trained as it is.
-	Search  *Search `json:"search,omitempty"`
+	Search *Search `json:"search,omitempty"`
+	// Budget bounds the memory for serving and for training.
+	Budget  Budget  `json:"budget,omitzero"`
 	Cluster Cluster `json:"cluster"`
 	// Checkpoint says where checkpoints go and when they are made.
 	Checkpoint Checkpoint `json:"checkpoint,omitzero"`
@@ -227,6 +229,8 @@ type Train struct {
 	RestoreBest bool `json:"restore_best,omitempty"`
 	// AverageWeights makes a moving average of the weights the model at the end of each epoch.
 	AverageWeights bool `json:"average_weights,omitempty"`
+	// StatePrecision is the format of the rows on the parameter servers; empty: see stateOf.
+	StatePrecision string `json:"state_precision,omitempty"`
 	// Mode is sync, the bit-identical mode, or async.
 	Mode string `json:"mode"`
 	// PipelineDepth k makes step s start from version s-1-k, so that a step is

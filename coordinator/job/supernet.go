@@ -125,6 +125,13 @@ func (j *Job) Stretched(epochs int) *Job {
 	return &s
 }
 
+// ForEpochs is Stretched, and also neither stops early nor leaves the number of epochs to the data.
+func (j *Job) ForEpochs(epochs int) *Job {
+	s := j.without(autoEpochs).without(autoStopping).Stretched(epochs)
+	s.Spec.Train.EarlyStopping = nil
+	return s
+}
+
 // WithoutSearch is the job without its search.
 func (j *Job) WithoutSearch() *Job {
 	r := *j

@@ -58,6 +58,7 @@ func (j *Job) Validate() error {
 			c.selector(j, m)
 			c.vectorsFit(j, m)
 			c.held(j)
+			c.budget(j)
 		}
 	}
 	if len(c.faults) > 0 {
@@ -328,6 +329,8 @@ func (c *checker) parts(j *Job) {
 			c.fault(path+".name", "%s is for rows: use %s for the network", d.Name, d.Dense().Name)
 		case d.EveryRow:
 			c.fault(path+".every_row", "a network has no rows: every step updates all of it")
+		case d.RowWise:
+			c.fault(path+".row_wise", "a network has no rows: remove it")
 		case d.Granularity != d.Dense().Granularity:
 			c.fault(path+".granularity", "every tensor of a network is a layer: remove it")
 		}

@@ -32,9 +32,10 @@ import (
 func TestOneRecordOneScore(t *testing.T) {
 	t.Parallel()
 	drawn.Each(t, func(t *testing.T, j *drawn.Job) {
-		workdir, _ := train(t, j)
+		budget := [][]string{nil, {"spec.budget.serving=8%"}}[j.Number%2]
+		workdir, _ := train(t, j, budget...)
 		model, file := filepath.Join(workdir, "artifact"), filepath.Join(j.Dir, drawn.TestFile)
-		if sizes := [][]string{nil, nil, {"--precision", "int4"}, {"--precision", "f16"}}; j.Parsed.Spec.Search == nil {
+		if sizes := [][]string{nil, nil, {"--precision", "int4"}, {"--precision", "f16"}}; j.Parsed.Spec.Search == nil && budget == nil {
 			if flags := sizes[drawn.Pick(j.Number, 600, len(sizes))]; flags != nil {
 				small := filepath.Join(workdir, "small")
 				process.CLI(t, 0, append([]string{"export", "--model", model, "--out", small}, flags...)...)

@@ -37,8 +37,9 @@ func withReshardings(s schedule, seed uint64) schedule {
 // undisturbed run with that many shards, and the model is the same.
 func TestReshardingUnderFaults(t *testing.T) {
 	for name, change := range map[string]func(*job.Job){
-		"usual":       func(*job.Job) {},
-		"no pipeline": func(j *job.Job) { j.Spec.Train.PipelineDepth, j.Spec.Train.ClipNorm = new(0), 0.1 },
+		"usual":           func(*job.Job) {},
+		"no pipeline":     func(j *job.Job) { j.Spec.Train.PipelineDepth, j.Spec.Train.ClipNorm = new(0), 0.1 },
+		"training budget": func(j *job.Job) { j.Spec.Budget.Training = "200KB" },
 		"deep pipeline, drifting ids": func(j *job.Job) {
 			j.Spec.Train.PipelineDepth, j.Spec.Embedding.MinCount, j.Spec.Embedding.ExpireSteps = new(3), 3, 4
 		},

@@ -340,7 +340,7 @@ func UnknownNotices(split string, unknown []UnknownValues) []Notice {
 
 // RowlessNotices is UnknownNotices for fields whose values wait for their rows, or lose them.
 func RowlessNotices(split string, unknown []UnknownValues) []Notice {
-	return lackNotices(split, unknown, "training met never, too rarely (min_count) or too long ago (expire_steps)", "the model has no row for")
+	return lackNotices(split, unknown, "training met never, too rarely (min_count, a budget) or too long ago (expire_steps)", "the model has no row for")
 }
 
 func lackNotices(split string, unknown []UnknownValues, lacked, lacks string) []Notice {

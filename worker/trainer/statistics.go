@@ -104,12 +104,12 @@ func (t *Trainer) weigh(s *slot) {
 	}
 }
 
-// tally sets what a lane pushes to the counters. Where rows expire, later epochs push zeros to keep them.
+// tally sets what a lane pushes to the counters. Where rows can leave, later epochs push zeros to keep them.
 func (t *Trainer) tally(s *slot) {
 	c := &s.statistics
 	for i := range c.counters {
 		r := &c.counters[i]
-		if r.grads = r.grads[:0]; c.counts || t.plan.Counters[i].ExpireSteps > 0 {
+		if r.grads = r.grads[:0]; c.counts || t.cfg.Job.Spec.Budget.Training != "" || t.plan.Counters[i].ExpireSteps > 0 {
 			r.grads = grow(r.grads, len(r.values))
 			clear(r.grads)
 		}

@@ -22,7 +22,7 @@ func TestWhyValuesHaveNoRow(t *testing.T) {
 		text = append(text, finding)
 	}
 	want := "values of these data that training never met: user 30%\n" +
-		"values of these data that training met never, too rarely (min_count) or too long ago (expire_steps): page 40%"
+		"values of these data that training met never, too rarely (min_count, a budget) or too long ago (expire_steps): page 40%"
 	if got := strings.Join(text, "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

@@ -47,6 +47,12 @@ func TestOneClusterMixesArchitectures(t *testing.T) {
 		"--set", "spec.model.hidden=[160, 90]", "--set", "spec.train.transfer=bf16")
 }
 
+func TestBudgetsGiveTheSameFiles(t *testing.T) {
+	needBinary(t)
+	same(t, ".", append([]string{process.WriteFile(t, "job.yaml", process.SmallJob), "--set", "spec.data.synthetic.train_rows=4096",
+		"--budget", "10%", "--training-budget", "400KB"}, process.Alone...)...)
+}
+
 func TestModelsMoveBetweenArchitectures(t *testing.T) {
 	needBinary(t)
 	args := append([]string{process.WriteFile(t, "job.yaml", process.SmallJob), "--set", "spec.data.synthetic.train_rows=2048",

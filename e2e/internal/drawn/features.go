@@ -52,6 +52,7 @@ var features = [][]choice{
 		{"spec.data.fields[4].transform=quantile", "spec.data.fields[4].bins=8"}, // few rows, for the budgets of searches
 		{"spec.data.fields[4].transform=quantile", "spec.data.fields[4].bins=4", "spec.data.fields[5]={name: age, cross: [city, price], bins: 2}"},
 	},
+	{nil, nil, {"spec.budget.training=1MB"}, {"spec.train.state_precision=bf16"}, {"spec.train.optimizer.row_wise=true"}},
 }
 
 func each(format string, values []string) (all []choice) {

@@ -43,9 +43,9 @@ def train(fathom, write_job, tmp_path):
     return run
 
 
-@pytest.mark.parametrize("model", MODELS)
-def test_onnx_runtime_gives_the_scores_of_predict(fathom, train, tmp_path, model):
-    train(model)
+@pytest.mark.parametrize(("model", "flags"), [(model, []) for model in MODELS] + [("deepfm", ["--budget", "10%"])])
+def test_onnx_runtime_gives_the_scores_of_predict(fathom, train, tmp_path, model, flags):
+    train(model, *flags)
     new = pd.DataFrame({"user": ["u1", "u2", "stranger", ""], "item": ["i1", "", "i3", "new"], "price": [1.5, 80, np.nan, 0]})
     new.to_csv(tmp_path / "new.csv", index=False)
     artifact = tmp_path / "run/artifact"
@@ -136,3 +136,49 @@ def test_parts_in_parquet_are_the_whole_in_csv(fathom, train, tmp_path, files, p
     pattern = str(tmp_path / "scores/*.parquet")
     for got in pd.read_parquet(tmp_path / "scores"), pl.read_parquet(pattern).to_pandas(), duckdb.read_parquet(pattern).df():
         pd.testing.assert_frame_equal(got.astype({"label": "float64"}), want, check_dtype=False, check_exact=True)
+
+
+def read_compact(path, width):
+    """Read a compact table by docs/formats/artifact.md alone."""
+    stream, at = int.from_bytes(path.read_bytes(), "little"), 0
+
+    def bits(n):
+        nonlocal at
+        at += n
+        return stream >> (at - n) & (1 << n) - 1
+
+    def rice(k):
+        high = 0
+        while not bits(1):
+            high += 1
+        return high << k | bits(k)
+
+    def numbers(n):
+        return np.array([bits(16) << 16 for _ in range(n)], np.uint32).view(np.float32)
+
+    k, b, g, f, e = (bits(6) for _ in range(5))
+    lengths = [rice(4) for _ in range(3)]
+    fallback = np.pad(numbers(lengths[0]), (0, width - lengths[0]))
+    basis = [numbers(width) for _ in range(lengths[1])] or np.eye(width, dtype=np.float32)
+    forms = [[(n := bits(4), *numbers(1), *(numbers(1) if n else [0])) for _ in range(rice(2))] for _ in range(lengths[2])]
+    ends, rows = [bits(e) for _ in range(1 << b)], {}
+    at = first = -(-at // 8) * 8
+    for block, end in enumerate(ends):
+        short = block << k - b
+        while at < first + end:
+            short += rice(g)
+            rows[short] = sum(((low + bits(n) * step) * basis[i] for i, (n, low, step) in enumerate(forms[rice(f)])), fallback)
+            short += 1
+    return lambda key: rows.get(key >> 64 - k, fallback)
+
+
+def test_a_compact_table_is_as_its_format_says(fathom, train, tmp_path):
+    train("fm", "--budget", "10%")
+    guide = {}
+    exec((pathlib.Path(__file__).parents[3] / "docs/formats/artifact.md").read_text().split("```python")[1].split("```")[0], guide)  # noqa: S102
+    read = read_compact(tmp_path / "run/artifact/table-0000.bits", 11)
+    embed = ["embed", "--model", tmp_path / "run/artifact", "--field", "user", "--data", tmp_path / "train.csv", "--out", tmp_path / "users.csv"]
+    subprocess.run([os.environ["FATHOM"], *embed], check=True)
+    want = pd.read_csv(tmp_path / "users.csv", index_col=0).astype(np.float32)
+    assert len(want.drop_duplicates()) > 1
+    np.testing.assert_array_equal([read(guide["key"]("user", user))[1:] for user in want.index], want)

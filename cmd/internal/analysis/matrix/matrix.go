@@ -2,7 +2,11 @@
 // and the best pairing. All are float64, row by row.
 package matrix
 
-import "math"
+import (
+	"cmp"
+	"math"
+	"slices"
+)
 
 // Square is a matrix of N x N elements.
 type Square struct {
@@ -95,6 +99,21 @@ func Singular(m Square) []float64 {
 		values[i] = norm(w.Row(i))
 	}
 	return values
+}
+
+// Eigen returns the eigenvalues of a covariance, the largest first, and its eigenvectors as rows.
+func Eigen(m Square) (values []float64, vectors Square) {
+	w, v := decompose(m)
+	order := make([]int, m.N)
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(norm(w.Row(b)), norm(w.Row(a))) })
+	vectors.N = m.N
+	for _, i := range order {
+		values, vectors.V = append(values, norm(w.Row(i))), append(vectors.V, v.Row(i)...)
+	}
+	return values, vectors
 }
 
 func norm(row []float64) float64 {

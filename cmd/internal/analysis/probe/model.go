@@ -49,30 +49,47 @@ func Seen(ctx context.Context, plan *embedding.Plan, from trainer.Weights, s emb
 
 // Input returns what the model sees of samples: for every column, [n, fields*width].
 func Input(ctx context.Context, plan *embedding.Plan, from trainer.Weights, s embedding.Samples) ([][]float32, error) {
-	s, err := Seen(ctx, plan, from, s)
+	seen, _, tables, err := Occurrences(ctx, plan, from, s)
 	if err != nil {
 		return nil, err
 	}
-	tables := make([]embedding.TableRows, len(plan.Tables))
-	for t, keys := range plan.Keys(nil, s) {
+	return Columns(plan, seen, tables), nil
+}
+
+// Occurrences returns Seen of samples and, by table, the key of every occurrence and a copy of the row that it reads.
+func Occurrences(ctx context.Context, plan *embedding.Plan, from trainer.Weights, s embedding.Samples) (seen embedding.Samples, keys [][]shard.Key, tables []embedding.TableRows, err error) {
+	if seen, err = Seen(ctx, plan, from, s); err != nil {
+		return seen, nil, nil, err
+	}
+	keys, tables = plan.Keys(nil, seen), make([]embedding.TableRows, len(plan.Tables))
+	for t := range tables {
 		width, of := plan.Tables[t].Width, &tables[t]
-		of.Values, of.Index = make([]float32, len(keys)*width), make([]int32, len(keys))
-		for i := range keys {
+		of.Values, of.Index = make([]float32, len(keys[t])*width), make([]int32, len(keys[t]))
+		for i := range of.Index {
 			of.Index[i] = int32(i)
 		}
-		if err := from.Pull(ctx, 0, []client.Rows{{Table: uint16(t), Width: width, Keys: keys, Values: of.Values}}, nil); err != nil {
-			return nil, err
+		if err := from.Pull(ctx, 0, []client.Rows{{Table: uint16(t), Width: width, Keys: keys[t], Values: of.Values}}, nil); err != nil {
+			return seen, nil, nil, err
 		}
 		if len(plan.Tables[t].Common) > 0 {
-			plan.ReadCommon(t, s, *of, nil)
+			plan.ReadCommon(t, seen, *of, nil)
+			for i, row := range of.Index {
+				copy(of.Values[i*width:(i+1)*width], of.Values[int(row)*width:])
+				of.Index[i] = int32(i)
+			}
 		}
 	}
+	return seen, keys, tables, nil
+}
+
+// Columns puts the rows of Occurrences together.
+func Columns(plan *embedding.Plan, seen embedding.Samples, tables []embedding.TableRows) [][]float32 {
 	columns := make([][]float32, len(plan.Columns))
 	for c, of := range plan.Columns {
-		columns[c] = make([]float32, s.N*len(plan.Fields)*of.Width)
+		columns[c] = make([]float32, seen.N*len(plan.Fields)*of.Width)
 	}
-	plan.Gather(columns, s, tables)
-	return columns, nil
+	plan.Gather(columns, seen, tables)
+	return columns
 }
 
 // Value is a value with the number of times it is read.

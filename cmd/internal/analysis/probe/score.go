@@ -17,6 +17,8 @@ type Score struct {
 	LogLoss float64 `json:"logloss"`
 	// Losses has the log loss of every record.
 	Losses []float64 `json:"-"`
+	// byLabel has the scores of the negatives and of the positives.
+	byLabel [2][]float32
 }
 
 // ScoreOf scores records with the rows of a model and dense tensors.
@@ -25,22 +27,29 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 	if err != nil {
 		return nil, err
 	}
-	s, all := &Score{}, &eval.Accumulator{}
+	var scores, labels []float32
 	for _, b := range records {
-		scores, err := scorer.Score(ctx, &dataset.Records{Batch: *b})
+		some, err := scorer.Score(ctx, &dataset.Records{Batch: *b})
 		if err != nil {
 			return nil, err
 		}
-		all.Add(scores, b.Labels, nil)
-		for i, p := range scores {
-			right := float64(p)
-			if b.Labels[i] < 0.5 {
-				right = 1 - right
-			}
-			s.Losses = append(s.Losses, -kernel.Ln(max(right, 1e-7)))
+		scores, labels = append(scores, some...), append(labels, b.Labels...)
+	}
+	return NewScore(scores, labels), nil
+}
+
+// NewScore measures probabilities against labels.
+func NewScore(scores, labels []float32) *Score {
+	s, all := &Score{}, &eval.Accumulator{}
+	all.Add(scores, labels, nil)
+	for i, p := range scores {
+		right, label := float64(p), 1
+		if labels[i] < 0.5 {
+			right, label = 1-right, 0
 		}
+		s.Losses, s.byLabel[label] = append(s.Losses, -kernel.Ln(max(right, 1e-7))), append(s.byLabel[label], p)
 	}
 	r := eval.Merge([]*eval.Accumulator{all})
 	s.AUC, s.LogLoss = r.AUC, r.LogLoss
-	return s, nil
+	return s
 }

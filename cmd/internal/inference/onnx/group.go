@@ -90,6 +90,11 @@ func (b *builder) writeNumbers(l *lookup, w io.Writer) error {
 // values that were dropped, or else what rows begin with, on average.
 func (b *builder) others(table int) ([][]float32, error) {
 	of := b.plan.Tables[table]
+	if b.from.Compact(table) != nil {
+		fallback := make([]float32, of.Width)
+		b.from.Absent(table, fallback, 0)
+		return slices.Repeat([][]float32{fallback}, max(1, len(of.Common))), nil
+	}
 	if len(of.Common) > 0 {
 		var rows [][]float32
 		for _, k := range of.Common {

@@ -34,7 +34,10 @@ func (b *builder) newLookups() ([]*lookup, error) {
 	finds := []*lookup{{name: "rows"}, {name: "other_rows"}, {name: "head_rows"}}
 	for t, of := range b.plan.Tables {
 		l := finds[0]
-		if of.Head {
+		if b.from.Compact(t) != nil { // short keys of different tables can be equal
+			l = &lookup{name: fmt.Sprint("rows.", t)}
+			finds = append(finds, l)
+		} else if of.Head {
 			l = finds[2]
 		} else if of.EmbeddingWidth() == 0 {
 			l = finds[1]
@@ -100,6 +103,9 @@ func (b *builder) index(l *lookup) error {
 // find returns the numbers [rows, slots] of the rows that keys [rows, slots] have in the tensors of
 // their groups.
 func (b *builder) find(l *lookup, keys graph.Value, slots []slot) graph.Value {
+	if c := b.from.Compact(l.tables[0]); c != nil { // as scan has them
+		keys = b.Do("Add", b.Do("Mul", b.shifted(keys, uint64(64-c.KeyBits)), b.int64(1<<(64-c.KeyBits))), b.int64(1))
+	}
 	start := b.Do("Gather", l.starts, b.shifted(keys, uint64(l.shift)))
 	last := b.Ints(2)
 	steps := make([]int32, l.width)

@@ -67,6 +67,9 @@ func (b *builder) rows(table int, err *error) iter.Seq[keyed] {
 // scan calls f for the rows of a table and for those of its new keys, by ascending key.
 func (b *builder) scan(table int, f func(k shard.Key, row []float32) error) error {
 	width, more := b.from.Manifest.Tables[table].Schema.Width(), b.fresh[table]
+	if c := b.from.Compact(table); c != nil { // the added 1 tells a short key from the zeros behind the last one
+		return c.Scan(make([]float32, width), func(k shard.Key, row []float32) error { return f(k+1, row) })
+	}
 	begin := func(n int) error {
 		for _, k := range more[:n] {
 			row, err := b.row(table, k)

@@ -71,7 +71,7 @@ func (b *builder) unreachable(values *job.Data) (all []Unreachable, err error) {
 		all[at].Rows += rows - int64(len(slices.DeleteFunc(has, func(has bool) bool { return !has })))
 	}
 	counts, err := b.unreachableCounts()
-	return slices.DeleteFunc(append(all, counts...), func(u Unreachable) bool { return u.Rows == 0 }), err
+	return slices.DeleteFunc(append(all, counts...), func(u Unreachable) bool { return u.Rows <= 0 }), err
 }
 
 // crossesIn returns, by field, the keys that the crosses have in some data. It returns nil if the model cannot read

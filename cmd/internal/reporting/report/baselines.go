@@ -2,38 +2,82 @@ package report
 
 import (
 	"fmt"
-	"math"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/search"
 )
 
-// Baseline is a model without a search, trained to compare the winner of one with.
+// Baseline is a model that was trained to compare the winner of a search or a budget with.
 type Baseline struct {
-	Name       string             `json:"name"`
-	ModelHash  string             `json:"model_hash"`
-	Bytes      uint64             `json:"bytes"` // of the embeddings
+	Name      string `json:"name"`
+	ModelHash string `json:"model_hash"`
+	// Bytes are those of the embeddings after a search, and of all tables under a serving budget.
+	Bytes      uint64             `json:"bytes"`
 	Metrics    map[string]Quality `json:"metrics"`
 	CPUSeconds float64            `json:"cpu_seconds"`
+	Passes     uint64             `json:"passes,omitempty"`
+	// Lead is the winner's score minus this one's. Results of earlier versions lack it.
+	Lead *Difference `json:"winner_minus_baseline,omitempty"`
 }
 
-// BaselineOf is the result of a baseline's own job.
-func BaselineOf(name string, r *Result) Baseline {
-	b := Baseline{Name: name, ModelHash: r.ModelHash, Bytes: r.embeddingBytes(), Metrics: r.Metrics}
-	for _, t := range r.CPUSeconds {
-		b.CPUSeconds += t
+// MissingBaseline is one that could not be made.
+type MissingBaseline struct {
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}
+
+// comparedRows has the winner beside its baselines, scored on the same records.
+func (r *Result) comparedRows() (rows [][]string) {
+	for _, b := range r.Baselines {
+		if b.Lead == nil {
+			return nil
+		}
+		auc := b.Metrics[b.Lead.Split].AUC
+		if rows == nil {
+			rows = [][]string{{"model", "bytes", "epochs", b.Lead.Split + " auc", "our lead", "95 %"},
+				{"this model", show.Grouped(r.comparedBytes()), fmt.Sprint(r.Passes), precise("%.5f", auc+b.Lead.AUC), "", ""}}
+		}
+		rows = append(rows, []string{b.Name, show.Grouped(b.Bytes), fmt.Sprint(b.Passes), precise("%.5f", auc), precise("%+.5f", b.Lead.AUC), precise("+- %.5f", b.Lead.AUCMargin)})
 	}
-	return b
+	return rows
 }
 
-func (r *Result) embeddingBytes() (sum uint64) {
-	for _, t := range r.Tables {
-		if t.Name == model.Embedding {
-			sum += t.Bytes
+func (r *Result) comparedBytes() int64 {
+	if r.Budget != nil {
+		return r.Budget.Compact.TableBytes
+	}
+	return r.Search.Bytes(*r.Search.Best)
+}
+
+// comparedNotes say which differences are more than chance, and which baselines are missing.
+func (r *Result) comparedNotes() (notes []string) {
+	for _, b := range r.Baselines {
+		switch {
+		case b.Lead == nil:
+		case b.Lead.AUC > b.Lead.AUCMargin:
+			notes = append(notes, fmt.Sprintf("This model is better than %q.", b.Name))
+		case b.Lead.AUC < -b.Lead.AUCMargin:
+			notes = append(notes, fmt.Sprintf("This model is worse than %q.", b.Name))
+		default:
+			notes = append(notes, fmt.Sprintf("This model is no better than %q: the difference may be chance.", b.Name))
 		}
 	}
-	return sum
+	for _, b := range r.MissingBaselines {
+		notes = append(notes, fmt.Sprintf("There is no baseline with %s: %s.", b.Name, b.Reason))
+	}
+	return notes
+}
+
+// smallLines end a summary with what a budget has made of the model, and with the comparison.
+func (r *Result) smallLines() []string {
+	lines := r.Budget.Lines()
+	if rows := r.comparedRows(); rows != nil {
+		lines = append(append(lines, ""), show.Columns("lrrrrr", rows)...)
+	}
+	for _, note := range r.comparedNotes() {
+		lines = append(lines, show.Wrap(note, 80)...)
+	}
+	return lines
 }
 
 // baselineRows compares the winner with models that were trained by themselves, and then its
@@ -51,7 +95,9 @@ func baselineRows(r *Result) [][]string {
 		rows = append(rows, []string{"winner, retrained", show.Bytes(s.Bytes(*s.Best)), quality(r.Metrics, "valid"), quality(r.Metrics, "test")})
 	}
 	for _, b := range r.Baselines {
-		rows = append(rows, []string{b.Name, show.Bytes(b.Bytes), quality(b.Metrics, "valid"), quality(b.Metrics, "test")})
+		if b.Lead == nil { // the others are in comparedRows
+			rows = append(rows, []string{b.Name, show.Bytes(b.Bytes), quality(b.Metrics, "valid"), quality(b.Metrics, "test")})
+		}
 	}
 	digits := digitsOf(r.Metrics["valid"].Deviation())
 	add := func(name string, t search.Trial) {
@@ -91,32 +137,9 @@ func scoredBaselines(s *search.Report) (full, narrow *search.Trial) {
 	return full, narrow
 }
 
-// verdicts say whether the search was worth it.
+// verdicts say whether the search was worth it, as far as the supernet tells.
 func (r *Result) verdicts() (lines []string) {
 	s := r.Search
-	split := "test"
-	q, ok := r.Metrics[split]
-	if !ok {
-		split = "valid"
-		q = r.Metrics[split]
-	}
-	deviation := q.Deviation()
-	digits := digitsOf(deviation)
-	for _, b := range r.Baselines {
-		other, ok := b.Metrics[split]
-		if !ok || !q.AUC.Defined() || !other.AUC.Defined() {
-			continue
-		}
-		gain := float64(q.AUC - other.AUC)
-		switch {
-		case math.Abs(gain) <= deviation:
-			lines = append(lines, fmt.Sprintf("%s: as good, within the deviation of the %s split.", b.Name, split))
-		case gain > 0:
-			lines = append(lines, fmt.Sprintf("%s: %.*f worse than the winner on the %s split.", b.Name, digits, gain, split))
-		default:
-			lines = append(lines, fmt.Sprintf("%s: %.*f better than the winner on the %s split.", b.Name, digits, -gain, split))
-		}
-	}
 	if one := s.OneWidth; len(r.Baselines) == 0 && s.Finished && one != nil && one.Score != nil {
 		what := fmt.Sprintf("one width for all fields (%s)", oneWidth(one))
 		// The scores are of the same samples, so that far less than the deviation of one can be told.

@@ -67,6 +67,10 @@ func (p *Page) WriteFile(path string) error { return newfile.Write(path, p.Write
 // section is one trained model. Tables are rows of cells, the first row being
 // the head.
 type section struct {
+	// Small has the tables of a budget and of a comparison.
+	Small      [][][]string
+	SmallNotes []string
+
 	ID       string // by which the page links to it
 	Name     string
 	Phase    string
@@ -156,6 +160,13 @@ func newSection(run *Run) section {
 	if run.state == nil {
 		s.Simple, s.SimpleNotes, s.Importance = r.comparisonRows(), r.comparisonNotes(), r.Importance.chart(featuresShown)
 	}
+	if b := r.Budget; b != nil {
+		s.Small, s.SmallNotes = [][][]string{b.modelRows(), b.tableRows(20, 60)}, append(b.notes(), "All other scores on this page are those of the full model.")
+	}
+	if rows := r.comparedRows(); rows != nil {
+		s.Small = append(s.Small, rows)
+	}
+	s.SmallNotes = append(s.SmallNotes, r.comparedNotes()...)
 	s.addFields(run)
 	if c := r.Calibration; c != nil && len(c.Reliability) > 1 {
 		s.Reliability, s.Segments = c.diagram(), c.segmentRows()

@@ -68,8 +68,12 @@ type Result struct {
 	Versions version.Info `json:"versions"`
 	// Search is there when the job searched for widths.
 	Search *search.Report `json:"search,omitempty"`
-	// Baselines are there when the search was to be compared.
-	Baselines []Baseline `json:"baselines,omitempty"`
+	// Budget is there when the exported model has one. All other scores are those of the full model.
+	Budget *Budget `json:"budget,omitempty"`
+	// Baselines, MissingBaselines and the model's own Passes over the data are there when it was to be compared.
+	Baselines        []Baseline        `json:"baselines,omitempty"`
+	MissingBaselines []MissingBaseline `json:"missing_baselines,omitempty"`
+	Passes           uint64            `json:"passes,omitempty"`
 	// Kept tells, table by table, which rows pruning has kept.
 	Kept []KeptRows `json:"kept_rows,omitempty"`
 	// Checkpoints are there when some were made, or should have been.

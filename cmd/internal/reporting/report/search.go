@@ -26,9 +26,6 @@ func (r *Result) searchLines() []string {
 		lines = append(lines, fmt.Sprintf("         %.1f CPU-seconds, %.2f of the supernet's", search, search/super),
 			fmt.Sprintf("         %.1f candidates per CPU-second, %.2f blocks pulled for each", float64(s.Scored)/search, float64(s.Passes)/float64(max(1, s.Scored))))
 	}
-	if len(r.Baselines) > 0 {
-		lines = append(append(lines, ""), show.Columns("lrrr", baselineRows(r))...)
-	}
 	for _, v := range r.verdicts() {
 		lines = append(lines, show.Wrap(v, 80)...)
 	}
@@ -64,7 +61,7 @@ func (r *Result) ExplainSearch() []string {
 		lines = append(lines, show.Wrap(r.explainField(i), 80)...)
 	}
 	lines = append(lines, "")
-	for _, v := range r.verdicts() {
+	for _, v := range append(r.verdicts(), r.comparedNotes()...) {
 		lines = append(lines, show.Wrap(v, 80)...)
 	}
 	lines = append(lines, lossLines(s)...)

@@ -44,6 +44,7 @@ func (r *Result) WriteSummary(w io.Writer) {
 	lines = append(lines, r.searchLines()...)
 	lines = append(lines, r.effortLines()...)
 	lines = append(lines, r.Profile.Lines()...)
+	lines = append(lines, r.smallLines()...)
 	if r.Gate != nil {
 		lines = append(lines, "")
 	}

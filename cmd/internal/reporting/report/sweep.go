@@ -145,6 +145,11 @@ func (s *Sweep) WriteSummary(w io.Writer) {
 	}
 	lines = append(lines, "", "size     "+s.sizeLine())
 	lines = append(lines, usageLines(s.CPUSeconds, s.Restarts)...)
+	for _, one := range s.Seeds {
+		if small := one.Result.smallLines(); len(small) > 0 {
+			lines = append(append(lines, "", fmt.Sprintf("with seed %d:", one.Seed)), small...)
+		}
+	}
 	for _, line := range append(lines, s.Profile.Lines()...) {
 		fmt.Fprintln(w, show.Clip(line, 80))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/ps/fsm"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
 )
 
 // With opens the checkpoint at a location, or the newest of those in
@@ -126,4 +127,14 @@ func Exist(ctx context.Context, j *job.Job) (bool, error) {
 		return false, fmt.Errorf("look for checkpoints of job %s: %w", j.Metadata.Name, err)
 	}
 	return err == nil, nil
+}
+
+// OfModel returns the location of the checkpoint that has the model of a job that is done, or "" if there is none.
+func OfModel(s *proto.JobStatus) (location string) {
+	for _, made := range s.GetCheckpoints() {
+		if made.GetStateHash() == s.GetModelHash() {
+			location = made.GetLocation()
+		}
+	}
+	return location
 }

@@ -21,11 +21,12 @@ func Errands(dataRoot string) func(context.Context, *proto.Errand) error {
 		if err != nil {
 			return fmt.Errorf("it cannot write to the model store: %w", err)
 		}
+		defer gemm.SetThreads(gemm.Threads()) // the gate and a budget take all processors
 		if e.GetJob() == nil {
 			if err := sameStore(ctx, e); err != nil {
 				return err
 			}
-			return add(ctx, e.GetModels(), e.GetName(), e.GetCheckpoint(), e.GetOnce())
+			return add(ctx, e.GetModels(), e.GetName(), e.GetCheckpoint(), dataRoot, e.GetOnce())
 		}
 		c, err := gate.CandidateOf(e.GetJob(), "")
 		if err != nil {
@@ -37,7 +38,6 @@ func Errands(dataRoot string) func(context.Context, *proto.Errand) error {
 		if _, err := dataset.Arrivals(ctx, c.Job.Spec.Data); err != nil { // before the export, which may take long
 			return err
 		}
-		defer gemm.SetThreads(gemm.Threads()) // the gate takes all processors
 		_, err = judge(ctx, c, e.GetModels(), e.GetOnce())
 		return err
 	}

@@ -2,14 +2,17 @@ package follow
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
 )
 
 // The kinds of events.
@@ -34,6 +37,8 @@ type Event struct {
 	StateHash string `json:"state_hash,omitempty"`
 	// Parts have, in the order of time, the scores of the files before the model was trained on them.
 	Parts []report.Part `json:"parts,omitempty"`
+	// Budget compares the model with the full one, if it has a serving budget.
+	Budget *report.Budget `json:"budget,omitempty"`
 	// Earlier: it was trained before anybody looked, and its scores have been told.
 	Earlier bool `json:"earlier,omitempty"`
 	// Notices are the warnings of the job that no earlier event has had.
@@ -68,6 +73,9 @@ func (e Event) what() string {
 				before += fmt.Sprintf("%s: %s before it was trained on: AUC %s, log loss %.4f\n", e.Job, text.Line(p.Name), p.Quality.AUC, p.Quality.LogLoss)
 			}
 		}
+		if e.Budget != nil {
+			before += fmt.Sprintf("%s: %s\n", e.Job, e.Budget)
+		}
 		return fmt.Sprintf("%s%s: model %s in %s", before, e.Job, e.StateHash, text.Line(e.Model))
 	case Again:
 		return fmt.Sprintf("%s failed, and its files are tried again: %s", e.Job, text.Line(e.Why))
@@ -101,6 +109,22 @@ func (s *Events) Describe(e *Event, of *proto.JobStatus) {
 	}
 	for all := report.NoticesOf(of); s.noticed < len(all); s.noticed++ {
 		e.Notices = append(e.Notices, all[s.noticed].String())
+	}
+}
+
+// AddBudget adds what a published model says of its serving budget, if its job has one.
+func (e *Event) AddBudget(ctx context.Context, of *proto.JobStatus) {
+	if j, err := job.FromJSON(of.GetSpec()); e.Kind != Model || err != nil || !j.Spec.Budget.Serves() {
+		return
+	}
+	m, err := export.ManifestAt(ctx, e.Model)
+	if err == nil {
+		e.Budget, err = report.BudgetOf(m)
+	}
+	if err != nil {
+		e.Notices = append(e.Notices, "the report on the budget cannot be read from here: "+text.Line(err.Error()))
+	} else if warning := e.Budget.Warning(); warning != "" {
+		e.Notices = append(e.Notices, warning)
 	}
 }
 

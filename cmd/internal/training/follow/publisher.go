@@ -102,14 +102,16 @@ func (p Publisher) addWithResult(ctx context.Context, models, name, from string,
 		return err // it is complete
 	}
 	coordinator.Delegate(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Once: true})
-	if err := add(ctx, models, name, from, true); err != nil {
+	if err := add(ctx, models, name, from, "", true); err != nil {
 		return err
 	}
 	m, err := export.ManifestAt(ctx, to)
 	if err != nil {
 		return err
 	}
-	result.Artifact = report.ArtifactOf(to, m)
+	if err := result.AddArtifact(to, m); err != nil {
+		return err
+	}
 	page := report.Page{Title: result.Job, Runs: []*report.Run{p.Course(s, result)}}
 	if err := write(report.PageFile, page.Write); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/fathom-train/fathom/cmd/internal/analysis/budget"
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
@@ -77,10 +78,10 @@ func newest(ctx context.Context, models string) (string, *export.Manifest, error
 	return name, m, nil
 }
 
-// current opens the newest model of a store if that has a state hash, and returns nil otherwise.
+// current opens the newest model of a store if that is a full one with a state hash, and returns nil otherwise.
 func current(ctx context.Context, models, hash string) (*export.Artifact, error) {
 	name, m, err := newest(ctx, models)
-	if m == nil || m.StateHash != hash {
+	if m == nil || m.StateHash != hash || m.Compact() {
 		return nil, err
 	}
 	if a := shelf.published; a != nil && reflect.DeepEqual(a.Manifest, m) {
@@ -171,7 +172,8 @@ func judge(ctx context.Context, c gate.Candidate, models string, once bool) (v *
 }
 
 // add exports a checkpoint as a store's model of a name, unless that is there. once says that no job is likely to follow.
-func add(ctx context.Context, models, name, from string, once bool) (err error) {
+// dataRoot is as in Errands.
+func add(ctx context.Context, models, name, from, dataRoot string, once bool) (err error) {
 	shelf.Lock()
 	defer shelf.Unlock()
 	defer func() {
@@ -190,6 +192,16 @@ func add(ctx context.Context, models, name, from string, once bool) (err error) 
 	}
 	if there != "" {
 		return fmt.Errorf("%s has another model, with the hash %s", to, there)
+	}
+	if j, err := checkpoints.Job(m, nil); err != nil {
+		return err
+	} else if j.Spec.Budget.Serves() {
+		return artifact.InScratch(func(dir string) error {
+			if _, err := budget.Export(ctx, from, dir, budget.Options{Root: dataRoot}); err != nil {
+				return err
+			}
+			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), shelve(nil))
+		})
 	}
 	s, err := stage(ctx, models, from)
 	if err != nil {
@@ -230,7 +242,7 @@ func (s *staged) store(ctx context.Context, to string, once bool) error {
 		return err
 	}
 	m, err := export.ReadManifest(s.dir)
-	if err != nil || !once && !worthComparing(m) {
+	if err != nil || m.Compact() || !once && !worthComparing(m) {
 		return err
 	}
 	// Servers that have the newest model so far copy only what changes now.

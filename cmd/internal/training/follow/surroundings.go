@@ -98,7 +98,7 @@ func (Surroundings) Publish(ctx context.Context, models, name, from string) erro
 	} else if there == "" {
 		coordinator.Delegate(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name})
 	}
-	if err := add(ctx, models, name, from, false); err != nil {
+	if err := add(ctx, models, name, from, "", false); err != nil {
 		return err
 	}
 	if err := gate.Copy(ctx, from, to); err != nil {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
-	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
 )
 
@@ -105,7 +105,7 @@ func TestFileChecks(t *testing.T) {
 }
 
 // predictions are those of a model that sees the true logit through noise, and adds a bias. Many of them tie.
-func predictions(t *testing.T, n int, noise, bias float64) *scored {
+func predictions(n int, noise, bias float64) *probe.Score {
 	truth, blur := rand.New(rand.NewPCG(1, 1)), rand.New(rand.NewPCG(2, uint64(100*noise)))
 	var scores, labels []float32
 	for range n {
@@ -117,25 +117,19 @@ func predictions(t *testing.T, n int, noise, bias float64) *scored {
 		labels = append(labels, label)
 		scores = append(scores, float32(1/(1+math.Exp(-math.Round(4*(z+noise*blur.NormFloat64()))/4-bias))))
 	}
-	var all eval.Accumulator
-	all.Add(scores, labels, nil)
-	s, want := metricsOf(scores, labels), eval.Merge([]*eval.Accumulator{&all})
-	if math.Abs(s.auc-want.AUC) > 1e-4 || math.Abs(s.logLoss-want.LogLoss) > 1e-4 {
-		t.Errorf("AUC %v and log loss %v, but training reports %v and %v", s.auc, s.logLoss, want.AUC, want.LogLoss)
-	}
-	return s
+	return probe.NewScore(scores, labels)
 }
 
 func TestModelChecks(t *testing.T) {
 	for name, c := range map[string]struct {
-		was, now *scored
+		was, now *probe.Score
 		want     string
 	}{
-		"better":                     {predictions(t, 5000, 1, 0), predictions(t, 5000, 0.5, 0), ""},
-		"slightly worse":             {predictions(t, 5000, 0.5, 0), predictions(t, 5000, 0.6, 0), ""},
-		"much worse":                 {predictions(t, 5000, 0.5, 0), predictions(t, 5000, 2, 0), "model_auc model_log_loss"},
-		"too few records to tell":    {predictions(t, 40, 0.5, 0), predictions(t, 40, 2, 0), ""},
-		"the same order, but biased": {predictions(t, 5000, 0.5, 0), predictions(t, 5000, 0.5, 2), "model_log_loss"},
+		"better":                     {predictions(5000, 1, 0), predictions(5000, 0.5, 0), ""},
+		"slightly worse":             {predictions(5000, 0.5, 0), predictions(5000, 0.6, 0), ""},
+		"much worse":                 {predictions(5000, 0.5, 0), predictions(5000, 2, 0), "model_auc model_log_loss"},
+		"too few records to tell":    {predictions(40, 0.5, 0), predictions(40, 2, 0), ""},
+		"the same order, but biased": {predictions(5000, 0.5, 0), predictions(5000, 0.5, 2), "model_log_loss"},
 	} {
 		gate := checks{new(job.Gate).Filled(), &report.Verdict{}}
 		if gate.models(c.was, c.now, "test"); failures(gate) != c.want {

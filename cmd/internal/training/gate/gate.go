@@ -14,6 +14,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
@@ -42,13 +43,7 @@ type Candidate struct {
 // CandidateOf returns the candidate of a job's final status.
 func CandidateOf(s *proto.JobStatus, artifact string) (Candidate, error) {
 	j, err := job.FromJSON(s.GetSpec())
-	c := Candidate{Job: j, Parts: report.PartsOf(s), Artifact: artifact}
-	for _, made := range s.GetCheckpoints() {
-		if made.GetStateHash() == s.GetModelHash() {
-			c.Checkpoint = made.GetLocation()
-		}
-	}
-	return c, err
+	return Candidate{Job: j, Parts: report.PartsOf(s), Artifact: artifact, Checkpoint: checkpoints.OfModel(s)}, err
 }
 
 // Judge checks all files of a candidate, and its model if it has a predecessor. The verdict is nil if the gate does
@@ -109,7 +104,11 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 		}
 	}
 	e.history = history{files: slices.Clone(before.Files), modelAUC: before.AUC}
-	err := c.withModel(ctx, cmp.Or(c.Artifact, c.Checkpoint), func(trained *model) error {
+	own := cmp.Or(c.Artifact, c.Checkpoint)
+	if c.Job.Spec.Budget.Serves() { // the earlier model is a checkpoint, and only full models tell which values are new
+		own = c.Checkpoint
+	}
+	err := c.withModel(ctx, own, func(trained *model) error {
 		e.trained = trained
 		if c.Job.Spec.From == nil {
 			return e.checkFiles(ctx, measureOnly)

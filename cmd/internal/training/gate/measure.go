@@ -67,7 +67,7 @@ func (e *examination) measure(ctx context.Context, name string, score bool) (*me
 	}
 	scores, err := by.score(ctx, sample)
 	if err == nil {
-		m.setAUC(scores.auc, sample.N)
+		m.setAUC(scores.AUC, sample.N)
 	}
 	return m, err
 }

@@ -6,22 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
-	"github.com/fathom-train/fathom/compute/kernel"
-	networks "github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // model is an exported model, which scores records as a server would.
@@ -117,75 +112,16 @@ func (m *model) knows(field int, keys []shard.Key) ([]bool, error) {
 	return known, nil
 }
 
-// scored has a model's metrics on a sample, and each record's contribution to them.
-type scored struct {
-	auc, logLoss float64
-	losses       []float64
-	// placements has, by label and for each record, the share of the records with the other label that the model
-	// ranks correctly against it. The mean of either list is the AUC.
-	placements [2][]float64
-}
-
-func (m *model) score(ctx context.Context, sample *probe.Records) (*scored, error) {
-	scorer, err := trainer.NewScorer(m.Job, probe.NewRows(m.Artifact, len(m.Artifact.Manifest.Tables)), m.Dense, networks.Weights{})
+// score scores a sample. Its AUC is NaN if all records have one label, so that no comparison with it holds.
+func (m *model) score(ctx context.Context, sample *probe.Records) (*probe.Score, error) {
+	s, err := probe.ScoreOf(ctx, m.Job, probe.NewRows(m.Artifact, len(m.Artifact.Manifest.Tables)), m.Dense, sample.Pieces)
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(ctx.Err(), fault.Input(err)) // a score is not a number
 	}
-	var scores, labels []float32
-	for _, b := range sample.Pieces {
-		some, err := scorer.Score(ctx, &dataset.Records{Batch: *b})
-		if err != nil {
-			return nil, cmp.Or(ctx.Err(), fault.Input(err)) // a score is not a number
-		}
-		scores, labels = append(scores, some...), append(labels, b.Labels...)
+	if s.OneLabel() {
+		s.AUC = math.NaN()
 	}
-	return metricsOf(scores, labels), nil
-}
-
-func metricsOf(scores, labels []float32) *scored {
-	s := &scored{}
-	var byLabel [2][]float32
-	for i, p := range scores {
-		right := float64(p)
-		if labels[i] == 0 {
-			right = 1 - right
-		}
-		s.losses = append(s.losses, -kernel.Ln(max(right, 1e-7)))
-		byLabel[int(labels[i])] = append(byLabel[int(labels[i])], p)
-	}
-	for label, own := range byLabel {
-		others := slices.Sorted(slices.Values(byLabel[1-label]))
-		for _, p := range own {
-			below, _ := slices.BinarySearch(others, p)
-			upTo, _ := slices.BinarySearch(others, math.Nextafter32(p, 2))
-			share := float64(below+upTo) / float64(2*len(others))
-			if label == 0 {
-				share = 1 - share
-			}
-			s.placements[label] = append(s.placements[label], share)
-		}
-	}
-	s.auc, s.logLoss = mean(s.placements[1]), mean(s.losses)
-	return s
-}
-
-func mean(values []float64) float64 {
-	var sum float64
-	for _, v := range values {
-		sum += v
-	}
-	return sum / float64(len(values))
-}
-
-// pairedVariance is the variance of the difference between the means of two measurements of the same records.
-func pairedVariance(a, b []float64) float64 {
-	middle, n := mean(a)-mean(b), float64(len(a))
-	var squares float64
-	for i := range a {
-		d := a[i] - b[i] - middle
-		squares += float64(d * d)
-	}
-	return squares / (n * (n - 1))
+	return s, nil
 }
 
 // compareModels scores the same records with the current and the new model.
@@ -223,16 +159,16 @@ func (e *examination) compareModels(ctx context.Context) error {
 }
 
 // models checks the new model's metrics against the current model's, on the same records.
-func (c checks) models(was, now *scored, split string) {
-	c.verdict.Models = &report.ModelComparison{Split: split, Records: int64(len(now.losses)),
-		CurrentAUC: report.Measure(was.auc), NewAUC: report.Measure(now.auc), CurrentLogLoss: was.logLoss, NewLogLoss: now.logLoss}
-	// The standard error of DeLong et al. With too few records of a label it is NaN, and the comparison false.
-	chance := sigmas * math.Sqrt(pairedVariance(was.placements[0], now.placements[0])+pairedVariance(was.placements[1], now.placements[1]))
-	if was.auc-now.auc > max(c.ModelAUCDrop, chance) {
-		c.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has an AUC of %.4f on the %s split, and the current one %.4f", now.auc, split, was.auc)
+func (c checks) models(was, now *probe.Score, split string) {
+	c.verdict.Models = &report.ModelComparison{Split: split, Records: int64(len(now.Losses)),
+		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
+	// With too few records of a label the standard error is NaN, and the comparison false.
+	chance := sigmas * was.AUCError(now)
+	if was.AUC-now.AUC > max(c.ModelAUCDrop, chance) {
+		c.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has an AUC of %.4f on the %s split, and the current one %.4f", now.AUC, split, was.AUC)
 	}
-	chance = sigmas * math.Sqrt(pairedVariance(was.losses, now.losses))
-	if now.logLoss-was.logLoss > max(c.ModelLogLossRise*was.logLoss, chance) {
-		c.fail(report.GateFailure{Check: job.CheckModelLogLoss}, "the new model has a log loss of %.4f on the %s split, and the current one %.4f", now.logLoss, split, was.logLoss)
+	chance = sigmas * was.LogLossError(now)
+	if now.LogLoss-was.LogLoss > max(c.ModelLogLossRise*was.LogLoss, chance) {
+		c.fail(report.GateFailure{Check: job.CheckModelLogLoss}, "the new model has a log loss of %.4f on the %s split, and the current one %.4f", now.LogLoss, split, was.LogLoss)
 	}
 }

@@ -91,11 +91,16 @@ func (s *Session) Seeds(ctx context.Context, j *job.Job) (results []*report.Resu
 			if len(j.Spec.Train.Seeds) > 0 {
 				to = filepath.Join(to, one.Metadata.Name)
 			}
+			if b := one.Spec.Budget; b.Serves() && s.Begin.Tell != nil {
+				s.Begin.Tell("%s: fits the model into its budget of %s", r.Job, b.Serving)
+			}
 			m, err := s.export(ctx, last, to)
 			if err != nil {
 				return nil, nil, fmt.Errorf("export the trained model: %w\nthe servers' data are kept: fathom run --resume --workdir %s tries again", err, filepath.Dir(s.ExportDir))
 			}
-			r.Artifact = report.ArtifactOf(to, m)
+			if err := r.AddArtifact(to, m); err != nil {
+				return nil, nil, err
+			}
 		}
 		if s.Judge != nil {
 			if err := s.Judge(ctx, last, r); err != nil {

@@ -28,6 +28,8 @@ const (
 	ResultFile = report.ResultFile
 	// CheckpointsDir is where checkpoints go unless the job says otherwise.
 	CheckpointsDir = artifact.CheckpointsDir
+	// BaselinesDir has the checkpoints of a comparison until it is finished. That it exists tells --resume to do so.
+	BaselinesDir = "baselines"
 	// asideDir is where the data go that a run resumed from a checkpoint leaves.
 	asideDir = "data-set-aside"
 )

@@ -72,6 +72,8 @@ func New(j *job.Job, file string, text []byte, sets, pins []string) (*State, err
 	switch {
 	case j.Spec.Search != nil:
 		return nil, errors.New("a job with spec.search cannot be tuned: tune it with --set spec.search=null, and add the search to the best job")
+	case j.Spec.Budget.Serves():
+		return nil, errors.New("trials are compared as full models: tune the job with --set spec.budget.serving=null, and run the best job with --budget")
 	case j.Spec.From != nil:
 		return nil, errors.New("a job with spec.from keeps the model that it starts from: tune it from scratch, with --set spec.from=null")
 	case len(d.Valid) == 0 && !d.Holdout.Validates() && d.Synthetic == nil:

@@ -37,6 +37,10 @@ func (l *lookup) look(p *layered, keys []shard.Key) {
 // Pull fills in the weights of keys. A key without a row gets the artifact's weights for absent keys.
 func (t *tables) Pull(_ context.Context, _ uint64, rows []client.Rows, _ [][]float32) error {
 	for _, r := range rows {
+		if c := t.artifact.Compact(int(r.Table)); c != nil {
+			c.Gather(r.Values, r.Keys)
+			continue
+		}
 		p := t.all[r.Table]
 		l := p.lookup()
 		l.look(p, r.Keys)
@@ -73,6 +77,9 @@ func (p *packed) round(weights []float32) {
 
 // Fill implements trainer.Filler for the most common rows: a weight and an embedding.
 func (t *tables) Fill(columns [][]float32, keys []shard.Key, fields, shared int, precision string) bool {
+	if len(t.all) == 0 {
+		return false
+	}
 	p := t.all[0]
 	if len(p.columns) != 2 || p.columns[0].width != 1 || p.columns[1].precision != precision || p.rows.n == 0 {
 		return false

@@ -6,32 +6,23 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/ps/export"
 )
-
-// bytesOf is about the memory that tables take: that of their files, and the room that is left in buckets.
-func bytesOf(tables ...export.Table) (n uint64) {
-	for _, t := range tables {
-		if t.Schema.Sums() {
-			t.Bytes /= embedding.Folds
-		}
-		n += uint64(t.Bytes) + bucketBytes/bucketMean*uint64(t.Rows)
-	}
-	return n
-}
 
 // checkRoom refuses a model that does not fit beside what this process holds: while models change
 // there are two. Loading it would end the process, and with it the model in service.
 func checkRoom(m *export.Manifest) error {
 	limit, resident, need := export.MemoryLimit(), resident(), uint64(0)
 	for _, t := range m.Tables {
+		if m.Compact() { // opening it has taken all that it needs
+			break
+		}
 		rows, _ := changesOf(t)
 		if !held.has(t.Base().File.SHA256) {
 			rows += t.Base().Rows
 		}
 		t.Bytes, t.Rows = t.Bytes/max(1, t.Rows)*rows, rows
-		need += bytesOf(t)
+		need += uint64(t.ServedBytes())
 	}
 	if limit > 0 && need+resident > limit {
 		return fault.Input(fmt.Errorf("its tables need %s of memory, this process holds %s of the %s that it may have: give it more, or stop and start it to load the model alone",

@@ -43,7 +43,7 @@ data: {format: csv, train: [train.csv], fields: [{name: id}]}, model: {name: fm,
 			t.Fatal(err)
 		}
 		takes := uint64(m.tables.bytes())
-		if need := bytesOf(m.artifact.Manifest.Tables...); takes > need || need > 2*takes {
+		if need := uint64(m.artifact.Manifest.Tables[0].ServedBytes()); takes > need || need > 2*takes {
 			t.Errorf("%s: said to need %d bytes, takes %d", set, need, takes)
 		}
 		again, err := Open(t.Context(), dir)

@@ -16,7 +16,7 @@ import (
 // They implement trainer.Weights.
 type tables struct {
 	artifact *export.Artifact
-	all      []*layered
+	all      []*layered // empty for a compact artifact, which is read as it is
 }
 
 // packed is one table. Unless it is plain (float32), its rows hold quantized weights, and their float32 elements
@@ -47,6 +47,9 @@ func (c packedColumn) words() int {
 // load makes the tables of an artifact ready. before are those of an earlier model that is open, or nil.
 func load(ctx context.Context, a *export.Artifact, before *tables) (*tables, error) {
 	t := &tables{artifact: a}
+	if a.Manifest.Compact() {
+		return t, nil
+	}
 	for i, of := range a.Manifest.Tables {
 		p, err := held.get(ctx, a, i)
 		if err == nil {
@@ -123,6 +126,14 @@ func (t *tables) close() {
 		}
 		held.letGo(t.artifact.Manifest.Tables[i].Base().File.SHA256)
 	}
+}
+
+// has reports whether a key has a row in a table.
+func (t *tables) has(at int, k shard.Key) bool {
+	if c := t.artifact.Compact(at); c != nil {
+		return c.Has(k)
+	}
+	return t.all[at].has(k)
 }
 
 // bytes is the memory of all tables.

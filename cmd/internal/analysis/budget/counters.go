@@ -1,0 +1,152 @@
+package budget
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/shard"
+)
+
+// counters is a table of counts. Few different tallies remain when they are rounded, so each is a form, and a row only names it.
+type counters struct {
+	*sensitivity
+	table      int
+	statistics []embedding.Statistic
+	total      tally
+	// kinds are the different tallies, with the number of rows that have them, and kindOf their places.
+	kinds  []kind
+	kindOf map[tally]int
+}
+
+// tally is the negatives and the positives of a value.
+type tally [2]float32
+
+type kind struct {
+	tally
+	rows float64
+	// losses is the loss of one row, by the significant bits that it keeps. With none, it is dropped.
+	losses [bf16Bits + 1]float64
+}
+
+func tallyOf(row []float32) tally {
+	t := embedding.TallyOf(row)
+	return tally{float32(t.Negatives), float32(t.Positives)}.rounded(bf16Bits)
+}
+
+func (t tally) rounded(bits int) tally {
+	if bits == 0 {
+		return tally{}
+	}
+	return tally{significant(t[0], bits), significant(t[1], bits)}
+}
+
+// class keeps the labels apart, because values that were positive come again more or less often than others.
+func (t tally) class() int { return octave(t[0])<<8 | octave(t[1]) }
+
+func (t tally) compare(other tally) int { return slices.Compare(t[:], other[:]) }
+
+func (t tally) exact() embedding.Tally {
+	return embedding.Tally{Negatives: float64(t[0]), Positives: float64(t[1])}
+}
+
+func (m *full) newCounters(ctx context.Context, counter int) (*counters, error) {
+	c := &counters{table: len(m.Plan.Tables) + counter, statistics: m.Plan.Counters[counter].Statistics, kindOf: map[tally]int{}}
+	c.sensitivity = newSensitivity(len(c.features(tally{})))
+	return c, m.scan(ctx, c.table, func(k shard.Key, row []float32, _ float32) {
+		t := tallyOf(row)
+		if k == embedding.TotalKey {
+			c.total = t
+			return
+		}
+		at, ok := c.kindOf[t]
+		if !ok {
+			at, c.kindOf[t], c.kinds = len(c.kinds), len(c.kinds), append(c.kinds, kind{tally: t})
+		}
+		c.kinds[at].rows++
+		c.count(t.class(), t[0]+t[1])
+	})
+}
+
+// features returns the numbers that the model gets for a tally.
+func (c *counters) features(t tally) (all []float32) {
+	for _, s := range c.statistics {
+		all = append(all, make([]float32, len(s.Rows))...)
+		formula := embedding.NewFormula(s.Kind, c.total.exact())
+		formula.Add(all[len(all)-len(s.Rows):], t.exact(), 1)
+	}
+	return all
+}
+
+// prepare implements coder.
+func (c *counters) prepare() {
+	for i := range c.kinds {
+		k := &c.kinds[i]
+		exact := c.features(k.tally)
+		for bits := range k.losses {
+			e := c.features(k.rounded(bits))
+			kernel.Axpy(-1, exact, e)
+			k.losses[bits] = c.classes[k.class()].weight * c.loss(e)
+		}
+	}
+}
+
+// tallyFormBits is what a form takes in the header.
+const tallyFormBits = 43
+
+// plan implements coder.
+func (c *counters) plan(price float64) (best *plan) {
+	for bits := 1; bits <= bf16Bits; bits++ {
+		p := c.planWith(price, bits, leastFingerprint)
+		if p.fingerprint() > leastFingerprint+1 {
+			p = c.planWith(price, bits, p.fingerprint())
+		}
+		if best == nil || p.cost(price) < best.cost(price) {
+			best = p
+		}
+	}
+	return best
+}
+
+// planWith rounds the tallies to so many significant bits, for keys that take about so many bits more than their number needs.
+func (c *counters) planWith(price float64, bits int, fingerprint float64) *plan {
+	p, rows := &plan{}, map[tally]float64{c.total: 1}
+	// A kind has many rows, so it must fade out, or the size would jump with the price.
+	keptShare := func(k *kind) float64 {
+		return min(1, max(0, float64(4*((k.losses[0]-k.losses[bits])/(price*(fingerprint+keyOverhead+formGuess))))-3.5))
+	}
+	var kept keptRows
+	for i := range c.kinds {
+		k := &c.kinds[i]
+		n, weight := float64(k.rows*keptShare(k)), c.classes[k.class()].weight
+		if n > 0 {
+			rows[k.rounded(bits)] += n
+			kept.add(n, k.losses[0], weight)
+		}
+		kept.missed += float64((k.rows - n) * weight)
+		p.loss += float64(n*k.losses[bits]) + float64((k.rows-n)*k.losses[0])
+	}
+	formOf, counts := map[tally]int{}, []float64{}
+	for i, t := range slices.SortedFunc(maps.Keys(rows), func(a, b tally) int { return cmp.Or(cmp.Compare(rows[b], rows[a]), a.compare(b)) }) {
+		formOf[t], counts = i, append(counts, rows[t])
+		p.Forms = append(p.Forms, []export.Component{{Low: t[0]}, {Low: t[1]}})
+	}
+	p.bits = float64(tallyFormBits * len(counts))
+	p.addKeys(price, kept, c.unknown, counts)
+	p.encode = func(key shard.Key, row []float32, _ float32, _ []uint16) (int, float64) {
+		if key == embedding.TotalKey {
+			return formOf[c.total], math.Inf(1)
+		}
+		k := &c.kinds[c.kindOf[tallyOf(row)]]
+		if float64(uint16(key))+0.5 > keptShare(k)*(1<<16) {
+			return dropped, 0
+		}
+		return formOf[k.rounded(bits)], k.losses[0]
+	}
+	return p
+}

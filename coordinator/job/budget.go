@@ -1,0 +1,171 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/shard"
+)
+
+// Budget bounds the memory of a model. An empty member means no bound, or in a warm start that of the earlier model.
+type Budget struct {
+	// Serving is the size of the exported model, or a percentage of the size of its tables without a budget.
+	Serving string `json:"serving,omitempty"`
+	// Training is the size of one replica of all tables on the parameter servers.
+	Training string `json:"training,omitempty"`
+}
+
+// NoBudget lifts a bound that a warm start would take over.
+const NoBudget = "none"
+
+// regionRowsMin is how many rows a training budget must allow in each region of the keys.
+const regionRowsMin = 8
+
+var budgetRules = map[string]rule{
+	"spec.budget":            means("Memory budgets for serving and for training. A warm start keeps those of the earlier model, unless it names others or `none`. See [memory budgets](budgets.md)."),
+	"spec.budget.serving":    means("The largest size of the exported model, such as `200MB`, or the largest size of its tables as a percentage of their size without a budget, such as `5%`. Keys, indexes, first-order weights and counts are included. The flag `--budget` sets it. It turns on `spec.checkpoint.at_end`."),
+	"spec.budget.training":   means("The most memory that one replica of all tables takes on the parameter servers, such as `4GB`, with optimizer state, keys and indexes. When it is used up, the rarest values lose their rows. The flag `--training-budget` sets it."),
+	"spec.from.search_rows":  means("Filled in by fathom for a job with a budget. It is the number of rows of the model whose dimension search this job keeps, and tells when a new search is due."),
+	"spec.from.search_steps": means("Filled in like `search_rows`. It is the number of steps that the searched model was trained for."),
+	"spec.train.state_precision": means("The format in which the parameter servers store embeddings and their optimizer state, with deterministic stochastic rounding. `bf16` and `int8` rule out `optimizer.every_row`.").
+		of("", embedding.F32, model.BF16, embedding.Int8).byDefault("`f32`; `int8` with `spec.budget.training`, unless the optimizer has `every_row`"),
+}
+
+// ParseBytes reads a size such as 200MB or 512MiB, or a share of the whole such as 40%.
+func ParseBytes(s string, whole uint64) (_ uint64, ok bool) {
+	number := strings.TrimRight(s, "kKMGTiB% ")
+	unit := strings.TrimSpace(s[len(number):])
+	factor, known := map[string]float64{"": 1, "B": 1, "kB": 1e3, "KB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12,
+		"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "%": float64(whole)}[unit]
+	n, err := strconv.ParseFloat(number, 64)
+	bytes := n * factor
+	if unit == "%" {
+		bytes /= 100
+	}
+	if !known || err != nil || !(n > 0) || bytes >= 1<<62 || unit == "%" && n > 100 {
+		return 0, false
+	}
+	return uint64(bytes), true
+}
+
+// Serves reports whether the exported model has a budget.
+func (b Budget) Serves() bool { return b.Serving != "" && b.Serving != NoBudget }
+
+// TrainingBytes is the budget of the parameter servers, or 0 without one.
+func (b Budget) TrainingBytes() int64 {
+	n, _ := ParseBytes(b.Training, 0)
+	return int64(n)
+}
+
+// Any reports whether there is a budget. Both kinds go by how often values occur, so the servers then count that.
+func (b Budget) Any() bool { return b.Serves() || b.TrainingBytes() > 0 }
+
+// ShardMap divides the keys among the job's shards.
+func (j *Job) ShardMap() shard.Map {
+	if j.Spec.Budget.TrainingBytes() > 0 {
+		return shard.EvenRegions(j.Spec.Cluster.Shards)
+	}
+	return shard.Even(j.Spec.Cluster.Shards)
+}
+
+// MostShards is the largest number of shards that the job can have.
+func (j *Job) MostShards() int {
+	if j.Spec.Budget.TrainingBytes() > 0 {
+		return shard.Regions
+	}
+	return ShardsMax
+}
+
+// stateOf returns the format in which the servers store a table with these columns, or "" for float32. Rounding would
+// change frozen vectors, and the steps that a row of every_row has missed could not be repeated.
+func (j *Job) stateOf(columns []Column) string {
+	state := j.Spec.Train.StatePrecision
+	if j.Spec.Budget.TrainingBytes() > 0 {
+		state = cmp.Or(state, embedding.Int8)
+	}
+	if state == embedding.F32 || slices.ContainsFunc(columns, func(c Column) bool { return c.Frozen || c.Optimizer.EveryRow }) {
+		return ""
+	}
+	return state
+}
+
+// roundsState reports whether the job itself asks for rows of fewer bits on the servers.
+func (t *Train) roundsState() bool { return cmp.Or(t.StatePrecision, embedding.F32) != embedding.F32 }
+
+// budgetDefaults fills in what a serving budget needs: the checkpoint that is exported, and tables that tell the fields apart.
+func (j *Job) budgetDefaults() {
+	if !j.Spec.Budget.Serves() {
+		return
+	}
+	j.Spec.Checkpoint.AtEnd = true
+	if len(j.Spec.Data.Fields) <= embedding.TablesMax/2 && j.Spec.Train.Optimizer.Granularity != optim.Table {
+		setDefault(&j.Spec.Embedding.Tables, embedding.PerField)
+	}
+}
+
+// openBudget lets the values without a row share one for each field, where a training budget evicts rows.
+func (o opener) openBudget() {
+	s := &o.job.Spec
+	perValue := cmp.Or(s.Embedding.Method, embedding.Rows) == embedding.Rows && len(s.Embedding.Fields) == 0
+	if s.Budget.TrainingBytes() > 0 && s.Search == nil && s.From == nil && perValue && !o.given("embedding.min_count") {
+		s.Embedding.MinCount = 2
+	}
+}
+
+// keepBudgets takes over the budgets of the earlier model that the job leaves out, with what belongs to them.
+func (j *Job) keepBudgets(before *Job) {
+	s, was := &j.Spec, &before.Spec
+	s.Budget = Budget{cmp.Or(s.Budget.Serving, was.Budget.Serving), cmp.Or(s.Budget.Training, was.Budget.Training)}
+	if was.Budget.Training != "" {
+		setDefault(&s.Embedding.MinCount, was.Embedding.MinCount)
+	}
+	if was.From != nil {
+		s.From.SearchRows, s.From.SearchSteps = was.From.SearchRows, was.From.SearchSteps
+	}
+	j.budgetDefaults()
+}
+
+// A search is due when the model has so many times the rows, or has had so many times the steps.
+const dueRows, dueSteps = 2, 4
+
+// SearchDue says if the widths of a search are outdated for a model with so many rows and steps, and is otherwise empty.
+func (f *From) SearchDue(rows, steps uint64) string {
+	if f.SearchRows == 0 || f.SearchSteps == 0 || rows < dueRows*f.SearchRows && steps < dueSteps*f.SearchSteps {
+		return ""
+	}
+	return fmt.Sprintf("a new search is due, because the model has %.1f times the rows and %.1f times the training that its widths were chosen for: "+
+		"train on recent data with spec.search and without --from", float64(rows)/float64(f.SearchRows), float64(steps)/float64(f.SearchSteps))
+}
+
+// budget checks the budgets and the format of the servers' rows.
+func (c *checker) budget(j *Job) {
+	b := j.Spec.Budget
+	if t := &j.Spec.Train; t.roundsState() && t.Optimizer.EveryRow {
+		c.fault("spec.train.state_precision", "%s does not go with spec.train.optimizer.every_row, whose late updates must be exact: leave one of them out", t.StatePrecision)
+	}
+	if bytes, ok := ParseBytes(b.Serving, math.MaxInt64/4); b.Serves() && !ok {
+		c.fault("spec.budget.serving", "%q is neither a size such as 200MB or 1GiB, nor a percentage such as 5%%", short(b.Serving))
+	} else if weights, err := j.DenseParameters(); ok && err == nil && bytes <= 4*uint64(weights) {
+		c.fault("spec.budget.serving", "%s leaves no room for tables, because the network takes %s bytes: raise it, or give a percentage, which bounds only the tables", short(b.Serving), group(4*weights))
+	}
+	const path = "spec.budget.training"
+	if b.Training == "" || b.Training == NoBudget {
+		return
+	}
+	memory, _ := j.MemoryPerServer(make([]int64, embedding.TablesMax)) // what is wrong with the tables is reported elsewhere
+	switch least := max(1, regionRowsMin*shard.Regions*memory.Row); {
+	case b.TrainingBytes() < least:
+		c.fault(path, "%q is not a size of at least %s bytes, such as 500MB or 4GiB", short(b.Training), group(least))
+	case j.Spec.Cluster.Shards > j.MostShards():
+		c.fault("spec.cluster.shards", "a job with %s has at most %d shards", path, j.MostShards())
+	case slices.ContainsFunc(j.Spec.Data.Begun(), func(f Field) bool { return f.Vectors.Frozen }):
+		c.fault(path, "frozen vectors are never evicted, so the budget could not be kept: make them trainable, or bound the other fields with spec.embedding.expire_steps")
+	}
+}
