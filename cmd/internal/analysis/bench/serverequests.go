@@ -105,6 +105,9 @@ func (o *ServeOptions) records(ctx context.Context) (*serveRecords, error) {
 		return r, nil
 	}
 	d := j.Spec.Data
+	if d.Format == job.FormatSynthetic {
+		return nil, fault.Input(errors.New("the model was trained on generated data, which have no files: leave out --data"))
+	}
 	d.Root, d.Test = "", o.Data
 	if d, err = dataset.Fit(ctx, d); err != nil {
 		return nil, err
