@@ -49,8 +49,21 @@ func TestOneClusterMixesArchitectures(t *testing.T) {
 
 func TestBudgetsGiveTheSameFiles(t *testing.T) {
 	needBinary(t)
-	same(t, ".", append([]string{process.WriteFile(t, "job.yaml", process.SmallJob), "--set", "spec.data.synthetic.train_rows=4096",
+	amd, arm := same(t, cluster, append([]string{process.WriteFile(t, "job.yaml", process.SmallJob), "--set", "spec.data.synthetic.train_rows=4096",
 		"--budget", "10%", "--training-budget", "400KB"}, process.Alone...)...)
+
+	// The command itself fits the serving budget, and it was not emulated.
+	out := filepath.Join(arm.Workdir, "artifact")
+	if err := os.RemoveAll(out); err != nil {
+		t.Fatal(err)
+	}
+	export := process.StartRun(t, emulated("."), "export", "--checkpoint", filepath.Join(arm.Workdir, "checkpoints"), "--out", out)
+	if code := export.Wait(process.Limit); code != 0 {
+		t.Fatalf("export: exit code %d\n%s", code, &export.Stderr)
+	}
+	if arm.Artifact() != amd.Artifact() {
+		t.Error("the files exported on arm64 differ")
+	}
 }
 
 func TestModelsMoveBetweenArchitectures(t *testing.T) {

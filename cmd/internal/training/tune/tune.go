@@ -87,7 +87,7 @@ const stopSeconds = 0.5
 // ensemble on two splits and the best model on one.
 func (t *Tuner) left() float64 {
 	members := float64(min(t.Members, len(t.Trials)+1))
-	return t.Budget.Seconds - t.spent() - stopSeconds - 3*t.scoring.openSeconds - (2*members+2)*t.scoring.memberSeconds
+	return t.Budget.Seconds - t.spent() - stopSeconds - float64(3*t.scoring.openSeconds) - float64(2*(members+1)*t.scoring.memberSeconds)
 }
 
 // Wanted reports whether the budget allows for another trial. One that is unlikely to end in time is not begun.
