@@ -190,7 +190,11 @@ func (c *CheckpointReader) header() error {
 		return damaged("header: its increment does not fit the file")
 	}
 	for i, n := range h.RowFloats {
-		if n < h.Schema.Tables[i].Width() || n > blockMax/4 {
+		least := h.Schema.Tables[i].Width()
+		if h.Schema.Tables[i].State != "" { // a weight may take a single byte
+			least = (least + 3) / 4
+		}
+		if n < least || n > blockMax/4 {
 			return damaged("header: rows of %d numbers in table %q", n, h.Schema.Tables[i].Name)
 		}
 	}

@@ -157,6 +157,13 @@ func TestCheckpointIntoOtherShards(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		images := rapid.IntRange(0, 3).Draw(t, "images")
 		schema := example(rapid.IntRange(1, 3).Draw(t, "lanes"), images)
+		if state := rapid.SampledFrom([]string{"", "", "bf16", "int8"}).Draw(t, "state"); state != "" {
+			of := &schema.Tables[0] // without optimizer state, its rows have fewer words than weights
+			of.State = state
+			for i := range of.Columns {
+				of.Columns[i].Optimizer = optim.Config{Name: optim.SGD}
+			}
+		}
 		before, after := rapid.IntRange(1, 6).Draw(t, "shards"), rapid.IntRange(1, 6).Draw(t, "shards after")
 		at, end := rapid.Uint64Range(0, 6).Draw(t, "step"), uint64(8)
 		one := newCut(schema, before)
