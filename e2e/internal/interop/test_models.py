@@ -18,6 +18,8 @@ SCHEMA = json.loads(subprocess.run([os.environ["FATHOM"], "job", "schema"], capt
 MODELS = SCHEMA["properties"]["spec"]["properties"]["model"]["properties"]["name"]["enum"]
 # Go's tests have saved these graphs, with their inputs and what fathom computed.
 CASES = sorted(pathlib.Path(os.environ["FATHOM_ONNX_CASES"]).glob("*/case.json"))
+# A model that has learned nothing would keep no rows.
+BUDGET = ["--budget", "20%", "--set", "spec.train.batch_size=16", "--set", "spec.train.epochs=4"]
 
 
 @pytest.fixture
@@ -25,7 +27,7 @@ def train(fathom, write_job, tmp_path):
     r = random.Random(1)
     rows = [(f"u{r.randrange(40)}", f"i{r.randrange(20)}", r.uniform(0, 99)) for _ in range(2000)]
     records = pd.DataFrame(rows, columns=["user", "item", "price"])
-    records["label"] = [int(r.random() < price / 150) for price in records.price]
+    records["label"] = [int(r.random() < price / 300 + int(user[1:]) / 60) for user, _, price in rows]
     records.to_csv(tmp_path / "train.csv", index=False)
 
     def run(model, *flags):
@@ -43,7 +45,7 @@ def train(fathom, write_job, tmp_path):
     return run
 
 
-@pytest.mark.parametrize(("model", "flags"), [(model, []) for model in MODELS] + [("deepfm", ["--budget", "10%"])])
+@pytest.mark.parametrize(("model", "flags"), [(model, []) for model in MODELS] + [("deepfm", BUDGET)])
 def test_onnx_runtime_gives_the_scores_of_predict(fathom, train, tmp_path, model, flags):
     train(model, *flags)
     new = pd.DataFrame({"user": ["u1", "u2", "stranger", ""], "item": ["i1", "", "i3", "new"], "price": [1.5, 80, np.nan, 0]})
@@ -173,7 +175,7 @@ def read_compact(path, width):
 
 
 def test_a_compact_table_is_as_its_format_says(fathom, train, tmp_path):
-    train("fm", "--budget", "10%")
+    train("fm", *BUDGET)
     guide = {}
     exec((pathlib.Path(__file__).parents[3] / "docs/formats/artifact.md").read_text().split("```python")[1].split("```")[0], guide)  # noqa: S102
     read = read_compact(tmp_path / "run/artifact/table-0000.bits", 11)
