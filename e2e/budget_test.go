@@ -88,7 +88,8 @@ func bytesIn(t *testing.T, pattern ...string) (bytes float64) {
 func TestAServingBudgetIsACeilingForTheFiles(t *testing.T) {
 	t.Parallel()
 	job := writeVisitsJob(t, -1)
-	r := start(t, nil, "run", job, "--budget", "0.4%", "--set", "spec.train.seed=1")
+	r := start(t, nil, "run", job, "--budget", "0.4%", "--set", "spec.train.seed=1",
+		"--set", "spec.data.test=["+visits(t, "long.csv", 3, 40000, -1)+"]") // which is scored in several blocks
 	b, model := budgetOf(t, r).Budget, filepath.Join(r.Workdir, "artifact")
 	export := func(size string) string {
 		dir := filepath.Join(t.TempDir(), "model")

@@ -102,7 +102,8 @@ func (m *full) export(ctx context.Context, dir, size string) (*export.Manifest, 
 	r.Full.Quality, r.Compact.Quality, r.Difference = qualityOf(before), qualityOf(after), differenceOf(after, before, split)
 	about := from.About
 	about.Job, about.Precision, about.Scores = served.JSON(), "", []checkpoint.Score{}
-	if split != "train" && records.N == records.Total {
+	// predict would also compare the AUC within groups, which is not measured here.
+	if split != "train" && records.N == records.Total && m.Job.Spec.Data.Group == "" {
 		about.Scores = append(about.Scores, checkpoint.Score{Split: split, Samples: uint64(records.N), AUC: after.AUC, LogLoss: after.LogLoss})
 	}
 	text, err := json.Marshal(r)

@@ -40,8 +40,13 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 
 // NewScore measures probabilities against labels.
 func NewScore(scores, labels []float32) *Score {
-	s, all := &Score{}, &eval.Accumulator{}
-	all.Add(scores, labels, nil)
+	s := &Score{}
+	var blocks []*eval.Accumulator // those of workers and of predict, so that the log loss has the same bits
+	for lo := 0; lo < len(scores); lo += job.EvaluationBlockRows {
+		block, hi := &eval.Accumulator{}, min(lo+job.EvaluationBlockRows, len(scores))
+		block.Add(scores[lo:hi], labels[lo:hi], nil)
+		blocks = append(blocks, block)
+	}
 	for i, p := range scores {
 		right, label := float64(p), 1
 		if labels[i] < 0.5 {
@@ -49,7 +54,7 @@ func NewScore(scores, labels []float32) *Score {
 		}
 		s.Losses, s.byLabel[label] = append(s.Losses, -kernel.Ln(max(right, 1e-7))), append(s.byLabel[label], p)
 	}
-	r := eval.Merge([]*eval.Accumulator{all})
+	r := eval.Merge(blocks)
 	s.AUC, s.LogLoss = r.AUC, r.LogLoss
 	return s
 }
