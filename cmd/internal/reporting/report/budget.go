@@ -143,7 +143,7 @@ func (b *Budget) notes() (notes []string) {
 			notes = append(notes, fmt.Sprintf("%s keeps no rows: on the validation split it is %s.", text.Line(t.Name), t.LeftOut))
 		}
 	}
-	return append(notes, fmt.Sprintf("A value without a row reads another's in at most %.2g %% of cases.", 100*most))
+	return append(notes, fmt.Sprintf("Keys are shortened, so up to %.2g %% of unknown values match another value's row.", 100*most))
 }
 
 // budgetTablesShown is how many tables a terminal gets.
