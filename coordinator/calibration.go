@@ -22,12 +22,19 @@ func (r *run) calibrates() bool {
 }
 
 // fitter returns what fits a calibration to the evaluation that begins; nil: it gets none.
-func (r *run) fitter() func(*eval.Collector) *proto.Calibration {
+func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 	if !r.calibrates() || r.position.split != splitValid {
 		return nil
 	}
 	j := r.job
-	return func(blocks *eval.Collector) *proto.Calibration {
+	return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
+		if head := j.Head(); !head.Plain {
+			c := &proto.Calibration{}
+			for _, t := range head.Calibrated(blocks, result) {
+				c.Tasks = append(c.Tasks, &proto.Calibration{Slope: t.Slope, Offset: t.Offset})
+			}
+			return c
+		}
 		slope, offset, ok := blocks.Platt(float64(j.Spec.Calibration.Slope))
 		if !ok {
 			return nil
@@ -63,9 +70,7 @@ func (r *run) awaitsCalibration(step uint64) bool {
 // or one with a fitted calibration.
 func (r *run) trainedSpec(step uint64) []byte {
 	if c := r.calibrationAt(step); c != nil {
-		j := *r.job
-		j.Spec.Calibration.Slope, j.Spec.Calibration.Offset = c.GetSlope(), c.GetOffset()
-		return j.JSON()
+		return r.job.WithCalibration(c.Of).JSON()
 	}
 	if r.position.stage == stageRetrain {
 		return r.stageSpec

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/task"
 	"github.com/fathom-train/fathom/proto"
@@ -21,6 +22,7 @@ type evaluation struct {
 	blocks int
 	share  *task.Evaluation
 	found  findings
+	head   *model.Head
 	// merged is set once all blocks are there and found is put together.
 	merged bool
 }
@@ -32,11 +34,11 @@ type findings interface {
 	// the block has come.
 	parse(b *proto.EvaluationBlock) (note func() bool, err error)
 	// merge makes the result of all blocks, which nobody reads before.
-	merge() error
+	merge(head *model.Head) error
 }
 
 func (r *run) newEvaluation(split string, round uint64, blocks int, found findings) *evaluation {
-	return &evaluation{epoch: r.position.status.GetEpoch(), split: split, round: round, blocks: blocks, share: task.NewEvaluation(blocks), found: found}
+	return &evaluation{epoch: r.position.status.GetEpoch(), split: split, round: round, blocks: blocks, share: task.NewEvaluation(blocks), found: found, head: r.job.Head()}
 }
 
 // splitScores are the scores of the model on a split.
@@ -44,7 +46,7 @@ type splitScores struct {
 	blocks *eval.Collector
 	result eval.Result
 	// fit, unless it is nil, finds calibration.
-	fit         func(*eval.Collector) *proto.Calibration
+	fit         func(*eval.Collector, eval.Result) *proto.Calibration
 	calibration *proto.Calibration
 }
 
@@ -57,9 +59,9 @@ func (s *splitScores) parse(b *proto.EvaluationBlock) (func() bool, error) {
 	return func() bool { return true }, nil
 }
 
-func (s *splitScores) merge() (err error) {
-	if s.result, err = s.blocks.Result(); err == nil && s.fit != nil {
-		s.calibration = s.fit(s.blocks)
+func (s *splitScores) merge(head *model.Head) (err error) {
+	if s.result, err = head.Result(s.blocks); err == nil && s.fit != nil {
+		s.calibration = s.fit(s.blocks, s.result)
 	}
 	return err
 }
@@ -137,7 +139,7 @@ func (l *leader) mergeEvaluation() {
 	if e == nil {
 		return
 	}
-	err := e.found.merge()
+	err := e.found.merge(e.head)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e.merged = err == nil; !e.merged {
@@ -177,19 +179,29 @@ func (r *run) score() *proto.Score {
 	if result == nil || result.Invalid > 0 {
 		return nil
 	}
-	part := uint32(0)
-	var bins []*proto.ScoreBin
-	if r.evaluation.split == splitTrain {
-		part = r.position.status.GetPart()
-	} else {
-		for _, b := range result.Reliability {
-			bins = append(bins, &proto.ScoreBin{Samples: b.Samples, MeanPrediction: b.MeanScore, MeanLabel: b.MeanLabel})
-		}
+	s := scoreOf(result, r.evaluation.split != splitTrain)
+	s.Epoch, s.Split, s.Version = r.evaluation.epoch, r.evaluation.split, r.position.lastStep
+	s.Calibration, s.Calibrated = r.evaluation.found.(*splitScores).calibration, r.position.split == splitCalibrated
+	s.LearningRateFactor, s.Stage = r.position.factor, r.position.stage
+	if s.Split == splitTrain {
+		s.Part = r.position.status.GetPart()
 	}
-	return &proto.Score{Epoch: r.evaluation.epoch, Split: r.evaluation.split, Part: part, Version: r.position.lastStep,
-		Samples: result.Samples, Auc: result.AUC, LogLoss: result.LogLoss,
-		MeanLabel: float64(result.Positives) / float64(max(result.Samples, 1)), MeanPrediction: result.MeanScore, OneLabel: result.OneLabel(),
-		Gauc: result.GAUC, GaucSamples: result.GroupedSamples, Values: result.Values, Reliability: bins,
-		Calibration: r.evaluation.found.(*splitScores).calibration, Calibrated: r.position.split == splitCalibrated,
-		LearningRateFactor: r.position.factor, Stage: r.position.stage}
+	return s
+}
+
+// scoreOf has the metrics of a result, and if asked for its reliability diagram.
+func scoreOf(r *eval.Result, reliability bool) *proto.Score {
+	s := &proto.Score{Task: r.Task, TaskType: r.Type, Samples: r.Samples, Auc: r.AUC, LogLoss: r.LogLoss, MeanLabel: r.MeanLabel, MeanPrediction: r.MeanScore,
+		OneLabel: r.OneLabel(), Gauc: r.GAUC, GaucSamples: r.GroupedSamples, Values: r.Values}
+	if r.Task != "" || len(r.Parts) > 0 {
+		s.BaseLoss = r.BaseLoss
+	}
+	for i := 0; i < len(r.Reliability) && reliability; i++ {
+		b := r.Reliability[i]
+		s.Reliability = append(s.Reliability, &proto.ScoreBin{Samples: b.Samples, MeanPrediction: b.MeanScore, MeanLabel: b.MeanLabel})
+	}
+	for i := range r.Parts {
+		s.Tasks = append(s.Tasks, scoreOf(&r.Parts[i], false)) // diagrams of all would not fit a record of etcd
+	}
+	return s
 }

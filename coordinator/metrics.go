@@ -110,9 +110,8 @@ func (l *leader) observe(now time.Time) {
 	l.metrics.loss.WithLabelValues().Set(r.progress.last)
 	scores := r.position.status.GetScores()
 	for _, s := range scores[max(0, len(scores)-3):] { // of every split the last one is among them
-		l.metrics.scores.WithLabelValues(s.GetSplit(), "logloss").Set(s.GetLogLoss())
-		if !s.GetOneLabel() {
-			l.metrics.scores.WithLabelValues(s.GetSplit(), "auc").Set(s.GetAuc())
+		for name, value := range s.Metrics() {
+			l.metrics.scores.WithLabelValues(s.GetSplit(), name).Set(value)
 		}
 	}
 }

@@ -177,7 +177,10 @@ func (e *entry) ended() bool        { return client.Ended(e.phase()) }
 
 // bytes is about what the job takes in the store.
 func (e *entry) bytes() int {
-	n := len(e.spec) + scoreBytes*len(e.position.status.GetScores()) + partBytes*len(e.position.status.GetParts())
+	n := len(e.spec) + partBytes*len(e.position.status.GetParts())
+	if scores := e.position.status.GetScores(); len(scores) > 0 {
+		n += scoreBytes * len(scores) * (1 + len(scores[0].GetTasks()))
+	}
 	if e.record != nil {
 		n += e.record.size
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/search"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -30,7 +31,7 @@ func (s *widthSearch) nextCandidates() *evaluation {
 	if r.job.Spec.Data.Group != "" {
 		sample = 16
 	}
-	most := int(min(togetherMax, max(16/sample, togetherBytes/(sample*rows))))
+	most := int(min(togetherMax, max(16/sample, togetherBytes/(sample*rows*int64(len(r.job.Head().Outputs))))))
 	from := len(s.scored)
 	some := open[from:min(len(open), from+most)]
 	text, err := json.Marshal(s.trials.Request(some))
@@ -133,9 +134,9 @@ func (s *candidateScores) parse(b *proto.EvaluationBlock) (func() bool, error) {
 	}, nil
 }
 
-func (s *candidateScores) merge() error {
+func (s *candidateScores) merge(head *model.Head) error {
 	for _, scores := range s.scores {
-		result, err := scores.Result()
+		result, err := head.Result(scores)
 		if err != nil {
 			return err
 		}
@@ -159,7 +160,7 @@ func (c *rowCounts) parse(b *proto.EvaluationBlock) (func() bool, error) {
 	return func() bool { c.shards[b.GetBlock()] = s; return true }, nil
 }
 
-func (c *rowCounts) merge() error {
+func (c *rowCounts) merge(*model.Head) error {
 	c.all, c.err = search.Merge(c.shards)
 	return nil
 }

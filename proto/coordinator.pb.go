@@ -2506,8 +2506,13 @@ type Score struct {
 	Calibration        *Calibration       `protobuf:"bytes,23,opt,name=calibration,proto3" json:"calibration,omitempty"`                                                                   // was fitted to these scores, which are without it
 	Calibrated         bool               `protobuf:"varint,24,opt,name=calibrated,proto3" json:"calibrated,omitempty"`                                                                    // a validation that was repeated with its calibration; training is not judged by it
 	Reliability        []*ScoreBin        `protobuf:"bytes,25,rep,name=reliability,proto3" json:"reliability,omitempty"`                                                                   // the samples by ascending score; not of parts
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// A job with tasks has a score for each output. Its own metrics are then their weighted means, and it has no mean label.
+	Tasks         []*Score `protobuf:"bytes,26,rep,name=tasks,proto3" json:"tasks,omitempty"`
+	Task          string   `protobuf:"bytes,27,opt,name=task,proto3" json:"task,omitempty"` // the name of the output
+	TaskType      string   `protobuf:"bytes,28,opt,name=task_type,json=taskType,proto3" json:"task_type,omitempty"`
+	BaseLoss      float64  `protobuf:"fixed64,29,opt,name=base_loss,json=baseLoss,proto3" json:"base_loss,omitempty"` // with tasks: the loss of predicting the mean label
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Score) Reset() {
@@ -2673,6 +2678,34 @@ func (x *Score) GetReliability() []*ScoreBin {
 	return nil
 }
 
+func (x *Score) GetTasks() []*Score {
+	if x != nil {
+		return x.Tasks
+	}
+	return nil
+}
+
+func (x *Score) GetTask() string {
+	if x != nil {
+		return x.Task
+	}
+	return ""
+}
+
+func (x *Score) GetTaskType() string {
+	if x != nil {
+		return x.TaskType
+	}
+	return ""
+}
+
+func (x *Score) GetBaseLoss() float64 {
+	if x != nil {
+		return x.BaseLoss
+	}
+	return 0
+}
+
 // ScoreBin is a group of samples with similar scores.
 type ScoreBin struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -2739,6 +2772,7 @@ type Calibration struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Slope         float32                `protobuf:"fixed32,1,opt,name=slope,proto3" json:"slope,omitempty"`
 	Offset        float32                `protobuf:"fixed32,2,opt,name=offset,proto3" json:"offset,omitempty"`
+	Tasks         []*Calibration         `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"` // in their place, in a job with tasks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2785,6 +2819,13 @@ func (x *Calibration) GetOffset() float32 {
 		return x.Offset
 	}
 	return 0
+}
+
+func (x *Calibration) GetTasks() []*Calibration {
+	if x != nil {
+		return x.Tasks
+	}
+	return nil
 }
 
 type TableStatus struct {
@@ -6218,7 +6259,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04file\x18\x03 \x01(\tR\x04file\x12\x12\n" +
 	"\x04line\x18\x04 \x01(\x04R\x04line\x12\x14\n" +
 	"\x05count\x18\x05 \x01(\x04R\x05count\x12\x12\n" +
-	"\x04text\x18\x06 \x01(\tR\x04text\"\xa2\x05\n" +
+	"\x04text\x18\x06 \x01(\tR\x04text\"\x98\x06\n" +
 	"\x05Score\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05split\x18\x02 \x01(\tR\x05split\x12\x18\n" +
@@ -6242,7 +6283,11 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
 	"calibrated\x18\x18 \x01(\bR\n" +
 	"calibrated\x125\n" +
-	"\vreliability\x18\x19 \x03(\v2\x13.fathom.v1.ScoreBinR\vreliability\x1a9\n" +
+	"\vreliability\x18\x19 \x03(\v2\x13.fathom.v1.ScoreBinR\vreliability\x12&\n" +
+	"\x05tasks\x18\x1a \x03(\v2\x10.fathom.v1.ScoreR\x05tasks\x12\x12\n" +
+	"\x04task\x18\x1b \x01(\tR\x04task\x12\x1b\n" +
+	"\ttask_type\x18\x1c \x01(\tR\btaskType\x12\x1b\n" +
+	"\tbase_loss\x18\x1d \x01(\x01R\bbaseLoss\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"l\n" +
@@ -6250,10 +6295,11 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\asamples\x18\x01 \x01(\x04R\asamples\x12'\n" +
 	"\x0fmean_prediction\x18\x02 \x01(\x01R\x0emeanPrediction\x12\x1d\n" +
 	"\n" +
-	"mean_label\x18\x03 \x01(\x01R\tmeanLabel\";\n" +
+	"mean_label\x18\x03 \x01(\x01R\tmeanLabel\"i\n" +
 	"\vCalibration\x12\x14\n" +
 	"\x05slope\x18\x01 \x01(\x02R\x05slope\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x02R\x06offset\"\xc8\x01\n" +
+	"\x06offset\x18\x02 \x01(\x02R\x06offset\x12,\n" +
+	"\x05tasks\x18\x03 \x03(\v2\x16.fathom.v1.CalibrationR\x05tasks\"\xc8\x01\n" +
 	"\vTableStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x1e\n" +
@@ -6718,80 +6764,82 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	70, // 21: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
 	34, // 22: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
 	33, // 23: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
-	36, // 24: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
-	42, // 25: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
-	46, // 26: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
-	41, // 27: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
-	26, // 28: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
-	35, // 29: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
-	43, // 30: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
-	45, // 31: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
-	44, // 32: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
-	48, // 33: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	51, // 34: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	52, // 35: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
-	47, // 36: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
-	31, // 37: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
-	38, // 38: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
-	31, // 39: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
-	29, // 40: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	50, // 41: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
-	28, // 42: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	49, // 43: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
-	55, // 44: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	66, // 45: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	40, // 46: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
-	1,  // 47: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	54, // 48: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	58, // 49: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	56, // 50: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	57, // 51: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	60, // 52: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
-	64, // 53: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
-	59, // 54: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
-	62, // 55: fathom.v1.Table.columns:type_name -> fathom.v1.Column
-	61, // 56: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
-	63, // 57: fathom.v1.Column.init:type_name -> fathom.v1.Init
-	63, // 58: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
-	54, // 59: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 60: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	65, // 61: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	67, // 62: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	34, // 63: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	0,  // 64: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	4,  // 65: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	6,  // 66: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	8,  // 67: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	8,  // 68: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	9,  // 69: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	22, // 70: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	23, // 71: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	18, // 72: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	8,  // 73: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	10, // 74: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	12, // 75: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	16, // 76: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	39, // 77: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	68, // 78: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	5,  // 79: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	7,  // 80: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	26, // 81: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	26, // 82: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	26, // 83: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	24, // 84: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	25, // 85: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	19, // 86: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	20, // 87: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	13, // 88: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	13, // 89: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	26, // 90: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	53, // 91: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	69, // 92: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	79, // [79:93] is the sub-list for method output_type
-	65, // [65:79] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	32, // 24: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
+	34, // 25: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
+	36, // 26: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
+	42, // 27: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
+	46, // 28: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
+	41, // 29: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
+	26, // 30: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
+	35, // 31: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
+	43, // 32: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
+	45, // 33: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
+	44, // 34: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
+	48, // 35: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
+	51, // 36: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	52, // 37: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	47, // 38: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
+	31, // 39: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
+	38, // 40: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
+	31, // 41: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
+	29, // 42: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
+	50, // 43: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	28, // 44: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
+	49, // 45: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
+	55, // 46: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	66, // 47: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	40, // 48: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
+	1,  // 49: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	54, // 50: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	58, // 51: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	56, // 52: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	57, // 53: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	60, // 54: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
+	64, // 55: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
+	59, // 56: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
+	62, // 57: fathom.v1.Table.columns:type_name -> fathom.v1.Column
+	61, // 58: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
+	63, // 59: fathom.v1.Column.init:type_name -> fathom.v1.Init
+	63, // 60: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
+	54, // 61: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 62: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	65, // 63: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	67, // 64: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	34, // 65: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	0,  // 66: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	4,  // 67: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	6,  // 68: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	8,  // 69: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	8,  // 70: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	9,  // 71: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	22, // 72: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	23, // 73: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	18, // 74: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	8,  // 75: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	10, // 76: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	12, // 77: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	16, // 78: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	39, // 79: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	68, // 80: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	5,  // 81: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	7,  // 82: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	26, // 83: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	26, // 84: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	26, // 85: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	24, // 86: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	25, // 87: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	19, // 88: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	20, // 89: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	13, // 90: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	13, // 91: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	26, // 92: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	53, // 93: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	69, // 94: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	81, // [81:95] is the sub-list for method output_type
+	67, // [67:81] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }

@@ -143,7 +143,7 @@ func (s *assignment) run(ctx context.Context) error {
 		return fmt.Errorf("the data here differ from what the job began with (digest %.12s, want %.12s): every worker must see the same files", got, want)
 	}
 	if c := s.order.GetCalibration(); c != nil {
-		spec.Spec.Calibration.Slope, spec.Spec.Calibration.Offset = c.GetSlope(), c.GetOffset()
+		spec = spec.WithCalibration(c.Of)
 	}
 	t, err := trainer.New(trainer.Config{Job: spec, Run: s.order.GetRun(), Data: s.data.Set, Client: s.ps, Base: s.order.GetStart(), Start: s.order.GetStart(), Factor: s.order.GetLearningRateFactor(), Relayed: s.order.GetRelayed(), Metrics: s.agent.metrics, Tracer: s.agent.cfg.Tracer, Fields: s.agent.noteFields})
 	if err != nil {

@@ -21,9 +21,9 @@ import (
 
 // initFlags are the flags of fathom init.
 type initFlags struct {
-	out, label, positive, example string
-	valid, test, types            []string
-	reading                       reading
+	out, positive, example     string
+	labels, valid, test, types []string
+	reading                    reading
 }
 
 func (a *app) newInit() *cobra.Command {
@@ -37,7 +37,8 @@ DATA are files, folders or URLs that hold one table, as CSV, TSV, JSON Lines, li
 libffm, Parquet or Arrow. fathom samples the records and writes a job that is ready to
 train. A comment explains each guess: the label, the type of every column, the columns
 that are left out, and which records are held out. If the label is not clear, fathom
-lists the candidates and asks for --label.
+lists the candidates and asks for --label. A label with many different numbers makes a
+regression, and one with more than two texts a multiclass task.
 
 Files named train, valid and test become these splits. Name all of them, their folder,
 or only the training file.
@@ -58,8 +59,8 @@ With --example, fathom writes a job for generated data or a public data set inst
 		},
 	}
 	cmd.Flags().StringVar(&f.out, "out", "", "the job file to write (default job.yaml, or NAME.yaml of an example)")
-	cmd.Flags().StringVar(&f.label, "label", "", "column of the label (default: found by its name or values)")
-	cmd.Flags().StringVar(&f.positive, "positive-label", "", `the label that counts as positive, such as yes or "<30", or a condition such as ">= 4"`)
+	cmd.Flags().StringArrayVar(&f.labels, "label", nil, "`COLUMN` of the label; repeat it for several tasks (default: found by its name or values)")
+	cmd.Flags().StringVar(&f.positive, "positive-label", "", `the value of the first label that counts as positive, such as yes or "<30", or a condition such as ">= 4"`)
 	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(draft.Types(), ", ")+" (repeatable)")
 	cmd.Flags().StringSliceVar(&f.valid, "valid", nil, "files of the validation split (default: held out of DATA)")
 	cmd.Flags().StringSliceVar(&f.test, "test", nil, "files of the test split (default: held out of DATA)")
@@ -109,7 +110,11 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	if err != nil {
 		return err
 	}
-	made, err := draft.Look(ctx, draft.Options{Data: d, Label: f.label, Positive: f.positive, Types: types})
+	o := draft.Options{Data: d, Positive: f.positive, Types: types}
+	if len(f.labels) > 0 {
+		o.Label, o.MoreLabels = f.labels[0], f.labels[1:]
+	}
+	made, err := draft.Look(ctx, o)
 	if err != nil {
 		return err
 	}

@@ -50,8 +50,9 @@ position in the file.`,
 
 func (a *app) newJobExplain() *cobra.Command {
 	var (
-		sets []string
-		size job.Size
+		sets    []string
+		size    job.Size
+		network bool
 	)
 	cmd := &cobra.Command{
 		Use:   "explain JOB.yaml",
@@ -65,10 +66,14 @@ func (a *app) newJobExplain() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if network {
+				return j.ExplainNetwork(a.out, size.Records)
+			}
 			return j.ExplainFor(a.out, given, size)
 		},
 	}
 	addSets(cmd, &sets)
+	cmd.Flags().BoolVar(&network, "network", false, "print only the model, as a list of blocks that you can edit")
 	cmd.Flags().Int64Var(&size.Records, "train-rows", 0, "number of training records, if known (not needed for synthetic data)")
 	cmd.Flags().Int64Var(&size.IDs, "rows", 0, "number of embedding rows, if known (fathom data inspect counts them)")
 	return cmd

@@ -175,6 +175,10 @@ func (p *Plan) Tally(counters []TableRows, s Samples, labels []float32, folds []
 		next, field := 1, p.Counters[c].Statistics[0].Field
 		for i, fold := range folds {
 			entry, at := i*len(p.Fields)+field, 2*int(fold)
+			if labels[i] != labels[i] { // the first task has no label
+				next += int(s.Offsets[entry+1] - s.Offsets[entry])
+				continue
+			}
 			if labels[i] == 1 {
 				at++
 			}

@@ -38,6 +38,8 @@ type Accumulator struct {
 	sorted  bool
 	invalid uint64
 	lossSum float64
+	parts   []*Accumulator
+	sums    []float64
 }
 
 // member is the pair of a sample that belongs to a group.
@@ -78,8 +80,14 @@ func (a *Accumulator) Add(scores, labels []float32, groups []uint64) {
 	}
 }
 
-// Samples returns the number of samples added.
-func (a *Accumulator) Samples() int { return len(a.pairs) + len(a.grouped) }
+// Samples returns the number of samples added, to the largest part if there are parts.
+func (a *Accumulator) Samples() int {
+	n := len(a.pairs) + len(a.grouped)
+	for _, part := range a.parts {
+		n = max(n, part.Samples())
+	}
+	return n
+}
 
 // Reset makes the accumulator empty and keeps its memory.
 func (a *Accumulator) Reset() {

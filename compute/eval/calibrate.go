@@ -45,18 +45,18 @@ func (c *Collector) Platt(was float64) (slope, offset float64, ok bool) {
 	}
 	was = cmp.Or(was, 1)
 	slope = root(min(1, SlopeMin/was), SlopeMax/was, func(slope float64) float64 { return sums(bins, slope, offsetFor(slope, positives)).gradient })
-	slope = 1 + shrink(slope-1, 1/sums(bins, slope, offsetFor(slope, positives)).information)
+	slope = 1 + Shrink(slope-1, 1/sums(bins, slope, offsetFor(slope, positives)).information)
 	raw := sums(bins, 1, 0)
-	wanted := raw.predicted + shrink(positives-raw.predicted, raw.variance)
+	wanted := raw.predicted + Shrink(positives-raw.predicted, raw.variance)
 	if slope == 1 && wanted == raw.predicted {
 		return 1, 0, true
 	}
 	return slope, offsetFor(slope, wanted), true
 }
 
-// shrink is an estimate less the part that is likely noise. Nothing is left of one that would not lower the
+// Shrink returns an estimate less the part that is likely noise. Nothing is left of one that would not lower the
 // expected log loss of new samples, which is so below two times its variance (Akaike's criterion).
-func shrink(estimate, variance float64) float64 {
+func Shrink(estimate, variance float64) float64 {
 	if !(float64(estimate*estimate) > float64(2*variance)) {
 		return 0
 	}

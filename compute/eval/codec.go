@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -40,6 +41,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Append appends the encoded accumulator to dst. It sorts the pairs in place
 // and changes nothing else.
 func (a *Accumulator) Append(dst []byte) []byte {
+	if len(a.parts) > 0 {
+		return a.appendParts(dst)
+	}
 	a.sort()
 	start := len(dst)
 	dst = slices.Grow(dst, headerSize+2*a.Samples()+sumSize)
@@ -84,6 +88,13 @@ func appendGroups(dst []byte, all []member) []byte {
 // Parse decodes what Append wrote. It refuses anything else with an error that
 // wraps ErrCorrupt, and allocates at most 16 bytes per byte of input.
 func Parse(b []byte) (*Accumulator, error) {
+	if bytes.HasPrefix(b, []byte(magicParts)) {
+		return parseParts(b)
+	}
+	return parseBlock(b)
+}
+
+func parseBlock(b []byte) (*Accumulator, error) {
 	if len(b) < headerSize+sumSize || string(b[:4]) != magic && string(b[:4]) != magicGroup {
 		return nil, fmt.Errorf("%w: no header in %d bytes", ErrCorrupt, len(b))
 	}

@@ -25,7 +25,9 @@ type Collector struct {
 	Warn func(error)
 
 	mu               sync.Mutex
-	losses           []float64 // by block, because they are summed in that order
+	losses           []float64   // by block, because they are summed in that order
+	sums             [][]float64 // likewise
+	parts            []*Collector
 	has              []bool
 	samples, invalid uint64
 	pairs            sorter[uint32]
@@ -40,14 +42,15 @@ func (c *Collector) Add(block int, a *Accumulator) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for len(c.has) <= block {
-		c.has, c.losses = append(c.has, false), append(c.losses, 0)
+		c.has, c.losses, c.sums = append(c.has, false), append(c.losses, 0), append(c.sums, nil)
 	}
 	if c.has[block] {
 		return
 	}
 	c.pairs.order, c.members.order = pairOrder, memberOrder
 	c.has[block], c.losses[block] = true, a.lossSum
-	c.samples, c.invalid = c.samples+uint64(a.Samples()), c.invalid+a.invalid
+	c.addParts(block, a)
+	c.samples, c.invalid = c.samples+uint64(len(a.pairs)+len(a.grouped)), c.invalid+a.invalid
 	c.pairs.held, c.members.held = append(c.pairs.held, a.pairs...), append(c.members.held, a.grouped...)
 	for _, m := range a.grouped {
 		c.pairs.held = append(c.pairs.held, m.pair)
@@ -95,7 +98,8 @@ func (c *Collector) Result() (r Result, err error) {
 	if err != nil {
 		return Result{}, fmt.Errorf("read the scores back from their temporary file: %w", err)
 	}
-	return r, nil
+	err = c.mergeParts(&r)
+	return r, err
 }
 
 // collect combines blocks in memory.

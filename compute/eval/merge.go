@@ -32,6 +32,15 @@ type Result struct {
 	Values map[string]float64
 	// Reliability has the samples by ascending score, in up to ten groups of equal size.
 	Reliability []Bin
+	// MeanLabel is the mean of the labels, and BaseLoss the loss of a model that predicts it for every sample.
+	MeanLabel, BaseLoss float64
+
+	// Parts and Sums are those of the accumulators. model.Head computes the metrics of tasks from them, and fills in the rest.
+	Parts      []Result
+	Sums       []float64
+	Task, Type string
+	// HasAUC says that AUC is defined whatever Positives is.
+	HasAUC bool
 }
 
 // Bin is a group of samples with similar scores.
@@ -41,7 +50,7 @@ type Bin struct {
 }
 
 // OneLabel reports whether a class is missing, so that there is no AUC.
-func (r Result) OneLabel() bool { return r.Positives == 0 || r.Positives == r.Samples }
+func (r Result) OneLabel() bool { return !r.HasAUC && (r.Positives == 0 || r.Positives == r.Samples) }
 
 // BaseLogLoss is the log loss of a model that gives every sample the share of the
 // positives: what a trained one must be below.
@@ -84,6 +93,10 @@ func (r *Result) rank(pairs iter.Seq[uint32]) []logitBin {
 		endDecile()
 	}
 	r.AUC, r.Positives, r.MeanScore = all.auc(), all.positives, sum/float64(max(r.Samples, 1))
+	if r.Samples > 0 {
+		r.MeanLabel = float64(r.Positives) / float64(r.Samples)
+		r.BaseLoss = BaseLogLoss(r.MeanLabel)
+	}
 	return bins.used()
 }
 

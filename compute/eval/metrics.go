@@ -20,7 +20,7 @@ type Metric struct {
 	// OneLabel says that it means something when all samples have the same label.
 	OneLabel bool
 	// of computes it, a finite number, from pairs of score and label, sorted as in an
-	// Accumulator. Metrics without it are fields of a Result; the others are in Values.
+	// Accumulator. Metrics without it are fields of a Result, or are computed by a task.
 	of func(pairs iter.Seq[uint32]) float64
 }
 
@@ -31,10 +31,20 @@ const (
 	GAUC    = "gauc"
 )
 
+// The names of the metrics that only some types of tasks have. These put them into Result.Values.
+const (
+	RMSE     = "rmse"
+	MAE      = "mae"
+	Accuracy = "accuracy"
+)
+
 var metrics = []Metric{
 	{Name: AUC},
 	{Name: LogLoss, Less: true, OneLabel: true},
 	{Name: GAUC, Grouped: true, Doc: "the mean AUC over the groups of spec.data.group that contain both labels, weighted by group size"},
+	{Name: RMSE, Less: true, OneLabel: true, Doc: "the root mean squared error of a regression"},
+	{Name: MAE, Less: true, OneLabel: true, Doc: "its mean absolute error"},
+	{Name: Accuracy, OneLabel: true, Doc: "of a multiclass task"},
 }
 
 // Metrics returns all metrics.

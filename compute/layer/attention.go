@@ -71,10 +71,10 @@ func (a *SelfAttention) Params(prefix string) []Param {
 		params = append(params, Param{Name: prefix + "." + name, Shape: []int{a.Out, a.In}, Init: Xavier(a.In, a.Out)})
 	}
 	if a.Norm {
-		params = append(params, (&LayerNorm{Width: a.Out}).params(prefix+".norm")...)
+		params = append(params, (&LayerNorm{Width: a.Out}).Params(prefix+".norm")...)
 	}
 	if a.Peri {
-		params = append(params, (&LayerNorm{Width: a.In}).params(prefix+".before")...)
+		params = append(params, (&LayerNorm{Width: a.In}).Params(prefix+".before")...)
 	}
 	return params
 }

@@ -132,10 +132,7 @@ func (c *CrossNetV2) Params(prefix string) []Param {
 // operations at a time: they stay in the nearest cache.
 const crossPiece = 1 << 10
 
-// Forward returns the last layer's output [n, Width], valid until the next
-// Forward, of x [n, Width].
-func (c *CrossNetV2) Forward(p [][]float32, x []float32, n int) []float32 {
-	check("input of the cross network", len(x), n*c.Width)
+func (c *CrossNetV2) prepare() {
 	if c.x == nil {
 		c.x, c.z = make([][]float32, c.Layers+1), make([][]float32, c.Layers)
 		c.linear = make([]Linear, c.Layers)
@@ -143,6 +140,13 @@ func (c *CrossNetV2) Forward(p [][]float32, x []float32, n int) []float32 {
 			c.linear[l] = Linear{In: c.Width, Out: c.Width, BF16: c.BF16}
 		}
 	}
+}
+
+// Forward returns the last layer's output [n, Width], valid until the next
+// Forward, of x [n, Width].
+func (c *CrossNetV2) Forward(p [][]float32, x []float32, n int) []float32 {
+	check("input of the cross network", len(x), n*c.Width)
+	c.prepare()
 	c.n, c.x[0] = n, x
 	for l := range c.linear {
 		c.z[l], c.x[l+1] = grow(c.z[l], n*c.Width), grow(c.x[l+1], n*c.Width)

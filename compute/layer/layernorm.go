@@ -15,8 +15,8 @@ type LayerNorm struct {
 	inverse []float32 // [n], 1/sqrt(variance+epsilon)
 }
 
-// params lists gamma and beta.
-func (l *LayerNorm) params(name string) []Param {
+// Params lists gamma and beta.
+func (l *LayerNorm) Params(name string) []Param {
 	return []Param{
 		{Name: name + ".weight", Shape: []int{l.Width}, Init: random.Init{Kind: "constant", Scale: 1}},
 		{Name: name + ".bias", Shape: []int{l.Width}},

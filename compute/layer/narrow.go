@@ -34,6 +34,9 @@ func (m *MLP) OnlyInputs(used []bool) {
 	}
 }
 
+// OnlyInputs is that of MLP.
+func (t *Tower) OnlyInputs(used []bool) { t.mlp.OnlyInputs(used) }
+
 // cut returns the used columns of src [rows, whole], in the memory of dst.
 func (r *narrowed) cut(dst, src []float32) []float32 {
 	dst = dst[:0]

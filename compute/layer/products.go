@@ -10,6 +10,8 @@ import (
 type PairProducts struct {
 	// Fields and Dim are the shape of one sample's embeddings.
 	Fields, Dim int
+	// Shared is how many of the first fields are the same in all samples. Their products are computed once.
+	Shared int
 
 	x []float32 // [n, Fields*Dim], the caller's
 }
@@ -27,7 +29,12 @@ func (l *PairProducts) Forward(y []float32, stride int, x []float32, n int) {
 		row, out := x[i*width:(i+1)*width], y[i*stride:i*stride+l.Pairs()]
 		pair := 0
 		for a := 0; a < width; a += l.Dim {
-			for b := a + l.Dim; b < width; b += l.Dim {
+			b := a + l.Dim
+			for ; i > 0 && b < l.Shared*l.Dim; b += l.Dim {
+				out[pair] = y[pair]
+				pair++
+			}
+			for ; b < width; b += l.Dim {
 				out[pair] = kernel.Dot(row[a:a+l.Dim], row[b:b+l.Dim])
 				pair++
 			}

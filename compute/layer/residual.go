@@ -111,18 +111,18 @@ func (r *Residual) atBlock(i int) int {
 func (r *Residual) Params(prefix string) []Param {
 	params := LinearParams(prefix+".lift", r.lift.In, r.lift.Out)
 	if r.shape.Peri {
-		params = append(params, r.entry.params(prefix+".entry")...)
+		params = append(params, r.entry.Params(prefix+".entry")...)
 	}
 	for i := range r.blocks {
 		b, name := &r.blocks[i], fmt.Sprintf("%s.%d", prefix, i)
-		params = append(params, b.before.params(name+".norm")...)
+		params = append(params, b.before.Params(name+".norm")...)
 		params = append(params, LinearParams(name+".up", b.up.In, b.up.Out)...)
 		params = append(params, LinearParams(name+".down", b.down.In, b.down.Out)...)
 		if r.shape.Peri {
-			params = append(params, b.after.params(name+".after")...)
+			params = append(params, b.after.Params(name+".after")...)
 		}
 	}
-	return append(params, r.exit.params(prefix+".norm")...)
+	return append(params, r.exit.Params(prefix+".norm")...)
 }
 
 // Forward returns y [n, Width] of x [n, in], valid until the next Forward;

@@ -21,7 +21,7 @@ func roundingSpecs(hidden ...int) []Spec {
 			continue // nothing to round
 		}
 		if m, err := New(s.WithDefaults(), 10); err == nil {
-			if _, ok := m.(rounding); ok {
+			if SetCompute(m, s.Name, BF16) == nil {
 				all = append(all, s)
 			}
 		}

@@ -1,5 +1,5 @@
 // Package model owns the click models: which columns of the embedding rows and
-// which dense tensors a model has, its forward pass to one logit per sample and
+// which dense tensors a model has, its forward pass to the logits of each sample and
 // its backward pass to the gradients of both.
 //
 // A model sees no keys and no tables: it is given the gathered and pooled
@@ -13,5 +13,6 @@
 //	loss := layer.WeightedBCE(logits, labels, weights, dLogits, 1/float32(batch))
 //	m.Backward(params, dLogits, dParams, dColumns)
 //
-// A new model is one file with its definition, and one line in definitions.
+// Every model is a graph of blocks. block.go lists their types, connect.go checks and joins them, and network.go runs them.
+// The built-in models are lists of blocks in zoo.go. A Head (task.go) turns the logits into losses, predictions and metrics.
 package model

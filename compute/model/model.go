@@ -2,6 +2,8 @@ package model
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
@@ -39,9 +41,13 @@ type Input struct {
 	// Columns has for every column c of the model, after gather and pooling, the
 	// values [N, fields*width_c]. They must stay unchanged until Backward is done.
 	Columns [][]float32
+	// Dense has the dense inputs side by side, [N, sum of their sizes].
+	Dense []float32
 	// Shared is how many of the first fields have the same values in all samples, as far as it is
 	// known; only models with OnlyScores make use of it.
 	Shared int
+	// Context may say the same of every field, and behind them of every dense input.
+	Context []bool
 	// Train selects the lane's own BatchNorm statistics and dropout; Backward may
 	// only follow a Forward in training.
 	Train bool
@@ -51,18 +57,18 @@ type Input struct {
 	Stream uint64
 }
 
-// Model computes one logit per sample. Tensors p and their gradients dp are in
+// Model computes the logits of samples: one each, unless its Signature has more outputs. Tensors p and their gradients dp are in
 // the order of Params, columns and their gradients dx in the order of Columns.
 type Model interface {
 	// Columns lists the columns of the embedding rows.
 	Columns() []Column
 	// Params lists the dense tensors; the order is fixed.
 	Params() []Param
-	// Forward returns the logits [N], valid until the next call, and keeps what
+	// Forward returns the logits [N, outputs], valid until the next call, and keeps what
 	// Backward needs.
 	Forward(p [][]float32, x Input) []float32
 	// Backward overwrites dp and dx with the gradients of the last Forward's
-	// input, given those of its logits [N]. For a Running tensor dp is the lane's
+	// input, given those of its logits. For a Running tensor dp is the lane's
 	// statistic times Input.Share.
 	Backward(p [][]float32, dLogits []float32, dp [][]float32, dx [][]float32)
 }
@@ -83,12 +89,38 @@ type Separate interface {
 // fewSamples is PieceSamples of models that keep little but the embeddings.
 const fewSamples = 16
 
-// New builds the model of a specification with defaults filled in, for samples
-// of the given number of fields.
+// Signature says what a network reads and what it computes.
+type Signature struct {
+	// Fields are looked up in the embedding tables, and Dense are passed in as numbers.
+	Fields, Dense []Port
+	// Tasks are the outputs. Without any, there is one logit.
+	Tasks []Port
+}
+
+// Port is a named input or output of a network.
+type Port struct {
+	Name string
+	// Size is how many numbers a dense input or a task has for a sample.
+	Size int
+	// Optional marks a field that the network may ignore, because other fields are made from it.
+	Optional bool
+}
+
+// New builds the model of a specification with defaults filled in, with one logit. Its fields are named 0, 1 and so on.
 func New(s Spec, fields int) (Model, error) {
+	var sig Signature
+	for f := range min(fields, FieldsMax+1) {
+		sig.Fields = append(sig.Fields, Port{Name: strconv.Itoa(f)})
+	}
+	return Build(s, sig)
+}
+
+// Build builds the model of a specification with defaults filled in.
+func Build(s Spec, sig Signature) (Graphed, error) {
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
+	fields := len(sig.Fields)
 	if fields < 1 || fields > FieldsMax {
 		return nil, fmt.Errorf("%w: %d fields, not in [1, %d]", ErrSpec, fields, FieldsMax)
 	}
@@ -102,18 +134,29 @@ func New(s Spec, fields int) (Model, error) {
 			return nil, fmt.Errorf("%w: %s", ErrSpec, faults[0])
 		}
 	}
-	m := d.build(s, fields)
-	for _, p := range m.Params() {
-		if p.Size() > ElementsMax {
-			return nil, fmt.Errorf("%w: name: tensor %s of %s has more than %d elements; make its layer smaller", ErrSpec, p.Name, s.Name, ElementsMax)
-		}
+	if len(sig.Tasks) == 0 {
+		sig.Tasks = []Port{{Name: "label", Size: 1}}
 	}
-	for _, c := range m.Columns() {
-		if c.Width > ColumnWidthMax {
-			return nil, fmt.Errorf("%w: embedding_dim: column %s of %s is %d wide, at most %d are possible", ErrSpec, c.Name, s.Name, c.Width, ColumnWidthMax)
-		}
+	if outputs := totalSize(sig.Tasks); outputs > 1 && !d.tasks {
+		return nil, fmt.Errorf("%w: name: model %s has one output, and the tasks need %d; use shared_bottom, mmoe, ple or a custom network", ErrSpec, s.Name, outputs)
+	}
+	w := &wiring{Spec: s, Signature: sig}
+	d.wire(w)
+	m, err := connect(w.Spec, sig)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSpec, err)
+	}
+	if !slices.ContainsFunc(m.nodes, func(b *node) bool { return len(b.params) > 0 && b.goOn == nil }) {
+		return separate{m}, nil
 	}
 	return m, nil
+}
+
+func totalSize(ports []Port) (size int) {
+	for _, p := range ports {
+		size += p.Size
+	}
+	return size
 }
 
 // Probabilities turns logits into probabilities; dst and logits may be the same.

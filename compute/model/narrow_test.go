@@ -19,7 +19,9 @@ func TestUnusedDimensionsAreLeftOut(t *testing.T) {
 		}
 		return v
 	}
-	build := func() Model { return newDNN(Spec{EmbeddingDim: dim, Hidden: []int{19, 5}}, fields) }
+	build := func() Model {
+		return newBatch(t, Spec{Name: "dnn", EmbeddingDim: dim, Hidden: []int{19, 5}}, fields, 0).model
+	}
 	var p [][]float32
 	for _, of := range build().Params() {
 		p = append(p, draw(of.Size()))

@@ -2,136 +2,166 @@ package model
 
 import (
 	"slices"
-	"strings"
 
-	"github.com/fathom-train/fathom/compute/graph"
-	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/kernel"
 )
 
-// The shapes of networks. Parallel is one, too.
-const (
-	MLP       = "mlp"
-	Hourglass = "hourglass"
-	Routed    = "routed"
-)
+// network runs a graph of blocks: forward in their order, and backward in the reverse order. That fixes the order in which
+// the gradients of a result with several readers are added.
+type network struct {
+	columns []Column
+	params  []Param
+	// sources are the columns, and behind them the dense inputs if there are any.
+	sources []*value
+	nodes   []*node
+	out     *value
+	// described has an entry for each block of the specification.
+	described []BlockInfo
 
-// Towers lists the values of Spec.Tower.
-func Towers() []string { return []string{MLP, Hourglass, Parallel, Routed} }
-
-// Where the normalisations of residual blocks are.
-const (
-	PreNorm  = "pre"
-	PeriNorm = "peri"
-)
-
-// NormPlacements lists the values of Spec.NormPlacement.
-func NormPlacements() []string { return []string{PreNorm, PeriNorm} }
-
-// network is the part of a model that turns a vector per sample into a logit.
-type network interface {
-	Params(prefix string) []Param
-	Forward(p [][]float32, y, x []float32, n int, train bool, stream uint64)
-	Backward(p, dp [][]float32, dx, dy []float32, share float32)
-	Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Value
-	UseBF16()
+	in Input // of the last Forward
 }
 
-// tower is a network without its last layer.
-type tower = layer.Body
+// value is an input of the network or the result of a block.
+type value struct {
+	shape
+	// column is the name of the column that it is, or empty.
+	column string
+	// given says that it depends on nothing that is trained, so that its gradient is of no use.
+	given bool
 
-// periAttention reports whether the norms of attention layers are around them.
-func (s Spec) periAttention() bool { return s.LayerNorm && s.NormPlacement == PeriNorm }
-
-// residual reports whether the networks are of residual blocks.
-func (s Spec) residual() bool { return s.Tower == Hourglass || s.Tower == Parallel }
-
-func (s Spec) shape(hidden []int, dropout float32) layer.ResidualShape {
-	return layer.ResidualShape{
-		Width: s.TowerWidth, Hidden: hidden, Parallel: s.Tower == Parallel, Peri: s.NormPlacement == PeriNorm, Dropout: dropout,
-	}
+	data, gradient []float32
+	// same is how many of its first numbers are known to be equal in all samples.
+	same int
+	// reached says that a block has written the gradient in this backward pass.
+	reached bool
 }
 
-// newNetwork makes the model's network for inputs of the given width.
-func (s Spec) newNetwork(in int) network {
-	if s.residual() {
-		return layer.NewHeaded(in, s.shape(s.Hidden, s.Dropout))
-	}
-	if s.Tower == Routed {
-		return normalising(s, layer.NewRouted(in, s.Hidden, s.Dropout, s.BatchNorm)).Headed()
-	}
-	return normalising(s, layer.NewMLP(in, s.Hidden, s.Dropout, s.BatchNorm))
+// node is a block at its place in a network.
+type node struct {
+	op
+	call       call
+	inputs     []*value
+	out        *value
+	firstParam int
+	// parts has, by input, a gradient that is to be added to the one that other blocks have left.
+	parts [][]float32
+
+	scoring  bool
+	repeated []float32
 }
 
-// normalising applies FixedBatchNorm to new layers.
-func normalising[L interface{ FixStatistics() }](s Spec, layers L) L {
-	if s.FixedBatchNorm {
-		layers.FixStatistics()
+// networkOf returns the network of a model that this package has built, and an empty one for any other.
+func networkOf(m Model) *network {
+	switch m := m.(type) {
+	case *network:
+		return m
+	case separate:
+		return m.network
 	}
-	return layers
+	return &network{}
 }
 
-// newTower makes one of the model's networks without its last layer.
-func (s Spec) newTower(in int, hidden []int, dropout float32, batchNorm bool) tower {
-	if s.residual() {
-		return layer.NewResidual(in, s.shape(hidden, dropout))
+func nodesOf(m Model) []*node { return networkOf(m).nodes }
+
+func (m *network) Columns() []Column { return slices.Clone(m.columns) }
+
+func (m *network) Params() []Param { return slices.Clip(m.params) }
+
+func (m *network) Forward(p [][]float32, x Input) []float32 {
+	m.in = x
+	for c, v := range m.sources {
+		if v.data = x.Dense; c < len(m.columns) {
+			v.data, v.same = x.Columns[c], x.Shared*v.dim
+		}
 	}
-	if s.Tower == Routed {
-		return normalising(s, layer.NewRouted(in, hidden, dropout, batchNorm))
+	for _, b := range m.nodes {
+		c := &b.call
+		c.n, c.p = x.N, p[b.firstParam:]
+		for i, in := range b.inputs {
+			c.x[i] = in.data
+		}
+		if b.scoring {
+			b.score()
+		} else {
+			b.out.data = b.forward(c)
+		}
 	}
-	return normalising(s, layer.NewTower(in, hidden, dropout, batchNorm))
+	return m.out.data
 }
 
-// defaultHidden are the widths of a network's hidden layers where none are
-// given. Those of residual blocks are narrow against the vector they add to.
-func (s Spec) defaultHidden() []int {
-	if s.residual() {
-		return []int{100, 100, 100}
+func (m *network) Backward(p [][]float32, dLogits []float32, dp [][]float32, dx [][]float32) {
+	for c := range m.columns {
+		m.sources[c].gradient, m.sources[c].reached = dx[c], false
 	}
-	return []int{400, 400, 400}
-}
-
-// towerDefaults fills in the options of residual blocks.
-func (s *Spec) towerDefaults() {
-	if !s.residual() {
-		return
-	}
-	if s.TowerWidth == 0 {
-		s.TowerWidth = 400
-	}
-	if s.NormPlacement == "" {
-		s.NormPlacement = PreNorm
-	}
-}
-
-// checkTower reports what is wrong with the shape of the networks, of which
-// there are some.
-func (s Spec) checkTower(f *faultList) {
-	if s.Tower != "" && !slices.Contains(Towers(), s.Tower) {
-		f.add("tower: %q is none of %s", s.Tower, strings.Join(Towers(), ", "))
-		return
-	}
-	if widths := slices.Concat(s.Hidden, s.Hidden2); s.Tower == Routed && (len(s.Hidden) == 0 || slices.Min(widths) < layer.RoutedGroups) {
-		f.add("hidden: tower %s needs layers of at least %d units, one for each group", Routed, layer.RoutedGroups)
-	}
-	if !s.residual() {
-		s.checkNoTower(f)
-		return
-	}
-	if s.TowerWidth < 1 || s.TowerWidth > HiddenWidthMax {
-		f.add("tower_width: %d is not in [1, %d]", s.TowerWidth, HiddenWidthMax)
-	}
-	if !slices.Contains(NormPlacements(), s.NormPlacement) {
-		f.add("norm_placement: %q is none of %s", s.NormPlacement, strings.Join(NormPlacements(), ", "))
-	}
-	if s.BatchNorm || s.BatchNorm2 {
-		f.add("batch_norm: residual blocks normalise every sample by itself; remove it, or use tower %s", MLP)
+	m.out.gradient = append(m.out.gradient[:0], dLogits...)
+	for _, b := range slices.Backward(m.nodes) {
+		if !b.out.given {
+			b.call.p, b.call.dp = p[b.firstParam:], dp[b.firstParam:]
+			b.back()
+		}
 	}
 }
 
-// checkNoTower refuses the options of residual blocks where there are none.
-func (s Spec) checkNoTower(f *faultList) {
-	if s.TowerWidth != 0 || s.NormPlacement != "" && !s.periAttention() {
-		f.add("tower_width, norm_placement: only towers of residual blocks have them; set tower to %s or %s, or remove them"+
-			" (norm_placement %s is also for attention layers with layer_norm)", Hourglass, Parallel, PeriNorm)
+// back hands the gradient of a block's result on to its inputs. The first block to reach a value overwrites its gradient.
+func (b *node) back() {
+	c := &b.call
+	c.dy, b.out.reached = b.out.gradient, false
+	for i, in := range b.inputs {
+		if c.add = in.reached; c.add && !b.adds {
+			b.parts[i] = resize(b.parts[i], len(in.data))
+			c.dx[i] = b.parts[i]
+			continue
+		}
+		in.gradient, in.reached = resize(in.gradient, len(in.data)), !in.given
+		c.dx[i] = in.gradient
+	}
+	b.backward(c)
+	for i, part := range b.parts {
+		if len(part) > 0 {
+			kernel.Add(b.inputs[i].gradient, part)
+		}
 	}
 }
+
+// separate is a network whose blocks can all go on with their sums.
+type separate struct{ *network }
+
+// Continue implements Separate.
+func (m separate) Continue() {
+	for _, b := range m.nodes {
+		if b.goOn != nil {
+			b.goOn()
+		}
+	}
+}
+
+// PieceSamples implements Separate.
+func (m separate) PieceSamples() int {
+	for _, b := range slices.Backward(m.nodes) {
+		if b.pieceSamples != nil {
+			return b.pieceSamples()
+		}
+	}
+	width := 0
+	for _, v := range m.sources {
+		width += v.width()
+	}
+	return max(fewSamples, pieceFloats/width)
+}
+
+// pieceFloats is how many inputs fit into the nearest cache beside their gradients.
+const pieceFloats = 4096
+
+// BlockInfo describes a block of a network to users.
+type BlockInfo struct {
+	Block
+	// Shape is that of its result for one sample, such as [39 x 16].
+	Shape string `json:"shape"`
+	// Parameters counts the trained weights outside the embedding tables.
+	Parameters int `json:"parameters"`
+	// FLOPs estimates the additions and multiplications of the forward pass for one sample.
+	FLOPs int `json:"flops"`
+}
+
+// Describe lists the blocks of a model. As Spec.Blocks, they make the same network.
+func Describe(m Model) []BlockInfo { return networkOf(m).described }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,7 +46,8 @@ type option uint32
 const (
 	crossLayers option = 1 << iota
 	crossStructure
-	lowRank // and experts
+	lowRank
+	experts
 	cinUnits
 	attentionLayers
 	attentionDim
@@ -55,11 +57,14 @@ const (
 	layerNorm
 	wide
 	linearType
-	interaction
-	hidden2 // and batch_norm2
+	interaction // and bottom_hidden
+	hidden2     // and batch_norm2
 	dropout2
 	gates   // and contexts
 	dropout // where the model has no network
+	taskHidden
+	levels // and task_experts
+	blocks
 )
 
 // hasNetwork reports whether the model of a specification has hidden layers.
@@ -70,6 +75,14 @@ type faultList []error
 
 func (f *faultList) add(format string, args ...any) {
 	*f = append(*f, fmt.Errorf("%w: "+format, append([]any{ErrSpec}, args...)...))
+}
+
+// first returns the first fault without the words of ErrSpec, or nil.
+func (f faultList) first() error {
+	if len(f) == 0 {
+		return nil
+	}
+	return errors.New(strings.TrimPrefix(f[0].Error(), ErrSpec.Error()+": "))
 }
 
 // widths checks the widths of a stack of layers.
@@ -114,7 +127,7 @@ func (s Spec) checkOptions(d definition, f *faultList) {
 	number(crossLayers, "cross_layers", s.CrossLayers, 1, CrossLayersMax)
 	word(crossStructure, "cross_structure", s.CrossStructure, CrossStructures())
 	number(lowRank, "low_rank", s.LowRank, 0, LowRankMax)
-	number(lowRank, "experts", s.Experts, 0, ExpertsMax)
+	number(experts, "experts", s.Experts, 0, ExpertsMax)
 	number(attentionLayers, "attention_layers", s.AttentionLayers, 1, AttentionLayersMax)
 	number(attentionDim, "attention_dim", s.AttentionDim, 1, AttentionDimMax)
 	number(heads, "heads", s.Heads, 1, HeadsMax)
@@ -139,4 +152,15 @@ func (s Spec) checkOptions(d definition, f *faultList) {
 	}
 	has(gates, "context1", len(s.Context1) > 0)
 	has(gates, "context2", len(s.Context2) > 0)
+	if has(interaction, "bottom_hidden", len(s.BottomHidden) > 0) {
+		f.widths("bottom_hidden", s.BottomHidden)
+	}
+	if has(taskHidden, "task_hidden", len(s.TaskHidden) > 0) {
+		f.widths("task_hidden", s.TaskHidden)
+	}
+	number(levels, "levels", s.Levels, 1, HiddenLayersMax)
+	number(levels, "task_experts", s.TaskExperts, 1, ExpertsMax)
+	if has(blocks, "blocks", len(s.Blocks) > 0) && len(s.Blocks) == 0 {
+		f.add("blocks: a custom network needs them; fathom job explain prints those of a built-in model to start from")
+	}
 }

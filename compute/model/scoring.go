@@ -5,37 +5,62 @@ import "github.com/fathom-train/fathom/compute/layer"
 // Weights are the tensors that models with OnlyScores share.
 type Weights = layer.Weights
 
-// OnlyScores prepares a model for many Forward passes with the tensors p and no Backward. The bits
-// stay the same; models without a form of their own for it stay as they are.
+// OnlyScores prepares a model for many Forward passes with the tensors p and no Backward. What all samples of a pass have
+// in common is then computed once. The results stay bit-identical.
 func OnlyScores(m Model, p [][]float32, packed Weights) {
-	if net := mlpOverEmbeddings(m); net != nil {
-		net.OnlyScores(p, packed)
+	for _, b := range nodesOf(m) {
+		b.scoring = true
+		if b.scorer != nil {
+			b.scorer.OnlyScores(p[b.firstParam:], packed)
+		}
 	}
 }
 
 // OnlyDimensions says which dimensions of the embeddings are used, [fields*width]; nil: all. The others are 0 in every
-// sample, and their gradients mean nothing. Models that can leave them out are faster, with the same results.
+// sample, and their gradients mean nothing. Blocks that can leave them out are faster, with the same results.
 func OnlyDimensions(m Model, used []bool) {
-	if net := mlpOverEmbeddings(m); net != nil {
-		net.OnlyInputs(used)
+	for _, b := range nodesOf(m) {
+		if b.onlyInputs != nil && b.inputs[0].column == Embedding {
+			b.onlyInputs(used)
+		}
 	}
 }
 
-func mlpOverEmbeddings(m Model) (net *layer.MLP) {
-	if of, ok := m.(interface{ overEmbeddings() network }); ok {
-		net, _ = of.overEmbeddings().(*layer.MLP)
+// score is the forward pass of a block after OnlyScores.
+func (b *node) score() {
+	c, shared := &b.call, b.call.n > 1 && len(b.inputs) > 0
+	for i, in := range b.inputs {
+		c.same[i] = in.same
+		shared = shared && in.same == in.width()
 	}
-	return net
+	if shared {
+		b.scoreOnce()
+		return
+	}
+	if b.scorer != nil {
+		b.scorer.Same(c.same[0])
+	}
+	if b.out.data, b.out.same = b.forward(c), 0; b.same != nil {
+		b.out.same = b.same(c)
+	}
 }
 
-// The models whose tensors are those of one network over the embeddings as they are.
-func (m *deepFM) overEmbeddings() network   { return m.deep }
-func (m *dnn) overEmbeddings() network      { return m.deep }
-func (m *wideDeep) overEmbeddings() network { return m.deep }
-
-// shareInputs tells such a network how many of its inputs all samples share.
-func shareInputs(n network, inputs int) {
-	if net, ok := n.(*layer.MLP); ok {
-		net.Same(inputs)
+// scoreOnce computes the first sample, and repeats its result for the others.
+func (b *node) scoreOnce() {
+	c, n := &b.call, b.call.n
+	for i, in := range b.inputs {
+		c.x[i] = in.data[:in.width()]
 	}
+	c.n = 1
+	b.repeated = repeat(b.repeated, b.forward(c), n)
+	b.out.data, b.out.same = b.repeated, b.width()
+}
+
+// repeat returns n copies of row in the memory of buf.
+func repeat(buf, row []float32, n int) []float32 {
+	buf = resize(buf, n*len(row))
+	for at := copy(buf, row); at < len(buf); at *= 2 {
+		copy(buf[at:], buf[:at])
+	}
+	return buf
 }

@@ -3,6 +3,7 @@ package model
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -29,7 +30,7 @@ var ErrSpec = errors.New("model specification")
 // Spec chooses a model and its sizes. An option that the model does not have
 // must be left at its zero value.
 type Spec struct {
-	// Name is one of Names.
+	// Name is one of Names, or Custom.
 	Name string `json:"name"`
 	// EmbeddingDim is the width of the embedding of one key (all but lr; default 10).
 	EmbeddingDim int `json:"embedding_dim,omitempty"`
@@ -57,7 +58,7 @@ type Spec struct {
 	CrossStructure string `json:"cross_structure,omitempty"`
 	// LowRank makes every cross layer a mixture of experts of this rank (dcnv2).
 	LowRank int `json:"low_rank,omitempty"`
-	// Experts is the number of experts of the mixture (dcnv2; default 4).
+	// Experts is the number of experts of the mixture (dcnv2), or of those that all tasks share (mmoe, ple).
 	Experts int `json:"experts,omitempty"`
 	// CINUnits lists the feature maps of the layers of the compressed interaction
 	// network (xdeepfm; default 16, 16, 16).
@@ -97,9 +98,18 @@ type Spec struct {
 	// first and the second gate; without any a gate is the same for all samples.
 	Context1 []int `json:"context1,omitempty"`
 	Context2 []int `json:"context2,omitempty"`
+	// BottomHidden lists the hidden layers that turn the dense inputs into one more embedding (dlrm).
+	BottomHidden []int `json:"bottom_hidden,omitempty"`
+	// TaskHidden lists the hidden layers of each task's own network (shared_bottom, mmoe, ple).
+	TaskHidden []int `json:"task_hidden,omitempty"`
+	// TaskExperts is the number of experts that each task has for itself, on each of so many Levels (ple).
+	TaskExperts int `json:"task_experts,omitempty"`
+	Levels      int `json:"levels,omitempty"`
+	// Blocks are the network of model Custom.
+	Blocks []Block `json:"blocks,omitempty"`
 }
 
-// definition is what a model's file contributes: which options it has and how
+// definition is a built-in model: which options it has and how
 // it is built from a valid specification.
 type definition struct {
 	name string
@@ -113,17 +123,16 @@ type definition struct {
 	// faults reports what is wrong between options, each text starting with an
 	// option's name; nil for nothing. Fields is 0 where it is not known yet.
 	faults func(s Spec, fields int) []string
-	build  func(s Spec, fields int) Model
+	// wire lists the blocks of the model.
+	wire func(w *wiring)
+	// tasks says that it can have more than one output.
+	tasks bool
 }
 
-// definitions lists the models in the order Names reports them.
-var definitions = []definition{
-	lrDefinition, fmDefinition, dnnDefinition, wideDeepDefinition, deepFMDefinition, fnnDefinition, ipnnDefinition,
-	dcnDefinition, dcnV2Definition, xDeepFMDefinition, autoIntDefinition, autoIntPlusDefinition,
-	nfmDefinition, afmDefinition, fwfmDefinition, ffmDefinition, dlrmDefinition, finalMLPDefinition,
-}
+// Custom is the name of the model whose blocks are listed in Spec.Blocks.
+const Custom = "custom"
 
-// Names returns the names of the models.
+// Names returns the names of the built-in models.
 func Names() []string {
 	names := make([]string, len(definitions))
 	for i, d := range definitions {
@@ -134,6 +143,9 @@ func Names() []string {
 
 // find returns the definition of the named model.
 func find(name string) (definition, bool) {
+	if name == Custom {
+		return definition{name: Custom, embedding: true, options: blocks, tasks: true, wire: func(*wiring) {}}, true
+	}
 	for _, d := range definitions {
 		if d.name == name {
 			return d, true
@@ -175,7 +187,9 @@ func (s Spec) Validate() error {
 	case d.embedding && (s.EmbeddingDim < 1 || s.EmbeddingDim > EmbeddingDimMax):
 		faults.add("embedding_dim: %d is not in [1, %d]", s.EmbeddingDim, EmbeddingDimMax)
 	}
-	if d.hasNetwork(s) {
+	if s.Name == Custom && (len(s.Hidden) != 0 || s.BatchNorm || s.Tower != "" || s.Dropout != 0) {
+		faults.add("hidden, dropout, batch_norm, tower: in a custom network, these are settings of the blocks")
+	} else if d.hasNetwork(s) {
 		faults.widths("hidden", s.Hidden)
 		s.checkTower(&faults)
 	} else if len(s.Hidden) != 0 || s.BatchNorm || s.Tower != "" || s.Dropout != 0 && d.options&dropout == 0 {
@@ -195,4 +209,23 @@ func (s Spec) Validate() error {
 		}
 	}
 	return errors.Join(faults...)
+}
+
+// Deep reports whether the model has hidden layers.
+func (s Spec) Deep() bool {
+	return len(s.Hidden) > 0 || slices.ContainsFunc(s.Blocks, func(b Block) bool { return len(b.Hidden) > 0 })
+}
+
+// Normalizes reports whether the hidden layers have batch normalization. It does not count BatchNorm2.
+func (s Spec) Normalizes() bool {
+	return s.BatchNorm || slices.ContainsFunc(s.Blocks, func(b Block) bool { return b.BatchNorm })
+}
+
+// AsScored returns the model whose forward pass in training computes what this one computes in scoring.
+func (s Spec) AsScored() Spec {
+	s.Dropout, s.Dropout2, s.FixedBatchNorm, s.Blocks = 0, 0, true, slices.Clone(s.Blocks)
+	for i := range s.Blocks {
+		s.Blocks[i].Dropout, s.Blocks[i].OutputDropout = 0, 0
+	}
+	return s
 }

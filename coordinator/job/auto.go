@@ -108,11 +108,11 @@ const (
 // does without large weights, the sum of a model without one needs them.
 func (j *Job) prior() float64 {
 	switch m := j.Spec.Model; {
-	case m.BatchNorm:
+	case m.Normalizes():
 		return 2000
-	case len(m.Hidden) > 0 && j.averages():
+	case m.Deep() && j.averages():
 		return averagedPrior
-	case len(m.Hidden) > 0:
+	case m.Deep():
 		return 100
 	}
 	return linearPrior
@@ -166,7 +166,10 @@ func (j *Job) leaveOpen(given func(path string) bool) {
 		o.open(autoBiasRate)
 	}
 	o.open(autoBiasInit, autoShuffle)
-	if m := j.Spec.Model; m.BatchNorm || m.BatchNorm2 || j.Spec.From != nil {
+	if len(j.Spec.Data.Tasks) > 0 { // they start at the means of their labels
+		j.Spec.Auto = slices.DeleteFunc(j.Spec.Auto, func(path string) bool { return path == autoBiasRate || path == autoBiasInit })
+	}
+	if m := j.Spec.Model; m.Normalizes() || m.BatchNorm2 || j.Spec.From != nil {
 		o.open(autoFixedNorm)
 	}
 	if o.learn(&t.Optimizer, rowOptimizer, rowOptimizer) && t.Mode != ModeAsync && t.NoiseScale == 0 && t.Optimizer.Granularity == "" &&
@@ -228,7 +231,7 @@ func (o opener) learn(c *optim.Config, of, path string) bool {
 func (o opener) normalise() {
 	m := &o.job.Spec.Model
 	named := *m
-	setDefault(&named.Name, defaultModel)
+	setDefault(&named.Name, o.job.defaultModel())
 	if m.Tower != "" || len(named.WithDefaults().Hidden) == 0 || !o.open(autoBatchNorm) {
 		return
 	}
@@ -252,7 +255,7 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 	plain := j.plain(rarer * float64(rows))
 	decays := !goesOn && !t.roundsState() && (rows <= autoDecayRows || rows <= plainDecayRows && plain && open(autoAverage))
 	s.settlePlain(open, plain, decays)
-	if m := s.Spec.Model; goesOn && (m.BatchNorm || m.BatchNorm2) {
+	if m := s.Spec.Model; goesOn && (m.Normalizes() || m.BatchNorm2) {
 		calm, denseCalm = autoRowCalm, autoDenseCalm
 		if s.Spec.From.NewLayers {
 			denseCalm = 1
@@ -277,7 +280,7 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 		}
 	}
 	if m := &s.Spec.Model; open(autoFixedNorm) {
-		m.FixedBatchNorm = goesOn && !s.Spec.From.NewLayers && (m.BatchNorm || m.BatchNorm2)
+		m.FixedBatchNorm = goesOn && !s.Spec.From.NewLayers && (m.Normalizes() || m.BatchNorm2)
 	}
 	if open(autoShuffle) {
 		s.Spec.Data.ShuffleVersion = s.Spec.Data.shuffleFor(rows)
@@ -445,7 +448,7 @@ func (j *Job) apart() *Job {
 		search := *s.Spec.Search
 		s.Spec.Search = &search
 	}
-	s.Spec.Data.Fields = slices.Clone(s.Spec.Data.Fields)
+	s.Spec.Data = s.Spec.Data.apart()
 	return &s
 }
 

@@ -1,6 +1,10 @@
 package job
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/model"
+)
 
 // Batch normalization gets the most out of embeddings of ids, if there are enough labels. With few of them its statistics
 // are noise, and it magnifies rare values until the model is worse than a constant. Fitted features do not need it. Such
@@ -29,9 +33,9 @@ const (
 	averagedPrior = 300
 )
 
-// engineered reports whether a field is fitted on the data or made from others.
+// engineered reports whether anything is fitted on the data, or a field is made from others.
 func (d Data) engineered() bool {
-	return slices.ContainsFunc(d.Fields, func(f Field) bool {
+	return len(d.Dense)+len(d.Tasks) > 0 || slices.ContainsFunc(d.Fields, func(f Field) bool {
 		return f.Transform == TransformQuantile || f.Transform == TransformStandard || f.Part != "" || f.Crossed() || f.Statistic != ""
 	})
 }
@@ -59,11 +63,11 @@ func (o opener) openPlain() {
 // plain reports whether the job has the plain defaults, given the number of training records with the rarer label.
 func (j *Job) plain(rarer float64) bool {
 	open := func(path string) bool { return slices.Contains(j.Spec.Auto, path) }
-	if j.Spec.From != nil || j.Spec.Model.BatchNorm && !open(autoBatchNorm) {
+	if j.Spec.From != nil || j.Spec.Model.Normalizes() && !open(autoBatchNorm) {
 		return false
 	}
 	validated := open(autoMetric) || open(autoAverage) // see openPlain
-	return j.Spec.Data.engineered() || rarer < autoFewLabels && validated && open(rowOptimizer+autoRate)
+	return j.Spec.Data.engineered() || j.Spec.Model.Name == model.Custom || rarer < autoFewLabels && validated && open(rowOptimizer+autoRate)
 }
 
 // settlePlain works out the open settings of this file. decays says that the job has the default weight decay, if it leaves that open.

@@ -32,6 +32,18 @@ func (c *checker) calibration(j *Job) {
 	}
 }
 
+// WithCalibration returns the job with a fitted map: that of each task, or else of its one label.
+func (j *Job) WithCalibration(of func(task int) (slope, offset float32)) *Job {
+	s := j.apart()
+	for i := range s.Spec.Data.Tasks {
+		s.Spec.Data.Tasks[i].Slope, s.Spec.Data.Tasks[i].Offset = of(i)
+	}
+	if len(s.Spec.Data.Tasks) == 0 {
+		s.Spec.Calibration.Slope, s.Spec.Calibration.Offset = of(0)
+	}
+	return s
+}
+
 // Recalibrated returns the map that gives the scores sigmoid(slope*logit(p) + offset), where the job's own gives p.
 func (j *Job) Recalibrated(slope, offset float64) Calibration {
 	c := j.Spec.Calibration

@@ -16,7 +16,7 @@ spec: {data: {format: csv, train: [a.csv], fields: [{name: a}, {name: b}]}, trai
 			t.Fatal(err)
 		}
 		j := open.ForData(1_000_000, 0.01)
-		net, err := j.model()
+		net, err := j.Network()
 		if err != nil {
 			t.Fatal(err)
 		}

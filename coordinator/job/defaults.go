@@ -8,9 +8,6 @@ import (
 	"github.com/fathom-train/fathom/compute/random"
 )
 
-// defaultModel is the model of a job that names none.
-const defaultModel = "deepfm"
-
 // Defaults of how data are read.
 const (
 	DefaultShuffleWindowRows = 1 << 20
@@ -25,13 +22,16 @@ func (j Job) WithDefaults() Job {
 	setDefault(&j.APIVersion, APIVersion)
 	setDefault(&j.Kind, Kind)
 	j.Spec.Data = j.Spec.Data.withDefaults()
-	setDefault(&j.Spec.Model.Name, defaultModel)
+	setDefault(&j.Spec.Model.Name, j.defaultModel())
 	j.Spec.Model = j.Spec.Model.WithDefaults()
 	if j.Spec.Search != nil || j.rowsComeAndGo() {
 		setDefault(&j.Spec.Embedding.Tables, embedding.PerField)
 	}
 	j.budgetDefaults()
 	j.Spec.Embedding = j.Spec.Embedding.WithDefaults()
+	if !j.Spec.Data.allBinary() {
+		setDefault(&j.Spec.Train.Monitor.Metric, MetricLogLoss)
+	}
 	j.Spec.Train = j.Spec.Train.withDefaults()
 	if j.Spec.Search != nil {
 		s := j.Spec.Search.withDefaults(j.Spec.Train)
@@ -69,13 +69,20 @@ func (d Data) withDefaults() Data {
 	}
 	setDefault(&d.Delimiter, f.Delimiter)
 	setDefault(&d.Quotes, d.DefaultQuotes())
-	if f.Columns {
+	if f.Columns && len(d.Tasks) == 0 {
 		setDefault(&d.Label, "label")
 	}
 	setDefault(&d.NegativeRate, 1)
 	setDefault(&d.ShuffleWindowRows, DefaultShuffleWindowRows)
 	setDefault(&d.CacheBytes, DefaultCacheBytes)
+	d = d.apart()
 	d.Fields = d.ResolvedFields()
+	for i, t := range d.Tasks {
+		d.Tasks[i] = t.WithDefaults()
+	}
+	for i, in := range d.Dense {
+		d.Dense[i] = in.WithDefaults()
+	}
 	return d
 }
 

@@ -40,6 +40,10 @@ func (j *Job) ExplainFor(w io.Writer, given Given, size Size) error {
 	if err := encoder.Encode(m.node(reflect.ValueOf(j).Elem(), "")); err != nil {
 		return fmt.Errorf("explain job: %w", err)
 	}
+	b.WriteString("# the network as blocks; --network prints only this, to be pasted over spec.model and edited:\n")
+	if err := j.writeNetwork(&b, "#   "); err != nil {
+		return fmt.Errorf("explain job: %w", err)
+	}
 	if err := j.summary(&b, size, idle); err != nil {
 		return fmt.Errorf("explain job: %w", err)
 	}

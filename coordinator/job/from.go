@@ -129,6 +129,15 @@ func (j *Job) scheduleLeft(steps int64) error {
 // keepCalibration takes over the earlier model's calibration. The odds of all scores are multiplied by
 // negative_rate, so the offset makes up for a change of that.
 func (j *Job) keepCalibration(before *Job) {
+	for i := range j.Spec.Data.Tasks {
+		t, old := &j.Spec.Data.Tasks[i], before.Spec.Data.Tasks
+		if k := taskNamed(old, t.Name); k >= 0 && old[k].Type == t.Type && old[k].Loss == t.Loss && old[k].Given == t.Given {
+			t.Slope, t.Offset = old[k].Slope, old[k].Offset
+		}
+	}
+	if len(j.Spec.Data.Tasks)+len(before.Spec.Data.Tasks) > 0 {
+		return // weights make up for negative_rate there
+	}
 	c, was := &j.Spec.Calibration, before.Spec.Calibration
 	c.Slope, c.Offset = was.Slope, was.Offset
 	if ratio := before.Spec.Data.NegativeRate / j.Spec.Data.NegativeRate; ratio != 1 {

@@ -37,7 +37,9 @@ var effects = map[string]string{
 	"spec.data.synthetic": harmless, "spec.data.max_bad_records": harmless, "spec.data.shuffle_window_rows": harmless,
 	"spec.data.shuffle_version": harmless,
 	"spec.data.cache_bytes":     harmless, "spec.data.rules": harmless, // GoOn keeps the earlier rules
-	"spec.data.label":          otherTarget,
+	"spec.data.label": otherTarget,
+	"spec.data.tasks": otherTarget, "spec.data.tasks[].weight": harmless, "spec.data.tasks[].slope": harmless, "spec.data.tasks[].offset": harmless,
+	"spec.data.dense":          otherNetwork,
 	"spec.data.positive_label": otherTarget,
 	"spec.data.weight":         "records are weighted differently, so the level of the scores can shift",
 	"spec.data.missing":        "other values count as missing, and records with them get other scores",
@@ -64,6 +66,7 @@ var effects = map[string]string{
 	"spec.data.fields[].keep_values": "records with long lists get other scores",
 
 	"spec.model": otherNetwork, "spec.model.dropout": harmless, "spec.model.dropout2": harmless, "spec.model.fixed_batch_norm": harmless,
+	"spec.model.blocks[].dropout": harmless, "spec.model.blocks[].output_dropout": harmless,
 
 	"spec.embedding.tables": compared, "spec.embedding.method": compared, "spec.embedding.buckets": compared,
 	"spec.embedding.remainders": compared, "spec.embedding.combine": compared, "spec.embedding.shared_tables": compared,

@@ -58,7 +58,7 @@ const (
 // rules has one entry for every field of the job, by pattern; a test compares
 // it with the types. Ranges of the model, the optimizers and the initial
 // distribution are checked by their own packages.
-var rules = merge(jobRules, dataRules, transformRules, embeddingRules, trainRules, searchRules, gateRules, budgetRules,
+var rules = merge(jobRules, dataRules, transformRules, taskRules, denseRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules,
 	optimizerRules("spec.train.optimizer"), optimizerRules("spec.train.dense_optimizer"))
 
 func merge(parts ...map[string]rule) map[string]rule {
@@ -81,7 +81,7 @@ var jobRules = map[string]rule{
 	"spec.auto": means("Filled in by fathom; do not set it. It lists the settings, by their paths below `spec`, that the job leaves out and that are computed once the workers have counted the training records. The list is empty by the time training starts.").byDefault("the omitted [data-dependent settings](#data-dependent-defaults)"),
 
 	"spec.model":                  means("The model architecture; see [models](models.md). A setting that only some models have lists them in parentheses. It is an error to give a setting that the chosen model does not have."),
-	"spec.model.name":             means("The model to train.").of(model.Names()...),
+	"spec.model.name":             means("The model to train.").of(append(model.Names(), model.Custom)...).byDefault("`deepfm`; `shared_bottom` for several outputs, and `custom` with `blocks`"),
 	"spec.model.embedding_dim":    means("The embedding dimension: the length of the vector that represents one value of a field (all models except `lr`). `ffm` learns one such vector for each of the other fields.").in(0, model.EmbeddingDimMax),
 	"spec.model.hidden":           means("The sizes of the hidden layers of the MLP, from first to last. Leave it out for models without an MLP: `lr`, `fm`, `fwfm`, `ffm`, `afm`, `autoint`, and `cross_structure: crossnet_only`.").byDefault("`[128, 64]` if the job sets neither `batch_norm` nor the network's `learning_rate`; `[100, 100, 100]` with the towers `hourglass` and `parallel`; otherwise `[400, 400, 400]`"),
 	"spec.model.dropout":          means("The dropout probability, below 1. It applies to the hidden units of the MLP, or to the attention weights (`autoint`, `autoint_plus`, `afm`).").in(0, 1),
@@ -95,7 +95,7 @@ var jobRules = map[string]rule{
 	"spec.model.cross_layers":     means("The number of cross layers (`dcn`, `dcnv2`).").in(0, model.CrossLayersMax).byDefault("`3`"),
 	"spec.model.cross_structure":  means("How the MLP is combined with the cross network (`dcn`, `dcnv2`). `parallel` puts it beside the cross layers, `stacked` on top of them (`dcnv2` only), and `crossnet_only` omits it.").of(append([]string{""}, model.CrossStructures()...)...).byDefault("`parallel`"),
 	"spec.model.low_rank":         means("Replaces the weight matrix of every cross layer with a mixture of low-rank experts of this rank. 0 keeps the full matrix (`dcnv2`).").in(0, model.LowRankMax),
-	"spec.model.experts":          means("The number of experts in each cross layer (`dcnv2` with `low_rank`).").in(0, model.ExpertsMax).byDefault("`4` with `low_rank`"),
+	"spec.model.experts":          means("The number of experts in each cross layer (`dcnv2` with `low_rank`), or of those that all tasks share (`mmoe`, `ple`).").in(0, model.ExpertsMax).byDefault("`4`; `2` for `ple`"),
 	"spec.model.cin_units":        means("The number of feature maps in each layer of the compressed interaction network (`xdeepfm`).").byDefault("`[16, 16, 16]`"),
 	"spec.model.attention_layers": means("The number of self-attention layers (`autoint`, `autoint_plus`).").in(0, model.AttentionLayersMax).byDefault("`2`"),
 	"spec.model.attention_dim":    means("The total size of all attention heads (`autoint`, `autoint_plus`), or the hidden size of the attention network (`afm`).").in(0, model.AttentionDimMax).byDefault("`8`; `10` for `afm`"),
@@ -111,6 +111,10 @@ var jobRules = map[string]rule{
 	"spec.model.batch_norm2":      means("Applies batch normalization to every hidden layer of the second MLP (`finalmlp`)."),
 	"spec.model.gate_hidden":      means("The hidden layer sizes of the feature-selection gates in front of the two MLPs (`finalmlp`).").byDefault("no gates"),
 	"spec.model.context1":         means("The fields that feed the gate of the first MLP, as zero-based positions in `spec.data.fields` (`finalmlp`).").byDefault("none: the gate is the same for all records"),
+	"spec.model.bottom_hidden":    means("The hidden layer sizes of the bottom MLP, which turns the dense inputs into one more embedding (`dlrm`). A layer of `embedding_dim` follows them.").byDefault("none"),
+	"spec.model.task_hidden":      means("The hidden layer sizes of each task's own MLP (`shared_bottom`, `mmoe`, `ple`). In these models, `hidden` describes the shared MLP or each expert.").byDefault("`[32]`"),
+	"spec.model.task_experts":     means("The number of experts that each task has for itself (`ple`).").in(0, model.ExpertsMax).byDefault("`1`"),
+	"spec.model.levels":           means("The number of levels of experts (`ple`).").in(0, model.HiddenLayersMax).byDefault("`2`"),
 	"spec.model.context2":         means("The fields that feed the gate of the second MLP. A field can feed only one of the two gates (`finalmlp`).").byDefault("none"),
 
 	"spec.checkpoint":               means("Where and when checkpoints are written. These settings do not affect the trained model."),

@@ -62,7 +62,7 @@ const runningMomentum = 0.1
 
 // Embedding returns which rows of which tables make up the fields' values.
 func (j *Job) Embedding() (*embedding.Plan, error) {
-	m, err := j.model()
+	m, err := j.Network()
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +161,7 @@ func (j *Job) FrequentCount() uint32 {
 
 // Dense returns the tensors of the network in the model's order.
 func (j *Job) Dense() ([]Dense, error) {
-	m, err := j.model()
+	m, err := j.Network()
 	if err != nil {
 		return nil, err
 	}
@@ -250,7 +250,3 @@ func (j *Job) Reduces() bool {
 // AddsLanes reports whether a worker may add the gradients of its lanes before it pushes
 // them: not where the servers want to see single lanes.
 func (j *Job) AddsLanes() bool { return !j.Async() && j.Spec.Train.NoiseScale == 0 }
-
-func (j *Job) model() (model.Model, error) {
-	return model.New(j.Spec.Model, len(j.Spec.Data.ResolvedFields()))
-}

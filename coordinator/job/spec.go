@@ -85,6 +85,8 @@ type Data struct {
 	// Label names the column of the 0/1 label (default "label"). libsvm and
 	// libffm have it in front of the line.
 	Label string `json:"label,omitempty"`
+	// Tasks take the place of Label where the model predicts anything else than one binary label.
+	Tasks []Task `json:"tasks,omitempty"`
 	// Weight names the column of the samples' weights: what their losses are
 	// multiplied with in training.
 	Weight string `json:"weight,omitempty"`
@@ -117,6 +119,8 @@ type Data struct {
 	// Fields lists the fields of the model in order. For libffm and libsvm a
 	// field's column is the number of the libffm field (libsvm: see docs).
 	Fields []Field `json:"fields,omitempty"`
+	// Dense lists the inputs that have no embeddings.
+	Dense []DenseInput `json:"dense,omitempty"`
 	// Synthetic configures format synthetic.
 	Synthetic *Synthetic `json:"synthetic,omitempty"`
 	// MaxBadRecords is how many malformed records may be skipped (default 0).
@@ -129,6 +133,8 @@ type Data struct {
 	CacheBytes int64 `json:"cache_bytes"`
 	// TestShare leaves out the test files of other shares. It is for fathom predict, and no setting of a job.
 	TestShare Share `json:"-"`
+	// Lacking lists the label columns that the files to be scored do not have. It is no setting either.
+	Lacking []string `json:"-"`
 }
 
 // Share is the one of Of consecutive and equal shares that has the Number, counted from 0. The zero value is the whole.
@@ -288,6 +294,8 @@ type Freeze struct {
 type Monitor struct {
 	// Metric is one of Metrics.
 	Metric string `json:"metric"`
+	// Task is the one whose metric counts; empty: the weighted mean of all.
+	Task string `json:"task,omitempty"`
 	// PerEpoch is how many validations an epoch has (default 1), evenly spread;
 	// the last one is at its end.
 	PerEpoch int `json:"per_epoch"`

@@ -6,7 +6,7 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 )
 
-// Fit is what the training split gives the transform of a field.
+// Fit is what the training split gives the transform of a field, a task or a dense input.
 type Fit struct {
 	Field           string
 	Edges           []float32
@@ -18,16 +18,48 @@ func (f Field) NeedsFit() bool {
 	return f.Transform == TransformQuantile && len(f.Edges) == 0 || f.Transform == TransformStandard && f.Deviation == 0
 }
 
-// NeedsFit reports whether any field does.
-func (d Data) NeedsFit() bool { return slices.ContainsFunc(d.Fields, Field.NeedsFit) }
+// NeedsFit reports whether any field, task or dense input does.
+func (d Data) NeedsFit() bool {
+	return slices.ContainsFunc(d.Fields, Field.NeedsFit) || slices.ContainsFunc(d.moments(), func(m moments) bool { return *m.deviation == 0 })
+}
+
+// moments points to what is fitted for a task or a dense input. It holds only for the same kind of numbers.
+type moments struct {
+	name, kind      string
+	mean, deviation *float32
+}
+
+func (d Data) moments() (all []moments) {
+	for i := range d.Tasks {
+		t := &d.Tasks[i]
+		all = append(all, moments{t.Name, t.Type, &t.Mean, &t.Deviation})
+	}
+	for i := range d.Dense {
+		if in := &d.Dense[i]; in.Standardized() {
+			all = append(all, moments{in.Name, in.Transform, &in.Mean, &in.Deviation})
+		}
+	}
+	return all
+}
+
+// apart returns a copy whose fields, tasks and dense inputs may be changed.
+func (d Data) apart() Data {
+	d.Fields, d.Tasks, d.Dense = slices.Clone(d.Fields), slices.Clone(d.Tasks), slices.Clone(d.Dense)
+	return d
+}
 
 // WithFits returns the data with the fits of those fields that need one.
 func (d Data) WithFits(fits []Fit) Data {
-	d.Fields = slices.Clone(d.Fields)
+	d = d.apart()
 	for _, fit := range fits {
 		if i := fieldNamed(d.Fields, fit.Field); i >= 0 && d.Fields[i].NeedsFit() {
 			f := &d.Fields[i]
 			f.Edges, f.Mean, f.Deviation = fit.Edges, fit.Mean, fit.Deviation
+		}
+	}
+	for _, m := range d.moments() {
+		if i := slices.IndexFunc(fits, func(f Fit) bool { return f.Field == m.name }); i >= 0 && *m.deviation == 0 {
+			*m.mean, *m.deviation = fits[i].Mean, fits[i].Deviation
 		}
 	}
 	return d
@@ -35,10 +67,16 @@ func (d Data) WithFits(fits []Fit) Data {
 
 // WithoutFits returns the data with nothing fitted. Files are decoded in the same way with and without fits.
 func (d Data) WithoutFits() Data {
-	d.Fields = slices.Clone(d.Fields)
+	d = d.apart()
 	for i := range d.Fields {
 		f := &d.Fields[i]
 		f.Edges, f.Mean, f.Deviation = nil, 0, 0
+	}
+	for _, m := range d.moments() {
+		*m.mean, *m.deviation = 0, 0
+	}
+	for i := range d.Tasks {
+		d.Tasks[i].Slope, d.Tasks[i].Offset = 0, 0
 	}
 	return d
 }
@@ -46,7 +84,7 @@ func (d Data) WithoutFits() Data {
 // FittedLike returns the data with the fits that other data have for the same fields, where it has none. A field that
 // asks for another number of bins is left to be fitted again.
 func (d Data) FittedLike(of Data) Data {
-	d.Fields = slices.Clone(d.Fields)
+	d = d.apart()
 	for i := range d.Fields {
 		f := &d.Fields[i]
 		if !f.NeedsFit() {
@@ -58,6 +96,12 @@ func (d Data) FittedLike(of Data) Data {
 		}
 		if was := of.Fields[k]; was.Bins == f.Bins || was.Bins == 0 && f.Bins == DefaultBins {
 			f.Bins, f.Edges, f.Mean, f.Deviation = was.Bins, was.Edges, was.Mean, was.Deviation
+		}
+	}
+	fitted := of.moments()
+	for _, m := range d.moments() {
+		if i := slices.IndexFunc(fitted, func(was moments) bool { return was.name == m.name && was.kind == m.kind }); i >= 0 && *m.deviation == 0 {
+			*m.mean, *m.deviation = *fitted[i].mean, *fitted[i].deviation
 		}
 	}
 	return d

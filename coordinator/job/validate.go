@@ -27,6 +27,8 @@ func (j *Job) Validate() error {
 	c.data(&j.Spec.Data)
 	c.synthetic(&j.Spec.Data)
 	c.fields(&j.Spec.Data)
+	c.dense(&j.Spec.Data)
+	c.tasks(j)
 	c.train(&j.Spec.Train)
 	c.scale(&j.Spec.Train)
 	c.noise(&j.Spec.Train)
@@ -46,7 +48,7 @@ func (j *Job) Validate() error {
 	c.auto(j)
 	if len(c.faults) == 0 {
 		// Sizes that only the whole model has, like that of the first layer.
-		m, err := j.model()
+		m, err := j.Network()
 		if err == nil {
 			c.nested("spec.train", reflect.ValueOf(j.Spec.Train), model.SetCompute(m, j.Spec.Model.Name, j.Spec.Train.Compute))
 		}
@@ -177,7 +179,7 @@ func (c *checker) data(d *Data) {
 		}
 	}
 	switch {
-	case f.Columns && d.Label == "":
+	case f.Columns && d.Label == "" && len(d.Tasks) == 0:
 		c.fault("spec.data.label", "is required: the column of the label")
 	case !f.Columns && d.Label != "":
 		c.fault("spec.data.label", "format %s has no column of labels to name: remove it", d.Format)
@@ -372,19 +374,13 @@ func (c *checker) nested(path string, of reflect.Value, err error) {
 		return
 	}
 	message := err.Error()
-	for _, m := range members(of.Type()) {
-		named := regexp.MustCompile(`(?:^|: )` + m.name + `(\[(\d+)\])?((?:, [a-z_0-9]+)*):? (.+)$`)
-		found := named.FindStringSubmatch(message)
-		if found == nil {
-			continue
-		}
+	if m, found := firstNamed(of.Type(), message); found != nil {
 		message = found[4]
 		if i, err := strconv.Atoi(found[2]); err == nil && m.typ.Elem().Kind() == reflect.Struct {
 			c.nested(join(path, m.name)+found[1], of.Field(m.index).Index(i), errors.New(message))
 			return
 		}
 		path = join(path, firstGiven(of, append([]string{m.name}, strings.Split(found[3], ", ")[1:]...))) + found[1]
-		break
 	}
 	for _, f := range c.faults {
 		if within(f.Path, path) {
@@ -392,6 +388,21 @@ func (c *checker) nested(path string, of reflect.Value, err error) {
 		}
 	}
 	c.fault(path, "%s", message)
+}
+
+// firstNamed finds the field that a message names first. found has the message from there on, the index in and without its
+// brackets, the further fields, and the rest.
+func firstNamed(of reflect.Type, message string) (first member, found []string) {
+	for _, m := range members(of) {
+		if !strings.Contains(message, m.name) {
+			continue
+		}
+		named := regexp.MustCompile(`(?:^|: )` + m.name + `(\[(\d+)\])?((?:, [a-z_0-9]+)*):? (.+)$`)
+		if match := named.FindStringSubmatch(message); match != nil && (found == nil || len(match[0]) > len(found[0])) {
+			first, found = m, match
+		}
+	}
+	return first, found
 }
 
 // firstGiven is the first of some fields of a value that is not zero, or else the first.

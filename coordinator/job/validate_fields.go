@@ -1,6 +1,7 @@
 package job
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -28,6 +29,8 @@ func (c *checker) fields(d *Data) {
 			c.fault(path+".name", "%q is not a name: 1 to %d bytes of printable text", short(f.Name), nameBytesMax)
 		} else if k, twice := first[f.Name]; twice {
 			c.fault(path+".name", "%q is the name of spec.data.fields[%d] already", f.Name, k)
+		} else if t := taskNamed(d.Tasks, f.Name); t >= 0 && d.Tasks[t].Column != f.Column {
+			c.fault(path+".name", "%q is the name of a task: rename one of the two", f.Name)
 		} else {
 			first[f.Name] = i
 		}
@@ -56,7 +59,7 @@ func (c *checker) column(path string, d *Data, f Field) {
 	switch {
 	case len(f.Column) > nameBytesMax:
 		c.fault(path, "more than %d bytes", nameBytesMax)
-	case d.format().Columns && f.Column == d.Label:
+	case d.format().Columns && slices.Contains(d.LabelColumns(), f.Column):
 		c.fault(path, "%q is the label: the model would see the answer", short(f.Column))
 	case d.format().column != nil:
 		if wrong := d.format().column(d, f.Column); wrong != "" {

@@ -31,7 +31,7 @@ func (c *checker) search(j *Job) {
 		c.fault(path+".budget.params", "with precision %s the budget is in bytes, or a fraction of them: rows have a scale besides", p)
 	}
 	dim := j.Spec.Model.EmbeddingDim
-	if m, err := j.model(); err == nil {
+	if m, err := j.Network(); err == nil {
 		if !embeds(m, dim) {
 			c.fault(path, "model %s does not have one embedding of embedding_dim per field, so its widths cannot be searched", j.Spec.Model.Name)
 		}

@@ -6,5 +6,17 @@ import "github.com/fathom-train/fathom/worker/dataset/internal/block"
 //
 // Labels are 0 or 1, and NaN where a record has none, which only OpenScoring lets through. Samples and Groups are the
 // weights and groups of the samples, or empty. Keys and Weights have one element per value: those of field f of sample
-// i are at Offsets[i*Fields+f] up to Offsets[i*Fields+f+1], and every field has at least one.
+// i are at Offsets[i*Fields+f] up to Offsets[i*Fields+f+1], and every field has at least one. Targets has the labels of
+// a job with tasks, and Dense the dense inputs, sample after sample.
 type Batch block.Batch
+
+// Truth returns the labels that a model.Head takes, of samples lo to hi.
+func (b *Batch) Truth(lo, hi int) []float32 {
+	if len(b.Targets) == 0 {
+		return b.Labels[lo:hi]
+	}
+	return block.Rows(b.Targets, b.N, lo, hi)
+}
+
+// DenseOf returns the dense inputs of samples lo to hi.
+func (b *Batch) DenseOf(lo, hi int) []float32 { return block.Rows(b.Dense, b.N, lo, hi) }

@@ -30,6 +30,7 @@ type Set struct {
 	files      *place.Files
 	schema     *schema.Schema
 	fields     []job.Field // of the model, as the job has them
+	numbers    numbers
 	fits       []job.Fit
 	derived    *derive.Plan // nil if batches are delivered as they were read
 	format     string
@@ -139,7 +140,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	if err != nil {
 		return nil, err
 	}
-	s := &Set{files: source.NewFiles(log), schema: sc, fields: fields, format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
+	s := &Set{files: source.NewFiles(log), schema: sc, fields: fields, numbers: numbersOf(d), format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
 	s.cache = newCache(d.CacheBytes, s.read)
 	s.spill = &spill{files: s.files, log: log}
 	s.encoders.New = func() any { return encode.New(sc) }

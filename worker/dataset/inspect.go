@@ -23,6 +23,8 @@ type Report struct {
 	Parts []Part `json:"parts,omitempty"`
 	// Fields describes the train split.
 	Fields []FieldReport `json:"fields"`
+	// Numbers describes the labels of the tasks and the dense inputs in the train split.
+	Numbers []NumberReport `json:"numbers,omitempty"`
 	// Suggested are the fields that were assumed because the job lists none:
 	// every column but the label, as a categorical field.
 	Suggested []job.Field `json:"suggested,omitempty"`
@@ -98,7 +100,7 @@ func Inspect(ctx context.Context, d job.Data, log *slog.Logger) (*Report, error)
 
 // Report describes the data, but for their format. It reads the training split once more.
 func (s *Set) Report(ctx context.Context) (*Report, error) {
-	rep := &Report{Digest: s.digest, BadRecords: s.badRecords, Unknown: s.vocabulary.unknown(), Notices: s.Notices()}
+	rep := &Report{Numbers: s.numberReports(), Digest: s.digest, BadRecords: s.badRecords, Unknown: s.vocabulary.unknown(), Notices: s.Notices()}
 	for _, name := range schema.SplitNames {
 		if p := s.splits[name]; p != nil {
 			rep.Splits = append(rep.Splits, SplitReport{name, p.Rows(), p.positives})

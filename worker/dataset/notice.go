@@ -171,7 +171,8 @@ func (f *findings) take(e *encode.Encoder, r *cells.Records) {
 	for _, v := range e.Others {
 		f.Others = encode.AddOther(f.Others, v)
 	}
-	f.Labelled = f.Labelled || slices.ContainsFunc(e.Labels, func(l uint8) bool { return l != block.LabelNone })
+	f.Labelled = f.Labelled || slices.ContainsFunc(e.Labels, func(l uint8) bool { return l != block.LabelNone }) ||
+		slices.ContainsFunc(e.Targets, func(y float32) bool { return y == y })
 }
 
 // learn takes in the findings of the next unit. A data set whose negatives are both 0

@@ -12,6 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -274,8 +275,9 @@ type result struct {
 	Sections []section
 	Units    []unitEntry
 	Findings [len(schema.SplitNames)]findings
-	Values   []valueFacts // by field
-	Seen     []bool       // see source.Seen
+	Values   []valueFacts     // by field
+	Numbers  []derive.Moments // see numberSummary
+	Seen     []bool           // see source.Seen
 	// Fault is in a file of FaultSplit.
 	Fault      *fault.InputError
 	FaultSplit int

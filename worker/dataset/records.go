@@ -13,6 +13,8 @@ type Records struct {
 	Batch
 	// Shared is how many of the first fields are the context's, or missing everywhere.
 	Shared int
+	// Context says the same of every field, and behind them of every dense input. It may be empty.
+	Context []bool
 	// Lookups has every value of the context once, and all others; Index is the place there of
 	// every occurrence. They are empty where no record has several values in a field.
 	Lookups []shard.Key
@@ -37,7 +39,7 @@ func (v *Values) Total(n int) (total int) {
 			}
 		}
 	}
-	return total
+	return total + n*v.e.Schema.DenseSize
 }
 
 // Take overwrites r with n records. A column with one record counts for all of them, and one
@@ -55,6 +57,10 @@ func (v *Values) Take(r *Records, n int) {
 	for r.Shared < len(fields) && fields[r.Shared].Rows() == 1 {
 		r.Shared++
 	}
+	for i := range fields {
+		r.Context = append(r.Context, fields[i].Rows() == 1)
+	}
+	defer v.takeDense(r)
 	if slices.ContainsFunc(fields, func(c encode.Column) bool { return len(c.Ends) > 0 }) {
 		r.takeLists(fields)
 		return
@@ -115,6 +121,7 @@ func (r *Records) Append(other *Records) {
 	values := int32(len(r.Keys))
 	r.N, r.Fields, r.Shared = r.N+other.N, other.Fields, 0
 	r.Keys, r.Weights = append(r.Keys, other.Keys...), append(r.Weights, other.Weights...)
+	r.Dense, r.Context = append(r.Dense, other.Dense...), r.Context[:0]
 	r.Lookups, r.Index = r.Lookups[:0], r.Index[:0]
 	if len(r.Offsets) == 0 {
 		r.Offsets = append(r.Offsets, 0)
@@ -126,7 +133,7 @@ func (r *Records) Append(other *Records) {
 
 // Reset forgets all samples.
 func (r *Records) Reset() {
-	r.N, r.Shared = 0, 0
+	r.N, r.Shared, r.Context, r.Dense = 0, 0, r.Context[:0], r.Dense[:0]
 	r.Labels, r.Samples, r.Groups = r.Labels[:0], r.Samples[:0], r.Groups[:0]
 	r.Keys, r.Weights, r.Offsets, r.Lookups, r.Index = r.Keys[:0], r.Weights[:0], r.Offsets[:0], r.Lookups[:0], r.Index[:0]
 }

@@ -138,12 +138,17 @@ func (s *Sampler) unitsOf(ctx context.Context, split string, some bool) (all []*
 // Labels returns those of all records.
 func (s *Sample) Labels() []float32 { return s.raw.Labels }
 
-// Columns returns the columns that the fields read, each once.
+// Columns returns the columns that the model reads, each once.
 func (s *Sample) Columns() (all []string) {
 	seen := map[string]bool{}
 	for _, f := range s.set.schema.Fields {
 		if !seen[f.Column] {
 			all, seen[f.Column] = append(all, f.Column), true
+		}
+	}
+	for _, in := range s.set.schema.Dense {
+		if !seen[in.Column] {
+			all, seen[in.Column] = append(all, in.Column), true
 		}
 	}
 	return all
@@ -157,6 +162,7 @@ func (s *Sample) Batch(rows []int) *Batch { return s.Mixed(rows, nil, "") }
 func (s *Sample) Mixed(rows, donors []int, column string) *Batch {
 	b := s.pick(rows, donors, column)
 	s.set.derived.Apply(b)
+	s.set.numbers.apply((*Batch)(b))
 	return (*Batch)(b)
 }
 
@@ -165,6 +171,14 @@ func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 	block.Reset(to, len(rows), from.Fields)
 	for i, r := range rows {
 		to.Labels = append(to.Labels, from.Labels[r])
+		to.Targets = append(to.Targets, block.Rows(from.Targets, from.N, r, r+1)...)
+		for _, in := range s.set.schema.Dense {
+			donor := r
+			if donors != nil && in.Column == column {
+				donor = donors[i]
+			}
+			to.Dense = append(to.Dense, from.Dense[donor*s.set.schema.DenseSize+in.At:][:in.Size]...)
+		}
 		if len(from.Samples) > 0 {
 			to.Samples = append(to.Samples, from.Samples[r])
 		}

@@ -1,7 +1,6 @@
 package dataset
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -92,7 +91,7 @@ func (s *Set) noteAbsent(sources []source.Source) error {
 }
 
 // hasLabel reports whether the records of a file have labels. It forgets the group
-// of the data when the file has none.
+// of the data when the file has none, and notes the label columns that it lacks.
 func hasLabel(f source.File, d *job.Data) (bool, error) {
 	if schema.Sparse(d.Format) {
 		return source.StartsWithLabel(f)
@@ -104,8 +103,11 @@ func hasLabel(f source.File, d *job.Data) (bool, error) {
 	if _, err := schema.FindColumn(names, d.Group); err != nil {
 		d.Group = ""
 	}
-	_, err = schema.FindColumn(names, cmp.Or(d.Label, "label"))
-	return err == nil, nil
+	d.Lacking = slices.DeleteFunc(d.LabelColumns(), func(c string) bool {
+		_, err := schema.FindColumn(names, c)
+		return err == nil
+	})
+	return len(d.Lacking) < len(d.LabelColumns()), nil
 }
 
 func noSplit(name string) error {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
@@ -13,6 +14,8 @@ import (
 type Sent struct {
 	// Request is the name that the client gave the request, if any.
 	Request string
+	// Head names the predictions; nil: there is one for each record.
+	Head    *model.Head
 	schema  *schema.Schema
 	names   []string
 	kinds   []ColumnKind

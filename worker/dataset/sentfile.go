@@ -37,13 +37,24 @@ var answeredFields = []arrow.Field{
 	{Name: AnsweredPrefix + "time", Type: &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"}},
 	{Name: AnsweredPrefix + "model", Type: arrow.BinaryTypes.String},
 	{Name: AnsweredPrefix + "request", Type: arrow.BinaryTypes.String, Nullable: true},
-	{Name: AnsweredPrefix + "score", Type: arrow.PrimitiveTypes.Float32},
+}
+
+// scoreColumns names the columns of the predictions, which come last.
+func (s *Sent) scoreColumns() (names []string) {
+	if s.Head == nil || s.Head.Plain {
+		return []string{AnsweredPrefix + "score"}
+	}
+	for _, name := range s.Head.Columns() {
+		names = append(names, AnsweredPrefix+"score_"+name)
+	}
+	return names
 }
 
 // SentFile writes requests as a Parquet file: a row for each record, with the columns that the model
 // reads. Reading them gives the same keys. It is for one goroutine.
 type SentFile struct {
 	columns []sentAs
+	scores  []string
 	reader  *Values // of numbers
 	to      recordWriter
 	rows    *array.RecordBuilder
@@ -57,7 +68,8 @@ type sentAs struct {
 	name      string
 	kind      ColumnKind
 	number    *schema.Field // a field that reads a column of numbers
-	separator string        // of texts with several values
+	vector    *schema.Dense
+	separator string // of texts with several values
 }
 
 // storedKinds returns the kinds of the columns in a file for the request. If it is irregular, all text columns are lists.
@@ -78,10 +90,15 @@ func (s *Sent) storedKinds() []ColumnKind {
 // request is Irregular. The last argument is not used any more.
 func NewSentFile(w io.WriteSeeker, first *Sent, _ *SentFile) (*SentFile, error) {
 	e := encode.New(first.schema)
-	f := &SentFile{reader: &Values{e: e}, columns: make([]sentAs, len(first.columns))}
+	f := &SentFile{reader: &Values{e: e}, scores: first.scoreColumns(), columns: make([]sentAs, len(first.columns))}
 	fields := make([]arrow.Field, len(f.columns))
 	for i, kind := range first.storedKinds() {
 		c := sentAs{name: first.names[i], kind: kind}
+		for k := range first.schema.Dense {
+			if in := &first.schema.Dense[k]; in.Col == i {
+				c.number, c.vector = &in.Field, in
+			}
+		}
 		for k := range first.schema.Fields {
 			if of := &first.schema.Fields[k]; of.Col == i {
 				c.number, c.separator = of, cmp.Or(c.separator, of.Separator)
@@ -89,7 +106,11 @@ func NewSentFile(w io.WriteSeeker, first *Sent, _ *SentFile) (*SentFile, error) 
 		}
 		f.columns[i], fields[i] = c, arrow.Field{Name: c.name, Type: c.stored(), Nullable: true}
 	}
-	s := arrow.NewSchema(append(fields, answeredFields...), nil)
+	fields = append(fields, answeredFields...)
+	for _, name := range f.scores {
+		fields = append(fields, arrow.Field{Name: name, Type: arrow.PrimitiveTypes.Float32})
+	}
+	s := arrow.NewSchema(fields, nil)
 	f.rows = array.NewRecordBuilder(memory.DefaultAllocator, s)
 	var err error
 	f.to, err = newParquetWriter(w, s)
@@ -101,6 +122,8 @@ func (c *sentAs) stored() arrow.DataType {
 	switch c.kind {
 	case NumberColumn:
 		return arrow.PrimitiveTypes.Float64
+	case VectorColumn:
+		return arrow.ListOf(arrow.PrimitiveTypes.Float32)
 	case ListColumn:
 		return arrow.ListOf(arrow.StructOf(arrow.Field{Name: "value", Type: text}, arrow.Field{Name: "weight", Type: arrow.PrimitiveTypes.Float64}))
 	}
@@ -112,7 +135,7 @@ func (f *SentFile) Fits(s *Sent) bool {
 	own := f.reader.e.Schema
 	return slices.EqualFunc(f.columns, s.names, func(c sentAs, name string) bool { return c.name == name }) &&
 		slices.EqualFunc(f.columns, s.storedKinds(), func(c sentAs, kind ColumnKind) bool { return c.kind == kind }) &&
-		(own == s.schema || reflect.DeepEqual(own.Fields, s.schema.Fields))
+		(own == s.schema || reflect.DeepEqual(own.Fields, s.schema.Fields) && reflect.DeepEqual(own.Dense, s.schema.Dense) && slices.Equal(f.scores, s.scoreColumns()))
 }
 
 // Bytes is about the size of all that was written, before it was compressed.
@@ -132,7 +155,9 @@ func (f *SentFile) Write(a *Answered) error {
 		} else {
 			rest[2].AppendNull()
 		}
-		rest[3].(*array.Float32Builder).Append(a.Scores[r])
+		for k, to := range rest[len(answeredFields):] {
+			to.(*array.Float32Builder).Append(a.Scores[r*len(f.scores)+k])
+		}
 	}
 	f.pending += f.rowBytes(a)
 	if f.pending < groupBytes {
@@ -143,7 +168,7 @@ func (f *SentFile) Write(a *Answered) error {
 
 // rowBytes is about what the records of a request take.
 func (f *SentFile) rowBytes(a *Answered) int64 {
-	return a.Sent.Bytes() + int64(a.Records)*int64(8*len(f.columns)+len(a.Model)+len(a.Request)+16)
+	return a.Sent.Bytes() + int64(a.Records)*int64(8*len(f.columns)+4*(a.schema.DenseSize+len(f.scores)-1)+len(a.Model)+len(a.Request)+16)
 }
 
 // flush writes a row group.
@@ -183,6 +208,11 @@ func (f *SentFile) append(to array.Builder, as *sentAs, from *sentColumn, r int)
 			to.AppendNull()
 		}
 	case *array.ListBuilder:
+		if as.kind == VectorColumn {
+			to.Append(true)
+			to.ValueBuilder().(*array.Float32Builder).AppendValues(f.reader.appendVector(nil, as.vector, items), nil)
+			return
+		}
 		if as.separator != "" && shape == sentOne && len(items) > 0 && items[0].kind == valueText {
 			text := string(items[0].text)
 			items = nil

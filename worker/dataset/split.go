@@ -71,7 +71,9 @@ func (p *Split) finish() {
 func (p *Split) Rows() int64 { return p.start[len(p.units)] }
 
 // Positives returns how many rows have label 1. It is always known.
-func (p *Split) Positives() (int64, bool) { return p.positives, true }
+func (p *Split) Positives() (int64, bool) {
+	return p.positives, len(p.set.schema.Tasks) == 0 || p.set.schema.Tasks[0].Binary
+}
 
 // Read fills dst with the rows [lo, hi) in the order of the files.
 func (p *Split) Read(ctx context.Context, dst *Batch, lo, hi int64) error {

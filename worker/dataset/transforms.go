@@ -84,7 +84,7 @@ func (v *vocabulary) fits() (all []job.Fit) {
 		}
 		all = append(all, fit)
 	}
-	return all
+	return append(all, v.numbers.fits()...)
 }
 
 // fit ends the opening of a set: fields that need a fit take theirs, and from now on batches have the fields of the model.
@@ -95,7 +95,7 @@ func (s *Set) fit(fits []job.Fit) (err error) {
 	}
 	s.fits = fits
 	s.derived, err = derive.New(fields)
-	return err
+	return cmp.Or(err, s.numbers.fit(fits))
 }
 
 // Fits returns what the training split gives the fields that need a fit. The set's batches are computed with them.
@@ -104,6 +104,7 @@ func (s *Set) Fits() []job.Fit { return s.fits }
 // deliver turns a batch of the fields that were read into one of the model's.
 func (s *Set) deliver(dst *Batch) error {
 	s.derived.Apply((*block.Batch)(dst))
+	s.numbers.apply(dst)
 	return checkSize(dst)
 }
 

@@ -19,6 +19,8 @@ const (
 	ListColumn
 	// ExtraColumn is read by no field. Its values are only kept for the log.
 	ExtraColumn
+	// VectorColumn has the vectors of a dense input.
+	VectorColumn
 )
 
 // kindsOf returns the kinds of a schema's columns. In a sparse format, every categorical field is a list.
@@ -37,6 +39,11 @@ func kindsOf(s *schema.Schema, sparse bool) []ColumnKind {
 			case !f.Numeric && f.Separator == "" && !sparse: // it needs the text as a whole
 				kinds[c] = TextColumn
 			}
+		}
+	}
+	for _, in := range s.Dense {
+		if in.Size > 1 {
+			kinds[in.Col] = VectorColumn
 		}
 	}
 	return kinds

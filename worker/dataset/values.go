@@ -29,7 +29,9 @@ type Values struct {
 	items   []shard.Key
 	derived *derive.Plan
 	columns []encode.Column // of the model, if derived is not nil
-	sent    *Sent           // what is kept as it was sent; nil: nothing
+	numbers numbers
+	dense   [][]float32 // by dense input, record after record
+	sent    *Sent       // what is kept as it was sent; nil: nothing
 }
 
 // Value is one value of a record as it was sent; the zero value is a missing one.
@@ -69,12 +71,13 @@ func Bool(x bool) Value {
 
 // NewValues returns a reader of the columns that the fields of d read.
 func NewValues(d job.Data) (*Values, error) {
-	d.Weight, d.Group, d.Holdout = "", "", nil
+	d.Weight, d.Group, d.Holdout, d.Lacking = "", "", nil, d.LabelColumns()
 	s, err := schema.New(d, d.ResolvedFields())
 	if err != nil {
 		return nil, err
 	}
 	v := &Values{e: encode.New(s), names: s.Columns, kinds: kindsOf(s, schema.Sparse(d.Format)),
+		numbers: numbersOf(d), dense: make([][]float32, len(s.Dense)),
 		index: newColumnIndex(s.Columns), readers: make([][]int, len(s.Columns)), records: make([]int, len(s.Columns))}
 	if v.derived, err = derive.New(d.Fields); err != nil {
 		return nil, err
@@ -87,7 +90,8 @@ func NewValues(d job.Data) (*Values, error) {
 
 // Another returns an empty reader of the same columns, which shares all that never changes. Several goroutines may call it.
 func (v *Values) Another() *Values {
-	return &Values{e: encode.New(v.e.Schema), names: v.names, kinds: v.kinds, index: v.index, readers: v.readers, derived: v.derived, records: make([]int, len(v.records))}
+	return &Values{e: encode.New(v.e.Schema), names: v.names, kinds: v.kinds, index: v.index, readers: v.readers, derived: v.derived, records: make([]int, len(v.records)),
+		numbers: v.numbers, dense: make([][]float32, len(v.dense))}
 }
 
 // Columns are the names of the columns; their places are what the other methods take.
@@ -100,6 +104,9 @@ func (v *Values) Count(column int) int { return v.records[column] }
 func (v *Values) Reset() {
 	v.sent = nil
 	clear(v.records)
+	for i := range v.dense {
+		v.dense[i] = v.dense[i][:0]
+	}
 	for i := range v.e.Cols {
 		c := &v.e.Cols[i]
 		c.Keys, c.Weights, c.Ends = c.Keys[:0], c.Weights[:0], c.Ends[:0]
@@ -112,6 +119,7 @@ func (v *Values) Add(column int, x Value) error {
 	if v.sent != nil {
 		v.keep(column, x)
 	}
+	v.addDense(column, x)
 	for _, i := range v.readers[column] {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
 		switch {
@@ -142,6 +150,10 @@ func (v *Values) AddList(column int, items []Value, weights []float64) error {
 		}
 		v.sent.add(column, shape, items, weights)
 	}
+	if weights != nil && v.DenseSize(column) > 0 {
+		v.e.Fault(0, 1+column, "a dense input takes a number or a list of numbers, and this is an object")
+	}
+	v.addDense(column, items...)
 	for _, i := range v.readers[column] {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
 		if f.Numeric {

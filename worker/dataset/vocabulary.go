@@ -38,6 +38,7 @@ type vocabulary struct {
 	fields []fieldVocabulary
 	// crosses is nil without any. Nothing is fitted in it, so a quantile field takes part only as present or missing.
 	crosses *derive.Plan
+	numbers *numberSummary
 }
 
 type fieldVocabulary struct {
@@ -72,7 +73,7 @@ func newVocabulary(s *schema.Schema, crosses *derive.Plan, model []job.Field) *v
 			fields = append(fields, schema.Field{Name: f.Name, Hash: shard.NewHasher(f.Name)})
 		}
 	}
-	v := &vocabulary{fields: make([]fieldVocabulary, len(fields)), crosses: crosses}
+	v := &vocabulary{fields: make([]fieldVocabulary, len(fields)), crosses: crosses, numbers: newNumberSummary(s)}
 	shared := map[shard.Hasher]*words{}
 	for i := range v.fields {
 		f := &fields[i]
@@ -87,6 +88,9 @@ func newVocabulary(s *schema.Schema, crosses *derive.Plan, model []job.Field) *v
 // add takes in a unit of a split.
 func (v *vocabulary) add(split string, b *block.Block) {
 	addBlock(v.fields[:b.Fields], split, b)
+	if split == schema.SplitNames[0] {
+		v.numbers.add(b)
+	}
 	if v.crosses != nil {
 		addBlock(v.fields[b.Fields:], split, v.crosses.Crosses(b))
 	}

@@ -18,14 +18,18 @@ func (t *Trainer) calibrated(logits []float32, c job.Calibration) []float32 {
 	return t.mapped
 }
 
-// loss returns the sum of the losses of the network's logits, and writes the gradients of the batch's mean loss to
+// loss returns the sum of the losses of the network's logits, and writes their gradients times scale to
 // t.dLogits. A warm start trains through the calibration that it inherits, so that it continues the model that was served.
-func (t *Trainer) loss(logits, labels, weights []float32, batch float32) float64 {
+func (t *Trainer) loss(logits, labels, weights []float32, scale float32) float64 {
+	if !t.head.Plain {
+		t.probs = t.head.Predict(t.probs, logits)
+		return t.head.Loss(t.dLogits, t.probs, labels, weights, scale)
+	}
 	c := t.cfg.Job.Spec.Calibration
 	if c.Slope != 0 { // the calibration took out what heavier positives add to the odds, and the loss expects it
 		c.Offset += float32(kernel.Ln(float64(t.cfg.Job.Spec.Train.PositiveWeight)))
 	}
-	sum := layer.WeightedBCE(t.calibrated(logits, c), labels, weights, t.dLogits, 1/batch)
+	sum := layer.WeightedBCE(t.calibrated(logits, c), labels, weights, t.dLogits, scale)
 	if c.Slope != 0 {
 		kernel.Scale(c.Slope, t.dLogits)
 	}

@@ -56,7 +56,7 @@ func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version 
 			copy(t.input[p.column], full)
 			supernet.MaskDims(t.input[p.column], s.data.N, p.dim, dropped[i])
 			model.OnlyDimensions(t.net, p.used(dropped[i]))
-			acc[i].Add(t.score(s, t.negativeRate()), s.data.Labels, s.data.Groups)
+			t.head.Measure(acc[i], t.score(s, t.negativeRate()), s.data.Truth(0, s.data.N), s.data.Groups)
 		}
 		return nil
 	})

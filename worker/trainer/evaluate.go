@@ -24,7 +24,7 @@ func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo
 		negatives = 1
 	}
 	err := t.predict(ctx, split, version, lo, hi, negatives, func(_ int64, probabilities []float32, b *dataset.Batch) error {
-		acc.Add(probabilities, b.Labels, b.Groups)
+		t.head.Measure(acc, probabilities, b.Truth(0, b.N), b.Groups)
 		return nil
 	})
 	return acc, err
@@ -32,7 +32,7 @@ func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo
 
 // Predict calls f with the probabilities and the samples of rows [lo, hi) of a
 // split, part by part in the order of the files; first is the number of the first row
-// of the part. f must not keep its arguments.
+// of the part. f must not keep its arguments. With tasks, it gets the predictions of the job's Head.
 func (t *Trainer) Predict(ctx context.Context, split string, version uint64, lo, hi int64, f func(first int64, probabilities []float32, b *dataset.Batch) error) error {
 	return t.predict(ctx, split, version, lo, hi, t.negativeRate(), f)
 }
@@ -43,8 +43,8 @@ func (t *Trainer) predict(ctx context.Context, split string, version uint64, lo,
 	return t.scan(ctx, split, version, pieces(lo, hi), func(s *slot, first int64) error {
 		t.gather(s, false)
 		for i, p := range t.score(s, negatives) {
-			if p != p {
-				return fmt.Errorf("the score of %s is not a number at version %d: check the numeric fields for extreme values", t.locate(ctx, split, first+int64(i)), version)
+			if p-p != 0 {
+				return fmt.Errorf("the score of %s is not a number at version %d: check the numeric fields for extreme values", t.locate(ctx, split, first+int64(i/t.head.Width)), version)
 			}
 		}
 		return f(first, t.probs, s.asRead())
@@ -68,6 +68,10 @@ func (t *Trainer) negativeRate() float32 { return float32(t.cfg.Job.Spec.Data.Ne
 // score returns the probabilities of the model's input, valid until the next call. Their
 // odds are multiplied with negatives.
 func (t *Trainer) score(s *slot, negatives float32) []float32 {
+	if !t.head.Plain {
+		t.probs = t.head.Predict(t.probs, t.forward(s, false))
+		return t.probs
+	}
 	logits := t.calibrated(t.forward(s, false), t.cfg.Job.Spec.Calibration)
 	t.probs = grow(t.probs, len(logits))
 	model.Probabilities(t.probs, logits)

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/compute/layer"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/supernet"
 )
@@ -38,7 +37,7 @@ func (e *everyWidth) forwardBackward(ctx context.Context, s *slot) error {
 		copy(t.input[p.column], e.input)
 		supernet.MaskFields(t.input[p.column], s.data.N, p.dim, e.uniform)
 		logits := t.forward(s, true)
-		loss := layer.WeightedBCE(logits, s.data.Labels, t.sampleWeights(&s.data), t.dLogits, share/float32(s.batch))
+		loss := t.loss(logits, s.data.Truth(0, s.data.N), t.sampleWeights(&s.data), share/float32(s.batch))
 		if i == len(widths)-1 {
 			s.lossSum = loss
 			if err := t.guardLoss(ctx, s, logits); err != nil {
@@ -68,7 +67,7 @@ func (e *everyWidth) prepare(s *slot) {
 	t := e.t
 	t.growGradients(s.data.N)
 	e.input = append(e.input[:0], t.input[t.super.column]...)
-	e.uniform, e.teacher = grow(e.uniform, s.data.Fields), grow(e.teacher, s.data.N)
+	e.uniform, e.teacher = grow(e.uniform, s.data.Fields), grow(e.teacher, len(t.dLogits))
 	if e.ddense == nil {
 		e.ddense, e.dInput = t.newDense(), make([][]float32, len(t.columns))
 	}

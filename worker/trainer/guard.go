@@ -61,7 +61,10 @@ func (t *Trainer) guardLoss(ctx context.Context, s *slot, logits []float32) erro
 	if !math.IsNaN(s.lossSum) && !math.IsInf(s.lossSum, 0) {
 		return nil
 	}
-	return t.blame(ctx, s, "the loss", s.lossSum, t.input, false, func(sample int) bool { return !usable(logits[sample]) })
+	return t.blame(ctx, s, "the loss", s.lossSum, t.input, false, func(sample int) bool {
+		_, bad := unusable(logits[sample*t.head.Logits:][:t.head.Logits])
+		return bad
+	})
 }
 
 // guardGradients returns an error when the slot has a gradient that a shard

@@ -27,13 +27,13 @@ func (t *Trainer) computePieces(s *slot) bool {
 		if lo > 0 {
 			t.separate.Continue()
 		}
-		logits := t.separate.Forward(s.dense.values, model.Input{N: n, Columns: t.input, Train: true})
-		t.dLogits = grow(t.dLogits, n)
+		logits := t.separate.Forward(s.dense.values, model.Input{N: n, Columns: t.input, Dense: s.data.DenseOf(lo, hi), Train: true})
+		t.dLogits = grow(t.dLogits, len(logits))
 		var heavy []float32
 		if len(weights) > 0 {
 			heavy = weights[lo:hi]
 		}
-		s.lossSum += t.loss(logits, s.data.Labels[lo:hi], heavy, float32(s.batch))
+		s.lossSum += t.loss(logits, s.data.Truth(lo, hi), heavy, 1/float32(s.batch))
 		t.separate.Backward(s.dense.values, t.dLogits, s.ddense, t.dInput)
 		t.measureFields(s)
 		t.eachColumn(func(c, off, width int) {

@@ -31,8 +31,9 @@ type slot struct {
 	batch int64     // samples of the whole global batch
 	began time.Time // of the lane
 
-	data   dataset.Batch
-	shared int // the first fields that all samples have in common, if a Scorer knows
+	data    dataset.Batch
+	shared  int    // the first fields that all samples have in common, if a Scorer knows
+	context []bool // see model.Input
 	// rows are those of all tables by id; tables are the first of them, the embedding tables.
 	rows, tables []tableRows
 	statistics   statistics
@@ -117,7 +118,7 @@ func (t *Trainer) runPipeline(ctx context.Context, lanes []int, first, last uint
 		relays: t.relays(), adding: newAdder(lanes, t.cfg.Job.AddsLanes())}
 	// A model has buffers of its own, so every thread needs one.
 	for 1+len(t.twins) < p.threads {
-		twin, err := build(t.cfg, t.train, len(t.plan.Fields))
+		twin, err := build(t.cfg, t.train)
 		if err != nil {
 			return false, err
 		}

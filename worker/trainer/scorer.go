@@ -21,7 +21,7 @@ type Scorer struct {
 // NewScorer returns a Scorer of a model with the given dense tensors. Weights answers it with rows
 // of keys in any order. All Scorers of a model share packed.
 func NewScorer(j *job.Job, w Weights, dense [][]float32, packed model.Weights) (*Scorer, error) {
-	t, err := build(Config{Job: j, Weights: w}, nil, len(j.Spec.Data.ResolvedFields()))
+	t, err := build(Config{Job: j, Weights: w}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -31,12 +31,12 @@ func NewScorer(j *job.Job, w Weights, dense [][]float32, packed model.Weights) (
 	return s, nil
 }
 
-// Score returns the probabilities of the samples, valid until the next call.
+// Score returns the predictions for the samples, [n, Width of the job's Head], valid until the next call.
 func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, error) {
 	s.s.statistics.read = s.s.samples() // expand writes there, which must not be the memory of earlier records
-	s.s.data, s.s.shared = r.Batch, r.Shared
+	s.s.data, s.s.shared, s.s.context = r.Batch, r.Shared, r.Context
 	if len(s.t.ofInput) > 0 { // they change the values of single samples
-		s.s.shared = 0
+		s.s.shared, s.s.context = 0, nil
 	}
 	if !s.fill(r) {
 		s.find(r)
@@ -50,8 +50,8 @@ func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, erro
 	}
 	scores := s.t.score(&s.s, s.t.negativeRate())
 	for i, p := range scores {
-		if p != p {
-			return nil, fmt.Errorf("the score of record %d is not a number: check its numeric fields for extreme values", i)
+		if p-p != 0 {
+			return nil, fmt.Errorf("the score of record %d is not a number: check its numeric fields for extreme values", i/s.t.head.Width)
 		}
 	}
 	return scores, nil

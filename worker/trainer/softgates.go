@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/fathom-train/fathom/compute/layer"
 	"github.com/fathom-train/fathom/compute/supernet"
 	"github.com/fathom-train/fathom/coordinator/job"
 )
@@ -91,7 +90,11 @@ func (g *softGates) train(s *slot) error {
 	t.gather(held, false)
 	t.growGradients(held.data.N)
 	logits := t.forward(held, true)
-	held.lossSum = layer.WeightedBCE(logits, held.data.Labels, t.sampleWeights(&held.data), t.dLogits, 1/float32(held.data.N))
+	weights := held.data.Samples // the validation split has all its negatives
+	if t.head.Plain {
+		weights = t.sampleWeights(&held.data)
+	}
+	held.lossSum = t.loss(logits, held.data.Truth(0, held.data.N), weights, 1/float32(held.data.N))
 	if math.IsNaN(held.lossSum) || math.IsInf(held.lossSum, 0) {
 		return &NumericalError{Step: s.step, Lane: s.lane, What: "the loss on the validation split", Value: held.lossSum, Of: held.data.N}
 	}

@@ -75,7 +75,7 @@ func (t *Trainer) forwardBackward(ctx context.Context, s *slot) error {
 	}
 	t.growGradients(s.data.N)
 	logits := t.forward(s, true)
-	s.lossSum = t.loss(logits, s.data.Labels, t.sampleWeights(&s.data), float32(s.batch))
+	s.lossSum = t.loss(logits, s.data.Truth(0, s.data.N), t.sampleWeights(&s.data), 1/float32(s.batch))
 	if err := t.guardLoss(ctx, s, logits); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (t *Trainer) forwardBackward(ctx context.Context, s *slot) error {
 // forward returns the logits of the model's input.
 func (t *Trainer) forward(s *slot, train bool) []float32 {
 	n := s.data.N
-	in := model.Input{N: n, Columns: t.input, Shared: s.shared, Train: train}
+	in := model.Input{N: n, Columns: t.input, Dense: s.data.Dense, Shared: s.shared, Context: s.context, Train: train}
 	if train {
 		in.Share = float32(n) / float32(s.batch)
 		in.Stream = random.Stream(t.cfg.Job.Spec.Train.Seed, random.Dropout, s.step, uint64(s.lane), 0)
@@ -95,9 +95,9 @@ func (t *Trainer) forward(s *slot, train bool) []float32 {
 	return t.net.Forward(s.dense.values, in)
 }
 
-// growGradients makes room for the gradients of n logits and of the model's input.
+// growGradients makes room for the gradients of the logits of n samples and of the model's input.
 func (t *Trainer) growGradients(n int) {
-	t.dLogits = grow(t.dLogits, n)
+	t.dLogits = grow(t.dLogits, n*t.head.Logits)
 	for c := range t.dInput {
 		t.dInput[c] = grow(t.dInput[c], len(t.input[c]))
 	}
@@ -105,8 +105,11 @@ func (t *Trainer) growGradients(n int) {
 
 // sampleWeights returns the weights of the samples' losses, nil when all are 1.
 func (t *Trainer) sampleWeights(b *dataset.Batch) []float32 {
-	positive := t.cfg.Job.Spec.Train.PositiveWeight
-	if positive == 1 {
+	label, factor := float32(1), t.cfg.Job.Spec.Train.PositiveWeight
+	if !t.head.Plain { // sampling by one task biases the others, so the negatives that are kept stand for all
+		label, factor = 0, 1/t.negativeRate()
+	}
+	if factor == 1 {
 		return b.Samples
 	}
 	t.weights = grow(t.weights, b.N)
@@ -115,8 +118,8 @@ func (t *Trainer) sampleWeights(b *dataset.Batch) []float32 {
 		if len(b.Samples) > 0 {
 			t.weights[i] = b.Samples[i]
 		}
-		if y == 1 {
-			t.weights[i] *= positive
+		if y == label {
+			t.weights[i] *= factor
 		}
 	}
 	return t.weights

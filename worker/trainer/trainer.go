@@ -60,6 +60,7 @@ type Trainer struct {
 	order   *dataset.Order
 	steps   *job.Sequence
 	net     model.Model
+	head    *model.Head
 	columns []model.Column
 	// plan says which rows of which tables the samples read; plain, that it is one
 	// row of one table per occurrence, as wide as the columns side by side.
@@ -105,12 +106,12 @@ func New(cfg Config) (*Trainer, error) {
 	if cfg.Weights == nil {
 		cfg.Weights = cfg.Client
 	}
-	return build(cfg, train, cfg.Data.Fields())
+	return build(cfg, train)
 }
 
-// build makes a Trainer for samples of so many fields.
-func build(cfg Config, train *dataset.Split, fields int) (*Trainer, error) {
-	net, err := model.New(cfg.Job.Spec.Model, fields)
+// build makes a Trainer; train may be nil.
+func build(cfg Config, train *dataset.Split) (*Trainer, error) {
+	net, err := cfg.Job.Network()
 	if err != nil {
 		return nil, fmt.Errorf("build the model: %w", err)
 	}
@@ -122,7 +123,7 @@ func build(cfg Config, train *dataset.Split, fields int) (*Trainer, error) {
 		return nil, fmt.Errorf("plan the embedding: %w", err)
 	}
 	model.OnlyDimensions(net, plan.Used())
-	t := &Trainer{cfg: cfg, train: train, steps: sequence(cfg.Job, train), net: net, columns: net.Columns(), plan: plan, plain: plan.Plain()}
+	t := &Trainer{cfg: cfg, train: train, steps: sequence(cfg.Job, train), net: net, head: cfg.Job.Head(), columns: net.Columns(), plan: plan, plain: plan.Plain()}
 	if train != nil {
 		t.order = train.Order(cfg.Job)
 	}

@@ -37,7 +37,9 @@ func (c *uses) gradient(s *slot, _ [][]float32) {
 			for range s.data.Offsets[entry+1] - s.data.Offsets[entry] {
 				g := r.grads[(int(r.unique.Index[next[table]])+1)*r.width-supernet.Uses:]
 				g[0] -= supernet.UsesUnit
-				g[1] -= float32(supernet.UsesUnit * s.data.Labels[at])
+				if s.data.Labels[at] == 1 {
+					g[1] -= supernet.UsesUnit
+				}
 				next[table]++
 			}
 			entry++

@@ -9,6 +9,7 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/fathom-train/fathom/compute/eval"
@@ -32,7 +33,7 @@ func Judge(t *job.Train, scores []*proto.Score) Verdict {
 	without := 0 // validations in a row without improvement
 	metric, _ := eval.MetricNamed(t.Monitor.Metric)
 	for _, s := range scores {
-		if s.GetSplit() != "valid" || s.GetCalibrated() || s.GetOneLabel() && !metric.OneLabel {
+		if s.GetSplit() != "valid" || s.GetCalibrated() || !measured(s.Of(t.Monitor.Task), metric) {
 			continue // there is nothing to judge by
 		}
 		switch {
@@ -56,6 +57,7 @@ func Judge(t *job.Train, scores []*proto.Score) Verdict {
 // better reports whether a is an improvement on b. Whatever the metric, a model that predicts better than a constant is
 // one on a model that does not, unless the job asks for other odds than those of the data.
 func better(t *job.Train, a, b *proto.Score) bool {
+	a, b = a.Of(t.Monitor.Task), b.Of(t.Monitor.Task)
 	if t.PositiveWeight == 1 && useful(a) != useful(b) {
 		return useful(a)
 	}
@@ -63,7 +65,14 @@ func better(t *job.Train, a, b *proto.Score) bool {
 	return Value(m.Metric, a) >= Value(m.Metric, b)+m.MinDelta
 }
 
-func useful(s *proto.Score) bool { return s.GetLogLoss() < eval.BaseLogLoss(s.GetMeanLabel()) }
+func useful(s *proto.Score) bool {
+	return s.GetLogLoss() < cmp.Or(s.GetBaseLoss(), eval.BaseLogLoss(s.GetMeanLabel()))
+}
+
+// measured reports whether the labels of a score give a metric any meaning.
+func measured(s *proto.Score, m eval.Metric) bool {
+	return !s.GetOneLabel() || m.OneLabel && s.GetSamples() > 0
+}
 
 // Value is the monitored value of a score; more is better.
 func Value(metric string, s *proto.Score) float64 {

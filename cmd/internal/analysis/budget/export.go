@@ -142,7 +142,7 @@ func (s stored) describe(of export.Table, leftOut string) report.BudgetTable {
 }
 
 func qualityOf(s *probe.Score) report.Quality {
-	q := report.Quality{AUC: report.Measure(s.AUC), LogLoss: s.LogLoss, Samples: uint64(len(s.Losses))}
+	q := report.Quality{AUC: report.Measure(s.AUC), LogLoss: s.LogLoss, Samples: uint64(len(s.Losses)), Tasks: report.Measured(s.Result).Tasks}
 	if s.OneLabel() {
 		q.AUC = report.Undefined
 	}

@@ -129,27 +129,36 @@ func (s *sensitivity) loss(e []float32) (sum float64) {
 	return sum
 }
 
+// curvature replaces the logits of a piece of the records by the root of the loss's second derivative.
+func (m *full) curvature(logits []float32, piece uint64) {
+	if head := m.Job.Head(); !head.Plain {
+		head.Curvature(logits, head.Predict(nil, logits), piece)
+		return
+	}
+	slope, offset := float64(cmp.Or(m.Job.Spec.Calibration.Slope, 1)), float64(m.Job.Spec.Calibration.Offset)+kernel.Ln(m.Job.Spec.Data.NegativeRate)
+	for i, z := range logits {
+		odds := kernel.Exp64(-math.Abs(float64(slope*float64(z)) + offset))
+		logits[i] = float32(slope * math.Sqrt(odds) / (1 + odds))
+	}
+}
+
 // measure runs the network backward on records, and adds the gradients of all rows that they read to their tables.
 func (m *full) measure(ctx context.Context, records *probe.Records, embeddings []*vectors, counts []*counters) error {
-	spec := m.Job.Spec.Model // only a pass for training can go backward, so this one must compute what scoring does
-	spec.Dropout, spec.Dropout2, spec.FixedBatchNorm = 0, 0, spec.BatchNorm || spec.BatchNorm2
-	net, err := model.New(spec, len(m.Plan.Fields))
+	scored := *m.Job // only a pass for training can go backward
+	scored.Spec.Model = scored.Spec.Model.AsScored()
+	net, err := scored.Network()
 	if err != nil {
 		return err
 	}
-	for _, b := range records.Pieces {
+	for piece, b := range records.Pieces {
 		samples := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
 		seen, keys, tables, err := probe.Occurrences(ctx, m.Plan, m.Rows, samples)
 		if err != nil {
 			return err
 		}
 		columns := probe.Columns(m.Plan, seen, tables)
-		logits := slices.Clone(net.Forward(m.Dense, model.Input{N: b.N, Columns: columns, Train: true, Share: 1}))
-		slope, offset := float64(cmp.Or(m.Job.Spec.Calibration.Slope, 1)), float64(m.Job.Spec.Calibration.Offset)+kernel.Ln(m.Job.Spec.Data.NegativeRate)
-		for i, z := range logits { // the root of the loss's second derivative
-			odds := kernel.Exp64(-math.Abs(float64(slope*float64(z)) + offset))
-			logits[i] = float32(slope * math.Sqrt(odds) / (1 + odds))
-		}
+		logits := slices.Clone(net.Forward(m.Dense, model.Input{N: b.N, Columns: columns, Dense: b.Dense, Train: true, Share: 1}))
+		m.curvature(logits, uint64(piece))
 		gradients := zerosLike(columns)
 		net.Backward(m.Dense, logits, zerosLike(m.Dense), gradients)
 		for t := range tables {

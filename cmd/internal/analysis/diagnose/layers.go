@@ -94,6 +94,9 @@ func (w *without) pass(shapes map[string][]int) {
 
 // layers scores the model without each of its layers.
 func (m *Model) layers(ctx context.Context, records *probe.Records, before *probe.Score) (all []LayerUse, err error) {
+	if len(m.Job.Spec.Model.Blocks) > 0 {
+		return nil, nil // the names of its tensors do not say what they are
+	}
 	residual := m.Job.Spec.Model.Residual
 	for _, w := range removable(m.Artifact.Manifest.Tensors, residual == nil || *residual) {
 		use := LayerUse{Name: w.layer}

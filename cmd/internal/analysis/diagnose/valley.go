@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // ErrOther means that two models cannot be compared weight by weight.
@@ -50,6 +51,9 @@ type Point struct {
 func Between(ctx context.Context, a, b *Model, records *probe.Records) (*Valley, error) {
 	if err := a.sameShape(b); err != nil {
 		return nil, err
+	}
+	if s := a.Job.Spec; len(s.Data.Tasks)+len(s.Data.Dense)+len(s.Model.Blocks)+len(b.Job.Spec.Data.Tasks) > 0 {
+		return nil, &dataset.InputError{Msg: "only built-in models without tasks and dense inputs can be aligned and averaged: diagnose the two one by one"}
 	}
 	if _, err := records.Labels(); err != nil {
 		return nil, err
@@ -206,7 +210,7 @@ func (x *mixed) observe(ctx context.Context, rows *probe.Rows, records *probe.Re
 	if !slices.ContainsFunc(x.a.Artifact.Manifest.Tensors, func(t export.Tensor) bool { return t.Running }) {
 		return nil
 	}
-	net, err := model.New(x.a.Job.Spec.Model, len(x.a.Plan.Fields))
+	net, err := x.a.Job.Network()
 	if err != nil {
 		return err
 	}

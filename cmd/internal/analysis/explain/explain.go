@@ -60,7 +60,7 @@ func Add(ctx context.Context, r *report.Result, j *job.Job) (err error) {
 	if r.Importance, err = importance(ctx, m, splits[0], held[splits[0]], work); err != nil {
 		return err
 	}
-	if j.Spec.From != nil { // a baseline that saw only the new files would be no match
+	if j.Spec.From != nil || len(d.Tasks)+len(d.Dense) > 0 { // the baseline would see less than the model, or predict something else
 		return nil
 	}
 	rows := int64(float64(r.Splits["train"]) / max(d.NegativeRate, 1e-9))

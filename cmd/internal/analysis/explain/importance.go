@@ -22,7 +22,9 @@ const (
 // trained on. The result is nil if all labels are the same.
 func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sample, work int64) (*report.Importance, error) {
 	labels, columns := s.Labels(), s.Columns()
-	if !bothLabels(labels) {
+	if len(m.Job.Spec.Data.Tasks) > 0 {
+		labels = make([]float32, len(labels)) // no sample is balanced for all tasks
+	} else if !bothLabels(labels) {
 		return nil, nil
 	}
 	rows := balanced(labels, int(min(max(work/workShare/int64(len(columns)+1), permutedMin), permutedMax)))

@@ -8,11 +8,20 @@ import (
 // Two models err mostly on the same records, so the difference of their scores is far more certain than either score.
 
 // OneLabel reports whether all records have the same label, so that there is no AUC.
-func (s *Score) OneLabel() bool { return len(s.byLabel[0]) == 0 || len(s.byLabel[1]) == 0 }
+func (s *Score) OneLabel() bool { return s.Result.OneLabel() }
 
 // AUCError is the standard error of the difference to the AUC of another model on the same records, by DeLong et al.
-// It is NaN if a label has too few records.
-func (s *Score) AUCError(other *Score) float64 {
+// It is NaN if a label has too few records. For a mean over tasks it is an upper bound.
+func (s *Score) AUCError(other *Score) (bound float64) {
+	for k, t := range s.Tasks {
+		bound += float64(t.share * t.AUCError(other.Tasks[k]))
+	}
+	if len(s.Tasks) > 0 {
+		return bound
+	}
+	if len(s.aucs) > 0 {
+		return math.Sqrt(pairedVariance(s.aucs, other.aucs))
+	}
 	return math.Sqrt(pairedVariance(s.placements(0), other.placements(0)) + pairedVariance(s.placements(1), other.placements(1)))
 }
 

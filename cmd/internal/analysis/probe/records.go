@@ -58,9 +58,12 @@ func labelled(b *dataset.Batch) *dataset.Batch {
 	}
 	with := &dataset.Batch{Fields: b.Fields, Offsets: []int32{0}}
 	for i, l := range b.Labels {
-		if l == l {
+		if slices.ContainsFunc(b.Truth(i, i+1), func(y float32) bool { return y == y }) {
 			with.N++
-			with.Labels = append(with.Labels, l)
+			with.Labels, with.Dense = append(with.Labels, l), append(with.Dense, b.DenseOf(i, i+1)...)
+			if len(b.Targets) > 0 {
+				with.Targets = append(with.Targets, b.Truth(i, i+1)...)
+			}
 			appendFields(with, b, i, 0, b.Fields)
 		}
 	}
@@ -82,6 +85,11 @@ func (r *Records) Labels() ([]float32, error) {
 	var all []float32
 	for _, p := range r.Pieces {
 		all = append(all, p.Labels...)
+	}
+	for i, l := range all {
+		if l != l { // another task than the first has a label
+			all[i] = 0
+		}
 	}
 	if slices.Min(all) == slices.Max(all) {
 		return nil, ErrOneLabel
@@ -105,7 +113,7 @@ func (r *Records) Shuffled(field int) []*dataset.Batch {
 	var pieces []*dataset.Batch
 	next := 0
 	for _, p := range r.Pieces {
-		b := &dataset.Batch{N: p.N, Fields: p.Fields, Labels: p.Labels, Offsets: make([]int32, 1, len(p.Offsets))}
+		b := &dataset.Batch{N: p.N, Fields: p.Fields, Labels: p.Labels, Targets: p.Targets, Dense: p.Dense, Offsets: make([]int32, 1, len(p.Offsets))}
 		for i := range p.N {
 			from := all[deal[next]]
 			next++

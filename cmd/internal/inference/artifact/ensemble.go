@@ -82,7 +82,8 @@ func (m *Models) Add(ctx context.Context, location string) error {
 
 // ReadAlike reports whether the records that were read for one model can be scored by another.
 func ReadAlike(a, b *job.Job) bool {
-	x, y := a.Spec.Data, b.Spec.Data
+	none := func(int) (slope, offset float32) { return 0, 0 }
+	x, y := a.WithCalibration(none).Spec.Data, b.WithCalibration(none).Spec.Data
 	x.ShuffleVersion, x.ShuffleWindowRows = y.ShuffleVersion, y.ShuffleWindowRows
 	return reflect.DeepEqual(x, y)
 }

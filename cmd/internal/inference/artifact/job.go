@@ -57,7 +57,7 @@ func PrecisionOf(j *job.Job) (string, error) {
 
 // tensorsOf lists the dense tensors of a job's model.
 func tensorsOf(j *job.Job) ([]export.Tensor, error) {
-	net, err := model.New(j.Spec.Model, len(j.Spec.Data.ResolvedFields()))
+	net, err := j.Network()
 	if err != nil {
 		return nil, err
 	}

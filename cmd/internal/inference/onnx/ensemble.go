@@ -14,7 +14,8 @@ import (
 // graphOf describes a single model, or the mean of an ensemble's members. The unreachable rows are those of the first.
 func graphOf(ctx context.Context, models *artifact.Models, o Options) (_ *graph.Graph, unreachable []Unreachable, err error) {
 	mean := &graph.Graph{}
-	var sum graph.Value
+	var sums []graph.Value
+	var outputs []graph.Port
 	for i, m := range models.Members {
 		b, err := newBuilder(ctx, m.Artifact, m.Job, o)
 		if err == nil && i == 0 {
@@ -27,22 +28,26 @@ func graphOf(ctx context.Context, models *artifact.Models, o Options) (_ *graph.
 			return b.Graph, unreachable, nil
 		case i == 0:
 			mean.Inputs = b.Inputs
-			sum = include(mean, b.Graph, export.MemberDir(i))
+			sums, outputs = include(mean, b.Graph, export.MemberDir(i)), b.Outputs
 		case reflect.DeepEqual(b.Inputs, mean.Inputs):
-			sum = mean.Do("Add", sum, include(mean, b.Graph, export.MemberDir(i)))
+			for k, v := range include(mean, b.Graph, export.MemberDir(i)) {
+				sums[k] = mean.Do("Add", sums[k], v)
+			}
 		default:
 			return nil, nil, fmt.Errorf("%w: %s has other inputs than the first member: export the members one by one", ErrOptions, export.MemberDir(i))
 		}
 	}
-	mean.Output(Output, mean.Do("Div", sum, mean.Scalar(float32(len(models.Members)))), graph.Float32, "n")
+	for k, o := range outputs {
+		mean.Output(string(o.Name), mean.Do("Div", sums[k], mean.Scalar(float32(len(models.Members)))), o.Type, o.Dims...)
+	}
 	if err := mean.Check(); err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", ErrOptions, err)
 	}
 	return mean, unreachable, nil
 }
 
-// include moves a member's graph into g, and returns its output. All its values but the inputs get a prefix.
-func include(g, member *graph.Graph, prefix string) graph.Value {
+// include moves a member's graph into g, and returns its outputs. All its values but the inputs get a prefix.
+func include(g, member *graph.Graph, prefix string) (outputs []graph.Value) {
 	kept := map[graph.Value]bool{"": true}
 	for _, p := range member.Inputs {
 		kept[p.Name] = true
@@ -64,5 +69,8 @@ func include(g, member *graph.Graph, prefix string) graph.Value {
 		}
 		g.Nodes = append(g.Nodes, n)
 	}
-	return rename(Output)
+	for _, o := range member.Outputs {
+		outputs = append(outputs, rename(o.Name))
+	}
+	return outputs
 }

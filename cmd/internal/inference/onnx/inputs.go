@@ -173,8 +173,8 @@ func (b *builder) singleInputs(kind string, fields []int) (keys, weights graph.V
 	case "bucket":
 		keys = b.Do("Where", absent, missing, b.bucketKeys(b.Do("Where", absent, b.Scalar(0), x), fields))
 		return keys, b.ones(keys)
-	case "log": // sign(x) ln(1+|x|)
-		x = b.Do("Mul", b.Do("Sign", x), b.Do("Log", b.Do("Add", b.Do("Abs", x), b.Scalar(1))))
+	case "log":
+		x = b.signedLog(x)
 	case job.TransformStandard:
 		x = b.standardized(x, fields)
 	}
@@ -191,9 +191,18 @@ func (b *builder) each(fields []int, of func(f job.Field) graph.Value) graph.Val
 	return b.joined(all)
 }
 
-// numberInputs adds the inputs of numeric fields and returns them [n, fields], with NaN for the numbers that mean that there is none.
+// numberInputs adds the inputs of numeric fields and returns them [n, fields].
 func (b *builder) numberInputs(fields []int) graph.Value {
-	x := b.each(fields, func(f job.Field) graph.Value { return b.Input(f.Name, graph.Float32, "n", "1") })
+	return b.withMissing(b.each(fields, func(f job.Field) graph.Value { return b.Input(f.Name, graph.Float32, "n", "1") }))
+}
+
+// signedLog is sign(x) ln(1+|x|).
+func (b *builder) signedLog(x graph.Value) graph.Value {
+	return b.Do("Mul", b.Do("Sign", x), b.Do("Log", b.Do("Add", b.Do("Abs", x), b.Scalar(1))))
+}
+
+// withMissing puts NaN in the place of the numbers that mean that there is none.
+func (b *builder) withMissing(x graph.Value) graph.Value {
 	for _, text := range b.job.Spec.Data.Missing {
 		if v, err := strconv.ParseFloat(text, 32); err == nil {
 			x = b.Do("Where", b.Do("Equal", x, b.Scalar(float32(v))), b.Scalar(float32(math.NaN())), x)

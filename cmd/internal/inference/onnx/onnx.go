@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strconv"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/graph"
@@ -20,8 +21,8 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
-// Output is the name of the output: the probability of label 1.
-const Output = "prediction"
+// Output is the name of the output of a job without tasks: the probability of label 1.
+const Output = model.Prediction
 
 // builder adds a model to a graph.
 type builder struct {
@@ -40,16 +41,12 @@ type builder struct {
 
 // newBuilder describes the model of an artifact.
 func newBuilder(ctx context.Context, from *export.Artifact, j *job.Job, o Options) (*builder, error) {
-	net, err := model.New(j.Spec.Model, len(j.Spec.Data.ResolvedFields()))
+	net, err := j.Network()
 	if err != nil {
 		return nil, err
 	}
 	if err := model.SetCompute(net, j.Spec.Model.Name, j.Spec.Train.Compute); err != nil {
 		return nil, err
-	}
-	described, ok := net.(model.Graphed)
-	if !ok {
-		return nil, fmt.Errorf("model %s has no graph", j.Spec.Model.Name)
 	}
 	b := &builder{Graph: &graph.Graph{}, ctx: ctx, from: from, job: j, fields: j.Spec.Data.ResolvedFields(), lists: map[string]bool{}, fresh: map[int][]shard.Key{}}
 	if b.plan, err = j.Embedding(); err != nil {
@@ -77,9 +74,11 @@ func newBuilder(ctx context.Context, from *export.Artifact, j *job.Job, o Option
 	if err != nil {
 		return nil, err
 	}
-	columns := b.selected(b.columns(bags))
-	logits := described.Graph(b.Graph, b.tensors(0, len(net.Params())), columns[:len(b.plan.Columns)])
-	b.Output(Output, b.probability(logits), graph.Float32, "n")
+	inputs := b.selected(b.columns(bags))[:len(b.plan.Columns)]
+	if len(j.Spec.Data.Dense) > 0 {
+		inputs = append(inputs, b.denseInputs())
+	}
+	b.outputs(net.Graph(b.Graph, b.tensors(0, len(net.Params())), inputs))
 	if err := b.Check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOptions, err)
 	}
@@ -96,6 +95,22 @@ func (b *builder) tensors(lo, hi int) []graph.Value {
 		}))
 	}
 	return all
+}
+
+// outputs adds the predictions.
+func (b *builder) outputs(logits graph.Value) {
+	head := b.job.Head()
+	if head.Plain {
+		b.Output(Output, b.probability(logits), graph.Float32, "n")
+		return
+	}
+	for k, v := range head.Graph(b.Graph, logits) {
+		if o := head.Outputs[k]; o.Size == 1 {
+			b.Output(o.Name, b.Reshape(v, -1), graph.Float32, "n")
+		} else {
+			b.Output(o.Name, v, graph.Float32, "n", strconv.Itoa(o.Size))
+		}
+	}
 }
 
 // probability is that of the data as they were, where negatives were left out of training:

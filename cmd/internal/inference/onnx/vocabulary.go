@@ -32,7 +32,7 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 			continue
 		}
 		one := d
-		one.Fields = []job.Field{f}
+		one.Fields, one.Dense = []job.Field{f}, nil
 		one.Fields[0].Separator, one.Fields[0].Share = "", "" // items are read one by one
 		one.Fields[0].Name = nameOfRows(f)
 		reader, err := dataset.NewValues(one)

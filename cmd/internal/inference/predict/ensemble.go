@@ -32,7 +32,7 @@ func (p *Predictions) predict(ctx context.Context, lo, hi int64, f func(first in
 	return p.trainers[0].Predict(ctx, p.split, 0, lo, hi, func(first int64, probabilities []float32, b *dataset.Batch) error {
 		mean.Begin(probabilities)
 		for _, other := range others {
-			mean.Add(other[first-lo:][:len(probabilities)])
+			mean.Add(other[int(first-lo)*p.head.Width:][:len(probabilities)])
 		}
 		return f(first, mean.Result(), b)
 	})

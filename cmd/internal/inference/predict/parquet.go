@@ -14,37 +14,45 @@ import (
 	"github.com/apache/arrow/go/v17/parquet/pqarrow"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/compute/model"
 )
 
-// A row group ends after so many records, or bytes of kept values.
+// A row group ends after so many records, or bytes of values.
 const groupRows, groupBytes = 1 << 20, 64 << 20
 
-// parquetTable writes predictions as a Parquet file: the kept columns as text, the prediction, and perhaps the label.
+// parquetTable writes predictions as a Parquet file: the kept columns as text, the predictions, and perhaps the labels.
 type parquetTable struct {
 	file  *pqarrow.FileWriter
 	group *array.RecordBuilder
+	head  *model.Head
 	bytes int
 }
 
-func newParquetTable(to io.Writer, names []string, kept int) (*parquetTable, error) {
+func newParquetTable(to io.Writer, names []string, kept int, head *model.Head) (*parquetTable, error) {
 	var fields []arrow.Field
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
 			return nil, fault.Input(fmt.Errorf("--keep %s: the output has a column of that name already, and Parquet allows only one; leave it out", name))
 		}
-		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: i != kept}
-		if i >= kept {
-			f.Type = []arrow.DataType{arrow.PrimitiveTypes.Float32, arrow.PrimitiveTypes.Int8}[i-kept]
+		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
+		switch task := i - kept - head.Width; {
+		case i < kept:
+		case task < 0:
+			f.Type, f.Nullable = arrow.PrimitiveTypes.Float32, false
+		case head.Outputs[task].Type == model.Binary:
+			f.Type = arrow.PrimitiveTypes.Int8
+		case len(head.Outputs[task].Classes) == 0:
+			f.Type = arrow.PrimitiveTypes.Float32
 		}
 		fields = append(fields, f)
 	}
 	schema := arrow.NewSchema(fields, nil)
 	file, err := pqarrow.NewFileWriter(schema, to, parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Snappy),
 		parquet.WithDictionaryFor(names[kept], false)), pqarrow.DefaultWriterProps())
-	return &parquetTable{file: file, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}, err
+	return &parquetTable{file: file, head: head, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}, err
 }
 
-func (t *parquetTable) add(kept []string, prediction, label float32) error {
+func (t *parquetTable) add(kept []string, predictions, labels []float32) error {
 	columns := t.group.Fields()
 	for i, v := range kept {
 		if t.bytes += len(v); v == "" {
@@ -53,12 +61,23 @@ func (t *parquetTable) add(kept []string, prediction, label float32) error {
 			columns[i].(*array.StringBuilder).Append(strings.ToValidUTF8(v, "\uFFFD")) // readers refuse other text
 		}
 	}
-	columns[len(kept)].(*array.Float32Builder).Append(prediction)
-	for _, labels := range columns[len(kept)+1:] {
-		if label != label {
-			labels.AppendNull()
-		} else {
-			labels.(*array.Int8Builder).Append(int8(label))
+	for i, v := range predictions {
+		columns[len(kept)+i].(*array.Float32Builder).Append(v)
+	}
+	t.bytes += 4 * len(predictions)
+	for task, y := range labels {
+		to := columns[len(kept)+len(predictions)+task]
+		if y != y {
+			to.AppendNull()
+			continue
+		}
+		switch to := to.(type) {
+		case *array.Int8Builder:
+			to.Append(int8(y))
+		case *array.Float32Builder:
+			to.Append(y)
+		case *array.StringBuilder:
+			to.Append(t.head.Outputs[task].Classes[int(y)])
 		}
 	}
 	if columns[0].Len() < groupRows && t.bytes < groupBytes {

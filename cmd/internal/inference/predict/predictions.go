@@ -3,10 +3,8 @@ package predict
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,6 +22,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/newfile"
@@ -51,6 +50,7 @@ type Options struct {
 type Predictions struct {
 	Options
 	models   *artifact.Models
+	head     *model.Head
 	source   job.Data
 	split    string
 	data     *dataset.Set
@@ -89,7 +89,7 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 	if err != nil {
 		return nil, err
 	}
-	p := &Predictions{Options: o, models: models, source: d, split: split, data: data, labelled: data.Labelled()}
+	p := &Predictions{Options: o, models: models, head: models.Members[0].Job.Head(), source: d, split: split, data: data, labelled: data.Labelled()}
 	for _, m := range models.Members {
 		t, err := trainer.New(trainer.Config{Job: m.Job, Data: data, Weights: m.Artifact})
 		if err != nil {
@@ -147,15 +147,15 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 		acc := &eval.Accumulator{}
 		hi := min(lo+job.EvaluationBlockRows, end)
 		err := p.predict(ctx, lo, hi, func(_ int64, probabilities []float32, b *dataset.Batch) error {
-			for i, v := range probabilities {
-				if err := p.add(v, b.Labels[i]); err != nil {
+			for i := range b.N {
+				if err := p.add(probabilities[i*p.head.Width:][:p.head.Width], b.Truth(i, i+1)); err != nil {
 					return err
 				}
 			}
-			if addLabelled(acc, probabilities, b); p.metricsOnly {
+			if p.head.Measure(acc, probabilities, b.Truth(0, b.N), b.Groups); p.metricsOnly {
 				return nil
 			}
-			if err := p.met.Add(b); err != nil || !p.labelled {
+			if err := p.met.Add(b); err != nil || !p.labelled || !p.head.Plain {
 				return err
 			}
 			p.addSegments(probabilities, b)
@@ -166,28 +166,11 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 		}
 		blocks.Add(block, acc)
 	}
-	if p.result, err = blocks.Result(); err != nil {
+	if p.result, err = p.head.Result(blocks); err != nil {
 		return err
 	}
 	p.worst, err = p.worstSegments(ctx)
 	return err
-}
-
-// addLabelled takes in the samples that have a label.
-func addLabelled(acc *eval.Accumulator, probabilities []float32, b *dataset.Batch) {
-	for i := 0; i < b.N; {
-		n := i
-		for n < b.N && b.Labels[n] == b.Labels[n] {
-			n++
-		}
-		groups := b.Groups
-		if len(groups) > 0 {
-			groups = groups[i:n]
-		}
-		acc.Add(probabilities[i:n], b.Labels[i:n], groups)
-		for i = n; i < b.N && b.Labels[i] != b.Labels[i]; i++ { // NaN: none
-		}
-	}
 }
 
 func (p *Predictions) begin() (err error) {
@@ -195,12 +178,9 @@ func (p *Predictions) begin() (err error) {
 		p.to.WriteString("{\"predictions\": [")
 		return nil
 	}
-	names := append(append([]string(nil), p.Keep...), "prediction")
-	if p.labelled {
-		names = append(names, "label")
-	}
+	names := slices.Concat(p.Keep, p.head.Columns(), p.labelColumns())
 	if p.Parquet {
-		p.table, err = newParquetTable(p.to, names, len(p.Keep))
+		p.table, err = newParquetTable(p.to, names, len(p.Keep), p.head)
 		return err
 	}
 	p.line = appendCSV(p.line[:0], p.Formulas.cells(names))
@@ -220,78 +200,25 @@ func (p *Predictions) nextKept() ([]string, error) {
 	return values, nil
 }
 
-// appendCSV appends a record without its line break.
-func appendCSV(dst []byte, values []string) []byte {
-	var b bytes.Buffer
-	w := csv.NewWriter(&b)
-	w.Write(values) // into memory
-	w.Flush()
-	return append(dst, bytes.TrimSuffix(b.Bytes(), []byte("\n"))...)
-}
-
-// add writes one record: the shortest text that reads back as the same float32.
-func (p *Predictions) add(probability, label float32) error {
-	values, err := p.nextKept()
+// add writes one record.
+func (p *Predictions) add(predictions, labels []float32) error {
+	kept, err := p.nextKept()
 	if err != nil {
 		return err
 	}
-	if p.rows++; p.table != nil {
-		return p.table.add(values, probability, label)
+	if !p.labelled {
+		labels = nil
 	}
-	b := p.line[:0]
-	if p.JSON {
-		if p.rows > 1 {
-			b = append(b, ',')
-		}
-		b = append(b, "\n  {"...)
+	switch p.rows++; {
+	case p.table != nil:
+		return p.table.add(kept, predictions, labels)
+	case p.JSON:
+		p.line = p.appendObject(p.line[:0], kept, predictions, labels)
+	default:
+		p.line = p.appendLine(p.line[:0], kept, predictions, labels)
 	}
-	if len(p.Keep) > 0 {
-		b = p.appendKept(b, values)
-	}
-	if p.JSON {
-		b = append(b, "\"prediction\": "...)
-	}
-	b = strconv.AppendFloat(b, float64(probability), 'g', -1, 32)
-	b = p.appendLabel(b, label)
-	if p.JSON {
-		b = append(b, '}')
-	} else {
-		b = append(b, '\n')
-	}
-	p.line = b
-	_, err = p.to.Write(b)
+	_, err = p.to.Write(p.line)
 	return err
-}
-
-// appendKept writes the columns that stand beside a prediction.
-func (p *Predictions) appendKept(b []byte, values []string) []byte {
-	if !p.JSON {
-		return append(appendCSV(b, p.Formulas.cells(values)), ',')
-	}
-	named := make(map[string]string, len(values))
-	for i, v := range values {
-		named[p.Keep[i]] = v
-	}
-	text, err := json.Marshal(named)
-	if err != nil {
-		panic(fmt.Sprintf("fathom: BUG: %v", err)) // texts can always be written
-	}
-	return append(append(append(b, "\"keep\": "...), text...), ", "...)
-}
-
-// appendLabel writes the label; a record may have none where others have one.
-func (p *Predictions) appendLabel(b []byte, label float32) []byte {
-	has := label == label
-	switch {
-	case !p.labelled:
-	case p.JSON && has:
-		b = strconv.AppendInt(append(b, ", \"label\": "...), int64(label), 10)
-	case !p.JSON && has:
-		b = strconv.AppendInt(append(b, ','), int64(label), 10)
-	case !p.JSON:
-		b = append(b, ',')
-	}
-	return b
 }
 
 // predictionsEnd is what follows the records in JSON.
@@ -306,6 +233,7 @@ type predictionsEnd struct {
 	Prediction  *float64                `json:"mean_prediction,omitempty"`
 	Label       *float64                `json:"mean_label,omitempty"`
 	Calibration *report.Calibrated      `json:"calibration,omitempty"`
+	Tasks       []report.Quality        `json:"tasks,omitempty"`
 	AsReported  *bool                   `json:"as_reported,omitempty"`
 	Unknown     []dataset.UnknownValues `json:"unknown,omitempty"`
 	Notices     []dataset.Notice        `json:"notices,omitempty"`
@@ -318,9 +246,11 @@ func (p *Predictions) end() {
 	}
 	e := predictionsEnd{Job: p.models.Name, StateHash: p.models.Hash, Samples: p.rows, Unknown: p.met.Shares(), Notices: p.notices()}
 	if p.labelled {
-		q := p.quality()
+		q := report.Measured(p.result)
 		e.AUC, e.LogLoss, e.GAUC, e.Values, e.Prediction, e.Label = &q.AUC, &q.LogLoss, q.GAUC, q.Values, q.MeanPrediction, q.MeanLabel
-		e.Calibration = &report.Calibrated{Reliability: report.ReliabilityOf(p.result.Reliability), Segments: p.worst}
+		if e.Tasks = q.Tasks; p.head.Plain {
+			e.Calibration = &report.Calibrated{Reliability: report.ReliabilityOf(p.result.Reliability), Segments: p.worst}
+		}
 	}
 	if _, same, ok := p.compare(); ok {
 		e.AsReported = &same
@@ -332,20 +262,6 @@ func (p *Predictions) end() {
 	// One line with a blank behind every comma and colon; line breaks of users are escaped.
 	line := strings.NewReplacer("{\n", "{", "[\n", "[", "\n}", "}", "\n]", "]", "\n", " ").Replace(string(text))
 	p.to.WriteString("\n], " + line[1:] + "\n")
-}
-
-// quality is the score of the records that have labels.
-func (p *Predictions) quality() report.Quality {
-	r := p.result
-	q := report.Quality{AUC: report.Measure(r.AUC), LogLoss: r.LogLoss, Samples: r.Samples, Values: r.Values}
-	q.Calibrate(r.MeanScore, float64(r.Positives)/float64(max(r.Samples, 1)))
-	if r.GroupedSamples > 0 {
-		q.GAUC = r.GAUC
-	}
-	if r.OneLabel() {
-		q.AUC = report.Undefined
-	}
-	return q
 }
 
 // notices adds the values that the model has no row for to what the data say.
@@ -370,8 +286,9 @@ func (p *Predictions) Summary() (lines []string) {
 	line := fmt.Sprintf("%s: %s records", p.models.Name, show.Grouped(uint64(p.rows)))
 	if !p.labelled {
 		lines = append(lines, line+", no labels")
+	} else if q := report.Measured(p.result); len(q.Tasks) > 0 {
+		lines = slices.Concat([]string{line}, q.TaskLines(), q.Faults(scored))
 	} else {
-		q := p.quality()
 		if q.Samples < uint64(p.rows) {
 			line += fmt.Sprintf(", %s with a label", show.Grouped(q.Samples))
 		}

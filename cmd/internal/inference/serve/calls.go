@@ -12,6 +12,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -85,8 +87,9 @@ func (i inference) infer(ctx context.Context, m *message) (encoded, error) {
 		return nil, toStatus(err)
 	}
 	defer q.Close()
-	if m.wrong != nil {
-		return nil, toStatus(m.wrong)
+	outputs, err := requested(q.Model().Head, m.outputs)
+	if err != nil {
+		return nil, toStatus(err)
 	}
 	if q.Sent() != nil {
 		identify(q, append([]string{string(m.id)}, metadata.ValueFromIncomingContext(ctx, requestHeader)...)...)
@@ -94,26 +97,28 @@ func (i inference) infer(ctx context.Context, m *message) (encoded, error) {
 	if err := m.addTo(q); err != nil {
 		return nil, toStatus(err)
 	}
-	scores, err := q.Score(ctx)
-	if err != nil {
+	if _, err := q.Score(ctx); err != nil {
 		return nil, toStatus(err)
 	}
-	return m.answer(q.Model().Hash, scores), nil
+	return m.answer(q, outputs), nil
 }
 
 // answer encodes a ModelInferResponse.
-func (m *message) answer(version string, scores []float32) encoded {
-	var tensor [64]byte
-	out := appendField(tensor[:0], 1, output)
-	out = appendField(out, 2, "FP32")
-	out = appendField(out, 3, protowire.AppendVarint(nil, uint64(len(scores))))
-	b := make([]byte, 0, 4*len(scores)+len(m.name)+len(version)+len(m.id)+len(out)+32)
+func (m *message) answer(q *engine.Request, outputs []model.Output) encoded {
+	b := make([]byte, 0, 4*len(q.Scores())+len(m.name)+len(m.id)+64*(1+len(outputs)))
 	b = appendField(b, 1, m.name)
-	b = appendField(b, 2, version)
+	b = appendField(b, 2, q.Model().Hash)
 	b = appendField(b, 3, m.id)
-	b = appendField(b, 5, out)
-	b = protowire.AppendVarint(protowire.AppendTag(b, 6, protowire.BytesType), uint64(4*len(scores)))
-	return appendRaw(b, scores)
+	for _, o := range outputs {
+		var tensor [64]byte
+		shape := protowire.AppendVarint(nil, uint64(q.N))
+		if o.Size > 1 {
+			shape = protowire.AppendVarint(shape, uint64(o.Size))
+		}
+		b = appendField(b, 5, appendField(appendField(appendField(tensor[:0], 1, o.Name), 2, "FP32"), 3, shape))
+		b = appendRaw(protowire.AppendVarint(protowire.AppendTag(b, 6, protowire.BytesType), uint64(4*q.N*o.Size)), valuesOf(q, o))
+	}
+	return b
 }
 
 // appendField appends a field of text or bytes, unless it is empty.

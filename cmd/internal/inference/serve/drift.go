@@ -16,6 +16,7 @@ var (
 	ageMetric     = describe("model_age_seconds", "Time since the current version was published.")
 	infoMetric    = describe("model_info", "1 for each loaded version.", "version", "state_hash", "current")
 	scoreMetric   = describe("score", "Distribution of the predictions.", "version")
+	outputMetric  = describe("output_sum", "Sum of the predictions of a task or class. Its change over that of score_count is their mean.", "version", "output")
 	missingMetric = describe("field_missing_total", "Scored records without a value for the field. Estimated from a sample in large requests.", "version", "field")
 	recordsMetric = describe("field_records_total", "Scored records: the denominator of field_missing_total.", "version", "field")
 	unknownMetric = describe("field_unknown_total", "Scored values of the field that have no embedding. Estimated from a sample in large requests.", "version", "field")
@@ -29,7 +30,7 @@ var (
 type drift map[string]*followed
 
 func (drift) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{ageMetric, infoMetric, scoreMetric, missingMetric, recordsMetric, unknownMetric, valuesMetric, trainingMissingMetric, trainingUnknownMetric} {
+	for _, d := range []*prometheus.Desc{ageMetric, infoMetric, scoreMetric, outputMetric, missingMetric, recordsMetric, unknownMetric, valuesMetric, trainingMissingMetric, trainingUnknownMetric} {
 		to <- d
 	}
 }
@@ -54,6 +55,11 @@ func collect(to chan<- prometheus.Metric, model string, v *version) {
 		to <- m
 	} else {
 		to <- prometheus.NewInvalidMetric(scoreMetric, err)
+	}
+	if head := v.model.Head; !head.Plain {
+		for k, name := range head.Columns() {
+			send(to, outputMetric, prometheus.GaugeValue, c.Sums[k], model, v.id(), name)
+		}
 	}
 	for _, f := range c.Fields {
 		labels := []string{model, v.id(), f.Name}

@@ -55,8 +55,10 @@ func (i inference) ModelMetadata(_ context.Context, r *proto.ModelMetadataReques
 		return nil, toStatus(err)
 	}
 	defer q.Close()
-	m := &proto.ModelMetadataResponse{Name: r.GetName(), Versions: i.s.versionsOf(r.GetName(), q.Model().Hash), Platform: platform,
-		Outputs: []*proto.ModelMetadataResponse_TensorMetadata{{Name: output, Datatype: "FP32", Shape: []int64{-1}}}}
+	m := &proto.ModelMetadataResponse{Name: r.GetName(), Versions: i.s.versionsOf(r.GetName(), q.Model().Hash), Platform: platform}
+	for _, out := range outputsOf(q) {
+		m.Outputs = append(m.Outputs, &proto.ModelMetadataResponse_TensorMetadata{Name: out.Name, Datatype: out.Datatype, Shape: out.Shape})
+	}
 	for _, in := range inputsOf(q) {
 		m.Inputs = append(m.Inputs, &proto.ModelMetadataResponse_TensorMetadata{Name: in.Name, Datatype: in.Datatype, Shape: in.Shape})
 	}

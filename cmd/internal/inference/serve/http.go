@@ -68,13 +68,15 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 		fail(w, err)
 		return
 	}
-	scores, err := q.Score(r.Context())
+	if err = checkMethod(method, q.Model().Head); err == nil {
+		_, err = q.Score(r.Context())
+	}
 	if err != nil {
 		fail(w, err)
 		return
 	}
 	x.release()
-	x.writeScores(method, scores)
+	x.writeScores(method, q)
 	h := w.Header()
 	name(h, q.Model())
 	h.Set("Content-Type", "application/json")
@@ -83,32 +85,20 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 }
 
 // writeScores puts the body of the response into x.answer.
-func (x *exchange) writeScores(method string, scores []float32) {
+func (x *exchange) writeScores(method string, q *engine.Request) {
 	b := append(x.answer[:0], '{')
 	if id := x.reader.id; len(id) > 0 {
 		b = append(append(append(b, `"id":`...), id...), ',')
 	}
 	switch {
 	case method == methodClassify:
-		b = appendClasses(append(b, `"results":`...), scores)
+		b = appendClasses(append(b, `"results":`...), q)
 	case method == methodRegress:
-		b = appendScores(append(b, `"results":`...), scores)
+		b = appendRows(append(b, `"results":`...), q)
 	case x.reader.columnar:
-		b = appendScores(append(b, `"outputs":`...), scores)
+		b = appendColumns(append(b, `"outputs":`...), q)
 	default:
-		b = appendScores(append(b, `"predictions":`...), scores)
+		b = appendRows(append(b, `"predictions":`...), q)
 	}
 	x.answer = append(b, "}\n"...)
-}
-
-// appendScores appends a list of the shortest numbers that read back as the same float32.
-func appendScores(dst []byte, scores []float32) []byte {
-	dst = append(dst, '[')
-	for i, p := range scores {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = strconv.AppendFloat(dst, float64(p), 'g', -1, 32)
-	}
-	return append(dst, ']')
 }

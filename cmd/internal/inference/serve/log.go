@@ -104,6 +104,7 @@ func (l *requestLog) add(name string, r *engine.Request) {
 		return
 	}
 	if l.waiting.Add(s.Bytes()) <= logWaitingBytes {
+		s.Head = r.Model().Head
 		a := dataset.Answered{Sent: s, Records: r.N, Scores: slices.Clone(r.Scores()), Model: r.Model().Hash, Time: r.Stages.Begun}
 		select {
 		case l.incoming <- logged{name, a}:

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -9,6 +10,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -104,7 +106,7 @@ type message struct {
 	name, version, id []byte
 	strict            *proto.InferParameter // nil: not given
 	inputs, raws      int                   // how many there are
-	wrong             error                 // set if an unknown output is requested
+	outputs           []string              // those that are requested, each once
 	// The input that is being read, and its elements.
 	tensor tensor
 	raw    raw
@@ -114,7 +116,7 @@ type message struct {
 
 // scan reads everything except the inputs.
 func (m *message) scan() error {
-	m.name, m.version, m.id, m.strict, m.inputs, m.raws, m.wrong = nil, nil, nil, nil, 0, 0, nil
+	m.name, m.version, m.id, m.strict, m.inputs, m.raws, m.outputs = nil, nil, nil, nil, 0, 0, m.outputs[:0]
 	f := fields{rest: m.data}
 	for f.next() {
 		switch {
@@ -135,8 +137,9 @@ func (m *message) scan() error {
 		case f.bytes(6):
 			var one proto.ModelInferRequest
 			f.generated(&one)
-			if len(one.Outputs) > 0 && one.Outputs[0].GetName() != output && m.wrong == nil {
-				m.wrong = noOutput(one.Outputs[0].GetName())
+			// Among more names than any model has outputs, one is wrong.
+			if len(one.Outputs) > 0 && len(m.outputs) < 2*model.TasksMax && !slices.Contains(m.outputs, one.Outputs[0].GetName()) {
+				m.outputs = append(m.outputs, one.Outputs[0].GetName())
 			}
 		case f.bytes(7):
 			m.raws++

@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	program "github.com/fathom-train/fathom/cmd/internal/platform/version"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -69,7 +71,7 @@ func (s *Server) withModel(f func(http.ResponseWriter, *http.Request, *engine.Re
 	}
 }
 
-// metadataTensor describes an input or the output.
+// metadataTensor describes an input or an output.
 type metadataTensor struct {
 	Name     string  `json:"name"`
 	Datatype string  `json:"datatype"`
@@ -83,6 +85,8 @@ func inputsOf(q *engine.Request) (all []metadataTensor) {
 		switch q.Kind(c) {
 		case dataset.NumberColumn:
 			in.Datatype = "FP64"
+		case dataset.VectorColumn:
+			in.Datatype, in.Shape = "FP32", []int64{-1, int64(q.DenseSize(c))}
 		case dataset.ListColumn:
 			in.Shape = []int64{-1, -1}
 		}
@@ -93,7 +97,7 @@ func inputsOf(q *engine.Request) (all []metadataTensor) {
 
 func (s *Server) metadata(w http.ResponseWriter, r *http.Request, q *engine.Request) error {
 	answer(w, map[string]any{"name": r.PathValue("model"), "versions": s.versionsOf(r.PathValue("model"), q.Model().Hash), "platform": platform,
-		"inputs": inputsOf(q), "outputs": []metadataTensor{{output, "FP32", []int64{-1}}}})
+		"inputs": inputsOf(q), "outputs": outputsOf(q)})
 	return nil
 }
 
@@ -146,22 +150,22 @@ func infer(w http.ResponseWriter, r *http.Request, q *engine.Request) error {
 		return fmt.Errorf("the request does not follow the Open Inference Protocol: %w", err)
 	}
 	identify(q, in.ID, r.Header.Get(requestHeader))
-	binary := in.Parameters.BinaryOutput
+	var names []string
 	for _, o := range in.Outputs {
-		if o.Name != output {
-			return noOutput(o.Name)
-		}
-		binary = binary || o.Parameters.Binary
+		names = append(names, o.Name)
+	}
+	outputs, err := requested(q.Model().Head, names)
+	if err != nil {
+		return err
 	}
 	if err := x.inputs.read(q, in.Parameters.Strict, func() error { return in.addTo(&x.inputs, data) }); err != nil {
 		return err
 	}
-	scores, err := q.Score(r.Context())
-	if err != nil {
+	if _, err := q.Score(r.Context()); err != nil {
 		return err
 	}
 	x.release()
-	x.writeInfer(w, r.PathValue("model"), in.ID, q.Model(), scores, binary)
+	in.respond(w, r.PathValue("model"), q, outputs)
 	return nil
 }
 
@@ -202,25 +206,30 @@ type inferScores struct {
 	Data       json.RawMessage `json:"data,omitempty"`
 }
 
-// writeInfer writes the scores, in the binary form if asked to.
-func (x *exchange) writeInfer(w http.ResponseWriter, model, id string, m *engine.Model, scores []float32, binary bool) {
-	out := inferScores{metadataTensor: metadataTensor{output, "FP32", []int64{int64(len(scores))}}}
-	if binary {
-		out.Parameters = map[string]int{"binary_data_size": 4 * len(scores)}
-	} else {
-		out.Data = appendScores(nil, scores)
+// respond writes some outputs of a scored request, in the binary form where that is asked for.
+func (in *inferRequest) respond(w http.ResponseWriter, modelName string, q *engine.Request, outputs []model.Output) {
+	a := inferAnswer{Model: modelName, Version: q.Model().Hash, ID: in.ID}
+	var binary []byte
+	for _, o := range outputs {
+		out, values := inferScores{metadataTensor: tensorOf(o, q.N)}, valuesOf(q, o)
+		if in.Parameters.BinaryOutput || slices.ContainsFunc(in.Outputs, func(asked inferOutput) bool { return asked.Name == o.Name && asked.Parameters.Binary }) {
+			out.Parameters, binary = map[string]int{"binary_data_size": 4 * len(values)}, appendRaw(slices.Grow(binary, 1+4*len(values)), values)
+		} else {
+			out.Data = appendEach(nil, values, 1, appendValue)
+		}
+		a.Outputs = append(a.Outputs, out)
 	}
-	text, err := json.Marshal(inferAnswer{Model: model, Version: m.Hash, ID: id, Outputs: []inferScores{out}})
+	text, err := json.Marshal(a)
 	if err != nil {
 		panic("fathom: BUG: " + err.Error()) // no score is NaN
 	}
 	h := w.Header()
-	name(h, m)
+	name(h, q.Model())
 	h.Set("Content-Type", "application/json")
-	if binary {
+	if binary != nil {
 		h.Set("Content-Type", "application/octet-stream")
 		h.Set(binaryHeader, strconv.Itoa(len(text)))
-		text = appendRaw(text, scores)
+		text = append(text, binary...)
 	}
 	w.Write(text) // a lost client needs no answer
 }

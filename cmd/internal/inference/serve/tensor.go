@@ -19,9 +19,6 @@ type tensor struct {
 	shape          []int64
 }
 
-// output is the name of a model's only output.
-const output = "prediction"
-
 // sizes has the bytes of one element, by datatype.
 var sizes = map[string]int{"BOOL": 1, "UINT8": 1, "UINT16": 2, "UINT32": 4, "UINT64": 8, "INT8": 1, "INT16": 2, "INT32": 4, "INT64": 8,
 	"FP16": 2, "BF16": 2, "FP32": 4, "FP64": 8}
@@ -264,9 +261,4 @@ func appendRaw(dst []byte, values []float32) []byte {
 		dst = binary.LittleEndian.AppendUint32(dst, math.Float32bits(v))
 	}
 	return dst
-}
-
-// noOutput is the error for a request that asks for an unknown output.
-func noOutput(name string) error {
-	return fmt.Errorf("there is no output %q, only %q", show.Clip(name, 40), output)
 }

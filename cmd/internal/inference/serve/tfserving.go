@@ -8,7 +8,10 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -66,23 +69,17 @@ func (s *Server) state(w http.ResponseWriter, r *http.Request) {
 
 // signature describes the inputs and the output, in the JSON form of a SignatureDef.
 func (s *Server) signature(w http.ResponseWriter, r *http.Request, q *engine.Request) error {
-	tensor := func(name, dtype string, rank int) map[string]any {
-		dims := make([]any, rank)
-		for i := range dims {
-			dims[i] = map[string]string{"size": "-1", "name": ""}
+	byName := func(all []metadataTensor) map[string]any {
+		tensors := map[string]any{}
+		for _, t := range all {
+			var dims []any
+			for _, size := range t.Shape {
+				dims = append(dims, map[string]string{"size": fmt.Sprint(size), "name": ""})
+			}
+			tensors[t.Name] = map[string]any{"dtype": map[string]string{"BYTES": "DT_STRING", "FP32": "DT_FLOAT", "FP64": "DT_DOUBLE"}[t.Datatype],
+				"name": t.Name + ":0", "tensor_shape": map[string]any{"dim": dims, "unknown_rank": false}}
 		}
-		return map[string]any{"dtype": dtype, "name": name + ":0", "tensor_shape": map[string]any{"dim": dims, "unknown_rank": false}}
-	}
-	inputs := map[string]any{}
-	for c, name := range q.Columns() {
-		switch q.Kind(c) {
-		case dataset.NumberColumn:
-			inputs[name] = tensor(name, "DT_DOUBLE", 1)
-		case dataset.ListColumn:
-			inputs[name] = tensor(name, "DT_STRING", 2)
-		default:
-			inputs[name] = tensor(name, "DT_STRING", 1)
-		}
+		return tensors
 	}
 	number := q.Model().Version
 	if !numbered(number) {
@@ -91,21 +88,35 @@ func (s *Server) signature(w http.ResponseWriter, r *http.Request, q *engine.Req
 	answer(w, map[string]any{
 		"model_spec": map[string]string{"name": r.PathValue("model"), "signature_name": "", "version": number},
 		"metadata": map[string]any{"signature_def": map[string]any{"signature_def": map[string]any{"serving_default": map[string]any{
-			"inputs": inputs, "outputs": map[string]any{output: tensor(output, "DT_FLOAT", 1)}, "method_name": "tensorflow/serving/predict"}}}},
+			"inputs": byName(inputsOf(q)), "outputs": byName(outputsOf(q)), "method_name": "tensorflow/serving/predict"}}}},
 	})
 	return nil
 }
 
-// appendClasses appends the probabilities of the classes 0 and 1 for each record.
-func appendClasses(dst []byte, scores []float32) []byte {
-	dst = append(dst, '[')
-	for i, p := range scores {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = fmt.Appendf(dst, `[["0",%g],["1",%g]]`, 1-p, p)
+// checkMethod refuses a method whose answer has no room for the predictions of a model.
+func checkMethod(method string, head *model.Head) error {
+	switch {
+	case method == methodRegress && head.Width > 1:
+		return errors.New("regress answers with one number for a record, and this model predicts more: use predict")
+	case method == methodClassify && (len(head.Outputs) > 1 || head.Outputs[0].Type == model.Regression):
+		return errors.New("classify is for a model with one binary or multiclass task: use predict")
 	}
-	return append(dst, ']')
+	return nil
+}
+
+// appendClasses appends the probabilities of all classes for each record.
+func appendClasses(dst []byte, q *engine.Request) []byte {
+	o := q.Model().Head.Outputs[0]
+	return appendEach(dst, q.Scores(), o.Size, func(dst []byte, p []float32) []byte {
+		if o.Type == model.Binary {
+			return fmt.Appendf(dst, `[["0",%g],["1",%g]]`, 1-p[0], p[0])
+		}
+		for i, class := range o.Classes {
+			dst, _ = jsontext.AppendQuote(append(dst, "[,"[min(i, 1)], '['), class) // the texts of a job are UTF-8
+			dst = fmt.Appendf(dst, ",%g]", p[i])
+		}
+		return append(dst, ']')
+	})
 }
 
 // columns reads the columnar format, {"user": [17, 4], "page": "home"}. As with tensors, a column with one value

@@ -104,13 +104,12 @@ func (s *Server) config(r *triton.ModelRequest) (*triton.ConfigResponse, error) 
 
 // configOf says what the metadata say, in Triton's terms.
 func configOf(model string, q *engine.Request) *triton.Config {
-	c := &triton.Config{Name: model, Platform: platform, Backend: "fathom", MaxBatchSize: new(int32),
-		Output: []*triton.Output{{Name: output, DataType: triton.DataType_TYPE_FP32, Dims: []int64{-1}}}}
+	c := &triton.Config{Name: model, Platform: platform, Backend: "fathom", MaxBatchSize: new(int32)}
+	for _, out := range outputsOf(q) {
+		c.Output = append(c.Output, &triton.Output{Name: out.Name, DataType: triton.DataType_TYPE_FP32, Dims: out.Shape})
+	}
 	for _, in := range inputsOf(q) {
-		datatype := triton.DataType_TYPE_STRING
-		if in.Datatype == "FP64" {
-			datatype = triton.DataType_TYPE_FP64
-		}
+		datatype := map[string]triton.DataType{"BYTES": triton.DataType_TYPE_STRING, "FP32": triton.DataType_TYPE_FP32, "FP64": triton.DataType_TYPE_FP64}[in.Datatype]
 		c.Input = append(c.Input, &triton.Input{Name: in.Name, DataType: datatype, Dims: in.Shape, Optional: true})
 	}
 	return c

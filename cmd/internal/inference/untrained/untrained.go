@@ -67,7 +67,7 @@ func Write(ctx context.Context, dir string, j *job.Job, batches iter.Seq[*datase
 
 // tensors are those of the model and of its selector.
 func tensors(j *job.Job) ([]model.Param, error) {
-	net, err := model.New(j.Spec.Model, len(j.Spec.Data.ResolvedFields()))
+	net, err := j.Network()
 	if err != nil {
 		return nil, err
 	}

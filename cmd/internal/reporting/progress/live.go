@@ -98,7 +98,8 @@ func Lines(s *proto.JobStatus, restarts map[string]int, width int) []string {
 		facts = append(facts, fmt.Sprintf("loss %.4f", s.GetLoss()))
 	}
 	if v := report.LatestScore(s, "valid"); v != nil {
-		facts = append(facts, fmt.Sprintf("valid auc %s (epoch %d)", report.QualityOf(v).AUC, v.GetEpoch()))
+		metric, value := report.QualityOf(v).Headline()
+		facts = append(facts, fmt.Sprintf("valid %s %s (epoch %d)", metric, value, v.GetEpoch()))
 	}
 	if len(facts) > 0 {
 		lines = append(lines, strings.Join(facts, "   "))

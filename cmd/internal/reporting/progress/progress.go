@@ -147,7 +147,9 @@ func scoreText(s *proto.JobStatus, c *proto.Score) string {
 		of = fmt.Sprintf("part %d, %s:", i, s.GetParts()[i-1].GetName())
 	}
 	text := fmt.Sprintf("%s auc %s, log loss %.4f", of, q.AUC, q.LogLoss)
-	if c.GetPart() > 0 {
+	if len(q.Tasks) > 0 {
+		text, q.Values = of+" "+q.Brief(), nil
+	} else if c.GetPart() > 0 {
 		text += fmt.Sprintf(", calibration %.3f", report.Calibration(c))
 	}
 	if c.GetGaucSamples() > 0 {

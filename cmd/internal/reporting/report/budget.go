@@ -110,12 +110,18 @@ func (b *Budget) modelRows() [][]string {
 		return []string{name, show.Bytes(full), show.Bytes(compact), fmt.Sprintf("%.1f %%", 100*float64(compact)/float64(full)), ""}
 	}
 	d := b.Difference
-	return [][]string{{"budget " + b.Size, "full model", "exported", "compared", "95 % interval"},
+	rows := [][]string{{"budget " + b.Size, "full model", "exported", "compared", "95 % interval"},
 		size("tables", b.Full.TableBytes, b.Compact.TableBytes),
 		size("files with network", b.Full.FileBytes, b.Compact.FileBytes),
 		size("memory in serve", b.Full.ServeBytes, b.Compact.ServeBytes),
 		{d.Split + " auc", precise("%.5f", b.Full.AUC), precise("%.5f", b.Compact.AUC), precise("%+.5f", d.AUC), precise("+- %.5f", d.AUCMargin)},
 		{d.Split + " log loss", fmt.Sprintf("%.5f", b.Full.LogLoss), fmt.Sprintf("%.5f", b.Compact.LogLoss), fmt.Sprintf("%+.5f", d.LogLoss), precise("+- %.5f", d.LogLossMargin)}}
+	for _, t := range b.Full.Tasks {
+		metric, full := t.Headline()
+		_, compact := b.Compact.Of(t.Task).Headline()
+		rows = append(rows, []string{"  " + show.Clip(t.Task, 14) + " " + metric, precise("%.5g", full), precise("%.5g", compact), precise("%+.2g", compact-full), ""})
+	}
+	return rows
 }
 
 func precise(format string, m Measure) string {

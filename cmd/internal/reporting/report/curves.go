@@ -27,24 +27,30 @@ func curves(scores []Score, moments []history.Moment) []*plot {
 		}
 		c := s.Quality.ratio()
 		title := fmt.Sprintf("step %s, epoch %d: AUC %s, log loss %.4f, calibration %.3f", show.Grouped(s.Version), s.Epoch, s.AUC, s.LogLoss, c)
+		if len(s.Tasks) > 0 {
+			title = fmt.Sprintf("step %s, epoch %d: %s", show.Grouped(s.Version), s.Epoch, s.Brief())
+		}
 		at := func(y float64) point { return point{X: float64(s.Version), Y: y, Title: title, Mark: s.Best} }
 		if s.Calibrated {
 			calibration.add(s.Stage, "after calibration", at(c))
 			continue
 		}
 		loss.add(s.Stage, "validation", at(s.LogLoss))
-		if s.AUC.Defined() {
+		if s.AUC.Defined() && len(s.Tasks) == 0 {
 			auc.add(s.Stage, "validation", at(float64(s.AUC)))
 		}
 		if c > 0 {
 			calibration.add(s.Stage, "validation", at(c))
 		}
 	}
-	var plots []*plot
+	plots, lossLabel := taskCurves(scores), "Log loss"
+	if len(scores) > 0 && len(scores[0].Tasks) > 0 {
+		lossLabel = "Loss: the weighted mean over the tasks"
+	}
 	for _, of := range []struct {
 		id, label string
 		lines     lines
-	}{{"loss", "Log loss", loss}, {"auc", "AUC on the validation split", auc}, {"calibration", "Calibration: mean prediction / mean label", calibration}, {"speed", "Samples a second", speed}} {
+	}{{"loss", lossLabel, loss}, {"auc", "AUC on the validation split", auc}, {"calibration", "Calibration: mean prediction / mean label", calibration}, {"speed", "Samples a second", speed}} {
 		if p := of.lines.plot(of.id, of.label); p != nil {
 			p.endEpochs(scores)
 			plots = append(plots, p)

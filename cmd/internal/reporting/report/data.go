@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -24,7 +25,10 @@ func WriteData(w io.Writer, r *dataset.Report) {
 		}
 		rows = append(rows, []string{s.Name, show.Grouped(s.Rows), show.Grouped(s.Positives), share})
 	}
-	for _, l := range show.Columns("lrrr", rows) {
+	for i := 0; i < len(rows) && len(r.Numbers) > 0 && r.Numbers[0].Type != "dense"; i++ {
+		rows[i] = rows[i][:2] // each task has its own positives
+	}
+	for _, l := range append(show.Columns("lrrr", rows), numberLines(r.Numbers)...) {
 		fmt.Fprintln(w, l)
 	}
 	writeParts(w, r.Parts)
@@ -120,4 +124,20 @@ func fieldValues(f dataset.FieldReport) string {
 		top = append(top, fmt.Sprintf("%s (%s)", show.Clip(text.Line(v.Value), 20), show.Grouped(v.Count)))
 	}
 	return strings.Join(top, ", ")
+}
+
+// numberLines describes the tasks and the dense inputs, after an empty line.
+func numberLines(all []dataset.NumberReport) []string {
+	if len(all) == 0 {
+		return nil
+	}
+	rows := [][]string{{"in train", "type", "present", "mean", "deviation"}}
+	for _, n := range all {
+		row := []string{show.Clip(n.Name, 30), n.Type, show.Grouped(n.Present), Figure(float64(n.Mean)), Figure(float64(n.Deviation))}
+		if n.Type == model.Multiclass {
+			row[3], row[4] = "-", "-"
+		}
+		rows = append(rows, row)
+	}
+	return append([]string{""}, show.Columns("llrrr", rows)...)
 }

@@ -23,6 +23,7 @@ type GateFailure struct {
 	Check  string `json:"check"`
 	File   string `json:"file,omitempty"`
 	Field  string `json:"field,omitempty"`
+	Task   string `json:"task,omitempty"`
 	Reason string `json:"reason"`
 }
 
@@ -55,6 +56,19 @@ type FileStats struct {
 	First bool `json:"first,omitempty"`
 	// Failed marks a file that failed a check. If a later model continues from it, somebody has accepted that.
 	Failed bool `json:"failed,omitempty"`
+	// Tasks has the labels of a job with tasks.
+	Tasks []TaskStats `json:"tasks,omitempty"`
+}
+
+// TaskStats are the measurements of one task in a file.
+type TaskStats struct {
+	Task   string `json:"task"`
+	Labels int64  `json:"labels"`
+	// LabelRate is the share of the labels that are 1, or above the mean of the first training.
+	LabelRate float64 `json:"label_rate"`
+	// AUC is that of FileStats, on so many Scored records.
+	AUC    *float64 `json:"auc,omitempty"`
+	Scored int64    `json:"scored,omitempty"`
 }
 
 // ModelComparison has the metrics of the current and the new model on the same records.

@@ -78,6 +78,9 @@ type section struct {
 	Warnings []string
 	Notes    []string
 	Scores   [][]string
+	// Tasks has a table for each split in the place of Scores.
+	Tasks   [][][]string
+	Network *drawing
 	// Simple compares the model with the simple baselines.
 	Simple      [][]string
 	SimpleNotes []string
@@ -129,6 +132,9 @@ type tile struct{ Value, Label string }
 func newSection(run *Run) section {
 	r := run.Result
 	s := section{ID: cmp.Or(run.ID, r.Job), Name: r.Job, Phase: "done", Tiles: run.tiles(), State: run.state, Scores: r.scoreRows(), Tables: r.tableRows(), IDs: r.idRows(), Costs: r.costRows(), Curves: curves(run.Scores, run.Moments)}
+	if s.Tasks, s.Network = r.taskTables(), networkOf(run.Spec); len(s.Tasks) > 0 {
+		s.Scores = nil
+	}
 	for _, p := range s.Curves {
 		p.ID = s.ID + "/" + p.ID
 	}
@@ -202,6 +208,11 @@ func (r *Run) tiles() (all []tile) {
 	}
 	for _, split := range splitOrder {
 		q, ok := r.Result.Metrics[split]
+		for _, t := range q.Tasks[:min(len(q.Tasks), 3)] {
+			metric, v := t.Headline()
+			add(v.Defined(), split+" "+metric+" of "+t.Task, "%s", Figure(float64(v)))
+		}
+		ok = ok && len(q.Tasks) == 0
 		add(ok && q.AUC.Defined(), split+" AUC", "%s", q.AUC)
 		add(ok, split+" log loss", "%.4f", q.LogLoss)
 	}

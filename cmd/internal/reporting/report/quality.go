@@ -14,6 +14,10 @@ import (
 
 // Quality is the score of the model on one split.
 type Quality struct {
+	// Task and Type are set in Tasks.
+	Task string `json:"task,omitempty"`
+	Type string `json:"type,omitempty"`
+
 	AUC     Measure `json:"auc"`
 	LogLoss float64 `json:"logloss"`
 	Samples uint64  `json:"samples"`
@@ -25,6 +29,10 @@ type Quality struct {
 	// is calibrated. Scores stored by earlier versions lack them.
 	MeanPrediction *float64 `json:"mean_prediction,omitempty"`
 	MeanLabel      *float64 `json:"mean_label,omitempty"`
+	// Tasks has each output of a job with tasks. The metrics above are then their weighted means.
+	Tasks []Quality `json:"tasks,omitempty"`
+	// BaseLoss is the loss of always predicting the mean label, in such a job.
+	BaseLoss float64 `json:"constant_loss,omitempty"`
 }
 
 // QualityOf is a score as the coordinator reports it.
@@ -33,11 +41,41 @@ func QualityOf(s *proto.Score) Quality {
 	if s.GetOneLabel() {
 		q.AUC = Undefined
 	}
+	q.Task, q.Type, q.BaseLoss = s.GetTask(), s.GetTaskType(), s.GetBaseLoss()
+	for _, t := range s.GetTasks() {
+		q.Tasks = append(q.Tasks, QualityOf(t))
+	}
 	// Either labels of both kinds or OneLabel: an earlier version has neither.
-	if s.GetMeanLabel() > 0 || s.GetOneLabel() {
+	if len(q.Tasks) == 0 && (s.GetMeanLabel() > 0 || s.GetOneLabel() || q.Task != "") {
 		q.Calibrate(show.Finite(s.GetMeanPrediction()), show.Finite(s.GetMeanLabel()))
 	}
 	return q
+}
+
+// Measured is QualityOf for an evaluation in this process.
+func Measured(r eval.Result) Quality {
+	q := Quality{Task: r.Task, Type: r.Type, AUC: Measure(r.AUC), LogLoss: r.LogLoss, Samples: r.Samples, GAUC: r.GAUC, Values: r.Values}
+	if r.OneLabel() {
+		q.AUC = Undefined
+	}
+	for _, part := range r.Parts {
+		q.Tasks = append(q.Tasks, Measured(part))
+	}
+	if len(q.Tasks) == 0 {
+		q.Calibrate(r.MeanScore, r.MeanLabel)
+	}
+	if len(q.Tasks) > 0 || q.Task != "" {
+		q.BaseLoss = r.BaseLoss
+	}
+	return q
+}
+
+// Useless reports whether a constant is known to have no higher loss.
+func (q Quality) Useless() bool {
+	if q.BaseLoss > 0 {
+		return q.LogLoss >= q.BaseLoss
+	}
+	return q.MeanLabel != nil && q.LogLoss >= eval.BaseLogLoss(*q.MeanLabel)
 }
 
 // Others writes the values of the other metrics behind those that have been told.
@@ -90,7 +128,7 @@ func (m *Measure) UnmarshalJSON(text []byte) error {
 // Faults says what is wrong with the score of a split, for people.
 func (q Quality) Faults(split string) (lines []string) {
 	if q.MeanLabel == nil || q.Samples == 0 {
-		return nil
+		return q.taskFaults(split)
 	}
 	if !q.AUC.Defined() {
 		return []string{fmt.Sprintf("the auc of %s is undefined: all its labels are %.0f", split, *q.MeanLabel)}

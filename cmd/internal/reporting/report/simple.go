@@ -39,6 +39,7 @@ func (r *Result) addConstant() {
 	var undefined, worse []string
 	for _, split := range splitOrder {
 		q, ok := r.Metrics[split]
+		r.Warnings = append(r.Warnings, q.taskFaults(split)...)
 		if !ok || q.MeanLabel == nil || q.Samples == 0 {
 			continue
 		}

@@ -57,6 +57,13 @@ func (r *Result) WriteSummary(w io.Writer) {
 }
 
 func (r *Result) scoreLines() []string {
+	if tables := r.taskTables(); len(tables) > 0 {
+		var rows [][]string
+		for _, table := range tables {
+			rows = append(append(rows, table...), make([]string, len(table[0])))
+		}
+		return append(show.Columns("lrlrrrr", rows), taskLegend)
+	}
 	rows := r.scoreRows()
 	if len(rows) == 1 {
 		return []string{"no split was evaluated"}

@@ -81,14 +81,10 @@ func (w *Writer) status(s *proto.JobStatus) error {
 
 // score writes all values of a score. Those of a part have the part as their step.
 func (w *Writer) score(r *run, c *proto.Score) error {
-	values := map[string]float64{"logloss": c.GetLogLoss(), "mean_prediction": c.GetMeanPrediction(), "mean_label": c.GetMeanLabel()}
-	if !c.GetOneLabel() {
-		values["auc"] = c.GetAuc()
+	values := c.Metrics()
+	if len(c.GetTasks()) == 0 {
+		values["mean_prediction"], values["mean_label"] = c.GetMeanPrediction(), c.GetMeanLabel()
 	}
-	if c.GetGaucSamples() > 0 {
-		values["gauc"] = c.GetGauc()
-	}
-	maps.Copy(values, c.GetValues())
 	split, step := c.GetSplit(), c.GetVersion()
 	if c.GetCalibrated() {
 		split = "calibrated"

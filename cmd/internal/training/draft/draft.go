@@ -18,6 +18,8 @@ import (
 type Options struct {
 	// Label names the column of the label, and Positive its positive values; empty: find out.
 	Label, Positive string
+	// MoreLabels name the columns of further tasks.
+	MoreLabels []string
 	// Types has one of Types for some columns.
 	Types map[string]string
 	// Data has the files and how to read them.
@@ -31,7 +33,8 @@ type Tables struct{ Train, Valid, Test *dataset.Table }
 type Draft struct {
 	data    job.Data
 	root    string // of the data, as the job has it
-	label   *label
+	label   *label // the first of labels, by which the fields are chosen
+	labels  []*label
 	fields  []field
 	taken   map[string]bool // the names of columns and fields
 	holdout string          // why the splits are as they are
@@ -70,6 +73,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	if err := d.findFields(columns, t, o, s); err != nil {
 		return nil, err
 	}
+	d.nameTasks()
 	d.dropUnknown(s, later)
 	if !slices.ContainsFunc(d.fields, func(f field) bool { return !f.left }) {
 		var why []string
@@ -89,15 +93,20 @@ func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err erro
 	if o.Label == "" {
 		columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return o.Types[c.name] != "" })
 	}
-	if d.label, err = findLabel(columns, o.Label, o.Positive); err != nil {
-		return err
+	for _, name := range append([]string{o.Label}, o.MoreLabels...) {
+		l, err := findLabel(columns, name, o.Positive, o.Types[name])
+		if err != nil {
+			return err
+		}
+		d.labels, o.Positive = append(d.labels, l), ""
 	}
+	d.label = d.labels[0]
 	d.data.Label, d.data.PositiveLabel = d.label.name, d.label.positive
 	t := tables.Train
 	if t.Broken != nil {
 		d.remarks = append(d.remarks, fmt.Sprintf("%v; correct such records, or set max_bad_records", t.Broken))
 	}
-	if lack := len(t.Rows) - d.label.present; lack > 0 {
+	if lack := len(t.Rows) - d.label.present; lack > 0 && !d.hasTasks() {
 		d.remarks = append(d.remarks, fmt.Sprintf("%d of the %d records looked at have no label; remove them, or set max_bad_records", lack, len(t.Rows)))
 	}
 	if test := tables.Test; test != nil && !slices.Contains(test.Columns, d.label.name) {
@@ -116,14 +125,12 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 		d.taken[c.Name] = d.taken[c.Name] || o.Types[c.Name] == typeDrop
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Types)) {
-		if name == d.label.name {
-			return fmt.Errorf("--type names the label %q, which is no field", name)
-		} else if !d.taken[name] {
+		if !d.taken[name] {
 			return fmt.Errorf("--type names the column %q, but the columns that can be read are %s", name, names(columns))
 		}
 	}
 	for _, c := range columns {
-		if c == d.label.column {
+		if d.isLabel(c) {
 			continue
 		}
 		fields, err := d.fieldsOf(c, o.Types[c.name], s)
@@ -213,6 +220,9 @@ func (d *Draft) limit() {
 // findMissing lists the texts that stand for missing numbers in the job.
 func (d *Draft) findMissing(later map[string]*column) {
 	var odd []string
+	for i := 0; i < len(d.labels) && d.hasTasks(); i++ {
+		odd = append(odd, d.labels[i].odd...)
+	}
 	for _, f := range d.fields {
 		if f.left || f.of == nil || !f.of.numeric() {
 			continue

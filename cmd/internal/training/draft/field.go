@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -125,7 +126,10 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		f = f.leave("it has no values")
 	case different == 1 && c.present == len(c.texts):
 		f = f.leave("it is always %s", c.values()[0])
-	case d.label.toldBy(c):
+	case c.vectorSize() > 0:
+		d.data.Dense = append(d.data.Dense, job.DenseInput{Name: c.name, Size: c.vectorSize()})
+		return nil, nil
+	case slices.ContainsFunc(d.labels, func(l *label) bool { return l.task.Type == model.Binary && l.toldBy(c) }):
 		f = f.leave("it gives the label away, so it is probably known only afterwards")
 	case c.lists():
 		f = c.listField(f)

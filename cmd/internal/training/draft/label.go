@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -15,6 +17,7 @@ type label struct {
 	guessed  bool   // other values could be meant as well
 	why      string
 	is       []bool // by record
+	task     job.Task
 }
 
 var (
@@ -36,18 +39,18 @@ var (
 const classesMax = 10
 
 // findLabel takes the column that was named, or else the one that can be told from all others.
-func findLabel(columns []*column, name, positive string) (*label, error) {
+func findLabel(columns []*column, name, positive, kind string) (*label, error) {
 	if name != "" {
 		for _, c := range columns {
 			if c.name == name {
-				return newLabel(c, "by --label", positive)
+				return newLabel(c, "by --label", positive, kind)
 			}
 		}
 		return nil, fmt.Errorf("there is no column %q for the label; the columns are %s", name, names(columns))
 	}
 	c, why, candidates := guessLabel(columns)
 	if c != nil {
-		return newLabel(c, why, positive)
+		return newLabel(c, why, positive, kind)
 	}
 	if len(candidates) == 0 {
 		return nil, fmt.Errorf("no column looks like a label with two values: name it with --label; the columns are %s", names(columns))
@@ -71,7 +74,7 @@ func guessLabel(columns []*column) (found *column, why string, candidates []*col
 	}
 	for _, name := range labelNames {
 		if all := having(func(c *column) bool {
-			return strings.EqualFold(c.name, name) && (name == labelNames[0] || len(c.counts) <= classesMax)
+			return strings.EqualFold(c.name, name) && (name == labelNames[0] || len(c.counts) <= classesMax || c.numeric() && c == columns[len(columns)-1] && name != "y")
 		}); len(all) == 1 {
 			return all[0], "by its name", nil
 		}
@@ -92,7 +95,7 @@ func guessLabel(columns []*column) (found *column, why string, candidates []*col
 		return named[0], "by its name", nil
 	}
 	flags := having(func(c *column) bool { return c.flag() && !c.named(attributes...) })
-	rated := having(func(c *column) bool { return c.called(ratings) && c.numeric() && len(c.counts) <= 2*classesMax+1 })
+	rated := having(func(c *column) bool { return c.called(ratings) && c.numeric() && len(c.counts) <= gradesMax })
 	suggestive := having(func(c *column) bool { return len(c.counts) <= 5 && c.named(slices.Concat(outcomes, maybeOutcomes)...) })
 	// Tables usually end in their label, if they do not begin with it.
 	ending := having(func(c *column) bool {
@@ -156,25 +159,26 @@ func (c *column) examples() string {
 }
 
 // newLabel finds out what is positive, unless the user has said it.
-func newLabel(c *column, why, positive string) (*label, error) {
+func newLabel(c *column, why, positive, kind string) (_ *label, err error) {
 	l := &label{column: c, why: why, positive: positive}
 	values := c.values()
-	switch {
+	switch l.task.Type, err = c.typeOf(kind, positive); {
 	case len(values) < 2:
 		return nil, fmt.Errorf("column %q cannot be the label: in the records looked at it is always %s", c.name, append(values, "missing")[0])
+	case err != nil:
+		return nil, err
+	case l.task.Type != model.Binary:
+		return l.asTask(), nil
 	case positive != "", c.binary():
 	case c.numeric():
 		l.positive, l.guessed = c.bound(), true
-	case len(values) == 2:
+	default:
 		l.positive, l.guessed = values[1], true // the rarer one
 		for _, v := range values {
 			if slices.Contains(yes, strings.ToLower(v)) {
 				l.positive, l.guessed = v, false
 			}
 		}
-	default:
-		return nil, fmt.Errorf("the label %q has %d different texts (%s): name the positive one with --positive-label, or another column with --label",
-			c.name, len(values), c.examples())
 	}
 	if dataset.Condition(l.positive) != nil && c.counts[l.positive] > 0 {
 		l.positive = "= " + l.positive

@@ -109,7 +109,7 @@ func (d *Draft) holdOut(columns []*column) *column {
 	h := &job.Holdout{}
 	d.data.Holdout = h
 	for _, c := range columns {
-		if c == d.label.column || c.unusable != "" || c.named("birth", "birthday", "birthdate", "dob", "born", "expiry", "expires", "expiration") {
+		if d.isLabel(c) || c.unusable != "" || c.named("birth", "birthday", "birthdate", "dob", "born", "expiry", "expires", "expiration") {
 			continue
 		}
 		if valid, last, ok := c.newest(test); ok {

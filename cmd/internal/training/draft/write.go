@@ -22,7 +22,7 @@ func (d *Draft) YAML(name string) []byte {
 	w.line(0, "spec:")
 	w.line(1, "data:")
 	w.b.Write(d.Data())
-	w.line(1, "model: {name: deepfm}")
+	w.line(1, "model: {name: "+d.modelName()+"}")
 	w.line(1, "train:")
 	w.line(2, "restore_best: true  # keeps the best model; training ends when the validations no longer improve")
 	w.line(1, "calibration: {method: platt}  # corrects the probabilities on the validation records")
@@ -91,6 +91,10 @@ func holdout(h *job.Holdout) string {
 }
 
 func (d *Draft) writeLabel(w *writer) {
+	if d.hasTasks() {
+		d.writeTasks(w)
+		return
+	}
 	if d.label != nil {
 		w.line(2, fmt.Sprintf("label: %s  # found %s", quote(d.label.name), d.label.why))
 	}
@@ -168,23 +172,20 @@ func (d *Draft) Data() []byte {
 	w := &writer{}
 	d.writeFiles(w)
 	d.writeLabel(w)
+	d.writeDense(w)
 	d.writeFields(w)
 	return w.b.Bytes()
 }
 
 // Summary says in a few lines what was guessed.
 func (d *Draft) Summary() (lines []string) {
-	if d.label != nil {
-		what := "label " + quote(d.label.name) + ", found " + d.label.why
-		if d.label.positive != "" {
-			what += "; positive is " + quote(d.label.positive)
-		}
-		lines = append(lines, fmt.Sprintf("%s (%.3g%% of the records)", what, 100*float64(d.label.positives())/float64(d.label.present)))
-		if d.label.guessed {
-			lines = append(lines, "which labels are positive is a guess; --positive-label names others")
-		}
+	for _, l := range d.labels {
+		lines = append(lines, l.summary()...)
 	}
-	var numbers, categories, made, left []string
+	var numbers, categories, made, vectors, left []string
+	for _, in := range d.data.Dense {
+		vectors = append(vectors, quote(in.Name))
+	}
 	for _, f := range d.fields {
 		switch name := quote(f.Name); {
 		case f.left:
@@ -201,7 +202,7 @@ func (d *Draft) Summary() (lines []string) {
 	for _, kind := range []struct {
 		what  string
 		names []string
-	}{{"numbers", numbers}, {"categories", categories}, {"crosses and statistics", made}} {
+	}{{"numbers", numbers}, {"categories", categories}, {"crosses and statistics", made}, {"vectors", vectors}} {
 		if len(kind.names) > 0 {
 			lines = append(lines, kind.what+": "+some(kind.names, most))
 		}

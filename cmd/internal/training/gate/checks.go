@@ -66,11 +66,15 @@ func (h history) extremes(value func(report.FileStats) (float64, bool)) (lowest,
 type checks struct {
 	job.Gate
 	verdict *report.Verdict
+	// task is the one that is being checked, if any.
+	task string
 }
 
 func (c checks) fail(f report.GateFailure, format string, args ...any) {
 	if !c.Skips(f.Check) {
-		f.Reason = fmt.Sprintf(format, args...)
+		if f.Task, f.Reason = c.task, fmt.Sprintf(format, args...); c.task != "" {
+			f.Reason = "for task " + c.task + ", " + f.Reason
+		}
 		c.verdict.Failures = append(c.verdict.Failures, f)
 	}
 }
@@ -86,7 +90,7 @@ func (c checks) file(m *measured, h history) bool {
 	before := len(c.verdict.Failures)
 	c.records(m, h)
 	if m.Records > 0 {
-		c.labelRate(m, h)
+		c.eachLabel(checks.labelRate, m, h)
 		c.duplicates(m, h)
 		for _, field := range slices.Sorted(maps.Keys(m.Missing)) {
 			c.missing(m, h, field)
@@ -97,7 +101,7 @@ func (c checks) file(m *measured, h history) bool {
 		for _, field := range slices.Sorted(maps.Keys(m.Cardinality)) {
 			c.cardinality(m, h, field)
 		}
-		c.auc(m, h)
+		c.eachLabel(checks.auc, m, h)
 	}
 	return len(c.verdict.Failures) == before
 }

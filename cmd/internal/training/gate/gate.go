@@ -185,11 +185,11 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		m.First = e.current == nil && i == 0
 		switch {
 		case progressive && e.Parts[i].Quality != nil && (measureOnly || len(e.verdict.Failures) == 0):
-			m.setAUC(float64(e.Parts[i].AUC), int64(e.Parts[i].Records))
+			m.setQuality(*e.Parts[i].Quality, int64(e.Parts[i].Records))
 		case e.current == nil && i == begin && m.AUC != nil: // the model's AUC on its own training records
 			e.fit = *m.AUC
 			if inOrder {
-				m.AUC = nil
+				m.forgetAUC()
 			}
 		}
 		m.Failed = !measureOnly && !e.file(m, e.history)
@@ -198,7 +198,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 			e.recent.add(m.values)
 		}
 		if e.current == nil && !inOrder {
-			m.AUC = nil // on training records it is too high a reference for later jobs
+			m.forgetAUC() // on training records it is too high a reference for later jobs
 		}
 		e.verdict.Files = append(e.verdict.Files, m.FileStats)
 	}

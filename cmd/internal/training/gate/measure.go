@@ -46,7 +46,7 @@ func (e *examination) measure(ctx context.Context, name string, score bool) (*me
 	d, by := asTest(e.Job.Spec.Data, name), cmp.Or(e.current, e.trained)
 	var sample *probe.Records
 	err := withSplit(ctx, d, "test", func(data *dataset.Set) (err error) {
-		if err := m.count(ctx, data, d.ResolvedFields()); err != nil {
+		if err := m.count(ctx, data, d); err != nil {
 			return err
 		}
 		sample, err = probe.Read(ctx, data, "test", sampleRecords)
@@ -67,7 +67,7 @@ func (e *examination) measure(ctx context.Context, name string, score bool) (*me
 	}
 	scores, err := by.score(ctx, sample)
 	if err == nil {
-		m.setAUC(scores.AUC, sample.N)
+		m.setQuality(report.Measured(scores.Result), sample.N)
 	}
 	return m, err
 }
@@ -97,10 +97,13 @@ func readSample(ctx context.Context, d job.Data, split string) (sample *probe.Re
 // readFor returns the records of a sample as a model reads them, whose fields may be others than the job's. It
 // returns nil if the files do not have these fields any more.
 func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split string, sample *probe.Records) (*probe.Records, error) {
-	if reflect.DeepEqual(m.Job.Spec.Data.Fields, d.Fields) {
+	was := m.Job.Spec.Data
+	if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Tasks, d.WithoutFits().Tasks) {
 		return sample, nil
 	}
-	d.Fields = m.Job.Spec.Data.Fields
+	if d.Fields, d.Dense = was.Fields, was.Dense; len(was.Tasks)+len(d.Tasks) > 0 {
+		d.Tasks, d.Label, d.PositiveLabel = was.Tasks, was.Label, was.PositiveLabel
+	}
 	own, err := readSample(ctx, d, split)
 	if isInput(err) || err == nil && own.N != sample.N {
 		e.note("the checks that need the current model are skipped, because the new records do not fit its fields")
@@ -110,7 +113,8 @@ func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split s
 }
 
 // count measures what needs no model, on all records.
-func (m *measured) count(ctx context.Context, data *dataset.Set, fields []job.Field) error {
+func (m *measured) count(ctx context.Context, data *dataset.Set, d job.Data) error {
+	fields, numbers := d.ResolvedFields(), newNumberCounts(d)
 	rows, _ := data.Split("test") // OpenScoring has opened it
 	m.Records = rows.Rows()
 	absent, missing := missingKeys(fields), make([]int64, len(fields))
@@ -137,6 +141,7 @@ func (m *measured) count(ctx context.Context, data *dataset.Set, fields []job.Fi
 			for i := at[0]; i < at[b.Fields]; i++ {
 				hash = random.Word(hash^uint64(b.Keys[i]), uint64(math.Float32bits(b.Weights[i])))
 			}
+			hash = numbers.add(b, r, hash)
 			if digest += hash; hash <= small {
 				distinct[hash], sampled = struct{}{}, sampled+1
 			}
@@ -148,6 +153,7 @@ func (m *measured) count(ctx context.Context, data *dataset.Set, fields []job.Fi
 	for f, field := range fields {
 		m.Missing[field.Name] = float64(missing[f]) / n
 	}
+	numbers.report(&m.FileStats)
 	return nil
 }
 

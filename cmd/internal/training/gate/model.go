@@ -162,6 +162,26 @@ func (e *examination) compareModels(ctx context.Context) error {
 func (c checks) models(was, now *probe.Score, split string) {
 	c.verdict.Models = &report.ModelComparison{Split: split, Records: int64(len(now.Losses)),
 		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
+	if len(was.Tasks)+len(now.Tasks) == 0 {
+		c.metrics(was, now, split)
+		return
+	}
+	compared := 0
+	for _, t := range now.Tasks {
+		for _, old := range was.Tasks {
+			// The loss of a constant is equal only for the same labels in the same unit.
+			if a, b := old.Result, t.Result; a.Task == b.Task && a.Type == b.Type && a.Samples == b.Samples && a.BaseLoss == b.BaseLoss {
+				c.task, compared = b.Task, compared+1
+				c.metrics(old, t, split)
+			}
+		}
+	}
+	if compared < max(1, len(now.Tasks)) {
+		c.note("tasks that are new or changed are not compared with the current model")
+	}
+}
+
+func (c checks) metrics(was, now *probe.Score, split string) {
 	// With too few records of a label the standard error is NaN, and the comparison false.
 	chance := sigmas * was.AUCError(now)
 	if was.AUC-now.AUC > max(c.ModelAUCDrop, chance) {

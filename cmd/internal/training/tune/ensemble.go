@@ -86,11 +86,12 @@ func (t *Tuner) score(ctx context.Context, trial int, m artifact.Member) (err er
 	stride := (split.Rows() + choosingRecords - 1) / choosingRecords
 	s.labels, s.groups = s.labels[:0], s.groups[:0]
 	err = scorer.Predict(ctx, "valid", 0, 0, split.Rows(), func(first int64, probabilities []float32, b *dataset.Batch) error {
-		for i, p := range probabilities {
+		width := len(probabilities) / b.N
+		for i := range b.N {
 			if (first+int64(i))%stride != 0 {
 				continue
 			}
-			s.of[trial], s.labels = append(s.of[trial], p), append(s.labels, b.Labels[i])
+			s.of[trial], s.labels = append(s.of[trial], probabilities[i*width:][:width]...), append(s.labels, b.Truth(i, i+1)...)
 			if len(b.Groups) > 0 {
 				s.groups = append(s.groups, b.Groups[i])
 			}
@@ -99,15 +100,6 @@ func (t *Tuner) score(ctx context.Context, trial int, m artifact.Member) (err er
 	})
 	s.memberSeconds += (t.spent() - began - s.memberSeconds) / float64(len(s.of))
 	return err
-}
-
-// qualityOf is a result as trials have it.
-func qualityOf(r eval.Result) report.Quality {
-	q := report.Quality{AUC: report.Measure(r.AUC), LogLoss: r.LogLoss, Samples: r.Samples, GAUC: r.GAUC, Values: r.Values}
-	if q.Calibrate(r.MeanScore, float64(r.Positives)/float64(max(r.Samples, 1))); r.OneLabel() {
-		q.AUC = report.Undefined
-	}
-	return q
 }
 
 // gainKept is the share of the largest gain on the validation split that a larger ensemble must keep to be preferred.
@@ -124,7 +116,8 @@ func (s *scoring) choose(candidates []*Trial, most int, value func(report.Qualit
 	if len(candidates) == 0 {
 		return nil
 	}
-	sums, mean, acc := make([]float64, len(s.labels)), make([]float32, len(s.labels)), &eval.Accumulator{}
+	head, size := s.job.Head(), len(s.of[candidates[0].Number])
+	sums, mean, acc := make([]float64, size), make([]float32, size), &eval.Accumulator{}
 	var chosen []*Trial
 	var values []float64
 	with := func(t *Trial) report.Quality {
@@ -132,8 +125,8 @@ func (s *scoring) choose(candidates []*Trial, most int, value func(report.Qualit
 			mean[i] = float32((sums[i] + float64(p)) / float64(len(chosen)+1))
 		}
 		acc.Reset()
-		acc.Add(mean, s.labels, s.groups)
-		return qualityOf(eval.Merge([]*eval.Accumulator{acc}))
+		head.Measure(acc, mean, s.labels, s.groups)
+		return report.Measured(head.Merge(acc))
 	}
 	alone := with(candidates[0])
 	for len(chosen) < most {

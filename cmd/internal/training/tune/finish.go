@@ -144,7 +144,7 @@ func (t *Tuner) evaluate(ctx context.Context, dirs, splits []string, m *Model) (
 		if err != nil {
 			return nil, fmt.Errorf("score the %s split: %w", split, err)
 		}
-		m.Metrics[split] = qualityOf(r)
+		m.Metrics[split] = report.Measured(r)
 		scores = append(scores, checkpoint.Score{Split: split, Samples: r.Samples, AUC: r.AUC, LogLoss: r.LogLoss, GAUC: r.GAUC, Values: r.Values})
 	}
 	return scores, nil

@@ -3,6 +3,7 @@ package tune
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -225,6 +226,11 @@ func (s *State) propose() *Trial {
 	}
 	for i, text := range s.candidates() {
 		r := parseRecipe(text)
+		if name := r["model"].value; s.Models[name] != "" {
+			r["model"] = change{value: s.Models[name]}
+		} else if s.Models != nil && !slices.Contains(slices.Collect(maps.Values(s.Models)), name) {
+			delete(r, "model")
+		}
 		if tried[r.String()] {
 			continue
 		}

@@ -1,5 +1,10 @@
 package tune
 
+import (
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
+)
+
 // This file says what is tried, and in which order. A recipe lists changes of the job: name=value sets a setting, and
 // name*factor multiplies the value that it has in the job, or by default.
 
@@ -42,6 +47,15 @@ var openings = []string{
 var moves = []string{
 	"decay*2", "dim*2", "rate*0.5", "decay*0.5", "dropout=0.3", "dense_rate*0.4", "model=dcnv2", "hidden*2", "rate*2",
 	"dropout=0.1", "model=deepfm", "dim*0.5", "dense_rate*2", "model=dnn", "hidden*0.5", "model=finalmlp",
+}
+
+// modelsFor returns the models that take the place of those above in a job with several outputs, and nil for any other job.
+// A recipe whose model is not in it keeps that of the job.
+func modelsFor(j *job.Job) map[string]string {
+	if j.Head().Width == 1 {
+		return nil
+	}
+	return map[string]string{"dnn": model.SharedBottom, "dcnv2": "mmoe", "ipnn": "ple"}
 }
 
 const (

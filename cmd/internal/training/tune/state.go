@@ -48,12 +48,15 @@ type State struct {
 	// ID is part of the names of the trials' jobs, which may share a cluster with those of other tunings.
 	ID string `json:"id"`
 	// Job is the text of the job file, with the user's changes and absolute paths. Name, Metric and Seed are from there.
-	Job    string   `json:"job"`
-	Name   string   `json:"name"`
-	Metric string   `json:"metric"`
-	Seed   uint64   `json:"seed,string"`
-	Pinned []string `json:"pinned,omitempty"`
-	Budget Budget   `json:"budget"`
+	Job    string `json:"job"`
+	Name   string `json:"name"`
+	Metric string `json:"metric"`
+	// Task is the one whose Metric counts, and Models says what replaces the models of the recipes (see modelsFor).
+	Task   string            `json:"task,omitempty"`
+	Models map[string]string `json:"models,omitempty"`
+	Seed   uint64            `json:"seed,string"`
+	Pinned []string          `json:"pinned,omitempty"`
+	Budget Budget            `json:"budget"`
 	// OtherOdds says that the job has a positive_weight.
 	OtherOdds bool `json:"other_odds,omitempty"`
 	// Members is the largest size of the ensemble.
@@ -81,7 +84,8 @@ func New(j *job.Job, file string, text []byte, sets, pins []string) (*State, err
 	case d.Synthetic != nil && d.Synthetic.ValidRows == 0:
 		return nil, errors.New("the job has no validation split to compare trials on: set spec.data.synthetic.valid_rows")
 	}
-	s := &State{Format: stateFormat, ID: strings.ToLower(rand.Text()[:4]), Job: string(text), Name: j.Metadata.Name, Metric: j.Spec.Train.Monitor.Metric, Seed: j.Spec.Train.Seed, Members: EnsembleSize}
+	s := &State{Format: stateFormat, ID: strings.ToLower(rand.Text()[:4]), Job: string(text), Name: j.Metadata.Name, Metric: j.Spec.Train.Monitor.Metric, Seed: j.Spec.Train.Seed, Members: EnsembleSize,
+		Task: j.Spec.Train.Monitor.Task, Models: modelsFor(j)}
 	s.OtherOdds, sets = j.Spec.Train.PositiveWeight != 1, slices.Clone(sets)
 	if seeds := j.Spec.Train.Seeds; len(seeds) > 0 {
 		s.Seed = seeds[0]

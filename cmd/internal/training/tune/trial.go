@@ -38,7 +38,7 @@ type Trial struct {
 
 // value is the monitored value of a score; more is better.
 func (s *State) value(q report.Quality) float64 {
-	switch s.Metric {
+	switch q = q.Of(s.Task); s.Metric {
 	case job.MetricAUC:
 		return float64(q.AUC)
 	case job.MetricGAUC:
@@ -58,7 +58,7 @@ func (s *State) value(q report.Quality) float64 {
 // loses whatever the metric, unless the job asks for other odds than those of the data.
 func (s *State) order(a, b *Trial) int {
 	useless := func(t *Trial) int {
-		if q := t.Valid; !s.OtherOdds && q.MeanLabel != nil && q.LogLoss >= eval.BaseLogLoss(*q.MeanLabel) {
+		if !s.OtherOdds && t.Valid.Of(s.Task).Useless() {
 			return 1
 		}
 		return 0
@@ -80,7 +80,7 @@ func (s *State) follow(t *Trial, scores []*proto.Score) (pruned bool) {
 	done := s.ranked()
 	for _, score := range scores {
 		q := report.QualityOf(score)
-		if score.GetSplit() != "valid" || score.GetCalibrated() || !q.AUC.Defined() {
+		if score.GetSplit() != "valid" || score.GetCalibrated() || !q.Of(s.Task).AUC.Defined() {
 			continue
 		}
 		if t.Valid == nil || s.value(q) > s.value(*t.Valid) {

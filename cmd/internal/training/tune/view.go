@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/text"
@@ -118,7 +119,7 @@ func heads(metric string) []string {
 
 // rankedBy names the metric that is shown beside the log loss.
 func rankedBy(metric string) string {
-	if metric == job.MetricGAUC {
+	if m, ok := eval.MetricNamed(metric); ok && m.Name != job.MetricLogLoss {
 		return metric
 	}
 	return job.MetricAUC
@@ -128,6 +129,8 @@ func qualityCells(metric string, q *report.Quality) []string {
 	switch {
 	case q == nil:
 		return []string{"-", "-"}
+	case q.Values[metric] != 0:
+		return []string{report.Figure(q.Values[metric]), fmt.Sprintf("%.4f", q.LogLoss)}
 	case metric == job.MetricGAUC:
 		return []string{fmt.Sprintf("%.4f", q.GAUC), fmt.Sprintf("%.4f", q.LogLoss)}
 	}
@@ -222,6 +225,11 @@ func (r *Result) WriteSummary(w io.Writer) {
 		notes = append([]string{"The ensemble is the mean of trials " + strings.ReplaceAll(strings.Trim(fmt.Sprint(e.Trials), "[]"), " ", ", ") + "."}, notes...)
 	}
 	lines = slices.Concat(lines, []string{""}, show.Columns("lrrrr", scores))
+	for _, split := range []string{"valid", "test"} {
+		if q := r.Best.Metrics[split]; len(q.Tasks) > 0 {
+			lines = slices.Concat(lines, []string{"", fmt.Sprintf("trial %d on %s:", r.Best.Trials[0], split)}, q.TaskLines())
+		}
+	}
 	for _, note := range notes {
 		lines = append(lines, show.Wrap(text.Line(note), lineWidth)...)
 	}

@@ -13,6 +13,11 @@ type Batch struct {
 	// Labels are 0 or 1, len N; NaN where a record has none, which only OpenScoring
 	// lets through.
 	Labels []float32
+	// Targets are the labels of a job with tasks, [N, tasks], with NaN for a missing one. Labels then has the first task's,
+	// as model.Task.Binarized gives them.
+	Targets []float32
+	// Dense has the dense inputs, [N, sum of their sizes].
+	Dense []float32
 	// Samples are the weights of the samples, and Groups their groups; empty
 	// when the job names no column of theirs.
 	Samples []float32
@@ -29,7 +34,7 @@ type Batch struct {
 func Reset(b *Batch, n, fields int) {
 	b.N, b.Fields = n, fields
 	b.Labels = slices.Grow(b.Labels[:0], n)
-	b.Samples, b.Groups = b.Samples[:0], b.Groups[:0]
+	b.Samples, b.Groups, b.Targets, b.Dense = b.Samples[:0], b.Groups[:0], b.Targets[:0], b.Dense[:0]
 	b.Keys = slices.Grow(b.Keys[:0], n*fields)
 	b.Weights = slices.Grow(b.Weights[:0], n*fields)
 	b.Offsets = append(slices.Grow(b.Offsets[:0], n*fields+1), 0)
@@ -43,4 +48,13 @@ func Lengthen(b *Batch) {
 	for i := range total {
 		b.Offsets = append(b.Offsets, int32(i+1))
 	}
+}
+
+// Rows returns rows lo to hi of a matrix that has n.
+func Rows(matrix []float32, n, lo, hi int) []float32 {
+	if len(matrix) == 0 {
+		return nil
+	}
+	width := len(matrix) / n
+	return matrix[lo*width : hi*width]
 }

@@ -22,6 +22,8 @@ type Block struct {
 	Labels       []uint8
 	Samples      []float32 // weights of the rows; nil without such a column
 	Groups       []uint64  // likewise
+	// Targets and Dense are those of a Batch, but the dense inputs are not standardized yet, and NaN where they are missing.
+	Targets, Dense []float32
 
 	// Index is not nil when every field has one value in every row: it says which of
 	// the field's different values each is. Those of field f are keys[first[f]:first[f+1]],
@@ -39,7 +41,7 @@ type Block struct {
 
 // Bytes returns the memory the block takes.
 func (b *Block) Bytes() int64 {
-	return int64(unsafe.Sizeof(*b)) + int64(cap(b.Labels)) + 4*int64(cap(b.Samples)) + 8*int64(cap(b.Groups)) +
+	return int64(unsafe.Sizeof(*b)) + int64(cap(b.Labels)) + 4*int64(cap(b.Samples)+cap(b.Targets)+cap(b.Dense)) + 8*int64(cap(b.Groups)) +
 		2*int64(cap(b.Index)) + 4*int64(cap(b.First)) + 4*int64(cap(b.Weighted)) +
 		8*int64(cap(b.Keys)) + 4*int64(cap(b.Weights)) + 4*int64(cap(b.Offsets))
 }
@@ -82,6 +84,11 @@ func (b *Block) SetRow(dst *Batch, at, r int) {
 		}
 		dst.Groups[at] = b.Groups[r]
 	}
+	if len(b.Targets)+len(b.Dense) > 0 {
+		dst.Targets, dst.Dense = resize(dst.Targets, len(b.Targets)/b.Rows*dst.N), resize(dst.Dense, len(b.Dense)/b.Rows*dst.N)
+		copy(Rows(dst.Targets, dst.N, at, at+1), Rows(b.Targets, b.Rows, r, r+1))
+		copy(Rows(dst.Dense, dst.N, at, at+1), Rows(b.Dense, b.Rows, r, r+1))
+	}
 	lo, hi := at*b.Fields, (at+1)*b.Fields
 	b.setKeys(dst.Keys[lo:hi], r)
 	b.setWeights(dst.Weights[lo:hi], r)
@@ -111,6 +118,9 @@ func (b *Block) AppendRow(dst *Batch, r int) {
 	}
 	if b.Groups != nil {
 		dst.Groups = append(dst.Groups, b.Groups[r])
+	}
+	if len(b.Targets)+len(b.Dense) > 0 {
+		dst.Targets, dst.Dense = append(dst.Targets, Rows(b.Targets, b.Rows, r, r+1)...), append(dst.Dense, Rows(b.Dense, b.Rows, r, r+1)...)
 	}
 	lo, hi := r*b.Fields, (r+1)*b.Fields
 	base := int32(len(dst.Keys))
@@ -165,6 +175,8 @@ func (b *Block) Sum() xxh3.Uint128 {
 		d.count(len(b.Groups))
 		put64(&d, b.Groups)
 	}
+	put32(&d, b.Targets, math.Float32bits)
+	put32(&d, b.Dense, math.Float32bits)
 	d.flush()
 	return d.to.Sum128()
 }

@@ -8,20 +8,21 @@ import (
 
 // blockHead is what a stored block begins with: the numbers of its elements.
 type blockHead struct {
-	rows, fields                                                                int64
-	groups, keys, samples, weights, offsets, first, weighted, index, labelCount int64
+	rows, fields                                                                                int64
+	groups, keys, samples, weights, offsets, first, weighted, index, labelCount, targets, dense int64
 }
 
 // Stored returns the block as bytes: after the head come its slices, those with the widest
 // elements first, so that each is aligned.
 func (b *Block) Stored() []byte {
 	head := [1]blockHead{{int64(b.Rows), int64(b.Fields), int64(len(b.Groups)), int64(len(b.Keys)), int64(len(b.Samples)), int64(len(b.Weights)),
-		int64(len(b.Offsets)), int64(len(b.First)), int64(len(b.Weighted)), int64(len(b.Index)), int64(len(b.Labels))}}
+		int64(len(b.Offsets)), int64(len(b.First)), int64(len(b.Weighted)), int64(len(b.Index)), int64(len(b.Labels)), int64(len(b.Targets)), int64(len(b.Dense))}}
 	out := make([]byte, 0, int64(unsafe.Sizeof(head))+b.Bytes())
 	out = appendRaw(out, head[:])
 	out = appendRaw(appendRaw(out, b.Groups), b.Keys)
 	out = appendRaw(appendRaw(appendRaw(out, b.Samples), b.Weights), b.Offsets)
 	out = appendRaw(appendRaw(out, b.First), b.Weighted)
+	out = appendRaw(appendRaw(out, b.Targets), b.Dense)
 	return appendRaw(appendRaw(out, b.Index), b.Labels)
 }
 
@@ -32,6 +33,7 @@ func Restored(data []byte) *Block {
 	b.Groups, b.Keys = takeRaw[uint64](&data, head.groups), takeRaw[shard.Key](&data, head.keys)
 	b.Samples, b.Weights, b.Offsets = takeRaw[float32](&data, head.samples), takeRaw[float32](&data, head.weights), takeRaw[int32](&data, head.offsets)
 	b.First, b.Weighted = takeRaw[int32](&data, head.first), takeRaw[int32](&data, head.weighted)
+	b.Targets, b.Dense = takeRaw[float32](&data, head.targets), takeRaw[float32](&data, head.dense)
 	b.Index, b.Labels = takeRaw[uint16](&data, head.index), takeRaw[uint8](&data, head.labelCount)
 	return b
 }

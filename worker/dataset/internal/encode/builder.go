@@ -13,10 +13,11 @@ const indexedMax = 1 << 16
 // builder collects the rows of a unit, which may come in several record
 // batches.
 type builder struct {
-	fields  int
-	labels  []uint8
-	samples []float32
-	groups  []uint64
+	fields         int
+	labels         []uint8
+	samples        []float32
+	groups         []uint64
+	targets, dense []float32
 	// indexed says that the block can have an index, so far. Then met has the different
 	// values of every field, and index and weights are those of the block.
 	indexed  bool
@@ -32,7 +33,7 @@ type builder struct {
 // reset empties the builder for a unit of so many records.
 func (b *builder) reset(fields, records int) {
 	b.fields, b.indexed = fields, records <= indexedMax
-	b.samples, b.groups = b.samples[:0], b.groups[:0]
+	b.samples, b.groups, b.targets, b.dense = b.samples[:0], b.groups[:0], b.targets[:0], b.dense[:0]
 	b.index, b.weighted = b.index[:0], b.weighted[:0]
 	b.labels, b.keys, b.weights, b.offsets = b.labels[:0], b.keys[:0], b.weights[:0], b.offsets[:0]
 	b.met = slices.Grow(b.met[:0], fields)[:fields]
@@ -159,16 +160,23 @@ func (b *builder) writeOut() {
 // addExtras appends the weights and groups of the rows that are not bad; either
 // is empty when there is no such column.
 func (b *builder) addExtras(bad []bool, samples []float32, groups []shard.Key) {
-	for r := range samples {
-		if !bad[r] {
-			b.samples = append(b.samples, samples[r])
-		}
-	}
+	b.samples = appendGood(b.samples, samples, bad)
 	for r := range groups {
 		if !bad[r] {
 			b.groups = append(b.groups, uint64(groups[r]))
 		}
 	}
+}
+
+// appendGood appends the rows of a matrix that are not bad.
+func appendGood(dst, matrix []float32, bad []bool) []float32 {
+	width := len(matrix) / max(1, len(bad))
+	for r := 0; r < len(bad) && width > 0; r++ {
+		if !bad[r] {
+			dst = append(dst, matrix[r*width:][:width]...)
+		}
+	}
+	return dst
 }
 
 // needWeights writes out the weights of the rows so far.
@@ -190,7 +198,7 @@ func (b *builder) Block() *block.Block {
 			out.Offsets = slices.Clone(b.offsets)
 		}
 	}
-	out.Labels = slices.Clone(b.labels)
+	out.Labels, out.Targets, out.Dense = slices.Clone(b.labels), slices.Clone(b.targets), slices.Clone(b.dense)
 	if len(b.samples) > 0 {
 		out.Samples = slices.Clone(b.samples)
 	}

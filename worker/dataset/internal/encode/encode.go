@@ -18,22 +18,25 @@ import (
 
 // Encoder turns record batches into keys. It is for one goroutine.
 type Encoder struct {
-	Schema  *schema.Schema
-	Cols    []Column // of the fields, the group and the label
-	Labels  []uint8
-	samples []float32 // the weights of the samples, empty when all are 1
-	Bad     []bool
-	Faults  []fault.Record
-	numbers []float64
-	memo    []*intMemo  // per field, made when first needed
-	dicts   []dictCache // per field
-	sub     *Encoder    // of dictionaries, made when first needed
-	entries bool        // it is such a one
-	text    []byte      // of a normal form
-	spelled []byte      // of a value that was rewritten
-	items   []shard.Key // of a list in a text
-	Events  []event     // of the record batch
-	Others  []string    // labels beside the positive one
+	Schema *schema.Schema
+	Cols   []Column // of the fields, the group and the label
+	Labels []uint8
+	// Targets and dense are the numbers of block.Batch, which helpers read.
+	Targets, dense []float32
+	helpers        []*Encoder
+	samples        []float32 // the weights of the samples, empty when all are 1
+	Bad            []bool
+	Faults         []fault.Record
+	numbers        []float64
+	memo           []*intMemo  // per field, made when first needed
+	dicts          []dictCache // per field
+	sub            *Encoder    // of dictionaries, made when first needed
+	entries        bool        // it is such a one
+	text           []byte      // of a normal form
+	spelled        []byte      // of a value that was rewritten
+	items          []shard.Key // of a list in a text
+	Events         []event     // of the record batch
+	Others         []string    // labels beside the positive one
 	// Zero and Minus are the first rows of the record batch with these labels, or -1.
 	Zero, Minus int
 	thin        thin
@@ -67,6 +70,9 @@ func (e *Encoder) Begin(split string, number, records int) {
 	for i := range e.dicts {
 		e.dicts[i].forget()
 	}
+	for _, h := range e.helpers {
+		h.Begin("", number, records)
+	}
 	e.thin, e.portion = newThin(e.Schema, split, number), newPortion(e.Schema, split, number)
 }
 
@@ -76,7 +82,7 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 	rows := int(r.Rec.NumRows())
 	e.Faults, e.Events = append(e.Faults[:0], r.Broken...), e.Events[:0]
 	e.Labels = slices.Grow(e.Labels[:0], rows)[:rows]
-	if err := e.encodeLabels(r.Rec.Column(0)); err != nil {
+	if err := e.encodeLabels(r.Rec); err != nil {
 		return nil, err
 	}
 	for i := range e.Schema.Fields {
@@ -84,6 +90,9 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 		if err := e.encodeColumn(i, f, r.Rec.Column(1+f.Col)); err != nil {
 			return nil, fmt.Errorf("column %q: %w", f.Column, err)
 		}
+	}
+	if err := e.encodeDense(r.Rec); err != nil {
+		return nil, err
 	}
 	if err := e.encodeWeightAndGroup(r.Rec); err != nil {
 		return nil, err
@@ -122,6 +131,7 @@ func (e *Encoder) add(from *Encoder, rec arrow.Record) error {
 	}
 	e.Out.add(e.Labels, e.Bad, from.Cols[:len(e.Schema.Fields)])
 	e.Out.addExtras(e.Bad, from.samples, from.Cols[len(e.Schema.Fields)].Keys)
+	e.Out.targets, e.Out.dense = appendGood(e.Out.targets, from.Targets, e.Bad), appendGood(e.Out.dense, from.dense, e.Bad)
 	if len(e.Out.keys) > math.MaxInt32 {
 		return fmt.Errorf("a row group or record batch has more than %d values; write smaller ones", math.MaxInt32)
 	}

@@ -17,15 +17,18 @@ import (
 )
 
 // encodeLabels fills e.labels. By the first rules labels are exactly 0 and 1.
-func (e *Encoder) encodeLabels(a arrow.Array) error {
+func (e *Encoder) encodeLabels(rec arrow.Record) error {
 	e.Zero, e.Minus, e.Others = -1, -1, e.Others[:0]
+	if len(e.Schema.Tasks) > 0 {
+		return e.encodeTasks(rec)
+	}
 	if e.Schema.Unlabelled {
 		for r := range e.Labels {
 			e.Labels[r] = block.LabelNone
 		}
 		return nil
 	}
-	if err := e.readLabels(a); err != nil {
+	if err := e.readLabels(rec.Column(0)); err != nil {
 		return fmt.Errorf("label column %q: %w", e.Schema.Label, err)
 	}
 	e.Zero, e.Minus = bytes.IndexByte(e.Labels, block.LabelNegative), bytes.IndexByte(e.Labels, block.LabelMinus)

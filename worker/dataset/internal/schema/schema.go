@@ -64,6 +64,11 @@ type Schema struct {
 	Unlabelled bool
 	Fields     []Field // without the crosses
 	Columns    []string
+	// Tasks are those of the job. Label is then the column of the first one that the files have.
+	Tasks []Task
+	// Dense are the dense inputs, which have DenseSize numbers together.
+	Dense     []Dense
+	DenseSize int
 	// Weight and Group read the weight and the group of a sample, or are nil.
 	Weight, Group *Field
 	// Held takes splits out of the training files, by the column that order reads, or is nil.
@@ -111,6 +116,10 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		return nil, &fault.InputError{Msg: "data.fields is empty: list the fields of the model"}
 	}
 	seen := make(map[string]int, len(fields))
+	if there := slices.DeleteFunc(d.LabelColumns(), func(c string) bool { return slices.Contains(d.Lacking, c) }); len(d.Tasks) > 0 {
+		s.Label = append(there, "\x00")[0] // without any, DropLabel follows
+		seen[s.Label] = -1
+	}
 	read := func(column string) int {
 		col, ok := seen[column]
 		if !ok {
@@ -140,6 +149,10 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		f.Absent = s.Normal.Keys(f.Hash)
 		s.Fields = append(s.Fields, f)
 	}
+	s.addDense(d, read)
+	if err := s.addTasks(d, read); err != nil {
+		return nil, err
+	}
 	if d.Weight != "" {
 		s.Weight = &Field{Name: d.Weight, Column: d.Weight, Numeric: true, ValuesMax: 1, Col: read(d.Weight)}
 	}
@@ -165,6 +178,9 @@ func (s *Schema) DropLabel() {
 	for i := range s.Fields {
 		s.Fields[i].Col--
 	}
+	for i := range s.Dense {
+		s.Dense[i].Col--
+	}
 	for _, f := range []*Field{s.Weight, s.Group, s.Order} {
 		if f != nil {
 			f.Col--
@@ -174,13 +190,14 @@ func (s *Schema) DropLabel() {
 
 // isLabel reports whether a column has the labels. If the file has none, a field's column takes their place.
 func (s *Schema) isLabel(column string) bool {
-	return column == s.Label && !slices.ContainsFunc(s.Fields, func(f Field) bool { return f.Column == column })
+	return column == s.Label && len(s.Tasks) == 0 && !slices.ContainsFunc(s.Fields, func(f Field) bool { return f.Column == column })
 }
 
 // ReadsNumbers reports whether the values of a column are read as numbers. Those of a holdout may be.
 func (s *Schema) ReadsNumbers(column string) bool {
 	reads := func(f *Field) bool { return f != nil && f.Numeric && f.Column == column }
 	return s.isLabel(column) && (s.Positive == nil || s.Positive.Bound != nil) ||
+		slices.ContainsFunc(s.Tasks, func(t Task) bool { return reads(&t.Field) }) || slices.ContainsFunc(s.Dense, func(in Dense) bool { return in.Size == 1 && reads(&in.Field) }) ||
 		reads(s.Weight) || reads(s.Order) || slices.ContainsFunc(s.Fields, func(f Field) bool { return reads(&f) })
 }
 
@@ -191,7 +208,8 @@ func (s *Schema) Reads(column string) (single bool, separator string) {
 			separator = f.Separator
 		}
 	}
-	return s.ReadsNumbers(column) || s.isLabel(column) || s.Group != nil && s.Group.Column == column, separator
+	labels := s.isLabel(column) || slices.ContainsFunc(s.Tasks, func(t Task) bool { return t.Column == column })
+	return s.ReadsNumbers(column) || labels || s.Group != nil && s.Group.Column == column, separator
 }
 
 // Named returns the field of a column of an encoder: after those of the model come the

@@ -24,7 +24,9 @@ type Census struct {
 	ScoreSum float64
 	// ScoresUpTo has the number of scores at or below each bound.
 	ScoresUpTo map[float64]uint64
-	Fields     []FieldCensus
+	// Sums has the sum of each of the Head's predictions. The histogram is that of the first.
+	Sums   []float64
+	Fields []FieldCensus
 }
 
 // FieldCensus describes the values of one field.
@@ -44,7 +46,7 @@ type FieldCounts struct{ Records, Missing, Values, Unknown uint64 }
 // tally has the counts of a Census.
 type tally struct {
 	scores [len(scoreBounds) + 1]uint64
-	sum    float64
+	sums   []float64
 	fields []FieldCounts
 }
 
@@ -58,14 +60,16 @@ type census struct {
 // count adds a scored request to its model's census.
 func (r *Request) count() {
 	m, t := r.model, &r.tally
-	*t = tally{fields: append(t.fields[:0], make([]FieldCounts, len(m.fields))...)}
-	for _, p := range r.scores {
+	*t = tally{fields: append(t.fields[:0], make([]FieldCounts, len(m.fields))...), sums: append(t.sums[:0], make([]float64, m.Head.Width)...)}
+	for rest := r.scores; len(rest) > 0; rest = rest[len(t.sums):] {
 		at := 0
-		for at < len(scoreBounds) && float64(p) > scoreBounds[at] {
+		for at < len(scoreBounds) && float64(rest[0]) > scoreBounds[at] {
 			at++
 		}
 		t.scores[at]++
-		t.sum += float64(p)
+		for k := range t.sums {
+			t.sums[k] += float64(rest[k])
+		}
 	}
 	// Every record has the same chance of being in the sample, and stands for stride records.
 	stride := 1
@@ -78,7 +82,9 @@ func (r *Request) count() {
 	c := &m.census
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.sum += t.sum
+	for k, sum := range t.sums {
+		c.sums[k] += sum
+	}
 	for i, n := range t.scores {
 		c.scores[i] += n
 	}
@@ -108,9 +114,9 @@ func (r *Request) countRecord(n int, weight uint64) {
 func (m *Model) Census() Census {
 	m.census.mu.Lock()
 	t := m.census.tally
-	t.fields = slices.Clone(t.fields)
+	t.fields, t.sums = slices.Clone(t.fields), slices.Clone(t.sums)
 	m.census.mu.Unlock()
-	c := Census{ScoreSum: t.sum, ScoresUpTo: map[float64]uint64{}}
+	c := Census{ScoreSum: t.sums[0], Sums: t.sums, ScoresUpTo: map[float64]uint64{}}
 	for i, n := range t.scores {
 		if c.Scores += n; i < len(scoreBounds) {
 			c.ScoresUpTo[scoreBounds[i]] = c.Scores

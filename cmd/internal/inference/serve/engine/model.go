@@ -32,6 +32,8 @@ type Model struct {
 	Hash string
 	Step uint64
 	Name string
+	// Head names the predictions.
+	Head *model.Head
 	// Version is how its server names it. The engine does not use it.
 	Version string
 	// Done, if set, is called when a request is closed that was read completely, whether it got scores or not.
@@ -80,7 +82,7 @@ func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
 }
 
 func newModel(ctx context.Context, location string, a *export.Artifact, j *job.Job, before *tables) (*Model, error) {
-	m := &Model{Hash: a.Manifest.StateHash, Step: a.Manifest.Step, Name: a.Manifest.Name, artifact: a}
+	m := &Model{Hash: a.Manifest.StateHash, Step: a.Manifest.Step, Name: a.Manifest.Name, Head: j.Head(), artifact: a}
 	m.users.Store(1)
 	if err := m.load(ctx, j, before); err != nil {
 		return nil, errors.Join(fmt.Errorf("model %s: %w", location, err), m.Close())
@@ -102,7 +104,7 @@ func (m *Model) load(ctx context.Context, j *job.Job, before *tables) (err error
 	if m.fields, err = fieldsOf(j, m.artifact.Manifest); err != nil {
 		return err
 	}
-	m.census.fields = make([]FieldCounts, len(m.fields))
+	m.census.fields, m.census.sums = make([]FieldCounts, len(m.fields)), make([]float64, m.Head.Width)
 	dense := make([][]float32, len(m.artifact.Manifest.Tensors))
 	for i := range dense {
 		dense[i] = m.artifact.Dense(i)

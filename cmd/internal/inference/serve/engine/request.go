@@ -44,9 +44,9 @@ func (r *Request) Reset() {
 	r.N, r.Strict, r.Fault, r.Stages = 0, false, nil, Stages{Begun: time.Now()}
 }
 
-// Score returns the probabilities of the records, valid until Reset or Close.
+// Score returns the predictions for the records, [N, Head.Width], valid until Reset or Close.
 func (r *Request) Score(ctx context.Context) ([]float32, error) {
-	if n := r.Total(r.N); n > valuesMax {
+	if n := r.Total(r.N) + r.N*(r.model.Head.Width-1); n > valuesMax {
 		return nil, fmt.Errorf("the request has %d values, counting the context once for each record, but the limit is %d: send fewer candidates", n, valuesMax)
 	}
 	r.Take(&r.records, r.N)

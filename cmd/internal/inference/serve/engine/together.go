@@ -153,7 +153,8 @@ func scoreAll(s *scorer, requests []*Request, all *dataset.Records) {
 			r.scored <- r.scoreWith(s)
 			continue
 		}
-		r.scores, scores = append(r.scores[:0], scores[:r.N]...), scores[r.N:]
+		n := r.N * r.model.Head.Width
+		r.scores, scores = append(r.scores[:0], scores[:n]...), scores[n:]
 		r.Stages.Scored = time.Now()
 		r.scored <- nil
 	}

@@ -1,0 +1,120 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/model"
+)
+
+// Of returns the quality of the named task, and q itself if it has none of that name.
+func (q Quality) Of(task string) Quality {
+	if i := slices.IndexFunc(q.Tasks, func(t Quality) bool { return t.Task == task }); i >= 0 {
+		return q.Tasks[i]
+	}
+	return q
+}
+
+// Headline returns the metric that a task is usually judged by.
+func (q Quality) Headline() (metric string, value Measure) {
+	for _, m := range eval.Metrics() {
+		if v, has := q.Values[m.Name]; has && len(q.Tasks) <= 1 {
+			return m.Name, Measure(v)
+		}
+	}
+	return eval.AUC, q.AUC
+}
+
+// Figure writes a number whose size depends on the unit of a label.
+func Figure(v float64) string {
+	switch size := math.Abs(v); {
+	case v != v:
+		return "-"
+	case size >= 1e7 || size < 1e-3 && size > 0:
+		return fmt.Sprintf("%.2e", v)
+	case size >= 100:
+		return fmt.Sprintf("%.1f", v)
+	}
+	return fmt.Sprintf("%.4f", v)
+}
+
+// Brief has the loss of a job with tasks, and the headline of each.
+func (q Quality) Brief() string {
+	text := fmt.Sprintf("loss %.4f", q.LogLoss)
+	for _, t := range q.Tasks {
+		metric, v := t.Headline()
+		text += fmt.Sprintf(", %s %s %s", t.Task, metric, Figure(float64(v)))
+	}
+	return text
+}
+
+// taskRows is a table with a head, whose first cell is the title.
+func (q Quality) taskRows(title string) [][]string {
+	rows := [][]string{{title, "samples", "metric", "value", "loss", "constant", "calibration"}}
+	for _, t := range q.Tasks {
+		metric, v := t.Headline()
+		row := []string{show.Clip(t.Task, 21), show.Grouped(t.Samples), metric, Figure(float64(v)), "-", "-", "-"}
+		if t.Samples > 0 {
+			row[4], row[5] = Figure(t.LogLoss), Figure(t.BaseLoss)
+		}
+		if ratio := t.ratio(); ratio > 0 {
+			row[6] = fmt.Sprintf("%.3f", ratio)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// TaskLines is the table of the tasks for a terminal.
+func (q Quality) TaskLines() []string { return show.Columns("lrlrrrr", q.taskRows("task")) }
+
+// taskTables has a table for each split of a job with tasks.
+func (r *Result) taskTables() (tables [][][]string) {
+	for _, split := range splitOrder {
+		if q := r.Metrics[split]; len(q.Tasks) > 0 {
+			tables = append(tables, q.taskRows(split))
+		}
+	}
+	return tables
+}
+
+const taskLegend = "constant: the loss of predicting the mean; calibration: mean prediction / label"
+
+// taskFaults says what is wrong with the scores of the tasks on a split.
+func (q Quality) taskFaults(split string) (lines []string) {
+	for _, t := range q.Tasks {
+		switch {
+		case t.Samples == 0:
+			lines = append(lines, fmt.Sprintf("%s has no labels in %s", t.Task, split))
+		case t.Type == model.Binary && !t.AUC.Defined():
+			lines = append(lines, fmt.Sprintf("%s has no auc on %s: all its labels are %.0f", t.Task, split, *t.MeanLabel))
+		case t.LogLoss > t.BaseLoss:
+			lines = append(lines, fmt.Sprintf("on %s, %s is predicted worse than by a constant: loss %.4f against %.4f", split, t.Task, t.LogLoss, t.BaseLoss))
+		case t.Type == model.Binary && (Group{t.Samples, *t.MeanPrediction, *t.MeanLabel}).off():
+			lines = append(lines, fmt.Sprintf("on %s, the mean prediction of %s is %+.0f %% off its mean label", split, t.Task, 100*(t.ratio()-1)))
+		}
+	}
+	return lines
+}
+
+// taskCurves has a diagram of each task's headline over the validations.
+func taskCurves(scores []Score) (plots []*plot) {
+	for k := 0; len(scores) > 0 && k < len(scores[0].Tasks); k++ {
+		var curve lines
+		task, title := scores[0].Tasks[k].Task, ""
+		for _, s := range scores {
+			if metric, v := s.Of(task).Headline(); s.Split == "valid" && !s.Calibrated && v.Defined() {
+				title = task + ": " + metric + " on the validation split"
+				curve.add(s.Stage, "validation", point{X: float64(s.Version), Y: float64(v), Mark: s.Best, Title: fmt.Sprintf("epoch %d: %s %s", s.Epoch, metric, Figure(float64(v)))})
+			}
+		}
+		if p := curve.plot("task-"+task, title); p != nil {
+			p.endEpochs(scores)
+			plots = append(plots, p)
+		}
+	}
+	return plots
+}

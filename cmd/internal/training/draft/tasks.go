@@ -1,0 +1,128 @@
+package draft
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/model"
+)
+
+// gradesMax is how many different numbers a label may have to be taken for a rating, whose upper half is positive.
+const gradesMax = 2*classesMax + 1
+
+// typeOf returns the type of task for a label. kind is what --type says of its column.
+func (c *column) typeOf(kind, positive string) (string, error) {
+	switch different := len(c.counts); {
+	case kind != "" && (positive != "" || kind != typeNumeric && kind != typeCategorical):
+		return "", fmt.Errorf("--type names the label %q, which can only be numeric (regression) or categorical (multiclass), without --positive-label", c.name)
+	case kind == typeNumeric && !c.numeric():
+		return "", fmt.Errorf("--type: the label %q has the value %.40q, which is no number", c.name, c.notNumber())
+	case positive != "" || kind == "" && c.called(outcomes) && c.mostlyZero():
+	case kind == typeNumeric || kind == "" && c.numeric() && different > gradesMax:
+		return model.Regression, nil
+	case different > model.ClassesMax || c.unique():
+		return "", fmt.Errorf("the label %q has %d different texts (%s), which are too many classes: name the positive one with --positive-label, or another column with --label",
+			c.name, different, c.examples())
+	case kind == typeCategorical || different > 2 && !c.numeric():
+		return model.Multiclass, nil
+	}
+	return model.Binary, nil
+}
+
+// asTask completes a label that is not binary. Fields are chosen by whether it is above its mean, as model.Task.Binarized has it.
+func (l *label) asTask() *label {
+	value := number
+	if l.task.Type == model.Multiclass {
+		l.task.Classes = slices.SortedFunc(maps.Keys(l.counts), l.order)
+		value = func(t string) float64 {
+			at, _ := slices.BinarySearchFunc(l.task.Classes, t, l.order)
+			return float64(at)
+		}
+	} else if l.min == 0 && 10*(l.counts["0"]+l.counts["0.0"]) > l.present {
+		l.task.Loss = model.Tweedie
+	}
+	var mean float64
+	for _, t := range l.values() {
+		mean += float64(value(t)*float64(l.counts[t])) / float64(l.present)
+	}
+	for _, t := range l.texts {
+		l.is = append(l.is, t != "" && value(t) > mean)
+	}
+	return l
+}
+
+// hasTasks reports whether the job needs more than one binary label.
+func (d *Draft) hasTasks() bool {
+	return len(d.labels) > 1 || d.label != nil && d.label.task.Type != model.Binary
+}
+
+func (d *Draft) isLabel(c *column) bool {
+	return slices.ContainsFunc(d.labels, func(l *label) bool { return l.column == c })
+}
+
+var notInTaskName = regexp.MustCompile(`[^\w-]+`)
+
+// nameTasks gives each label a name that a task may have.
+func (d *Draft) nameTasks() {
+	for _, l := range d.labels {
+		name := notInTaskName.ReplaceAllString(l.name, "_")
+		if name == "" || name[0] <= '9' {
+			name = "task_" + name
+		}
+		if l.task.Name = name[:min(len(name), 56)]; l.task.Name != l.name {
+			l.task.Name, l.task.Column = d.freeName(l.task.Name), l.name
+		}
+		if l.task.PositiveLabel = l.positive; l.task.Type == model.Binary && l.positive == "" && l.min < 0 {
+			l.task.PositiveLabel = "> 0"
+		}
+	}
+}
+
+func (d *Draft) writeTasks(w *writer) {
+	w.line(2, "tasks:")
+	for _, l := range d.labels {
+		t := l.task
+		text := "name: " + quote(t.Name)
+		for _, s := range [][2]string{{"column", t.Column}, {"type", t.Type}, {"loss", t.Loss}, {"positive_label", t.PositiveLabel}} {
+			if s[1] != "" {
+				text += ", " + s[0] + ": " + quote(s[1])
+			}
+		}
+		if len(t.Classes) > 0 {
+			text += ", classes: " + list(t.Classes)
+		}
+		w.line(3, fmt.Sprintf("- {%s}  # found %s", text, l.why))
+	}
+}
+
+// modelName is the model that is proposed.
+func (d *Draft) modelName() string {
+	if len(d.labels) > 1 || d.hasTasks() && d.label.task.Type == model.Multiclass {
+		return model.SharedBottom
+	}
+	return "deepfm"
+}
+
+// summary says what was guessed about a label.
+func (l *label) summary() []string {
+	what := "label " + quote(l.name) + ", found " + l.why
+	switch l.task.Type {
+	case model.Regression:
+		return []string{fmt.Sprintf("%s: a regression from %.6g to %.6g; --positive-label makes it binary", what, l.min, l.max)}
+	case model.Multiclass:
+		return []string{fmt.Sprintf("%s: %d classes (%s); --positive-label makes it binary", what, len(l.counts), l.examples())}
+	}
+	if l.positive != "" {
+		what += "; positive is " + quote(l.positive)
+	}
+	lines := []string{fmt.Sprintf("%s (%.3g%% of the records)", what, 100*float64(l.positives())/float64(l.present))}
+	if l.guessed {
+		lines = append(lines, "which labels are positive is a guess; --positive-label names others")
+	}
+	if l.guessed && len(l.counts) > 2 {
+		lines = append(lines, fmt.Sprintf("to predict the number itself, add --type %s=numeric; for classes, =categorical", quote(l.name)))
+	}
+	return lines
+}

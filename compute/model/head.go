@@ -1,0 +1,225 @@
+package model
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/graph"
+	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/random"
+)
+
+// Head turns the logits of a network into predictions, losses and metrics. Logits are [n, sum of the tasks' sizes],
+// predictions [n, Width] and labels [n, tasks], with NaN for a missing one. It is safe for concurrent use.
+type Head struct {
+	// Outputs has one for each task, and then the conditional probability of each task that has Task.Given.
+	Outputs []Output
+	// Width is the number of predictions for a record.
+	Width int
+	// Plain says that the job names no tasks. It has one binary label, and its metrics are not listed by task.
+	Plain bool
+
+	// Logits is the number of logits for a record.
+	Logits int
+
+	tasks []headTask
+}
+
+// Output is a named part of the predictions for a record.
+type Output struct {
+	Name, Type string
+	// At is where its Size numbers begin.
+	At, Size int
+	// Classes name these numbers in a multiclass task.
+	Classes []string
+	// Weight is that of its task, and 0 for a conditional probability.
+	Weight float32
+
+	task int
+}
+
+// Of returns the output's part of the predictions for one record.
+func (o *Output) Of(predictions []float32) []float32 { return predictions[o.At : o.At+o.Size] }
+
+// headTask is a task that is ready to compute. Its logits are at the same place as the output with its number.
+type headTask struct {
+	objective
+	Task
+	// given is the number of the task of Task.Given, or -1. own is the output that its own logits give.
+	given, own int
+	// The calibrated logit is slope*logit + shift.
+	slope, shift float32
+}
+
+// Prediction is the name of the only output of a job without tasks.
+const Prediction = "prediction"
+
+// NewHead checks tasks with their defaults filled in. An error begins with the setting that is at fault.
+func NewHead(tasks []Task) (*Head, error) {
+	h := &Head{Plain: len(tasks) == 0}
+	if h.Plain {
+		tasks = []Task{Task{Name: Prediction}.WithDefaults()}
+	}
+	if len(tasks) > TasksMax {
+		return nil, fmt.Errorf("tasks: there are %d, and at most %d are possible", len(tasks), TasksMax)
+	}
+	for i, t := range tasks {
+		if err := h.addTask(t); err != nil {
+			return nil, fmt.Errorf("tasks[%d]: %w", i, err)
+		}
+	}
+	h.Logits = h.Width
+	for i, t := range tasks {
+		if t.Given == "" {
+			continue
+		}
+		h.tasks[i].own = len(h.Outputs)
+		if err := h.addOutput(Output{Name: t.Name + "_given_" + t.Given, Type: Binary, Size: 1, task: i}); err != nil {
+			return nil, fmt.Errorf("tasks[%d]: %w", i, err)
+		}
+	}
+	return h, nil
+}
+
+func (h *Head) addTask(t Task) error {
+	o, err := t.objective()
+	if err != nil {
+		return err
+	}
+	task := headTask{objective: o, Task: t, given: h.Named(t.Given), own: len(h.tasks), slope: cmp.Or(t.Slope, 1), shift: t.Offset}
+	if t.Given != "" && (task.given < 0 || h.tasks[task.given].Type != Binary) {
+		return fmt.Errorf("given: %q is none of the binary tasks above this one", t.Given)
+	}
+	if t.Type == Binary && t.Deviation > 0 { // an untrained network predicts the base rate
+		rate := float64(t.Mean)
+		if task.given >= 0 {
+			rate /= max(float64(h.tasks[task.given].Mean), leastProbability)
+		}
+		rate = min(max(rate, 1e-5), 1-1e-5)
+		task.shift += float32(task.slope * float32(kernel.Ln(rate/(1-rate))))
+	}
+	h.tasks = append(h.tasks, task)
+	return h.addOutput(Output{Name: t.Name, Type: t.Type, Size: o.size(), Classes: t.Classes, Weight: t.Weight, task: task.own})
+}
+
+func (h *Head) addOutput(o Output) error {
+	if h.Named(o.Name) >= 0 {
+		return fmt.Errorf("name: two outputs would be called %s; rename a task", o.Name)
+	}
+	o.At, h.Width = h.Width, h.Width+o.Size
+	h.Outputs = append(h.Outputs, o)
+	return nil
+}
+
+// Named returns the number of an output, or -1.
+func (h *Head) Named(name string) int {
+	return slices.IndexFunc(h.Outputs, func(o Output) bool { return o.Name == name })
+}
+
+// Columns names each of the Width predictions, for a table. That of a class is the task's name, an equals sign and the class.
+func (h *Head) Columns() (names []string) {
+	for _, o := range h.Outputs {
+		if len(o.Classes) == 0 {
+			names = append(names, o.Name)
+		}
+		for _, class := range o.Classes {
+			names = append(names, o.Name+"="+class)
+		}
+	}
+	return names
+}
+
+// Tasks returns the outputs that have a label each.
+func (h *Head) Tasks() []Output { return h.Outputs[:len(h.tasks)] }
+
+// Predict returns the predictions of logits, in the memory of dst.
+func (h *Head) Predict(dst, logits []float32) []float32 {
+	n := len(logits) / h.Logits
+	dst = resize(dst, n*h.Width)
+	for i := range n {
+		z, p := row(logits, i, h.Logits), row(dst, i, h.Width)
+		for k := range h.tasks {
+			t, o := &h.tasks[k], &h.Outputs[k]
+			own := h.Outputs[t.own].Of(p)
+			for c, logit := range o.Of(z) {
+				own[c] = float32(t.slope*logit) + t.shift
+			}
+			if t.predict(own, own); t.given >= 0 {
+				p[o.At] = own[0] * p[h.Outputs[t.given].At]
+			}
+		}
+	}
+	return dst
+}
+
+// Graph describes Predict. It returns each output as [n, Size].
+func (h *Head) Graph(g *graph.Graph, logits graph.Value) []graph.Value {
+	outputs := make([]graph.Value, len(h.Outputs))
+	for k, t := range h.tasks {
+		z := g.Pick(logits, 1, places(h.Outputs[k].At, t.size()))
+		if outputs[t.own] = t.graph(g, g.Do("Add", g.Do("Mul", z, g.Scalar(t.slope)), g.Scalar(t.shift))); t.given >= 0 {
+			outputs[k] = g.Do("Mul", outputs[t.own], outputs[t.given])
+		}
+	}
+	return outputs
+}
+
+// Loss returns the sum over the records of the weighted mean of the tasks' losses. It overwrites dLogits with scale times
+// the gradient of their weighted sum. weights are those of the records, or empty.
+func (h *Head) Loss(dLogits, predictions, labels, weights []float32, scale float32) (sum float64) {
+	clear(dLogits)
+	var total float64
+	for k := range h.tasks {
+		t, o := &h.tasks[k], &h.Outputs[k]
+		total += float64(t.Weight)
+		for i := range len(labels) / len(h.tasks) {
+			y, weight := labels[i*len(h.tasks)+k], t.Weight
+			if y != y {
+				continue
+			}
+			if len(weights) > 0 {
+				weight *= weights[i]
+			}
+			p, dz := row(predictions, i, h.Width), row(dLogits, i, h.Logits)
+			if sum += float64(float64(weight) * t.loss(o.Of(p), y)); t.given >= 0 {
+				h.productGradient(dz, p, k, y, weight*scale)
+				continue
+			}
+			t.gradient(o.Of(dz), o.Of(p), y)
+			kernel.Scale(weight*scale*t.slope, o.Of(dz))
+		}
+	}
+	return sum / total
+}
+
+// productGradient adds the gradient of the log loss of a product of probabilities to the logits of all its factors.
+func (h *Head) productGradient(dz, p []float32, task int, y, scale float32) {
+	byLogarithm := float32(-1)
+	if product := p[h.Outputs[task].At]; y == 0 {
+		byLogarithm = product / max(1-product, leastProbability)
+	}
+	for k := task; k >= 0; k = h.tasks[k].given {
+		t := &h.tasks[k]
+		dz[h.Outputs[k].At] += float32(scale * t.slope * byLogarithm * (1 - p[h.Outputs[t.own].At]))
+	}
+}
+
+// Curvature overwrites dLogits with vectors whose outer products are, on average over a random stream, the Hessians of the
+// records' losses.
+func (h *Head) Curvature(dLogits, predictions []float32, stream uint64) {
+	for i := range len(dLogits) / h.Logits {
+		p := row(predictions, i, h.Width)
+		for k := range h.tasks {
+			t, dz := &h.tasks[k], h.Outputs[k].Of(row(dLogits, i, h.Logits))
+			word, weight := random.Word(stream, uint64(i*len(h.tasks)+k)), t.Weight
+			if t.given >= 0 {
+				weight *= p[h.Outputs[t.given].At]
+			}
+			t.curvature(dz, h.Outputs[t.own].Of(p), random.Unit64(word))
+			sign := float32(1 - 2*int(word&1)) // so that the products of different tasks cancel
+			kernel.Scale(sign*t.slope*float32(math.Sqrt(float64(weight))), dz)
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package model
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+
+	"github.com/fathom-train/fathom/compute/eval"
+)
+
+// labelled yields the numbers and the labels of the records that an output is measured on.
+func (h *Head) labelled(output int, labels []float32) iter.Seq2[int, float32] {
+	return func(yield func(int, float32) bool) {
+		task := h.Outputs[output].task
+		for i := range len(labels) / len(h.tasks) {
+			y := row(labels, i, len(h.tasks))
+			if y[task] == y[task] && (output == task || y[h.tasks[task].given] == 1) && !yield(i, y[task]) {
+				return
+			}
+		}
+	}
+}
+
+// Measure adds records to an evaluation. groups are theirs, or empty.
+func (h *Head) Measure(acc *eval.Accumulator, predictions, labels []float32, groups []uint64) {
+	for k, o := range h.Outputs {
+		t, part := &h.tasks[o.task], acc
+		if !h.Plain {
+			part = acc.Part(k)
+		}
+		sums := part.Sums(t.sums())
+		for i, y := range h.labelled(k, labels) {
+			p := o.Of(row(predictions, i, h.Width))
+			score, label := t.ranked(p, y)
+			if part.Add([]float32{score}, []float32{label}, groups[min(i, len(groups)):min(i+1, len(groups))]); score == score {
+				t.tally(sums, p, y)
+			}
+		}
+	}
+}
+
+// Record is how an output has done on one record.
+type Record struct {
+	Loss float64
+	// Score and Label are what the AUC ranks. Where each record has an AUC of its own instead, Score is that and Label is -1.
+	Score, Label float32
+}
+
+// Records yields the records that have a label for an output, with their numbers.
+func (h *Head) Records(output int, predictions, labels []float32) iter.Seq2[int, Record] {
+	return func(yield func(int, Record) bool) {
+		o := &h.Outputs[output]
+		for i, y := range h.labelled(output, labels) {
+			t, p := &h.tasks[o.task], o.Of(row(predictions, i, h.Width))
+			score, label := t.ranked(p, y)
+			if own, ok := t.objective.(interface {
+				auc([]float32, float32) float64
+			}); ok {
+				score, label = float32(own.auc(p, y)), -1
+			}
+			if !yield(i, Record{t.loss(p, y), score, label}) {
+				return
+			}
+		}
+	}
+}
+
+// Result is that of a collector of what Measure has accumulated. With tasks, Parts has the result of each output, and the
+// metrics beside it are the weighted means over the tasks that have them.
+func (h *Head) Result(c *eval.Collector) (eval.Result, error) {
+	r, err := c.Result()
+	if err != nil || h.Plain || r.Samples == 0 && len(r.Parts) == 0 {
+		return r, err
+	}
+	if len(r.Parts) != len(h.Outputs) {
+		return r, fmt.Errorf("the scores are those of %d outputs, and the model has %d", len(r.Parts), len(h.Outputs))
+	}
+	for k, o := range h.Outputs {
+		part, t := &r.Parts[k], &h.tasks[o.task]
+		if len(part.Sums) != t.sums() {
+			return r, fmt.Errorf("the scores of %s are not those of a %s task", o.Name, o.Type)
+		}
+		if part.Task, part.Type = o.Name, o.Type; part.Samples > 0 {
+			t.finish(part)
+		}
+		r.Samples, r.GroupedSamples, r.Invalid = max(r.Samples, part.Samples), max(r.GroupedSamples, part.GroupedSamples), max(r.Invalid, part.Invalid)
+	}
+	h.average(&r)
+	return r, nil
+}
+
+// Merge is Result for blocks that this Head has measured, in their order.
+func (h *Head) Merge(blocks ...*eval.Accumulator) eval.Result {
+	c := new(eval.Collector)
+	for i, a := range blocks {
+		c.Add(i, a)
+	}
+	r, err := h.Result(c)
+	if err != nil {
+		panic(fmt.Sprintf("compute/model: BUG: %v", err)) // the collector has no file
+	}
+	return r
+}
+
+func (h *Head) average(r *eval.Result) {
+	mean := func(of func(part *eval.Result) (float64, bool)) (float64, bool) {
+		var sum, total float64
+		for k, o := range h.Tasks() {
+			if v, has := of(&r.Parts[k]); has && r.Parts[k].Samples > 0 {
+				sum, total = sum+float64(float64(o.Weight)*v), total+float64(o.Weight)
+			}
+		}
+		return sum / cmp.Or(total, 1), total > 0
+	}
+	r.AUC, r.HasAUC = mean(func(p *eval.Result) (float64, bool) { return p.AUC, !p.OneLabel() })
+	r.GAUC, _ = mean(func(p *eval.Result) (float64, bool) { return p.GAUC, p.GroupedSamples > 0 })
+	r.LogLoss, _ = mean(func(p *eval.Result) (float64, bool) { return p.LogLoss, true })
+	r.BaseLoss, _ = mean(func(p *eval.Result) (float64, bool) { return p.BaseLoss, true })
+	r.Values = map[string]float64{}
+	for _, m := range eval.Metrics() {
+		if v, has := mean(func(p *eval.Result) (v float64, has bool) { v, has = p.Values[m.Name]; return }); has {
+			r.Values[m.Name] = v
+		}
+	}
+}
+
+// Calibrated returns the tasks with the slopes and offsets that fit an evaluation, given its Result. Of a product of
+// probabilities each factor is fitted, so that a purchase never becomes likelier than its click.
+func (h *Head) Calibrated(c *eval.Collector, r eval.Result) (tasks []Task) {
+	for _, t := range h.tasks {
+		if t.own < len(r.Parts) && r.Parts[t.own].Samples > 0 && r.Invalid == 0 {
+			slope, offset := t.calibrate(c.Part(t.own), r.Parts[t.own])
+			t.Slope, t.Offset = float32(slope*float64(t.slope)), float32(float64(slope*float64(t.Offset))+offset)
+		}
+		tasks = append(tasks, t.Task)
+	}
+	return tasks
+}

@@ -1,0 +1,126 @@
+package model
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/graph"
+	"github.com/fathom-train/fathom/compute/kernel"
+)
+
+// Multiclass is the type of a task whose label is one of several classes. Labels are their places in Task.Classes.
+const Multiclass = "multiclass"
+
+// ClassesMax bounds the classes of a task.
+const ClassesMax = 1000
+
+var multiclassTask = taskType{name: Multiclass, metrics: []string{eval.Accuracy}, build: newSoftmax}
+
+// softmax is the cross entropy of a softmax.
+type softmax struct {
+	classes int
+	slope   float64
+}
+
+func newSoftmax(t Task) (objective, error) {
+	if n := len(t.Classes); n < 2 || n > ClassesMax {
+		return nil, fmt.Errorf("classes: list the 2 to %d labels of the task, not %d; fathom init finds them", ClassesMax, n)
+	}
+	return softmax{len(t.Classes), float64(cmp.Or(t.Slope, 1))}, nil
+}
+
+func (s softmax) size() int { return s.classes }
+
+func (softmax) predict(p, z []float32) {
+	copy(p, z)
+	kernel.SoftmaxRows(p, len(p))
+}
+
+func (softmax) graph(g *graph.Graph, z graph.Value) graph.Value {
+	return g.With("Softmax", graph.Attrs{"axis": 1}, z)
+}
+
+func (softmax) loss(p []float32, y float32) float64 {
+	return -kernel.Ln(max(float64(p[int(y)]), leastProbability))
+}
+
+func (softmax) gradient(dz, p []float32, y float32) {
+	copy(dz, p)
+	dz[int(y)]--
+}
+
+// curvature is the gradient for a label that is drawn from the predictions.
+func (s softmax) curvature(dz, p []float32, u float64) {
+	class := 0
+	for u -= float64(p[0]); u > 0 && class+1 < len(p); u -= float64(p[class]) {
+		class++
+	}
+	s.gradient(dz, p, float32(class))
+}
+
+// ranked is the probability of the likeliest class, and whether that is right. So the mean label is the accuracy.
+func (softmax) ranked(p []float32, y float32) (score, label float32) {
+	if score = slices.Max(p); slices.Index(p, score) == int(y) {
+		label = 1
+	}
+	return score, label
+}
+
+// slopes are the inverse temperatures that a calibration chooses from. The first one changes nothing.
+var slopes = [...]float32{1, 0.5, 0.6, 0.7, 0.8, 0.9, 1.1, 1.25, 1.5, 2}
+
+// The sums of a multiclass task: the loss at each of the slopes, the AUC, and the number of labels of each class.
+const (
+	sumAUC = len(slopes) + iota
+	sumClasses
+)
+
+func (s softmax) sums() int { return sumClasses + s.classes }
+
+func (s softmax) tally(sums []float64, p []float32, y float32) {
+	var totals [len(slopes)]float64
+	for _, q := range p {
+		z := kernel.Log(max(q, leastProbability))
+		for i := 1; i < len(slopes); i++ {
+			totals[i] += float64(kernel.Exp(slopes[i] * z))
+		}
+	}
+	totals[0] = 1
+	loss := s.loss(p, y)
+	for i, slope := range slopes {
+		sums[i] += float64(float64(slope)*loss) + kernel.Ln(totals[i])
+	}
+	sums[sumAUC] += s.auc(p, y)
+	sums[sumClasses+int(y)]++
+}
+
+// auc is the share of the wrong classes that are less likely than the right one.
+func (softmax) auc(p []float32, y float32) float64 {
+	halves := -1 // the class ties with itself
+	for _, q := range p {
+		halves += 1 + cmp.Compare(p[int(y)], q)
+	}
+	return float64(halves) / float64(2*(len(p)-1))
+}
+
+func (softmax) finish(r *eval.Result) {
+	n := float64(r.Samples)
+	r.LogLoss, r.BaseLoss, r.Values = r.Sums[0]/n, 0, map[string]float64{eval.Accuracy: r.MeanLabel}
+	r.AUC, r.HasAUC, r.GAUC, r.GroupedSamples = r.Sums[sumAUC]/n, true, 0, 0
+	for _, count := range r.Sums[sumClasses:] {
+		r.BaseLoss -= float64(count / n * kernel.Ln(max(count, 1)/n))
+	}
+}
+
+// calibrate is temperature scaling. A slope must gain more than fitting one number to noise does (Akaike's criterion).
+func (s softmax) calibrate(_ *eval.Collector, r eval.Result) (slope, offset float64) {
+	slope, least := 1, r.Sums[0]-1
+	for i, other := range slopes {
+		if total := s.slope * float64(other); r.Sums[i] < least && total >= eval.SlopeMin && total <= eval.SlopeMax {
+			slope, least = float64(other), r.Sums[i]
+		}
+	}
+	return slope, 0
+}
