@@ -39,7 +39,7 @@ var layers = map[string][]string{
 	"compute/graph":           {},
 	"compute/graph/graphtest": {"compute/graph"},
 	"compute/layer":           {"compute/random", "compute/kernel", "compute/gemm", "compute/graph"},
-	"compute/model":           {"compute/random", "compute/kernel", "compute/gemm", "compute/graph", "compute/graph/graphtest", "compute/layer"},
+	"compute/model":           {"compute/eval", "compute/random", "compute/kernel", "compute/gemm", "compute/graph", "compute/graph/graphtest", "compute/layer"},
 	"compute/eval":            {"compute/kernel"},
 	"compute/exact":           {},
 	// embedding says which rows of which tables make up a field's values.
@@ -103,7 +103,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/place": {"ps/bucket", "worker/dataset/internal/delta"},
 	"worker/dataset/internal/delta": {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
-	"worker/dataset":                    {"worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
+	"worker/dataset":                    {"compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
 	"worker/dataset/internal/block":     {"shard"},
 	"worker/dataset/internal/cells":     {"worker/dataset/internal/fault"},
 	"worker/dataset/internal/derive":    {"coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/fault"},
@@ -111,7 +111,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/fault":     {"proto/text", "worker/dataset/internal/place"},
 	"worker/dataset/internal/normal":    {"coordinator/job", "shard", "worker/dataset/internal/cells"},
 	"worker/dataset/internal/order":     {"compute/random"},
-	"worker/dataset/internal/schema":    {"worker/dataset/internal/spelling", "compute/kernel", "coordinator/job", "shard", "worker/dataset/internal/fault", "worker/dataset/internal/normal"},
+	"worker/dataset/internal/schema":    {"compute/model", "worker/dataset/internal/spelling", "compute/kernel", "coordinator/job", "shard", "worker/dataset/internal/fault", "worker/dataset/internal/normal"},
 	"worker/dataset/internal/spelling":  {},
 	"worker/dataset/internal/source":    {"coordinator/job", "worker/dataset/internal/arrowipc", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/parquet", "worker/dataset/internal/place", "worker/dataset/internal/schema"},
 	"worker/dataset/internal/synthetic": {"compute/eval", "compute/kernel", "compute/random", "coordinator/job", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/schema", "worker/dataset/internal/source"},
@@ -137,7 +137,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/licenses/collect": {"cmd/internal/platform/licenses"},
 
 	"deploy/jobs":                 {},
-	"cmd/internal/training/draft": {"compute/eval", "compute/kernel", "ps/bucket", "cmd/internal/platform/fault", "coordinator/job", "worker/dataset"},
+	"cmd/internal/training/draft": {"compute/model", "compute/eval", "compute/kernel", "ps/bucket", "cmd/internal/platform/fault", "coordinator/job", "worker/dataset"},
 	// show and fault are what the packages of commands share: numbers and tables for people, and whose fault an error is.
 	"cmd/internal/platform/show":  {"proto/text"},
 	"cmd/internal/platform/fault": {},
@@ -190,7 +190,7 @@ var layers = map[string][]string{
 	// serve reads requests and writes answers; its engine scores between.
 	"cmd/internal/inference/serve/engine": {"cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/platform/fault", "cmd/internal/platform/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/inference/serve/triton": {},
-	"cmd/internal/inference/serve":        {"cmd/internal/inference/artifact", "cmd/internal/inference/serve/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
+	"cmd/internal/inference/serve":        {"compute/model", "cmd/internal/inference/artifact", "cmd/internal/inference/serve/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
 	"cmd/internal/training/train": {"cmd/internal/analysis/budget", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/platform/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},

@@ -16,7 +16,9 @@ func roundingSpecs(hidden ...int) []Spec {
 	var all []Spec
 	for _, s := range specs() {
 		if d, _ := find(s.Name); d.hasNetwork(s) {
-			s.Hidden = hidden
+			if s.Hidden = hidden; d.options&taskHidden != 0 { // as many layers in all
+				s.Hidden, s.TaskHidden = hidden[:1], hidden[1:]
+			}
 		} else if s.Name != "dcnv2" || s.LowRank > 0 {
 			continue // nothing to round
 		}

@@ -1,10 +1,8 @@
 package model
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
-	"os"
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/layer"
@@ -26,16 +24,11 @@ type golden struct {
 }
 
 func TestModelsMatchPyTorch(t *testing.T) {
-	data, err := os.ReadFile("testdata/golden.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var cases []golden
-	if err := json.Unmarshal(data, &cases); err != nil {
-		t.Fatal(err)
-	}
 	seen := map[string]bool{}
-	for i, g := range cases {
+	for _, c := range readCases[taskCase](t, "tasks.json") {
+		seen[c.Spec.Name] = true
+	}
+	for i, g := range readCases[golden](t, "golden.json") {
 		seen[g.Spec.Name] = true
 		t.Run(fmt.Sprint(i, g.Spec.Name), func(t *testing.T) { g.check(t) })
 	}

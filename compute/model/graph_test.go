@@ -16,9 +16,10 @@ func TestGraphs(t *testing.T) {
 	for i, s := range specs() {
 		seen[s.Name] = true
 		for _, compute := range Computes() {
-			t.Run(fmt.Sprintf("%02d_%s_%s", i, s.Name, compute), func(t *testing.T) { checkGraph(t, s, 4, compute) })
+			t.Run(fmt.Sprintf("%02d_%s_%s", i, s.Name, compute), func(t *testing.T) { checkGraph(t, s, signature(4), compute) })
 		}
 	}
+	eachRandomNetwork(t, 1, func(t *testing.T, s Spec) { checkGraph(t, s, rich(), F32) })
 	for _, name := range Names() {
 		if !seen[name] {
 			t.Errorf("%s is not compared: add it to zooSpecs", name)
@@ -26,14 +27,14 @@ func TestGraphs(t *testing.T) {
 		s := Spec{Name: name}.WithDefaults()
 		if _, err := New(s, 1); err == nil {
 			s.Hidden = smallNetwork(s)
-			t.Run("one_field_"+name, func(t *testing.T) { checkGraph(t, s, 1, F32) })
+			t.Run("one_field_"+name, func(t *testing.T) { checkGraph(t, s, signature(1), F32) })
 		}
 	}
 }
 
-func checkGraph(t *testing.T, s Spec, fields int, compute string) {
+func checkGraph(t *testing.T, s Spec, sig Signature, compute string) {
 	const n = 7
-	b := newBatch(t, s, fields, n)
+	b := newBatchOf(t, s, sig, n)
 	if SetCompute(b.model, s.Name, compute) != nil {
 		t.Skip("this model has no such products")
 	}
@@ -51,9 +52,12 @@ func checkGraph(t *testing.T, s Spec, fields int, compute string) {
 	}
 	inputs := map[string]graphtest.Tensor{}
 	for c, column := range m.Columns() {
-		width := fields * column.Width
+		width := b.fields * column.Width
 		x = append(x, g.Input(column.Name, graph.Float32, "n", fmt.Sprint(width)))
 		inputs[column.Name] = graphtest.Floats(b.columns[c], n, width)
+	}
+	if size := totalSize(sig.Dense); size > 0 {
+		x, inputs["dense"] = append(x, g.Input("dense", graph.Float32, "n", fmt.Sprint(size))), graphtest.Floats(b.dense, n, size)
 	}
 	g.Output("logit", m.Graph(g, p, x), graph.Float32, "n", "1")
 	var file bytes.Buffer

@@ -15,21 +15,28 @@ import (
 
 // batch is a model with everything a step needs.
 type batch struct {
-	model             Model
-	params, gradients [][]float32
-	columns, dColumns [][]float32
-	labels, dLogits   []float32
-	fields            int
+	model                  Model
+	params, gradients      [][]float32
+	columns, dColumns      [][]float32
+	labels, dLogits, dense []float32
+	fields                 int
 }
 
 // newBatch makes reproducible parameters and n samples.
 func newBatch(t testing.TB, s Spec, fields, n int) *batch {
 	t.Helper()
-	m, err := New(s.WithDefaults(), fields)
+	return newBatchOf(t, s, signature(fields), n)
+}
+
+func newBatchOf(t testing.TB, s Spec, sig Signature, n int) *batch {
+	t.Helper()
+	fields := len(sig.Fields)
+	m, err := Build(s.WithDefaults(), sig)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &batch{model: m, fields: fields, labels: make([]float32, n), dLogits: make([]float32, n)}
+	b := &batch{model: m, fields: fields, labels: make([]float32, n), dLogits: make([]float32, n*max(1, totalSize(sig.Tasks))), dense: make([]float32, n*totalSize(sig.Dense))}
+	random.Init{Kind: "normal", Scale: 0.5}.Fill(b.dense, 3)
 	for i, p := range m.Params() {
 		v := make([]float32, p.Size())
 		if p.Init.Kind == "" { // biases; at zero they would sit on the kink of a ReLU without input
@@ -52,6 +59,8 @@ func newBatch(t testing.TB, s Spec, fields, n int) *batch {
 // input returns samples lo..hi.
 func (b *batch) input(lo, hi int, train bool) Input {
 	x := Input{N: hi - lo, Train: train, Share: 0.5, Stream: 9}
+	size := len(b.dense) / max(1, len(b.labels))
+	x.Dense = b.dense[lo*size : hi*size]
 	for c, column := range b.model.Columns() {
 		width := b.fields * column.Width
 		x.Columns = append(x.Columns, b.columns[c][lo*width:hi*width])
@@ -132,20 +141,20 @@ func TestParamsAreUniqueAndValid(t *testing.T) {
 // TestGradientsMatchLossDifferences compares a directional derivative of the whole model
 // with the difference of its losses, dropout and all.
 func TestGradientsMatchLossDifferences(t *testing.T) {
-	forEachSpec(t, func(t *testing.T, s Spec) {
-		const n = 40
-		b := newBatch(t, s, 4, n)
-		b.step()
-		kinds := b.model.Params()
-		for i := range b.params {
-			if kinds[i].Kind == Weight {
-				b.compare(t, kinds[i].Name, b.params[i], slices.Clone(b.gradients[i]))
-			}
+	forEachSpec(t, func(t *testing.T, s Spec) { newBatch(t, s, 4, 40).checkGradients(t) })
+}
+
+func (b *batch) checkGradients(t *testing.T) {
+	b.step()
+	kinds := b.model.Params()
+	for i := range b.params {
+		if kinds[i].Kind == Weight {
+			b.compare(t, kinds[i].Name, b.params[i], slices.Clone(b.gradients[i]))
 		}
-		for c := range b.columns {
-			b.compare(t, b.model.Columns()[c].Name, b.columns[c], slices.Clone(b.dColumns[c]))
-		}
-	})
+	}
+	for c := range b.columns {
+		b.compare(t, b.model.Columns()[c].Name, b.columns[c], slices.Clone(b.dColumns[c]))
+	}
 }
 
 // compare moves x along its gradient, so that the change of the loss is the

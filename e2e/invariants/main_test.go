@@ -28,17 +28,20 @@ func train(t *testing.T, j *drawn.Job, sets ...string) (workdir, output string) 
 	return workdir, stderr + stdout
 }
 
-// predict returns the scores of fathom predict for the records of a file.
+// predict returns the scores of fathom predict for the records of a file: all outputs of one record after the other.
 func predict(t *testing.T, model, file string) (scores []float64) {
 	t.Helper()
 	stdout, _ := process.CLI(t, 0, "predict", "--model", model, "--data", file)
-	for _, line := range strings.Fields(stdout)[1:] {
-		first, _, _ := strings.Cut(line, ",")
-		p, err := strconv.ParseFloat(first, 64)
-		if err != nil {
-			t.Fatal(err)
+	lines := strings.Fields(stdout)
+	names, _, _ := strings.Cut(lines[0], ",label")
+	for _, line := range lines[1:] {
+		for _, cell := range strings.Split(line, ",")[:1+strings.Count(names, ",")] {
+			p, err := strconv.ParseFloat(cell, 64)
+			if err != nil {
+				t.Fatal(err)
+			}
+			scores = append(scores, p)
 		}
-		scores = append(scores, p)
 	}
 	return scores
 }

@@ -67,7 +67,11 @@ func onnxScores(t *testing.T, model string, records []map[string]any, args ...st
 	}
 	out := file.Run(in)
 	graphtest.Save(t, strings.ReplaceAll(t.Name(), "/", "-"), map[string][]byte{"model.onnx": text}, in, out)
-	for _, p := range out["prediction"].Data {
+	var outputs [][]any
+	for _, port := range file.Outputs {
+		outputs = append(outputs, out[string(port.Name)].Data)
+	}
+	for _, p := range byRecord(outputs) {
 		scores = append(scores, float64(p.(float32)))
 	}
 	return scores
@@ -84,6 +88,8 @@ func elements(value any, text bool, n int) (all []any) {
 		for _, item := range v {
 			all = append(all, item)
 		}
+	case []any: // a vector
+		return v
 	case float64:
 		if all = []any{float32(v)}; text {
 			all[0] = strconv.FormatFloat(v, 'f', -1, 64)

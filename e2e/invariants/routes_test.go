@@ -22,6 +22,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/memory"
 	"github.com/apache/arrow/go/v17/parquet/pqarrow"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/drawn"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto"
@@ -43,9 +44,10 @@ func TestOneRecordOneScore(t *testing.T) {
 			}
 		}
 		want, records, s := predict(t, model, file), typedRecords(t, file), serve(t, model)
+		width := len(want) / len(records)
 		sameScores(t, "Parquet", predict(t, model, writeParquet(t, records)), want, 0)
 		sameScores(t, "JSON", s.scores(t, "/v1/predict", marshal(t, map[string]any{"records": records})), want, 0)
-		sameScores(t, "a context", s.scores(t, "/v1/predict", marshal(t, map[string]any{"context": records[0], "candidates": []struct{}{{}, {}}})), []float64{want[0], want[0]}, 0)
+		sameScores(t, "a context", s.scores(t, "/v1/predict", marshal(t, map[string]any{"context": records[0], "candidates": []struct{}{{}, {}}})), slices.Repeat(want[:width], 2), 0)
 
 		tensors, request := tensorsOf(j, records)
 		sameScores(t, "tensors", s.scores(t, "/v2/models/drawn/infer", marshal(t, map[string]any{"inputs": tensors})), want, 0)
@@ -53,8 +55,12 @@ func TestOneRecordOneScore(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		var outputs [][]float32
+		for _, raw := range answer.GetRawOutputContents() {
+			outputs = append(outputs, arrow.Float32Traits.CastFromBytes(raw))
+		}
 		var got []float64
-		for _, p := range append(answer.GetOutputs()[0].GetContents().GetFp32Contents(), arrow.Float32Traits.CastFromBytes(slices.Concat(answer.GetRawOutputContents()...))...) {
+		for _, p := range byRecord(outputs) {
 			got = append(got, float64(p))
 		}
 		sameScores(t, "gRPC", got, want, 0)
@@ -62,13 +68,22 @@ func TestOneRecordOneScore(t *testing.T) {
 		byField := make([]map[string]any, onnxRecords)
 		for i := range byField {
 			byField[i] = map[string]any{}
-			for _, f := range j.Parsed.Spec.Data.ResolvedFields() {
+			for _, f := range inputsOf(j) {
 				byField[i][f.Name] = records[i][f.Column]
 			}
 		}
 		values := []string{"--values", file, "--values", filepath.Join(j.Dir, drawn.TrainFile)}
-		sameScores(t, "ONNX", onnxScores(t, model, byField, values...), want[:onnxRecords], onnxTolerance)
+		sameScores(t, "ONNX", onnxScores(t, model, byField, values...), want[:onnxRecords*width], onnxTolerance)
 	})
+}
+
+// inputsOf lists the fields of a job, and its dense inputs as if they were fields.
+func inputsOf(j *drawn.Job) []job.Field {
+	all := j.Parsed.Spec.Data.ResolvedFields()
+	for _, in := range j.Parsed.Spec.Data.Dense {
+		all = append(all, job.Field{Name: in.Name, Column: in.Column})
+	}
+	return all
 }
 
 // onnxRecords is how many records the slow interpreter of ONNX files gets.
@@ -78,10 +93,10 @@ const onnxRecords = 40
 var columnTypes = map[string]arrow.DataType{
 	"tags": arrow.ListOf(arrow.BinaryTypes.String), "seen": arrow.ListOf(arrow.BinaryTypes.String),
 	"price": arrow.PrimitiveTypes.Float64, "age": arrow.PrimitiveTypes.Float32, "tier": arrow.PrimitiveTypes.Float32,
-	"slot": arrow.FixedWidthTypes.Timestamp_ms, "member": arrow.FixedWidthTypes.Boolean,
+	"slot": arrow.FixedWidthTypes.Timestamp_ms, "member": arrow.FixedWidthTypes.Boolean, "look": arrow.ListOf(arrow.PrimitiveTypes.Float32),
 }
 
-// typedRecords reads a drawn file without its labels, as a client would have the records.
+// typedRecords reads a drawn file without its first label, as a client would have the records.
 func typedRecords(t *testing.T, file string) (records []map[string]any) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -98,7 +113,11 @@ func typedRecords(t *testing.T, file string) (records []map[string]any) {
 			case nil:
 				r[name] = row[i]
 			case *arrow.ListType:
-				r[name] = strings.Split(row[i], "|")
+				if r[name] = strings.Split(row[i], "|"); name == "look" {
+					var x, y float32
+					_, err = fmt.Sscanf(row[i], "%g|%g", &x, &y)
+					r[name] = []any{x, y}
+				}
 			case *arrow.BooleanType:
 				r[name], err = strconv.ParseBool(row[i])
 			case *arrow.TimestampType:
@@ -149,8 +168,8 @@ func writeParquet(t *testing.T, records []map[string]any) (path string) {
 // tensorsOf returns the columns that a job reads as tensors of the Open Inference Protocol, for JSON and for gRPC.
 func tensorsOf(j *drawn.Job, records []map[string]any) (tensors []map[string]any, request *proto.ModelInferRequest) {
 	request = &proto.ModelInferRequest{ModelName: "drawn"}
-	for _, f := range j.Parsed.Spec.Data.ResolvedFields() {
-		if f.Crossed() {
+	for _, f := range inputsOf(j) {
+		if f.Crossed() || slices.ContainsFunc(tensors, func(t map[string]any) bool { return t["name"] == f.Column }) {
 			continue
 		}
 		in := &proto.ModelInferRequest_InferInputTensor{Name: f.Column, Datatype: "BYTES", Shape: []int64{int64(len(records)), 1}, Contents: &proto.InferTensorContents{}}
@@ -159,6 +178,9 @@ func tensorsOf(j *drawn.Job, records []map[string]any) (tensors []map[string]any
 		}
 		if kind := columnTypes[f.Column]; kind != nil && arrow.IsFloating(kind.ID()) {
 			in.Datatype = "FP32"
+		}
+		if f.Column == "look" {
+			in.Datatype, in.Shape[1] = "FP32", 2
 		}
 		var data []any
 		for _, r := range records {

@@ -3,6 +3,7 @@
 package invariants
 
 import (
+	"bytes"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -69,10 +70,10 @@ func (s *server) post(t *testing.T, path, body string) (int, string) {
 }
 
 // scores returns the predictions in the answer to a request in JSON, of records or of tensors.
-func (s *server) scores(t *testing.T, path, body string) []float64 {
+func (s *server) scores(t *testing.T, path, body string) (scores []float64) {
 	t.Helper()
 	var answer struct {
-		Predictions []float64
+		Predictions json.RawMessage
 		Outputs     []struct{ Data []float64 }
 	}
 	status, text := s.post(t, path, body)
@@ -80,9 +81,32 @@ func (s *server) scores(t *testing.T, path, body string) []float64 {
 		t.Fatalf("%s: status %d, %s", path, status, text)
 	}
 	if len(answer.Outputs) > 0 {
-		return answer.Outputs[0].Data
+		var outputs [][]float64
+		for _, o := range answer.Outputs {
+			outputs = append(outputs, o.Data)
+		}
+		return byRecord(outputs)
 	}
-	return answer.Predictions
+	for d := json.NewDecoder(bytes.NewReader(answer.Predictions)); ; {
+		token, err := d.Token()
+		if err != nil { // the end
+			return scores
+		}
+		if p, ok := token.(float64); ok {
+			scores = append(scores, p)
+		}
+	}
+}
+
+// byRecord orders the values of outputs as predict does. The first output has one value for each record.
+func byRecord[T any](outputs [][]T) (all []T) {
+	for i := range outputs[0] {
+		for _, o := range outputs {
+			size := len(o) / len(outputs[0])
+			all = append(all, o[i*size:][:size]...)
+		}
+	}
+	return all
 }
 
 // sameScores compares those of a route with the wanted ones. Without a tolerance they must be the same float32.

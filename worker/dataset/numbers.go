@@ -46,7 +46,8 @@ func (n numbers) apply(b *Batch) {
 	}
 }
 
-// numberSummary has the moments of the training split: those of each task, and then those of the first number of each dense input.
+// numberSummary has the moments of the training split: those of each task, then those of the first number of each dense input,
+// and last those of each task in the records that negative_rate samples.
 type numberSummary struct {
 	schema  *schema.Schema
 	mu      sync.Mutex
@@ -54,7 +55,7 @@ type numberSummary struct {
 }
 
 func newNumberSummary(s *schema.Schema) *numberSummary {
-	return &numberSummary{schema: s, moments: make([]derive.Moments, len(s.Tasks)+len(s.Dense))}
+	return &numberSummary{schema: s, moments: make([]derive.Moments, 2*len(s.Tasks)+len(s.Dense))}
 }
 
 func (s *numberSummary) add(b *block.Block) {
@@ -74,6 +75,15 @@ func (s *numberSummary) add(b *block.Block) {
 	for k, in := range s.schema.Dense {
 		add(&s.moments[tasks+k], b.Dense, in.At, s.schema.DenseSize)
 	}
+	for i := 0; i < len(b.Targets) && s.schema.Negatives < 1; i++ {
+		if y := b.Targets[i]; y == y && b.Labels[i/tasks] == block.LabelNegative {
+			s.sampled()[i%tasks].Add(y)
+		}
+	}
+}
+
+func (s *numberSummary) sampled() []derive.Moments {
+	return s.moments[len(s.moments)-len(s.schema.Tasks):]
 }
 
 func (s *numberSummary) merge(other []derive.Moments) {
@@ -82,17 +92,19 @@ func (s *numberSummary) merge(other []derive.Moments) {
 	}
 }
 
-// fits leaves out a task without labels.
+// fits leaves out a task without labels. The mean of a task is that before sampling, which its model is to predict.
 func (s *numberSummary) fits() (all []job.Fit) {
-	for i := range s.moments {
-		var fit job.Fit
-		if tasks := s.schema.Tasks; i >= len(tasks) {
-			fit.Field = s.schema.Dense[i-len(tasks)].Name
-		} else if fit.Field = tasks[i].Name; s.moments[i].Count == 0 {
-			continue
+	for k, t := range s.schema.Tasks {
+		mean, deviation := s.moments[k].Standard()
+		lostMean, _ := s.sampled()[k].Standard()
+		lost := float64(float64(s.sampled()[k].Count) * (1/s.schema.Negatives - 1))
+		if kept := float64(s.moments[k].Count); kept > 0 {
+			all = append(all, job.Fit{Field: t.Name, Mean: mean + float32(float64(lostMean-mean)*lost/(kept+lost)), Deviation: deviation})
 		}
-		fit.Mean, fit.Deviation = s.moments[i].Standard()
-		all = append(all, fit)
+	}
+	for k, in := range s.schema.Dense {
+		mean, deviation := s.moments[len(s.schema.Tasks)+k].Standard()
+		all = append(all, job.Fit{Field: in.Name, Mean: mean, Deviation: deviation})
 	}
 	return all
 }

@@ -17,7 +17,7 @@ import (
 
 var (
 	seed  = flag.Uint64("drawn.seed", 1, "seed of the drawn jobs")
-	count = flag.Int("drawn.jobs", 18, "number of drawn jobs")
+	count = flag.Int("drawn.jobs", len(features[0]), "number of drawn jobs")
 )
 
 // base is the job that the features are added to.

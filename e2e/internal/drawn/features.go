@@ -17,7 +17,10 @@ type choice []string
 // choice of its feature, and a feature with no possible choice is left out. So features that exclude
 // many others come first.
 var features = [][]choice{
-	each("spec.model.name=%s", model.Names()),
+	append(each("spec.model.name=%s", model.Names()), choice{"spec.data.dense=[{name: look, size: 2}]", customNetwork}),
+	{{"spec.data.label=null", severalTasks}}, // for the models that can have them
+	{nil, nil, nil, {"spec.data.label=null", "spec.data.tasks[0]={name: clicked, type: regression}"}},
+	{nil, nil, {"spec.data.dense=[{name: look, size: 2}, {name: cost, column: price, transform: log}]"}},
 	{{"spec.model.embedding_dim=4"}},
 	{{"spec.model.hidden=[16, 8]"}},
 	{nil, nil, nil, // dimension search
@@ -54,6 +57,12 @@ var features = [][]choice{
 	},
 	{nil, nil, {"spec.budget.training=1MB"}, {"spec.train.state_precision=bf16"}, {"spec.train.optimizer.row_wise=true"}},
 }
+
+const severalTasks = `spec.data.tasks=[{name: clicked}, {name: bought, given: clicked},
+  {name: spent, type: regression, loss: tweedie, weight: 0.5}, {name: grade, type: multiclass, classes: [a, b, c]}]`
+
+const customNetwork = `spec.model.blocks=[{name: all, type: embedding}, {name: user, type: embedding, fields: [user]}, {name: dense, type: dense},
+  {name: tower, type: mlp, inputs: [user, dense], hidden: [8]}, {name: gate, type: gate, inputs: [all, tower]}, {name: logit, type: linear, inputs: [gate, tower]}]`
 
 func each(format string, values []string) (all []choice) {
 	for _, v := range values {

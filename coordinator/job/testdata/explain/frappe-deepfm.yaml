@@ -94,6 +94,17 @@ spec:
     keep: 3
   calibration:
     method: platt
+# the network as blocks; --network prints only this, to be pasted over spec.model and edited:
+#   model:
+#     name: custom
+#     embedding_dim: 10
+#     blocks:  # with the shape of each result and the cost of scoring one record
+#       - {name: weights, type: weights}  # [10 x 1]
+#       - {name: first_order, type: sum, inputs: [weights]}  # [1], 10 FLOPs
+#       - {name: embedding, type: embedding}  # [10 x 10]
+#       - {name: fm, type: fm, inputs: [embedding]}  # [1], 300 FLOPs
+#       - {name: mlp, type: mlp, inputs: [embedding], hidden: [400, 400, 400], outputs: 1, dropout: 0.2, batch_norm: true}  # [1], 364,001 parameters, 728,002 FLOPs
+#       - {name: logit, type: add, inputs: [first_order, fm, mlp]}  # [1], 2 FLOPs
 # steps: 50 per epoch, 5,000 in all; 202,027 rows in batches of 4,096, each in 2 lanes
 # parameters: 364,001 of the network, and 11 per row of the table
 # memory of one server, predicted: 164 MiB for every 1,000,000 rows of 172 bytes, 6 MiB for the network, 256 MiB for the process; give it 426 MiB

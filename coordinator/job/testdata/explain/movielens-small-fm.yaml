@@ -83,6 +83,17 @@ spec:
   calibration:
     method: platt
   auto: [cluster.shards, train.bias_init, data.shuffle_version] # default
+# the network as blocks; --network prints only this, to be pasted over spec.model and edited:
+#   model:
+#     name: custom
+#     embedding_dim: 10
+#     blocks:  # with the shape of each result and the cost of scoring one record
+#       - {name: weights, type: weights}  # [4 x 1]
+#       - {name: first_order, type: sum, inputs: [weights]}  # [1], 4 FLOPs
+#       - {name: bias, type: bias}  # [1], 1 parameters, 2 FLOPs
+#       - {name: embedding, type: embedding}  # [4 x 10]
+#       - {name: fm, type: fm, inputs: [embedding]}  # [1], 120 FLOPs
+#       - {name: logit, type: add, inputs: [first_order, bias, fm]}  # [1], 2 FLOPs
 # steps: known once the rows are counted, as are the settings above that depend on them; --train-rows N shows what they will be
 # parameters: 1 of the network, and 11 per row of the table
 # memory of one server, predicted: 164 MiB for every 1,000,000 rows of 172 bytes, less than 1 MiB for the network, 256 MiB for the process; give it 420 MiB

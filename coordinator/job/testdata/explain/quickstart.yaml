@@ -120,6 +120,17 @@ spec:
   calibration:
     method: platt
   auto: [train.bias_init] # default
+# the network as blocks; --network prints only this, to be pasted over spec.model and edited:
+#   model:
+#     name: custom
+#     embedding_dim: 8
+#     blocks:  # with the shape of each result and the cost of scoring one record
+#       - {name: weights, type: weights}  # [39 x 1]
+#       - {name: first_order, type: sum, inputs: [weights]}  # [1], 39 FLOPs
+#       - {name: embedding, type: embedding}  # [39 x 8]
+#       - {name: fm, type: fm, inputs: [embedding]}  # [1], 936 FLOPs
+#       - {name: mlp, type: mlp, inputs: [embedding], hidden: [128, 64], outputs: 1}  # [1], 48,385 parameters, 96,770 FLOPs
+#       - {name: logit, type: add, inputs: [first_order, fm, mlp]}  # [1], 2 FLOPs
 # steps: 733 per epoch, 1,466 in all; 1,500,000 rows in batches of 2,048, each in 4 lanes
 # parameters: 48,385 of the network, and 9 per row of the table
 # memory of one server, predicted: 74 MiB for at most 526,682 rows of 148 bytes, 1 MiB for the network, 256 MiB for the process; give it 331 MiB

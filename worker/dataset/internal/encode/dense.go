@@ -61,7 +61,9 @@ func (e *Encoder) readVectors(in *schema.Dense, l array.ListLike, place func(row
 		e.Faults[k].Row = rowOf(l, int64(e.Faults[k].Row)+first)
 	}
 	for r := range l.Len() {
-		if lo, hi := l.ValueOffsets(r); l.IsValid(r) && e.VectorFits(r, in, int(hi-lo)) {
+		lo, hi := l.ValueOffsets(r)
+		absent := l.IsNull(r) || hi-lo == 1 && e.Cols[0].Keys[lo-first] == in.Hash.Missing() // as JSON Lines have it
+		if !absent && e.VectorFits(r, in, int(hi-lo)) {
 			to := place(r)
 			for i := range to {
 				to[i] = e.numberAt(&in.Field, int(lo-first)+i)
