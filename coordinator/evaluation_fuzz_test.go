@@ -6,6 +6,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/search"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -46,7 +47,7 @@ func FuzzEvaluationBlock(f *testing.F) {
 				}
 			}
 			if accepted == 2 {
-				if err := found.merge(); err != nil {
+				if err := found.merge(new(job.Job).Head()); err != nil {
 					t.Fatal(err)
 				}
 			}

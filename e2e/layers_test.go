@@ -183,12 +183,13 @@ var layers = map[string][]string{
 	"cmd/internal/analysis/quantize": {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/platform/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/analysis/matrix", "cmd/internal/platform/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
-	"cmd/internal/inference/predict": {"cmd/internal/platform/fault", "ps/newfile", "cmd/internal/inference/artifact", "cmd/internal/reporting/report", "cmd/internal/platform/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
+	"cmd/internal/inference/predict": {"cmd/internal/inference/serve/engine", "cmd/internal/platform/fault", "ps/newfile", "cmd/internal/inference/artifact", "cmd/internal/reporting/report", "cmd/internal/platform/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
 		"worker/dataset", "worker/trainer"},
 	// untrained writes models with random weights, for tests and measurements.
 	"cmd/internal/inference/untrained": {"cmd/internal/inference/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},
 	// serve reads requests and writes answers; its engine scores between.
-	"cmd/internal/inference/serve/engine": {"cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/platform/fault", "cmd/internal/platform/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"cmd/internal/inference/nearest":      {"compute/kernel"},
+	"cmd/internal/inference/serve/engine": {"cmd/internal/inference/nearest", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/platform/fault", "cmd/internal/platform/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/inference/serve/triton": {},
 	"cmd/internal/inference/serve":        {"compute/model", "cmd/internal/inference/artifact", "cmd/internal/inference/serve/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
@@ -209,7 +210,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/embedded": {"coordinator", "coordinator/store", "deploy/certs", "proto/identity"},
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
-	"cmd/cli": {
+	"cmd/cli": {"cmd/internal/inference/serve/engine",
 		"cmd/internal/inference/artifact", "cmd/internal/analysis/bench", "cmd/internal/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/training/checkpoints", "cmd/internal/analysis/diagnose", "cmd/internal/analysis/explain", "cmd/internal/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "cmd/internal/platform/fault", "cmd/internal/training/follow", "cmd/internal/training/gate", "cmd/internal/training/hashes",
 		"cmd/internal/reporting/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "cmd/internal/platform/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/inference/untrained", "cmd/internal/platform/version",

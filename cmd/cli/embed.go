@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -19,12 +20,13 @@ func (a *app) newEmbed() *cobra.Command {
 	var (
 		f     predictFlags
 		field string
+		tower string
 		since string
 		align string
 	)
 	cmd := &cobra.Command{
-		Use:   "embed --model DIR --field FIELD --data FILE...",
-		Short: "Export the learned embeddings of a field's values",
+		Use:   "embed --model DIR (--field FIELD | --tower user|item) --data FILE...",
+		Short: "Export the learned embeddings of a field's values, or a tower's vectors",
 		Long: `Export the embeddings that a model has learned for the values of one field, for
 example to build a nearest-neighbor index.
 
@@ -32,6 +34,9 @@ A model stores embeddings under hashes of the values, so FILE has to list the va
 that you want, in a column named after the field. Other columns are ignored. The
 output has one line per value, in the order of the files. Values that the model has
 no embedding for are skipped, and counted on standard error.
+
+--tower writes the vectors of a two-tower model instead, one for each record. FILE needs
+the columns of that tower. The vectors have length 1, and their products are the scores.
 
 --since OLD lists evicted values instead: those that have an embedding in the earlier
 artifact OLD and no longer have one (spec.embedding.expire_steps).
@@ -47,11 +52,13 @@ preserves dot products and distances. Align every field that is used in the same
 					return err
 				}
 			}
-			return a.embed(cmd.Context(), &f, field, since, align)
+			return a.embed(cmd.Context(), &f, field, tower, since, align)
 		},
 	}
 	cmd.Flags().StringVar(&f.model, "model", "", "directory or URL of the artifact")
 	cmd.Flags().StringVar(&field, "field", "", "field whose embeddings to export")
+	cmd.Flags().StringVar(&tower, "tower", "", "user or item: export the vectors of this tower of a retrieval model")
+	cmd.Flags().StringSliceVar(&f.keep, "keep", nil, "with --tower: the column that identifies a vector (default the item's id, or the number of the user's record)")
 	cmd.Flags().StringVar(&since, "since", "", "earlier artifact: list the values that were evicted since then")
 	cmd.Flags().StringVar(&align, "align-to", "", "earlier artifact: rotate the embeddings to match its embeddings")
 	cmd.Flags().StringArrayVar(&f.files, "data", nil, "file, glob, folder or URL with the values; repeatable, and more files may follow as arguments")
@@ -63,9 +70,9 @@ preserves dot products and distances. Align every field that is used in the same
 	return cmd
 }
 
-func (a *app) embed(ctx context.Context, f *predictFlags, field, since, align string) (err error) {
+func (a *app) embed(ctx context.Context, f *predictFlags, field, tower, since, align string) (err error) {
 	switch {
-	case f.model == "" || field == "" || len(f.files) == 0:
+	case f.model == "" || field+tower == "" || len(f.files) == 0:
 		return fault.Input(errors.New("name the model, the field and the files with its values: fathom embed --model DIR --field FIELD --data FILE"))
 	case f.format != "csv" && f.format != "json" && f.format != "arrow":
 		return fault.Input(fmt.Errorf("-o %s: want csv, json or arrow", f.format))
@@ -75,6 +82,14 @@ func (a *app) embed(ctx context.Context, f *predictFlags, field, since, align st
 		return fault.Input(errors.New("--since writes a CSV list of values without embeddings: omit -o"))
 	case since != "" && align != "":
 		return fault.Input(errors.New("--since writes no embeddings that could be aligned: omit --align-to"))
+	case len(f.keep) > min(len(tower), 1):
+		return fault.Input(errors.New("--keep names one column, and needs --tower"))
+	case tower != "" && (tower != "user" && tower != "item" || field+since+align != ""):
+		return fault.Input(errors.New("--tower is user or item, and does not go with --field, --since or --align-to"))
+	case tower != "":
+		return a.retrieve(ctx, f, func(ctx context.Context, r *predict.Retrieval, to *bufio.Writer) error {
+			return r.WriteVectors(ctx, to, tower == "item")
+		})
 	}
 	if err := a.beginComputing(); err != nil {
 		return err

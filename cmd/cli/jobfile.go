@@ -65,7 +65,7 @@ func resolveJob(path string, text []byte, sets []string) (*job.Job, job.Given, e
 // checkLocations refuses URLs that no worker can open, before they are stored anywhere:
 // they may have secrets.
 func checkLocations(d *job.Data) error {
-	for _, l := range slices.Concat([]string{d.Root}, d.Train, d.Valid, d.Test) {
+	for _, l := range slices.Concat([]string{d.Root}, d.Train, d.Valid, d.Test, d.Catalog) {
 		if _, err := bucket.Parse(l); err != nil {
 			return fault.Input(fmt.Errorf("spec.data: %w", err))
 		}

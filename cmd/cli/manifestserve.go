@@ -55,6 +55,7 @@ If --model is a model store, the pods load each new model without a restart.`,
 	f.StringVar(&s.Claim, "claim", "", "PersistentVolumeClaim that holds the models, mounted at /models")
 	f.StringVar(&s.EnvSecret, "env-secret", "", "secret whose keys are environment variables of the pods, such as AWS_ACCESS_KEY_ID")
 	f.StringVar(&s.Secret, "secret", "", "secret with the servers' certificate (default NAME-serve-tls)")
+	f.StringVar(&s.Catalog, "catalog", "", "URL of the items that a retrieval model recommends, or with --claim their path below /models")
 	f.BoolVar(&s.Plain, "plain", false, "serve without TLS or authentication; use it behind an ingress or service mesh that provides both")
 	f.IntVar(&s.Least, "least", 2, "minimum number of replicas")
 	f.IntVar(&s.Most, "most", 10, "maximum number of replicas that the autoscaler may start")

@@ -45,7 +45,7 @@ bit-identical to those reported in training.
 The output has one line per record, in the order of the files: the columns named by
 --keep, the probability of label 1, and the label if there is one. A summary follows on
 standard error, or in the output with -o json: AUC, log loss, and the share of values
-that did not occur in training.
+that did not occur in training. A model with tasks has a column for each of their outputs.
 
 --part I/N scores one of N parts of the input, so that N machines can share the work;
 see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their order.`,
@@ -188,6 +188,7 @@ func (f *predictFlags) data(ctx context.Context, d job.Data) (_ job.Data, split 
 	}
 	// Every record gets its line, so a bad one is an error.
 	d.Train, d.Valid, d.Test, d.Holdout, d.MaxBadRecords = nil, nil, f.files, nil, 0
+	d = d.AsPairs()
 	f.reading.apply(&d)
 	if f.reading.format == "" && f.reading.delimiter == "" {
 		d, err = dataset.Fit(ctx, d)

@@ -18,6 +18,8 @@ type FieldName struct {
 	MinCount, ExpireSteps int64
 	// Statistic is empty, Count or Target. Counter names the table that counts the values of such a field.
 	Statistic, Counter string
+	// Sequence says that its values are events.
+	Sequence bool
 }
 
 // builder makes a Plan.

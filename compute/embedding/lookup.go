@@ -15,12 +15,13 @@ type Samples struct {
 	Keys    []shard.Key
 	Weights []float32
 	Offsets []int32
+	Events
 }
 
 // Plain reports whether every occurrence reads the row of its own key from one
 // table, and nothing else.
 func (p *Plan) Plain() bool {
-	if len(p.Tables) != 1 || p.Tables[0].OOV {
+	if len(p.Tables) != 1 || p.Tables[0].OOV || p.HasSequences() {
 		return false
 	}
 	if len(p.Tables[0].Columns) != len(p.Columns) {
@@ -69,6 +70,21 @@ func (p *Plan) Keys(dst [][]shard.Key, s Samples) [][]shard.Key {
 	for t := range dst {
 		dst[t] = dst[t][:0]
 	}
+	for k, t := range p.tracks {
+		if parts := t.Fields[0]; len(parts) == 1 && parts[0].Key == (Key{}) {
+			dst[parts[0].Table] = append(dst[parts[0].Table], s.tracks[k].Keys...)
+		} else {
+			t.appendKeys(dst, s.tracks[k])
+		}
+	}
+	p.appendKeys(dst, s)
+	for t := range dst {
+		dst[t] = append(dst[t], p.Tables[t].Common...)
+	}
+	return dst
+}
+
+func (p *Plan) appendKeys(dst [][]shard.Key, s Samples) {
 	entry := 0
 	for range s.N {
 		for _, parts := range p.Fields {
@@ -81,29 +97,32 @@ func (p *Plan) Keys(dst [][]shard.Key, s Samples) [][]shard.Key {
 			entry++
 		}
 	}
-	for t := range dst {
-		dst[t] = append(dst[t], p.Tables[t].Common...)
-	}
-	return dst
 }
 
 // ReadCommon lets the occurrences whose rows are not there yet read the common row of their
 // field, in one table. counts, by row, gets the number of those; it may be nil.
 func (p *Plan) ReadCommon(table int, s Samples, rows TableRows, counts []uint32) {
-	of := &p.Tables[table]
-	common := rows.Index[len(rows.Index)-len(of.Common):]
+	common := rows.Index[len(rows.Index)-len(p.Tables[table].Common):]
 	if counts != nil {
 		for _, row := range common {
 			counts[row] = 0
 		}
 	}
+	for k, t := range p.tracks {
+		rows.Index = rows.Index[t.readCommon(table, s.tracks[k], rows, common, counts):]
+	}
+	p.readCommon(table, s, rows, common, counts)
+}
+
+// readCommon returns the number of occurrences.
+func (p *Plan) readCommon(table int, s Samples, rows TableRows, common []int32, counts []uint32) (next int) {
+	of := &p.Tables[table]
 	fields := make([]int, 0, 64) // those that read the table
 	for f, parts := range p.Fields {
 		if slices.ContainsFunc(parts, func(p Part) bool { return p.Table == table }) {
 			fields = append(fields, f)
 		}
 	}
-	next := 0
 	for i := range s.N {
 		for _, f := range fields {
 			entry, parts := i*len(p.Fields)+f, p.Fields[f]
@@ -123,6 +142,7 @@ func (p *Plan) ReadCommon(table int, s Samples, rows TableRows, counts []uint32)
 			}
 		}
 	}
+	return next
 }
 
 // Absent reports whether the weights of a row, as they were read, say that there is none yet: the
@@ -139,8 +159,9 @@ type TableRows struct {
 }
 
 // Gather overwrites the columns [n, fields*width] with the values of the
-// samples: for every field the sum over its occurrences of weight times row.
+// samples: for every field the sum over its occurrences of weight times row. The events follow them; see Room.
 func (p *Plan) Gather(columns [][]float32, s Samples, tables []TableRows) {
+	columns, tables = columns[:len(p.Columns)], p.moveEvents(columns[len(p.Columns):], s, tables, false)
 	if p.apart() {
 		p.move(columns, s, tables, false)
 		return
@@ -148,6 +169,10 @@ func (p *Plan) Gather(columns [][]float32, s Samples, tables []TableRows) {
 	for _, c := range columns {
 		clear(c)
 	}
+	p.gather(columns, s, tables)
+}
+
+func (p *Plan) gather(columns [][]float32, s Samples, tables []TableRows) {
 	p.each(s, tables, func(entry int, parts []Part, rows []int, weight float32) {
 		for j := range parts {
 			part := &parts[j]
@@ -179,10 +204,14 @@ func (p *Plan) Gather(columns [][]float32, s Samples, tables []TableRows) {
 // Scatter is the backward pass of Gather: it adds to the Grads of the tables
 // what the gradients of the columns come to, samples in ascending order.
 func (p *Plan) Scatter(tables []TableRows, s Samples, columns [][]float32) {
-	if p.apart() {
+	if tables = p.moveEvents(columns[len(p.Columns):], s, tables, true); p.apart() {
 		p.move(columns, s, tables, true)
-		return
+	} else {
+		p.scatter(tables, s, columns)
 	}
+}
+
+func (p *Plan) scatter(tables []TableRows, s Samples, columns [][]float32) {
 	p.each(s, tables, func(entry int, parts []Part, rows []int, weight float32) {
 		for j := range parts {
 			part := &parts[j]

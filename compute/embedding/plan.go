@@ -19,6 +19,8 @@ type Plan struct {
 	Counters []Counter
 	// Budgeted says that a memory budget may have taken the row of any rare value.
 	Budgeted bool
+
+	sequences
 }
 
 // Table is one embedding table; its number in Plan.Tables is its id.

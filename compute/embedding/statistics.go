@@ -78,7 +78,7 @@ func (p *Plan) StatisticOf(field int) (s *Statistic, counter int) {
 // Only returns the plan for samples that have only one of the fields. The tables keep their ids.
 func (p *Plan) Only(field int) *Plan {
 	only := *p
-	only.Fields, only.Counters = p.Fields[field:field+1], nil
+	only.Fields, only.Counters, only.sequences = p.Fields[field:field+1], nil, sequences{}
 	if s, c := p.StatisticOf(field); s != nil {
 		only.Counters = make([]Counter, c+1)
 		only.Counters[c].Statistics = []Statistic{{Kind: s.Kind, Rows: s.Rows}}
@@ -103,7 +103,7 @@ func (p *Plan) CounterKeys(dst [][]shard.Key, s Samples) [][]shard.Key {
 }
 
 // Expand overwrites seen with the samples as Keys, Gather and Scatter take them: a field with a statistic has
-// the keys of its rows, with weights of zero until Weigh sets them. The two must not share memory.
+// the keys of its rows, with weights of zero until Weigh sets them, and the events are selected. The two must not share memory.
 func (p *Plan) Expand(seen *Samples, s Samples) {
 	rows := make([][]shard.Key, len(p.Fields))
 	for _, c := range p.Counters {
@@ -112,20 +112,28 @@ func (p *Plan) Expand(seen *Samples, s Samples) {
 		}
 	}
 	keys, weights, offsets := seen.Keys[:0], seen.Weights[:0], append(seen.Offsets[:0], 0)
-	entry := 0
+	entry, before := 0, make([][2]int32, len(p.ordered))
 	for range s.N {
-		for _, fixed := range rows {
+		for f, fixed := range rows {
 			for _, k := range fixed {
 				keys, weights = append(keys, k), append(weights, 0)
 			}
-			for o := s.Offsets[entry]; fixed == nil && o < s.Offsets[entry+1]; o++ {
+			lo, hi := s.Offsets[entry], s.Offsets[entry+1]
+			if p.HasSequences() && p.ordered[f] {
+				if p.pooled[f] {
+					before[f] = s.eventsOf(entry, before[f])
+				}
+				lo, hi = before[f][0], before[f][1]
+			}
+			for o := lo; fixed == nil && o < hi; o++ {
 				keys, weights = append(keys, s.Keys[o]), append(weights, s.Weights[o])
 			}
 			offsets = append(offsets, int32(len(keys)))
 			entry++
 		}
 	}
-	*seen = Samples{N: s.N, Keys: keys, Weights: weights, Offsets: offsets}
+	seen.N, seen.Keys, seen.Weights, seen.Offsets = s.N, keys, weights, offsets
+	p.selectEvents(&seen.Events, s)
 }
 
 // TallyOf sums a row of counters over all folds.
@@ -194,7 +202,7 @@ func (p *Plan) Tally(counters []TableRows, s Samples, labels []float32, folds []
 // Resolve does Expand and Weigh for scoring, for callers that do not mind another pull. pull fills in the rows
 // of ascending keys.
 func (p *Plan) Resolve(s Samples, pull func(table int, keys []shard.Key, values []float32) error) (seen Samples, err error) {
-	if len(p.Counters) == 0 {
+	if !p.Expands() {
 		return s, nil
 	}
 	counters := make([]TableRows, len(p.Counters))

@@ -36,6 +36,10 @@ const (
 	RMSE     = "rmse"
 	MAE      = "mae"
 	Accuracy = "accuracy"
+	Recall   = "recall"
+	NDCG     = "ndcg"
+	// Popular begins the names of the last two for a model that recommends the most popular items.
+	Popular = "popularity_"
 )
 
 var metrics = []Metric{
@@ -45,6 +49,8 @@ var metrics = []Metric{
 	{Name: RMSE, Less: true, OneLabel: true, Doc: "the root mean squared error of a regression"},
 	{Name: MAE, Less: true, OneLabel: true, Doc: "its mean absolute error"},
 	{Name: Accuracy, OneLabel: true, Doc: "of a multiclass task"},
+	{Name: Recall, OneLabel: true, Doc: "how often a retrieval task has the right item among its first k"},
+	{Name: NDCG, OneLabel: true, Doc: "the same, discounted by its rank"},
 }
 
 // Metrics returns all metrics.

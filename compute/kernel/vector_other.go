@@ -16,3 +16,5 @@ func momentsVector(u, w, m, v, g *float32, n int, c *Moments) { panic(noVector) 
 func sigmoidVector(dst, x *float32, n int)                    { panic(noVector) }
 func expVector(dst, x *float32, n int)                        { panic(noVector) }
 func tanhVector(dst, x *float32, n int)                       { panic(noVector) }
+
+func dotCodesVector(*int32, *int8, *int16, int, int) int32 { panic(noVector) }

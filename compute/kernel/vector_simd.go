@@ -41,3 +41,6 @@ func expVector(dst, x *float32, n int)
 
 //go:noescape
 func tanhVector(dst, x *float32, n int)
+
+//go:noescape
+func dotCodesVector(dst *int32, codes *int8, q *int16, pairs, blocks int) int32

@@ -24,7 +24,7 @@ import "fmt"
 // Contents are undefined.
 func grow(buf []float32, n int) []float32 {
 	if cap(buf) < n {
-		return make([]float32, n)
+		return make([]float32, n, n+min(n/4, cap(buf))) // the number of events differs from lane to lane
 	}
 	return buf[:n]
 }

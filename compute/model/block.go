@@ -25,6 +25,8 @@ type Block struct {
 	Fields        []string `json:"fields,omitempty"`
 	Column        string   `json:"column,omitempty"`
 	FieldAware    bool     `json:"field_aware,omitempty"`
+	Last          int      `json:"last,omitempty"`
+	Match         string   `json:"match,omitempty"`
 	Hidden        []int    `json:"hidden,omitempty"`
 	Outputs       int      `json:"outputs,omitempty"`
 	NoBias        bool     `json:"no_bias,omitempty"`
@@ -37,6 +39,7 @@ type Block struct {
 	LowRank       int      `json:"low_rank,omitempty"`
 	Experts       int      `json:"experts,omitempty"`
 	AttentionDim  int      `json:"attention_dim,omitempty"`
+	NoSoftmax     bool     `json:"no_softmax,omitempty"`
 	Heads         int      `json:"heads,omitempty"`
 	Residual      bool     `json:"residual,omitempty"`
 	Scale         bool     `json:"scale,omitempty"`
@@ -48,14 +51,19 @@ type Block struct {
 var blockTypes = []blockType{
 	embeddingBlock, weightsBlock, denseBlock, biasBlock,
 	concatBlock, zipBlock,
-	sumBlock, addBlock, multiplyBlock, dotBlock,
+	sumBlock, sumVectorsBlock, addBlock, multiplyBlock, dotBlock,
 	linearBlock, mlpBlock,
 	layerNormBlock,
+	dropoutBlock,
 	fmBlock, ffmBlock, pairProductsBlock, biInteractionBlock, cinBlock,
 	crossBlock, crossV2Block,
 	selfAttentionBlock, attentionPoolBlock,
 	gateBlock, fusionBlock,
 	mixtureBlock,
+	historyBlock, poolBlock,
+	targetAttentionBlock,
+	transformerBlock, causalEncoderBlock,
+	towersBlock,
 }
 
 // blockType is a kind of block.
@@ -67,11 +75,20 @@ type blockType struct {
 	least, most int
 	// joins says that several inputs are concatenated, so that build sees one.
 	joins bool
+	// events is mapsEvents or reducesEvents if it can read the events of a history.
+	events int
 	// settings names those of Block that it takes, separated by blanks.
 	settings string
 	// build checks the shapes of the inputs. The caller adds them and the block's name to an error.
 	build func(b *site) (op, error)
 }
+
+const (
+	// mapsEvents treats each event as it would a sample.
+	mapsEvents = 1 + iota
+	// reducesEvents computes one result for each sample from the events that are its first input.
+	reducesEvents
+)
 
 // blocksMax bounds the blocks of a network, and the inputs of a block.
 const blocksMax = 1024
@@ -117,6 +134,8 @@ type op struct {
 	// graph describes forward for ONNX. A block without inputs is given some matrix with a row for each sample.
 	graph func(g *graph.Graph, p, x []graph.Value) graph.Value
 
+	// reduces says that the result has a row for each sample, although the first input has one for each event.
+	reduces bool
 	// adds says that backward obeys c.add, which saves a pass over the gradient of its only input.
 	adds bool
 	// same returns how many of the first results are equal in all samples, given c.same.
@@ -125,7 +144,8 @@ type op struct {
 	// useBF16 serves SetCompute, and onlyInputs OnlyDimensions.
 	useBF16    func()
 	onlyInputs func(used []bool)
-	// goOn and pieceSamples serve Separate. A block with parameters needs goOn for that.
+	// goOn and pieceSamples serve Separate. A block with parameters needs goOn for that, and wholeLanes rules it out.
+	wholeLanes   bool
 	goOn         func()
 	pieceSamples func() int
 }
@@ -203,4 +223,4 @@ func (t blockType) checkSettings(b Block) error {
 	return nil
 }
 
-var settingMax = map[string]int{"layers": CrossLayersMax, "low_rank": LowRankMax, "experts": ExpertsMax, "attention_dim": AttentionDimMax}
+var settingMax = map[string]int{"last": EventsMax, "layers": CrossLayersMax, "low_rank": LowRankMax, "experts": ExpertsMax, "attention_dim": AttentionDimMax}

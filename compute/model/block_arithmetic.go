@@ -12,9 +12,11 @@ import (
 var (
 	sumBlock = blockType{name: "sum", least: 1, most: blocksMax, joins: true, build: buildSum,
 		doc: "The sum of all numbers of its input."}
-	addBlock = blockType{name: "add", least: 2, most: blocksMax, build: buildAdd,
+	sumVectorsBlock = blockType{name: "sum_vectors", least: 1, most: blocksMax, events: mapsEvents, build: buildSumVectors,
+		doc: "The element-wise sum of all vectors of its inputs."}
+	addBlock = blockType{name: "add", least: 2, most: blocksMax, events: mapsEvents, build: buildAdd,
 		doc: "The element-wise sum of its inputs."}
-	multiplyBlock = blockType{name: "multiply", least: 2, most: 2, build: buildMultiply,
+	multiplyBlock = blockType{name: "multiply", least: 2, most: 2, events: mapsEvents, build: buildMultiply,
 		doc: "The element-wise product of two inputs."}
 	dotBlock = blockType{name: "dot", least: 2, most: 2, build: buildDot,
 		doc: "The dot product of two inputs."}
@@ -93,4 +95,29 @@ func buildDot(b *site) (op, error) {
 		},
 		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value { return g.RowSum(g.Do("Mul", x...)) },
 	}, sameWidths(b.in)
+}
+
+func buildSumVectors(b *site) (op, error) {
+	if err := b.joinVectors(); err != nil {
+		return op{}, err
+	}
+	in := b.in[0].shape
+	if in.fields == 1 {
+		return op{shape: in}, nil
+	}
+	var sample []int32 // of each vector
+	return op{shape: flat(in.dim), flops: in.width(),
+		forward: func(c *call) []float32 {
+			for len(sample) < c.n*in.fields {
+				sample = append(sample, int32(len(sample)/in.fields))
+			}
+			clear(c.result())
+			kernel.ScatterRows(c.y, in.dim, c.x[0], in.dim, sample[:c.n*in.fields])
+			return c.y
+		},
+		backward: func(c *call) { kernel.GatherRows(c.dx[0], in.dim, c.dy, in.dim, sample[:c.n*in.fields]) },
+		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
+			return g.Sum(g.Reshape(x[0], -1, in.fields, in.dim), 1)
+		},
+	}, nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	concatBlock = blockType{name: "concat", least: 1, most: blocksMax, build: func(b *site) (op, error) { return concat(b.in), nil },
+	concatBlock = blockType{name: "concat", least: 1, most: blocksMax, events: mapsEvents, build: func(b *site) (op, error) { return concat(b.in), nil },
 		doc: "Its inputs side by side. If all their vectors have one length, they stay separate vectors; otherwise they become one."}
 	zipBlock = blockType{name: "zip", least: 2, most: blocksMax, build: buildZip,
 		doc: "Joins the first vectors of all its inputs, then the second ones, and so on."}

@@ -5,7 +5,7 @@ import (
 	"github.com/fathom-train/fathom/compute/layer"
 )
 
-var layerNormBlock = blockType{name: "layer_norm", least: 1, most: 1, build: buildLayerNorm,
+var layerNormBlock = blockType{name: "layer_norm", least: 1, most: 1, events: mapsEvents, build: buildLayerNorm,
 	doc: "Layer normalization over all numbers of its input."}
 
 func buildLayerNorm(b *site) (op, error) {

@@ -7,7 +7,7 @@ import (
 	"github.com/fathom-train/fathom/compute/layer"
 )
 
-var linearBlock = blockType{name: "linear", least: 1, most: blocksMax, settings: "outputs no_bias", build: buildLinear,
+var linearBlock = blockType{name: "linear", least: 1, most: blocksMax, events: mapsEvents, settings: "outputs no_bias", build: buildLinear,
 	doc: "A fully connected layer without an activation."}
 
 func buildLinear(b *site) (op, error) {

@@ -8,7 +8,7 @@ import (
 	"github.com/fathom-train/fathom/compute/layer"
 )
 
-var mlpBlock = blockType{name: "mlp", least: 1, most: blocksMax, joins: true, build: buildMLP,
+var mlpBlock = blockType{name: "mlp", least: 1, most: blocksMax, events: mapsEvents, joins: true, build: buildMLP,
 	settings: "hidden outputs dropout batch_norm tower tower_width norm_placement",
 	doc:      "Fully connected hidden layers with ReLU. With `outputs`, a linear layer of that size follows them."}
 

@@ -2,7 +2,6 @@ package model
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/layer"
@@ -25,10 +24,10 @@ var (
 // ofVectors joins the inputs of a block that relates vectors of one length to each other.
 func ofVectors(build func(b *site, in shape) (op, error)) func(*site) (op, error) {
 	return func(b *site) (op, error) {
-		if slices.ContainsFunc(b.in, func(v *value) bool { return v.dim != b.in[0].dim }) {
-			return op{}, errors.New("all vectors must have the same length; a linear block can change one")
+		if err := b.joinVectors(); err != nil {
+			return op{}, err
 		}
-		if b.join(); b.in[0].fields < min(2, len(b.sig.Fields)) {
+		if b.in[0].fields < min(2, len(b.sig.Fields)) {
 			return op{}, errors.New("it needs several vectors, such as those of an embedding block")
 		}
 		return build(b, b.in[0].shape)

@@ -48,7 +48,7 @@ func buildEmbedding(b *site) (op, error) {
 
 // source makes an input of the network the block's input.
 func (b *site) source(column string, s shape) {
-	i := slices.IndexFunc(b.net.sources, func(v *value) bool { return v.column == column })
+	i := slices.IndexFunc(b.net.sources, func(v *value) bool { return v.column == column && v.history == nil })
 	if i < 0 {
 		i, b.net.sources = len(b.net.sources), append(b.net.sources, &value{shape: s, column: column, given: column == ""})
 	}
@@ -68,7 +68,7 @@ func (b *site) chosen(ports []Port, where string) (places []int, err error) {
 		places = append(places, at)
 	}
 	for _, at := range places {
-		b.ports[ports[at].Name] = true
+		b.reads(ports[at])
 	}
 	return places, nil
 }
@@ -78,6 +78,9 @@ func (b *site) readColumn(column string, dim int) (op, error) {
 		return op{}, errors.New("the blocks that read one column must agree on field_aware; give this one another column")
 	}
 	fields, err := b.chosen(b.sig.Fields, "spec.data.fields")
+	for _, f := range fields {
+		b.net.pooled[f] = true
+	}
 	if len(b.Fields) == 0 {
 		return op{shape: b.in[0].shape}, err
 	}

@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -19,16 +20,11 @@ type connector struct {
 	read    map[string]bool
 	// ports has the fields and dense inputs that some block reads.
 	ports map[string]bool
+	sides map[string]sides // by block
+	flops int              // of all nodes so far
 	// streams counts the random streams that are derived from the lane's, and laneStream says that its own is taken.
 	streams    uint64
 	laneStream bool
-}
-
-// site is what a type of block builds from.
-type site struct {
-	Block
-	*connector
-	in []*value
 }
 
 // tensorsMax bounds the tensors of a network, whose ids have 16 bits.
@@ -36,7 +32,8 @@ const tensorsMax = 4096
 
 // connect builds the network of s.Blocks. An error begins with the setting that is at fault.
 func connect(s Spec, sig Signature) (*network, error) {
-	c := &connector{net: &network{}, spec: s, sig: sig, results: map[string]*value{}, read: map[string]bool{}, ports: map[string]bool{}}
+	c := &connector{net: &network{pooled: make([]bool, len(sig.Fields))}, spec: s, sig: sig,
+		sides: map[string]sides{}, results: map[string]*value{}, read: map[string]bool{}, ports: map[string]bool{}}
 	if len(s.Blocks) > blocksMax {
 		return nil, c.at(-1, fmt.Errorf("the network has %d blocks, at most %d are possible", len(s.Blocks), blocksMax))
 	}
@@ -85,6 +82,7 @@ func (c *connector) block(b Block) error {
 	if err != nil {
 		return err
 	}
+	params, flops := len(c.net.params), c.flops
 	o, err := kind.build(at)
 	if err == nil {
 		err = c.checkSize(o)
@@ -92,9 +90,8 @@ func (c *connector) block(b Block) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.named(b), err)
 	}
-	weights := weightsOf(o.params)
-	c.net.described = append(c.net.described, BlockInfo{b, o.shape.String(), weights, cmp.Or(o.flops, 2*weights)})
 	c.results[b.Name] = c.add(o, at.in)
+	c.net.described = append(c.net.described, BlockInfo{b, c.results[b.Name].String(), weightsOf(c.net.params[params:]), c.flops - flops})
 	return nil
 }
 
@@ -112,6 +109,10 @@ func (c *connector) site(b Block, kind blockType) (*site, error) {
 			return nil, fmt.Errorf("inputs: block %s reads %q, which is none of the blocks above it (%s)", b.Name, name, strings.Join(slices.Sorted(maps.Keys(c.results)), ", "))
 		}
 		at.in, c.read[name] = append(at.in, c.results[name]), true
+		c.sides[b.Name] = c.sides[b.Name].with(c.sides[name])
+	}
+	if err := at.checkEvents(kind); err != nil {
+		return nil, fmt.Errorf("%s: %w", c.named(b), err)
 	}
 	if kind.joins {
 		at.join()
@@ -119,14 +120,11 @@ func (c *connector) site(b Block, kind blockType) (*site, error) {
 	return at, nil
 }
 
-// join replaces the inputs by their concatenation.
-func (b *site) join() { b.in = []*value{b.add(concat(b.in), b.in)} }
-
 // named describes a block and the shapes of its inputs, for an error.
 func (c *connector) named(b Block) string {
 	var inputs []string
 	for _, name := range b.Inputs {
-		inputs = append(inputs, fmt.Sprint(name, " ", c.results[name].shape))
+		inputs = append(inputs, fmt.Sprint(name, " ", c.results[name]))
 	}
 	if len(inputs) == 0 {
 		return fmt.Sprintf("block %s (%s)", b.Name, b.Type)
@@ -161,18 +159,13 @@ func (c *connector) add(o op, in []*value) *value {
 	b := &node{op: o, inputs: in, firstParam: len(c.net.params), parts: make([][]float32, n),
 		out:  &value{shape: o.shape, given: len(o.params) == 0 && !slices.ContainsFunc(in, func(v *value) bool { return !v.given })},
 		call: call{in: &c.net.in, x: make([][]float32, n), dx: make([][]float32, n), same: make([]int, n), width: o.width()}}
+	rows := 1
+	if n > 0 && !o.reduces && in[0].history != nil {
+		b.out.history, rows = in[0].history, in[0].history.Last
+	}
+	c.flops += rows * cmp.Or(o.flops, 2*weightsOf(o.params))
 	c.net.nodes, c.net.params = append(c.net.nodes, b), append(c.net.params, o.params...)
 	return b.out
-}
-
-// stream numbers a random stream that no other block has. The first block that is main gets that of the lane itself.
-func (b *site) stream(main bool) uint64 {
-	if main && !b.laneStream {
-		b.laneStream = true
-		return 0
-	}
-	b.streams++
-	return b.streams
 }
 
 // outputs joins the logits of the tasks.
@@ -189,9 +182,11 @@ func (c *connector) outputs() error {
 			return c.at(i, fmt.Errorf("task: the job has no task %q", b.Task))
 		case logits[t] != nil:
 			return c.at(i, fmt.Errorf("task: an earlier block has task %s already; add the two up", b.Task))
-		case result.width() != tasks[t].Size:
+		case tasks[t].Item != (b.Type == towersBlock.name):
+			return c.at(i, errors.New("the network of a retrieval task, and no other, ends with a block of type towers, as model two_tower does"))
+		case !tasks[t].Item && (result.width() != tasks[t].Size || result.history != nil):
 			return c.at(i, fmt.Errorf("block %s has the shape %s, and task %s needs %s; end with an mlp or linear block whose outputs are %d",
-				b.Name, result.shape, b.Task, flat(tasks[t].Size), tasks[t].Size))
+				b.Name, result, b.Task, flat(tasks[t].Size), tasks[t].Size))
 		default:
 			logits[t], c.read[b.Name] = result, true
 		}
@@ -220,8 +215,17 @@ func (c *connector) checkAllUsed() error {
 
 // orderSources puts the columns into the order that the embedding tables expect.
 func (c *connector) orderSources() error {
-	order := append([]string{Linear}, append(EmbeddingColumns(), "")...)
-	slices.SortFunc(c.net.sources, func(a, b *value) int { return slices.Index(order, a.column) - slices.Index(order, b.column) })
+	order := append([]string{Linear}, EmbeddingColumns()...)
+	place := func(v *value) int {
+		switch {
+		case v.history != nil:
+			return len(order)
+		case v.given:
+			return len(order) + 1
+		}
+		return slices.Index(order, v.column)
+	}
+	slices.SortStableFunc(c.net.sources, func(a, b *value) int { return place(a) - place(b) })
 	embedded := false
 	for _, v := range c.net.sources {
 		if embedded = embedded || v.column == Embedding; v.column == "" {

@@ -7,7 +7,8 @@ import "github.com/fathom-train/fathom/compute/graph"
 type Graphed interface {
 	Model
 	// Graph adds the nodes from the columns x [n, fields*width] to the logits [n, outputs], with the
-	// tensors p; columns and tensors are in the order of Columns and Params. The dense inputs follow the columns, as one matrix.
+	// tensors p; columns and tensors are in the order of Columns and Params.
+	// Behind the columns, x has the events of each history [n*Last, width], the dense inputs if any, and the mask of each history.
 	Graph(g *graph.Graph, p, x []graph.Value) graph.Value
 }
 
@@ -15,7 +16,9 @@ type Graphed interface {
 func (m *network) Graph(g *graph.Graph, p, x []graph.Value) graph.Value {
 	values := map[*value]graph.Value{}
 	for i, v := range m.sources {
-		values[v] = x[i]
+		if values[v] = x[i]; v.history != nil {
+			v.history.mask = x[len(m.sources)+i-len(m.columns)]
+		}
 	}
 	for _, b := range m.nodes {
 		var in []graph.Value

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/graph"
@@ -56,10 +57,24 @@ func checkGraph(t *testing.T, s Spec, sig Signature, compute string) {
 		x = append(x, g.Input(column.Name, graph.Float32, "n", fmt.Sprint(width)))
 		inputs[column.Name] = graphtest.Floats(b.columns[c], n, width)
 	}
+	var masks []graph.Value
+	histories, _ := Histories(m)
+	for k, h := range histories {
+		events, name := b.columns[len(x)], fmt.Sprint("events", k)
+		width := len(events) / b.spans[k].Rows()
+		padded, mask := slices.Repeat([]float32{7}, n*h.Last*width), make([]float32, n*h.Last)
+		for i := range n {
+			lo, hi := b.spans[k].Of(i)
+			copy(padded[i*h.Last*width:], events[lo*width:hi*width])
+			copy(mask[i*h.Last:], slices.Repeat([]float32{1}, hi-lo))
+		}
+		x, inputs[name] = append(x, g.Input(name, graph.Float32, name, fmt.Sprint(width))), graphtest.Floats(padded, n*h.Last, width)
+		masks, inputs[name+".mask"] = append(masks, g.Input(name+".mask", graph.Float32, "n", fmt.Sprint(h.Last))), graphtest.Floats(mask, n, h.Last)
+	}
 	if size := totalSize(sig.Dense); size > 0 {
 		x, inputs["dense"] = append(x, g.Input("dense", graph.Float32, "n", fmt.Sprint(size))), graphtest.Floats(b.dense, n, size)
 	}
-	g.Output("logit", m.Graph(g, p, x), graph.Float32, "n", "1")
+	g.Output("logit", m.Graph(g, p, append(x, masks...)), graph.Float32, "n", "1")
 	var file bytes.Buffer
 	if err := g.Write(&file, nil); err != nil {
 		t.Fatal(err)

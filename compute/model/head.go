@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -21,8 +22,10 @@ type Head struct {
 	// Plain says that the job names no tasks. It has one binary label, and its metrics are not listed by task.
 	Plain bool
 
-	// Logits is the number of logits for a record.
+	// Logits is the number of logits for a record. For retrieval, the caller sets it to that of the network.
 	Logits int
+	// Retrieval is the only task if it has that type, and otherwise nil. Loss, Curvature and Calibrated are not for it.
+	Retrieval *Task
 
 	tasks []headTask
 }
@@ -46,6 +49,7 @@ func (o *Output) Of(predictions []float32) []float32 { return predictions[o.At :
 // headTask is a task that is ready to compute. Its logits are at the same place as the output with its number.
 type headTask struct {
 	objective
+	pointwise
 	Task
 	// given is the number of the task of Task.Given, or -1. own is the output that its own logits give.
 	given, own int
@@ -70,7 +74,9 @@ func NewHead(tasks []Task) (*Head, error) {
 			return nil, fmt.Errorf("tasks[%d]: %w", i, err)
 		}
 	}
-	h.Logits = h.Width
+	if h.Logits = h.Width; h.Retrieval != nil && len(tasks) > 1 {
+		return nil, errors.New("tasks: a retrieval task trains on positives alone, so it must be the only one; train a ranking model for the others")
+	}
 	for i, t := range tasks {
 		if t.Given == "" {
 			continue
@@ -89,6 +95,9 @@ func (h *Head) addTask(t Task) error {
 		return err
 	}
 	task := headTask{objective: o, Task: t, given: h.Named(t.Given), own: len(h.tasks), slope: cmp.Or(t.Slope, 1), shift: t.Offset}
+	if task.pointwise, _ = o.(pointwise); t.Type == Retrieval {
+		h.Retrieval = &t
+	}
 	if t.Given != "" && (task.given < 0 || h.tasks[task.given].Type != Binary) {
 		return fmt.Errorf("given: %q is none of the binary tasks above this one", t.Given)
 	}
@@ -140,6 +149,10 @@ func (h *Head) Predict(dst, logits []float32) []float32 {
 	dst = resize(dst, n*h.Width)
 	for i := range n {
 		z, p := row(logits, i, h.Logits), row(dst, i, h.Width)
+		if h.Retrieval != nil {
+			p[0] = kernel.Dot(z[:len(z)/2], z[len(z)/2:])
+			continue
+		}
 		for k := range h.tasks {
 			t, o := &h.tasks[k], &h.Outputs[k]
 			own := h.Outputs[t.own].Of(p)
@@ -154,8 +167,12 @@ func (h *Head) Predict(dst, logits []float32) []float32 {
 	return dst
 }
 
-// Graph describes Predict. It returns each output as [n, Size].
+// Graph describes Predict. It returns each output as [n, Size], and for retrieval the vectors of the user and of the item behind it.
 func (h *Head) Graph(g *graph.Graph, logits graph.Value) []graph.Value {
+	if d := h.Logits / 2; h.Retrieval != nil {
+		user, item := g.Pick(logits, 1, places(0, d)), g.Pick(logits, 1, places(d, d))
+		return []graph.Value{g.RowSum(g.Do("Mul", user, item)), user, item}
+	}
 	outputs := make([]graph.Value, len(h.Outputs))
 	for k, t := range h.tasks {
 		z := g.Pick(logits, 1, places(h.Outputs[k].At, t.size()))

@@ -21,7 +21,15 @@ func (h *Head) labelled(output int, labels []float32) iter.Seq2[int, float32] {
 	}
 }
 
-// Measure adds records to an evaluation. groups are theirs, or empty.
+// measured returns what an output is measured by in record i.
+func (h *Head) measured(o *Output, predictions []float32, i int) []float32 {
+	if h.Retrieval != nil {
+		return row(predictions, i, ranksWidth)
+	}
+	return o.Of(row(predictions, i, h.Width))
+}
+
+// Measure adds records to an evaluation. For retrieval it takes Ranks instead of predictions. groups are theirs, or empty.
 func (h *Head) Measure(acc *eval.Accumulator, predictions, labels []float32, groups []uint64) {
 	for k, o := range h.Outputs {
 		t, part := &h.tasks[o.task], acc
@@ -30,7 +38,7 @@ func (h *Head) Measure(acc *eval.Accumulator, predictions, labels []float32, gro
 		}
 		sums := part.Sums(t.sums())
 		for i, y := range h.labelled(k, labels) {
-			p := o.Of(row(predictions, i, h.Width))
+			p := h.measured(&o, predictions, i)
 			score, label := t.ranked(p, y)
 			if part.Add([]float32{score}, []float32{label}, groups[min(i, len(groups)):min(i+1, len(groups))]); score == score {
 				t.tally(sums, p, y)
@@ -51,7 +59,7 @@ func (h *Head) Records(output int, predictions, labels []float32) iter.Seq2[int,
 	return func(yield func(int, Record) bool) {
 		o := &h.Outputs[output]
 		for i, y := range h.labelled(output, labels) {
-			t, p := &h.tasks[o.task], o.Of(row(predictions, i, h.Width))
+			t, p := &h.tasks[o.task], h.measured(o, predictions, i)
 			score, label := t.ranked(p, y)
 			if own, ok := t.objective.(interface {
 				auc([]float32, float32) float64

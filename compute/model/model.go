@@ -34,6 +34,9 @@ const (
 // Param describes one dense tensor.
 type Param = layer.Param
 
+// Spans divides events among samples.
+type Spans = layer.Spans
+
 // Input is one lane's samples as the model sees them.
 type Input struct {
 	// N is the number of samples; zero is valid.
@@ -41,6 +44,8 @@ type Input struct {
 	// Columns has for every column c of the model, after gather and pooling, the
 	// values [N, fields*width_c]. They must stay unchanged until Backward is done.
 	Columns [][]float32
+	// Events says which events of each of the model's Histories belong to each sample. Their embeddings follow the columns.
+	Events []Spans
 	// Dense has the dense inputs side by side, [N, sum of their sizes].
 	Dense []float32
 	// Shared is how many of the first fields have the same values in all samples, as far as it is
@@ -104,6 +109,10 @@ type Port struct {
 	Size int
 	// Optional marks a field that the network may ignore, because other fields are made from it.
 	Optional bool
+	// Sequence and Share are those of a field in the job.
+	Sequence, Share string
+	// Item marks a retrieval task, and the inputs that describe its item.
+	Item bool
 }
 
 // New builds the model of a specification with defaults filled in, with one logit. Its fields are named 0, 1 and so on.
@@ -140,13 +149,19 @@ func Build(s Spec, sig Signature) (Graphed, error) {
 	if outputs := totalSize(sig.Tasks); outputs > 1 && !d.tasks {
 		return nil, fmt.Errorf("%w: name: model %s has one output, and the tasks need %d; use shared_bottom, mmoe, ple or a custom network", ErrSpec, s.Name, outputs)
 	}
+	if err := s.checkHistory(sig); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSpec, err)
+	}
+	if s.Name != Custom && (s.Name == TwoTower) != sig.Tasks[0].Item {
+		return nil, fmt.Errorf("%w: name: a task of type retrieval needs model %s or a custom network, and %[2]s needs such a task", ErrSpec, TwoTower)
+	}
 	w := &wiring{Spec: s, Signature: sig}
 	d.wire(w)
 	m, err := connect(w.Spec, sig)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSpec, err)
 	}
-	if !slices.ContainsFunc(m.nodes, func(b *node) bool { return len(b.params) > 0 && b.goOn == nil }) {
+	if !slices.ContainsFunc(m.nodes, func(b *node) bool { return len(b.params) > 0 && b.goOn == nil || b.wholeLanes }) {
 		return separate{m}, nil
 	}
 	return m, nil
@@ -180,7 +195,7 @@ func Calibrate(probabilities []float32, negativeRate float32) {
 // resize returns a slice of length n that reuses buf's memory where it can.
 func resize(buf []float32, n int) []float32 {
 	if cap(buf) < n {
-		return make([]float32, n)
+		return make([]float32, n, n+min(n/4, cap(buf))) // the number of events differs from lane to lane
 	}
 	return buf[:n]
 }

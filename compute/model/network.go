@@ -1,6 +1,7 @@
 package model
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -11,8 +12,9 @@ import (
 type network struct {
 	columns []Column
 	params  []Param
-	// sources are the columns, and behind them the dense inputs if there are any.
+	// sources are the columns, then the histories, and last the dense inputs if there are any.
 	sources []*value
+	pooled  []bool // see Histories
 	nodes   []*node
 	out     *value
 	// described has an entry for each block of the specification.
@@ -26,6 +28,8 @@ type value struct {
 	shape
 	// column is the name of the column that it is, or empty.
 	column string
+	// history is set if it has a row for each event instead of each sample.
+	history *history
 	// given says that it depends on nothing that is trained, so that its gradient is of no use.
 	given bool
 
@@ -34,6 +38,13 @@ type value struct {
 	same int
 	// reached says that a block has written the gradient in this backward pass.
 	reached bool
+}
+
+func (v *value) String() string {
+	if v.history != nil {
+		return fmt.Sprintf("%d events of %s", v.history.Last, v.shape)
+	}
+	return v.shape.String()
 }
 
 // node is a block at its place in a network.
@@ -70,7 +81,12 @@ func (m *network) Params() []Param { return slices.Clip(m.params) }
 func (m *network) Forward(p [][]float32, x Input) []float32 {
 	m.in = x
 	for c, v := range m.sources {
-		if v.data = x.Dense; c < len(m.columns) {
+		switch {
+		case v.given:
+			v.data = x.Dense
+		case v.history != nil:
+			v.data, v.history.spans = x.Columns[c], x.Events[c-len(m.columns)]
+		default:
 			v.data, v.same = x.Columns[c], x.Shared*v.dim
 		}
 	}
@@ -80,7 +96,10 @@ func (m *network) Forward(p [][]float32, x Input) []float32 {
 		for i, in := range b.inputs {
 			c.x[i] = in.data
 		}
-		if b.scoring {
+		if h := b.out.history; h != nil {
+			c.n = h.spans.Rows()
+			b.out.data = b.forward(c)
+		} else if b.scoring {
 			b.score()
 		} else {
 			b.out.data = b.forward(c)
@@ -90,14 +109,21 @@ func (m *network) Forward(p [][]float32, x Input) []float32 {
 }
 
 func (m *network) Backward(p [][]float32, dLogits []float32, dp [][]float32, dx [][]float32) {
-	for c := range m.columns {
-		m.sources[c].gradient, m.sources[c].reached = dx[c], false
+	for c, v := range m.sources {
+		if !v.given {
+			v.gradient, v.reached = dx[c], v == m.out
+		}
 	}
 	m.out.gradient = append(m.out.gradient[:0], dLogits...)
 	for _, b := range slices.Backward(m.nodes) {
 		if !b.out.given {
 			b.call.p, b.call.dp = p[b.firstParam:], dp[b.firstParam:]
 			b.back()
+		}
+	}
+	for _, v := range m.sources[:len(m.columns)] {
+		if !v.reached { // only histories read the embeddings
+			clear(v.gradient)
 		}
 	}
 }
@@ -159,7 +185,7 @@ type BlockInfo struct {
 	Shape string `json:"shape"`
 	// Parameters counts the trained weights outside the embedding tables.
 	Parameters int `json:"parameters"`
-	// FLOPs estimates the additions and multiplications of the forward pass for one sample.
+	// FLOPs estimates the additions and multiplications of the forward pass for one sample, with full histories.
 	FLOPs int `json:"flops"`
 }
 

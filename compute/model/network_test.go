@@ -22,6 +22,7 @@ func signature(fields int) (sig Signature) {
 // rich has every kind of input.
 func rich() Signature {
 	sig := signature(4)
+	sig.Fields[3].Sequence, sig.Fields[3].Share = "history", "2"
 	sig.Dense = []Port{{Name: "text", Size: 3}, {Name: "price", Size: 1}}
 	return sig
 }
@@ -31,11 +32,14 @@ func rich() Signature {
 func randomNetwork(t *testing.T, r *rand.Rand, last blockType) Spec {
 	s := Spec{Name: Custom, EmbeddingDim: 3}
 	blocks := []Block{{Name: "all", Type: "embedding"}, {Name: "dense", Type: "dense"}, {Name: "two", Type: "weights", Fields: []string{"1", "0"}},
-		{Name: "aware", Type: "embedding", Column: vectorColumn, FieldAware: true}}
+		{Name: "aware", Type: "embedding", Column: vectorColumn, FieldAware: true}, {Name: "events", Type: "history", Last: 4}}
 	for try, left := 0, 5; left > 0; try++ {
 		kind := blockTypes[r.IntN(len(blockTypes))]
 		if left == 1 {
 			kind = last
+		}
+		if try%500 == 499 { // the earlier blocks may be to blame
+			blocks, left = blocks[:5], 5
 		}
 		if try == 5000 {
 			t.Fatalf("no block of type %s fits: give drawBlock its settings", kind.name)
@@ -59,7 +63,7 @@ func drawBlock(t *testing.T, r *rand.Rand, kind blockType, earlier []Block) Bloc
 		b.Inputs = append(b.Inputs, earlier[r.IntN(len(earlier))].Name)
 	}
 	values := map[string][]string{"fields": {`["0"]`, `["2", "0"]`, `["text"]`, `["price", "text"]`}, "column": {`"context"`}, "hidden": {"[5]", "[4, 3]"},
-		"outputs": {"1", "2", "3"}, "no_bias": {"true"}, "dropout": {"0.2"}, "layers": {"2"}, "low_rank": {"2"}, "attention_dim": {"4"}, "heads": {"2"},
+		"outputs": {"1", "2", "3"}, "no_bias": {"true"}, "last": {"1", "3"}, "no_softmax": {"true"}, "dropout": {"0.2"}, "layers": {"2"}, "low_rank": {"2"}, "attention_dim": {"4"}, "heads": {"2"},
 		"residual": {"true"}, "scale": {"true"}, "output_dropout": {"0.2"}}
 	for _, setting := range strings.Fields(kind.settings) {
 		if v := values[setting]; len(v) > 0 && r.IntN(2) == 0 {
@@ -74,16 +78,27 @@ func drawBlock(t *testing.T, r *rand.Rand, kind blockType, earlier []Block) Bloc
 // closed adds a logit that reads all blocks which nothing else reads.
 func closed(blocks []Block) []Block {
 	logit := Block{Name: "logit", Type: "linear"}
+	events := map[string]bool{}
 	for _, b := range blocks {
-		if !slices.ContainsFunc(blocks, func(other Block) bool { return slices.Contains(other.Inputs, b.Name) }) {
-			logit.Inputs = append(logit.Inputs, b.Name)
+		kind := blockTypes[slices.IndexFunc(blockTypes, func(t blockType) bool { return t.name == b.Type })]
+		events[b.Name] = b.Type == "history" || kind.events == mapsEvents && events[b.Inputs[0]]
+		if slices.ContainsFunc(blocks, func(other Block) bool { return slices.Contains(other.Inputs, b.Name) }) {
+			continue
 		}
+		if events[b.Name] {
+			b = Block{Name: b.Name + "_pool", Type: "pool", Inputs: []string{b.Name}}
+			blocks = append(slices.Clip(blocks), b)
+		}
+		logit.Inputs = append(logit.Inputs, b.Name)
 	}
 	return append(slices.Clip(blocks), logit)
 }
 
 func eachRandomNetwork(t *testing.T, perType int, test func(t *testing.T, s Spec)) {
 	for _, kind := range blockTypes {
+		if kind.name == towersBlock.name { // it ends a network of its own: see TestHistoriesAgainstPyTorch
+			continue
+		}
 		for seed := range perType {
 			t.Run(fmt.Sprint("random_", kind.name, seed), func(t *testing.T) {
 				s := randomNetwork(t, rand.New(rand.NewPCG(uint64(seed), uint64(crc32.ChecksumIEEE([]byte(kind.name))))), kind)

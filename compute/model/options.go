@@ -65,6 +65,7 @@ const (
 	taskHidden
 	levels // and task_experts
 	blocks
+	towerHidden
 )
 
 // hasNetwork reports whether the model of a specification has hidden layers.
@@ -157,6 +158,9 @@ func (s Spec) checkOptions(d definition, f *faultList) {
 	}
 	if has(taskHidden, "task_hidden", len(s.TaskHidden) > 0) {
 		f.widths("task_hidden", s.TaskHidden)
+	}
+	if has(towerHidden, "tower_hidden", len(s.TowerHidden) > 0) {
+		f.widths("tower_hidden", s.TowerHidden)
 	}
 	number(levels, "levels", s.Levels, 1, HiddenLayersMax)
 	number(levels, "task_experts", s.TaskExperts, 1, ExpertsMax)

@@ -31,7 +31,7 @@ func (b *node) score() {
 	c, shared := &b.call, b.call.n > 1 && len(b.inputs) > 0
 	for i, in := range b.inputs {
 		c.same[i] = in.same
-		shared = shared && in.same == in.width()
+		shared = shared && (in.same == in.width() || in.history != nil && len(in.history.spans) == 2)
 	}
 	if shared {
 		b.scoreOnce()
@@ -49,7 +49,9 @@ func (b *node) score() {
 func (b *node) scoreOnce() {
 	c, n := &b.call, b.call.n
 	for i, in := range b.inputs {
-		c.x[i] = in.data[:in.width()]
+		if in.history == nil {
+			c.x[i] = in.data[:in.width()]
+		}
 	}
 	c.n = 1
 	b.repeated = repeat(b.repeated, b.forward(c), n)

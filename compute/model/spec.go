@@ -30,7 +30,7 @@ var ErrSpec = errors.New("model specification")
 // Spec chooses a model and its sizes. An option that the model does not have
 // must be left at its zero value.
 type Spec struct {
-	// Name is one of Names, or Custom.
+	// Name is one of Names, TwoTower or Custom.
 	Name string `json:"name"`
 	// EmbeddingDim is the width of the embedding of one key (all but lr; default 10).
 	EmbeddingDim int `json:"embedding_dim,omitempty"`
@@ -105,6 +105,12 @@ type Spec struct {
 	// TaskExperts is the number of experts that each task has for itself, on each of so many Levels (ple).
 	TaskExperts int `json:"task_experts,omitempty"`
 	Levels      int `json:"levels,omitempty"`
+	// History is how sequence fields are encoded: one of HistoryEncoders. Without it they are averaged like other lists.
+	// HistoryLength is how many events the encoder reads.
+	History       string `json:"history,omitempty"`
+	HistoryLength int    `json:"history_length,omitempty"`
+	// TowerHidden lists the hidden layers of each tower (two_tower).
+	TowerHidden []int `json:"tower_hidden,omitempty"`
 	// Blocks are the network of model Custom.
 	Blocks []Block `json:"blocks,omitempty"`
 }
@@ -132,7 +138,7 @@ type definition struct {
 // Custom is the name of the model whose blocks are listed in Spec.Blocks.
 const Custom = "custom"
 
-// Names returns the names of the built-in models.
+// Names returns the names of the built-in models that can predict a binary label.
 func Names() []string {
 	names := make([]string, len(definitions))
 	for i, d := range definitions {
@@ -143,6 +149,9 @@ func Names() []string {
 
 // find returns the definition of the named model.
 func find(name string) (definition, bool) {
+	if name == TwoTower {
+		return twoTowerDefinition, true
+	}
 	if name == Custom {
 		return definition{name: Custom, embedding: true, options: blocks, tasks: true, wire: func(*wiring) {}}, true
 	}
@@ -159,6 +168,9 @@ func (s Spec) WithDefaults() Spec {
 	d, ok := find(s.Name)
 	if !ok {
 		return s
+	}
+	if s.Name == TwoTower && s.EmbeddingDim == 0 {
+		s.EmbeddingDim = 64
 	}
 	if d.embedding && s.EmbeddingDim == 0 {
 		s.EmbeddingDim = 10

@@ -32,6 +32,16 @@ type Task struct {
 	// Classes lists the labels of a multiclass task.
 	Classes []string `json:"classes,omitempty"`
 
+	// Item lists the fields and dense inputs of a retrieval task's item, its id first.
+	Item []string `json:"item,omitempty"`
+	// K is how many of the best items its metrics look at.
+	K int `json:"k,omitempty"`
+	// Temperature divides its logits, and Uncorrected turns off their correction for popularity.
+	Temperature float32 `json:"temperature,omitempty"`
+	Uncorrected bool    `json:"uncorrected,omitempty"`
+	// Repeats allows items that are in the user's history.
+	Repeats bool `json:"repeats,omitempty"`
+
 	// Mean and Deviation are those of the training labels. Deviation is 0 until they are fitted.
 	Mean      float32 `json:"mean,omitempty"`
 	Deviation float32 `json:"deviation,omitempty"`
@@ -44,7 +54,7 @@ type Task struct {
 const TasksMax = 16
 
 // taskTypes lists the types of tasks, the default first. A new one is a file that defines it, and a line here.
-var taskTypes = []taskType{binaryTask, regressionTask, multiclassTask}
+var taskTypes = []taskType{binaryTask, regressionTask, multiclassTask, retrievalTask}
 
 // taskType is a kind of task.
 type taskType struct {
@@ -55,25 +65,28 @@ type taskType struct {
 	build func(t Task) (objective, error)
 }
 
-// objective is the mathematics of a task. z are the calibrated logits of one record, p its predictions and y its label.
+// objective measures a task. p are the predictions for one record, and y is its label.
 type objective interface {
-	// size is the length of z and p.
+	// size is the number of predictions.
 	size() int
-	predict(p, z []float32)
-	// graph describes predict for z [n, size].
-	graph(g *graph.Graph, z graph.Value) graph.Value
 	loss(p []float32, y float32) float64
-	// gradient overwrites dz with that of the loss.
-	gradient(dz, p []float32, y float32)
-	// curvature overwrites dz with a vector whose outer product is the Hessian of the loss, on average over a uniform u.
-	curvature(dz, p []float32, u float64)
-
 	// ranked turns a record into the score in [0, 1] and the label of 0 or 1 that an eval.Accumulator takes.
 	ranked(p []float32, y float32) (score, label float32)
 	// tally adds a record to so many sums, from which finish completes the metrics.
 	sums() int
 	tally(sums []float64, p []float32, y float32)
 	finish(r *eval.Result)
+}
+
+// pointwise is what the objective of every task but retrieval implements too. z are the calibrated logits of one record.
+type pointwise interface {
+	predict(p, z []float32)
+	// graph describes predict for z [n, size].
+	graph(g *graph.Graph, z graph.Value) graph.Value
+	// gradient overwrites dz with that of the loss.
+	gradient(dz, p []float32, y float32)
+	// curvature overwrites dz with a vector whose outer product is the Hessian of the loss, on average over a uniform u.
+	curvature(dz, p []float32, u float64)
 	// calibrate returns the map of z that fits the evaluated records better.
 	calibrate(c *eval.Collector, r eval.Result) (slope, offset float64)
 }
@@ -88,7 +101,11 @@ func TaskTypes() (names []string) {
 
 // WithDefaults fills in what was left out.
 func (t Task) WithDefaults() Task {
-	t.Column, t.Type, t.Weight = cmp.Or(t.Column, t.Name), cmp.Or(t.Type, Binary), cmp.Or(t.Weight, 1)
+	if t.Type, t.Weight = cmp.Or(t.Type, Binary), cmp.Or(t.Weight, 1); t.Type == Retrieval {
+		t.K, t.Temperature = cmp.Or(t.K, 10), cmp.Or(t.Temperature, 0.1)
+		return t // without a column, all records are positives
+	}
+	t.Column = cmp.Or(t.Column, t.Name)
 	if t.Type == Regression {
 		t.Loss = cmp.Or(t.Loss, Squared)
 	}
@@ -101,14 +118,14 @@ func (t Task) WithDefaults() Task {
 // HasMetric reports whether the task is measured by one of eval.Metrics.
 func (t Task) HasMetric(name string) bool {
 	i := slices.IndexFunc(taskTypes, func(of taskType) bool { return slices.Contains(of.metrics, name) })
-	return (i < 0 || taskTypes[i].name == t.Type) && (name != eval.GAUC || t.Type != Multiclass)
+	return (i < 0 || taskTypes[i].name == t.Type) && (name != eval.GAUC || t.Type == Binary || t.Type == Regression)
 }
 
 // Binarized returns the label of 0 or 1 that stands for a label where only two are possible, as in target statistics:
 // whether it is above the mean. A missing label stays NaN.
 func (t *Task) Binarized(y float32) float32 {
 	switch {
-	case t.Type == Binary || y != y:
+	case t.Type == Binary || t.Type == Retrieval || y != y:
 		return y
 	case y > t.Mean:
 		return 1
@@ -125,12 +142,14 @@ func (t Task) objective() (objective, error) {
 		return nil, fmt.Errorf("name: %q cannot name a task; use up to 64 letters, digits, _ and - with a letter first, and set column to the name in the files", t.Name)
 	case i < 0:
 		return nil, fmt.Errorf("type: %q is none of %s", t.Type, strings.Join(TaskTypes(), ", "))
-	case t.Type != Binary && (t.PositiveLabel != "" || t.Given != ""):
+	case t.Type != Binary && (t.PositiveLabel != "" && (t.Type != Retrieval || t.Column == "") || t.Given != ""):
 		return nil, errors.New("positive_label, given: only a task of type binary has this setting")
 	case t.Type != Regression && (t.Loss != "" || t.Power != 0):
 		return nil, errors.New("loss, power: only a task of type regression has this setting")
 	case t.Type != Multiclass && len(t.Classes) > 0:
 		return nil, errors.New("classes: only a task of type multiclass has this setting")
+	case t.Type != Retrieval && (len(t.Item) > 0 || t.K != 0 || t.Temperature != 0 || t.Uncorrected || t.Repeats):
+		return nil, errors.New("item, k, temperature, uncorrected, repeats: only a task of type retrieval has this setting")
 	case t.Deviation < 0 || t.Deviation == 0 && t.Mean != 0 || t.Slope < 0 || t.Slope == 0 && t.Offset != 0:
 		return nil, errors.New("mean, deviation, slope, offset: fathom fills this in; leave it out")
 	}

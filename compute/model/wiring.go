@@ -11,6 +11,8 @@ import (
 type wiring struct {
 	Spec
 	Signature
+	// extras says that withExtras has been called.
+	extras bool
 }
 
 // block adds a block, unless there is one of that name.
@@ -31,25 +33,33 @@ func (w *wiring) plain(kind string, inputs ...string) string {
 	return w.block(kind, kind, Block{}, inputs...)
 }
 
-func (w *wiring) embedding() string { return w.plain("embedding") }
-
-// firstOrder is the sum of the weights of a record's values.
-func (w *wiring) firstOrder() string {
-	return w.block("first_order", "sum", Block{}, w.plain("weights"))
+// column reads the fields that no history block does.
+func (w *wiring) column(name, kind string, b Block) string {
+	if w.History != "" {
+		b.Fields = namesOf(w.Fields, func(p Port) bool { return p.Sequence == "" })
+	}
+	return w.block(name, kind, b)
 }
 
-// withDense appends the dense inputs, if there are any.
-func (w *wiring) withDense(inputs ...string) []string {
-	if len(w.Dense) > 0 {
+func (w *wiring) embedding() string { return w.column("embedding", "embedding", Block{}) }
+
+func (w *wiring) weights() string { return w.column("weights", "weights", Block{}) }
+
+// firstOrder is the sum of the weights of a record's values.
+func (w *wiring) firstOrder() string { return w.block("first_order", "sum", Block{}, w.weights()) }
+
+// withExtras appends what a model has besides the embeddings: the encoded histories and the dense inputs.
+func (w *wiring) withExtras(inputs ...string) []string {
+	if inputs, w.extras = append(inputs, w.histories()...), true; len(w.Dense) > 0 {
 		return append(inputs, w.plain("dense"))
 	}
 	return inputs
 }
 
-// features is the embeddings and the dense inputs side by side.
+// features is the embeddings and the extras side by side.
 func (w *wiring) features() string {
-	if len(w.Dense) > 0 {
-		return w.block("features", "concat", Block{}, w.withDense(w.embedding())...)
+	if all := w.withExtras(w.embedding()); len(all) > 1 {
+		return w.block("features", "concat", Block{}, all...)
 	}
 	return w.embedding()
 }
@@ -66,10 +76,10 @@ func (w *wiring) layers(outputs int) Block {
 // deep is the model's MLP, which ends in one number.
 func (w *wiring) deep(inputs ...string) string { return w.block("mlp", "mlp", w.layers(1), inputs...) }
 
-// logit adds up the terms of a model. Dense inputs that no other block reads get a linear term.
+// logit adds up the terms of a model. Extras that no other block reads get a linear term.
 func (w *wiring) logit(terms ...string) {
-	if len(w.Dense) > 0 && !w.has("dense") {
-		terms = append(terms, w.block("dense.fc", "linear", Block{NoBias: true}, w.plain("dense")))
+	if !w.extras && len(w.withExtras()) > 0 {
+		terms = append(terms, w.block("extras", "linear", Block{NoBias: true}, w.withExtras()...))
 	}
 	if len(terms) > 1 {
 		w.block("logit", "add", Block{}, terms...)

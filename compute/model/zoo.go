@@ -54,12 +54,12 @@ func wireDeepFM(w *wiring) {
 }
 
 func wireNFM(w *wiring) {
-	w.logit(w.firstOrder(), w.deep(w.withDense(w.plain("bi_interaction", w.embedding()))...))
+	w.logit(w.firstOrder(), w.deep(w.withExtras(w.plain("bi_interaction", w.embedding()))...))
 }
 
 // wireFNN trains all parts together, where the paper trains the factorization machine first.
 func wireFNN(w *wiring) {
-	w.deep(w.withDense(w.plain("bias"), w.plain("zip", w.plain("weights"), w.embedding()))...)
+	w.deep(w.withExtras(w.plain("bias"), w.plain("zip", w.weights(), w.embedding()))...)
 }
 
 func wireIPNN(w *wiring) {
@@ -67,7 +67,7 @@ func wireIPNN(w *wiring) {
 	if len(w.Fields) > 1 {
 		inputs = append(inputs, w.plain("pair_products", w.embedding()))
 	}
-	w.deep(w.withDense(inputs...)...)
+	w.deep(w.withExtras(inputs...)...)
 }
 
 func wireDCN(kind string) func(*wiring) {
@@ -120,7 +120,7 @@ func wireFwFM(w *wiring) {
 	case LinearWeight:
 		w.logit(pairs, w.firstOrder())
 	case KeyVector:
-		w.logit(pairs, w.plain("dot", w.embedding(), w.block("vector", "embedding", Block{Column: vectorColumn})))
+		w.logit(pairs, w.plain("dot", w.embedding(), w.column("vector", "embedding", Block{Column: vectorColumn})))
 	default:
 		w.logit(pairs, w.block("linear", "linear", Block{NoBias: true}, w.embedding()))
 	}
@@ -135,7 +135,7 @@ func wireDLRM(w *wiring) {
 	if w.Interaction == Dot && len(w.Fields)+len(w.Dense) > 1 {
 		inputs = append([]string{w.plain("pair_products", inputs...)}, inputs[1:]...)
 	}
-	w.deep(inputs...)
+	w.deep(append(inputs, w.histories()...)...)
 }
 
 func wireFinalMLP(w *wiring) {

@@ -141,6 +141,10 @@ func (o opener) open(paths ...string) bool {
 // it. The other defaults are not filled in yet.
 func (j *Job) leaveOpen(given func(path string) bool) {
 	t, o := &j.Spec.Train, opener{j, given}
+	if j.Spec.Data.Retrieval() != nil {
+		o.openRetrieval()
+		return
+	}
 	o.open(autoLanes, autoShards)
 	if len(j.Spec.Data.Begun()) > 0 {
 		o.open(autoEmbeddingDim)
@@ -148,12 +152,7 @@ func (j *Job) leaveOpen(given func(path string) bool) {
 	if t.ScaleRule == "" || t.ScaleRule == ScaleNone {
 		o.open(autoBatchSize)
 	}
-	if !j.Spec.Data.InTime() && o.open(autoEpochs) {
-		if j.Spec.Search != nil {
-			o.open(autoSearchEpochs)
-		}
-		o.stopByValidation()
-	}
+	o.openEpochs()
 	setDefault(&t.Optimizer.Name, optim.LAMB)
 	network, of := t.Optimizer.Dense(), rowOptimizer
 	if t.DenseOptimizer != nil {
@@ -185,6 +184,15 @@ func (j *Job) leaveOpen(given func(path string) bool) {
 	}
 	o.openPlain()
 	o.openBudget()
+}
+
+func (o opener) openEpochs() {
+	if !o.job.Spec.Data.InTime() && o.open(autoEpochs) {
+		if o.job.Spec.Search != nil {
+			o.open(autoSearchEpochs)
+		}
+		o.stopByValidation()
+	}
 }
 
 // stopByValidation lets the validations decide when the training ends, where there are any.

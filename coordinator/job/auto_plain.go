@@ -33,9 +33,9 @@ const (
 	averagedPrior = 300
 )
 
-// engineered reports whether an input or a label is scaled to fit the data, or a field is made from others.
+// engineered reports whether an input or a label is scaled to fit the data, or a field is a sequence or made from others.
 func (d Data) engineered() bool {
-	return len(d.Dense) > 0 || !d.allBinary() || slices.ContainsFunc(d.Fields, func(f Field) bool {
+	return len(d.Dense) > 0 || d.HasSequences() || !d.allBinary() || slices.ContainsFunc(d.Fields, func(f Field) bool {
 		return f.Transform == TransformQuantile || f.Transform == TransformStandard || f.Part != "" || f.Crossed() || f.Statistic != ""
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/random"
 )
@@ -29,7 +30,9 @@ func (j Job) WithDefaults() Job {
 	}
 	j.budgetDefaults()
 	j.Spec.Embedding = j.Spec.Embedding.WithDefaults()
-	if !j.Spec.Data.allBinary() {
+	if j.Spec.Data.Retrieval() != nil {
+		setDefault(&j.Spec.Train.Monitor.Metric, eval.NDCG)
+	} else if !j.Spec.Data.allBinary() {
 		setDefault(&j.Spec.Train.Monitor.Metric, MetricLogLoss)
 	}
 	j.Spec.Train = j.Spec.Train.withDefaults()
@@ -105,7 +108,12 @@ func (f Field) withDefaults() Field {
 	if !f.Crossed() {
 		setDefault(&f.Column, f.Name)
 	}
-	setDefault(&f.Type, "categorical")
+	if setDefault(&f.Type, "categorical"); f.Sequence != "" {
+		setDefault(&f.MaxValues, defaultEvents)
+		if setDefault(&f.KeepValues, KeepLast); f.Type == "numeric" {
+			setDefault(&f.Transform, "bucket")
+		}
+	}
 	switch f.Type {
 	case "numeric":
 		setDefault(&f.Transform, "none")

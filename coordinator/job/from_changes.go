@@ -39,6 +39,8 @@ var effects = map[string]string{
 	"spec.data.cache_bytes":     harmless, "spec.data.rules": harmless, // GoOn keeps the earlier rules
 	"spec.data.label": otherTarget,
 	"spec.data.tasks": otherTarget, "spec.data.tasks[].weight": harmless, "spec.data.tasks[].slope": harmless, "spec.data.tasks[].offset": harmless,
+	"spec.data.catalog": harmless, "spec.data.tasks[].k": harmless, "spec.data.tasks[].temperature": harmless,
+	"spec.data.tasks[].uncorrected": harmless, "spec.data.tasks[].repeats": harmless,
 	"spec.data.dense":          otherNetwork,
 	"spec.data.positive_label": otherTarget,
 	"spec.data.weight":         "records are weighted differently, so the level of the scores can shift",
@@ -59,6 +61,7 @@ var effects = map[string]string{
 	"spec.data.fields[].time_format": otherValues,
 	"spec.data.fields[].cross":       otherValues,
 	"spec.data.fields[].statistic":   otherValues,
+	"spec.data.fields[].sequence":    otherNetwork,
 	"spec.data.fields[].separator":   otherValues,
 	"spec.data.fields[].pooling":     otherValues,
 	"spec.data.fields[].forms":       "times and decimals that are spelled differently than before may not find their embeddings",

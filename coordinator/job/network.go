@@ -16,17 +16,17 @@ func (j *Job) Network() (model.Graphed, error) {
 		}
 	}
 	for _, f := range fields {
-		sig.Fields = append(sig.Fields, model.Port{Name: f.Name, Optional: crossed[f.Name]})
+		sig.Fields = append(sig.Fields, model.Port{Name: f.Name, Optional: crossed[f.Name], Sequence: f.Sequence, Share: f.Share, Item: j.Spec.Data.ofItem(f.Name)})
 	}
 	for _, in := range j.Spec.Data.Dense {
-		sig.Dense = append(sig.Dense, model.Port{Name: in.Name, Size: in.Size})
+		sig.Dense = append(sig.Dense, model.Port{Name: in.Name, Size: in.Size, Item: j.Spec.Data.ofItem(in.Name)})
 	}
 	head, err := model.NewHead(j.Spec.Data.Tasks)
 	if err != nil {
 		return nil, err
 	}
 	for _, o := range head.Outputs[:len(j.Spec.Data.Tasks)] {
-		sig.Tasks = append(sig.Tasks, model.Port{Name: o.Name, Size: o.Size})
+		sig.Tasks = append(sig.Tasks, model.Port{Name: o.Name, Size: o.Size, Item: head.Retrieval != nil})
 	}
 	return model.Build(j.Spec.Model, sig)
 }
@@ -36,6 +36,8 @@ func (j *Job) defaultModel() string {
 	switch tasks := j.Spec.Data.Tasks; {
 	case len(j.Spec.Model.Blocks) > 0:
 		return model.Custom
+	case j.Spec.Data.Retrieval() != nil:
+		return model.TwoTower
 	case len(tasks) > 1 || len(tasks) == 1 && tasks[0].Type == model.Multiclass:
 		return model.SharedBottom
 	}
@@ -65,6 +67,9 @@ func blockRules() map[string]rule {
 		"fields":         means("The names of the fields or dense inputs in the group").byDefault("all"),
 		"column":         means("Which of a value's up to three separate embeddings is read").of(append([]string{""}, model.EmbeddingColumns()...)...).byDefault("`embedding`"),
 		"field_aware":    means("Gives every value one embedding for each other field"),
+		"last":           means("How many of the newest events are read").in(0, model.EventsMax).byDefault("`50`"),
+		"match":          means("Reads only the events that have the candidate's value in this field").byDefault("all events"),
+		"no_softmax":     means("Leaves the attention weights unnormalized, as the paper on DIN does"),
 		"hidden":         means("The sizes of the hidden layers"),
 		"outputs":        means("The size of the result").in(0, model.HiddenWidthMax).byDefault("`1`; an `mlp` ends with its last hidden layer"),
 		"no_bias":        means("Leaves out the bias"),
@@ -76,7 +81,7 @@ func blockRules() map[string]rule {
 		"layers":         means("The number of layers").in(0, model.CrossLayersMax).byDefault("`1`"),
 		"low_rank":       means("The rank of the experts that replace the weight matrix").in(0, model.LowRankMax).byDefault("the full matrix"),
 		"experts":        means("The number of these experts").in(0, model.ExpertsMax).byDefault("`1`"),
-		"attention_dim":  means("The total size of all heads, or the hidden size of the attention network").in(0, model.AttentionDimMax).byDefault("the length of the input's vectors"),
+		"attention_dim":  means("The total size of all heads, or the hidden size of the attention network").in(0, model.AttentionDimMax).byDefault("the length of the input's vectors; `32` for `target_attention`"),
 		"heads":          means("The number of heads").in(0, model.HeadsMax).byDefault("`1`"),
 		"residual":       means("Adds the input to the result"),
 		"scale":          means("Divides the attention scores by the square root of the head size"),

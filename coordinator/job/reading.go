@@ -76,7 +76,7 @@ func (c *checker) reading(d *Data) {
 		c.fault("spec.data.rules", "quotes, encoding, missing and positive_label need rules: %d", RulesNormal)
 	}
 	for i, f := range d.Fields {
-		if f.KeepValues != "" && f.Type == "numeric" {
+		if f.KeepValues != "" && f.Type == "numeric" && f.Sequence == "" {
 			c.fault(at("spec.data.fields", i)+".keep_values", "a numeric field has one value")
 		}
 	}

@@ -58,7 +58,7 @@ const (
 // rules has one entry for every field of the job, by pattern; a test compares
 // it with the types. Ranges of the model, the optimizers and the initial
 // distribution are checked by their own packages.
-var rules = merge(jobRules, dataRules, transformRules, taskRules, denseRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules,
+var rules = merge(jobRules, dataRules, transformRules, taskRules, denseRules, historyRules, retrievalRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules,
 	optimizerRules("spec.train.optimizer"), optimizerRules("spec.train.dense_optimizer"))
 
 func merge(parts ...map[string]rule) map[string]rule {
@@ -81,7 +81,7 @@ var jobRules = map[string]rule{
 	"spec.auto": means("Filled in by fathom; do not set it. It lists the settings, by their paths below `spec`, that the job leaves out and that are computed once the workers have counted the training records. The list is empty by the time training starts.").byDefault("the omitted [data-dependent settings](#data-dependent-defaults)"),
 
 	"spec.model":                  means("The model architecture; see [models](models.md). A setting that only some models have lists them in parentheses. It is an error to give a setting that the chosen model does not have."),
-	"spec.model.name":             means("The model to train.").of(append(model.Names(), model.Custom)...).byDefault("`deepfm`; `shared_bottom` for several outputs, and `custom` with `blocks`"),
+	"spec.model.name":             means("The model to train.").of(append(model.Names(), model.TwoTower, model.Custom)...).byDefault("`deepfm`; `shared_bottom` for several outputs, `two_tower` for retrieval, and `custom` with `blocks`"),
 	"spec.model.embedding_dim":    means("The embedding dimension: the length of the vector that represents one value of a field (all models except `lr`). `ffm` learns one such vector for each of the other fields.").in(0, model.EmbeddingDimMax),
 	"spec.model.hidden":           means("The sizes of the hidden layers of the MLP, from first to last. Leave it out for models without an MLP: `lr`, `fm`, `fwfm`, `ffm`, `afm`, `autoint`, and `cross_structure: crossnet_only`.").byDefault("`[128, 64]` if the job sets neither `batch_norm` nor the network's `learning_rate`; `[100, 100, 100]` with the towers `hourglass` and `parallel`; otherwise `[400, 400, 400]`"),
 	"spec.model.dropout":          means("The dropout probability, below 1. It applies to the hidden units of the MLP, or to the attention weights (`autoint`, `autoint_plus`, `afm`).").in(0, 1),
@@ -185,7 +185,7 @@ var dataRules = map[string]rule{
 	"spec.data.fields[].transform":   means("How a numeric field is [encoded](features.md#numbers).\n`none`: the field has one embedding, which is multiplied by the value x.\n`log`: the embedding is multiplied by sign(x) ln(1 + |x|).\n`bucket`: x becomes a category, floor(ln(x)^2) if x > 2 and floor(x) otherwise.\n`quantile`: the embedding is interpolated between those of the two nearest `edges`, and a trend over all bins is added.\n`standard`: the embedding is multiplied by (x - `mean`) / `deviation`.").of("", "none", "log", "bucket", TransformQuantile, TransformStandard).byDefault("`none` for numeric fields"),
 	"spec.data.fields[].separator":   means("Makes a categorical field multi-valued by splitting its text at this string.").byDefault("one value per column"),
 	"spec.data.fields[].pooling":     means("How the embeddings of a multi-valued field are combined into one.").of("", "mean", "sum").byDefault("`mean` for categorical fields"),
-	"spec.data.fields[].max_values":  means("The maximum number of values of this field in one record. Longer lists are truncated.").in(0, 65535).byDefault("`64` for categorical fields"),
+	"spec.data.fields[].max_values":  means("The maximum number of values of this field in one record. Longer lists are truncated.").in(0, 65535).byDefault("`64` for categorical fields, and `1000` in a sequence"),
 	"spec.data.fields[].keep_values": means("Which end of a list survives truncation to `max_values`. Use `last` for histories that are written oldest first.").of("", KeepFirst, KeepLast).byDefault("`first`"),
 	"spec.data.fields[].forms":       means("How the field's times, decimals or booleans were written when the model was first trained, so that [other spellings](data.md#one-score-for-every-format) can be converted. Filled in by fathom at a warm start. `text` turns the conversion off, and `list` reads a text such as `['a', 'b']` as a list.").byDefault("those of the model in `spec.from`"),
 	"spec.data.fields[].share":       means("The name of another field whose embeddings this field uses, for example to let a click history share those of the item id.").byDefault("none: the field has its own embeddings"),
@@ -264,7 +264,7 @@ var trainRules = map[string]rule{
 	"spec.train.seed":                    means("The random seed for shuffling, weight initialization and dropout."),
 	"spec.train.seeds":                   means("Trains the job once for each of up to 100 seeds, under the names NAME-seed-N, and reports the mean and standard deviation of the metrics.").byDefault("none: one training, with `seed`"),
 	"spec.train.monitor":                 means("How often the model is validated, and what counts as an improvement for `early_stopping`, `plateau` and `restore_best`. Requires validation data."),
-	"spec.train.monitor.metric":          means("The validation metric: " + metricsDoc() + ".").of(Metrics()...).byDefault("`auc`; `log_loss` with the [plain defaults](#plain-defaults)"),
+	"spec.train.monitor.metric":          means("The validation metric: " + metricsDoc() + ".").of(Metrics()...).byDefault("`auc`; `ndcg` for retrieval; `log_loss` with the [plain defaults](#plain-defaults)"),
 	"spec.train.monitor.per_epoch":       means("The number of evenly spaced validations per epoch. The last one is at the end of the epoch.").in(1, 1000),
 	"spec.train.monitor.min_delta":       means("The margin by which a validation must beat the best one so far to count as an improvement.").in(0, 1),
 	"spec.train.monitor.min_epochs":      means("Validations without improvement are ignored until this many epochs are complete. Use it for models that start slowly.").in(0, 10000),

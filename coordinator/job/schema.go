@@ -69,11 +69,12 @@ func (j *Job) Embedding() (*embedding.Plan, error) {
 	var fields []embedding.FieldName
 	for _, f := range j.Spec.Data.ResolvedFields() {
 		fields = append(fields, embedding.FieldName{Name: f.Name, Share: f.Share, MinCount: f.MinCount, ExpireSteps: f.ExpireSteps,
-			Statistic: f.Statistic, Counter: f.counter()})
+			Statistic: f.Statistic, Counter: f.counter(), Sequence: f.Sequence != ""})
 	}
 	plan, err := embedding.New(j.embeddingSpec(), m.Columns(), fields)
 	if err == nil {
 		keepBins(plan, j.Spec.Data.ResolvedFields())
+		plan.SetSequences(fields, m)
 		plan.Budgeted = j.Spec.Budget.Any()
 	}
 	if s := j.Spec.Search; err == nil && s != nil {

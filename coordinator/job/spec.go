@@ -73,6 +73,8 @@ type Data struct {
 	Train []string `json:"train,omitempty"`
 	Valid []string `json:"valid,omitempty"`
 	Test  []string `json:"test,omitempty"`
+	// Catalog lists the files with the items of a retrieval task.
+	Catalog []string `json:"catalog,omitempty"`
 	// Order is OrderTime, or empty: the records of all training files are shuffled together.
 	Order string `json:"order,omitempty"`
 	// Holdout takes the splits that name no files out of the training files.
@@ -183,6 +185,8 @@ type Field struct {
 	// KeepValues says which values stay when there are more than MaxValues: KeepFirst
 	// (default) or KeepLast.
 	KeepValues string `json:"keep_values,omitempty"`
+	// Sequence makes the values ordered events. Fields with the same one lie side by side.
+	Sequence string `json:"sequence,omitempty"`
 	// Share makes this field use the rows of the named field.
 	Share string `json:"share,omitempty"`
 	// Forms says how the values were written in training; other spellings of them are rewritten. See WithForms.

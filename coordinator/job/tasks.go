@@ -15,6 +15,12 @@ type Task = model.Task
 // Head returns what turns the network's logits into predictions and metrics. The job must be valid.
 func (j *Job) Head() *model.Head {
 	h, err := model.NewHead(j.Spec.Data.Tasks)
+	if err == nil && h.Retrieval != nil {
+		var net model.Model
+		if net, err = j.Network(); err == nil {
+			h.Logits = model.Logits(net)
+		}
+	}
 	if err != nil {
 		panic(fmt.Sprintf("job: BUG: the tasks were not validated: %v", err))
 	}
@@ -24,9 +30,11 @@ func (j *Job) Head() *model.Head {
 // LabelColumns lists the columns that have labels.
 func (d Data) LabelColumns() (columns []string) {
 	for _, t := range d.Tasks {
-		columns = append(columns, cmp.Or(t.Column, t.Name))
+		if column := t.WithDefaults().Column; column != "" {
+			columns = append(columns, column)
+		}
 	}
-	if len(columns) == 0 {
+	if len(d.Tasks) == 0 {
 		return []string{cmp.Or(d.Label, "label")}
 	}
 	return columns
@@ -98,8 +106,8 @@ var taskRules = map[string]rule{
 	"spec.data.tasks":                  means("What the model predicts, if that is not one binary label. See [tasks](tasks.md).").byDefault("none: the model predicts `label`"),
 	"spec.data.tasks[]":                means("One task."),
 	"spec.data.tasks[].name":           means("The name of its predictions and metrics: up to 64 letters, digits, `_` and `-`.").mustBeGiven(),
-	"spec.data.tasks[].column":         means("The column of its labels. A record without a label is skipped for this task.").byDefault("the name"),
-	"spec.data.tasks[].type":           means("Whether a label is 0 or 1, a number, or one of several classes.").of(model.TaskTypes()...).byDefault("`binary`"),
+	"spec.data.tasks[].column":         means("The column of its labels. A record without a label is skipped for this task. A `retrieval` task uses only the records whose label is 1.").byDefault("the name; none for `retrieval`"),
+	"spec.data.tasks[].type":           means("Whether a label is 0 or 1, a number, or one of several classes, or whether the model finds a user's items ([retrieval](retrieval.md)).").of(model.TaskTypes()...).byDefault("`binary`"),
 	"spec.data.tasks[].weight":         means("The factor of its loss in training, and its weight in the means of the metrics.").in(1e-6, 1e6).byDefault("`1`"),
 	"spec.data.tasks[].positive_label": means("The label that means 1, or a condition such as `>= 4` (`binary`).").byDefault("labels are 0 and 1"),
 	"spec.data.tasks[].given":          means("An earlier task without which this one cannot happen, as a click is for a purchase (`binary`). The two are trained as in ESMM.").byDefault("none"),

@@ -29,6 +29,8 @@ func (j *Job) Validate() error {
 	c.fields(&j.Spec.Data)
 	c.dense(&j.Spec.Data)
 	c.tasks(j)
+	c.sequences(j)
+	c.retrieval(j)
 	c.train(&j.Spec.Train)
 	c.scale(&j.Spec.Train)
 	c.noise(&j.Spec.Train)
@@ -136,7 +138,7 @@ func (c *checker) data(d *Data) {
 	splits := []struct {
 		name  string
 		files []string
-	}{{"train", d.Train}, {"valid", d.Valid}, {"test", d.Test}}
+	}{{"train", d.Train}, {"valid", d.Valid}, {"test", d.Test}, {"catalog", d.Catalog}}
 	for _, s := range splits {
 		path := "spec.data." + s.name
 		switch {

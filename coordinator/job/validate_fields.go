@@ -82,6 +82,9 @@ func (s *Synthetic) generates(column string) bool {
 func (c *checker) kind(path string, f Field) {
 	switch f.Type {
 	case "numeric":
+		if f.Sequence != "" {
+			return
+		}
 		if f.Separator != "" {
 			c.fault(path+".separator", "a numeric field has one value")
 		}

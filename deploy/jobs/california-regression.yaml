@@ -23,4 +23,6 @@ spec:
       - {name: occupancy, type: numeric, transform: quantile}
       - {name: latitude, type: numeric, transform: quantile}
       - {name: longitude, type: numeric, transform: quantile}
+      - {name: place, cross: [latitude, longitude], bins: 48}
   model: {name: dnn}
+  train: {batch_size: 256}

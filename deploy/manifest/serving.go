@@ -16,6 +16,8 @@ type Serving struct {
 	Image string
 	// Model is the place of the model: a URL, or with Claim a path below /models.
 	Model string
+	// Catalog is the place of the items of a retrieval model, likewise; empty: none.
+	Catalog string
 	// Claim is a volume claim that is mounted read-only at /models; empty: none.
 	Claim string
 	// EnvSecret is a secret whose keys are environment variables, such as AWS_ACCESS_KEY_ID; empty: none.
@@ -60,13 +62,19 @@ var nameOfObjects = regexp.MustCompile(`^[a-z]([-a-z0-9]*[a-z0-9])?$`)
 // grows steeply above two thirds.
 const busyPercent = 60
 
+func (s Serving) reaches(place string) bool {
+	return strings.Contains(place, "://") || s.Claim != "" && strings.HasPrefix(place+"/", modelsPath+"/")
+}
+
 func (s Serving) validate() error {
 	switch {
 	case !nameOfObjects.MatchString(s.Name) || len(s.Name) > setNameMax:
 		return fmt.Errorf("%w: %q is not a name for objects: lower-case letters, digits and dashes", ErrOptions, s.Name)
 	case !pinned(s.Image):
 		return fmt.Errorf("%w: image %q must have a tag other than latest, or a digest", ErrOptions, s.Image)
-	case !strings.Contains(s.Model, "://") && (s.Claim == "" || !strings.HasPrefix(s.Model+"/", modelsPath+"/")):
+	case s.Catalog != "" && !s.reaches(s.Catalog):
+		return fmt.Errorf("%w: catalog %q: the pods need a URL, or a claim that has it below %s", ErrOptions, s.Catalog, modelsPath)
+	case !s.reaches(s.Model):
 		return fmt.Errorf("%w: model %q: the pods need a URL, or a claim that has it below %s", ErrOptions, s.Model, modelsPath)
 	case s.Least < 1 || s.Most < s.Least:
 		return fmt.Errorf("%w: %d to %d servers", ErrOptions, s.Least, s.Most)
@@ -117,6 +125,9 @@ func (r render) servingPod(s Serving) *pod {
 	// Kubernetes would read $(NAME) in an argument as a variable.
 	args := []string{"serve", "--name", r.name(compServe), "--model", s.Name + "=" + strings.ReplaceAll(s.Model, "$", "$$"),
 		"--listen", fmt.Sprintf(":%d", httpPort), "--grpc", fmt.Sprintf(":%d", grpcPort)}
+	if s.Catalog != "" {
+		args = append(args, "--catalog", strings.ReplaceAll(s.Catalog, "$", "$$"))
+	}
 	if s.Plain {
 		args = append(args, "--plain")
 	} else {

@@ -1,6 +1,9 @@
 package dataset
 
-import "github.com/fathom-train/fathom/worker/dataset/internal/block"
+import (
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+)
 
 // Batch is N samples of Fields fields each. Its slices are reused by the next read into the same batch.
 //
@@ -20,3 +23,9 @@ func (b *Batch) Truth(lo, hi int) []float32 {
 
 // DenseOf returns the dense inputs of samples lo to hi.
 func (b *Batch) DenseOf(lo, hi int) []float32 { return block.Rows(b.Dense, b.N, lo, hi) }
+
+// Values returns the keys that a sample has in a field.
+func (b *Batch) Values(sample, field int) []shard.Key {
+	at := sample*b.Fields + field
+	return b.Keys[b.Offsets[at]:b.Offsets[at+1]]
+}

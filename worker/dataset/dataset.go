@@ -27,28 +27,30 @@ import (
 // Set is the data of one job: up to three splits over one schema and one
 // cache. It is safe for concurrent use.
 type Set struct {
-	files      *place.Files
-	schema     *schema.Schema
-	fields     []job.Field // of the model, as the job has them
-	numbers    numbers
-	fits       []job.Fit
-	derived    *derive.Plan // nil if batches are delivered as they were read
-	format     string
-	windowRows int64
-	inTime     bool // see Part
-	splits     map[string]*Split
-	cache      *cache
-	spill      *spill
-	encoders   sync.Pool
-	teacher    *synthetic.Teacher // of synthetic data, else nil
-	digest     string
-	badRecords int64
-	repeated   []Notice // see noteRepeated
-	members    []Notice // about those of JSON Lines
-	hints      hints
-	vocabulary *vocabulary
-	begun      []begun
-	odd        []*fault.Tally // in the order in which they were found
+	files        *place.Files
+	schema       *schema.Schema
+	fields       []job.Field // of the model, as the job has them
+	numbers      numbers
+	fits         []job.Fit
+	derived      *derive.Plan // nil if batches are delivered as they were read
+	format       string
+	windowRows   int64
+	inTime       bool // see Part
+	splits       map[string]*Split
+	cache        *cache
+	spill        *spill
+	encoders     sync.Pool
+	teacher      *synthetic.Teacher // of synthetic data, else nil
+	digest       string
+	badRecords   int64
+	repeated     []Notice // see noteRepeated
+	members      []Notice // about those of JSON Lines
+	hints        hints
+	vocabulary   *vocabulary
+	begun        []begun
+	items        *Items
+	uncatalogued []Notice
+	odd          []*fault.Tally // in the order in which they were found
 	// zero and minus are where the labels 0 and -1 are first, labelled reports whether
 	// there is any label.
 	zero, minus *fault.InputError
@@ -85,11 +87,14 @@ func Open(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
 	if err = s.indexAll(ctx, sources, d.MaxBadRecords); err == nil {
 		err = s.fit(s.vocabulary.fits())
 	}
+	if err == nil {
+		s.digest = s.computeDigest(d)
+		err = s.readItems(ctx, d)
+	}
 	if err != nil {
 		s.Close()
 		return nil, err
 	}
-	s.digest = s.computeDigest(d)
 	s.warnSmallCache()
 	return s, nil
 }
@@ -133,7 +138,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 		return nil, err
 	}
 	sc.Scoring = scoring
-	if !labelled && !schema.Sparse(d.Format) {
+	if (!labelled || len(d.LabelColumns()) == 0) && !schema.Sparse(d.Format) {
 		sc.DropLabel()
 	}
 	crosses, err := derive.New(job.Data{Fields: fields}.WithoutFits().Fields)

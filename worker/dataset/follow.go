@@ -34,7 +34,7 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 	in := source.NewFiles(slog.Default())
 	defer in.Close() // read only
 	taken := map[string]bool{}
-	for _, p := range slices.Concat(d.Valid, d.Test) {
+	for _, p := range slices.Concat(d.Valid, d.Test, d.Catalog) {
 		found, err := there(ctx, in, d, p)
 		if err != nil {
 			return nil, err

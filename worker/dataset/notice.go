@@ -52,13 +52,16 @@ const (
 // Notices returns what is unusual in the data, in the order in which they are read.
 func (s *Set) Notices() []Notice {
 	if s.told != nil {
-		return s.told.Notices
+		return slices.Concat(s.told.Notices, s.uncatalogued)
 	}
 	var out []Notice
 	var files [fault.OddKinds]int
 	for _, t := range s.odd {
 		if t.Kind == fault.OddUnlabelled && !s.labelled {
 			continue // none has a label, which is usual
+		}
+		if t.Kind == fault.OddLeak && !s.leaks(t.Count) {
+			continue
 		}
 		if t.Kind.OfFile() {
 			if files[t.Kind]++; files[t.Kind] > noticesOfAKind {
@@ -79,7 +82,16 @@ func (s *Set) Notices() []Notice {
 		out = append(out, s.vocabulary.notices()...)
 	}
 	out = joinFields(out)
-	return out[:min(len(out), noticesMax)]
+	return append(out[:min(len(out), noticesMax)], s.uncatalogued...)
+}
+
+// leaks reports whether more histories end with their candidate than repeated visits would explain.
+func (s *Set) leaks(count int64) bool {
+	var all int64
+	for _, p := range s.splits {
+		all += cmp.Or(p.positives, p.Rows())
+	}
+	return count >= 10 && 2*count > all
 }
 
 // joinFields makes one notice of those that say the same of several fields.
@@ -217,7 +229,7 @@ func (s *Set) merge(tallies []fault.Tally) {
 // noticeOf puts a tally into words.
 func noticeOf(t *fault.Tally, s *schema.Schema) Notice {
 	n := Notice{File: t.First.File, Line: t.First.Line, Count: t.Count}
-	if t.Kind == fault.OddCut || t.Kind == fault.OddLarge {
+	if t.Kind == fault.OddCut || t.Kind == fault.OddLarge || t.Kind == fault.OddLeak {
 		n.Field = s.Named(t.Field).Name
 	}
 	switch t.Kind {
@@ -226,6 +238,8 @@ func noticeOf(t *fault.Tally, s *schema.Schema) Notice {
 	case fault.OddLarge:
 		n.Text = counted(t.Count, "value is a whole number", "values are whole numbers") +
 			" beyond what the floating-point numbers of the file can tell apart: store ids as integers or text"
+	case fault.OddLeak:
+		n.Text = fmt.Sprintf("in %d records the history ends with the record's own item, which leaks the answer: keep only the events before the record", t.Count)
 	case fault.OddUnlabelled:
 		n.Text = counted(t.Count, "record has", "records have") + " no label and no part in the score: add the labels if they should count"
 	case fault.OddBytes:

@@ -230,6 +230,9 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 	if err := s.fit(x.Report.Fits); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
+	if err := s.readItems(ctx, p.data); err != nil {
+		return nil, errors.Join(err, p.Close())
+	}
 	if x.Key != "" && x.Key == p.key && s.teacher == nil {
 		if err := s.files.Keep(ctx, p.key, encoded); err != nil {
 			s.log.Warn("the index of the data is not kept in the disk cache", "error", err)

@@ -18,6 +18,9 @@ func Present(ctx context.Context, d job.Data) error {
 			return err
 		}
 	}
+	if _, err := source.Find(ctx, in, d, "catalog", d.Catalog); err != nil {
+		return err
+	}
 	for i, f := range d.Fields {
 		if f.Vectors != nil {
 			if _, err := source.Find(ctx, in, d, vectorsAt(i), []string{f.Vectors.File}); err != nil {

@@ -3,6 +3,7 @@ package dataset
 import (
 	"slices"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
@@ -19,6 +20,8 @@ type Records struct {
 	// every occurrence. They are empty where no record has several values in a field.
 	Lookups []shard.Key
 	Index   []int32
+	// Fault is set if Take has found lists of a sequence that do not match.
+	Fault error
 }
 
 // Total is how many values n records have together, those of the context in each.
@@ -47,10 +50,13 @@ func (v *Values) Total(n int) (total int) {
 func (v *Values) Take(r *Records, n int) {
 	for i := range v.e.Schema.Fields {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
-		if len(c.Keys) == 0 {
+		if c.Rows() == 0 && f.Sequence {
+			c.EndRow()
+		} else if c.Rows() == 0 {
 			c.One(f.Hash.Missing(), 1)
 		}
 	}
+	r.Fault = v.align()
 	fields := v.modelColumns(v.e.Cols[:len(v.e.Schema.Fields)], n)
 	r.Reset()
 	r.N, r.Fields = n, len(fields)
@@ -62,7 +68,7 @@ func (v *Values) Take(r *Records, n int) {
 	}
 	defer v.takeDense(r)
 	if slices.ContainsFunc(fields, func(c encode.Column) bool { return len(c.Ends) > 0 }) {
-		r.takeLists(fields)
+		r.takeLists(fields, v.fields)
 		return
 	}
 	block.Reset((*block.Batch)(&r.Batch), n, len(fields))
@@ -87,7 +93,7 @@ func (v *Values) Take(r *Records, n int) {
 }
 
 // takeLists is the end of Take where a column has several values in a row.
-func (r *Records) takeLists(fields []encode.Column) {
+func (r *Records) takeLists(fields []encode.Column, described []job.Field) {
 	r.Offsets = append(r.Offsets, 0)
 	first := make([]int32, len(fields))
 	for i := range fields {
@@ -103,6 +109,9 @@ func (r *Records) takeLists(fields []encode.Column) {
 			lo, hi := at, at+1
 			if len(c.Ends) > 0 {
 				lo, hi = c.Span(at)
+			}
+			if at < row && described[i].Sequence != "" {
+				hi = lo // the context's events are listed once
 			}
 			for o := lo; o < hi; o++ {
 				w := float32(1)

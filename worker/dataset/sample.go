@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -141,8 +142,8 @@ func (s *Sample) Labels() []float32 { return s.raw.Labels }
 // Columns returns the columns that the model reads, each once.
 func (s *Sample) Columns() (all []string) {
 	seen := map[string]bool{}
-	for _, f := range s.set.schema.Fields {
-		if !seen[f.Column] {
+	for i, f := range s.set.schema.Fields {
+		if !seen[f.Column] && s.lead(i) == i {
 			all, seen[f.Column] = append(all, f.Column), true
 		}
 	}
@@ -152,6 +153,16 @@ func (s *Sample) Columns() (all []string) {
 		}
 	}
 	return all
+}
+
+// lead returns the first field of a field's sequence, which stands for all of them, or else the field itself.
+func (s *Sample) lead(field int) int {
+	for _, fields := range s.set.schema.Sequences {
+		if slices.Contains(fields, field) {
+			return fields[0]
+		}
+	}
+	return field
 }
 
 // Batch returns some of the records as the model sees them.
@@ -184,7 +195,7 @@ func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 		}
 		for f := range from.Fields {
 			at := r*from.Fields + f
-			if donors != nil && s.set.schema.Fields[f].Column == column {
+			if donors != nil && s.set.schema.Fields[s.lead(f)].Column == column {
 				at = donors[i]*from.Fields + f
 			}
 			for k := from.Offsets[at]; k < from.Offsets[at+1]; k++ {

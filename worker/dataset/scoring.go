@@ -67,6 +67,9 @@ func OpenScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	} else if err == nil {
 		err = s.fit(nil)
 	}
+	if err == nil {
+		err = s.readItems(ctx, d)
+	}
 	if err != nil {
 		s.Close()
 		return nil, err

@@ -69,6 +69,7 @@ type sentAs struct {
 	kind      ColumnKind
 	number    *schema.Field // a field that reads a column of numbers
 	vector    *schema.Dense
+	sequence  bool
 	separator string // of texts with several values
 }
 
@@ -101,7 +102,7 @@ func NewSentFile(w io.WriteSeeker, first *Sent, _ *SentFile) (*SentFile, error) 
 		}
 		for k := range first.schema.Fields {
 			if of := &first.schema.Fields[k]; of.Col == i {
-				c.number, c.separator = of, cmp.Or(c.separator, of.Separator)
+				c.number, c.separator, c.sequence = of, cmp.Or(c.separator, of.Separator), c.sequence || of.Sequence
 			}
 		}
 		f.columns[i], fields[i] = c, arrow.Field{Name: c.name, Type: c.stored(), Nullable: true}
@@ -125,6 +126,9 @@ func (c *sentAs) stored() arrow.DataType {
 	case VectorColumn:
 		return arrow.ListOf(arrow.PrimitiveTypes.Float32)
 	case ListColumn:
+		if c.sequence {
+			return arrow.ListOf(text)
+		}
 		return arrow.ListOf(arrow.StructOf(arrow.Field{Name: "value", Type: text}, arrow.Field{Name: "weight", Type: arrow.PrimitiveTypes.Float64}))
 	}
 	return text
@@ -213,6 +217,10 @@ func (f *SentFile) append(to array.Builder, as *sentAs, from *sentColumn, r int)
 			to.ValueBuilder().(*array.Float32Builder).AppendValues(f.reader.appendVector(nil, as.vector, items), nil)
 			return
 		}
+		if as.sequence {
+			f.appendEvents(to, items, as.separator, shape)
+			return
+		}
 		if as.separator != "" && shape == sentOne && len(items) > 0 && items[0].kind == valueText {
 			text := string(items[0].text)
 			items = nil
@@ -242,6 +250,22 @@ func (f *SentFile) appendText(to *array.StringBuilder, x Value) (ok bool) {
 		to.Append(strings.ToValidUTF8(string(f.text), "\ufffd"))
 	}
 	return ok
+}
+
+// appendEvents appends those of a record. A missing value keeps its place.
+func (f *SentFile) appendEvents(to *array.ListBuilder, items []Value, separator string, shape sentShape) {
+	to.Append(true)
+	values := to.ValueBuilder().(*array.StringBuilder)
+	if shape == sentOne && len(items) > 0 && items[0].kind == valueText {
+		events, _ := encode.SplitEvents(strings.ToValidUTF8(string(items[0].text), "\ufffd"), separator) // a broken list was refused
+		values.AppendValues(events, nil)
+		return
+	}
+	for _, x := range items {
+		if !f.appendText(values, x) {
+			values.AppendNull()
+		}
+	}
 }
 
 // appendList appends the values of a record but for missing ones, which are none of a list.

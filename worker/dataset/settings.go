@@ -43,7 +43,7 @@ func (h *hints) take(s *schema.Schema, r *cells.Records) {
 			found.noteDigits(s, f.Name, a)
 		}
 		at := cells.TextOf(a)
-		for row := 0; at != nil && !f.Numeric && !f.Bracketed && !f.Forms.Has(spelling.Text) && row < min(a.Len(), hintRows); row++ {
+		for row := 0; at != nil && !f.Numeric && !f.Sequence && !f.Bracketed && !f.Forms.Has(spelling.Text) && row < min(a.Len(), hintRows); row++ {
 			if v := at(row); a.IsValid(row) && bytes.HasPrefix(v, []byte{'['}) {
 				if items, ok := spelling.Items(string(v)); ok && len(items) > 1 {
 					found.Lists[f.Name] = string(v)
@@ -141,6 +141,8 @@ func (s *Set) settingNotices() (all []Notice) {
 		case f.several || f.ValuesMax == 1 || s.schema.Sparse:
 		case f.Separator != "":
 			note("its separator %q splits no value of the training data: correct or remove it", f.Separator)
+		case f.Sequence:
+			note("no training record has more than one event: does it need a separator?")
 		case f.KeepLast || f.Sum:
 			note("no training record has several values, so pooling and keep_values change nothing: does it need a separator? If not, remove them")
 		}

@@ -70,9 +70,9 @@ func (p *Split) finish() {
 // Rows returns the number of good records.
 func (p *Split) Rows() int64 { return p.start[len(p.units)] }
 
-// Positives returns how many rows have label 1. It is always known.
+// Positives returns how many rows have label 1. It is known if the first label is binary.
 func (p *Split) Positives() (int64, bool) {
-	return p.positives, len(p.set.schema.Tasks) == 0 || p.set.schema.Tasks[0].Binary
+	return p.positives, len(p.set.schema.Tasks) == 0 || p.set.schema.Tasks[0].Binary && !p.set.schema.Retrieval
 }
 
 // Read fills dst with the rows [lo, hi) in the order of the files.

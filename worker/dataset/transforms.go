@@ -105,6 +105,7 @@ func (s *Set) Fits() []job.Fit { return s.fits }
 func (s *Set) deliver(dst *Batch) error {
 	s.derived.Apply((*block.Batch)(dst))
 	s.numbers.apply(dst)
+	dst.Items = s.items
 	return checkSize(dst)
 }
 

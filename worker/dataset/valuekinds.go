@@ -41,6 +41,11 @@ func kindsOf(s *schema.Schema, sparse bool) []ColumnKind {
 			}
 		}
 	}
+	for _, f := range s.Fields {
+		if f.Sequence {
+			kinds[f.Col] = ListColumn
+		}
+	}
 	for _, in := range s.Dense {
 		if in.Size > 1 {
 			kinds[in.Col] = VectorColumn

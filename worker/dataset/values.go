@@ -29,6 +29,7 @@ type Values struct {
 	items   []shard.Key
 	derived *derive.Plan
 	columns []encode.Column // of the model, if derived is not nil
+	fields  []job.Field
 	numbers numbers
 	dense   [][]float32 // by dense input, record after record
 	sent    *Sent       // what is kept as it was sent; nil: nothing
@@ -77,7 +78,7 @@ func NewValues(d job.Data) (*Values, error) {
 		return nil, err
 	}
 	v := &Values{e: encode.New(s), names: s.Columns, kinds: kindsOf(s, schema.Sparse(d.Format)),
-		numbers: numbersOf(d), dense: make([][]float32, len(s.Dense)),
+		fields: d.ResolvedFields(), numbers: numbersOf(d), dense: make([][]float32, len(s.Dense)),
 		index: newColumnIndex(s.Columns), readers: make([][]int, len(s.Columns)), records: make([]int, len(s.Columns))}
 	if v.derived, err = derive.New(d.Fields); err != nil {
 		return nil, err
@@ -91,7 +92,7 @@ func NewValues(d job.Data) (*Values, error) {
 // Another returns an empty reader of the same columns, which shares all that never changes. Several goroutines may call it.
 func (v *Values) Another() *Values {
 	return &Values{e: encode.New(v.e.Schema), names: v.names, kinds: v.kinds, index: v.index, readers: v.readers, derived: v.derived, records: make([]int, len(v.records)),
-		numbers: v.numbers, dense: make([][]float32, len(v.dense))}
+		fields: v.fields, numbers: v.numbers, dense: make([][]float32, len(v.dense))}
 }
 
 // Columns are the names of the columns; their places are what the other methods take.
@@ -123,6 +124,10 @@ func (v *Values) Add(column int, x Value) error {
 	for _, i := range v.readers[column] {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
 		switch {
+		case f.Sequence && x.kind == valueText:
+			v.e.AddEvents(0, i, f, c, cells.UnsafeString(x.text))
+		case f.Sequence:
+			v.addEvents(i, x)
 		case f.Numeric:
 			c.One(v.e.Number(0, f, v.number(f, x)))
 		case f.Separator != "" && x.kind == valueText:
@@ -156,6 +161,12 @@ func (v *Values) AddList(column int, items []Value, weights []float64) error {
 	v.addDense(column, items...)
 	for _, i := range v.readers[column] {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
+		if f.Sequence {
+			if v.addEvents(i, items...); weights != nil {
+				v.e.Fault(0, 1+f.Col, encode.NoWeights)
+			}
+			continue
+		}
 		if f.Numeric {
 			v.e.Fault(0, 1+f.Col, "numeric field %q takes one number, and this is a list", f.Name)
 			continue

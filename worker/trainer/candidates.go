@@ -41,26 +41,47 @@ func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version 
 	}
 	defer model.OnlyDimensions(t.net, nil)
 	var full []float32
-	err := t.scan(ctx, split, version, parts(lo, hi, o.Share), func(s *slot, _ int64) error {
-		for i := range dropped {
-			if i == 0 || len(o.Above) > 0 && !slices.Equal(o.Above[i], o.Above[i-1]) || len(o.Precisions) > 0 {
-				if len(o.Above) > 0 {
-					p.uses.above = o.Above[i]
-				}
-				if len(o.Precisions) > 0 {
-					p.roundings.as = storedAs(o, i)
-				}
-				t.gather(s, false)
-				full = append(full[:0], t.input[p.column]...)
+	// see fills the model's input for candidate i. again says that it has that of the one before, of the same slot.
+	see := func(s *slot, i int, again bool) {
+		if !again || len(o.Above) > 0 && !slices.Equal(o.Above[i], o.Above[i-1]) || len(o.Precisions) > 0 || t.plan.HasSequences() {
+			if len(o.Above) > 0 {
+				p.uses.above = o.Above[i]
 			}
-			copy(t.input[p.column], full)
-			supernet.MaskDims(t.input[p.column], s.data.N, p.dim, dropped[i])
-			model.OnlyDimensions(t.net, p.used(dropped[i]))
+			if len(o.Precisions) > 0 {
+				p.roundings.as = storedAs(o, i)
+			}
+			t.gather(s, false)
+			full = append(full[:0], t.input[p.column]...)
+		}
+		copy(t.input[p.column], full)
+		t.drop(s, dropped[i])
+	}
+	if t.head.Retrieval != nil { // each candidate has its own vectors for the catalog
+		for i := range acc {
+			if err := t.evaluateRanks(ctx, acc[i], split, version, parts(lo, hi, o.Share), func(s *slot) { see(s, i, false) }); err != nil {
+				return nil, err
+			}
+		}
+		return acc, nil
+	}
+	return acc, t.scan(ctx, split, version, parts(lo, hi, o.Share), func(s *slot, _ int64) error {
+		for i := range acc {
+			see(s, i, i > 0)
 			t.head.Measure(acc[i], t.score(s, t.negativeRate()), s.data.Truth(0, s.data.N), s.data.Groups)
 		}
 		return nil
 	})
-	return acc, err
+}
+
+// drop zeroes some dimensions of each field in the model's input.
+func (t *Trainer) drop(s *slot, dims [][]int) {
+	supernet.MaskDims(t.input[t.super.column], s.data.N, t.super.dim, dims)
+	t.plan.EachEvent(t.input, s.samples(), func(_, field int, vector []float32) {
+		for _, d := range dims[field] {
+			vector[d] = 0
+		}
+	})
+	model.OnlyDimensions(t.net, t.super.used(dims))
 }
 
 // checkRequest refuses an order that does not fit the job's tables.

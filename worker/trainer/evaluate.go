@@ -19,6 +19,9 @@ const evalRows = 2048
 // of the negatives that it has.
 func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo, hi int64) (*eval.Accumulator, error) {
 	acc := &eval.Accumulator{}
+	if t.head.Retrieval != nil {
+		return acc, t.evaluateRanks(ctx, acc, split, version, pieces(lo, hi), func(s *slot) { t.gather(s, false) })
+	}
 	negatives := t.negativeRate()
 	if split == "train" {
 		negatives = 1
@@ -104,21 +107,29 @@ func (t *Trainer) scan(ctx context.Context, split string, version uint64, ranges
 		if err := data.Read(ctx, &s.data, lo, end); err != nil {
 			return fmt.Errorf("read rows %d to %d of the %s split: %w", lo, end, split, err)
 		}
-		t.find(s)
-		rows := s.request()
-		for i := range rows {
-			rows[i].Scoring = true
-		}
-		if err := t.cfg.Weights.Pull(ctx, version, rows, dense); err != nil {
+		if err := t.pullToScore(ctx, s, version, dense); err != nil {
 			return err
 		}
-		t.readCommon(s)
-		t.round(s)
-		t.weigh(s)
 		dense = nil // once is enough
 		if err := f(s, lo); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// pullToScore reads the rows of a slot's samples, and the dense tensors unless dense is nil.
+func (t *Trainer) pullToScore(ctx context.Context, s *slot, version uint64, dense [][]float32) error {
+	t.find(s)
+	rows := s.request()
+	for i := range rows {
+		rows[i].Scoring = true
+	}
+	if err := t.cfg.Weights.Pull(ctx, version, rows, dense); err != nil {
+		return err
+	}
+	t.readCommon(s)
+	t.round(s)
+	t.weigh(s)
 	return nil
 }

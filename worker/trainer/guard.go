@@ -159,6 +159,9 @@ func (t *Trainer) size(s *slot, sample, field int, x [][]float32, weighted bool)
 // weight is the largest weight of the values of a sample's field.
 func (s *slot) weight(sample, field int) float32 {
 	i := sample*s.data.Fields + field
+	if s.data.Offsets[i] == s.data.Offsets[i+1] { // a sequence
+		return 1
+	}
 	return slices.MaxFunc(s.data.Weights[s.data.Offsets[i]:s.data.Offsets[i+1]], func(a, b float32) int {
 		return cmp.Compare(math.Abs(float64(a)), math.Abs(float64(b)))
 	})

@@ -76,7 +76,7 @@ func (t *Trainer) find(s *slot) {
 }
 
 func (s *slot) samples() embedding.Samples {
-	return embedding.Samples{N: s.data.N, Keys: s.data.Keys, Weights: s.data.Weights, Offsets: s.data.Offsets}
+	return embedding.Samples{N: s.data.N, Keys: s.data.Keys, Weights: s.data.Weights, Offsets: s.data.Offsets, Events: s.statistics.events}
 }
 
 // request is what the slot wants to read.
@@ -190,10 +190,7 @@ func (s *slot) planned() []embedding.TableRows {
 
 // gatherRows fills the model's input with what it sees of the slot's rows.
 func (t *Trainer) gatherRows(s *slot) {
-	for c, col := range t.columns {
-		t.input[c] = grow(t.input[c], s.data.N*s.data.Fields*col.Width)
-	}
-	if !t.plain {
+	if t.input = t.plan.Room(t.input, s.samples()); !t.plain {
 		t.plan.Gather(t.input, s.samples(), s.planned())
 		return
 	}

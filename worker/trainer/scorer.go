@@ -14,8 +14,9 @@ import (
 
 // Scorer scores samples that are in no data set, with the bits of Predict. It is for one goroutine.
 type Scorer struct {
-	t *Trainer
-	s slot
+	t      *Trainer
+	s      slot
+	ranker *ranker
 }
 
 // NewScorer returns a Scorer of a model with the given dense tensors. Weights answers it with rows
@@ -33,20 +34,8 @@ func NewScorer(j *job.Job, w Weights, dense [][]float32, packed model.Weights) (
 
 // Score returns the predictions for the samples, [n, Width of the job's Head], valid until the next call.
 func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, error) {
-	s.s.statistics.read = s.s.samples() // expand writes there, which must not be the memory of earlier records
-	s.s.data, s.s.shared, s.s.context = r.Batch, r.Shared, r.Context
-	if len(s.t.ofInput) > 0 { // they change the values of single samples
-		s.s.shared, s.s.context = 0, nil
-	}
-	if !s.fill(r) {
-		s.find(r)
-		if err := s.t.cfg.Weights.Pull(ctx, 0, s.s.request(), nil); err != nil {
-			return nil, err
-		}
-		s.t.readCommon(&s.s)
-		s.t.round(&s.s)
-		s.t.weigh(&s.s)
-		s.t.gather(&s.s, false)
+	if err := s.gather(ctx, r); err != nil {
+		return nil, err
 	}
 	scores := s.t.score(&s.s, s.t.negativeRate())
 	for i, p := range scores {
@@ -55,6 +44,26 @@ func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, erro
 		}
 	}
 	return scores, nil
+}
+
+// gather fills the model's input.
+func (s *Scorer) gather(ctx context.Context, r *dataset.Records) error {
+	s.s.statistics.read = s.s.samples() // expand writes there, which must not be the memory of earlier records
+	s.s.data, s.s.shared, s.s.context = r.Batch, r.Shared, r.Context
+	if len(s.t.ofInput) > 0 { // they change the values of single samples
+		s.s.shared, s.s.context = 0, nil
+	}
+	if !s.fill(r) {
+		s.find(r)
+		if err := s.t.cfg.Weights.Pull(ctx, 0, s.s.request(), nil); err != nil {
+			return err
+		}
+		s.t.readCommon(&s.s)
+		s.t.round(&s.s)
+		s.t.weigh(&s.s)
+		s.t.gather(&s.s, false)
+	}
+	return nil
 }
 
 // Filler is Weights that can write the input of a model, which costs less than copying rows twice.
@@ -82,6 +91,10 @@ func (s *Scorer) fill(r *dataset.Records) bool {
 // find is Trainer.find for few samples: sorting their keys would take longer than reading some
 // rows twice.
 func (s *Scorer) find(r *dataset.Records) {
+	if s.t.plan.HasSequences() { // events repeat too often for that
+		s.t.find(&s.s)
+		return
+	}
 	lookups, places := r.Lookups, r.Index
 	if len(s.t.plan.Counters) > 0 {
 		s.t.expand(&s.s)

@@ -14,6 +14,8 @@ import (
 type statistics struct {
 	// read are the samples as they were read. The slot's data have the fixed keys of such fields instead.
 	read embedding.Samples
+	// events are selected from them at the same time.
+	events embedding.Events
 	// counters are the last of the slot's rows, and keys are theirs in order of occurrence.
 	counters []tableRows
 	keys     [][]shard.Key
@@ -59,24 +61,24 @@ func (t *Trainer) drawFolds(s *slot) {
 func (t *Trainer) expand(s *slot) {
 	c := &s.statistics
 	seen := c.read // for its memory
-	c.read = s.samples()
+	c.read, seen.Events = s.samples(), c.events
 	t.plan.Expand(&seen, c.read)
-	s.data.Keys, s.data.Weights, s.data.Offsets = seen.Keys, seen.Weights, seen.Offsets
+	s.data.Keys, s.data.Weights, s.data.Offsets, c.events = seen.Keys, seen.Weights, seen.Offsets, seen.Events
 	c.keys = t.plan.CounterKeys(c.keys, c.read)
 }
 
 // asRead returns the slot's samples with the values of all fields.
 func (s *slot) asRead() *dataset.Batch {
 	b := s.data
-	if c := &s.statistics; len(c.counters) > 0 {
+	if c := &s.statistics; len(c.read.Offsets) > 0 {
 		b.Keys, b.Weights, b.Offsets = c.read.Keys, c.read.Weights, c.read.Offsets
 	}
 	return &b
 }
 
-// findCounters sets the counters that a slot's samples read, without their values.
+// findCounters expands the samples, and sets the counters that they read, without their values.
 func (t *Trainer) findCounters(s *slot) {
-	if len(t.plan.Counters) == 0 {
+	if !t.plan.Expands() {
 		return
 	}
 	t.expand(s)

@@ -75,7 +75,11 @@ func (t *Trainer) forwardBackward(ctx context.Context, s *slot) error {
 	}
 	t.growGradients(s.data.N)
 	logits := t.forward(s, true)
-	s.lossSum = t.loss(logits, s.data.Truth(0, s.data.N), t.sampleWeights(&s.data), 1/float32(s.batch))
+	if t.head.Retrieval != nil {
+		s.lossSum = t.inBatch.Loss(&t.cfg.Job.Spec.Data, t.dLogits, logits, &s.data, 1/float32(s.batch))
+	} else {
+		s.lossSum = t.loss(logits, s.data.Truth(0, s.data.N), t.sampleWeights(&s.data), 1/float32(s.batch))
+	}
 	if err := t.guardLoss(ctx, s, logits); err != nil {
 		return err
 	}
@@ -87,7 +91,7 @@ func (t *Trainer) forwardBackward(ctx context.Context, s *slot) error {
 // forward returns the logits of the model's input.
 func (t *Trainer) forward(s *slot, train bool) []float32 {
 	n := s.data.N
-	in := model.Input{N: n, Columns: t.input, Dense: s.data.Dense, Shared: s.shared, Context: s.context, Train: train}
+	in := model.Input{N: n, Columns: t.input, Events: s.statistics.events.Spans, Dense: s.data.Dense, Shared: s.shared, Context: s.context, Train: train}
 	if train {
 		in.Share = float32(n) / float32(s.batch)
 		in.Stream = random.Stream(t.cfg.Job.Spec.Train.Seed, random.Dropout, s.step, uint64(s.lane), 0)

@@ -1,8 +1,13 @@
 package trainer
 
 import (
+	"cmp"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/supernet"
+	"github.com/fathom-train/fathom/coordinator/job"
 )
 
 // super is the supernet that a job trains.
@@ -45,7 +50,7 @@ func (t *Trainer) addSupernet() {
 		t.ofRows = append(t.ofRows, p.thresholds)
 	}
 	if len(spec.Rows) > 0 {
-		p.uses = &uses{of: p}
+		p.uses = &uses{t: t, of: p}
 		t.ofRows = append(t.ofRows, p.uses)
 	}
 	if spec.HeldGates() {
@@ -57,7 +62,11 @@ func (t *Trainer) addSupernet() {
 		t.everyWidth = &everyWidth{t: t, sampler: sampler, distillation: spec.Distillation}
 		return
 	}
-	t.ofInput = append(t.ofInput, &prefixes{sampler: sampler, column: p.column, dim: p.dim})
+	drawn, fields := &prefixes{sampler: sampler, column: p.column, dim: p.dim, plan: t.plan}, j.Spec.Data.ResolvedFields()
+	for _, f := range fields {
+		drawn.owners = append(drawn.owners, slices.IndexFunc(fields, func(other job.Field) bool { return other.Name == cmp.Or(f.Share, f.Name) }))
+	}
+	t.ofInput = append(t.ofInput, drawn)
 }
 
 // sampler draws the widths that the job's supernet is trained at.
@@ -88,6 +97,8 @@ type prefixes struct {
 	sampler     supernet.Sampler
 	column, dim int
 	widths      []uint16 // [n, fields], of the lane under way
+	plan        *embedding.Plan
+	owners      []int // of the rows of each field: events get the width of their candidate
 }
 
 func (p *prefixes) open(s *slot, input [][]float32, train bool) {
@@ -96,9 +107,12 @@ func (p *prefixes) open(s *slot, input [][]float32, train bool) {
 	}
 	p.widths = grow(p.widths, s.data.N*s.data.Fields)
 	p.sampler.Draw(p.widths, s.step, uint64(s.lane), s.data.N)
-	supernet.MaskPrefixes(input[p.column], p.dim, p.widths)
+	p.gradient(s, input) // masking is its own backward pass
 }
 
-func (p *prefixes) gradient(_ *slot, dInput [][]float32) {
+func (p *prefixes) gradient(s *slot, dInput [][]float32) {
 	supernet.MaskPrefixes(dInput[p.column], p.dim, p.widths)
+	p.plan.EachEvent(dInput, s.samples(), func(sample, field int, vector []float32) {
+		clear(vector[p.widths[sample*s.data.Fields+p.owners[field]]:])
+	})
 }

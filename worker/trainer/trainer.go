@@ -84,13 +84,14 @@ type Trainer struct {
 	// sizes and names are those of the dense tensors, by id.
 	sizes   []int
 	names   []string
-	input   [][]float32 // per column [n, fields*width]
+	input   [][]float32 // see Plan.Room
 	dInput  [][]float32
 	dLogits []float32
 	probs   []float32
 	mapped  []float32 // calibrated logits
 	weights []float32 // of the samples, where they are not the data's own
 	measure fieldMeasure
+	inBatch InBatch
 
 	spare spares[[][]float32] // sets of dense buffers
 	// twins compute lanes beside this Trainer.
@@ -145,8 +146,9 @@ func build(cfg Config, train *dataset.Split) (*Trainer, error) {
 	if t.plain && t.super == nil && t.sampleGates == nil {
 		t.separate, _ = net.(model.Separate)
 	}
-	t.input = make([][]float32, len(t.columns))
-	t.dInput = make([][]float32, len(t.columns))
+	histories, _ := model.Histories(net)
+	t.input = make([][]float32, len(t.columns)+len(histories))
+	t.dInput = make([][]float32, len(t.input))
 	return t, nil
 }
 

@@ -5,6 +5,7 @@ import "github.com/fathom-train/fathom/compute/supernet"
 // uses is a stage of the rows: it counts the samples that have the value of a row
 // (job.UsesColumn), which rows are ranked by.
 type uses struct {
+	t  *Trainer
 	of *super
 	// above lets candidates be scored that drop rows: of every table those whose importance
 	// is not above its number. nil: none is dropped.
@@ -31,18 +32,22 @@ func (c *uses) open(s *slot, _ [][]float32, _ bool) {
 // gradient sets the gradients of the counts, which they grow by.
 func (c *uses) gradient(s *slot, _ [][]float32) {
 	next := make([]int, len(s.tables)) // occurrences so far
-	for at, entry := 0, 0; at < s.data.N; at++ {
-		for _, table := range c.of.tables {
-			r := &s.tables[table]
-			for range s.data.Offsets[entry+1] - s.data.Offsets[entry] {
-				g := r.grads[(int(r.unique.Index[next[table]])+1)*r.width-supernet.Uses:]
-				g[0] -= supernet.UsesUnit
-				if s.data.Labels[at] == 1 {
-					g[1] -= supernet.UsesUnit
-				}
-				next[table]++
+	count := func(sample, field int, _ []float32) {
+		table := c.of.tables[field]
+		r := &s.tables[table]
+		g := r.grads[(int(r.unique.Index[next[table]])+1)*r.width-supernet.Uses:]
+		g[0] -= supernet.UsesUnit
+		if s.data.Labels[sample] == 1 {
+			g[1] -= supernet.UsesUnit
+		}
+		next[table]++
+	}
+	c.t.plan.EachEvent(c.t.input, s.samples(), count)
+	for i := range s.data.N {
+		for field := range s.data.Fields {
+			for range s.data.Values(i, field) {
+				count(i, field, nil)
 			}
-			entry++
 		}
 	}
 }

@@ -78,6 +78,7 @@ var single = map[string]func(any) any{
 	"Relu":    float(func(v float64) float64 { return max(v, 0) }),
 	"Sigmoid": float(func(v float64) float64 { return 1 / (1 + math.Exp(-v)) }),
 	"Tanh":    float(math.Tanh),
+	"Sqrt":    float(math.Sqrt),
 	"Exp":     float(math.Exp),
 	"Log":     float(math.Log),
 	"Floor":   float(math.Floor),

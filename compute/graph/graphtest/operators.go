@@ -25,9 +25,29 @@ func init() {
 			return Tensor{ints(in[1]), slices.Repeat(in[0].Data, size(ints(in[1])))}
 		},
 		"Reshape": reshape, "Transpose": transpose, "Concat": concat, "Gather": gather, "Unsqueeze": unsqueeze, "Pad": pad,
+		"CumSum": cumSum, "GatherElements": gatherElements,
 		"Cast": cast, "Where": where, "ReduceSum": reduceSum, "ArgMin": argMin, "LabelEncoder": labelEncoder,
 		"MatMul": matMul, "Gemm": gemm, "Softmax": softmax, "BatchNormalization": batchNorm, "LayerNormalization": layerNorm,
 	}
+}
+
+// cumSum and gatherElements work along the rows of a matrix.
+func cumSum(_ graph.Attrs, in []Tensor) Tensor {
+	out := Tensor{in[0].Shape, slices.Clone(in[0].Data)}
+	for i, v := range out.Data {
+		if i%out.Shape[1] > 0 {
+			out.Data[i] = out.Data[i-1].(float32) + v.(float32)
+		}
+	}
+	return out
+}
+
+func gatherElements(_ graph.Attrs, in []Tensor) Tensor {
+	out := Tensor{Shape: in[1].Shape}
+	for i, at := range ints(in[1]) {
+		out.Data = append(out.Data, in[0].Data[i/out.Shape[1]*in[0].Shape[1]:][:in[0].Shape[1]][at])
+	}
+	return out
 }
 
 func reshape(_ graph.Attrs, in []Tensor) Tensor {
@@ -236,9 +256,9 @@ func gemm(a graph.Attrs, in []Tensor) Tensor {
 }
 
 func softmax(a graph.Attrs, in []Tensor) Tensor {
-	exp := Tensor{Shape: in[0].Shape}
+	exp := Tensor{Shape: in[0].Shape} // not below e^-80, so that a row of masked scores is no NaN
 	for _, v := range in[0].Data {
-		exp.Data = append(exp.Data, float32(math.Exp(float64(v.(float32)))))
+		exp.Data = append(exp.Data, float32(math.Exp(max(-80, float64(v.(float32))))))
 	}
 	along := Tensor{Shape: []int{1}, Data: []any{int64(a["axis"].(int))}}
 	return broadcast(pairwise["Div"], exp, reduceSum(nil, []Tensor{exp, along}))

@@ -56,6 +56,7 @@ var features = [][]choice{
 		{"spec.data.fields[4].transform=quantile", "spec.data.fields[4].bins=4", "spec.data.fields[5]={name: age, cross: [city, price], bins: 2}"},
 	},
 	{nil, nil, {"spec.budget.training=1MB"}, {"spec.train.state_precision=bf16"}, {"spec.train.optimizer.row_wise=true"}},
+	append(histories(), nil, nil, nil, nil, nil, nil),
 }
 
 const severalTasks = `spec.data.tasks=[{name: clicked}, {name: bought, given: clicked},
@@ -63,6 +64,13 @@ const severalTasks = `spec.data.tasks=[{name: clicked}, {name: bought, given: cl
 
 const customNetwork = `spec.model.blocks=[{name: all, type: embedding}, {name: user, type: embedding, fields: [user]}, {name: dense, type: dense},
   {name: tower, type: mlp, inputs: [user, dense], hidden: [8]}, {name: gate, type: gate, inputs: [all, tower]}, {name: logit, type: linear, inputs: [gate, tower]}]`
+
+func histories() (all []choice) {
+	for _, c := range append(each("spec.model.history=%s", model.HistoryEncoders()), nil) {
+		all = append(all, append(c, "spec.data.fields[6]={name: seen, separator: '|', share: item, sequence: history}"))
+	}
+	return all
+}
 
 func each(format string, values []string) (all []choice) {
 	for _, v := range values {

@@ -16,6 +16,7 @@ from tensorboard.backend.event_processing.event_accumulator import EventAccumula
 
 SCHEMA = json.loads(subprocess.run([os.environ["FATHOM"], "job", "schema"], capture_output=True, check=True).stdout)
 MODELS = SCHEMA["properties"]["spec"]["properties"]["model"]["properties"]["name"]["enum"]
+MODELS = [name for name in MODELS if name not in ("custom", "two_tower")]  # these need other jobs
 # Go's tests have saved these graphs, with their inputs and what fathom computed.
 CASES = sorted(pathlib.Path(os.environ["FATHOM_ONNX_CASES"]).glob("*/case.json"))
 # A model that has learned nothing would keep no rows.

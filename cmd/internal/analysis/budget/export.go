@@ -104,7 +104,7 @@ func (m *full) export(ctx context.Context, dir, size string) (*export.Manifest, 
 	about.Job, about.Precision, about.Scores = served.JSON(), "", []checkpoint.Score{}
 	// predict would also compare the AUC within groups, which is not measured here.
 	if split != "train" && records.N == records.Total && m.Job.Spec.Data.Group == "" {
-		about.Scores = append(about.Scores, checkpoint.Score{Split: split, Samples: uint64(records.N), AUC: after.AUC, LogLoss: after.LogLoss})
+		about.Scores = append(about.Scores, checkpoint.Score{Split: split, Samples: uint64(records.N), AUC: after.AUC, LogLoss: after.LogLoss, Values: after.Result.Values})
 	}
 	text, err := json.Marshal(r)
 	if err != nil {

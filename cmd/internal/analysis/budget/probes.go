@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // sensitivity says what errors in the rows of a table cost. An error e in a row with the weight w raises the mean log
@@ -130,8 +131,11 @@ func (s *sensitivity) loss(e []float32) (sum float64) {
 }
 
 // curvature replaces the logits of a piece of the records by the root of the loss's second derivative.
-func (m *full) curvature(logits []float32, piece uint64) {
-	if head := m.Job.Head(); !head.Plain {
+func (m *full) curvature(logits []float32, b *dataset.Batch, piece uint64) {
+	if head := m.Job.Head(); head.Retrieval != nil { // the gradient stands in for it (the empirical Fisher information)
+		new(trainer.InBatch).Loss(&m.Job.Spec.Data, logits, slices.Clone(logits), b, 1)
+		return
+	} else if !head.Plain {
 		head.Curvature(logits, head.Predict(nil, logits), piece)
 		return
 	}
@@ -157,8 +161,8 @@ func (m *full) measure(ctx context.Context, records *probe.Records, embeddings [
 			return err
 		}
 		columns := probe.Columns(m.Plan, seen, tables)
-		logits := slices.Clone(net.Forward(m.Dense, model.Input{N: b.N, Columns: columns, Dense: b.Dense, Train: true, Share: 1}))
-		m.curvature(logits, uint64(piece))
+		logits := slices.Clone(net.Forward(m.Dense, model.Input{N: b.N, Columns: columns, Events: seen.Spans, Dense: b.Dense, Train: true, Share: 1}))
+		m.curvature(logits, b, uint64(piece))
 		gradients := zerosLike(columns)
 		net.Backward(m.Dense, logits, zerosLike(m.Dense), gradients)
 		for t := range tables {

@@ -84,7 +84,7 @@ func (m *Model) advise(ctx context.Context, u *Use, records *probe.Records, spre
 			continue
 		}
 		if use.Shuffled.harmless(u.Score) {
-			next := &probe.Records{Pieces: without.Shuffled(i)}
+			next := &probe.Records{Pieces: without.Shuffled(m.Job.Spec.Data.ResolvedFields(), i)}
 			s, err := probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, next.Pieces)
 			if err != nil {
 				return err

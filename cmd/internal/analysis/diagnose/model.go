@@ -83,7 +83,7 @@ func (m *Model) Use(ctx context.Context, records *probe.Records) (*Use, error) {
 		if spreads = append(spreads, s); s != nil {
 			use.Dimensions = s.dimensions(m.width(f))
 		}
-		without, err := probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, records.Shuffled(f))
+		without, err := probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, records.Shuffled(m.Job.Spec.Data.ResolvedFields(), f))
 		if err != nil {
 			return nil, err
 		}

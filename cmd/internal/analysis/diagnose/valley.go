@@ -52,8 +52,8 @@ func Between(ctx context.Context, a, b *Model, records *probe.Records) (*Valley,
 	if err := a.sameShape(b); err != nil {
 		return nil, err
 	}
-	if s := a.Job.Spec; len(s.Data.Tasks)+len(s.Data.Dense)+len(s.Model.Blocks)+len(b.Job.Spec.Data.Tasks) > 0 {
-		return nil, &dataset.InputError{Msg: "only built-in models without tasks and dense inputs can be aligned and averaged: diagnose the two one by one"}
+	if s := a.Job.Spec; len(s.Data.Tasks)+len(s.Data.Dense)+len(s.Model.Blocks)+len(b.Job.Spec.Data.Tasks) > 0 || s.Data.HasSequences() {
+		return nil, &dataset.InputError{Msg: "only built-in models without tasks, sequences and dense inputs can be aligned and averaged: diagnose the two one by one"}
 	}
 	if _, err := records.Labels(); err != nil {
 		return nil, err

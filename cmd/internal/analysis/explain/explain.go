@@ -27,7 +27,7 @@ const (
 // Add explains the result of a job whose model was exported to this machine. It needs a validation or a test split.
 func Add(ctx context.Context, r *report.Result, j *job.Job) (err error) {
 	splits := slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Metrics[split]; return !ok || !q.AUC.Defined() })
-	if r.Artifact == nil || len(splits) == 0 {
+	if r.Artifact == nil || len(splits) == 0 || j.Spec.Data.Retrieval() != nil { // whose baseline is popularity
 		return nil
 	}
 	a, trained, err := artifact.Open(r.Artifact.Dir)

@@ -84,10 +84,7 @@ func Occurrences(ctx context.Context, plan *embedding.Plan, from trainer.Weights
 
 // Columns puts the rows of Occurrences together.
 func Columns(plan *embedding.Plan, seen embedding.Samples, tables []embedding.TableRows) [][]float32 {
-	columns := make([][]float32, len(plan.Columns))
-	for c, of := range plan.Columns {
-		columns[c] = make([]float32, seen.N*len(plan.Fields)*of.Width)
-	}
+	columns := plan.Room(nil, seen)
 	plan.Gather(columns, seen, tables)
 	return columns
 }

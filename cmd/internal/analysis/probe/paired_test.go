@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/job"
 )
 
 func TestStandardErrorsAreTheSpreadOverSamples(t *testing.T) {
@@ -18,7 +20,7 @@ func TestStandardErrorsAreTheSpreadOverSamples(t *testing.T) {
 			exact, noisy = append(exact, float32(p)), append(noisy, float32(1/(1+math.Exp(-z-r.NormFloat64()/2))))
 			labels = append(labels, float32(math.Floor(p+r.Float64())))
 		}
-		a, b := NewScore(exact, labels), NewScore(noisy, labels)
+		a, b := NewScore(new(job.Job).Head(), exact, labels), NewScore(new(job.Job).Head(), noisy, labels)
 		for i, d := range [][2]float64{{a.AUC - b.AUC, a.AUCError(b)}, {a.LogLoss - b.LogLoss, a.LogLossError(b)}} {
 			sums[i], squares[i], errors[i] = sums[i]+d[0]/samples, squares[i]+d[0]*d[0]/samples, errors[i]+d[1]/samples
 		}

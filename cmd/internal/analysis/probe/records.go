@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -91,14 +92,14 @@ func (r *Records) Labels() ([]float32, error) {
 			all[i] = 0
 		}
 	}
-	if slices.Min(all) == slices.Max(all) {
+	if slices.Min(all) == slices.Max(all) && r.Pieces[0].Items == nil {
 		return nil, ErrOneLabel
 	}
 	return all, nil
 }
 
-// Shuffled returns the records with the values of one field dealt out anew.
-func (r *Records) Shuffled(field int) []*dataset.Batch {
+// Shuffled returns the records with the values of one field dealt out anew. Those of a sequence stay together.
+func (r *Records) Shuffled(fields []job.Field, field int) []*dataset.Batch {
 	type place struct {
 		piece *dataset.Batch
 		row   int
@@ -113,13 +114,17 @@ func (r *Records) Shuffled(field int) []*dataset.Batch {
 	var pieces []*dataset.Batch
 	next := 0
 	for _, p := range r.Pieces {
-		b := &dataset.Batch{N: p.N, Fields: p.Fields, Labels: p.Labels, Targets: p.Targets, Dense: p.Dense, Offsets: make([]int32, 1, len(p.Offsets))}
+		b := &dataset.Batch{N: p.N, Fields: p.Fields, Labels: p.Labels, Targets: p.Targets, Dense: p.Dense, Items: p.Items, Offsets: make([]int32, 1, len(p.Offsets))}
 		for i := range p.N {
 			from := all[deal[next]]
 			next++
-			appendFields(b, p, i, 0, field)
-			appendFields(b, from.piece, from.row, field, field+1)
-			appendFields(b, p, i, field+1, p.Fields)
+			for f := range fields {
+				if sequence := fields[f].Sequence; f == field || sequence != "" && sequence == fields[field].Sequence {
+					appendFields(b, from.piece, from.row, f, f+1)
+				} else {
+					appendFields(b, p, i, f, f+1)
+				}
+			}
 		}
 		pieces = append(pieces, b)
 	}

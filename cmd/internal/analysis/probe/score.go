@@ -37,7 +37,7 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 	}
 	var scores, labels []float32
 	for _, b := range records {
-		some, err := scorer.Score(ctx, &dataset.Records{Batch: *b})
+		some, err := scorer.Measured(ctx, b)
 		if err != nil {
 			return nil, err
 		}
@@ -48,11 +48,12 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 
 // NewScore measures predictions against labels.
 func NewScore(head *model.Head, predictions, labels []float32) *Score {
-	n, tasks := len(predictions)/head.Width, head.Tasks()
+	n, tasks := len(labels)/len(head.Tasks()), head.Tasks()
+	width := len(predictions) / max(1, n)
 	var blocks []*eval.Accumulator // those of workers and of predict, so that the log loss has the same bits
 	for lo := 0; lo < n; lo += job.EvaluationBlockRows {
 		block, hi := &eval.Accumulator{}, min(lo+job.EvaluationBlockRows, n)
-		head.Measure(block, predictions[lo*head.Width:hi*head.Width], labels[lo*len(tasks):hi*len(tasks)], nil)
+		head.Measure(block, predictions[lo*width:hi*width], labels[lo*len(tasks):hi*len(tasks)], nil)
 		blocks = append(blocks, block)
 	}
 	s := scoreOf(head.Merge(blocks...))

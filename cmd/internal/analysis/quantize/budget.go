@@ -78,8 +78,8 @@ func (m *Model) bytes(tables []int, precision string) (n int64) {
 
 // Bits spends a budget of bytes on the forms of the fields. Check completes the result.
 func (m *Model) Bits(ctx context.Context, records *probe.Records, budget int64) (*Bits, error) {
-	if len(m.Job.Spec.Data.Tasks) > 0 {
-		return nil, &dataset.InputError{Msg: "export --budget measures the probabilities of one binary label, and this model has tasks: train it with fathom run --budget, or use --precision"}
+	if len(m.Job.Spec.Data.Tasks) > 0 || m.Plan.HasSequences() {
+		return nil, &dataset.InputError{Msg: "export --budget is for one binary label and one embedding per field, and this model has tasks or sequences: train it with fathom run --budget, or use --precision"}
 	}
 	if _, err := records.Labels(); err != nil {
 		return nil, err

@@ -49,7 +49,7 @@ func isSparse(format string) bool { return format == "libsvm" || format == "libf
 // formats that have nothing else, and the given ones.
 func (b *builder) setLists(names []string) error {
 	for _, f := range b.fields {
-		if hasTexts(f) && (f.Separator != "" || slices.Contains(strings.Split(f.Forms, ","), "list") || isSparse(b.job.Spec.Data.Format)) {
+		if hasTexts(f) && (f.Sequence != "" || f.Separator != "" || slices.Contains(strings.Split(f.Forms, ","), "list") || isSparse(b.job.Spec.Data.Format)) {
 			b.lists[f.Name] = true
 		}
 	}
@@ -83,6 +83,8 @@ func (b *builder) inputs() (bags []bag) {
 	var lists []bag
 	for i, f := range b.fields {
 		switch {
+		case f.Sequence != "":
+			lists = append(lists, b.sequenceInput(i, f))
 		case b.lists[f.Name]:
 			lists = append(lists, b.listInput(i, f))
 		case f.Crossed():

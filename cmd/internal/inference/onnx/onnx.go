@@ -37,6 +37,10 @@ type builder struct {
 	texts  map[string]*vocabulary // by field; nil: inputs are keys
 	// fresh are keys without a row that get one, by table, ascending.
 	fresh map[int][]shard.Key
+	// events has the keys of the sequence fields, and real says by sequence which of them are no padding.
+	events map[int]graph.Value
+	real   map[string]graph.Value
+	pooled []bool // see model.Histories
 }
 
 // newBuilder describes the model of an artifact.
@@ -70,19 +74,40 @@ func newBuilder(ctx context.Context, from *export.Artifact, j *job.Job, o Option
 	if b.finds, err = b.newLookups(); err != nil {
 		return nil, err
 	}
-	bags, err := b.statistics(b.inputs())
+	inputs, err := b.networkInputs(net)
 	if err != nil {
 		return nil, err
-	}
-	inputs := b.selected(b.columns(bags))[:len(b.plan.Columns)]
-	if len(j.Spec.Data.Dense) > 0 {
-		inputs = append(inputs, b.denseInputs())
 	}
 	b.outputs(net.Graph(b.Graph, b.tensors(0, len(net.Params())), inputs))
 	if err := b.Check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOptions, err)
 	}
 	return b, nil
+}
+
+// networkInputs adds all inputs, and returns what the network's Graph takes.
+func (b *builder) networkInputs(net model.Model) ([]graph.Value, error) {
+	histories, pooled := model.Histories(net)
+	b.events, b.real, b.pooled = map[int]graph.Value{}, map[string]graph.Value{}, pooled
+	read := b.inputs()
+	singles := read[0]
+	bags, err := b.statistics(read)
+	if err != nil {
+		return nil, err
+	}
+	inputs := b.selected(b.columns(bags))[:len(b.plan.Columns)]
+	var masks []graph.Value
+	for _, h := range histories {
+		events, mask, err := b.history(h, singles)
+		if err != nil {
+			return nil, err
+		}
+		inputs, masks = append(inputs, events), append(masks, mask)
+	}
+	if len(b.job.Spec.Data.Dense) > 0 {
+		inputs = append(inputs, b.denseInputs())
+	}
+	return append(inputs, masks...), nil
 }
 
 // tensors adds dense tensors of the model, from number lo to hi.
@@ -105,7 +130,9 @@ func (b *builder) outputs(logits graph.Value) {
 		return
 	}
 	for k, v := range head.Graph(b.Graph, logits) {
-		if o := head.Outputs[k]; o.Size == 1 {
+		if head.Retrieval != nil && k > 0 {
+			b.Output(head.Retrieval.Name+[]string{".user", ".item"}[k-1], v, graph.Float32, "n", strconv.Itoa(head.Logits/2))
+		} else if o := head.Outputs[k]; o.Size == 1 {
 			b.Output(o.Name, b.Reshape(v, -1), graph.Float32, "n")
 		} else {
 			b.Output(o.Name, v, graph.Float32, "n", strconv.Itoa(o.Size))

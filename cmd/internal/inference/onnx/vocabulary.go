@@ -33,7 +33,7 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 		}
 		one := d
 		one.Fields, one.Dense = []job.Field{f}, nil
-		one.Fields[0].Separator, one.Fields[0].Share = "", "" // items are read one by one
+		one.Fields[0].Separator, one.Fields[0].Share, one.Fields[0].Sequence = "", "", "" // items are read one by one
 		one.Fields[0].Name = nameOfRows(f)
 		reader, err := dataset.NewValues(one)
 		if err != nil {
@@ -128,7 +128,7 @@ func (b *builder) setTexts(all map[string]*vocabulary) error {
 			return err
 		}
 		missing := hasherOf(f).Missing()
-		if !b.crossed(f.Name) && b.job.Spec.Embedding.Selector == nil { // both read keys that have no row
+		if !b.crossed(f.Name) && b.job.Spec.Embedding.Selector == nil && !b.plan.HasSequences() { // these read keys that have no row
 			maps.DeleteFunc(v.keys, func(_ string, k shard.Key) bool { return !known[k] && k != missing })
 		}
 		for text, k := range v.keys {

@@ -152,7 +152,10 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 					return err
 				}
 			}
-			if p.head.Measure(acc, probabilities, b.Truth(0, b.N), b.Groups); p.metricsOnly {
+			if p.head.Retrieval == nil {
+				p.head.Measure(acc, probabilities, b.Truth(0, b.N), b.Groups)
+			}
+			if p.metricsOnly {
 				return nil
 			}
 			if err := p.met.Add(b); err != nil || !p.labelled || !p.head.Plain {
@@ -161,6 +164,9 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 			p.addSegments(probabilities, b)
 			return nil
 		})
+		if err == nil && p.head.Retrieval != nil && p.labelled {
+			acc, err = p.trainers[0].Evaluate(ctx, p.split, 0, lo, hi)
+		}
 		if err != nil {
 			return err
 		}

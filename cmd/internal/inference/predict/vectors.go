@@ -62,8 +62,7 @@ func NewVectors(ctx context.Context, of *export.Artifact, j *job.Job, d job.Data
 	if fields[at].Crossed() {
 		return nil, fmt.Errorf("field %s is a cross, which has no column of values to list: choose one of %v", field, fields[at].Cross)
 	}
-	v := &Vectors{model: of, plan: *plan, source: d, field: field, reads: fields[at].Column}
-	v.plan.Fields = plan.Fields[at : at+1]
+	v := &Vectors{model: of, plan: *plan.Only(at), source: d, field: field, reads: fields[at].Column}
 	v.column = slices.IndexFunc(plan.Columns, func(c model.Column) bool { return c.Name == model.Embedding })
 	if v.column < 0 || len(plan.Fields[at]) == 0 {
 		return nil, fmt.Errorf("field %s has no embedding in this model", field)
@@ -72,7 +71,7 @@ func NewVectors(ctx context.Context, of *export.Artifact, j *job.Job, d job.Data
 	if own := fields[at].Vectors; own != nil {
 		v.width = own.Width // as long as they came in: the embedding may be wider
 	}
-	d.Fields = fields[at : at+1]
+	d.Fields, d.Dense = fields[at:at+1], nil
 	if v.data, err = dataset.OpenScoring(ctx, d, "test", log); err != nil {
 		return nil, err
 	}
@@ -95,7 +94,7 @@ func (v *Vectors) Close() error { return v.data.Close() }
 // Write writes a line or, as arrow, a row for every record whose value the model knows, in the order
 // of the files.
 func (v *Vectors) Write(ctx context.Context, to *bufio.Writer, format string) error {
-	w, err := v.writer(to, format)
+	w, err := newVectorWriter(to, format, v.field, v.width, &v.Formulas)
 	if err != nil {
 		return err
 	}
@@ -235,16 +234,16 @@ type vectorWriter interface {
 	Close() error
 }
 
-func (v *Vectors) writer(to *bufio.Writer, format string) (vectorWriter, error) {
+func newVectorWriter(to *bufio.Writer, format, id string, width int, formulas *Formulas) (vectorWriter, error) {
 	switch format {
 	case "arrow":
-		return export.NewVectors(to, v.field, v.width)
+		return export.NewVectors(to, id, width)
 	case "json":
-		return jsonVectors{json.NewEncoder(to), v.field}, nil
+		return jsonVectors{json.NewEncoder(to), id}, nil
 	}
-	w := csvVectors{csv.NewWriter(to), &v.Formulas}
-	header := []string{v.field}
-	for i := range v.width {
+	w := csvVectors{csv.NewWriter(to), formulas}
+	header := []string{id}
+	for i := range width {
 		header = append(header, "v"+strconv.Itoa(i))
 	}
 	return w, w.Write(header)

@@ -26,6 +26,7 @@ func (s *Server) routes() http.Handler {
 		query := r.URL.Query()
 		s.predict(w, r, query.Get("model"), query.Get("version"), "")
 	})
+	mux.HandleFunc("POST /v1/recommend", s.recommend)
 	mux.HandleFunc("GET /v1/models", s.list)
 	s.tensorFlow(mux)
 	s.openInference(mux)

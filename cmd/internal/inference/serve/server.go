@@ -48,6 +48,8 @@ type Config struct {
 	// Listen and GRPC are the addresses of the two protocols.
 	Listen, GRPC string
 	Models       []Source
+	// Catalog names the files with the items of the retrieval models. They are read whenever one is loaded.
+	Catalog []string
 	// Versions is how many of a store's recent versions are served, besides the labelled ones. 0 means 1.
 	Versions int
 	Identity *identity.Source // nil: plain text
@@ -115,6 +117,9 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 			return s, errors.Join(fault.Input(fmt.Errorf("two models have the name %s: name them with --model NAME=%s", m.name, from.Location)), m.close())
 		}
 		s.models[m.name] = m
+	}
+	if len(c.Catalog) > 0 && len(s.retrievers()) == 0 {
+		return s, fault.Input(errors.New("--catalog needs a model with a task of type retrieval; see docs/retrieval.md"))
 	}
 	if c.Registry != nil {
 		c.Registry.MustRegister(drift(s.models))

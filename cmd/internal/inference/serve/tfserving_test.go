@@ -76,7 +76,7 @@ func TestTensorFlowMetadata(t *testing.T) {
 			t.Fatal(err, text)
 		}
 		d := got.Metadata["signature_def"]["signature_def"]["serving_default"]
-		if got.Spec.Version != "1" || d.Inputs["age"].Dtype != "DT_DOUBLE" || len(d.Inputs["tags"].Shape.Dim) != 2 || d.Outputs[output].Dtype != "DT_FLOAT" {
+		if got.Spec.Version != "1" || d.Inputs["age"].Dtype != "DT_DOUBLE" || len(d.Inputs["tags"].Shape.Dim) != 2 || d.Outputs["prediction"].Dtype != "DT_FLOAT" {
 			t.Errorf("%s: %s", path, text)
 		}
 		if code, text := fetched(s, path); code != http.StatusOK || !strings.Contains(text, `"version":"1"`) {

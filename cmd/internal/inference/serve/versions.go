@@ -187,7 +187,10 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 	}
 	v := &version{ref: r, model: m}
 	m.Accept(f.keep)
-	if err = m.Try(ctx); err == nil {
+	if err = m.Try(ctx); err == nil && len(f.catalog) > 0 && m.Head.Retrieval != nil {
+		err = m.LoadCatalog(ctx, "", f.catalog)
+	}
+	if err == nil {
 		v.published, err = export.PublishedAt(ctx, r.at)
 	}
 	if err != nil {

@@ -62,7 +62,7 @@ func (r *Result) scoreLines() []string {
 		for _, table := range tables {
 			rows = append(append(rows, table...), make([]string, len(table[0])))
 		}
-		return append(show.Columns("lrlrrrr", rows), taskLegend)
+		return append(show.Columns("lrlrrrr", rows), r.taskLegend())
 	}
 	rows := r.scoreRows()
 	if len(rows) == 1 {

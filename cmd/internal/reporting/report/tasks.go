@@ -47,12 +47,18 @@ func (q Quality) Brief() string {
 	for _, t := range q.Tasks {
 		metric, v := t.Headline()
 		text += fmt.Sprintf(", %s %s %s", t.Task, metric, Figure(float64(v)))
+		if popular, known := t.Values[eval.Popular+metric]; known {
+			text += fmt.Sprintf(" (popularity %s)", Figure(popular))
+		}
 	}
 	return text
 }
 
 // taskRows is a table with a head, whose first cell is the title.
 func (q Quality) taskRows(title string) [][]string {
+	if q.retrieves() {
+		return q.Tasks[0].rankingRows(title)
+	}
 	rows := [][]string{{title, "samples", "metric", "value", "loss", "constant", "calibration"}}
 	for _, t := range q.Tasks {
 		metric, v := t.Headline()
@@ -64,6 +70,21 @@ func (q Quality) taskRows(title string) [][]string {
 			row[6] = fmt.Sprintf("%.3f", ratio)
 		}
 		rows = append(rows, row)
+	}
+	return rows
+}
+
+func (q Quality) retrieves() bool { return len(q.Tasks) == 1 && q.Tasks[0].Type == model.Retrieval }
+
+// rankingRows is taskRows for a retrieval task.
+func (q Quality) rankingRows(title string) [][]string {
+	rows := [][]string{{title, "samples", "metric", "value", "popularity"}}
+	for _, metric := range []string{eval.Recall, eval.NDCG} {
+		popular := "-"
+		if v, known := q.Values[eval.Popular+metric]; known {
+			popular = Figure(v)
+		}
+		rows = append(rows, []string{show.Clip(q.Task, 21), show.Grouped(q.Samples), fmt.Sprintf("%s@%.0f", metric, q.Values["k"]), Figure(q.Values[metric]), popular})
 	}
 	return rows
 }
@@ -81,7 +102,12 @@ func (r *Result) taskTables() (tables [][][]string) {
 	return tables
 }
 
-const taskLegend = "constant: the loss of predicting the mean; calibration: mean prediction / label"
+func (r *Result) taskLegend() string {
+	if r.Metrics["valid"].retrieves() || r.Metrics["test"].retrieves() {
+		return "popularity: the score of recommending the most frequent items of the training"
+	}
+	return "constant: the loss of predicting the mean; calibration: mean prediction / label"
+}
 
 // taskFaults says what is wrong with the scores of the tasks on a split.
 func (q Quality) taskFaults(split string) (lines []string) {
@@ -91,6 +117,10 @@ func (q Quality) taskFaults(split string) (lines []string) {
 			lines = append(lines, fmt.Sprintf("%s has no labels in %s", t.Task, split))
 		case t.Type == model.Binary && !t.AUC.Defined():
 			lines = append(lines, fmt.Sprintf("%s has no auc on %s: all its labels are %.0f", t.Task, split, *t.MeanLabel))
+		case t.Type == model.Retrieval:
+			if t.Values[eval.Recall] < t.Values[eval.Popular+eval.Recall] {
+				lines = append(lines, fmt.Sprintf("on %s, the model has a lower recall than the most popular items", split))
+			}
 		case t.LogLoss > t.BaseLoss:
 			lines = append(lines, fmt.Sprintf("on %s, %s is predicted worse than by a constant: loss %.4f against %.4f", split, t.Task, t.LogLoss, t.BaseLoss))
 		case t.Type == model.Binary && (Group{t.Samples, *t.MeanPrediction, *t.MeanLabel}).off():

@@ -84,6 +84,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	}
 	d.choose(s)
 	d.limit()
+	d.findSequences()
 	d.findMissing(later)
 	return d, nil
 }

@@ -22,7 +22,7 @@ func (d *Draft) YAML(name string) []byte {
 	w.line(0, "spec:")
 	w.line(1, "data:")
 	w.b.Write(d.Data())
-	w.line(1, "model: {name: "+d.modelName()+"}")
+	w.line(1, "model: {name: "+d.modelName()+d.historySetting()+"}")
 	w.line(1, "train:")
 	w.line(2, "restore_best: true  # keeps the best model; training ends when the validations no longer improve")
 	w.line(1, "calibration: {method: platt}  # corrects the probabilities on the validation records")
@@ -124,7 +124,7 @@ func settings(f job.Field) string {
 		parts = append(parts, "cross: "+list(f.Cross))
 	}
 	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"type", f.Type}, {"transform", f.Transform}, {"part", f.Part}, {"time_format", f.TimeFormat},
-		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}} {
+		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}, {"sequence", f.Sequence}, {"share", f.Share}} {
 		if s.value != "" {
 			parts = append(parts, s.name+": "+quote(s.value))
 		}

@@ -68,6 +68,8 @@ type checks struct {
 	verdict *report.Verdict
 	// task is the one that is being checked, if any.
 	task string
+	// retrieval says that only positives are read.
+	retrieval bool
 }
 
 func (c checks) fail(f report.GateFailure, format string, args ...any) {
@@ -119,7 +121,7 @@ func (c checks) labelRate(m *measured, h history) {
 	failure := report.GateFailure{Check: job.CheckLabelRate, File: m.Name}
 	least, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return f.LabelRate, true })
 	if !ok {
-		if m.Records >= leastLabels && (m.LabelRate == 0 || m.LabelRate == 1) {
+		if m.Records >= leastLabels && (m.LabelRate == 0 || m.LabelRate == 1) && !c.retrieval {
 			c.fail(failure, "all of its %s records have the label %.0f", show.Grouped(m.Records), m.LabelRate)
 		}
 		return

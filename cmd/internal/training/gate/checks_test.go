@@ -35,7 +35,7 @@ func first(m *measured)                 { m.First, m.AUC = true, nil }
 func released(m *measured)              { m.Failed = true }
 
 func failed(g *job.Gate, m *measured, before ...*measured) string {
-	h, c := history{modelAUC: 0.85}, checks{g.Filled(), &report.Verdict{}}
+	h, c := history{modelAUC: 0.85}, checks{Gate: g.Filled(), verdict: &report.Verdict{}}
 	for _, b := range before {
 		b.Digest = "another"
 		h.add(b.FileStats)
@@ -131,7 +131,7 @@ func TestModelChecks(t *testing.T) {
 		"too few records to tell":    {predictions(40, 0.5, 0), predictions(40, 2, 0), ""},
 		"the same order, but biased": {predictions(5000, 0.5, 0), predictions(5000, 0.5, 2), "model_log_loss"},
 	} {
-		gate := checks{new(job.Gate).Filled(), &report.Verdict{}}
+		gate := checks{Gate: new(job.Gate).Filled(), verdict: &report.Verdict{}}
 		if gate.models(c.was, c.now, "test"); failures(gate) != c.want {
 			t.Errorf("%s fails %q, want %q: %+v", name, failures(gate), c.want, gate.verdict.Models)
 		}

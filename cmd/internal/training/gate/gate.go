@@ -86,7 +86,7 @@ type examination struct {
 }
 
 func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, error) {
-	e := &examination{Candidate: c, checks: checks{Gate: c.Job.Spec.Gate.Filled(), verdict: &report.Verdict{}}}
+	e := &examination{Candidate: c, checks: checks{Gate: c.Job.Spec.Gate.Filled(), verdict: &report.Verdict{}, retrieval: c.Job.Spec.Data.Retrieval() != nil}}
 	before := &record{}
 	var earlier string
 	if from := c.Job.Spec.From; from != nil {

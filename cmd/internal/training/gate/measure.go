@@ -37,6 +37,8 @@ type measured struct {
 func (m *measured) setAUC(auc float64, records int64) {
 	if rate := m.LabelRate; !math.IsNaN(auc) && rate > 0 && rate < 1 {
 		m.AUC, m.aucError = &auc, math.Sqrt(1/(12*float64(records)*rate*(1-rate)))
+	} else if !math.IsNaN(auc) && rate == 1 { // of retrieval, where each record has its own
+		m.AUC, m.aucError = &auc, math.Sqrt(1/(12*float64(records)))
 	}
 }
 

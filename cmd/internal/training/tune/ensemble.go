@@ -48,7 +48,7 @@ func (t *Tuner) dataOf(trained *job.Job) job.Data {
 
 // scoreCandidates scores the validation split with the kept models that have not scored it yet.
 func (t *Tuner) scoreCandidates(ctx context.Context) error {
-	if t.unreadable != nil {
+	if t.unreadable != nil || t.base.Spec.Data.Retrieval() != nil {
 		return nil
 	}
 	for _, trial := range t.candidatesKept() {

@@ -123,7 +123,9 @@ func (t *Tuner) scoreModels(ctx context.Context, r *Result, best *Trial) error {
 			m.ModelHash, r.Ensemble, r.Artifact = e.StateHash, m, m.Artifact
 		}
 	}
-	if r.Ensemble == nil && t.Members > 1 {
+	if t.base.Spec.Data.Retrieval() != nil {
+		r.Notes = append(r.Notes, "Retrieval models form no ensemble, because the search needs one vector for each item.")
+	} else if r.Ensemble == nil && t.Members > 1 {
 		r.Notes = append(r.Notes, "No ensemble was better than the best trial on the validation split.")
 	}
 	_, err := t.evaluate(ctx, []string{r.Best.Artifact}, test, &r.Best)

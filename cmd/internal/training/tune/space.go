@@ -49,9 +49,12 @@ var moves = []string{
 	"dropout=0.1", "model=deepfm", "dim*0.5", "dense_rate*2", "model=dnn", "hidden*0.5", "model=finalmlp",
 }
 
-// modelsFor returns the models that take the place of those above in a job with several outputs, and nil for any other job.
+// modelsFor returns the models that take the place of those above in a job with several outputs or with retrieval, and nil for any other job.
 // A recipe whose model is not in it keeps that of the job.
 func modelsFor(j *job.Job) map[string]string {
+	if j.Spec.Data.Retrieval() != nil {
+		return map[string]string{model.TwoTower: model.TwoTower}
+	}
 	if j.Head().Width == 1 {
 		return nil
 	}

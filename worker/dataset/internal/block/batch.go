@@ -28,6 +28,8 @@ type Batch struct {
 	Keys    []shard.Key
 	Weights []float32
 	Offsets []int32
+	// Items are those that a retrieval task chooses from, or nil.
+	Items *Items
 }
 
 // Reset empties a batch and makes room for n samples with one value each.

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -35,6 +36,7 @@ type Encoder struct {
 	text           []byte      // of a normal form
 	spelled        []byte      // of a value that was rewritten
 	items          []shard.Key // of a list in a text
+	aligned        Column      // spare memory for Align
 	Events         []event     // of the record batch
 	Others         []string    // labels beside the positive one
 	// Zero and Minus are the first rows of the record batch with these labels, or -1.
@@ -91,6 +93,8 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 			return nil, fmt.Errorf("column %q: %w", f.Column, err)
 		}
 	}
+	e.Align()
+	e.noteLeaks()
 	if err := e.encodeDense(r.Rec); err != nil {
 		return nil, err
 	}
@@ -102,7 +106,9 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 	slices.SortStableFunc(e.Faults, func(a, b fault.Record) int { return a.Row - b.Row })
 	e.Faults = slices.CompactFunc(e.Faults, func(a, b fault.Record) bool { return a.Row == b.Row })
 	e.Bad = slices.Grow(e.Bad[:0], rows)[:rows]
-	clear(e.Bad)
+	for r, label := range e.Labels {
+		e.Bad[r] = e.Schema.Retrieval && label != block.LabelPositive
+	}
 	for _, f := range e.Faults {
 		e.Bad[f.Row] = true
 	}
@@ -154,6 +160,9 @@ func (e *Encoder) EncodeField(i int, f *schema.Field, a arrow.Array) error {
 func (e *Encoder) encodeColumn(i int, f *schema.Field, a arrow.Array) error {
 	c := &e.Cols[i]
 	c.Keys, c.Weights, c.Ends, c.dict = c.Keys[:0], nil, nil, nil
+	if f.Sequence {
+		return e.encodeSequence(i, f, c, a)
+	}
 	if d, ok := a.(*array.Dictionary); ok {
 		return e.encodeDict(i, f, c, d)
 	}

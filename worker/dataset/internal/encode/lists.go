@@ -26,22 +26,46 @@ func (e *Encoder) encodeList(i int, f *schema.Field, c *Column, l array.ListLike
 	if rows == 0 {
 		return nil
 	}
-	first, _ := l.ValueOffsets(0)
-	_, last := l.ValueOffsets(rows - 1)
+	keys, weights, first, err := e.listElements(i, f, l)
+	if err != nil {
+		return err
+	}
+	c.Weights = make([]float32, 0, len(keys))
+	for r := range rows {
+		from := len(c.Keys)
+		if !l.IsNull(r) {
+			lo, hi := l.ValueOffsets(r)
+			lo, hi = lo-first, hi-first
+			if weights == nil {
+				e.AddItems(r, i, f, c, keys[lo:hi], nil)
+			} else {
+				e.AddItems(r, i, f, c, keys[lo:hi], weights[lo:hi])
+			}
+		}
+		c.Finish(f, from)
+	}
+	c.settle()
+	return nil
+}
+
+// listElements encodes the elements of a column that is not empty. first is the offset of the first one.
+func (e *Encoder) listElements(i int, f *schema.Field, l array.ListLike) (keys []shard.Key, weights []float64, first int64, err error) {
+	first, _ = l.ValueOffsets(0)
+	_, last := l.ValueOffsets(l.Len() - 1)
 	child := array.NewSlice(l.ListValues(), first, last)
 	defer child.Release()
-	values, weights := arrow.Array(child), []float64(nil)
+	values := arrow.Array(child)
 	if pair, ok := child.(*array.Struct); ok && pair.NumField() == 2 {
 		values = pair.Field(0)
 		w, err := e.Floats(pair.Field(1))
 		if err != nil {
-			return fmt.Errorf("weights: %w", err)
+			return nil, nil, 0, fmt.Errorf("weights: %w", err)
 		}
 		weights = slices.Clone(w)
 	}
 	sub, events, faults := Column{}, len(e.Events), len(e.Faults)
 	if err := e.encodeElements(i, f, &sub, values); err != nil {
-		return err
+		return nil, nil, 0, err
 	}
 	for k := range e.Events[events:] { // of elements so far
 		o := &e.Events[events+k]
@@ -51,22 +75,7 @@ func (e *Encoder) encodeList(i int, f *schema.Field, c *Column, l array.ListLike
 		o := &e.Faults[faults+k]
 		o.Row = rowOf(l, int64(o.Row)+first)
 	}
-	c.Weights = make([]float32, 0, len(sub.Keys))
-	for r := range rows {
-		from := len(c.Keys)
-		if !l.IsNull(r) {
-			lo, hi := l.ValueOffsets(r)
-			lo, hi = lo-first, hi-first
-			if weights == nil {
-				e.AddItems(r, i, f, c, sub.Keys[lo:hi], nil)
-			} else {
-				e.AddItems(r, i, f, c, sub.Keys[lo:hi], weights[lo:hi])
-			}
-		}
-		c.Finish(f, from)
-	}
-	c.settle()
-	return nil
+	return sub.Keys, weights, first, nil
 }
 
 // AddItems adds those of a row's items that are values, with their weights, to a column;
@@ -99,10 +108,13 @@ func (e *Encoder) AddItems(row, i int, f *schema.Field, c *Column, items []shard
 // encodeElements encodes the elements of a list, one key each.
 func (e *Encoder) encodeElements(i int, f *schema.Field, c *Column, a arrow.Array) error {
 	single := *f
-	single.Separator, single.Bracketed = "", false
+	single.Separator, single.Bracketed, single.Sequence = "", false, false
 	if d, ok := a.(*array.Dictionary); ok {
 		defer c.WriteOut()
 		return e.encodeDict(i, &single, c, d)
+	}
+	if f.Numeric {
+		return e.encodeNumbers(&single, c, a)
 	}
 	return e.encodeCategories(i, &single, c, a)
 }

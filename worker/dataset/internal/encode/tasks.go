@@ -35,6 +35,9 @@ func (e *Encoder) encodeTasks(rec arrow.Record) error {
 	for k := range tasks {
 		t, h := &tasks[k], e.helper(k)
 		label, err := h.taskLabels(t, rec)
+		if t.Lacking && e.Schema.Retrieval {
+			label = func(int) float32 { return 1 }
+		}
 		if err != nil {
 			return fmt.Errorf("column %q of task %s: %w", t.Column, t.Name, err)
 		}

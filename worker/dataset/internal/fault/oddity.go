@@ -7,6 +7,7 @@ const (
 	OddCut        Oddity = iota // more values than a field takes
 	OddLarge                    // integers that a float cannot tell apart
 	OddUnlabelled               // a record without a label, where others have one
+	OddLeak                     // a history that ends with the candidate
 	OddBytes                    // text that is not UTF-8
 	OddQuotes                   // a quoted value over many lines
 	OddRow                      // a row of separators

@@ -40,6 +40,7 @@ type Field struct {
 	Separator    string
 	Sum          bool // pooling by sum, not mean
 	ValuesMax    int
+	Sequence     bool
 	KeepLast     bool        // of more than ValuesMax values
 	Absent       []shard.Key // of numbers that mean that a value is missing
 	// Forms are those that the values had in training, where the job knows them. Speller rewrites values into them, or is nil.
@@ -64,6 +65,10 @@ type Schema struct {
 	Unlabelled bool
 	Fields     []Field // without the crosses
 	Columns    []string
+	// Sequences lists the fields of each.
+	Sequences [][]int
+	// Retrieval says that there is a catalog, and that only positives are read.
+	Retrieval bool
 	// Tasks are those of the job. Label is then the column of the first one that the files have.
 	Tasks []Task
 	// Dense are the dense inputs, which have DenseSize numbers together.
@@ -101,7 +106,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 	if s.Rules >= job.RulesNormal {
 		s.Normal = normal.New(d.Missing, s.Rules)
 	}
-	s.DateOrder = d.DateOrder
+	s.DateOrder, s.Retrieval = d.DateOrder, d.Retrieval() != nil && len(d.Catalog) > 0
 	s.Missing = slices.DeleteFunc(slices.Clone(d.Missing), func(t string) bool { return t == "" || slices.Contains(job.MissingTexts(), t) })
 	if d.PositiveLabel != "" {
 		var err error
@@ -149,6 +154,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		f.Absent = s.Normal.Keys(f.Hash)
 		s.Fields = append(s.Fields, f)
 	}
+	s.addSequences(fields)
 	s.addDense(d, read)
 	if err := s.addTasks(d, read); err != nil {
 		return nil, err
@@ -167,6 +173,17 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		s.Negatives = 1
 	}
 	return s, nil
+}
+
+func (s *Schema) addSequences(fields []job.Field) {
+	var names []string
+	for i, f := range slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) {
+		if at := slices.Index(names, f.Sequence); at >= 0 {
+			s.Sequences[at] = append(s.Sequences[at], i)
+		} else if f.Sequence != "" {
+			names, s.Sequences = append(names, f.Sequence), append(s.Sequences, []int{i})
+		}
+	}
 }
 
 // DropLabel is for files without a column of labels: that of the first field takes its
@@ -195,7 +212,7 @@ func (s *Schema) isLabel(column string) bool {
 
 // ReadsNumbers reports whether the values of a column are read as numbers. Those of a holdout may be.
 func (s *Schema) ReadsNumbers(column string) bool {
-	reads := func(f *Field) bool { return f != nil && f.Numeric && f.Column == column }
+	reads := func(f *Field) bool { return f != nil && f.Numeric && !f.Sequence && f.Column == column }
 	return s.isLabel(column) && (s.Positive == nil || s.Positive.Bound != nil) ||
 		slices.ContainsFunc(s.Tasks, func(t Task) bool { return reads(&t.Field) }) || slices.ContainsFunc(s.Dense, func(in Dense) bool { return in.Size == 1 && reads(&in.Field) }) ||
 		reads(s.Weight) || reads(s.Order) || slices.ContainsFunc(s.Fields, func(f Field) bool { return reads(&f) })
@@ -227,7 +244,7 @@ func (s *Schema) Named(i int) *Field {
 // newField fills in the defaults of one field and refuses what it cannot do.
 func newField(j job.Field) (Field, error) {
 	f := Field{Name: j.Name, Column: j.Column, Separator: j.Separator, ValuesMax: j.MaxValues, KeepLast: j.KeepValues == job.KeepLast,
-		Part: j.Part, TimeFormat: j.TimeFormat, Statistic: j.Statistic}
+		Part: j.Part, TimeFormat: j.TimeFormat, Statistic: j.Statistic, Sequence: j.Sequence != ""}
 	fail := func(format string, a ...any) (Field, error) {
 		return f, &fault.InputError{Msg: fmt.Sprintf("field %q: ", j.Name) + fmt.Sprintf(format, a...)}
 	}
@@ -272,7 +289,7 @@ func newField(j job.Field) (Field, error) {
 	default:
 		return fail("pooling %q is neither mean nor sum", j.Pooling)
 	}
-	if f.Numeric && f.Separator != "" {
+	if f.Numeric && !f.Sequence && f.Separator != "" {
 		return fail("a numeric field cannot have a separator")
 	}
 	if !f.Numeric && f.Transform != TransformNone {

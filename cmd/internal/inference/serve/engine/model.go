@@ -34,6 +34,9 @@ type Model struct {
 	Name string
 	// Head names the predictions.
 	Head *model.Head
+	// Data says how it reads records, and Catalog is nil until LoadCatalog.
+	Data    job.Data
+	Catalog *Catalog
 	// Version is how its server names it. The engine does not use it.
 	Version string
 	// Done, if set, is called when a request is closed that was read completely, whether it got scores or not.
@@ -82,7 +85,7 @@ func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
 }
 
 func newModel(ctx context.Context, location string, a *export.Artifact, j *job.Job, before *tables) (*Model, error) {
-	m := &Model{Hash: a.Manifest.StateHash, Step: a.Manifest.Step, Name: a.Manifest.Name, Head: j.Head(), artifact: a}
+	m := &Model{Hash: a.Manifest.StateHash, Step: a.Manifest.Step, Name: a.Manifest.Name, Head: j.Head(), Data: j.Spec.Data, artifact: a}
 	m.users.Store(1)
 	if err := m.load(ctx, j, before); err != nil {
 		return nil, errors.Join(fmt.Errorf("model %s: %w", location, err), m.Close())
@@ -170,6 +173,16 @@ func (m *Model) take() bool {
 	}
 }
 
+// Request begins a request, or returns nil if the model is already freed.
+func (m *Model) Request() *Request {
+	if !m.take() {
+		return nil
+	}
+	r := m.requests.Get().(*Request)
+	r.Reset()
+	return r
+}
+
 // Current holds the model in service, which can be replaced while requests run.
 type Current struct{ model atomic.Pointer[Model] }
 
@@ -189,9 +202,7 @@ func (c *Current) Request() *Request {
 		if m == nil {
 			return nil
 		}
-		if m.take() {
-			r := m.requests.Get().(*Request)
-			r.Reset()
+		if r := m.Request(); r != nil {
 			return r
 		}
 	}

@@ -46,20 +46,30 @@ func (r *Request) Reset() {
 
 // Score returns the predictions for the records, [N, Head.Width], valid until Reset or Close.
 func (r *Request) Score(ctx context.Context) ([]float32, error) {
-	if n := r.Total(r.N) + r.N*(r.model.Head.Width-1); n > valuesMax {
-		return nil, fmt.Errorf("the request has %d values, counting the context once for each record, but the limit is %d: send fewer candidates", n, valuesMax)
+	if err := r.take(); err != nil {
+		return nil, err
 	}
-	r.Take(&r.records, r.N)
-	if r.Strict {
-		if err := r.checkKnown(); err != nil {
-			return nil, err
-		}
-	}
-	r.Stages.Read = time.Now()
 	if err := r.score(ctx); err != nil {
 		return nil, err
 	}
 	return r.scores, nil
+}
+
+// take turns the values into records.
+func (r *Request) take() error {
+	if n := r.Total(r.N) + r.N*(r.model.Head.Width-1); n > valuesMax {
+		return fmt.Errorf("the request has %d values, counting the context once for each record, but the limit is %d: send fewer candidates", n, valuesMax)
+	}
+	if r.Take(&r.records, r.N); r.records.Fault != nil {
+		return r.records.Fault
+	}
+	if r.Strict {
+		if err := r.checkKnown(); err != nil {
+			return err
+		}
+	}
+	r.Stages.Read = time.Now()
+	return nil
 }
 
 // score scores the request, with others if it is small.
@@ -91,7 +101,7 @@ func (r *Request) scoreWith(s *scorer) error {
 // Close ends the request.
 func (r *Request) Close() error {
 	m := r.model
-	if !r.Stages.Scored.IsZero() {
+	if !r.Stages.Scored.IsZero() && len(r.scores) > 0 {
 		r.count()
 	}
 	if m.Done != nil && !r.Stages.Read.IsZero() {

@@ -1,0 +1,141 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
+	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
+	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+)
+
+// recommendFlags are the flags of fathom recommend.
+type recommendFlags struct {
+	predictFlags
+	query           engine.Query
+	catalog, filter []string
+	rank            string
+}
+
+func (a *app) newRecommend() *cobra.Command {
+	var f recommendFlags
+	cmd := &cobra.Command{
+		Use:   "recommend --model DIR --catalog FILE --data FILE...",
+		Short: "Find the best items of a catalog for each user",
+		Long: `Find the best items of a catalog for each user, with a two-tower model.
+
+The catalog has one record for each item, and the data have one for each user, with
+the user's fields and history. The search is exact. Items of the history are left
+out, unless the model's task allows repeats.
+
+With --rank, a ranking model scores the best candidates and decides their order. It
+takes the item's columns from the catalog, and all others from the data.
+
+CSV has one line for each recommended item, and JSON one for each user. See
+docs/retrieval.md.`,
+		Args:        cobra.ArbitraryArgs,
+		Annotations: map[string]string{takesURL: "out"},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f.files = append(f.files, args...)
+			if !cmd.Flags().Changed("output") {
+				if err := f.formatByName("csv", "json"); err != nil {
+					return err
+				}
+			}
+			if err := f.check(); err != nil {
+				return fault.Input(err)
+			}
+			return a.retrieve(cmd.Context(), &f.predictFlags, f.write)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.model, "model", "", "directory or URL of the two-tower model")
+	flags.StringArrayVar(&f.catalog, "catalog", nil, "file, glob, folder or URL with the items (repeatable)")
+	flags.StringArrayVar(&f.files, "data", nil, "file, glob, folder or URL with the users, or - for the standard input; repeatable, and more files may follow as arguments")
+	flags.IntVarP(&f.query.K, "top", "k", 10, "how many items each user gets")
+	flags.StringSliceVar(&f.query.Exclude, "exclude", nil, "ids of items that nobody gets")
+	flags.StringArrayVar(&f.filter, "filter", nil, "COLUMN=VALUE: only items with this value; repeat it for more columns, or for alternatives in one")
+	flags.StringVar(&f.rank, "rank", "", "directory or URL of a ranking model that reorders the candidates")
+	flags.IntVar(&f.query.Candidates, "candidates", 0, "with --rank: how many candidates it scores (default 100)")
+	flags.StringVar(&f.query.Output, "rank-by", "", "with --rank: the task that decides the order (default the first)")
+	flags.StringSliceVar(&f.keep, "keep", nil, "input columns to copy to the output, such as the user's id")
+	flags.StringVar(&f.root, "root", "", "directory or URL that file names are relative to (default the current directory)")
+	flags.StringVar(&f.out, "out", "", "file or URL to write instead of the standard output")
+	flags.StringVarP(&f.format, "output", "o", "csv", "output format: csv or json (one object per line); inferred from the extension of --out if omitted")
+	f.addEscapeFormulas(cmd)
+	f.reading.add(cmd)
+	return cmd
+}
+
+// check also completes the query.
+func (f *recommendFlags) check() error {
+	switch q := &f.query; {
+	case f.model == "" || len(f.catalog) == 0 || len(f.files) == 0:
+		return errors.New("name the model, the items and the users: fathom recommend --model DIR --catalog FILE --data FILE")
+	case f.format != "csv" && f.format != "json":
+		return fmt.Errorf("-o %s: want csv or json", f.format)
+	case f.rank != "":
+		q.Candidates = cmp.Or(q.Candidates, engine.DefaultCandidates(q.K))
+	case q.Candidates != 0 || q.Output != "":
+		return errors.New("--candidates and --rank-by need --rank DIR")
+	}
+	f.query.Filter = map[string][]string{}
+	for _, text := range f.filter {
+		column, value, ok := strings.Cut(text, "=")
+		if !ok {
+			return fmt.Errorf("--filter %s: want COLUMN=VALUE", text)
+		}
+		f.query.Filter[column] = append(f.query.Filter[column], value)
+	}
+	return nil
+}
+
+func (f *recommendFlags) write(ctx context.Context, r *predict.Retrieval, to *bufio.Writer) (err error) {
+	if f.rank != "" {
+		if r.Ranker, err = engine.Open(ctx, f.rank); err != nil {
+			return err
+		}
+		defer r.Ranker.Close() // read only
+	}
+	if err := r.Model.LoadCatalog(ctx, r.Data.Root, f.catalog); err != nil {
+		return err
+	}
+	return r.WriteItems(ctx, to, f.query)
+}
+
+// retrieve opens a two-tower model, the data and the output for write.
+func (a *app) retrieve(ctx context.Context, f *predictFlags, write func(context.Context, *predict.Retrieval, *bufio.Writer) error) (err error) {
+	if err := a.beginComputing(); err != nil {
+		return err
+	}
+	r := &predict.Retrieval{Keep: f.keep, Format: f.format, Formulas: predict.Formulas{Escape: f.escapeFormulas}}
+	if r.Model, err = engine.Open(ctx, f.model); err != nil {
+		return err
+	}
+	defer r.Model.Close() // read only
+	remove, err := a.spool(ctx, f.files)
+	defer func() { err = errors.Join(err, remove()) }()
+	if err = cmp.Or(err, r.Model.Retrieves()); err != nil {
+		return err
+	}
+	if r.Data, _, err = f.data(ctx, r.Model.Data); err != nil {
+		return err
+	}
+	to, done, err := a.destination(ctx, f.out)
+	if err != nil {
+		return err
+	}
+	err = write(ctx, r, to)
+	if err := errors.Join(err, done(err)); err != nil {
+		return err
+	}
+	fmt.Fprintln(a.err, strings.TrimSpace(fmt.Sprintf("%s: %s records\n%s", r.Model.Name, show.Grouped(r.Records), r.Formulas.Warning())))
+	return nil
+}

@@ -1,0 +1,159 @@
+package predict
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
+	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// Retrieval runs a two-tower model on the records of files. It goes through the engine of fathom serve, and so has its results.
+type Retrieval struct {
+	// Ranker may be nil.
+	Model, Ranker *engine.Model
+	// Data names the files as its test split.
+	Data job.Data
+	// Keep are the columns that identify a record in the output.
+	Keep     []string
+	Format   string
+	Formulas Formulas
+	// Records counts those that are done.
+	Records int64
+
+	columns []string // that are read
+}
+
+// retrievedRows is how many records share a pass over the catalog.
+const retrievedRows = 256
+
+// each calls f with some records at a time, which have at least the given columns and those to keep.
+func (r *Retrieval) each(ctx context.Context, columns []string, f func(rows [][]string) error) error {
+	if r.columns = slices.Compact(slices.Sorted(slices.Values(slices.Concat(columns, r.Keep)))); len(r.columns) == 0 {
+		return fault.Input(errors.New("the model reads no column of the user: name one with --keep"))
+	}
+	var rows [][]string
+	for row, err := range dataset.Texts(ctx, r.Data, r.columns) {
+		if rows = append(rows, slices.Clone(row)); err == nil && len(rows) == retrievedRows {
+			err, rows = cmp.Or(ctx.Err(), f(rows)), rows[:0]
+		}
+		if err != nil {
+			return r.located(err)
+		}
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	return r.located(f(rows))
+}
+
+// located numbers the record of an error from the beginning of the files.
+func (r *Retrieval) located(err error) error {
+	if bad := new(dataset.RecordError); errors.As(err, &bad) {
+		return fault.Input(fmt.Errorf("record %d of the data: %s", r.Records+int64(bad.Record)+1, bad.Msg))
+	}
+	return err
+}
+
+func (r *Retrieval) cell(row []string, column string) string {
+	return row[slices.Index(r.columns, column)]
+}
+
+// ask calls f with a request that has some columns of the rows.
+func (r *Retrieval) ask(m *engine.Model, columns []string, rows [][]string, f func(*engine.Request) error) error {
+	q := m.Request()
+	defer q.Close() // the caller keeps the model open
+	for i, row := range rows {
+		for _, name := range columns {
+			if err := q.AddCell(q.Column([]byte(name)), r.cell(row, name), r.Data.Format); err != nil {
+				return &dataset.RecordError{Record: i, Msg: err.Error()}
+			}
+		}
+	}
+	q.N = len(rows)
+	return f(q)
+}
+
+// recordColumn numbers the records, from 1.
+const recordColumn = "record"
+
+// WriteVectors writes those of the user's tower, or of the item's. At most one column can be kept.
+func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item bool) error {
+	d, width, at := r.Model.Data, r.Model.Head.Logits/2, 0
+	if item {
+		at, r.Keep = width, append(r.Keep, d.Fields[d.ItemID()].Column)
+	}
+	w, err := newVectorWriter(to, r.Format, append(r.Keep, recordColumn)[0], width, &r.Formulas)
+	if err != nil {
+		return err
+	}
+	err = r.each(ctx, d.TowerColumns(item), func(rows [][]string) error {
+		write := func(vectors []float32) (err error) {
+			for i := 0; i < len(rows) && err == nil; i++ {
+				r.Records++
+				err = w.Add(append(r.kept(rows[i]), fmt.Sprint(r.Records))[0], vectors[2*i*width+at:][:width])
+			}
+			return err
+		}
+		return r.ask(r.Model, d.TowerColumns(item), rows, func(q *engine.Request) error { return q.Towers(ctx, write) })
+	})
+	return cmp.Or(err, w.Close(), to.Flush())
+}
+
+func (r *Retrieval) kept(row []string) (values []string) {
+	for _, name := range r.Keep {
+		values = append(values, r.cell(row, name))
+	}
+	return values
+}
+
+// WriteItems writes the best items for each record: in CSV one line for each item, and in JSON one for each record.
+func (r *Retrieval) WriteItems(ctx context.Context, to *bufio.Writer, query engine.Query) error {
+	catalog, w := r.Model.Catalog, csv.NewWriter(to)
+	own, ranker := r.Model.UserColumns(catalog), cmp.Or(r.Ranker, r.Model).UserColumns(catalog)
+	if r.Format == "csv" {
+		w.Write(slices.Concat([]string{recordColumn}, r.Formulas.cells(r.Keep), []string{"rank", "recommended", "score"})) // Flush tells its error
+	}
+	err := r.each(ctx, slices.Concat(own, ranker), func(rows [][]string) error {
+		var hits [][]engine.Hit
+		err := r.ask(r.Model, own, rows, func(q *engine.Request) (err error) { hits, err = q.Recommend(ctx, query); return err })
+		for i := 0; i < len(rows) && err == nil; i++ {
+			if r.Ranker != nil {
+				err = r.ask(r.Ranker, ranker, rows[i:i+1], func(q *engine.Request) (err error) { hits[i], err = q.Rank(ctx, catalog, hits[i], query); return err })
+			}
+			if err == nil {
+				err = r.writeItems(to, w, r.kept(rows[i]), catalog.Named(hits[i]))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	w.Flush()
+	return cmp.Or(w.Error(), to.Flush())
+}
+
+func (r *Retrieval) writeItems(to *bufio.Writer, w *csv.Writer, kept []string, items []engine.Item) (err error) {
+	if r.Records++; r.Format == "json" {
+		_, err = to.Write(append(appendJSON(nil, struct {
+			Record int64             `json:"record"`
+			Keep   map[string]string `json:"keep,omitempty"`
+			Items  []engine.Item     `json:"items"`
+		}{r.Records, byName(r.Keep, kept), items}), '\n'))
+		return err
+	}
+	line := append([]string{fmt.Sprint(r.Records)}, r.Formulas.cells(kept)...)
+	for i := 0; i < len(items) && err == nil; i++ {
+		err = w.Write(append(line, strconv.Itoa(i+1), r.Formulas.cell(items[i].Item), string(appendNumber(nil, items[i].Score))))
+	}
+	return err
+}

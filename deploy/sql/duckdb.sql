@@ -1,0 +1,29 @@
+-- Training records with histories, from a table events(user_id, item, time). The time is in seconds.
+-- docs/event-logs.md explains each step.
+
+CREATE VIEW items AS
+SELECT item, min(time) AS first_time, row_number() OVER (ORDER BY item) - 1 AS number
+FROM events GROUP BY item;
+
+-- rank() counts only strictly earlier events, so those of one basket do not see each other.
+CREATE VIEW positives AS
+WITH users AS (
+  SELECT user_id, list(item ORDER BY time, item) AS all_items, list(time ORDER BY time, item) AS all_times
+  FROM events GROUP BY user_id
+), counted AS (
+  SELECT user_id, item, time, rank() OVER (PARTITION BY user_id ORDER BY time) - 1 AS earlier FROM events
+)
+SELECT user_id, item, time,
+  all_items[greatest(1, earlier - 49):earlier] AS hist_item,
+  [time - t FOR t IN all_times[greatest(1, earlier - 49):earlier]] AS hist_age
+FROM counted JOIN users USING (user_id);
+
+-- One random item for each event. It is dropped if it did not exist yet, or if the user has had it by then.
+CREATE VIEW negatives AS
+SELECT p.user_id, i.item, p.time, p.hist_item, p.hist_age
+FROM positives p JOIN items i ON i.number = (hash(concat(p.user_id, '/', p.item, '/', p.time)) >> 1)::BIGINT % (SELECT count(*) FROM items)
+ANTI JOIN events e ON e.user_id = p.user_id AND e.item = i.item AND e.time <= p.time
+WHERE i.first_time <= p.time;
+
+CREATE VIEW records AS
+SELECT 1 AS label, * FROM positives UNION ALL SELECT 0, * FROM negatives;

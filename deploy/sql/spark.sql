@@ -1,0 +1,28 @@
+-- Training records with histories, from a table events(user_id, item, time). The time is in seconds.
+-- docs/event-logs.md explains each step.
+
+CREATE TEMPORARY VIEW items AS
+SELECT item, min(time) AS first_time, row_number() OVER (ORDER BY item) - 1 AS number
+FROM events GROUP BY item;
+
+-- rank() counts only strictly earlier events, so those of one basket do not see each other.
+CREATE TEMPORARY VIEW positives AS
+WITH users AS (
+  SELECT user_id, array_sort(collect_list(struct(time, item))) AS all_events FROM events GROUP BY user_id
+), counted AS (
+  SELECT user_id, item, time, rank() OVER (PARTITION BY user_id ORDER BY time) - 1 AS earlier FROM events
+), sliced AS (
+  SELECT user_id, item, time, slice(all_events, greatest(1, earlier - 49), least(earlier, 50)) AS history
+  FROM counted JOIN users USING (user_id)
+)
+SELECT user_id, item, time, history.item AS hist_item, transform(history, e -> time - e.time) AS hist_age FROM sliced;
+
+-- One random item for each event. It is dropped if it did not exist yet, or if the user has had it by then.
+CREATE TEMPORARY VIEW negatives AS
+SELECT p.user_id, i.item, p.time, p.hist_item, p.hist_age
+FROM positives p JOIN items i ON i.number = pmod(xxhash64(p.user_id, p.item, p.time), (SELECT count(*) FROM items))
+ANTI JOIN events e ON e.user_id = p.user_id AND e.item = i.item AND e.time <= p.time
+WHERE i.first_time <= p.time;
+
+CREATE TEMPORARY VIEW records AS
+SELECT 1 AS label, * FROM positives UNION ALL SELECT 0, * FROM negatives;
