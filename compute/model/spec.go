@@ -233,6 +233,12 @@ func (s Spec) Normalizes() bool {
 	return s.BatchNorm || slices.ContainsFunc(s.Blocks, func(b Block) bool { return b.BatchNorm })
 }
 
+// HasStatistics reports whether FixedBatchNorm matters. It also fixes the statistics of Dice, in target attention.
+func (s Spec) HasStatistics() bool {
+	return s.Normalizes() || s.BatchNorm2 || s.History == "din" || s.History == "sim" ||
+		slices.ContainsFunc(s.Blocks, func(b Block) bool { return b.Type == targetAttentionBlock.name })
+}
+
 // AsScored returns the model whose forward pass in training computes what this one computes in scoring.
 func (s Spec) AsScored() Spec {
 	s.Dropout, s.Dropout2, s.FixedBatchNorm, s.Blocks = 0, 0, true, slices.Clone(s.Blocks)

@@ -168,7 +168,7 @@ func (j *Job) leaveOpen(given func(path string) bool) {
 	if len(j.Spec.Data.Tasks) > 0 { // they start at the means of their labels
 		j.Spec.Auto = slices.DeleteFunc(j.Spec.Auto, func(path string) bool { return path == autoBiasRate || path == autoBiasInit })
 	}
-	if m := j.Spec.Model; m.Normalizes() || m.BatchNorm2 || j.Spec.From != nil {
+	if j.Spec.Model.HasStatistics() || j.Spec.From != nil {
 		o.open(autoFixedNorm)
 	}
 	if o.learn(&t.Optimizer, rowOptimizer, rowOptimizer) && t.Mode != ModeAsync && t.NoiseScale == 0 && t.Optimizer.Granularity == "" &&
@@ -288,7 +288,7 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 		}
 	}
 	if m := &s.Spec.Model; open(autoFixedNorm) {
-		m.FixedBatchNorm = goesOn && !s.Spec.From.NewLayers && (m.Normalizes() || m.BatchNorm2)
+		m.FixedBatchNorm = goesOn && !s.Spec.From.NewLayers && m.HasStatistics()
 	}
 	if open(autoShuffle) {
 		s.Spec.Data.ShuffleVersion = s.Spec.Data.shuffleFor(rows)

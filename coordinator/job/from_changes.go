@@ -124,6 +124,10 @@ func (j *Job) Changes(before *Job) ([]string, error) {
 			c.setting("", d.Path, d)
 		}
 	}
+	// Rows that decay at every step stay float32 under a training budget, and a warm start leaves that decay out.
+	if before.Spec.Train.Optimizer.EveryRow && !j.Spec.Train.Optimizer.EveryRow && j.stateOf(nil) != "" {
+		c.add("without every_row, the servers store the rows with fewer bits", effects["spec.train.state_precision"])
+	}
 	return c.lines(), nil
 }
 

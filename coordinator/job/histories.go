@@ -16,6 +16,16 @@ func (d Data) HasSequences() bool {
 	return slices.ContainsFunc(d.Fields, func(f Field) bool { return f.Sequence != "" })
 }
 
+// TypicalValues is the number of values that estimates assume for a record.
+func (d Data) TypicalValues() (n int) {
+	for _, f := range d.ResolvedFields() {
+		if n++; f.Sequence != "" {
+			n += min(f.MaxValues, model.DefaultEvents) - 1
+		}
+	}
+	return n
+}
+
 var sequenceName = regexp.MustCompile(`^[A-Za-z_][\w-]{0,63}$`)
 
 func (c *checker) sequences(j *Job) {

@@ -37,15 +37,18 @@ func TestWarmStartKeepsEveryScore(t *testing.T) {
 			}
 			return
 		}
+		tolerance := 1e-5
 		for _, line := range announced {
-			if !strings.Contains(line, "optimizer.name") { // which affects only the steps that follow
+			if strings.Contains(line, "store the rows with fewer bits") {
+				tolerance = 1e-3
+			} else if !strings.Contains(line, "optimizer.name") { // which affects only the steps that follow
 				t.Errorf("a false alarm: %s", line)
 			}
 		}
 		records := filepath.Join(j.Dir, drawn.TestFile)
 		want := predict(t, model, records)
 		for i, p := range predict(t, filepath.Join(next, "artifact"), records) {
-			if math.Abs(p-want[i]) > 1e-5 {
+			if math.Abs(p-want[i]) > tolerance {
 				t.Fatalf("record %d had the score %v, and has %v", i+1, want[i], p)
 			}
 		}

@@ -52,9 +52,26 @@ func (t *Trainer) measureFields(s *slot) {
 		m.norms[i%s.data.Fields] += math.Sqrt(float64(kernel.SumSquares(values[i*width : (i+1)*width])))
 		m.gradients[i%s.data.Fields] += float64(kernel.SumSquares(gradients[i*width : (i+1)*width]))
 	}
+	if s.statistics.events.Spans != nil {
+		m.addEvents(t, s, n)
+	}
 	if m.samples += n; m.samples == most {
 		t.cfg.Fields(m.result(float64(s.batch)))
 	}
+}
+
+// addEvents measures the fields that histories read by their events, as sums over n samples.
+func (m *fieldMeasure) addEvents(t *Trainer, s *slot, n int) {
+	events, norms := make([]float64, len(m.norms)), make([]float64, len(m.norms))
+	t.plan.EachEvent(t.input, s.samples(), func(_, field int, v []float32) {
+		events[field], norms[field] = events[field]+1, norms[field]+math.Sqrt(float64(kernel.SumSquares(v)))
+		m.norms[field] = norms[field] * float64(n) / events[field]
+	})
+	t.plan.EachEvent(t.dInput, s.samples(), func(sample, field int, v []float32) {
+		if sample < n {
+			m.gradients[field] += float64(kernel.SumSquares(v))
+		}
+	})
 }
 
 // result are the means; gradients are those of the mean loss of so many samples.

@@ -25,6 +25,8 @@ var notRun = map[string]string{
 	"object-stores.md": "e2e/internal/stores runs its commands against emulators",
 	"accuracy.md":      "its commands are long measurements on downloaded data",
 	"datasets.md":      "its commands download data",
+	"recommender.md":   "it needs DuckDB and downloaded data",
+	"event-logs.md":    "e2e/internal/interop runs its SQL in DuckDB",
 	"architecture.md":  "it is no guide",
 	"cli.md":           "it is a reference",
 	"job.md":           "it is a reference",

@@ -119,7 +119,7 @@ func (d *drawing) place(levels [][]spot) {
 }
 
 func boxOf(b *model.BlockInfo, x, y int, last bool) box {
-	out := box{X: x, Y: y, Name: show.Clip(b.Name, 23), What: b.Type + " " + b.Shape, Cost: show.Clip(strings.Join(b.Fields, ", "), 24),
+	out := box{X: x, Y: y, Name: show.Clip(b.Name, 23), What: b.Type + " " + strings.Replace(b.Shape, "events of", "x", 1), Cost: show.Clip(strings.Join(b.Fields, ", "), 24),
 		Title: fmt.Sprintf("%s: %s FLOPs for a record", b.Name, show.Grouped(uint64(b.FLOPs)))}
 	if b.Parameters > 0 {
 		out.Cost = "parameters: " + show.Grouped(uint64(b.Parameters))

@@ -49,7 +49,7 @@ func TestJobsRunFromAnotherDirectory(t *testing.T) {
 			want: []string{"date_order: dmy", `valid_from: "2026-04-09"`}},
 		"year first": {text: lines("label,user,date\n", func(i int) string { return user(i) + fmt.Sprintf(",2026/4/%d", 1+i/10) }), want: []string{`valid_from: "2026-04-17"`}},
 		"JSON": {text: events.String(), want: []string{"format: jsonl", "{name: device.os}", "{name: history.item}", "{name: likes}  # lists of values with weights",
-			"left out: vector: lists of fractions", "left out: history.at: lists of times"}},
+			"{name: vector, size: 2}", "left out: history.at: lists of times"}},
 		"double colons": {text: lines("", func(i int) string { return "::u::x" }), want: []string{`error: `, `separated by "::"`}},
 		"spaces":        {text: lines("label user\n", func(i int) string { return fmt.Sprint(" u", i%5) }), want: []string{"error: ", "no delimiter was found"}},
 		"ragged":        {text: lines("label,user\n", func(i int) string { return user(i) + strings.Repeat(",x", i%2) }), want: []string{"error: ", "data:3: the record has 3 columns, want 2"}},

@@ -98,7 +98,7 @@ func TestLabelsAreFoundOrListed(t *testing.T) {
 		{"senior=0,1 age=1,2,3 income=low,high", "", `--label: "income" ("high", "low"), "senior"`},
 		{"age=1,2,3 insured=0,1 grade=A,B,C", "", `--label: "grade"`},
 		{"is_male=0,1 price=1,2,3", "", `could be "is_male"`},
-		{"drug=0,1 readmitted=<30,>30,NO", "", `("<30", ">30", "NO"): name the positive one with --positive-label`},
+		{"drug=0,1 readmitted=<30,>30,NO", "", `3 classes ("<30", ">30", "NO"); --positive-label makes it binary`},
 		{"drug=0,1 readmitted=<30,>30,NO", "<30", `positive is "= <30" (33.3%`},
 		{"drug=0,1 target=10,20,45", "<30", `positive is "<30" (66.7%`},
 		{"drug=0,1 target=no,yes", "Yes", `"Yes" fits 0 of the 18 labels`},
@@ -131,7 +131,8 @@ func TestTypesThatCannotBe(t *testing.T) {
 		{"currency", "numeric"}: `"EUR", which is no number`,
 		{"currency", "time"}:    `"EUR", which is no date`,
 		{"cost", "drop"}:        `names the column "cost", but`,
-		{"bought", "numeric"}:   "names the label",
+		{"bought", "drop"}:      "names the label",
+		{"bought", "numeric"}:   "which is no number",
 	} {
 		_, err := New(table(shopColumns, 100, shop), Options{Label: "bought", Types: map[string]string{given[0]: given[1]}})
 		if err == nil || !strings.Contains(err.Error(), want) {

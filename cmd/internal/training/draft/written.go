@@ -180,7 +180,7 @@ func (c *column) listField(f field) field {
 	case pairs:
 		f.why = fmt.Sprintf("lists of values with weights of up to %.4g", heaviest)
 	case all.numeric() && !all.whole:
-		return f.leave("lists of fractions, such as embeddings: a field reads lists of ids")
+		return f.leave("lists of fractions whose lengths differ, so they are neither ids nor vectors")
 	case all.isTime():
 		return f.leave("lists of times")
 	case !typed && !c.json:

@@ -117,7 +117,7 @@ func predictions(n int, noise, bias float64) *probe.Score {
 		labels = append(labels, label)
 		scores = append(scores, float32(1/(1+math.Exp(-math.Round(4*(z+noise*blur.NormFloat64()))/4-bias))))
 	}
-	return probe.NewScore(scores, labels)
+	return probe.NewScore(new(job.Job).Head(), scores, labels)
 }
 
 func TestModelChecks(t *testing.T) {

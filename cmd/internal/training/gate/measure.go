@@ -106,6 +106,9 @@ func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split s
 	if d.Fields, d.Dense = was.Fields, was.Dense; len(was.Tasks)+len(d.Tasks) > 0 {
 		d.Tasks, d.Label, d.PositiveLabel = was.Tasks, was.Label, was.PositiveLabel
 	}
+	if len(d.Catalog) == 0 {
+		d.Catalog = was.Catalog
+	}
 	own, err := readSample(ctx, d, split)
 	if isInput(err) || err == nil && own.N != sample.N {
 		e.note("the checks that need the current model are skipped, because the new records do not fit its fields")

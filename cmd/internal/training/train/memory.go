@@ -19,7 +19,7 @@ func FitMemory(j *job.Job, memory uint64, insist bool) string {
 		return ""
 	}
 	d, c := j.Spec.Data, &j.Spec.Cluster
-	rows, fields := d.ShuffleWindowRows, len(d.Fields)
+	rows, fields := d.ShuffleWindowRows, d.TypicalValues()
 	if s := d.Synthetic; s != nil {
 		rows, fields = min(rows, int64(s.TrainRows)), s.Numeric+s.Categorical
 	}

@@ -194,7 +194,7 @@ func TestModelWorseThanAConstantIsNotTheBest(t *testing.T) {
 
 func TestEnsembleTakesMembersThatHelp(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
-	s := &scoring{of: map[int][]float32{}}
+	s := &scoring{job: new(job.Job), of: map[int][]float32{}}
 	for range 2000 {
 		p, label := 0.2+0.6*random.Float32(), float32(0)
 		if random.Float32() < p {
