@@ -1,15 +1,16 @@
 #include "textflag.h"
 
-// func dotCodesVector(dst *int32, codes *int8, q *int16, pairs, blocks int) int32
+// func dotCodesVector(dst *int32, codes *uint8, q *int8, quads, blocks int) int32
 TEXT ·dotCodesVector(SB), NOSPLIT, $0-44
 	MOVQ     dst+0(FP), DI
 	MOVQ     codes+8(FP), SI
 	MOVQ     q+16(FP), BX
-	MOVQ     pairs+24(FP), R8
+	MOVQ     quads+24(FP), R8
 	MOVQ     blocks+32(FP), R9
 	LEAQ     (BX)(R8*4), BX
 	NEGQ     R8
 	VPCMPEQD Y5, Y5, Y5
+	VPABSW   Y5, Y6            // ones
 	VPSLLD   $31, Y5, Y5       // the largest products so far
 
 block:
@@ -19,17 +20,20 @@ block:
 
 	PCALIGN $64
 
-pair:
+quad:
 	VPBROADCASTD (BX)(CX*4), Y2
-	VPMOVSXBW    (SI), Y3
-	VPMOVSXBW    16(SI), Y4
-	VPMADDWD     Y2, Y3, Y3
-	VPMADDWD     Y2, Y4, Y4
+	PREFETCHT0   4096(SI)
+	VMOVDQU      (SI), Y3
+	VMOVDQU      32(SI), Y4
+	VPMADDUBSW   Y2, Y3, Y3
+	VPMADDUBSW   Y2, Y4, Y4
+	VPMADDWD     Y6, Y3, Y3
+	VPMADDWD     Y6, Y4, Y4
 	VPADDD       Y3, Y0, Y0
 	VPADDD       Y4, Y1, Y1
-	ADDQ         $32, SI
+	ADDQ         $64, SI
 	INCQ         CX
-	JNZ          pair
+	JNZ          quad
 
 	VMOVDQU Y0, (DI)
 	VMOVDQU Y1, 32(DI)

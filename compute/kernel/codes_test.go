@@ -13,14 +13,14 @@ func TestDotCodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for width := 2; width < 80; width += 2 {
+		for width := 4; width < 160; width += 4 {
 			n := CodeBlock * (1 + width%3)
-			got, want, codes, q := make([]int32, n), make([]int32, n), make([]int8, n*width), make([]int16, width)
+			got, want, codes, q := make([]int32, n), make([]int32, n), make([]uint8, n*width), make([]int8, width)
 			for d := range q {
-				q[d] = int16(r.Int())
+				q[d] = int8(r.IntN(2*QueryCodeMax+1) - QueryCodeMax)
 				for i := range n {
-					c := int8(r.Int())
-					codes[i/16*16*width+d/2*32+i%16*2+d%2], want[i] = c, want[i]+int32(c)*int32(q[d])
+					c := uint8(r.Int())
+					codes[i/16*16*width+d/4*64+i%16*4+d%4], want[i] = c, want[i]+int32(c)*int32(q[d])
 				}
 			}
 			if most := DotCodes(got, codes, q); !slices.Equal(got, want) || most != slices.Max(want) {

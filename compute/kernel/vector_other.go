@@ -17,4 +17,4 @@ func sigmoidVector(dst, x *float32, n int)                    { panic(noVector) 
 func expVector(dst, x *float32, n int)                        { panic(noVector) }
 func tanhVector(dst, x *float32, n int)                       { panic(noVector) }
 
-func dotCodesVector(*int32, *int8, *int16, int, int) int32 { panic(noVector) }
+func dotCodesVector(*int32, *uint8, *int8, int, int) int32 { panic(noVector) }

@@ -43,4 +43,4 @@ func expVector(dst, x *float32, n int)
 func tanhVector(dst, x *float32, n int)
 
 //go:noescape
-func dotCodesVector(dst *int32, codes *int8, q *int16, pairs, blocks int) int32
+func dotCodesVector(dst *int32, codes *uint8, q *int8, quads, blocks int) int32

@@ -97,7 +97,7 @@ type InBatch struct {
 }
 
 // inBatchRows is how many records have their logits in memory at a time.
-const inBatchRows = 256
+const inBatchRows = 96
 
 // Loss returns the sum of the records' losses, and overwrites dVectors with scale times its gradient. vectors are the results of
 // the network, and ids tell which records have the same item. weights may be empty.

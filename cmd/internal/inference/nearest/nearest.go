@@ -14,22 +14,23 @@ import (
 type Index struct {
 	width   int
 	vectors []float32
-	// codes are the vectors divided by the scales of their dimensions, of which there is an even number.
-	codes  []int8
+	// codes are the vectors divided by the scales of their dimensions, plus codeMax. The scales are padded to a multiple of 4.
+	codes  []uint8
 	scales []float32
 	// slack is the most that quantization and rounding change a product with a query of length 1.
 	slack float64
+	// longest is the largest length of the codes of a vector, without codeMax added.
+	longest float64
 }
 
-// With these largest codes, products of up to 1,024 dimensions fit 32 bits.
-const codeMax, queryMax = 127, 16383
+const codeMax = 127
 
 // chunk is how many vectors all queries scan while they are in the nearest cache.
 const chunk = 8 * kernel.CodeBlock
 
 // New indexes finite vectors, which must not change afterwards.
 func New(vectors []float32, width int) *Index {
-	x := &Index{width: width, vectors: vectors, scales: slices.Repeat([]float32{1e-20}, width+width%2)}
+	x := &Index{width: width, vectors: vectors, scales: slices.Repeat([]float32{1e-20}, (width+3)&^3)}
 	for v := range slices.Chunk(vectors, width) {
 		for d, f := range v {
 			if s := float32(math.Abs(float64(f))) / codeMax; s > x.scales[d] {
@@ -37,15 +38,15 @@ func New(vectors []float32, width int) *Index {
 			}
 		}
 	}
-	x.codes = make([]int8, (x.Len()+chunk-1)/chunk*chunk*len(x.scales))
-	lost := make([]float32, width)
+	x.codes = make([]uint8, (x.Len()+chunk-1)/chunk*chunk*len(x.scales))
+	codes, lost := make([]float32, width), make([]float32, width)
 	for i := range x.Len() {
-		to := x.codes[(i-i%kernel.CodeBlock)*len(x.scales)+i%kernel.CodeBlock*2:]
+		to := x.codes[(i-i%kernel.CodeBlock)*len(x.scales)+i%kernel.CodeBlock*4:]
 		for d, f := range x.Vector(i) {
-			code := float32(math.RoundToEven(float64(f / x.scales[d])))
-			to[(d&^1)*kernel.CodeBlock+d&1], lost[d] = int8(code), f-float32(code*x.scales[d])
+			codes[d] = float32(math.RoundToEven(float64(f / x.scales[d])))
+			to[(d&^3)*kernel.CodeBlock+d&3], lost[d] = uint8(codes[d]+codeMax), f-float32(codes[d]*x.scales[d])
 		}
-		x.slack = max(x.slack, length(lost)+length(x.Vector(i))/5000)
+		x.longest, x.slack = max(x.longest, length(codes)), max(x.slack, length(lost)+length(x.Vector(i))/5000)
 	}
 	return x
 }
@@ -73,20 +74,23 @@ type Query struct {
 // search is a Query under way.
 type search struct {
 	Query
-	codes []int16
-	// A product of codes, times unit, is within margin of the exact one. So those below least need no rescoring.
+	codes []int8
+	// The exact product is at most that of the codes times unit, plus margin. So those below least need no rescoring.
 	unit, margin, least float64
 }
 
 func (x *Index) begin(q Query) search {
-	s := search{Query: q, codes: make([]int16, len(x.scales)), unit: math.SmallestNonzeroFloat32, least: math.Inf(-1)}
+	s := search{Query: q, codes: make([]int8, len(x.scales)), unit: math.SmallestNonzeroFloat32, least: math.Inf(-1)}
 	for d, f := range q.Vector {
-		s.unit = max(s.unit, math.Abs(float64(f*x.scales[d]))/queryMax)
+		s.unit = max(s.unit, math.Abs(float64(f*x.scales[d]))/kernel.QueryCodeMax)
 	}
+	var lost, added float64 // the squared errors of the query's codes, and what codeMax adds to every product
 	for d, f := range q.Vector {
-		s.codes[d] = int16(math.RoundToEven(float64(f*x.scales[d]) / s.unit))
+		exact := float64(f*x.scales[d]) / s.unit
+		code := math.RoundToEven(exact)
+		s.codes[d], lost, added = int8(code), lost+float64((exact-code)*(exact-code)), added+float64(code*codeMax)
 	}
-	s.margin = float64(length(q.Vector)*x.slack) + float64(s.unit*float64(codeMax*x.width)/2)
+	s.margin = float64(length(q.Vector)*x.slack) + float64(s.unit*(float64(math.Sqrt(lost)*x.longest)-added))
 	return s
 }
 
