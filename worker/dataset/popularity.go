@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"encoding/hex"
+	"math"
 
 	"context"
 	"fmt"
@@ -61,4 +62,12 @@ func (s *Set) countItems(ctx context.Context, train *Split, field int) (lacking 
 		}
 	}
 	return lacking, nil
+}
+
+// Rankable returns how many records can rank the whole catalog within so many comparisons. Without a catalog, all can.
+func (s *Set) Rankable(comparisons int64) int64 {
+	if s.items == nil {
+		return math.MaxInt64
+	}
+	return max(64, comparisons/int64(len(s.items.Places)))
 }

@@ -57,7 +57,9 @@ func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version 
 		t.drop(s, dropped[i])
 	}
 	if t.head.Retrieval != nil { // each candidate has its own vectors for the catalog
+		defer func() { t.ranker = nil }()
 		for i := range acc {
+			t.ranker = nil
 			if err := t.evaluateRanks(ctx, acc[i], split, version, parts(lo, hi, o.Share), func(s *slot) { see(s, i, false) }); err != nil {
 				return nil, err
 			}

@@ -20,6 +20,9 @@ const evalRows = 2048
 func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo, hi int64) (*eval.Accumulator, error) {
 	acc := &eval.Accumulator{}
 	if t.head.Retrieval != nil {
+		if split == "train" { // in time order, where ranking for every record would take far longer than training
+			hi = lo + min(hi-lo, t.cfg.Data.Rankable(1<<26))
+		}
 		return acc, t.evaluateRanks(ctx, acc, split, version, pieces(lo, hi), func(s *slot) { t.gather(s, false) })
 	}
 	negatives := t.negativeRate()

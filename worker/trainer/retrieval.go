@@ -42,6 +42,7 @@ type ranker struct {
 	seen    []int
 	scale   float32
 	vectors *gemm.Packed
+	version uint64 // of the model that they are from
 	// counts are those of all items, ascending.
 	counts        []int32
 	scores, ranks []float32
@@ -130,10 +131,9 @@ func (r *ranker) rankOne(scores []float32, b *dataset.Batch, record int) model.R
 
 // evaluateRanks is Evaluate for a retrieval task. gather fills the model's input from a slot.
 func (t *Trainer) evaluateRanks(ctx context.Context, acc *eval.Accumulator, split string, version uint64, ranges iter.Seq2[int64, int64], gather func(*slot)) error {
-	var r *ranker
 	return t.scan(ctx, split, version, ranges, func(s *slot, _ int64) (err error) {
-		if r == nil {
-			r, err = newRanker(&t.cfg.Job.Spec.Data, s.data.Items, func(b *dataset.Batch) ([]float32, error) {
+		if t.ranker == nil || t.ranker.version != version {
+			t.ranker, err = newRanker(&t.cfg.Job.Spec.Data, s.data.Items, func(b *dataset.Batch) ([]float32, error) {
 				items := &slot{dense: s.dense, data: *b}
 				if err := t.pullToScore(ctx, items, version, nil); err != nil {
 					return nil, err
@@ -144,11 +144,12 @@ func (t *Trainer) evaluateRanks(ctx context.Context, acc *eval.Accumulator, spli
 			if err != nil {
 				return err
 			}
+			t.ranker.version = version
 		}
 		gather(s)
 		vectors, err := t.towers(s)
 		if err == nil {
-			t.head.Measure(acc, r.rank(vectors, s.asRead()), s.data.Truth(0, s.data.N), nil)
+			t.head.Measure(acc, t.ranker.rank(vectors, s.asRead()), s.data.Truth(0, s.data.N), nil)
 		}
 		return err
 	})
@@ -185,8 +186,8 @@ func (s *Scorer) Measured(ctx context.Context, b *dataset.Batch) (_ []float32, e
 	if s.t.head.Retrieval == nil {
 		return s.Score(ctx, &dataset.Records{Batch: *b})
 	}
-	if s.ranker == nil || s.ranker.Items != b.Items {
-		if s.ranker, err = newRanker(&s.t.cfg.Job.Spec.Data, b.Items, s.onBatches(ctx)); err != nil {
+	if s.t.ranker == nil || s.t.ranker.Items != b.Items {
+		if s.t.ranker, err = newRanker(&s.t.cfg.Job.Spec.Data, b.Items, s.onBatches(ctx)); err != nil {
 			return nil, err
 		}
 	}
@@ -194,5 +195,5 @@ func (s *Scorer) Measured(ctx context.Context, b *dataset.Batch) (_ []float32, e
 	if err != nil {
 		return nil, err
 	}
-	return s.ranker.rank(vectors, b), nil
+	return s.t.ranker.rank(vectors, b), nil
 }

@@ -14,9 +14,8 @@ import (
 
 // Scorer scores samples that are in no data set, with the bits of Predict. It is for one goroutine.
 type Scorer struct {
-	t      *Trainer
-	s      slot
-	ranker *ranker
+	t *Trainer
+	s slot
 }
 
 // NewScorer returns a Scorer of a model with the given dense tensors. Weights answers it with rows

@@ -92,6 +92,7 @@ type Trainer struct {
 	weights []float32 // of the samples, where they are not the data's own
 	measure fieldMeasure
 	inBatch InBatch
+	ranker  *ranker // of the last evaluation
 
 	spare spares[[][]float32] // sets of dense buffers
 	// twins compute lanes beside this Trainer.

@@ -33,6 +33,7 @@ func Read(ctx context.Context, data *dataset.Set, split string, most int64) (*Re
 	if !data.Labelled() {
 		return nil, &dataset.InputError{Msg: "the records have no label, and all that is measured here is measured against it: add its column"}
 	}
+	most = min(most, data.Rankable(1<<30)) // which takes some seconds
 	r := &Records{Total: rows.Rows()}
 	pieces := (r.Total + PieceRows - 1) / PieceRows
 	taken := min(pieces, max(1, most/PieceRows))
