@@ -109,7 +109,7 @@ func TestTwoTowersWithOtherFeatures(t *testing.T) {
 
 func TestFollowingWithHistoriesAndTasks(t *testing.T) {
 	t.Parallel()
-	for _, sets := range [][]string{nil, append(asRanking, "--set=spec.model.history=bst")} {
+	for _, sets := range [][]string{nil, append(asRanking, "--set=spec.model.history=din")} {
 		dir, later := t.TempDir(), t.TempDir()
 		walks(t, later, "day2")
 		r := start(t, nil, append([]string{"run", walks(t, dir, "day1"), "--follow"}, sets...)...)
