@@ -26,7 +26,7 @@ FATHOM, DATA, PAIRS, *KINDS = sys.argv[1:]
 
 def read() -> tuple[Any, Any, Any]:
     """Returns labels, candidates [n, 2] and histories [n, EVENTS, 2]. Both fields are in one table, whose row 0 is the padding."""
-    table = pq.read_table(f"{DATA}/rank-train.parquet")
+    table = pq.read_table(f"{DATA}/rank-train.parquet")  # type: ignore[no-untyped-call]
     t, items = table.take(torch.randperm(len(table))[: 3 * STEPS * BATCH].numpy()).to_pydict(), int(table["item"].to_numpy().max()) + 2
     histories = [[[0] * (EVENTS - len(h)) + [v + first for v in h[-EVENTS:]] for h in t[c]] for c, first in (("hist_item", 1), ("hist_category", items))]
     candidates = torch.tensor([t["item"], t["category"]]).T + torch.tensor([1, items])

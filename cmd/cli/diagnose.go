@@ -221,6 +221,9 @@ func (a *app) diagnoseModels(ctx context.Context, f *diagnoseFlags) (err error) 
 
 // judging reads the sample of records that models are evaluated on.
 func (a *app) judging(ctx context.Context, f *predictFlags, d job.Data, most int64) (*probe.Records, error) {
+	if d.Retrieval() != nil && f.split == "" {
+		return nil, fault.Input(errors.New("a retrieval model is measured against the catalog of its job: use --split instead of --data"))
+	}
 	d, split, err := f.data(ctx, d)
 	if err != nil {
 		return nil, err

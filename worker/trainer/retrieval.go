@@ -66,7 +66,7 @@ func itemVectors(items *dataset.Items, towers func(*dataset.Batch) ([]float32, e
 
 func newRanker(d *job.Data, items *dataset.Items, towers func(*dataset.Batch) ([]float32, error)) (*ranker, error) {
 	if items == nil {
-		return nil, &dataset.InputError{Msg: "a retrieval model is measured against the catalog of its job: use --split instead of --data"}
+		return nil, &dataset.InputError{Msg: "a retrieval model cannot be measured without a catalog"}
 	}
 	vectors, err := itemVectors(items, towers)
 	if err != nil {

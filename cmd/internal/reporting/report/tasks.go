@@ -109,6 +109,30 @@ func (r *Result) taskLegend() string {
 	return "constant: the loss of predicting the mean; calibration: mean prediction / label"
 }
 
+// taskLines is a table of each task's headline over the seeds, after an empty line.
+func (s *Sweep) taskLines() []string {
+	rows := [][]string{{"task", "split", "metric", "mean", "deviation"}}
+	for _, split := range splitOrder {
+		for _, t := range s.Seeds[0].Result.Metrics[split].Tasks {
+			var values []float64
+			for _, one := range s.Seeds {
+				_, v := one.Result.Metrics[split].Of(t.Task).Headline()
+				values = append(values, float64(v))
+			}
+			metric, _ := t.Headline()
+			mean, deviation := meanDeviation(values)
+			rows = append(rows, []string{show.Clip(t.Task, 21), split, metric, Figure(mean), Figure(deviation)})
+			if popular, known := t.Values[eval.Popular+metric]; known {
+				rows = append(rows, []string{"  by popularity", split, metric, Figure(popular), "-"})
+			}
+		}
+	}
+	if len(rows) == 1 {
+		return nil
+	}
+	return append([]string{""}, show.Columns("lllrr", rows)...)
+}
+
 // taskFaults says what is wrong with the scores of the tasks on a split.
 func (q Quality) taskFaults(split string) (lines []string) {
 	for _, t := range q.Tasks {
