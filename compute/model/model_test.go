@@ -1,7 +1,6 @@
 package model
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -198,10 +197,6 @@ func (b *batch) compare(t *testing.T, what string, x, gradient []float32) {
 		return layer.BCEWithLogits(logits, b.labels, nil, 0) / float64(len(b.labels))
 	}
 	got := (loss(1) - loss(-1)) / (2 * h)
-	if math.Abs(got-norm2) > 0.02*norm2 && norm2 > 1e-5 { // a kink may lie on one side
-		here := loss(0)
-		got = slices.MinFunc([]float64{got, (loss(1) - here) / h, (here - loss(-1)) / h}, func(a, b float64) int { return cmp.Compare(math.Abs(a-norm2), math.Abs(b-norm2)) })
-	}
 	copy(x, saved)
 	const rounding = 2e-8 // of a loss from float32 logits
 	if math.Abs(got-norm2) > 0.02*norm2+rounding/h {

@@ -23,6 +23,10 @@ func TestWarmStartKeepsEveryScore(t *testing.T) {
 	drawn.Each(t, func(t *testing.T, j *drawn.Job) {
 		// Even an idle day is counted, which changes statistics: TestStatisticsCountEveryDayOnce is about those.
 		j.Sets = slices.DeleteFunc(j.Sets, func(set string) bool { return strings.Contains(set, ".statistic=") })
+		// Under a training budget, only rows that decay at every step stay float32. A warm start drops the default decay.
+		if sets := strings.Join(j.Sets, " "); strings.Contains(sets, "budget.training=") && !strings.Contains(sets, "train.optimizer=") {
+			j.Sets = append(j.Sets, "spec.train.state_precision=f32")
+		}
 		first, _ := train(t, j)
 		model := filepath.Join(first, "artifact")
 		from, change := []string{first, model}[drawn.Pick(j.Number, -1, 2)], j.Change()
@@ -37,18 +41,15 @@ func TestWarmStartKeepsEveryScore(t *testing.T) {
 			}
 			return
 		}
-		tolerance := 1e-5
 		for _, line := range announced {
-			if strings.Contains(line, "store the rows with fewer bits") {
-				tolerance = 1e-3
-			} else if !strings.Contains(line, "optimizer.name") { // which affects only the steps that follow
+			if !strings.Contains(line, "optimizer.name") { // which affects only the steps that follow
 				t.Errorf("a false alarm: %s", line)
 			}
 		}
 		records := filepath.Join(j.Dir, drawn.TestFile)
 		want := predict(t, model, records)
 		for i, p := range predict(t, filepath.Join(next, "artifact"), records) {
-			if math.Abs(p-want[i]) > tolerance {
+			if math.Abs(p-want[i]) > 1e-5 {
 				t.Fatalf("record %d had the score %v, and has %v", i+1, want[i], p)
 			}
 		}
