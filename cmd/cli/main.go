@@ -16,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/deploy/local"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/export"
@@ -24,6 +25,7 @@ import (
 // Main runs the command line and exits.
 func Main() {
 	beginCollecting()
+	local.EndWithParent()
 	cobra.EnableCommandSorting = false // the order of newRoot is that of use
 	interrupts, stop := watchInterrupts()
 	a := &app{
@@ -58,6 +60,8 @@ type app struct {
 	now     func() time.Time
 	// plugin: called as kubectl fathom, so that Kubernetes is meant.
 	plugin bool
+	// resident is nil except in fathom resident.
+	resident *resident
 }
 
 // execute runs one command line and returns the process's exit code.
@@ -108,7 +112,7 @@ To get started, run fathom init train.csv, or fathom init --example quickstart`,
 	addGroup(root, "control", "Control a running cluster:",
 		a.newSubmit(), a.newList(), a.newStatus(), a.newWatch(), a.newPage(), a.newRuns(), a.newLogs(), a.newCancel(), a.newCheckpoint(), a.newReshard(), a.newExport(), a.newHash(), a.newDiff(), a.newNodes(), a.newNode(), a.newFollow())
 	addGroup(root, "process", "Run the processes of a cluster:", a.newEtcd(), a.newCoordinator(), a.newPS(), a.newWorker(), a.newCerts())
-	addGroup(root, "other", "Other commands:", a.newBench(), a.newVersion())
+	addGroup(root, "other", "Other commands:", a.newBench(), a.newVersion(), a.newResident())
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 

@@ -30,6 +30,8 @@ type predictFlags struct {
 	escapeFormulas                        bool
 }
 
+var predictFormats = []string{"csv", "json", "parquet", "arrow"}
+
 func (a *app) newPredict() *cobra.Command {
 	var f predictFlags
 	cmd := &cobra.Command{
@@ -54,7 +56,7 @@ see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their or
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.files = append(f.files, args...)
 			if !cmd.Flags().Changed("output") {
-				if err := f.formatByName("csv", "json", "parquet"); err != nil {
+				if err := f.formatByName(predictFormats...); err != nil {
 					return err
 				}
 			}
@@ -66,7 +68,7 @@ see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their or
 	cmd.Flags().StringVar(&f.split, "split", "", "score a split of the job instead: train, valid or test")
 	cmd.Flags().StringVar(&f.root, "root", "", "directory or URL that file names are relative to (default the current directory)")
 	cmd.Flags().StringVar(&f.out, "out", "", "file or URL to write instead of the standard output")
-	cmd.Flags().StringVarP(&f.format, "output", "o", "csv", "output format: csv, json or parquet; inferred from the extension of --out if omitted")
+	cmd.Flags().StringVarP(&f.format, "output", "o", "csv", "output format: csv, json, parquet or arrow; inferred from the extension of --out if omitted")
 	cmd.Flags().StringSliceVar(&f.keep, "keep", nil, "input columns to copy to the output, such as an id")
 	cmd.Flags().StringVar(&f.part, "part", "", "score only part I of N, written I/N and counted from 0: a share of the files, or of the records if there are fewer than N files")
 	f.addEscapeFormulas(cmd)
@@ -104,8 +106,8 @@ func (f *predictFlags) check() error {
 		return fmt.Errorf("--decimal %s: want a point or a comma", f.reading.decimal)
 	case f.part != "" && f.split != "":
 		return errors.New("--part needs --data")
-	case !slices.Contains([]string{"csv", "json", "parquet"}, f.format):
-		return fmt.Errorf("-o %s: want csv or json, or parquet", f.format)
+	case !slices.Contains(predictFormats, f.format):
+		return fmt.Errorf("-o %s: want csv or json, or parquet or arrow", f.format)
 	}
 	return nil
 }
@@ -132,17 +134,17 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	if f.format == "parquet" && (f.out == "" || f.out == "-") && isTerminal(a.out) {
-		return fault.Input(errors.New("-o parquet is binary, and the output is a terminal: give --out FILE"))
+	if (f.format == "parquet" || f.format == "arrow") && (f.out == "" || f.out == "-") && isTerminal(a.out) {
+		return fault.Input(fmt.Errorf("-o %s is binary, and the output is a terminal: give --out FILE", f.format))
 	}
 	if err := a.beginComputing(); err != nil {
 		return err
 	}
-	model, err := artifact.OpenModels(ctx, f.model)
+	model, release, err := openKept(ctx, a.resident, artifact.OpenModels, f.model)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, model.Close()) }()
+	defer func() { err = errors.Join(err, release()) }()
 	remove, err := a.spool(ctx, f.files)
 	defer func() { err = errors.Join(err, remove()) }()
 	if err != nil {
@@ -153,7 +155,7 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 		return err
 	}
 	log := slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	scorer, err := predict.New(ctx, model, d, split, predict.Options{JSON: f.format == "json", Parquet: f.format == "parquet", Keep: f.keep,
+	scorer, err := predict.New(ctx, model, d, split, predict.Options{Format: f.format, Keep: f.keep,
 		Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part, Reported: f.split, Log: log})
 	if err != nil {
 		return err

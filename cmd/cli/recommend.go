@@ -22,10 +22,11 @@ type recommendFlags struct {
 	query           engine.Query
 	catalog, filter []string
 	rank            string
+	resident        *resident
 }
 
 func (a *app) newRecommend() *cobra.Command {
-	var f recommendFlags
+	f := recommendFlags{resident: a.resident}
 	cmd := &cobra.Command{
 		Use:   "recommend --model DIR --catalog FILE --data FILE...",
 		Short: "Find the best items of a catalog for each user",
@@ -99,12 +100,13 @@ func (f *recommendFlags) check() error {
 
 func (f *recommendFlags) write(ctx context.Context, r *predict.Retrieval, to *bufio.Writer) (err error) {
 	if f.rank != "" {
-		if r.Ranker, err = engine.Open(ctx, f.rank); err != nil {
+		var release func() error
+		if r.Ranker, release, err = openKept(ctx, f.resident, engine.Open, f.rank); err != nil {
 			return err
 		}
-		defer r.Ranker.Close() // read only
+		defer release() // read only
 	}
-	if err := r.Model.LoadCatalog(ctx, r.Data.Root, f.catalog); err != nil {
+	if err := cmp.Or(f.resident, &resident{}).loadCatalog(ctx, r.Model, r.Data.Root, f.catalog); err != nil {
 		return err
 	}
 	return r.WriteItems(ctx, to, f.query)
@@ -116,10 +118,11 @@ func (a *app) retrieve(ctx context.Context, f *predictFlags, write func(context.
 		return err
 	}
 	r := &predict.Retrieval{Keep: f.keep, Format: f.format, Formulas: predict.Formulas{Escape: f.escapeFormulas}}
-	if r.Model, err = engine.Open(ctx, f.model); err != nil {
+	var release func() error
+	if r.Model, release, err = openKept(ctx, a.resident, engine.Open, f.model); err != nil {
 		return err
 	}
-	defer r.Model.Close() // read only
+	defer release() // read only
 	remove, err := a.spool(ctx, f.files)
 	defer func() { err = errors.Join(err, remove()) }()
 	if err = cmp.Or(err, r.Model.Retrieves()); err != nil {

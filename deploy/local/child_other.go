@@ -4,8 +4,7 @@ package local
 
 import "syscall"
 
-// childAttributes puts a child into a process group of its own. Only Linux can
-// tie its life to its parent's.
+// childAttributes puts a child into a process group of its own. The child itself watches its parent: see EndWithParent.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true}
 }

@@ -3,6 +3,7 @@ package local
 import (
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -128,7 +129,7 @@ func (m *member) start() (*exec.Cmd, error) {
 		}
 	}
 	if c.options.own {
-		cmd.Env = withLateCollector(cmd.Env)
+		cmd.Env = append(withLateCollector(cmd.Env), fmt.Sprintf("%s=%d", parentVariable, os.Getpid()))
 	}
 	cmd.Stderr = m.log
 	cmd.WaitDelay = pipeDelay

@@ -26,11 +26,16 @@ func NewVectors(to io.Writer, id string, width int) (*Vectors, error) {
 		{Name: id, Type: arrow.BinaryTypes.String},
 		{Name: "vector", Type: arrow.FixedSizeListOfNonNullable(int32(width), arrow.PrimitiveTypes.Float32)},
 	}, nil)
-	w, err := ipc.NewFileWriter(&counted{to: to}, ipc.WithSchema(schema))
+	w, err := NewArrowFile(to, schema)
 	if err != nil {
 		return nil, err
 	}
 	return &Vectors{to: w, build: array.NewRecordBuilder(memory.DefaultAllocator, schema)}, nil
+}
+
+// NewArrowFile begins an Arrow file on a writer that need not seek, such as a pipe.
+func NewArrowFile(to io.Writer, schema *arrow.Schema) (*ipc.FileWriter, error) {
+	return ipc.NewFileWriter(&counted{to: to}, ipc.WithSchema(schema))
 }
 
 // Add writes one id.

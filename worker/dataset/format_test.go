@@ -143,7 +143,7 @@ func writeArrow(t testing.TB, path string, stream bool, parts []arrow.Record, op
 	}
 	defer f.Close()
 	opts = append(opts, ipc.WithSchema(parts[0].Schema()))
-	var w recordWriter = ipc.NewWriter(f, opts...)
+	var w RecordWriter = ipc.NewWriter(f, opts...)
 	if !stream {
 		if w, err = ipc.NewFileWriter(f, opts...); err != nil {
 			t.Fatal(err)

@@ -56,7 +56,7 @@ type SentFile struct {
 	columns []sentAs
 	scores  []string
 	reader  *Values // of numbers
-	to      recordWriter
+	to      RecordWriter
 	rows    *array.RecordBuilder
 	pending int64 // bytes of rows
 	bytes   int64
@@ -113,9 +113,8 @@ func NewSentFile(w io.WriteSeeker, first *Sent, _ *SentFile) (*SentFile, error) 
 	}
 	s := arrow.NewSchema(fields, nil)
 	f.rows = array.NewRecordBuilder(memory.DefaultAllocator, s)
-	var err error
-	f.to, err = newParquetWriter(w, s)
-	return f, err
+	f.to = NewParquetFile(w, s)
+	return f, nil
 }
 
 func (c *sentAs) stored() arrow.DataType {

@@ -13,13 +13,11 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
-	"github.com/apache/arrow/go/v17/parquet"
-	"github.com/apache/arrow/go/v17/parquet/compress"
-	"github.com/apache/arrow/go/v17/parquet/pqarrow"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/parquet"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/synthetic"
 )
@@ -33,7 +31,7 @@ func WriteSynthetic(ctx context.Context, dir string, s job.Synthetic, format str
 	if err != nil {
 		return err
 	}
-	open, ok := map[string]func(io.WriteSeeker, *arrow.Schema) (recordWriter, error){
+	open, ok := map[string]func(io.WriteSeeker, *arrow.Schema) (RecordWriter, error){
 		"csv": newCSVWriter, "parquet": newParquetWriter, "arrow": newArrowWriter}[format]
 	if !ok {
 		return &InputError{Msg: fault.Unknown("output format", format, []string{"csv", "parquet", "arrow"})}
@@ -63,15 +61,15 @@ func WriteSynthetic(ctx context.Context, dir string, s job.Synthetic, format str
 	})
 }
 
-// recordWriter writes record batches in one format.
-type recordWriter interface {
+// RecordWriter writes record batches in one format.
+type RecordWriter interface {
 	Write(arrow.Record) error
 	Close() error
 }
 
 // writeSplit writes one split, block by block: every block becomes a row group
 // or record batch, so that the order of an epoch is that of the generator.
-func writeSplit(ctx context.Context, path string, g *synthetic.Generated, open func(io.WriteSeeker, *arrow.Schema) (recordWriter, error)) error {
+func writeSplit(ctx context.Context, path string, g *synthetic.Generated, open func(io.WriteSeeker, *arrow.Schema) (RecordWriter, error)) error {
 	return create(path, func(out io.WriteSeeker) error {
 		w, err := open(out, g.Schema)
 		if err != nil {
@@ -104,15 +102,14 @@ func create(path string, write func(io.WriteSeeker) error) (err error) {
 	return write(f)
 }
 
-// keepOpen hides that a file can be closed from a writer that would close it.
-type keepOpen struct{ io.Writer }
+// NewParquetFile begins a Parquet file with a row group for each batch. Closing it leaves w open.
+func NewParquetFile(w io.Writer, s *arrow.Schema) RecordWriter { return parquet.NewWriter(w, s) }
 
-func newParquetWriter(w io.WriteSeeker, s *arrow.Schema) (recordWriter, error) {
-	props := parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Snappy))
-	return pqarrow.NewFileWriter(s, keepOpen{w}, props, pqarrow.DefaultWriterProps())
+func newParquetWriter(w io.WriteSeeker, s *arrow.Schema) (RecordWriter, error) {
+	return NewParquetFile(w, s), nil
 }
 
-func newArrowWriter(w io.WriteSeeker, s *arrow.Schema) (recordWriter, error) {
+func newArrowWriter(w io.WriteSeeker, s *arrow.Schema) (RecordWriter, error) {
 	return ipc.NewFileWriter(w, ipc.WithSchema(s))
 }
 
@@ -122,7 +119,7 @@ type csvWriter struct {
 	buf []byte
 }
 
-func newCSVWriter(w io.WriteSeeker, s *arrow.Schema) (recordWriter, error) {
+func newCSVWriter(w io.WriteSeeker, s *arrow.Schema) (RecordWriter, error) {
 	var names []string
 	for _, f := range s.Fields() {
 		names = append(names, f.Name)
@@ -131,7 +128,7 @@ func newCSVWriter(w io.WriteSeeker, s *arrow.Schema) (recordWriter, error) {
 	return &csvWriter{w: w}, err
 }
 
-// Write implements recordWriter.
+// Write implements RecordWriter.
 func (c *csvWriter) Write(rec arrow.Record) error {
 	labels := rec.Column(0).(*array.Uint8).Uint8Values()
 	columns := make([][]int32, 0, rec.NumCols()-1)
@@ -153,7 +150,7 @@ func (c *csvWriter) Write(rec arrow.Record) error {
 	return err
 }
 
-// Close implements recordWriter.
+// Close implements RecordWriter.
 func (c *csvWriter) Close() error { return nil }
 
 // dataYAML returns the data part of a job.

@@ -2,7 +2,6 @@
 package machine
 
 import (
-	"fmt"
 	"os"
 	"path"
 	"strconv"
@@ -23,11 +22,7 @@ func Memory() uint64 {
 			take(strconv.ParseUint(strings.TrimSpace(string(b)), 10, 64))
 		}
 	}
-	if b, err := os.ReadFile("/proc/meminfo"); err == nil {
-		var kib uint64
-		_, err := fmt.Sscanf(string(b), "MemTotal: %d kB", &kib)
-		take(kib<<10, err)
-	}
+	take(installed())
 	return least
 }
 

@@ -32,8 +32,7 @@ import (
 
 // Options say how predictions are written.
 type Options struct {
-	JSON     bool     // instead of CSV
-	Parquet  bool     // likewise
+	Format   string   // json, parquet or arrow; anything else is CSV
 	Keep     []string // columns to write beside the predictions
 	Formulas Formulas // of those columns, in CSV
 	// Reported names the split of the job that is scored, whose score the model may
@@ -67,7 +66,7 @@ type Predictions struct {
 	rows     int64
 	result   eval.Result
 	line     []byte
-	table    *parquetTable // nil for text
+	table    *table // nil for text
 }
 
 // scored names the records that are scored in messages.
@@ -180,13 +179,13 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 }
 
 func (p *Predictions) begin() (err error) {
-	if p.JSON {
+	if p.Format == "json" {
 		p.to.WriteString("{\"predictions\": [")
 		return nil
 	}
 	names := slices.Concat(p.Keep, p.head.Columns(), p.labelColumns())
-	if p.Parquet {
-		p.table, err = newParquetTable(p.to, names, len(p.Keep), p.head)
+	if p.Format == "parquet" || p.Format == "arrow" {
+		p.table, err = newTable(p.to, p.Format, names, len(p.Keep), p.head)
 		return err
 	}
 	p.line = appendCSV(p.line[:0], p.Formulas.cells(names))
@@ -218,7 +217,7 @@ func (p *Predictions) add(predictions, labels []float32) error {
 	switch p.rows++; {
 	case p.table != nil:
 		return p.table.add(kept, predictions, labels)
-	case p.JSON:
+	case p.Format == "json":
 		p.line = p.appendObject(p.line[:0], kept, predictions, labels)
 	default:
 		p.line = p.appendLine(p.line[:0], kept, predictions, labels)
@@ -247,7 +246,7 @@ type predictionsEnd struct {
 
 // end writes what follows the records; Flush tells the writer's error.
 func (p *Predictions) end() {
-	if !p.JSON {
+	if p.Format != "json" {
 		return
 	}
 	e := predictionsEnd{Job: p.models.Name, StateHash: p.models.Hash, Samples: p.rows, Unknown: p.met.Shares(), Notices: p.notices()}

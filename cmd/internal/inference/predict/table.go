@@ -9,30 +9,29 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/memory"
-	"github.com/apache/arrow/go/v17/parquet"
-	"github.com/apache/arrow/go/v17/parquet/compress"
-	"github.com/apache/arrow/go/v17/parquet/pqarrow"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // A row group ends after so many records, or bytes of values.
 const groupRows, groupBytes = 1 << 20, 64 << 20
 
-// parquetTable writes predictions as a Parquet file: the kept columns as text, the predictions, and perhaps the labels.
-type parquetTable struct {
-	file  *pqarrow.FileWriter
+// table writes predictions as a Parquet or Arrow file: the kept columns as text, the predictions, and perhaps the labels.
+type table struct {
+	file  dataset.RecordWriter
 	group *array.RecordBuilder
 	head  *model.Head
 	bytes int
 }
 
-func newParquetTable(to io.Writer, names []string, kept int, head *model.Head) (*parquetTable, error) {
+func newTable(to io.Writer, format string, names []string, kept int, head *model.Head) (_ *table, err error) {
 	var fields []arrow.Field
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
-			return nil, fault.Input(fmt.Errorf("--keep %s: the output has a column of that name already, and Parquet allows only one; leave it out", name))
+			return nil, fault.Input(fmt.Errorf("--keep %s: the output has a column of that name already, and its format allows only one; leave it out", name))
 		}
 		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
 		switch task := i - kept - head.Width; {
@@ -47,12 +46,16 @@ func newParquetTable(to io.Writer, names []string, kept int, head *model.Head) (
 		fields = append(fields, f)
 	}
 	schema := arrow.NewSchema(fields, nil)
-	file, err := pqarrow.NewFileWriter(schema, to, parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Snappy),
-		parquet.WithDictionaryFor(names[kept], false)), pqarrow.DefaultWriterProps())
-	return &parquetTable{file: file, head: head, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}, err
+	t := &table{head: head, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
+	if format == "arrow" {
+		t.file, err = export.NewArrowFile(to, schema)
+	} else {
+		t.file = dataset.NewParquetFile(to, schema)
+	}
+	return t, err
 }
 
-func (t *parquetTable) add(kept []string, predictions, labels []float32) error {
+func (t *table) add(kept []string, predictions, labels []float32) error {
 	columns := t.group.Fields()
 	for i, v := range kept {
 		if t.bytes += len(v); v == "" {
@@ -86,7 +89,7 @@ func (t *parquetTable) add(kept []string, predictions, labels []float32) error {
 	return t.flush()
 }
 
-func (t *parquetTable) flush() error {
+func (t *table) flush() error {
 	rec := t.group.NewRecord()
 	defer rec.Release()
 	if t.bytes = 0; rec.NumRows() == 0 {
@@ -95,7 +98,7 @@ func (t *parquetTable) flush() error {
 	return t.file.Write(rec)
 }
 
-func (t *parquetTable) close() error {
+func (t *table) close() error {
 	if err := t.flush(); err != nil {
 		return err
 	}

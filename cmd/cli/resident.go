@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
+	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+)
+
+// newResident is for the Python package, which scores small tables without starting a process or loading the model again.
+func (a *app) newResident() *cobra.Command {
+	return &cobra.Command{
+		Use:   "resident",
+		Short: "Run predict, recommend and embed many times, and keep their models loaded",
+		Long: `Run predict, recommend and embed many times, and keep their models loaded.
+
+Each line of the standard input is a command line, as a JSON list. It is answered by
+a line with a JSON object: the exit code and the messages. Results need --out.`,
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE:   func(cmd *cobra.Command, _ []string) error { return a.reside(cmd.Context()) },
+	}
+}
+
+func (a *app) reside(ctx context.Context) (err error) {
+	floor := make([]byte, 32<<20) // never written; it keeps the garbage collector from running at every command
+	defer runtime.KeepAlive(floor)
+	var messages strings.Builder
+	inner := &app{in: strings.NewReader(""), out: &messages, err: &messages, resident: &resident{models: map[string]io.Closer{}}}
+	defer func() {
+		for _, m := range inner.resident.models {
+			err = errors.Join(err, m.Close())
+		}
+	}()
+	for in, out := json.NewDecoder(a.in), json.NewEncoder(a.out); ; messages.Reset() {
+		var args []string
+		if err := in.Decode(&args); err == io.EOF {
+			return nil
+		} else if err != nil || len(args) == 0 {
+			return fault.Input(errors.Join(errors.New("a line of the standard input is no JSON list of arguments"), err))
+		}
+		root := &cobra.Command{Use: "fathom", SilenceErrors: true, SilenceUsage: true}
+		root.AddCommand(inner.newPredict(), inner.newRecommend(), inner.newEmbed())
+		root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fault.Input(err) })
+		root.SetOut(&messages)
+		root.SetArgs(args)
+		failure := root.ExecuteContext(ctx)
+		tellError(&messages, failure)
+		if err := out.Encode(map[string]any{"code": exitCode(failure), "messages": messages.String()}); err != nil {
+			return err
+		}
+	}
+}
+
+// resident is what fathom resident keeps from one command to the next.
+type resident struct {
+	models map[string]io.Closer // by type and location
+	// catalog identifies the model and the file of the catalog that was loaded last.
+	catalog string
+}
+
+// openKept opens a model, unless r has it. r is nil in a process that runs one command.
+func openKept[M io.Closer](ctx context.Context, r *resident, open func(context.Context, string) (M, error), location string) (m M, release func() error, err error) {
+	if r == nil {
+		m, err = open(ctx, location)
+		return m, m.Close, err
+	}
+	key := fmt.Sprintf("%T %s", m, location)
+	if r.models[key] == nil {
+		if m, err = open(ctx, location); err != nil {
+			return m, nil, err
+		}
+		r.models[key] = m
+	}
+	return r.models[key].(M), func() error { return nil }, nil
+}
+
+// loadCatalog gives a model its catalog, unless that is one local file which has not changed since the last call.
+func (r *resident) loadCatalog(ctx context.Context, m *engine.Model, root string, files []string) error {
+	state := ""
+	if info, err := os.Stat(files[0]); err == nil && len(files) == 1 && filepath.IsAbs(files[0]) && info.Mode().IsRegular() {
+		state = fmt.Sprintf("%p %s %d %s", m, files[0], info.Size(), info.ModTime())
+	}
+	if state == "" || state != r.catalog {
+		if err := m.LoadCatalog(ctx, root, files); err != nil {
+			return err
+		}
+	}
+	r.catalog = state
+	return nil
+}

@@ -1,0 +1,179 @@
+package parquet
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/apache/arrow/go/v17/arrow"
+	"github.com/apache/arrow/go/v17/arrow/array"
+	pq "github.com/apache/arrow/go/v17/parquet"
+	"github.com/apache/arrow/go/v17/parquet/compress"
+	"github.com/apache/arrow/go/v17/parquet/file"
+	"github.com/apache/arrow/go/v17/parquet/schema"
+)
+
+// Writer writes each record batch as a row group. It knows only the types that fathom writes. Arrow's package pqarrow
+// knows all, but needs Arrow's compute kernels, which take a tenth of the time of a first build.
+type Writer struct {
+	file *file.Writer
+	to   *sink
+}
+
+// sink keeps the first error from the library, which would panic at some and ignore others.
+type sink struct {
+	to  io.Writer
+	err error
+}
+
+func (s *sink) Write(p []byte) (int, error) {
+	if s.err == nil {
+		_, s.err = s.to.Write(p)
+	}
+	return len(p), nil
+}
+
+// NewWriter begins a file.
+func NewWriter(to io.Writer, s *arrow.Schema) *Writer {
+	settings := []pq.WriterProperty{pq.WithCompression(compress.Codecs.Snappy)}
+	for _, f := range s.Fields() {
+		if f.Type.ID() == arrow.FLOAT32 { // scores hardly repeat
+			settings = append(settings, pq.WithDictionaryFor(f.Name, false))
+		}
+	}
+	w := &Writer{to: &sink{to: to}}
+	w.file = file.NewParquetWriter(w.to, groupOf("schema", pq.Repetitions.Required, s.Fields()...), file.WithWriterProps(pq.NewWriterProperties(settings...)))
+	return w
+}
+
+var writtenTypes = map[arrow.Type]struct {
+	physical pq.Type
+	logical  schema.LogicalType
+}{
+	arrow.INT8:      {pq.Types.Int32, schema.NewIntLogicalType(8, true)},
+	arrow.UINT8:     {pq.Types.Int32, schema.NewIntLogicalType(8, false)},
+	arrow.INT32:     {pq.Types.Int32, schema.NewIntLogicalType(32, true)},
+	arrow.TIMESTAMP: {pq.Types.Int64, schema.NewTimestampLogicalType(true, schema.TimeUnitMicros)},
+	arrow.FLOAT32:   {pq.Types.Float, schema.NoLogicalType{}},
+	arrow.FLOAT64:   {pq.Types.Double, schema.NoLogicalType{}},
+	arrow.STRING:    {pq.Types.ByteArray, schema.StringLogicalType{}},
+}
+
+func groupOf(name string, repetition pq.Repetition, fields ...arrow.Field) *schema.GroupNode {
+	var nodes schema.FieldList
+	for _, f := range fields {
+		nodes = append(nodes, nodeOf(f))
+	}
+	return schema.MustGroup(schema.NewGroupNode(name, repetition, nodes, -1))
+}
+
+func nodeOf(f arrow.Field) schema.Node {
+	repetition := pq.Repetitions.Required
+	if f.Nullable {
+		repetition = pq.Repetitions.Optional
+	}
+	switch t := f.Type.(type) {
+	case *arrow.StructType:
+		return groupOf(f.Name, repetition, t.Fields()...)
+	case *arrow.ListType:
+		element := t.ElemField()
+		element.Name = "element"
+		list := schema.FieldList{groupOf("list", pq.Repetitions.Repeated, element)}
+		return schema.Must(schema.NewGroupNodeLogical(f.Name, repetition, list, schema.NewListLogicalType(), -1))
+	}
+	t, ok := writtenTypes[f.Type.ID()]
+	if !ok {
+		panic(fmt.Sprintf("parquet: BUG: type %s cannot be written", f.Type))
+	}
+	return schema.Must(schema.NewPrimitiveNodeLogical(f.Name, repetition, t.logical, t.physical, -1, -1))
+}
+
+// slot is a value of an array with its repetition and definition levels. at is negative where something around it is null or empty.
+type slot struct {
+	at                     int32
+	repetition, definition int16
+}
+
+// Write adds a row group.
+func (w *Writer) Write(rec arrow.Record) error {
+	group, rows := w.file.AppendRowGroup(), make([]slot, rec.NumRows())
+	for i := range rows {
+		rows[i].at = int32(i)
+	}
+	for i, column := range rec.Columns() {
+		if err := writeArray(group, column, rec.Schema().Field(i).Nullable, rows); err != nil {
+			return err
+		}
+	}
+	return errors.Join(group.Close(), w.to.err)
+}
+
+// writeArray writes the leaves below an array, which lead through one list at most.
+func writeArray(group file.SerialRowGroupWriter, a arrow.Array, nullable bool, outer []slot) error {
+	list, _ := a.(*array.List)
+	slots := make([]slot, 0, len(outer))
+	for _, s := range outer {
+		if nullable && s.at >= 0 && a.IsValid(int(s.at)) {
+			s.definition++
+		} else if nullable {
+			s.at = -1
+		}
+		if list == nil || s.at < 0 {
+			slots = append(slots, s)
+			continue
+		}
+		lo, hi := list.ValueOffsets(int(s.at))
+		if lo == hi {
+			slots = append(slots, slot{at: -1, definition: s.definition})
+		}
+		for at := lo; at < hi; at++ {
+			slots = append(slots, slot{int32(at), int16(min(at-lo, 1)), s.definition + 1})
+		}
+	}
+	switch a := a.(type) {
+	case *array.List:
+		return writeArray(group, a.ListValues(), a.DataType().(*arrow.ListType).ElemField().Nullable, slots)
+	case *array.Struct:
+		for i, f := range a.DataType().(*arrow.StructType).Fields() {
+			if err := writeArray(group, a.Field(i), f.Nullable, slots); err != nil {
+				return err
+			}
+		}
+		return nil
+	case *array.Int8:
+		return writeLeaf(group, slots, func(i int) int32 { return int32(a.Value(i)) })
+	case *array.Uint8:
+		return writeLeaf(group, slots, func(i int) int32 { return int32(a.Value(i)) })
+	case *array.Int32:
+		return writeLeaf(group, slots, a.Value)
+	case *array.Timestamp:
+		return writeLeaf(group, slots, func(i int) int64 { return int64(a.Value(i)) })
+	case *array.Float32:
+		return writeLeaf(group, slots, a.Value)
+	case *array.Float64:
+		return writeLeaf(group, slots, a.Value)
+	}
+	return writeLeaf(group, slots, func(i int) pq.ByteArray { return pq.ByteArray(a.(*array.String).Value(i)) })
+}
+
+func writeLeaf[T any](group file.SerialRowGroupWriter, slots []slot, value func(int) T) error {
+	values, definitions, repetitions := make([]T, 0, len(slots)), make([]int16, len(slots)), make([]int16, len(slots))
+	for i, s := range slots {
+		if definitions[i], repetitions[i] = s.definition, s.repetition; s.at >= 0 {
+			values = append(values, value(int(s.at)))
+		}
+	}
+	column, err := group.NextColumn() // the group closes it
+	if err == nil {
+		_, err = column.(interface {
+			WriteBatch(values []T, definitions, repetitions []int16) (int64, error)
+		}).WriteBatch(values, definitions, repetitions)
+	}
+	return err
+}
+
+// Close ends the file, but not what it was written to.
+func (w *Writer) Close() error {
+	err := w.file.Close()
+	return errors.Join(err, w.to.err)
+}
