@@ -2,14 +2,20 @@
 help:
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
 
+# Without tables for debuggers, the first build is quicker and the binary a third smaller. Stack traces and profiles keep their names.
+compile := go build -trimpath -gcflags=all=-dwarf=false -ldflags='-s -w'
+
 build: ## build the static binary bin/fathom
-	CGO_ENABLED=0 go build -trimpath -o bin/fathom ./cmd/fathom
+	CGO_ENABLED=0 $(compile) -o bin/fathom ./cmd/fathom
 
 TAG ?= registry.example/fathom:dev
 image: ## write container images for amd64 and arm64 to bin/image (TAG=name:tag), without a daemon
-	CGO_ENABLED=0 GOARCH=amd64 go build -trimpath -ldflags='-s -w' -o bin/fathom-amd64 ./cmd/fathom
-	CGO_ENABLED=0 GOARCH=arm64 go build -trimpath -ldflags='-s -w' -o bin/fathom-arm64 ./cmd/fathom
+	CGO_ENABLED=0 GOARCH=amd64 $(compile) -o bin/fathom-amd64 ./cmd/fathom
+	CGO_ENABLED=0 GOARCH=arm64 $(compile) -o bin/fathom-arm64 ./cmd/fathom
 	go run ./cmd/image -out bin/image -tag $(TAG) bin/fathom-amd64 bin/fathom-arm64
+
+release: ## write the archives, wheels and images for all platforms to bin/release, with checksums (needs micromamba)
+	.ci/release
 
 check: ## what to run after an edit: format, vet, staticcheck and the tests that start no processes
 	.ci/run format vet static unit
@@ -60,4 +66,4 @@ proto: ## regenerate the *.pb.go files (needs protoc, protoc-gen-go, protoc-gen-
 	protoc --go_out=. --go_opt=module=github.com/fathom-train/fathom \
 	  --go-grpc_out=. --go-grpc_opt=module=github.com/fathom-train/fathom proto/*.proto cmd/internal/inference/serve/triton/*.proto
 
-.PHONY: check stress help build image models search-table test race lint quickstart ci proto sim defects faults
+.PHONY: check stress help build image release models search-table test race lint quickstart ci proto sim defects faults

@@ -27,6 +27,7 @@ var notRun = map[string]string{
 	"datasets.md":      "its commands download data",
 	"recommender.md":   "it needs DuckDB and downloaded data",
 	"event-logs.md":    "e2e/internal/interop runs its SQL in DuckDB",
+	"python.md":        "deploy/python/tests runs its examples",
 	"architecture.md":  "it is no guide",
 	"cli.md":           "it is a reference",
 	"job.md":           "it is a reference",

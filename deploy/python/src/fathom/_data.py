@@ -1,0 +1,117 @@
+"""Moves tables between Python and the binary, as Arrow files."""
+
+import os
+import re
+import shutil
+import sys
+import tempfile
+import weakref
+from collections.abc import Collection, Mapping
+from pathlib import Path
+from typing import Any
+
+import pyarrow as pa
+
+from ._command import InputError, StrPath
+
+Data = Any
+"""A table of pandas, Polars or Arrow, a dictionary of columns, a list of records, or one or several paths and URLs."""
+
+BATCH_ROWS = 65536
+
+
+class Folder:
+    """A directory. Without a path it is temporary, and is removed when nothing refers to it any more."""
+
+    def __init__(self, path: StrPath | None = None) -> None:
+        self.path = Path(path or tempfile.mkdtemp(prefix="fathom-")).expanduser().absolute()
+        self._removal = None if path else weakref.finalize(self, _remove, self.path, os.getpid())
+
+    def keep(self) -> None:
+        """Leave the directory in place."""
+        if self._removal:
+            self._removal.detach()
+
+
+def _remove(path: Path, owner: int) -> None:
+    if os.getpid() == owner:  # and not a fork of it
+        shutil.rmtree(path, ignore_errors=True)
+
+
+def location(path: StrPath) -> str:
+    """Return a URL as it is, and a path as an absolute one."""
+    text = os.fspath(path)
+    return text if re.match(r"\w+://", text) else os.path.abspath(os.path.expanduser(text))
+
+
+def locations(data: Data) -> list[str]:
+    """Return the files that data name; none if they are in memory."""
+    names = data if isinstance(data, list | tuple) else [data]
+    return [location(name) for name in names] if all(isinstance(name, str | os.PathLike) for name in names) else []
+
+
+def _is(data: Data, library: str, *types: str) -> bool:
+    return library in sys.modules and isinstance(data, tuple(getattr(sys.modules[library], name) for name in types))
+
+
+def to_arrow(data: Data) -> pa.Table:
+    """Convert a table in memory. The index of pandas is not a column."""
+    try:
+        if _is(data, "pandas", "DataFrame"):
+            return pa.table([_column(name, values) for name, values in data.items()], names=[str(name) for name in data.columns])
+        if _is(data, "polars", "DataFrame", "LazyFrame"):
+            return data.lazy().collect().to_arrow()
+        if isinstance(data, list | tuple) and all(isinstance(record, Mapping) for record in data):
+            data = {name: [record.get(name) for record in data] for name in dict.fromkeys(name for record in data for name in record)}
+        if isinstance(data, Mapping):
+            return pa.table({str(name): _column(name, values) for name, values in data.items()})
+        if hasattr(data, "__arrow_c_stream__"):
+            return pa.table(data)
+    except pa.ArrowException as error:
+        raise InputError(f"the data cannot be converted to an Arrow table: {error}") from error
+    raise InputError(f"fathom cannot read data of type {type(data).__name__}: give a table with named columns, or paths and URLs")
+
+
+def _column(name: object, values: Any) -> pa.Array:
+    if isinstance(values, str):
+        raise InputError(f"column {name!r} is one text and not a list of values: put a single record into a list")
+    if isinstance(values, pa.Array | pa.ChunkedArray):
+        return values
+    try:
+        return pa.array(values, from_pandas=True)
+    except (pa.ArrowException, TypeError, OverflowError) as error:
+        raise InputError(f"column {name!r} needs a list of values of one type, for example by astype(str): {error}") from error
+
+
+def files(data: Data, path: Path, without: Collection[str] = ()) -> list[str]:
+    """Return the files of some data. A table in memory is written to path, without the named columns."""
+    if data is None:
+        return []
+    if named := locations(data):
+        return named
+    table = to_arrow(data)
+    table = table.drop_columns([name for name in table.column_names if name in without])
+    with (
+        pa.OSFile(str(path), "wb") as sink,
+        pa.ipc.new_file(sink, table.schema, options=pa.ipc.IpcWriteOptions(unify_dictionaries=True)) as to,
+    ):
+        to.write_table(table, BATCH_ROWS)
+    return [str(path)]
+
+
+def read(path: Path) -> pa.Table:
+    """Read an Arrow file into memory."""
+    return pa.ipc.open_file(path.read_bytes()).read_all()
+
+
+def like(data: Data, table: pa.Table, *, aligned: bool = False) -> Data:
+    """Convert a result to the library of the data. An aligned one has a row for each of theirs, and may be a single column."""
+    single = aligned and table.num_columns == 1
+    if _is(data, "pandas", "DataFrame", "Series"):
+        if single:
+            return sys.modules["pandas"].Series(table[0].to_numpy(), index=data.index, name=table.column_names[0], copy=True)
+        return table.to_pandas().set_axis(data.index) if aligned else table.to_pandas()
+    if _is(data, "polars", "DataFrame", "LazyFrame", "Series"):
+        frame = sys.modules["polars"].from_arrow(table)
+        return frame.to_series() if single else frame
+    return table[0] if single else table
