@@ -42,7 +42,7 @@ func NewWriter(to io.Writer, s *arrow.Schema) *Writer {
 		}
 	}
 	w := &Writer{to: &sink{to: to}}
-	w.file = file.NewParquetWriter(w.to, groupOf("schema", pq.Repetitions.Required, s.Fields()...), file.WithWriterProps(pq.NewWriterProperties(settings...)))
+	w.file = file.NewParquetWriter(w.to, groupNode("schema", pq.Repetitions.Required, s.Fields()...), file.WithWriterProps(pq.NewWriterProperties(settings...)))
 	return w
 }
 
@@ -59,7 +59,7 @@ var writtenTypes = map[arrow.Type]struct {
 	arrow.STRING:    {pq.Types.ByteArray, schema.StringLogicalType{}},
 }
 
-func groupOf(name string, repetition pq.Repetition, fields ...arrow.Field) *schema.GroupNode {
+func groupNode(name string, repetition pq.Repetition, fields ...arrow.Field) *schema.GroupNode {
 	var nodes schema.FieldList
 	for _, f := range fields {
 		nodes = append(nodes, nodeOf(f))
@@ -74,11 +74,11 @@ func nodeOf(f arrow.Field) schema.Node {
 	}
 	switch t := f.Type.(type) {
 	case *arrow.StructType:
-		return groupOf(f.Name, repetition, t.Fields()...)
+		return groupNode(f.Name, repetition, t.Fields()...)
 	case *arrow.ListType:
 		element := t.ElemField()
 		element.Name = "element"
-		list := schema.FieldList{groupOf("list", pq.Repetitions.Repeated, element)}
+		list := schema.FieldList{groupNode("list", pq.Repetitions.Repeated, element)}
 		return schema.Must(schema.NewGroupNodeLogical(f.Name, repetition, list, schema.NewListLogicalType(), -1))
 	}
 	t, ok := writtenTypes[f.Type.ID()]
