@@ -37,16 +37,26 @@ func (o averaging) Slots(n int) int { return o.Optimizer.Slots(n) + n }
 // Update implements Optimizer. It must be called for every step.
 func (o averaging) Update(w, slots, g []float32, s Step) {
 	own, average := slots[:len(slots)-len(w)], slots[len(slots)-len(w):]
-	since := (s.T-1)%o.period + 1
-	if since == 1 && s.T > 1 {
+	o.before(w, average, s.T)
+	o.Optimizer.Update(w, own, g, s)
+	o.after(w, average, s.T)
+}
+
+// before brings the weights back if the average has stood in for them.
+func (o averaging) before(w, average []float32, step uint64) {
+	if step > 1 && (step-1)%o.period == 0 {
 		exchange(w, average)
 	}
-	o.Optimizer.Update(w, own, g, s)
+}
+
+// after moves the average, and lets it stand in for the weights at the end of a period.
+func (o averaging) after(w, average []float32, step uint64) {
+	since := (step-1)%o.period + 1
 	if since%averageEvery != 0 && since != o.period {
 		return
 	}
 	steps := (since-1)%averageEvery + 1 // since the average has last moved
-	share := float32(min(1, float64(steps)/float64(averageSpan*float64(s.T))))
+	share := float32(min(1, float64(steps)/float64(averageSpan*float64(step))))
 	kernel.Scale(1-share, average)
 	kernel.Axpy(share, w, average)
 	if since == o.period {

@@ -110,6 +110,11 @@ func (o *moments) Update(w, slots, g []float32, s Step) {
 // apply is Update with room u for the direction.
 func (o *moments) apply(f *stepFactors, w, m, v, g, u []float32) {
 	f.Direction(u, w, m, v, g)
+	o.move(f, w, u)
+}
+
+// move takes a layer along its direction.
+func (o *moments) move(f *stepFactors, w, u []float32) {
 	rate := f.rate
 	if f.layerwise != 0 {
 		rate *= o.trust(kernel.SumSquares(w), kernel.SumSquares(u))

@@ -124,17 +124,22 @@ func (c *CheckpointReader) emptyTable(which int, factors []table.Factor) (*table
 
 // appendRows takes the keys and weights out of a block of rows.
 func appendRows(keys []shard.Key, weights []float32, t *table.Table, block []byte, step uint64) ([]shard.Key, []float32, error) {
+	var lazy []float32
 	for size := t.RowBytes(); len(block) > 0; block = block[size:] {
 		keys = append(keys, shard.Key(binary.LittleEndian.Uint64(block)))
 		row, err := floatsOf(block[8:8+4*t.RowFloats()], t.RowFloats())
 		if err != nil {
 			return nil, nil, err
 		}
-		n := len(weights)
-		weights = append(weights, t.Whole(row)[:t.Width()]...)
 		if t.Lazy() {
-			t.WeightsAt(weights[n:], slices.Clone(row), step)
+			lazy = append(lazy, row...)
+		} else {
+			weights = append(weights, t.Whole(row)[:t.Width()]...)
 		}
+	}
+	t.LeadRows(lazy, step)
+	for row := range slices.Chunk(lazy, t.RowFloats()) {
+		weights = append(weights, row[:t.Width()]...)
 	}
 	return keys, weights, nil
 }

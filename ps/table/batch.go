@@ -93,7 +93,10 @@ func (t *Table) UpdateRows(before []float32, keys []shard.Key, counts []uint32, 
 	}
 	var w walk
 	w.start(t, keys, lines(t.stride, t.stride))
-	var old []float32
+	var old, led, ready []float32
+	if t.lazy {
+		ready = t.ready(keys, step.T-1)
+	}
 	size := t.RowBefore()
 	for w.next(); len(w.keys[0]) > 0; w.next() {
 		for i, k := range w.keys[0] {
@@ -103,7 +106,10 @@ func (t *Table) UpdateRows(before []float32, keys []shard.Key, counts []uint32, 
 			if counts != nil {
 				step.Count, counts = counts[0], counts[1:]
 			}
-			t.update(old, k, w.hashes[0][i], w.rows[0][i], g[i*t.width:(i+1)*t.width], step)
+			if t.lazy {
+				led, ready = ready[:t.rowFloats], ready[t.rowFloats:]
+			}
+			t.update(old, led, k, w.hashes[0][i], w.rows[0][i], g[i*t.width:(i+1)*t.width], step)
 		}
 		g = g[len(w.keys[0])*t.width:]
 	}

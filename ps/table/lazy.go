@@ -2,6 +2,8 @@ package table
 
 import (
 	"math"
+	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/shard"
@@ -69,6 +71,100 @@ func (t *Table) lead(row []float32, step uint64) {
 	}
 }
 
+// ledRows is how many rows are led together: their columns fit the nearest caches.
+const ledRows = 256
+
+// LeadRows is lead for whole rows of a lazy table, one behind the other. Together they take a fraction of the time.
+func (t *Table) LeadRows(rows []float32, step uint64) {
+	var (
+		order  [ledRows]uint64 // the last step, above the number of the row
+		behind [ledRows]optim.Behind
+	)
+	for block := range slices.Chunk(rows, ledRows*t.rowFloats) {
+		n := 0
+		for i := range len(block) / t.rowFloats {
+			row := block[i*t.rowFloats:][:t.rowFloats]
+			if last := max(t.last(row), t.since); last+1 < step {
+				order[n], n = last*ledRows+uint64(i), n+1
+				row[t.rowFloats-1] = math.Float32frombits(uint32(step))
+			} else {
+				t.lead(row, step)
+			}
+		}
+		slices.Sort(order[:n])
+		for c := range t.columns {
+			if !t.columns[c].everyRow {
+				continue
+			}
+			for i, o := range order[:n] {
+				p := t.Part(c, block[int(o%ledRows)*t.rowFloats:])
+				behind[i] = optim.Behind{Weights: p.Weights, Slots: p.Slots, Last: o / ledRows}
+			}
+			optim.Idle(t.columns[c].optimizer, behind[:n], step, t.factor)
+		}
+	}
+}
+
+var copies = sync.Pool{New: func() any { return new([]float32) }}
+
+// gatherLazy is GatherOr at a step. With fresh, a key that may have a row reads as if it had got one at the beginning.
+func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh bool, absent func(dst []float32, k shard.Key)) {
+	room := copies.Get().(*[]float32)
+	defer copies.Put(room)
+	var (
+		found [ledRows]uint32
+		of    [ledRows]int // the keys of the copies
+		far   [ledRows]bool
+	)
+	for keys := range slices.Chunk(keys, ledRows) {
+		t.index.findAll(found[:len(keys)], keys)
+		*room = slices.Grow((*room)[:0], len(keys)*t.rowFloats)[:len(keys)*t.rowFloats]
+		n := 0
+		for i, k := range keys {
+			row := (*room)[n*t.rowFloats:][:t.rowFloats]
+			if found[i] != none {
+				copy(row, t.floats(t.at(found[i])))
+			} else if fresh && t.opens(k) {
+				t.fresh(row, k)
+			} else {
+				absent(dst[i*t.width:][:t.width], k)
+				continue
+			}
+			if of[n], far[n] = i, t.far(row, step); far[n] {
+				t.recall(row, k, step)
+			}
+			n++
+		}
+		t.LeadRows((*room)[:n*t.rowFloats], step)
+		for j, i := range of[:n] {
+			row := (*room)[j*t.rowFloats:][:t.rowFloats]
+			if copy(dst[i*t.width:][:t.width], row); far[j] {
+				t.keep(row, keys[i])
+			}
+		}
+		dst = dst[len(keys)*t.width:]
+	}
+}
+
+// ready returns copies of the rows of some keys as they are at a step, for the updates that follow.
+func (t *Table) ready(keys []shard.Key, step uint64) []float32 {
+	t.led = slices.Grow(t.led[:0], len(keys)*t.rowFloats)[:len(keys)*t.rowFloats]
+	for i, k := range keys {
+		row := t.led[i*t.rowFloats:][:t.rowFloats]
+		if own, ok := t.Row(k); ok {
+			copy(row, own)
+		} else if t.opens(k) {
+			t.fresh(row, k)
+		} else {
+			row[t.rowFloats-1] = math.Float32frombits(math.MaxUint32) // it is neither led nor used
+			continue
+		}
+		t.newest(row, t.take(k), step)
+	}
+	t.LeadRows(t.led, step)
+	return t.led
+}
+
 // GatherAt is Gather of the weights as they are at a step that no row has gone
 // past, but for those that the caller knows otherwise. Only a lazy table has
 // other ones than Gather's.
@@ -77,19 +173,7 @@ func (t *Table) GatherAt(dst []float32, keys []shard.Key, step uint64) {
 		t.Gather(dst, keys)
 		return
 	}
-	row := make([]float32, t.rowFloats)
-	for i, k := range keys {
-		if own, ok := t.Row(k); ok {
-			copy(row, own)
-		} else if !t.opens(k) {
-			t.absent(dst[i*t.width : (i+1)*t.width])
-			continue
-		} else {
-			t.fresh(row, k)
-		}
-		t.leadKeeping(row, k, step)
-		copy(dst[i*t.width:(i+1)*t.width], row)
-	}
+	t.gatherLazy(dst, keys, step, true, t.initial)
 }
 
 // GatherTrained is GatherAt for scoring: a key without a row reads as zeros, not as the random
@@ -110,18 +194,7 @@ func (t *Table) GatherTrained(dst []float32, keys []shard.Key, step uint64) {
 		t.GatherOr(dst, keys, absent)
 		return
 	}
-	row := make([]float32, t.rowFloats)
-	for i, k := range keys {
-		to := dst[i*t.width : (i+1)*t.width]
-		own, ok := t.Row(k)
-		if !ok {
-			absent(to, k)
-			continue
-		}
-		copy(row, own)
-		t.leadKeeping(row, k, step)
-		copy(to, row)
-	}
+	t.gatherLazy(dst, keys, step, false, absent)
 }
 
 // fresh makes the row of a key that has none.
@@ -144,16 +217,23 @@ const sweepEvery = 256
 // one, which must be so old that nobody reads at an older. Whose turn it is
 // depends on the key alone, so that the cut into shards does not show.
 func (t *Table) Sweep(step, to uint64) {
-	for n := range t.rows {
-		if k := *t.key(uint32(n)); (spread(k)^step)%sweepEvery != 0 {
-			continue
+	var due []uint32
+	for n := range uint32(t.rows) {
+		if (spread(*t.key(n))^step)%sweepEvery == 0 && t.last(t.floats(t.at(n))) < to {
+			due = append(due, n)
 		}
-		if last := t.floats(t.at(uint32(n)))[t.rowFloats-1]; uint64(math.Float32bits(last)) >= to {
-			continue
+	}
+	for rows := range slices.Chunk(due, ledRows) {
+		t.led = t.led[:0]
+		for _, n := range rows {
+			t.led = append(t.led, t.floats(t.at(n))...)
 		}
-		k, mem := *t.key(uint32(n)), t.writable(uint32(n))
-		t.hash = subHash(t.hash, t.term(k, mem))
-		t.lead(t.floats(mem), to)
-		t.hash = AddHash(t.hash, t.term(k, mem))
+		t.LeadRows(t.led, to)
+		for i, n := range rows {
+			k, mem := *t.key(n), t.writable(n)
+			t.hash = subHash(t.hash, t.term(k, mem))
+			copy(t.floats(mem), t.led[i*t.rowFloats:])
+			t.hash = AddHash(t.hash, t.term(k, mem))
+		}
 	}
 }

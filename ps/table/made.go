@@ -26,8 +26,7 @@ const (
 	madeBytes = 48
 )
 
-// made holds the kept rows. A part is locked while one of its rows is led on: who asks for rows
-// again, because the first answer takes long, waits for them and does not make them twice.
+// made holds the kept rows, in parts with a lock each.
 type made struct {
 	count atomic.Int64
 	parts [madeParts]madePart
@@ -50,22 +49,27 @@ func (t *Table) newest(row, kept []float32, step uint64) {
 	}
 }
 
-// leadKeeping is lead for a copy of a row as it stands in the table, which goes on from what was
-// kept of it, and is kept.
-func (t *Table) leadKeeping(row []float32, k shard.Key, step uint64) {
-	if max(t.last(row), t.since)+madeFrom > step {
-		t.lead(row, step)
-		return
-	}
+// far reports whether a row is worth keeping once it is led to a step.
+func (t *Table) far(row []float32, step uint64) bool {
+	return max(t.last(row), t.since)+madeFrom <= step
+}
+
+// recall is newest for a reader.
+func (t *Table) recall(row []float32, k shard.Key, step uint64) {
 	p := t.made.part(k)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	kept := p.rows[k]
-	t.newest(row, kept, step)
-	t.lead(row, step)
-	switch {
+	t.newest(row, p.rows[k], step)
+}
+
+// keep keeps a copy of a row, if there is room.
+func (t *Table) keep(row []float32, k shard.Key) {
+	p := t.made.part(k)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch kept := p.rows[k]; {
 	case kept != nil:
-		if t.last(kept) < step {
+		if t.last(kept) < t.last(row) {
 			copy(kept, row)
 		}
 	case t.made.count.Load() < int64(max(madeLeast, t.rows/madeShare)):

@@ -79,6 +79,7 @@ type Table struct {
 	factors []Factor
 	zeros   []float32
 	made    *made
+	led     []float32 // room for the rows that the writer leads
 }
 
 // New returns an empty table. Unset fields of the optimizers take their
@@ -220,12 +221,13 @@ func (t *Table) Update(k shard.Key, g []float32, step optim.Step) {
 	if len(g) != t.width {
 		panic(fmt.Sprintf("ps/table: BUG: gradient of %d elements for rows of width %d", len(g), t.width))
 	}
-	t.update(nil, k, spread(k), none, g, step)
+	t.update(nil, t.take(k), k, spread(k), none, g, step)
 }
 
 // update is Update for a key with its hash and its row, none if that is not
-// known. Unless before is nil it gets the weights before the update.
-func (t *Table) update(before []float32, k shard.Key, h uint64, row uint32, g []float32, step optim.Step) {
+// known. Unless before is nil it gets the weights before the update. led may be a
+// copy of a lazy table's row that has been led on.
+func (t *Table) update(before, led []float32, k shard.Key, h uint64, row uint32, g []float32, step optim.Step) {
 	if row == none {
 		row = t.index.find(k, h)
 	}
@@ -257,7 +259,7 @@ func (t *Table) update(before []float32, k shard.Key, h uint64, row uint32, g []
 		copy(before, f)
 	}
 	if t.lazy {
-		t.newest(f, t.take(k), step.T-1)
+		t.newest(f, led, step.T-1)
 		t.lead(f, step.T-1)
 		f[t.rowFloats-1] = math.Float32frombits(uint32(step.T))
 	}
@@ -340,14 +342,20 @@ func (t *Table) Part(column int, row []float32) Part {
 // Scan calls f for the rows from number lo to before hi, in the order of their
 // creation. A row is the weights only, and must not be kept or changed.
 func (t *Table) Scan(lo, hi int, f func(k shard.Key, weights []float32)) {
-	for n := lo; n < min(hi, t.rows); n++ {
-		k := *t.key(uint32(n))
+	var led []float32
+	for n, hi := lo, min(hi, t.rows); n < hi; n++ {
 		row := t.Whole(t.floats(t.at(uint32(n))))
-		if t.lazy {
-			row = slices.Clone(row)
-			t.lead(row, t.now)
+		if at := (n - lo) % ledRows; t.lazy {
+			if at == 0 {
+				led = led[:0]
+				for i := n; i < min(n+ledRows, hi); i++ {
+					led = append(led, t.floats(t.at(uint32(i)))...)
+				}
+				t.LeadRows(led, t.now)
+			}
+			row = led[at*t.rowFloats:]
 		}
-		f(k, row[:t.width:t.width])
+		f(*t.key(uint32(n)), row[:t.width:t.width])
 	}
 }
 
