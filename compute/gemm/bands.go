@@ -41,7 +41,7 @@ func (r bands) sparse(s *scratch, m, from, k int, a operand, c []float32, ldc in
 	panels := (k + panelK - 1) / panelK
 	pack(s.a[:], a.transposed(), k, m, panelK) // [panels, m, panelK]
 	termsVector(&s.terms[0], &s.a[0], panels*m)
-	sums := s.sums[:m*bandN]
+	sums, next := s.sums[:m*bandN], nextBlock(a, m, k)
 	for j := 0; j < r.n; j += bandN {
 		cols := min(bandN, r.n-j)
 		add := func(all bool) {
@@ -53,7 +53,21 @@ func (r bands) sparse(s *scratch, m, from, k int, a operand, c []float32, ldc in
 				if all {
 					always = there
 				}
-				panelVector(m, &s.a[p*m*panelK], &s.terms[p*m], there, always, r.at(from+p*panelK, j), &sums[0])
+				b, i := r.at(from+p*panelK, j), 0
+				if wide() && m > 1 {
+					ahead, stride := &c[j], ldc
+					if load && j+bandN < r.n {
+						ahead = &c[j+bandN]
+					}
+					if p > 0 {
+						ahead, stride = next.piece(b)
+					}
+					panelWide(m/2, &s.a[p*m*panelK], &s.terms[p*m], there, always, b, &sums[0], ahead, stride)
+					i = m &^ 1
+				}
+				if i < m {
+					panelVector(m-i, &s.a[(p*m+i)*panelK], &s.terms[p*m+i], there, always, b, &sums[i*bandN])
+				}
 			}
 		}
 		if add(false); !r.finite || unusualVector(&sums[0], len(sums)) {
@@ -64,6 +78,34 @@ func (r bands) sparse(s *scratch, m, from, k int, a operand, c []float32, ldc in
 		}
 		copyRows(c[j:], ldc, sums, bandN, m, cols)
 	}
+}
+
+// coming is a block of A as it is stored. It is fetched piece by piece while the one before is multiplied, because packing
+// it would otherwise wait for memory.
+type coming struct {
+	data                     []float32
+	stride, rows, cols, i, j int
+}
+
+// nextBlock returns the [m, k] block below that which a begins with.
+func nextBlock(a operand, m, k int) coming {
+	data := a.data[min(m*a.row, len(a.data)):]
+	if a.col == 1 {
+		return coming{data: data, stride: a.row, rows: m, cols: k}
+	}
+	return coming{data: data, stride: a.col, rows: k, cols: m}
+}
+
+// piece returns the next mBlock rows of bandN elements, or idle if there are no more.
+func (c *coming) piece(idle *float32) (first *float32, stride int) {
+	at := c.i*c.stride + c.j
+	if c.i >= c.rows || at >= len(c.data) {
+		return idle, 0
+	}
+	if c.j += bandN; c.j >= c.cols {
+		c.i, c.j = c.i+mBlock, 0
+	}
+	return &c.data[at], c.stride
 }
 
 // tiles is sparse with all terms, for rows that fill whole tiles. A is read in place.
@@ -103,6 +145,11 @@ func (r bands) multiply(s *scratch, m, from, k int, a operand, c []float32, ldc 
 
 // copyRows copies a [rows, cols] matrix between two strides.
 func copyRows(dst []float32, to int, src []float32, from, rows, cols int) {
+	if wide() && rows > 0 && cols > 0 && cols%16 == 0 {
+		_, _ = dst[(rows-1)*to+cols-1], src[(rows-1)*from+cols-1]
+		copyRowsWide(&dst[0], to, &src[0], from, rows, cols/16)
+		return
+	}
 	for i := range rows {
 		copy(dst[i*to:i*to+cols], src[i*from:])
 	}

@@ -11,7 +11,7 @@
 // gain from tiles and goes its own way (row.go); so do products so small or narrow
 // that packing would cost more than it saves (batched.go). With AVX-512 all
 // products but those of one row or column go one way, which packs only what is
-// slow to read (wide.go). With AVX2 and NEON the zeros of an operand that has many
+// slow to read (wide.go). The zeros of an operand that has many
 // are left out (sparse.go).
 //
 // Gemm is safe for concurrent use on distinct destinations.
@@ -176,6 +176,9 @@ func multiply(m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, 
 	s := scratches.Get().(*scratch)
 	defer scratches.Put(s)
 	switch {
+	case skipsZeros(m, n, k, a):
+		multiplySparse(s, m, n, k, a, b, c, ldc, accumulate, e, j0)
+		return
 	case wide() && (m > 1 && n > 1 || a.round):
 		multiplyWide(s, m, n, k, a, b, c, ldc, accumulate, e, j0)
 		return
@@ -187,10 +190,6 @@ func multiply(m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, 
 		// The transposed product; a*b and b*a have the same bits.
 		multiplyRow(s, m, k, b.transposed(), a.transposed(), c, ldc, accumulate)
 		e.apply(c, m, n, ldc, j0)
-		return
-	}
-	if m >= sparseM && sparseCost(m, n, k, a) < 1 {
-		multiplySparse(s, m, n, k, a, b, c, ldc, accumulate, e, j0)
 		return
 	}
 	if tall(m, n, k, a, accumulate) {

@@ -45,10 +45,7 @@ func packColumns(dst, src []float32, stride, rows, k, width int) {
 			continue
 		}
 		for i := 0; i < rows; i += width {
-			to, from := dst[i*k+p0*width:], src[p0*stride+i:]
-			for p := range p1 - p0 {
-				copy(to[p*width:p*width+width], from[p*stride:])
-			}
+			copyRows(dst[i*k+p0*width:], width, src[p0*stride+i:], stride, p1-p0, width)
 		}
 	}
 }
@@ -56,6 +53,12 @@ func packColumns(dst, src []float32, stride, rows, k, width int) {
 // packRows packs a strip of w rows that lie in one piece, stride apart: it
 // transposes them.
 func packRows(strip, src []float32, stride, w, k, width int) {
+	for ; w >= 16 && k > 0 && stride < wideFar && wide(); strip, src = strip[16:], src[16*stride:] {
+		transposeWide(&strip[0], width, &src[0], stride, k)
+		if w -= 16; w == 0 {
+			return
+		}
+	}
 	done := 0
 	if kernel.SIMD() && k >= 4 {
 		done = k &^ 3

@@ -11,7 +11,7 @@ import (
 type Packed struct {
 	n, k int
 	w    operand
-	// strips are for AVX-512, bands for AVX2 and NEON. The portable path packs for itself.
+	// strips are for AVX-512, bands for AVX2, NEON and inputs with many zeros. The portable path packs for itself.
 	strips strips
 	bands  bands
 }
@@ -22,8 +22,7 @@ func Pack(n, k int, w []float32) *Packed {
 	if !kernel.SIMD() || n <= 1 || k == 0 {
 		return p
 	}
-	if !wide() {
-		p.bands = packBands(make([]float32, bandsOf(n)*bandN*k), p.w, n, k)
+	if p.bands = packBands(make([]float32, bandsOf(n)*bandN*k), p.w, n, k); !wide() {
 		return p
 	}
 	const slack = 16 // that packing may write behind a strip
@@ -78,7 +77,7 @@ func (w *Packed) multiply(m, from, end int, a []float32, lda int, c []float32, l
 	case m == 0:
 	case k == 0:
 		e.apply(c, m, n, ldc, 0)
-	case w.bands.data != nil:
+	case w.bands.data != nil && (w.strips.data == nil || sparseCost(m, n, k, av) < 1):
 		s := scratches.Get().(*scratch)
 		defer scratches.Put(s)
 		w.bands.multiply(s, m, from, k, av, c, ldc, e)

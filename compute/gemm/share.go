@@ -116,7 +116,7 @@ func (t *team) cut(parts int) {
 // canShare reports whether the 512-bit micro-kernel takes the product, all of B fits
 // into one scratch, and packing it is worth while.
 func (t *team) canShare() bool {
-	return wide() && t.m > wideDirect && t.n > 1 && t.m >= t.n && t.k <= wideK && (t.n+wideHalf)*t.k <= wideBlock*wideK
+	return wide() && t.m > wideDirect && t.n > 1 && t.m >= t.n && t.k <= wideK && (t.n+wideHalf)*t.k <= wideBlock*wideK && !skipsZeros(t.m, t.n, t.k, t.a)
 }
 
 // pieces returns how many pieces there are. In the last one of a shared B are also

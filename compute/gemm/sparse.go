@@ -7,7 +7,7 @@ import (
 	"github.com/fathom-train/fathom/compute/kernel"
 )
 
-// Behind ReLU and dropout half of the values, or more, are 0, and so are their gradients. With AVX2 and NEON the terms of these
+// Behind ReLU and dropout half of the values, or more, are 0, and so are their gradients. The terms of these
 // are left out (bands.go), with the same bits. This file decides where that pays.
 
 // Products with fewer rows or terms spend more on packing than they can save.
@@ -19,7 +19,7 @@ const (
 // sparseCost estimates the time of a product without the zeros of A [m, k], as a share of that with them.
 func sparseCost(m, n, k int, a operand) float32 {
 	const samples = 64
-	if !kernel.SIMD() || wide() || n < bandN/2 || k < sparseK {
+	if !kernel.SIMD() || a.round || n < bandN/2 || k < sparseK {
 		return 1
 	}
 	terms := 0
@@ -29,7 +29,16 @@ func sparseCost(m, n, k int, a operand) float32 {
 		}
 	}
 	// A row has a cost without any term (BenchmarkSparse).
-	return (0.15 + float32(termCost*float32(terms)/samples)) * float32(bandsOf(n)*bandN) / float32(n)
+	row, term := float32(0.15), float32(termCost)
+	if wide() { // its tiles are twice as fast, but the first cache is not
+		row, term = 0.2, 1.3
+	}
+	return (row + float32(term*float32(terms)/samples)) * float32(bandsOf(n)*bandN) / float32(n)
+}
+
+// skipsZeros reports whether multiplySparse pays. With few rows, the 512-bit tiles save themselves the packing of B.
+func skipsZeros(m, n, k int, a operand) bool {
+	return m >= sparseM && (!wide() || m > wideDirect && k > wideDirect) && sparseCost(m, n, k, a) < 1
 }
 
 // multiplySparse is multiply without the zeros of A.
@@ -56,7 +65,7 @@ const turnK = 256
 
 // turns reports whether the zeros are in B, as in the gradient of weights below a batch norm.
 func turns(m, n, k int, a, b operand) bool {
-	if n < sparseM || k < turnK {
+	if k < turnK || !skipsZeros(n, m, k, b.transposed()) {
 		return false
 	}
 	cost := sparseCost(n, m, k, b.transposed()) + 0.1

@@ -19,19 +19,26 @@ func thinOut(rng *rand.Rand, x []float32, share float64) {
 	}
 }
 
-func withAVX2(t testing.TB) {
-	restore, err := kernel.SetPath(kernel.AVX2)
-	if err != nil {
-		t.Skip(err)
-	}
-	t.Cleanup(restore)
-}
-
 // Zeros count where the other factor is infinite or NaN, and where a sum has underflown to -0.
 func TestProductsWithoutTheirZerosHaveTheSameBits(t *testing.T) {
-	withAVX2(t)
+	for _, path := range kernel.Paths() {
+		restore, err := kernel.SetPath(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if wide() {
+			checkWithoutZeros(t, [][3]int{{131, 80, 129}, {250, 75, 140}, {141, 159, 515}, {130, 1100, 130}, {79, 133, 257}})
+		} else if kernel.SIMD() {
+			checkWithoutZeros(t, [][3]int{{33, 80, 64}, {125, 75, 70}, {77, 159, 515}, {32, 1100, 65}, {79, 37, 257}})
+		}
+		restore()
+	}
+}
+
+// checkWithoutZeros multiplies shapes [m, n, k]. The last one has its zeros in B.
+func checkWithoutZeros(t *testing.T, shapes [][3]int) {
 	rng := rand.New(rand.NewPCG(3, 4))
-	for round, s := range slices.Repeat([][3]int{{33, 80, 64}, {125, 75, 70}, {77, 159, 515}, {32, 1100, 65}, {79, 37, 257}}, 8) {
+	for round, s := range slices.Repeat(shapes, 8) {
 		m, n, k := s[0], s[1], s[2]
 		stored := func(rows, cols int) (trans bool, x []float32, ld int) {
 			if trans = rng.IntN(2) == 0; trans {
@@ -49,10 +56,10 @@ func TestProductsWithoutTheirZerosHaveTheSameBits(t *testing.T) {
 			spoil(rng, a, 1, []float32{0x1p-80, -0x1p-80})
 			spoil(rng, b, 1, []float32{0x1p-80, -0x1p-80})
 		}
-		inB := n < bandN/2
+		inB := s == shapes[len(shapes)-1]
 		thinOut(rng, map[bool][]float32{false: a, true: b}[inB], 0.8)
 		av, bv := view("A", transA, m, k, a, lda), view("B", transB, k, n, b, ldb)
-		if inB != turns(m, n, k, av, bv) || !inB && sparseCost(m, n, k, av) >= 1 {
+		if inB != turns(m, n, k, av, bv) || !inB && !skipsZeros(m, n, k, av) {
 			t.Fatalf("%v: the zeros are not left out", s)
 		}
 		got, accumulate := matrix(rng, m, n, n+2), round >= 20 && !inB
@@ -70,7 +77,6 @@ func TestProductsWithoutTheirZerosHaveTheSameBits(t *testing.T) {
 
 // BenchmarkSparse has the products of a hidden layer whose input has zeros.
 func BenchmarkSparse(b *testing.B) {
-	withAVX2(b)
 	const n, width = 1024, 400
 	rng := rand.New(rand.NewPCG(1, 1))
 	w, y := matrix(rng, width, width, width), matrix(rng, n, width, width)

@@ -152,13 +152,7 @@ func (s *scratch) strip(dst []float32, x operand, n, width, k int) {
 	if x.col == 1 {
 		copyColumns(&dst[0], width, &x.data[0], x.row, k, 1<<n-1)
 	} else {
-		j := 0
-		for ; j+16 <= n && x.col < wideFar; j += 16 {
-			transposeWide(&dst[j], width, &x.data[j*x.col], x.col, k)
-		}
-		if j < n {
-			packRows(dst[j:], x.data[j*x.col:], x.col, n-j, k, width)
-		}
+		packRows(dst, x.data, x.col, n, k, width)
 	}
 	if x.round {
 		roundRow(dst[:width*k], dst[:width*k])

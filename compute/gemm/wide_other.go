@@ -23,3 +23,9 @@ func copyColumns(dst *float32, width int, src *float32, stride, k int, mask uint
 func tileThin(rows, k int, a *float32, row int, b *float32, ldb int, rest *float32, ldrest int, c, crest *float32, ldc int, mask uint32, load bool) {
 	panic(noVector)
 }
+
+func panelWide(pairs int, a *float32, terms *uint64, there, always uint64, b, sums, ahead *float32, stride int) {
+	panic(noVector)
+}
+
+func copyRowsWide(dst *float32, to int, src *float32, from, rows, vectors int) { panic(noVector) }
