@@ -32,6 +32,11 @@ func packBands(dst []float32, b operand, n, k int) bands {
 // at is row p of the bands from column j on.
 func (r bands) at(p, j int) *float32 { return &r.data[(j/bandN*r.k+p)*bandN+j%bandN] }
 
+// behind is the panel after that which begins with row p of the band of column j.
+func (r bands) behind(p, j int) *float32 {
+	return &r.data[min(j*r.k+min(p+panelK, r.k)*bandN, len(r.data)-1)]
+}
+
 // sparse computes up to mBlock rows of C, or adds to them, from up to panelsK columns of A and the rows of the bands
 // that begin at from.
 //
@@ -55,12 +60,11 @@ func (r bands) sparse(s *scratch, m, from, k int, a operand, c []float32, ldc in
 				}
 				b, i := r.at(from+p*panelK, j), 0
 				if wide() && m > 1 {
-					ahead, stride := &c[j], ldc
-					if load && j+bandN < r.n {
-						ahead = &c[j+bandN]
-					}
+					ahead, stride := &c[min(j+bandN, r.n-1)], ldc
 					if p > 0 {
-						ahead, stride = next.piece(b)
+						ahead, stride = next.piece(r.behind(from+p*panelK, j))
+					} else if !load {
+						ahead = &c[j]
 					}
 					panelWide(m/2, &s.a[p*m*panelK], &s.terms[p*m], there, always, b, &sums[0], ahead, stride)
 					i = m &^ 1
@@ -96,11 +100,11 @@ func nextBlock(a operand, m, k int) coming {
 	return coming{data: data, stride: a.col, rows: k, cols: m}
 }
 
-// piece returns the next mBlock rows of bandN elements, or idle if there are no more.
-func (c *coming) piece(idle *float32) (first *float32, stride int) {
+// piece returns the next mBlock rows of bandN elements, or a panel of B if there are no more.
+func (c *coming) piece(panel *float32) (first *float32, stride int) {
 	at := c.i*c.stride + c.j
 	if c.i >= c.rows || at >= len(c.data) {
-		return idle, 0
+		return panel, bandN
 	}
 	if c.j += bandN; c.j >= c.cols {
 		c.i, c.j = c.i+mBlock, 0

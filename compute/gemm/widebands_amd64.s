@@ -19,8 +19,7 @@
 #define TERM(terms, at, s0, s1, s2, s3, s4) \
 	TZCNTQ       terms, BX          \
 	VBROADCASTSS (at)(SI)(BX*4), Z0 \
-	LEAQ         (BX)(BX*4), BX     \
-	SHLQ         $6, BX             \
+	IMULL        $320, BX           \
 	ADDQ         DX, BX             \
 	VFMADD231PS  (BX), Z0, s0       \
 	VFMADD231PS  64(BX), Z0, s1     \

@@ -14,3 +14,11 @@ func expVector512(dst, x *float32, n int)
 //
 //go:noescape
 func wordsVector(dst *uint64, stream, first uint64, n int)
+
+// sumBagsVector and spreadBagsVector take the columns of at least one bag that mask has a bit of. They need AVX-512.
+//
+//go:noescape
+func sumBagsVector(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, mask int)
+
+//go:noescape
+func spreadBagsVector(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, mask int)

@@ -20,6 +20,10 @@ func Gather(out []float32, n, fields, width int, rows []float32, stride, off int
 				return
 			}
 		}
+		if rest := bags(rows, stride, off, index, offsets[entry:], weights); rest.Fast(width) {
+			rest.Sum(out[entry*width:], width)
+			return
+		}
 		dst := out[entry*width : (entry+1)*width]
 		lo, hi := offsets[entry], offsets[entry+1]
 		if lo == hi {
@@ -59,6 +63,10 @@ func Scatter(drows []float32, stride, off int, dout []float32, n, fields, width 
 				return
 			}
 		}
+		if rest := bags(drows, stride, off, index, offsets[entry:], weights); rest.Fast(width) {
+			rest.Spread(dout[entry*width:], width)
+			return
+		}
 		src := dout[entry*width : (entry+1)*width]
 		for o := offsets[entry]; o < offsets[entry+1]; o++ {
 			at := int(index[o])*stride + off
@@ -69,4 +77,8 @@ func Scatter(drows []float32, stride, off int, dout []float32, n, fields, width 
 			kernel.Axpy(weight, src, drows[at:at+width])
 		}
 	}
+}
+
+func bags(rows []float32, stride, off int, index, offsets []int32, weights []float32) kernel.Bags {
+	return kernel.Bags{Indexed: kernel.Indexed{Values: rows[min(off, len(rows)):], Stride: stride, Index: index}, Offsets: offsets, Weights: weights}
 }

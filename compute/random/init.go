@@ -77,10 +77,9 @@ const irwinHallMean = 12 * (1<<16 - 1) / 2
 // 6), and there is no transcendental function that machines could disagree on.
 // The tails are a little light: a fifth is missing beyond three deviations.
 func normal(stream, i uint64) float32 {
-	var sum uint64
-	for k := range uint64(3) {
-		w := Word(stream, 3*i+k)
-		sum += w&0xffff + w>>16&0xffff + w>>32&0xffff + w>>48
-	}
+	const even = 0x0000ffff0000ffff // two sums at a time
+	a, b, c := Word(stream, 3*i), Word(stream, 3*i+1), Word(stream, 3*i+2)
+	sums := a&even + a>>16&even + b&even + b>>16&even + c&even + c>>16&even
+	sum := uint32(sums + sums>>32)
 	return float32(int64(sum)-irwinHallMean) * 0x1p-16
 }
