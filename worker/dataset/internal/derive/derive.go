@@ -81,9 +81,11 @@ func (f *Field) Unchanged() bool { return f.From >= 0 && len(f.edges) == 0 && f.
 // bin returns the last edge that is not above x, or the first one.
 func (f *Field) bin(x float32) (at int) {
 	for n := len(f.edges); n > 1; n -= n / 2 {
+		above := 0 // without a branch, which would be mispredicted half of the time
 		if f.edges[at+n/2] <= x {
-			at += n / 2
+			above = 1
 		}
+		at += above * (n / 2)
 	}
 	return at
 }

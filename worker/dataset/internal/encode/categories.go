@@ -33,6 +33,9 @@ func (e *Encoder) encodeCategories(i int, f *schema.Field, c *Column, a arrow.Ar
 	if f.Speller != nil {
 		return e.encodeSpelled(i, f, c, a)
 	}
+	if e.encodeShort(i, f, c, a) {
+		return nil
+	}
 	missing := f.Hash.Missing()
 	if at := cells.TextOf(a); at != nil {
 		_, raw := a.(*array.FixedSizeBinary)

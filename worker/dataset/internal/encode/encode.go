@@ -29,7 +29,8 @@ type Encoder struct {
 	Bad            []bool
 	Faults         []fault.Record
 	numbers        []float64
-	memo           []*intMemo  // per field, made when first needed
+	memo           []*intMemo // per field, made when first needed
+	short          []*shortMemo
 	dicts          []dictCache // per field
 	sub            *Encoder    // of dictionaries, made when first needed
 	entries        bool        // it is such a one
@@ -167,6 +168,9 @@ func (e *Encoder) encodeColumn(i int, f *schema.Field, a arrow.Array) error {
 		return e.encodeDict(i, f, c, d)
 	}
 	if f.Numeric {
+		if e.encodeShort(i, f, c, a) {
+			return nil
+		}
 		return e.encodeNumbers(f, c, a)
 	}
 	if f.Part != "" {

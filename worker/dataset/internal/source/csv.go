@@ -2,7 +2,9 @@ package source
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -125,6 +127,9 @@ func (c *csvDecoder) add(record []byte) (col int, msg string) {
 	n, quoted := 0, c.d.syn.quotes && bytes.IndexByte(record, '"') >= 0
 	rest, more := record, true
 	for more && msg == "" {
+		if !quoted && c.d.commas == nil {
+			n, rest = c.addShort(n, rest)
+		}
 		var v []byte
 		if quoted {
 			v, rest, more, msg = c.cutQuoted(rest)
@@ -154,6 +159,27 @@ func (c *csvDecoder) add(record []byte) (col int, msg string) {
 	}
 	c.pad()
 	return col, msg
+}
+
+// addShort adds values of up to eight bytes from column n on, as long as there are such. It finds and copies each as one word,
+// because the calls to search and to copy would take longer than their work.
+func (c *csvDecoder) addShort(n int, rest []byte) (int, []byte) {
+	const ones = 0x0101010101010101
+	slots, delim := c.d.slots, c.d.syn.delim
+	for ; n < len(slots) && len(rest) > 8; n++ {
+		word := binary.LittleEndian.Uint64(rest)
+		x := word ^ ones*uint64(delim)
+		size := bits.TrailingZeros64((x-ones)&^x&(0x80*ones)) / 8
+		if rest[size] != delim {
+			break
+		}
+		if rest = rest[size+1:]; slots[n] >= 0 {
+			t := &c.columns[slots[n]]
+			end := len(t.data) + size
+			t.data, t.offsets = binary.LittleEndian.AppendUint64(t.data, word)[:end], append(t.offsets, int32(end))
+		}
+	}
+	return n, rest
 }
 
 // pad gives a broken record an empty value in the columns it did not reach.

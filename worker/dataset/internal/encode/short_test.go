@@ -1,0 +1,54 @@
+package encode
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"testing"
+
+	"github.com/apache/arrow/go/v17/arrow"
+	"github.com/apache/arrow/go/v17/arrow/array"
+	"github.com/apache/arrow/go/v17/arrow/memory"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+)
+
+// Only binary columns go through the memo, so the same texts as strings say what is right.
+func TestRememberedTextsAreEncodedLikeOthers(t *testing.T) {
+	odd := []string{"", " ", "7", "7\x00", " 7", "7.0", "-1", "NULL", "1e20", "1e300", "x", "12345678", "123456789", "2026-01-02", "é"}
+	r, texts := rand.New(rand.NewPCG(1, 1)), array.NewStringBuilder(memory.DefaultAllocator)
+	for range 4 * memoSlots {
+		texts.AppendValues([]string{odd[r.IntN(len(odd))], fmt.Sprint(r.IntN(3000))}, nil)
+	}
+	all := texts.NewArray()
+	binary := array.NewBinaryData(array.NewData(arrow.BinaryTypes.Binary, all.Len(), all.Data().Buffers(), nil, 0, 0))
+	fields := []job.Field{{Name: "a"}, {Name: "b", Type: "numeric", Transform: "bucket"}, {Name: "c", Type: "numeric", Transform: "none"}}
+	for rules := range job.RulesDefault + 1 {
+		s, err := schema.New(job.Data{Rules: rules, Missing: []string{"-1", "NULL"}}, fields)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, want := New(s), New(s)
+		for i := range s.Fields {
+			for e, column := range map[*Encoder]arrow.Array{got: binary, want: all} {
+				if err := e.EncodeField(i, &s.Fields[i], array.NewSlice(column, 3, int64(all.Len()))); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if got.short[i] == nil || !reflect.DeepEqual(got.Cols[i], want.Cols[i]) {
+				t.Errorf("rules %d: field %s differs", rules, fields[i].Name)
+			}
+		}
+		count := func(e *Encoder) map[string]int {
+			n := map[string]int{}
+			for _, f := range e.Faults {
+				n[fmt.Sprint(f)]++
+			}
+			return n
+		}
+		if len(want.Faults) == 0 || !reflect.DeepEqual(count(got), count(want)) || !reflect.DeepEqual(got.Events, want.Events) {
+			t.Errorf("rules %d: %d faults and %d events, want %d and %d", rules, len(got.Faults), len(got.Events), len(want.Faults), len(want.Events))
+		}
+	}
+}
