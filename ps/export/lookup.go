@@ -2,6 +2,7 @@ package export
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -68,6 +69,16 @@ func buffersOf(rec arrow.Record) [][]byte {
 type batchPlace struct {
 	rows    int
 	offsets []int64
+	bytes   int // from the first buffer to the end of the last
+}
+
+// movedTo returns the place of a batch of the same shape.
+func (p batchPlace) movedTo(first int64) batchPlace {
+	moved := batchPlace{rows: p.rows, bytes: p.bytes}
+	for _, offset := range p.offsets {
+		moved.offsets = append(moved.offsets, offset-p.offsets[0]+first)
+	}
+	return moved
 }
 
 // lastRead remembers what was read last from a file. The Arrow library copies the buffers of a record batch and does
@@ -76,18 +87,29 @@ type lastRead struct {
 	*os.File
 	offset int64
 	bytes  []byte
+	// header is the first thing that was read of a batch. usual is that of the batch before, if the places of its buffers are certain.
+	header, usual []byte
 }
+
+// errUsual keeps the library from reading a batch that has the header of the one before, and so its shape.
+var errUsual = errors.New("a record batch like the one before")
 
 // ReadAt implements io.ReaderAt.
 func (r *lastRead) ReadAt(p []byte, offset int64) (int, error) {
 	n, err := r.File.ReadAt(p, offset)
 	r.offset, r.bytes = offset, p[:n]
+	if r.header == nil {
+		if r.header = bytes.Clone(r.bytes); err == nil && r.usual != nil && bytes.Equal(r.header, r.usual) {
+			return 0, errUsual
+		}
+	}
 	return n, err
 }
 
 // place finds the buffers in what was read last. Arrow aligns each to a multiple of 8 bytes.
 func (r *lastRead) place(rows int, buffers [][]byte) batchPlace {
-	p, at := batchPlace{rows: rows}, 0
+	p, at, filled := batchPlace{rows: rows}, 0, 0
+	r.usual = nil
 	for _, b := range buffers {
 		for at < len(r.bytes) && !bytes.HasPrefix(r.bytes[at:], b) {
 			at += 8
@@ -96,7 +118,11 @@ func (r *lastRead) place(rows int, buffers [][]byte) batchPlace {
 			return batchPlace{}
 		}
 		p.offsets = append(p.offsets, r.offset+int64(at))
-		at += (len(b) + 7) &^ 7
+		p.bytes = int(r.offset-p.offsets[0]) + at + len(b)
+		at, filled = at+(len(b)+7)&^7, filled+(len(b)+7)&^7
+	}
+	if filled == len(r.bytes) { // else equal bytes may have been found in the padding
+		r.usual = r.header
 	}
 	return p
 }

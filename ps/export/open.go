@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -98,7 +99,7 @@ func verify(dir string, want File) (*os.File, error) {
 		return nil, err
 	}
 	sum := sha256.New()
-	n, err := io.Copy(sum, f)
+	n, err := io.CopyBuffer(sum, struct{ io.Reader }{f}, make([]byte, 256<<10)) // the file itself would choose a small buffer
 	switch got := hex.EncodeToString(sum.Sum(nil)); {
 	case err != nil:
 	case n != want.Bytes:
@@ -189,7 +190,8 @@ type tableFile struct {
 	// sharers counts the layers of other artifacts that have this one below them.
 	sharers atomic.Int32
 
-	mu     sync.Mutex // guards reader and absent
+	mu     sync.Mutex // guards reader, body and absent
+	body   []byte     // room for a record batch
 	reader *ipc.FileReader
 }
 
@@ -208,11 +210,11 @@ func (t *tableFile) index(rows int64) (err error) {
 	}
 	n := int64(0)
 	for i := range t.reader.NumRecords() {
-		rec, err := t.record(i)
+		stored, place, err := t.locate(i, spy)
 		if err != nil {
 			return err
 		}
-		keys := keysOf(rec)
+		keys := arrow.Uint64Traits.CastFromBytes(stored)
 		if len(keys) == 0 {
 			return damaged("record batch %d is empty", i)
 		}
@@ -222,15 +224,32 @@ func (t *tableFile) index(rows int64) (err error) {
 			}
 		}
 		t.last = append(t.last, shard.Key(keys[len(keys)-1]))
-		t.places = append(t.places, spy.place(len(keys), buffersOf(rec)))
+		t.places = append(t.places, place)
 		n += int64(len(keys))
-		rec.Release()
 	}
+	spy.usual = nil
 	if n != rows {
 		return damaged("it has %d rows, the manifest says %d", n, rows)
 	}
 	t.mapped, err = mapFile(t.file)
 	return err
+}
+
+// locate returns the keys of the next record batch, and its place.
+func (t *tableFile) locate(i int, spy *lastRead) (keys []byte, p batchPlace, err error) {
+	spy.header = nil
+	rec, err := t.record(i)
+	if errors.Is(err, errUsual) {
+		p = t.places[i-1].movedTo(spy.offset + int64(len(spy.header)))
+		keys = make([]byte, 8*p.rows)
+		_, err = t.file.ReadAt(keys, p.offsets[0])
+		return keys, p, err
+	}
+	if err != nil {
+		return nil, p, err
+	}
+	buffers := buffersOf(rec) // the garbage collector frees it
+	return buffers[0], spy.place(int(rec.NumRows()), buffers), nil
 }
 
 // recovered turns a panic of the Arrow library into an error: a corrupt file must
@@ -265,20 +284,42 @@ func (t *tableFile) record(i int) (arrow.Record, error) {
 	return rec, nil
 }
 
+// load is stored for whoever reads all of a batch, and valid until the next call. It does not use the mapping, which
+// reads no pages ahead and would count as memory of the process.
+func (t *tableFile) load(i int) ([][]byte, error) {
+	p := t.places[i]
+	if p.offsets == nil {
+		rec, err := t.record(i)
+		if err != nil {
+			return nil, err
+		}
+		return buffersOf(rec), nil
+	}
+	t.body = slices.Grow(t.body[:0], p.bytes)[:p.bytes]
+	_, err := t.file.ReadAt(t.body, p.offsets[0])
+	buffers := [][]byte{t.body[:8*p.rows]}
+	for _, offset := range p.offsets[1:] {
+		buffers = append(buffers, t.body[offset-p.offsets[0]:])
+	}
+	if i == len(t.places)-1 {
+		t.body = nil
+	}
+	return buffers, err
+}
+
 // read decodes a record batch; the caller holds mu.
 func (t *tableFile) read(i int) (b *rowBatch, err error) {
 	defer recovered(&err)
-	rec, err := t.record(i)
+	buffers, err := t.load(i)
 	if err != nil {
 		return nil, err
 	}
-	defer rec.Release()
-	n, width := int(rec.NumRows()), t.schema.Width()
+	keys, columns := arrow.Uint64Traits.CastFromBytes(buffers[0]), buffers[1:]
+	n, width := len(keys), t.schema.Width()
 	b = &rowBatch{keys: make([]shard.Key, n), values: make([]float32, n*width)}
-	for j, k := range keysOf(rec) {
+	for j, k := range keys {
 		b.keys[j] = shard.Key(k)
 	}
-	columns := buffersOf(rec)[1:]
 	for j := range n {
 		t.decode(b.values[j*width:], storedRow{columns, j})
 	}

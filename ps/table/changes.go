@@ -132,7 +132,7 @@ func (t *Table) convert(from *Table) {
 		*t.key(n) = k
 		copy(old, from.floats(from.at(n)))
 		t.Continue(t.floats(mem), from, old)
-		t.hash = AddHash(t.hash, t.term(k, mem))
+		t.rehash(k, mem)
 		if page := n >> from.rowBits; (n+1)>>from.rowBits != page {
 			from.pool.giveBack([]unsafe.Pointer{from.base[page]})
 		}

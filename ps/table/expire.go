@@ -92,7 +92,7 @@ func (t *Table) due(step uint64) (rows []uint32) {
 func (t *Table) remove(row uint32) {
 	k, mem := *t.key(row), t.writable(row)
 	t.take(k)
-	t.hash = subHash(t.hash, t.term(k, mem))
+	t.unhash(k, mem)
 	t.index.remove(k, spread(k))
 	if t.rows--; t.uses > 0 {
 		t.regions[shard.Region(k)]--

@@ -2,8 +2,11 @@ package table
 
 import (
 	"math/bits"
+	"unsafe"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/fathom-train/fathom/shard"
 )
 
 // HashFloats returns the 128-bit XXH3 of the little-endian bytes of v: low
@@ -20,9 +23,18 @@ func AddHash(a, b [2]uint64) [2]uint64 {
 	return [2]uint64{lo, hi}
 }
 
-// subHash undoes AddHash.
-func subHash(a, b [2]uint64) [2]uint64 {
-	lo, borrow := bits.Sub64(a[0], b[0], 0)
-	hi, _ := bits.Sub64(a[1], b[1], borrow)
-	return [2]uint64{lo, hi}
+// rowSeed puts key and table into the seed of a row's hash: equal rows of two keys must not be interchangeable.
+func rowSeed(id uint16, k shard.Key) uint64 { return uint64(k) + (uint64(id)+1)*0x9e3779b97f4a7c15 }
+
+// rehash adds a row to the hash of the table, and unhash takes it out. They avoid AddHash, because Go passes arrays through memory.
+func (t *Table) rehash(k shard.Key, mem unsafe.Pointer) {
+	h := xxh3.Hash128Seed(unsafe.Slice((*byte)(mem), t.stride), rowSeed(t.schema.ID, k))
+	lo, carry := bits.Add64(t.hash[0], h.Lo, 0)
+	t.hash[0], t.hash[1] = lo, t.hash[1]+h.Hi+carry
+}
+
+func (t *Table) unhash(k shard.Key, mem unsafe.Pointer) {
+	h := xxh3.Hash128Seed(unsafe.Slice((*byte)(mem), t.stride), rowSeed(t.schema.ID, k))
+	lo, borrow := bits.Sub64(t.hash[0], h.Lo, 0)
+	t.hash[0], t.hash[1] = lo, t.hash[1]-h.Hi-borrow
 }

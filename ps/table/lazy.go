@@ -231,9 +231,9 @@ func (t *Table) Sweep(step, to uint64) {
 		t.LeadRows(t.led, to)
 		for i, n := range rows {
 			k, mem := *t.key(n), t.writable(n)
-			t.hash = subHash(t.hash, t.term(k, mem))
+			t.unhash(k, mem)
 			copy(t.floats(mem), t.led[i*t.rowFloats:])
-			t.hash = AddHash(t.hash, t.term(k, mem))
+			t.rehash(k, mem)
 		}
 	}
 }

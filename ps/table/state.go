@@ -76,7 +76,7 @@ func (t *Table) store(k shard.Key, mem unsafe.Pointer, step uint64) {
 	if t.runs != nil {
 		t.pack(t.floats(mem), t.opened, random.Stream(t.seed, random.Rounding, step, uint64(t.schema.ID), uint64(k)))
 	}
-	t.hash = AddHash(t.hash, t.term(k, mem))
+	t.rehash(k, mem)
 }
 
 // word returns a word behind the slots, by its place in a whole row. The row may be whole or stored.

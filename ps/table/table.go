@@ -247,7 +247,7 @@ func (t *Table) update(before, led []float32, k shard.Key, h uint64, row uint32,
 	}
 	if row != none {
 		mem = t.writable(row)
-		t.hash = subHash(t.hash, t.term(k, mem))
+		t.unhash(k, mem)
 	} else {
 		mem = t.create(k, h)
 	}
@@ -325,7 +325,7 @@ func (t *Table) InsertRow(k shard.Key, set func(row []float32)) {
 func (t *Table) ChangeRow(k shard.Key, set func(row []float32)) {
 	t.take(k)
 	mem := t.writable(t.index.find(k, spread(k)))
-	t.hash = subHash(t.hash, t.term(k, mem))
+	t.unhash(k, mem)
 	set(t.open(mem))
 	t.store(k, mem, t.now)
 }
@@ -410,17 +410,6 @@ func (t *Table) writable(row uint32) unsafe.Pointer {
 // floats returns the words of a row's memory.
 func (t *Table) floats(mem unsafe.Pointer) []float32 {
 	return unsafe.Slice((*float32)(mem), t.rowFloats)
-}
-
-// term is a row's part of the hash.
-func (t *Table) term(k shard.Key, mem unsafe.Pointer) [2]uint64 {
-	return rowTerm(t.schema.ID, k, t.floats(mem))
-}
-
-// rowTerm puts key and table into the seed: equal rows of two keys must not be
-// interchangeable.
-func rowTerm(id uint16, k shard.Key, row []float32) [2]uint64 {
-	return HashFloats(row, uint64(k)+(uint64(id)+1)*0x9e3779b97f4a7c15)
 }
 
 // Slots returns the optimizer slots of a column of one row.

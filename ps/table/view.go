@@ -205,7 +205,7 @@ func (t *Table) Load(block []byte) error {
 		}
 		mem := t.create(k, h)
 		copy(unsafe.Slice((*byte)(mem), t.stride), block[keyBytes:])
-		t.hash = AddHash(t.hash, t.term(k, mem))
+		t.rehash(k, mem)
 	}
 	return nil
 }
@@ -218,7 +218,7 @@ func HashBlock(id uint16, rowFloats int, block []byte) (sum [2]uint64, rows int)
 	for ; len(block) >= size; block = block[size:] {
 		k := shard.Key(binary.LittleEndian.Uint64(block))
 		f := unsafe.Slice((*float32)(unsafe.Pointer(&block[keyBytes])), rowFloats)
-		sum = AddHash(sum, rowTerm(id, k, f))
+		sum = AddHash(sum, HashFloats(f, rowSeed(id, k)))
 		rows++
 	}
 	return sum, rows

@@ -79,13 +79,13 @@ func (t *Table) wait(k shard.Key, h uint64, step optim.Step, enough uint32) bool
 		mem = t.create(k, h)
 	} else {
 		mem = t.writable(row)
-		t.hash = subHash(t.hash, t.term(k, mem))
+		t.unhash(k, mem)
 	}
 	f := t.floats(mem)
 	f[0] = math.Float32frombits(n)
 	t.see(f, step.T)
 	t.use(f, step.T, step.Count)
-	t.hash = AddHash(t.hash, t.term(k, mem))
+	t.rehash(k, mem)
 	return false
 }
 
