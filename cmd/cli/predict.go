@@ -155,11 +155,13 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 		return err
 	}
 	log := slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	kept := cmp.Or(a.resident, &resident{})
 	scorer, err := predict.New(ctx, model, d, split, predict.Options{Format: f.format, Keep: f.keep,
-		Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part, Reported: f.split, Log: log})
+		Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part, Reported: f.split, Log: log, Before: kept.scorer})
 	if err != nil {
 		return err
 	}
+	kept.scorer = scorer
 	defer func() { err = errors.Join(err, scorer.Close()) }()
 	to, done, err := a.destination(ctx, f.out)
 	if err != nil {

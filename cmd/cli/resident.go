@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
 	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 )
@@ -65,6 +66,7 @@ func (a *app) reside(ctx context.Context) (err error) {
 // resident is what fathom resident keeps from one command to the next.
 type resident struct {
 	models map[string]io.Closer // by type and location
+	scorer *predict.Predictions // of the last prediction
 	// catalog identifies the model and the file of the catalog that was loaded last.
 	catalog string
 }

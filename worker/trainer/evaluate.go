@@ -43,6 +43,9 @@ func (t *Trainer) Predict(ctx context.Context, split string, version uint64, lo,
 	return t.predict(ctx, split, version, lo, hi, t.negativeRate(), f)
 }
 
+// SetData gives a Trainer that only scores other data. It keeps its buffers.
+func (t *Trainer) SetData(data *dataset.Set) { t.cfg.Data, t.ranker = data, nil }
+
 // predict is Predict for samples that the model's odds fit when they are multiplied with
 // negatives.
 func (t *Trainer) predict(ctx context.Context, split string, version uint64, lo, hi int64, negatives float32, f func(first int64, probabilities []float32, b *dataset.Batch) error) error {
@@ -103,7 +106,9 @@ func (t *Trainer) scan(ctx context.Context, split string, version uint64, ranges
 	if !ok {
 		return fmt.Errorf("the data have no %s split", split)
 	}
-	s := &slot{dense: &denseSet{values: t.takeDense()}}
+	s := t.scanned.take(func() *slot { return new(slot) })
+	defer t.scanned.give(s)
+	s.dense = &denseSet{values: t.takeDense()}
 	defer t.giveDense(s.dense.values)
 	dense := s.dense.values
 	for lo, end := range ranges {

@@ -94,7 +94,8 @@ type Trainer struct {
 	inBatch InBatch
 	ranker  *ranker // of the last evaluation
 
-	spare spares[[][]float32] // sets of dense buffers
+	scanned spares[*slot]       // buffers of scoring
+	spare   spares[[][]float32] // sets of dense buffers
 	// twins compute lanes beside this Trainer.
 	twins []*Trainer
 }

@@ -106,7 +106,7 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 	return nil
 }
 
-// scoreOf scores some records with the model; see dataset.Sample.Mixed.
+// scoreOf scores some records with the model; see dataset.Sample.Mixed. Several goroutines may call it.
 func scoreOf(ctx context.Context, m *probe.Model, s *dataset.Sample, rows, donors []int, column string) (*probe.Score, error) {
 	var pieces []*dataset.Batch
 	for lo := 0; lo < len(rows); lo += probe.PieceRows {
@@ -117,7 +117,7 @@ func scoreOf(ctx context.Context, m *probe.Model, s *dataset.Sample, rows, donor
 			pieces = append(pieces, s.Mixed(rows[lo:hi], donors[lo:hi], column))
 		}
 	}
-	return probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, pieces)
+	return probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, pieces)
 }
 
 func bothLabels(labels []float32) bool {

@@ -3,7 +3,10 @@ package explain
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
@@ -37,12 +40,20 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 		donors[i] = int(random.Permute(1, uint64(len(labels)), uint64(i)))
 	}
 	all := &report.Importance{Method: "permutation", Split: split, Samples: uint64(len(rows))}
-	for _, column := range columns {
-		after, err := scoreOf(ctx, m, s, rows, donors, column)
-		if err != nil {
-			return nil, err
-		}
-		all.Features = append(all.Features, report.Feature{Name: column, AUCLoss: before.AUC - after.AUC})
+	all.Features = make([]report.Feature, len(columns))
+	var g errgroup.Group
+	g.SetLimit(runtime.GOMAXPROCS(0))
+	for i, column := range columns {
+		g.Go(func() error {
+			after, err := scoreOf(ctx, m, s, rows, donors, column)
+			if err == nil {
+				all.Features[i] = report.Feature{Name: column, AUCLoss: before.AUC - after.AUC}
+			}
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
 	}
 	slices.SortStableFunc(all.Features, func(a, b report.Feature) int { return cmp.Compare(b.AUCLoss, a.AUCLoss) })
 	return all, nil

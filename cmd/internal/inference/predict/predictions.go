@@ -41,6 +41,8 @@ type Options struct {
 	// Part is the share of the test files to score, or of their records if there are fewer files than parts.
 	Part job.Share
 	Log  *slog.Logger
+	// Before may be closed Predictions of the same models, whose networks and buffers are taken over.
+	Before *Predictions
 	// metricsOnly leaves out the unknown values and the segments.
 	metricsOnly bool
 }
@@ -89,7 +91,13 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 		return nil, err
 	}
 	p := &Predictions{Options: o, models: models, head: models.Members[0].Job.Head(), source: d, split: split, data: data, labelled: data.Labelled()}
-	for _, m := range models.Members {
+	if p.Before = nil; o.Before != nil && o.Before.models == models {
+		p.trainers = o.Before.trainers
+		for _, t := range p.trainers {
+			t.SetData(data)
+		}
+	}
+	for _, m := range models.Members[len(p.trainers):] {
 		t, err := trainer.New(trainer.Config{Job: m.Job, Data: data, Weights: m.Artifact})
 		if err != nil {
 			return nil, errors.Join(err, data.Close())

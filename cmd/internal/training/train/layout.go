@@ -1,6 +1,13 @@
 package train
 
-import "github.com/fathom-train/fathom/coordinator/job"
+import (
+	"context"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
 
 // OneServer gives a job that says nothing of its servers a single one, and reports whether it did.
 // The copies that a cluster keeps on several disks would all be lost with the one disk of this
@@ -25,4 +32,24 @@ func OneWorker(j *job.Job, given job.Given, processors int) bool {
 	}
 	j.Spec.Cluster.Workers = 1
 	return true
+}
+
+// smallDataBytes is the size of training files up to which the tables are too small to gain from several shards.
+const smallDataBytes = 16 << 20
+
+// OneShard gives a job with one server and little data a single shard, unless it names a number. Every shard has its own
+// calls and its own log to sync, which is a fifth of the work of such a job. The model is the same.
+func OneShard(ctx context.Context, j *job.Job) {
+	d := j.Spec.Data
+	if !j.ShardsOpen() || j.Spec.Cluster.PS > 1 || j.Spec.From != nil || bucket.IsURL(d.Root) || slices.ContainsFunc(d.Train, bucket.IsURL) {
+		return
+	}
+	files, _ := dataset.Arrivals(ctx, d) // the job reports what is wrong with them
+	var bytes int64
+	for _, f := range files {
+		bytes += f.Size
+	}
+	if bytes > 0 && bytes <= smallDataBytes {
+		*j = *j.WithShards(1)
+	}
 }

@@ -5,6 +5,7 @@ import html
 import json
 import shutil
 import tempfile
+import uuid
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -74,12 +75,14 @@ class Model:
     @contextmanager
     def _exchange(self) -> Iterator[tuple[Path, Path]]:
         """Provide the names of a command's input and output."""
-        with tempfile.TemporaryDirectory(dir=self._scratch.path) as directory:
-            given = Path(directory, "data.arrow")
-            try:
-                yield given, Path(directory, "out")
-            except InputError as error:
-                raise InputError(str(error).replace(str(given), "the table")) from None
+        given, out = (self._scratch.path / f"{uuid.uuid4().hex}{suffix}" for suffix in (".arrow", ""))
+        try:
+            yield given, out
+        except InputError as error:
+            raise InputError(str(error).replace(str(given), "the table")) from None
+        finally:
+            given.unlink(missing_ok=True)
+            out.unlink(missing_ok=True)
 
     def _ask(self, command: str, /, **options: Any) -> None:
         messages = self._resident.run([command, *flags(model=self.path, **options)])
@@ -204,8 +207,8 @@ class Model:
         Options are its flags. For ONNX, give format="onnx" and the training data as `values`. To quantize, give precision="int8",
         or budget="10%" with labelled `data`.
         """
-        with self._exchange() as (given, _):
-            options |= {"values": _data.files(values, given.with_stem("values")), "data": _data.files(data, given)}
+        with self._exchange() as (given, _), self._exchange() as (known, _):
+            options |= {"values": _data.files(values, known), "data": _data.files(data, given)}
             run(["export", *flags(model=self.path, out=_data.location(path), **options)])
 
     def save(self, path: StrPath) -> None:
@@ -235,8 +238,8 @@ class Model:
         self._resident.close()
 
     def __reduce__(self) -> tuple[Any, ...]:
-        with self._exchange() as (_, out):
-            self.save(out)
+        with tempfile.TemporaryDirectory() as directory:
+            self.save(out := Path(directory, "model"))
             return _unpickle, ({str(file.relative_to(out)): file.read_bytes() for file in sorted(out.rglob("*")) if file.is_file()},)
 
     def __repr__(self) -> str:
