@@ -119,6 +119,8 @@ func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh b
 	for keys := range slices.Chunk(keys, ledRows) {
 		t.index.findAll(found[:len(keys)], keys)
 		*room = slices.Grow((*room)[:0], len(keys)*t.rowFloats)[:len(keys)*t.rowFloats]
+		leading := &t.made.part(keys[0]).leading
+		leading.Lock()
 		n := 0
 		for i, k := range keys {
 			row := (*room)[n*t.rowFloats:][:t.rowFloats]
@@ -142,6 +144,7 @@ func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh b
 				t.keep(row, keys[i])
 			}
 		}
+		leading.Unlock()
 		dst = dst[len(keys)*t.width:]
 	}
 }

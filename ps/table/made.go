@@ -35,6 +35,9 @@ type made struct {
 type madePart struct {
 	mu   sync.Mutex
 	rows map[shard.Key][]float32
+	// leading is held while rows are led for a block of keys that begins with a key of this part. A reader that asks
+	// again, because the first answer takes long, then waits for the rows and does not make them twice.
+	leading sync.Mutex
 }
 
 func (m *made) part(k shard.Key) *madePart { return &m.parts[spread(k)%madeParts] }
