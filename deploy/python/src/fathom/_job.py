@@ -78,6 +78,13 @@ def new_folder(path: StrPath | None) -> Folder:
     return folder
 
 
+def _doubts(summary: str) -> str:
+    """Return what a user must know of the output of init: which columns it left out, and which label it took for positive."""
+    lines = summary.split("\n\n")[0].splitlines()
+    usual = ("numbers:", "categories:", "vectors:", "crosses", "validation", "test split", *([] if "is a guess" in summary else ["label "]))
+    return "\n".join(line for line in lines if not line.startswith(usual) and not line.endswith("by --type"))
+
+
 def _format(files: Sequence[str]) -> Json:
     """Return the settings with which a job reads other files than its own, if their names tell the format."""
     named = re.search(r"\.(csv|tsv|jsonl|parquet|arrow)(\.gz|\.zst)?($|\?)", files[0]) if files else None
@@ -113,9 +120,8 @@ def prepare(
         if data is None:
             raise InputError("there is nothing to train on: give data or a job")
         others = flags(**{name: [quoted(path) for path in splits.pop(name, [])] for name in ("valid", "test")})
-        for line in run(["init", *splits.pop("train"), f"--out={file}", *others, *guesses]).splitlines():
-            if line.startswith("left out") and not any(line.startswith(f"left out {name}:") for name in types or {}):
-                warnings.warn(f"{line}; name it in types to keep it", FathomWarning, stacklevel=4)
+        if doubts := _doubts(run(["init", *splits.pop("train"), f"--out={file}", *others, *guesses])):
+            warnings.warn(doubts, FathomWarning, stacklevel=4)
         if not _data.locations(data):  # init has named the job after a temporary directory
             settings = merged({"metadata.name": "table"}, settings)
     elif guesses:

@@ -46,6 +46,7 @@ class Model:
         self._folders = list(folders)  # temporary ones must live as long as the model
         self._resident = Resident()
         self._scratch = Folder()
+        self._catalog: Folder | None = None
         self._warned = False
 
     @classmethod
@@ -115,8 +116,11 @@ class Model:
         with self._exchange() as (given, out):
             items = _data.files(catalog, given)
             if given.exists():  # the vectors of a file are computed only once, so equal tables must be one file
-                known = self._scratch.path / f"{hashlib.sha256(given.read_bytes()).hexdigest()}.arrow"
-                items = [str(known if known.exists() else given.rename(known))]
+                name, folder = f"{hashlib.sha256(given.read_bytes()).hexdigest()}.arrow", self._catalog
+                if not folder or not (folder.path / name).exists():
+                    self._catalog = folder = Folder()
+                    shutil.move(given, folder.path / name)
+                items = [str(folder.path / name)]
             options |= {
                 "exclude": [quoted(item) for item in ([exclude] if isinstance(exclude, str) else exclude)],
                 "rank": rank and rank.path,
