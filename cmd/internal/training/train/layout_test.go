@@ -1,6 +1,8 @@
 package train
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -48,6 +50,34 @@ data: {format: synthetic, synthetic: {train_rows: 1000, numeric: 2}}}}`
 		}
 		if OneWorker(j, given, c.processors); j.Spec.Cluster.Workers != c.workers {
 			t.Errorf("%s, %d processors: %d workers, want %d", c.set, c.processors, j.Spec.Cluster.Workers, c.workers)
+		}
+	}
+}
+
+func TestOneShardForLittleData(t *testing.T) {
+	t.Parallel()
+	const text = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: small}, spec: {model: {name: lr},
+data: {format: csv, train: [train.csv], label: y, fields: [{name: x}]}}}`
+	for _, c := range []struct {
+		set           string
+		bytes, shards int
+	}{
+		{"spec.cluster.ps=1", smallDataBytes, 1},
+		{"spec.cluster.ps=1", smallDataBytes + 1, 4},
+		{"spec.cluster.ps=3", 100, 4},
+		{"spec.cluster.shards=2", 100, 2},
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "train.csv"), make([]byte, c.bytes), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		j, given, err := job.ParseGiven("job.yaml", []byte(text), []string{c.set, "spec.data.root=" + dir})
+		if err != nil {
+			t.Fatal(err)
+		}
+		OneServer(j, given)
+		if OneShard(t.Context(), j); j.Spec.Cluster.Shards != c.shards {
+			t.Errorf("%s, %d bytes: %d shards, want %d", c.set, c.bytes, j.Spec.Cluster.Shards, c.shards)
 		}
 	}
 }
