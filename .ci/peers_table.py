@@ -73,8 +73,9 @@ def text_files() -> Path:
     (folder / "job.yaml").write_text(head + textwrap.indent((folder / "data.yaml").read_text(), "    "))
     with open(folder / "train.csv") as csv, open(folder / "train.vw", "w") as vw:
         names = next(csv).strip().split(",")[1:]
-        for label, *values in (line.strip().split(",") for line in csv):
-            vw.write(f"{2 * int(label) - 1} |f {' '.join(map('='.join, zip(names, values)))}\n")
+        for line in csv:
+            label, *values = line.strip().split(",")
+            print(2 * int(label) - 1, "|f", " ".join(map("=".join, zip(names, values))), file=vw)
     return folder
 
 
@@ -103,7 +104,8 @@ ROWS: dict[str, Callable[[], Pair]] = {
 
 with WORK:
     for row in WANTED or ROWS:
-        measured = [(rate, *line.rsplit(maxsplit=1)) for rate, line in (ROWS[row]() for _ in range(int(PAIRS)))]
-        rates = [f"{statistics.median(float(pair[side]) for pair in measured):,.0f}" for side in (0, 2)]
-        ratios = [float(pair[0]) / float(pair[2]) for pair in measured]
-        print(row, measured[0][1], *rates, *(f"{x:.2f}" for x in (statistics.median(ratios), min(ratios), max(ratios))), sep=" | ", flush=True)
+        ours, lines = zip(*(ROWS[row]() for _ in range(int(PAIRS))))
+        others = [float(line.split()[-1]) for line in lines]
+        ratios = [a / b for a, b in zip(ours, others)]
+        cells = [f"{statistics.median(rates):,.0f}" for rates in (ours, others)] + [f"{x:.2f}" for x in (statistics.median(ratios), min(ratios), max(ratios))]
+        print(row, lines[0].rsplit(maxsplit=1)[0], *cells, sep=" | ", flush=True)

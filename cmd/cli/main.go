@@ -16,7 +16,6 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/deploy/local"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/export"
@@ -25,7 +24,7 @@ import (
 // Main runs the command line and exits.
 func Main() {
 	beginCollecting()
-	local.EndWithParent()
+	endWithParent()
 	cobra.EnableCommandSorting = false // the order of newRoot is that of use
 	interrupts, stop := watchInterrupts()
 	a := &app{

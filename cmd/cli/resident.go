@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -34,6 +35,7 @@ a line with a JSON object: the exit code and the messages. Results need --out.`,
 }
 
 func (a *app) reside(ctx context.Context) (err error) {
+	signal.Reset()                // nothing needs cleaning up, and reading the input cannot be interrupted
 	floor := make([]byte, 32<<20) // never written; it keeps the garbage collector from running at every command
 	defer runtime.KeepAlive(floor)
 	var messages strings.Builder

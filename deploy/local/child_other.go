@@ -4,7 +4,7 @@ package local
 
 import "syscall"
 
-// childAttributes puts a child into a process group of its own. The child itself watches its parent: see EndWithParent.
+// childAttributes puts a child into a process group of its own. The child itself watches its parent: see ParentVariable.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true}
 }

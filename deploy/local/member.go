@@ -14,6 +14,9 @@ import (
 	"github.com/fathom-train/fathom/deploy/plan"
 )
 
+// ParentVariable has the id of the process with which a child must end. The Python package sets it, too.
+const ParentVariable = "FATHOM_PARENT"
+
 // exitInput is the exit code of a process whose input is wrong: starting it
 // again cannot help.
 const exitInput = 64
@@ -129,7 +132,7 @@ func (m *member) start() (*exec.Cmd, error) {
 		}
 	}
 	if c.options.own {
-		cmd.Env = append(withLateCollector(cmd.Env), fmt.Sprintf("%s=%d", parentVariable, os.Getpid()))
+		cmd.Env = append(withLateCollector(cmd.Env), fmt.Sprintf("%s=%d", ParentVariable, os.Getpid()))
 	}
 	cmd.Stderr = m.log
 	cmd.WaitDelay = pipeDelay

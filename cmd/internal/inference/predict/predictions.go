@@ -68,7 +68,7 @@ type Predictions struct {
 	rows     int64
 	result   eval.Result
 	line     []byte
-	table    *table // nil for text
+	table    *columnar // nil for text
 }
 
 // scored names the records that are scored in messages.
@@ -193,7 +193,7 @@ func (p *Predictions) begin() (err error) {
 	}
 	names := slices.Concat(p.Keep, p.head.Columns(), p.labelColumns())
 	if p.Format == "parquet" || p.Format == "arrow" {
-		p.table, err = newTable(p.to, p.Format, names, len(p.Keep), p.head)
+		p.table, err = newColumnar(p.to, p.Format, names, len(p.Keep), p.head)
 		return err
 	}
 	p.line = appendCSV(p.line[:0], p.Formulas.cells(names))

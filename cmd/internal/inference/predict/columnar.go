@@ -19,19 +19,19 @@ import (
 // A row group ends after so many records, or bytes of values.
 const groupRows, groupBytes = 1 << 20, 64 << 20
 
-// table writes predictions as a Parquet or Arrow file: the kept columns as text, the predictions, and perhaps the labels.
-type table struct {
+// columnar writes predictions as a Parquet or Arrow file: the kept columns as text, the predictions, and perhaps the labels.
+type columnar struct {
 	file  dataset.RecordWriter
 	group *array.RecordBuilder
 	head  *model.Head
 	bytes int
 }
 
-func newTable(to io.Writer, format string, names []string, kept int, head *model.Head) (_ *table, err error) {
+func newColumnar(to io.Writer, format string, names []string, kept int, head *model.Head) (_ *columnar, err error) {
 	var fields []arrow.Field
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
-			return nil, fault.Input(fmt.Errorf("--keep %s: the output has a column of that name already, and its format allows only one; leave it out", name))
+			return nil, fault.Input(fmt.Errorf("--keep %s: the output has a column of that name already, and a file of Arrow or Parquet allows only one; leave it out", name))
 		}
 		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
 		switch task := i - kept - head.Width; {
@@ -46,7 +46,7 @@ func newTable(to io.Writer, format string, names []string, kept int, head *model
 		fields = append(fields, f)
 	}
 	schema := arrow.NewSchema(fields, nil)
-	t := &table{head: head, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
+	t := &columnar{head: head, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
 	if format == "arrow" {
 		t.file, err = export.NewArrowFile(to, schema)
 	} else {
@@ -55,7 +55,7 @@ func newTable(to io.Writer, format string, names []string, kept int, head *model
 	return t, err
 }
 
-func (t *table) add(kept []string, predictions, labels []float32) error {
+func (t *columnar) add(kept []string, predictions, labels []float32) error {
 	columns := t.group.Fields()
 	for i, v := range kept {
 		if t.bytes += len(v); v == "" {
@@ -89,7 +89,7 @@ func (t *table) add(kept []string, predictions, labels []float32) error {
 	return t.flush()
 }
 
-func (t *table) flush() error {
+func (t *columnar) flush() error {
 	rec := t.group.NewRecord()
 	defer rec.Release()
 	if t.bytes = 0; rec.NumRows() == 0 {
@@ -98,7 +98,7 @@ func (t *table) flush() error {
 	return t.file.Write(rec)
 }
 
-func (t *table) close() error {
+func (t *columnar) close() error {
 	if err := t.flush(); err != nil {
 		return err
 	}

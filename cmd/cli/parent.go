@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/fathom-train/fathom/deploy/local"
+)
+
+// endWithParent ends this process soon after its parent, if the parent has asked for that. Only Linux can do it by itself.
+// The process ends as if it were killed, which loses nothing.
+func endWithParent() {
+	parent, err := strconv.Atoi(os.Getenv(local.ParentVariable))
+	if err != nil {
+		return
+	}
+	os.Unsetenv(local.ParentVariable)
+	go func() {
+		for os.Getppid() == parent {
+			time.Sleep(250 * time.Millisecond)
+		}
+		os.Exit(1)
+	}()
+}
