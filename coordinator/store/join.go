@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 )
@@ -48,10 +49,14 @@ const (
 // join returns when etcd may be started: with the log of a member, or without one to form a
 // new cluster.
 func join(ctx context.Context, c *embed.Config, log *slog.Logger) error {
-	if wal.Exist(datadir.ToWALDir(c.Dir)) {
+	urls, err := types.NewURLsMap(c.InitialCluster)
+	if dir := datadir.ToWALDir(c.Dir); wal.Exist(dir) {
+		// Killed before its first entry, a member does not know that it is one, and a sole member has nobody to tell it.
+		if len(urls) == 1 && emptyLog(dir) {
+			return os.RemoveAll(dir)
+		}
 		return nil
 	}
-	urls, err := types.NewURLsMap(c.InitialCluster)
 	if err != nil {
 		return fmt.Errorf("--initial-cluster: %w", err)
 	}
@@ -98,6 +103,12 @@ func join(ctx context.Context, c *embed.Config, log *slog.Logger) error {
 			return err
 		}
 	}
+}
+
+// emptyLog reports whether a log is whole and has never had a term. etcd itself reports a damaged one.
+func emptyLog(dir string) bool {
+	state, err := wal.Verify(nil, dir, &walpb.Snapshot{})
+	return err == nil && state.GetTerm() == 0
 }
 
 // replace proposes the next step towards a cluster that has self in place of its
