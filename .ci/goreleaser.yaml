@@ -9,9 +9,10 @@ builds:
     goos: [linux, darwin]
     goarch: [amd64, arm64]
     ldflags: [-s -w]
+    mod_timestamp: "{{ .CommitTimestamp }}"
 archives:
   - wrap_in_directory: true
-    builds_info: {owner: root, group: root, mode: 0755, mtime: "{{ .CommitDate }}"}
+    builds_info: {owner: root, group: root, mode: 0755}
     files:
       - {src: LICENSE, info: &info {owner: root, group: root, mode: 0644, mtime: "{{ .CommitDate }}"}}
       - {src: README.md, info: *info}

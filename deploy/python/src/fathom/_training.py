@@ -8,7 +8,7 @@ from typing import Any
 from . import _data
 from ._command import FathomWarning, InputError, StrPath, flags, run
 from ._data import Data, Folder
-from ._job import Label, Recipe, new_folder, prepare
+from ._job import RECIPE_FILE, Label, Recipe, new_folder, prepare
 from ._model import RUN, Model
 from ._progress import Progress
 
@@ -58,7 +58,7 @@ def resume(workdir: StrPath, *, progress: bool = True, **options: Any) -> Model:
     folder = Folder(workdir)
     recipe = Recipe.read(folder.path)
     if not recipe or not recipe.arguments:
-        raise InputError(f"{folder.path} is not a working directory of fathom.train or fathom.tune")
+        raise InputError(f"{folder.path} has no training that has begun: start one with fathom.train or fathom.tune")
     if (folder.path / RUN / "result.json").exists() and not options:
         return Model._trained(folder)
     return execute(folder, recipe, progress, **options)
@@ -73,8 +73,9 @@ def _begin(command: str, workdir: StrPath | None, progress: bool, data: Data, la
         recipe = prepare(folder.path, data, label, **options)
         recipe.command = command
         return execute(folder, recipe, progress)
-    except InputError:
-        if not (folder.path / RUN).exists():  # nothing has begun, so the corrected call may use the same directory
+    except BaseException as error:
+        begun = RUN if isinstance(error, InputError) else RECIPE_FILE
+        if not (folder.path / begun).exists():  # there is nothing to resume, so the next call may use the same directory
             for path in list(folder.path.iterdir()):
                 shutil.rmtree(path) if path.is_dir() else path.unlink()
         raise
