@@ -19,6 +19,9 @@ func (c *control) Groups(ctx context.Context, r *proto.StatusRequest) (reply *pr
 			return status.Errorf(codes.FailedPrecondition, "the servers do not hold job %s any more, or not yet", e.name)
 		}
 		reply = &proto.GroupsReply{Job: e.groupJob(), Run: e.groupRun(), Generation: e.position.generation, Shards: l.routesOf(l.run, time.Now()), Replicas: l.replicaStatuses(l.run)}
+		if l.run.phase() == proto.Phase_PHASE_DONE {
+			reply.FinalVersion = e.position.lastStep
+		}
 		return nil
 	})
 	return reply, err

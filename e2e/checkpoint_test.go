@@ -57,6 +57,26 @@ func TestRunIsResumedAfterTheWholeClusterWasKilled(t *testing.T) {
 		"--ps", "1", "--replicas", "1", "--shards", "3", "--workers", "1").Result(limit))
 }
 
+// The export begins at once then, while the servers still replay their logs.
+func TestRunIsResumedBetweenTrainingAndExport(t *testing.T) {
+	t.Parallel()
+	dir := killedRun(t, writeFile(t, "small.yaml", smallJob), 50)
+	obstacle := filepath.Join(dir, "artifact")
+	if err := os.WriteFile(obstacle, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	r := startIn(t, dir, nil, "run", "--resume")
+	if code := r.Wait(limit); code == 0 || !strings.Contains(r.Stderr.String(), "export the trained model") {
+		t.Fatalf("with a file in the artifact's place: exit code %d\n%s", code, r.Stderr.String())
+	}
+	if err := os.Remove(obstacle); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := startIn(t, dir, nil, "run", "--resume").Result(limit), undisturbed(t, smallJob); got.ModelHash != want.ModelHash {
+		t.Errorf("hash %s, undisturbed %s", got.ModelHash, want.ModelHash)
+	}
+}
+
 func TestCheckpointIsVerifiedAndDamageNamed(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(killedRun(t, writeFile(t, "small.yaml", smallJob), 50), "checkpoints")

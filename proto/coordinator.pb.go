@@ -1284,6 +1284,7 @@ type GroupsReply struct {
 	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	Shards        []*ShardRoute          `protobuf:"bytes,4,rep,name=shards,proto3" json:"shards,omitempty"`
 	Replicas      []*ReplicaStatus       `protobuf:"bytes,5,rep,name=replicas,proto3" json:"replicas,omitempty"`
+	FinalVersion  uint64                 `protobuf:"varint,6,opt,name=final_version,json=finalVersion,proto3" json:"final_version,omitempty"` // the step that the model of a finished job is from; 0 before it is done
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1351,6 +1352,13 @@ func (x *GroupsReply) GetReplicas() []*ReplicaStatus {
 		return x.Replicas
 	}
 	return nil
+}
+
+func (x *GroupsReply) GetFinalVersion() uint64 {
+	if x != nil {
+		return x.FinalVersion
+	}
+	return 0
 }
 
 // ReplicaStatus is a replica as its server reported it last.
@@ -6138,7 +6146,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"state_hash\x18\x03 \x01(\tR\tstateHash\x12\x14\n" +
 	"\x05bytes\x18\x04 \x01(\x04R\x05bytes\x12*\n" +
 	"\x11created_unix_nano\x18\x05 \x01(\x03R\x0fcreatedUnixNano\x12\x18\n" +
-	"\aseconds\x18\x06 \x01(\x01R\aseconds\"\xb6\x01\n" +
+	"\aseconds\x18\x06 \x01(\x01R\aseconds\"\xdb\x01\n" +
 	"\vGroupsReply\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x1e\n" +
@@ -6146,7 +6154,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"generation\x18\x03 \x01(\x04R\n" +
 	"generation\x12-\n" +
 	"\x06shards\x18\x04 \x03(\v2\x15.fathom.v1.ShardRouteR\x06shards\x124\n" +
-	"\breplicas\x18\x05 \x03(\v2\x18.fathom.v1.ReplicaStatusR\breplicas\"m\n" +
+	"\breplicas\x18\x05 \x03(\v2\x18.fathom.v1.ReplicaStatusR\breplicas\x12#\n" +
+	"\rfinal_version\x18\x06 \x01(\x04R\ffinalVersion\"m\n" +
 	"\rReplicaStatus\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x18\n" +

@@ -58,6 +58,7 @@ func FromServers(ctx context.Context, c client.API, self *identity.Source, s *pr
 	if err != nil {
 		return nil, err
 	}
+	version = max(version, groups.GetFinalVersion()) // a server that has just started may still be replaying its log
 	j, err := job.FromJSON(s.GetSpec())
 	if err != nil {
 		return nil, fmt.Errorf("spec of job %s from the coordinator: %w", s.GetJob(), err)
