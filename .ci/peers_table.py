@@ -98,7 +98,8 @@ ROWS: dict[str, Callable[[], Pair]] = {
     "replicas": lambda: steps("deepfm", f"{CLUSTER} --replicas 3"),
     "frappe": frappe,
     "lr-text": lambda: text("{name: lr}"),
-    "fm-text": lambda: text("{name: fm, embedding_dim: 8}", "--lrq=ff8"),
+    # Vowpal Wabbit takes minutes for the whole file with --lrq, so its rate is that of the first records.
+    "fm-text": lambda: text("{name: fm, embedding_dim: 8}", "--lrq=ff8", "--examples=20000"),
     "serve": serve,
 }
 
