@@ -283,7 +283,7 @@ var owners = map[string][]string{
 	"golang.org/x/oauth2":                    {"ps/bucket"},
 	"google.golang.org/api":                  {"ps/bucket"},
 	"github.com/aws/aws-sdk-go-v2":           {"ps/bucket"},
-	"golang.org/x/sync":                      {"worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli", "cmd/internal/analysis/explain"},
+	"golang.org/x/sync":                      {"worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
 	"golang.org/x/sys":                       {"e2e/scale", "compute/kernel", "compute/gemm", "ps", "ps/export", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/reporting/progress", "cmd/internal/platform/process"},
 }
 

@@ -5,8 +5,7 @@ import (
 	"context"
 	"runtime"
 	"slices"
-
-	"golang.org/x/sync/errgroup"
+	"sync"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
@@ -41,18 +40,20 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 	}
 	all := &report.Importance{Method: "permutation", Split: split, Samples: uint64(len(rows))}
 	all.Features = make([]report.Feature, len(columns))
-	var g errgroup.Group
-	g.SetLimit(runtime.GOMAXPROCS(0))
+	errs, slots := make([]error, len(columns)), make(chan struct{}, runtime.GOMAXPROCS(0))
+	var scoring sync.WaitGroup
 	for i, column := range columns {
-		g.Go(func() error {
+		slots <- struct{}{}
+		scoring.Go(func() {
 			after, err := scoreOf(ctx, m, s, rows, donors, column)
-			if err == nil {
+			if errs[i] = err; err == nil {
 				all.Features[i] = report.Feature{Name: column, AUCLoss: before.AUC - after.AUC}
 			}
-			return err
+			<-slots
 		})
 	}
-	if err := g.Wait(); err != nil {
+	scoring.Wait()
+	if err := cmp.Or(errs...); err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(all.Features, func(a, b report.Feature) int { return cmp.Compare(b.AUCLoss, a.AUCLoss) })
