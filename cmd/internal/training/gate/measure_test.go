@@ -1,0 +1,33 @@
+package gate
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+func TestCountsAndDigestOfAFile(t *testing.T) {
+	// The second half repeats the first, and the records fill several pieces.
+	text := []byte("label,user,item\n")
+	for i := range 100_000 {
+		text = fmt.Appendf(text, "%d,u%d,%s\n", i%4/3, i%50_000, []string{"", "a", "b", "c", "d"}[i%5])
+	}
+	file := filepath.Join(t.TempDir(), "day.csv")
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d := asTest(job.Data{Format: "csv", Label: "label", Fields: []job.Field{{Name: "user"}, {Name: "item"}}}, file)
+	// Run records store digests, and later runs compare theirs with them.
+	const storedDigest = "557083753f68ad3e"
+	var m measured
+	if err := withSplit(t.Context(), d, "test", func(data *dataset.Set) error { return m.count(t.Context(), data, d) }); err != nil {
+		t.Fatal(err)
+	}
+	if m.Records != 100_000 || m.LabelRate != 0.25 || m.Duplicates != 0.5 || m.Missing["user"] != 0 || m.Missing["item"] != 0.2 || m.Digest != storedDigest {
+		t.Errorf("the statistics are %+v", m.FileStats)
+	}
+}
