@@ -59,18 +59,18 @@ func (r bands) sparse(s *scratch, m, from, k int, a operand, c []float32, ldc in
 					always = there
 				}
 				b, i := r.at(from+p*panelK, j), 0
+				ahead, stride := &c[min(j+bandN, r.n-1)], ldc
+				if p > 0 {
+					ahead, stride = next.piece(r.behind(from+p*panelK, j))
+				} else if !load {
+					ahead = &c[j]
+				}
 				if wide() && m > 1 {
-					ahead, stride := &c[min(j+bandN, r.n-1)], ldc
-					if p > 0 {
-						ahead, stride = next.piece(r.behind(from+p*panelK, j))
-					} else if !load {
-						ahead = &c[j]
-					}
 					panelWide(m/2, &s.a[p*m*panelK], &s.terms[p*m], there, always, b, &sums[0], ahead, stride)
 					i = m &^ 1
 				}
 				if i < m {
-					panelVector(m-i, &s.a[(p*m+i)*panelK], &s.terms[p*m+i], there, always, b, &sums[i*bandN])
+					panelVector(m-i, &s.a[(p*m+i)*panelK], &s.terms[p*m+i], there, always, b, &sums[i*bandN], ahead, stride)
 				}
 			}
 		}
@@ -149,9 +149,9 @@ func (r bands) multiply(s *scratch, m, from, k int, a operand, c []float32, ldc 
 
 // copyRows copies a [rows, cols] matrix between two strides.
 func copyRows(dst []float32, to int, src []float32, from, rows, cols int) {
-	if wide() && rows > 0 && cols > 0 && cols%16 == 0 {
+	if kernel.SIMD() && rows > 0 && cols > 0 && cols%16 == 0 {
 		_, _ = dst[(rows-1)*to+cols-1], src[(rows-1)*from+cols-1]
-		copyRowsWide(&dst[0], to, &src[0], from, rows, cols/16)
+		copyRowsVector(&dst[0], to, &src[0], from, rows, cols/16)
 		return
 	}
 	for i := range rows {

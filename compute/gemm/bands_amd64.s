@@ -1,18 +1,26 @@
 #include "textflag.h"
 
-// func panelVector(rows int, a *float32, terms *uint64, there, always uint64, b, sums *float32)
-TEXT ·panelVector(SB), NOSPLIT, $0-56
+// func panelVector(rows int, a *float32, terms *uint64, there, always uint64, b, sums, ahead *float32, stride int)
+TEXT ·panelVector(SB), NOSPLIT, $0-72
 	MOVQ rows+0(FP), CX
 	MOVQ a+8(FP), SI
 	MOVQ terms+16(FP), R8
 	MOVQ b+40(FP), DX
 	MOVQ sums+48(FP), DI
+	MOVQ ahead+56(FP), R12
+	MOVQ stride+64(FP), R13
 	LEAQ 20480(DX), R9 // the next panel, of which every row fetches a part
 	ADDQ $128, DX      // so that most displacements take one byte
 row:
 	PREFETCHT1 (R9)
 	PREFETCHT1 64(R9)
 	PREFETCHT1 128(R9)
+	PREFETCHT1 (R12)
+	PREFETCHT1 64(R12)
+	PREFETCHT1 128(R12)
+	PREFETCHT1 192(R12)
+	PREFETCHT1 256(R12)
+	LEAQ (R12)(R13*4), R12
 	MOVQ (R8), AX
 	ANDQ there+24(FP), AX
 	ORQ  always+32(FP), AX

@@ -53,6 +53,13 @@ next:
 	MOVQ    SI, R15
 	MOVQ    b+40(FP), DX
 	MOVQ    k+8(FP), CX
+	// The tile to the right has its turn with the next strip of B.
+	PREFETCHT1 124(DI)
+	PREFETCHT1 124(DI)(R13*1)
+	PREFETCHT1 124(DI)(R13*2)
+	PREFETCHT1 124(DI)(AX*1)
+	PREFETCHT1 124(DI)(R13*4)
+	PREFETCHT1 124(DI)(BX*1)
 	CMPB    load+72(FP), $0
 	JEQ     zero
 	VMOVUPS (DI), Y4

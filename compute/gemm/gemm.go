@@ -209,8 +209,10 @@ func multiply(m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, 
 			load := accumulate || p > 0
 			for i := 0; i < m; i += mBlock {
 				mb := min(mBlock, m-i)
-				pack(s.a[:], a.from(i, p), mb, kb, tileM)
-				block(s, mb, nb, kb, c[i*ldc+j:], ldc, load)
+				if done := blockInPlace(s, mb, nb, kb, a.from(i, p), c[i*ldc+j:], ldc, load); done < mb {
+					pack(s.a[:], a.from(i+done, p), mb-done, kb, tileM)
+					block(s, mb-done, nb, kb, c[(i+done)*ldc+j:], ldc, load)
+				}
 				if p+kb == k {
 					e.apply(c[i*ldc+j:], mb, nb, ldc, j0+j)
 				}
@@ -224,6 +226,18 @@ func multiply(m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, 
 func evenly(n, most int) int {
 	pieces := (n + most - 1) / most
 	return (n + pieces - 1) / pieces
+}
+
+// blockInPlace is block for the rows of A that need no packing, because they lie in one piece and fill whole tiles. It
+// returns their number.
+func blockInPlace(s *scratch, m, n, k int, a operand, c []float32, ldc int, load bool) int {
+	if !kernel.SIMD() || a.col != 1 || m < tileM || n%tileN != 0 {
+		return 0
+	}
+	for j := 0; j < n; j += tileN {
+		tilesDirectVector(m/tileM, k, &a.data[0], a.row, 1, &s.b[j*k], tileN, &c[j], ldc, load)
+	}
+	return m / tileM * tileM
 }
 
 // block multiplies the packed blocks tile by tile.

@@ -119,3 +119,29 @@ narrowcolumn:
 	DECQ    CX
 	JNZ     narrow
 	RET
+
+// func copyRowsVector(dst *float32, to int, src *float32, from, rows, lines int)
+TEXT ·copyRowsVector(SB), NOSPLIT, $0-48
+	MOVQ dst+0(FP), DI
+	MOVQ to+8(FP), R8
+	MOVQ src+16(FP), SI
+	MOVQ from+24(FP), R9
+	MOVQ rows+32(FP), CX
+	MOVQ lines+40(FP), DX
+	SHLQ $6, DX
+row:
+	XORL AX, AX
+line:
+	VMOVUPS (SI)(AX*1), Y0
+	VMOVUPS 32(SI)(AX*1), Y1
+	VMOVUPS Y0, (DI)(AX*1)
+	VMOVUPS Y1, 32(DI)(AX*1)
+	ADDQ    $64, AX
+	CMPQ    AX, DX
+	JLT     line
+	LEAQ    (DI)(R8*4), DI
+	LEAQ    (SI)(R9*4), SI
+	DECQ    CX
+	JNZ     row
+	VZEROUPPER
+	RET

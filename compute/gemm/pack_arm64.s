@@ -118,3 +118,27 @@ next:
 	WRITE(y0, r0)
 	REPEAT(next)
 	RET
+
+// func copyRowsVector(dst *float32, to int, src *float32, from, rows, lines int)
+TEXT ·copyRowsVector(SB), NOSPLIT, $0-48
+	MOVD dst+0(FP), R0
+	MOVD to+8(FP), R1
+	MOVD src+16(FP), R2
+	MOVD from+24(FP), R3
+	MOVD rows+32(FP), R4
+
+row:
+	MOVD lines+40(FP), R5
+	MOVD R0, R6
+	MOVD R2, R7
+
+line:
+	VLD1.P 64(R7), [V0.S4, V1.S4, V2.S4, V3.S4]
+	VST1.P [V0.S4, V1.S4, V2.S4, V3.S4], 64(R6)
+	SUBS   $1, R5
+	BNE    line
+	ADD    R1<<2, R0
+	ADD    R3<<2, R2
+	SUBS   $1, R4
+	BNE    row
+	RET

@@ -21,3 +21,8 @@ func packStripsVector(dst *float32, step int, src *float32, stride, strips, colu
 //
 //go:noescape
 func roundVector(dst, src *float32, n int)
+
+// copyRowsVector is copyRows for at least one row of at least one line of 16 elements.
+//
+//go:noescape
+func copyRowsVector(dst *float32, to int, src *float32, from, rows, lines int)

@@ -47,6 +47,13 @@ TEXT ·tileVector(SB), NOSPLIT, $0-41
 	LEAQ    (R9)(R8*2), R11
 	LEAQ    (R10)(R8*2), R12
 	LEAQ    (R11)(R8*2), R13
+	// The tile to the right has its turn with the next strip of B.
+	PREFETCHT1 124(DI)
+	PREFETCHT1 124(R9)
+	PREFETCHT1 124(R10)
+	PREFETCHT1 124(R11)
+	PREFETCHT1 124(R12)
+	PREFETCHT1 124(R13)
 	TESTL   AX, AX
 	JZ      zero
 	VMOVUPS (DI), Y4

@@ -157,8 +157,8 @@ next:
 	ROW(FINISH)
 	RET
 
-// func panelVector(rows int, a *float32, terms *uint64, there, always uint64, b, sums *float32)
-TEXT ·panelVector(SB), NOSPLIT, $0-56
+// func panelVector(rows int, a *float32, terms *uint64, there, always uint64, b, sums, ahead *float32, stride int)
+TEXT ·panelVector(SB), NOSPLIT, $0-72
 	MOVD rows+0(FP), R0
 	MOVD a+8(FP), R1
 	MOVD terms+16(FP), R3

@@ -20,7 +20,7 @@ func tilesDirectVector(tiles, k int, a *float32, row, col int, b *float32, ldb i
 	panic(noVector)
 }
 
-func panelVector(rows int, a *float32, terms *uint64, there, always uint64, b, sums *float32) {
+func panelVector(rows int, a *float32, terms *uint64, there, always uint64, b, sums, ahead *float32, stride int) {
 	panic(noVector)
 }
 
@@ -29,3 +29,5 @@ func termsVector(terms *uint64, a *float32, rows int) { panic(noVector) }
 func unusualVector(x *float32, n int) bool { panic(noVector) }
 
 func roundVector(dst, src *float32, n int) { panic(noVector) }
+
+func copyRowsVector(dst *float32, to int, src *float32, from, rows, lines int) { panic(noVector) }

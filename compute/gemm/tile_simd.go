@@ -16,9 +16,10 @@ func tilesDirectVector(tiles, k int, a *float32, row, col int, b *float32, ldb i
 
 // panelVector adds to sums [rows, bandN] the product of a [rows, panelK] and b [panelK, bandN]: of row i the terms
 // that have a bit in terms[i]&there | always. NaNs are left as they come.
+// On x86 it meanwhile prefetches as many rows of bandN elements, from ahead on and stride apart.
 //
 //go:noescape
-func panelVector(rows int, a *float32, terms *uint64, there, always uint64, b, sums *float32)
+func panelVector(rows int, a *float32, terms *uint64, there, always uint64, b, sums, ahead *float32, stride int)
 
 // termsVector sets a bit for every element of a [rows, panelK] that is not 0.
 //

@@ -34,12 +34,6 @@ func transposeWide(dst *float32, width int, src *float32, stride, k int)
 func copyColumns(dst *float32, width int, src *float32, stride, k int, mask uint32)
 
 // panelWide is panelVector for pairs of rows. The five sums of one row would leave the multipliers waiting for them.
-// Meanwhile it fetches as many rows of bandN elements into the cache, from ahead on and stride apart.
 //
 //go:noescape
 func panelWide(pairs int, a *float32, terms *uint64, there, always uint64, b, sums, ahead *float32, stride int)
-
-// copyRowsWide is copyRows for at least one row of at least one vector of 16 elements.
-//
-//go:noescape
-func copyRowsWide(dst *float32, to int, src *float32, from, rows, vectors int)

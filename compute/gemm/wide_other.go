@@ -27,5 +27,3 @@ func tileThin(rows, k int, a *float32, row int, b *float32, ldb int, rest *float
 func panelWide(pairs int, a *float32, terms *uint64, there, always uint64, b, sums, ahead *float32, stride int) {
 	panic(noVector)
 }
-
-func copyRowsWide(dst *float32, to int, src *float32, from, rows, vectors int) { panic(noVector) }

@@ -91,27 +91,3 @@ next:
 	JNZ  pair
 	VZEROUPPER
 	RET
-
-// func copyRowsWide(dst *float32, to int, src *float32, from, rows, vectors int)
-TEXT ·copyRowsWide(SB), NOSPLIT, $0-48
-	MOVQ dst+0(FP), DI
-	MOVQ to+8(FP), R8
-	MOVQ src+16(FP), SI
-	MOVQ from+24(FP), R9
-	MOVQ rows+32(FP), CX
-	MOVQ vectors+40(FP), DX
-	SHLQ $6, DX
-row:
-	XORL AX, AX
-vector:
-	VMOVUPS (SI)(AX*1), Z0
-	VMOVUPS Z0, (DI)(AX*1)
-	ADDQ    $64, AX
-	CMPQ    AX, DX
-	JLT     vector
-	LEAQ    (DI)(R8*4), DI
-	LEAQ    (SI)(R9*4), SI
-	DECQ    CX
-	JNZ     row
-	VZEROUPPER
-	RET
