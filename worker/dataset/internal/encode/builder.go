@@ -105,9 +105,9 @@ func (b *builder) fits(cols []Column) bool {
 }
 
 // addIndexed is add for a block with an index: a transposition, done in tiles of rows
-// that stay in the first cache while it goes over the columns.
+// that stay in the second-level cache while it goes over the columns.
 func (b *builder) addIndexed(labels []uint8, bad []bool, cols []Column) {
-	const tile = 256
+	const tile = 2048
 	var good [tile]int32
 	for from := 0; from < len(labels); from += tile {
 		n := 0

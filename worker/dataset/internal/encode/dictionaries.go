@@ -165,9 +165,14 @@ func (d *dictCache) look(c *Column, a *array.Dictionary) {
 			c.codes[r] = code
 		}
 	}
+	d.attach(c)
+}
+
+// attach makes the codes of a column stand for the dictionary's entries.
+func (d *dictCache) attach(c *Column) {
 	c.dict = d
 	if d.col.Weights != nil {
-		c.weighed(n)
+		c.weighed(len(c.codes))
 		for r, code := range c.codes {
 			c.Weights[r] = d.col.Weights[code]
 		}

@@ -30,7 +30,7 @@ type Encoder struct {
 	Faults         []fault.Record
 	numbers        []float64
 	memo           []*intMemo // per field, made when first needed
-	short          []*shortMemo
+	short          *shortTexts
 	dicts          []dictCache // per field
 	sub            *Encoder    // of dictionaries, made when first needed
 	entries        bool        // it is such a one

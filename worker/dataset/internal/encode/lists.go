@@ -109,8 +109,8 @@ func (e *Encoder) AddItems(row, i int, f *schema.Field, c *Column, items []shard
 func (e *Encoder) encodeElements(i int, f *schema.Field, c *Column, a arrow.Array) error {
 	single := *f
 	single.Separator, single.Bracketed, single.Sequence = "", false, false
+	defer c.WriteOut()
 	if d, ok := a.(*array.Dictionary); ok {
-		defer c.WriteOut()
 		return e.encodeDict(i, &single, c, d)
 	}
 	if f.Numeric {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -14,11 +15,19 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
 
-// Only binary columns go through the memo, so the same texts as strings say what is right.
-func TestRememberedTextsAreEncodedLikeOthers(t *testing.T) {
-	odd := []string{"", " ", "7", "7\x00", " 7", "7.0", "-1", "NULL", "1e20", "1e300", "x", "12345678", "123456789", "2026-01-02", "é"}
+// Only binary columns become dictionaries, so the same texts as strings say what is right.
+func TestRepeatedTextsAreEncodedLikeOthers(t *testing.T) {
+	numbers := []string{"", "7", "7.0", "-1", "12345678", "123456789", "123456780"}
+	words := append([]string{" ", "7\x00", " 7", "NULL", "x", "2026-01-02", "é"}, numbers...)
+	checkShort(t, numbers, 3)
+	checkShort(t, words, 1)
+	checkShort(t, append(words, "1e20", "1e300"), 0)
+}
+
+// checkShort encodes texts as a category and as two kinds of number. Of these, the first few have nothing to report.
+func checkShort(t *testing.T, odd []string, usual int) {
 	r, texts := rand.New(rand.NewPCG(1, 1)), array.NewStringBuilder(memory.DefaultAllocator)
-	for range 4 * memoSlots {
+	for range 4 * shortRowsMin {
 		texts.AppendValues([]string{odd[r.IntN(len(odd))], fmt.Sprint(r.IntN(3000))}, nil)
 	}
 	all := texts.NewArray()
@@ -36,7 +45,10 @@ func TestRememberedTextsAreEncodedLikeOthers(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if got.short[i] == nil || !reflect.DeepEqual(got.Cols[i], want.Cols[i]) {
+			if i < usual && len(got.Cols[i].codes) == 0 {
+				t.Errorf("rules %d: field %s has not become a dictionary", rules, fields[i].Name)
+			}
+			if !reflect.DeepEqual(got.Cols[i].Keys, want.Cols[i].Keys) || !reflect.DeepEqual(got.Cols[i].Weights, want.Cols[i].Weights) {
 				t.Errorf("rules %d: field %s differs", rules, fields[i].Name)
 			}
 		}
@@ -47,7 +59,7 @@ func TestRememberedTextsAreEncodedLikeOthers(t *testing.T) {
 			}
 			return n
 		}
-		if len(want.Faults) == 0 || !reflect.DeepEqual(count(got), count(want)) || !reflect.DeepEqual(got.Events, want.Events) {
+		if usual < len(fields) && len(want.Faults) == 0 || !reflect.DeepEqual(count(got), count(want)) || !slices.Equal(got.Events, want.Events) {
 			t.Errorf("rules %d: %d faults and %d events, want %d and %d", rules, len(got.Faults), len(got.Events), len(want.Faults), len(want.Events))
 		}
 	}

@@ -2,9 +2,7 @@ package source
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
-	"math/bits"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -106,6 +104,7 @@ type csvDecoder struct {
 	rows    int
 	scratch []byte // an unquoted field
 	number  []byte // one with a decimal point
+	plain   plainRecords
 }
 
 func newCSVDecoder(d *csvDialect) *csvDecoder {
@@ -115,6 +114,7 @@ func newCSVDecoder(d *csvDialect) *csvDecoder {
 // reset implements lineDecoder.
 func (c *csvDecoder) reset() {
 	c.rows = 0
+	c.plain.reset()
 	for i := range c.columns {
 		c.columns[i].reset()
 	}
@@ -125,11 +125,15 @@ func (c *csvDecoder) add(record []byte) (col int, msg string) {
 	c.rows++
 	col = -1
 	n, quoted := 0, c.d.syn.quotes && bytes.IndexByte(record, '"') >= 0
+	if !quoted && c.d.commas == nil && bytes.Count(record, []byte{c.d.syn.delim})+1 == len(c.d.slots) {
+		if full := c.plain.add(record, c.d.syn.delim); full {
+			c.plain.split(c.columns, c.d)
+		}
+		return -1, ""
+	}
+	c.plain.split(c.columns, c.d)
 	rest, more := record, true
 	for more && msg == "" {
-		if !quoted && c.d.commas == nil {
-			n, rest = c.addShort(n, rest)
-		}
 		var v []byte
 		if quoted {
 			v, rest, more, msg = c.cutQuoted(rest)
@@ -159,27 +163,6 @@ func (c *csvDecoder) add(record []byte) (col int, msg string) {
 	}
 	c.pad()
 	return col, msg
-}
-
-// addShort adds values of up to eight bytes from column n on, as long as there are such. It finds and copies each as one word,
-// because the calls to search and to copy would take longer than their work.
-func (c *csvDecoder) addShort(n int, rest []byte) (int, []byte) {
-	const ones = 0x0101010101010101
-	slots, delim := c.d.slots, c.d.syn.delim
-	for ; n < len(slots) && len(rest) > 8; n++ {
-		word := binary.LittleEndian.Uint64(rest)
-		x := word ^ ones*uint64(delim)
-		size := bits.TrailingZeros64((x-ones)&^x&(0x80*ones)) / 8
-		if rest[size] != delim {
-			break
-		}
-		if rest = rest[size+1:]; slots[n] >= 0 {
-			t := &c.columns[slots[n]]
-			end := len(t.data) + size
-			t.data, t.offsets = binary.LittleEndian.AppendUint64(t.data, word)[:end], append(t.offsets, int32(end))
-		}
-	}
-	return n, rest
 }
 
 // pad gives a broken record an empty value in the columns it did not reach.
@@ -225,6 +208,7 @@ func (c *csvDecoder) cutQuoted(rest []byte) (v, after []byte, more bool, msg str
 
 // finish implements lineDecoder.
 func (c *csvDecoder) finish() *cells.Records {
+	c.plain.split(c.columns, c.d)
 	columns := make([]arrow.Array, len(c.columns))
 	for i := range columns {
 		columns[i] = c.columns[i].array()
