@@ -104,7 +104,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/delta": {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
 	"worker/dataset":                    {"worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
-	"worker/dataset/internal/block":     {"shard"},
+	"worker/dataset/internal/block":     {"compute/kernel", "shard"},
 	"worker/dataset/internal/cells":     {"worker/dataset/internal/fault"},
 	"worker/dataset/internal/derive":    {"coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/fault"},
 	"worker/dataset/internal/encode":    {"worker/dataset/internal/spelling", "compute/random", "coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/schema"},

@@ -227,7 +227,10 @@ func (g *gather) decode(ctx context.Context, p *Split, order *order.Shuffle) err
 // fill appends the rows to an empty batch.
 func (g *gather) fill(dst *Batch) {
 	if slices.ContainsFunc(g.blocks, func(b *block.Block) bool { return b != nil && b.Index == nil }) {
-		for _, at := range g.rows {
+		for n, at := range g.rows {
+			if n+indexAhead < len(g.rows) {
+				g.prefetch(g.rows[n+indexAhead], g.rows[n+keysAhead])
+			}
 			g.blocks[at.place].AppendRow((*block.Batch)(dst), int(at.row))
 		}
 		return
@@ -236,9 +239,20 @@ func (g *gather) fill(dst *Batch) {
 	// processor's cache.
 	g.sort()
 	block.Lengthen((*block.Batch)(dst))
-	for _, i := range g.order {
+	for n, i := range g.order {
+		if n+indexAhead < len(g.order) {
+			g.prefetch(g.rows[g.order[n+indexAhead]], g.rows[g.order[n+keysAhead]])
+		}
 		g.blocks[g.rows[i].place].SetRow((*block.Batch)(dst), int(i), int(g.rows[i].row))
 	}
+}
+
+// So many rows before its turn, a row's index is prefetched, and then its keys.
+const indexAhead, keysAhead = 8, 3
+
+func (g *gather) prefetch(index, keys spot) {
+	g.blocks[index.place].PrefetchIndex(int(index.row))
+	g.blocks[keys.place].PrefetchKeys(int(keys.row))
 }
 
 // sort fills order by counting.

@@ -47,9 +47,17 @@ func Lengthen(b *Batch) {
 	total := b.N * b.Fields
 	b.Labels, b.Keys = b.Labels[:b.N], b.Keys[:total]
 	b.Weights = appendOnes(b.Weights, total)
-	for i := range total {
-		b.Offsets = append(b.Offsets, int32(i+1))
+	b.Offsets = appendAfter(b.Offsets, 0, total)
+}
+
+// appendAfter appends the n numbers that follow last.
+func appendAfter(dst []int32, last int32, n int) []int32 {
+	dst = slices.Grow(dst, n)[:len(dst)+n]
+	added := dst[len(dst)-n:]
+	for i := range added {
+		added[i] = last + int32(i) + 1
 	}
+	return dst
 }
 
 // Rows returns rows lo to hi of a matrix that has n.

@@ -125,9 +125,7 @@ func (b *Block) AppendRow(dst *Batch, r int) {
 	lo, hi := r*b.Fields, (r+1)*b.Fields
 	base := int32(len(dst.Keys))
 	if b.Offsets == nil {
-		for f := range b.Fields {
-			dst.Offsets = append(dst.Offsets, base+int32(f)+1)
-		}
+		dst.Offsets = appendAfter(dst.Offsets, base, b.Fields)
 	} else {
 		first := b.Offsets[lo]
 		for _, o := range b.Offsets[lo+1 : hi+1] {
