@@ -180,6 +180,12 @@ func (s *Sample) Mixed(rows, donors []int, column string) *Batch {
 func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 	from, to := &s.raw, new(block.Batch)
 	block.Reset(to, len(rows), from.Fields)
+	var donated []int
+	for f := range from.Fields {
+		if donors != nil && s.set.schema.Fields[s.lead(f)].Column == column {
+			donated = append(donated, f)
+		}
+	}
 	for i, r := range rows {
 		to.Labels = append(to.Labels, from.Labels[r])
 		to.Targets = append(to.Targets, block.Rows(from.Targets, from.N, r, r+1)...)
@@ -193,16 +199,23 @@ func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 		if len(from.Samples) > 0 {
 			to.Samples = append(to.Samples, from.Samples[r])
 		}
-		for f := range from.Fields {
-			at := r*from.Fields + f
-			if donors != nil && s.set.schema.Fields[s.lead(f)].Column == column {
-				at = donors[i]*from.Fields + f
-			}
-			for k := from.Offsets[at]; k < from.Offsets[at+1]; k++ {
-				to.Keys, to.Weights = append(to.Keys, from.Keys[k]), append(to.Weights, from.Weights[k])
-			}
-			to.Offsets = append(to.Offsets, int32(len(to.Keys)))
+		next := 0
+		for _, f := range donated {
+			appendFields(to, from, r, next, f)
+			appendFields(to, from, donors[i], f, f+1)
+			next = f + 1
 		}
+		appendFields(to, from, r, next, from.Fields)
 	}
 	return to
+}
+
+// appendFields appends the values of the fields [lo, hi) of a record.
+func appendFields(to, from *block.Batch, record, lo, hi int) {
+	offsets := from.Offsets[record*from.Fields:]
+	for _, end := range offsets[lo+1 : hi+1] {
+		to.Offsets = append(to.Offsets, int32(len(to.Keys))+end-offsets[lo])
+	}
+	to.Keys = append(to.Keys, from.Keys[offsets[lo]:offsets[hi]]...)
+	to.Weights = append(to.Weights, from.Weights[offsets[lo]:offsets[hi]]...)
 }

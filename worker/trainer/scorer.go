@@ -90,7 +90,8 @@ func (s *Scorer) fill(r *dataset.Records) bool {
 // find is Trainer.find for few samples: sorting their keys would take longer than reading some
 // rows twice.
 func (s *Scorer) find(r *dataset.Records) {
-	if s.t.plan.HasSequences() { // events repeat too often for that
+	// Events repeat too often for that, and only the tables of a server find a row so cheaply.
+	if _, serves := s.t.cfg.Weights.(Filler); !serves || s.t.plan.HasSequences() {
 		s.t.find(&s.s)
 		return
 	}

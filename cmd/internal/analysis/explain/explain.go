@@ -4,6 +4,7 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -57,9 +58,14 @@ func Add(ctx context.Context, r *report.Result, j *job.Job) (err error) {
 	if j.Spec.From != nil {
 		work = int64(r.Splits["train"])
 	}
-	if r.Importance, err = importance(ctx, m, splits[0], held[splits[0]], work); err != nil {
-		return err
-	}
+	// The baseline uses one core, so the two go side by side.
+	measured := make(chan error)
+	defer func() { err = cmp.Or(<-measured, err) }()
+	go func() {
+		var err error
+		r.Importance, err = importance(ctx, m, splits[0], held[splits[0]], work)
+		measured <- err
+	}()
 	if j.Spec.From != nil || len(d.Tasks)+len(d.Dense) > 0 { // the baseline would see less than the model, or predict something else
 		return nil
 	}
