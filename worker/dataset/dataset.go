@@ -57,6 +57,7 @@ type Set struct {
 	labelled    bool
 	others      []string // the first labels beside the positive one, quoted
 	log         *slog.Logger
+	visit       func(*Batch) // see VisitTest
 
 	// What follows is nil unless the set is of a Pass. told is what its index says.
 	parked     *source.Parked
@@ -219,7 +220,7 @@ func (s *Set) read(ctx context.Context, u *unit) (*block.Block, error) {
 		}
 	}
 	b, err := s.decode(ctx, u)
-	if err == nil && (!s.shared() || u.decoded) { // most units of a shared set are wanted once, or stay in memory
+	if err == nil && s.visit == nil && (!s.shared() || u.decoded) { // most units of a shared set are wanted once, or stay in memory
 		u.disk = s.spill.keep(b)
 	}
 	u.decoded = true

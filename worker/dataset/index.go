@@ -171,13 +171,18 @@ func (s *Set) indexUnit(ctx context.Context, u *unit, samples int64) (*indexed, 
 	if err != nil {
 		return nil, err
 	}
-	s.vocabulary.add(u.split, b)
+	if u.split == schema.SplitNames[0] || !s.schema.Scoring { // else there is no training split to compare with
+		s.vocabulary.add(u.split, b)
+	}
 	if u.split == schema.SplitNames[0] && !s.schema.Scoring {
 		u.marks = b.Marks()
 	}
 	u.rows, u.positives, u.bytes, u.sum = b.Rows, b.Positives(), b.Bytes(), b.Sum()
-	if b.Rows > 0 && !s.cache.offer(u, b) {
+	if b.Rows > 0 && !s.cache.offer(u, b) && s.visit == nil {
 		u.disk = s.spill.keep(b)
+	}
+	if s.visit != nil {
+		return found, s.show(b)
 	}
 	return found, nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
@@ -18,6 +19,35 @@ const scoringCacheBytes = 64 << 20
 // OpenScoring opens one split of a job's data to be scored, like Open. Files need
 // no label and no group; see Labelled. Weights of samples are not read.
 func OpenScoring(ctx context.Context, d job.Data, split string, log *slog.Logger) (*Set, error) {
+	return openScoring(ctx, d, split, log, nil)
+}
+
+// visitRows is the most records that VisitTest shows at a time. They stay in the processor's cache.
+const visitRows = 128
+
+// VisitTest is OpenScoring of the test split for a caller that needs every record once, and only a few later. It shows the
+// records to visit as they are checked, in any order and on several goroutines at once. visit must not keep the batch.
+func VisitTest(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, error) {
+	return openScoring(ctx, d, "test", log, visit)
+}
+
+// show hands the records of a block to the set's visitor.
+func (s *Set) show(b *block.Block) error {
+	batch := new(block.Batch)
+	for lo := 0; lo < b.Rows; lo += visitRows {
+		block.Reset(batch, min(visitRows, b.Rows-lo), b.Fields)
+		for r := range batch.N {
+			b.AppendRow(batch, lo+r)
+		}
+		if err := s.deliver((*Batch)(batch)); err != nil {
+			return err
+		}
+		s.visit((*Batch)(batch))
+	}
+	return nil
+}
+
+func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger, visit func(*Batch)) (*Set, error) {
 	if !slices.Contains(schema.SplitNames[:], split) {
 		return nil, &InputError{Msg: fault.Unknown("split", split, schema.SplitNames[:])}
 	}
@@ -54,9 +84,13 @@ func OpenScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	if err != nil {
 		return nil, err
 	}
+	s.visit = visit
 	if len(sources[split]) == 0 {
 		err = noSplit(split)
-	} else {
+	} else if split != "train" {
+		err = s.fit(nil)
+	}
+	if err == nil {
 		err = s.index(ctx, split, sources[split], d.MaxBadRecords)
 	}
 	if err == nil {
@@ -64,8 +98,6 @@ func OpenScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	}
 	if err == nil && split == "train" {
 		err = s.fit(s.vocabulary.fits())
-	} else if err == nil {
-		err = s.fit(nil)
 	}
 	if err == nil {
 		err = s.readItems(ctx, d)

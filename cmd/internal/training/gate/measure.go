@@ -4,17 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"math"
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
-	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -46,21 +45,23 @@ func (m *measured) setAUC(auc float64, records int64) {
 func (e *examination) measure(ctx context.Context, name string, score bool) (*measured, error) {
 	m := &measured{FileStats: report.FileStats{Name: Name(name)}}
 	d, by := asTest(e.Job.Spec.Data, name), cmp.Or(e.current, e.trained)
-	var sample *probe.Records
-	err := withSplit(ctx, d, "test", func(data *dataset.Set) (err error) {
-		if err := m.count(ctx, data, d); err != nil {
-			return err
-		}
-		sample, err = probe.Read(ctx, data, "test", sampleRecords)
-		return err
-	})
+	all := newCounts(d)
+	data, err := dataset.VisitTest(ctx, d, unlogged, all.add)
 	if empty := new(dataset.InputError); errors.As(err, &empty) && strings.HasPrefix(empty.Msg, dataset.NoRecords) {
 		return m, nil // a header alone, which training accepts beside other files
 	}
 	if err != nil {
 		return nil, err
 	}
-	m.Cardinality = cardinalities(sample, d.ResolvedFields())
+	all.report(&m.FileStats)
+	sample, err := sampleAndClose(ctx, data, "test")
+	if err != nil {
+		return nil, err
+	}
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	asRead := sample
+	beside.Go(func() { m.Cardinality = cardinalities(asRead, d.ResolvedFields()) })
 	if sample, err = e.readFor(ctx, by, d, "test", sample); sample == nil {
 		return m, err
 	}
@@ -80,20 +81,20 @@ func asTest(d job.Data, files ...string) job.Data {
 	return d
 }
 
-func withSplit(ctx context.Context, d job.Data, split string, do func(*dataset.Set) error) error {
-	data, err := dataset.OpenScoring(ctx, d, split, slog.New(slog.DiscardHandler)) // training has logged it all
+// unlogged is for reading data of which training has logged everything.
+var unlogged = slog.New(slog.DiscardHandler)
+
+func readSample(ctx context.Context, d job.Data, split string) (*probe.Records, error) {
+	data, err := dataset.OpenScoring(ctx, d, split, unlogged)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return errors.Join(do(data), data.Close())
+	return sampleAndClose(ctx, data, split)
 }
 
-func readSample(ctx context.Context, d job.Data, split string) (sample *probe.Records, err error) {
-	err = withSplit(ctx, d, split, func(data *dataset.Set) error {
-		sample, err = probe.Read(ctx, data, split, sampleRecords)
-		return err
-	})
-	return sample, err
+func sampleAndClose(ctx context.Context, data *dataset.Set, split string) (*probe.Records, error) {
+	sample, err := probe.Read(ctx, data, split, sampleRecords)
+	return sample, errors.Join(err, data.Close())
 }
 
 // readFor returns the records of a sample as a model reads them, whose fields may be others than the job's. It
@@ -117,51 +118,6 @@ func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split s
 	return own, err
 }
 
-// count measures what needs no model, on all records.
-func (m *measured) count(ctx context.Context, data *dataset.Set, d job.Data) error {
-	fields, numbers := d.ResolvedFields(), newNumberCounts(d)
-	rows, _ := data.Split("test") // OpenScoring has opened it
-	m.Records = rows.Rows()
-	absent, missing := missingKeys(fields), make([]int64, len(fields))
-	// Duplicates are counted among the records whose hashes are small, so that all copies of a record are in or out.
-	small := uint64(math.MaxUint64) / uint64(1+m.Records/sampleRecords)
-	distinct := map[uint64]struct{}{}
-	var positives, sampled, digest uint64
-	b := &dataset.Batch{}
-	for lo := int64(0); lo < m.Records; lo += probe.PieceRows {
-		if err := rows.Read(ctx, b, lo, min(lo+probe.PieceRows, m.Records)); err != nil {
-			return err
-		}
-		for r, label := range b.Labels {
-			var hash uint64
-			if label == 1 {
-				positives, hash = positives+1, 1
-			}
-			at := b.Offsets[r*b.Fields : (r+1)*b.Fields+1]
-			for f := range fields {
-				if b.Keys[at[f]] == absent[f] {
-					missing[f]++
-				}
-			}
-			for i := at[0]; i < at[b.Fields]; i++ {
-				hash = random.Word(hash^uint64(b.Keys[i]), uint64(math.Float32bits(b.Weights[i])))
-			}
-			hash = numbers.add(b, r, hash)
-			if digest += hash; hash <= small {
-				distinct[hash], sampled = struct{}{}, sampled+1
-			}
-		}
-	}
-	n := float64(m.Records)
-	m.LabelRate, m.Digest, m.Missing = float64(positives)/n, fmt.Sprintf("%016x", digest), map[string]float64{}
-	m.Duplicates = float64(sampled-uint64(len(distinct))) / float64(max(sampled, 1))
-	for f, field := range fields {
-		m.Missing[field.Name] = float64(missing[f]) / n
-	}
-	numbers.report(&m.FileStats)
-	return nil
-}
-
 // leastPairs is how many pairs of equal values, and how many values, it takes to estimate a cardinality.
 const leastPairs = 100
 
@@ -178,7 +134,6 @@ func cardinalities(sample *probe.Records, fields []job.Field) map[string]float64
 			continue
 		}
 		times := map[value]int64{}
-		var n, pairs int64
 		for _, b := range sample.Pieces {
 			for r := range b.N {
 				for i := b.Offsets[r*b.Fields+f]; i < b.Offsets[r*b.Fields+f+1] && b.Keys[i] != absent; i++ {
@@ -186,13 +141,16 @@ func cardinalities(sample *probe.Records, fields []job.Field) map[string]float64
 					if fields[f].Type == "numeric" {
 						v.number = b.Weights[i]
 					}
-					n, pairs = n+1, pairs+times[v]
 					times[v]++
 					if fields[f].Type == "numeric" {
 						break // the first of its rows tells the number
 					}
 				}
 			}
+		}
+		var n, pairs int64
+		for _, t := range times {
+			n, pairs = n+t, pairs+t*(t-1)/2
 		}
 		if min(n, pairs) >= leastPairs {
 			all[fields[f].Name] = float64(n*(n-1)/2) / float64(pairs)

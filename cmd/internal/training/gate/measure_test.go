@@ -24,9 +24,13 @@ func TestCountsAndDigestOfAFile(t *testing.T) {
 	// Run records store digests, and later runs compare theirs with them.
 	const storedDigest = "557083753f68ad3e"
 	var m measured
-	if err := withSplit(t.Context(), d, "test", func(data *dataset.Set) error { return m.count(t.Context(), data, d) }); err != nil {
+	all := newCounts(d)
+	data, err := dataset.VisitTest(t.Context(), d, unlogged, all.add)
+	if err != nil {
 		t.Fatal(err)
 	}
+	defer data.Close()
+	all.report(&m.FileStats)
 	if m.Records != 100_000 || m.LabelRate != 0.25 || m.Duplicates != 0.5 || m.Missing["user"] != 0 || m.Missing["item"] != 0.2 || m.Digest != storedDigest {
 		t.Errorf("the statistics are %+v", m.FileStats)
 	}

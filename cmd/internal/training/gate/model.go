@@ -114,7 +114,7 @@ func (m *model) knows(field int, keys []shard.Key) ([]bool, error) {
 
 // score scores a sample. Its AUC is NaN if all records have one label, so that no comparison with it holds.
 func (m *model) score(ctx context.Context, sample *probe.Records) (*probe.Score, error) {
-	s, err := probe.ScoreOf(ctx, m.Job, probe.NewRows(m.Artifact, len(m.Artifact.Manifest.Tables)), m.Dense, sample.Pieces)
+	s, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, sample.Pieces)
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), fault.Input(err)) // a score is not a number
 	}
