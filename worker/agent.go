@@ -59,6 +59,7 @@ type Agent struct {
 	log         *slog.Logger
 	session     *client.Session
 	metrics     *trainer.Metrics
+	statistics  trainer.StatisticsCache
 	incarnation uint64
 	orders      chan *proto.NodeOrder // newest order only
 

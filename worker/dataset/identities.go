@@ -9,6 +9,15 @@ func (u *unit) identity(row int) uint64 {
 // Identities appends a number for each row that ReadEpoch has read at the positions [lo, hi). It is the same in every epoch,
 // and in later jobs with the same file. Rows of different blocks may have the same.
 func (o *Order) Identities(dst []uint64, seed, epoch uint64, lo, hi int64) []uint64 {
+	return o.appendRows(dst, seed, epoch, lo, hi, func(unit, row int) uint64 { return o.split.units[unit].identity(row) })
+}
+
+// RowNumbers is Identities with the place of each row in the order of the files, which no other row has.
+func (o *Order) RowNumbers(dst []uint64, seed, epoch uint64, lo, hi int64) []uint64 {
+	return o.appendRows(dst, seed, epoch, lo, hi, func(unit, row int) uint64 { return uint64(o.split.start[unit]) + uint64(row) })
+}
+
+func (o *Order) appendRows(dst []uint64, seed, epoch uint64, lo, hi int64, number func(unit, row int) uint64) []uint64 {
 	if lo == hi {
 		return dst
 	}
@@ -19,7 +28,7 @@ func (o *Order) Identities(dst []uint64, seed, epoch uint64, lo, hi int64) []uin
 			c := order.Enter(order.WindowOf(lo))
 			for end := min(hi, c.To); lo < end; lo++ {
 				at, row := c.Locate(lo)
-				dst = append(dst, p.units[order.Units[at]].identity(row))
+				dst = append(dst, number(int(order.Units[at]), row))
 			}
 		}
 		return dst
@@ -31,7 +40,7 @@ func (o *Order) Identities(dst []uint64, seed, epoch uint64, lo, hi int64) []uin
 		stream := w.Stream(seed, epoch, first, lane)
 		for i := range n {
 			slice, row := w.Locate(stream, at+i)
-			dst = append(dst, p.units[p.parts[part]+w.Slices[slice].Unit].identity(row))
+			dst = append(dst, number(p.parts[part]+w.Slices[slice].Unit, row))
 		}
 		lo += n
 	}

@@ -113,6 +113,7 @@ func (t *Trainer) runPipeline(ctx context.Context, lanes []int, first, last uint
 	if t.counted, err = t.carriesCounters(ctx); err != nil {
 		return false, err
 	}
+	t.cached = t.cfg.Statistics.of(t)
 	g, ctx := errgroup.WithContext(ctx)
 	p := &pipeline{Trainer: t, g: g, lanes: lanes, threads: min(gemm.Threads(), len(lanes)), progress: progress,
 		relays: t.relays(), adding: newAdder(lanes, t.cfg.Job.AddsLanes())}

@@ -24,6 +24,10 @@ type statistics struct {
 	identities []uint64
 	// counts says that the samples are added to the counters.
 	counts bool
+	// cache is nil unless it may be used for the samples. records are their numbers in it, and recalled says that it had them.
+	cache    *recordStatistics
+	records  []uint64
+	recalled bool
 }
 
 // carriesCounters reports whether the counters are those of a search's supernet, which has counted all records.
@@ -82,8 +86,13 @@ func (t *Trainer) findCounters(s *slot) {
 		return
 	}
 	t.expand(s)
-	for i, keys := range s.statistics.keys {
-		r := &s.statistics.counters[i]
+	c := &s.statistics
+	c.recalled = c.cache != nil && c.cache.recall(s.samples(), c.records)
+	for i, keys := range c.keys {
+		if c.recalled {
+			keys = nil
+		}
+		r := &c.counters[i]
 		r.unique.Build(keys)
 		r.width, r.values = embedding.CounterWidth, grow(r.values, len(r.unique.Keys)*embedding.CounterWidth)
 	}
@@ -101,9 +110,17 @@ func (c *statistics) planned() []embedding.TableRows {
 
 // weigh computes the statistics of a slot's samples from the counters that it has pulled.
 func (t *Trainer) weigh(s *slot) {
-	if c := &s.statistics; len(c.counters) > 0 {
+	if c := &s.statistics; len(c.counters) > 0 && !c.recalled {
 		t.plan.Weigh(s.samples(), c.read, c.planned(), c.folds)
+		if c.cache != nil {
+			c.cache.keep(s.samples(), c.records)
+		}
 	}
+}
+
+// losesRows reports whether rows can leave a table of counters.
+func (t *Trainer) losesRows(c embedding.Counter) bool {
+	return t.cfg.Job.Spec.Budget.Training != "" || c.ExpireSteps > 0
 }
 
 // tally sets what a lane pushes to the counters. Where rows can leave, later epochs push zeros to keep them.
@@ -111,7 +128,7 @@ func (t *Trainer) tally(s *slot) {
 	c := &s.statistics
 	for i := range c.counters {
 		r := &c.counters[i]
-		if r.grads = r.grads[:0]; c.counts || t.cfg.Job.Spec.Budget.Training != "" || t.plan.Counters[i].ExpireSteps > 0 {
+		if r.grads = r.grads[:0]; c.counts || t.losesRows(t.plan.Counters[i]) {
 			r.grads = grow(r.grads, len(r.values))
 			clear(r.grads)
 		}

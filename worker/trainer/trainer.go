@@ -38,9 +38,10 @@ type Config struct {
 	Factor float32
 	// Relayed sends the dense tensors through the relays (client.Relays). All workers of a run must agree on it.
 	Relayed bool
-	// Metrics and Tracer may be nil.
-	Metrics *Metrics
-	Tracer  *tracing.Tracer
+	// Statistics, Metrics and Tracer may be nil.
+	Statistics *StatisticsCache
+	Metrics    *Metrics
+	Tracer     *tracing.Tracer
 	// Fields is told how the embeddings of the fields do, at some steps; nil: nobody wants to know.
 	Fields func(FieldMeasures)
 }
@@ -68,6 +69,7 @@ type Trainer struct {
 	plain bool
 	// counted says that the counters have all training records from the start.
 	counted bool
+	cached  *recordStatistics // may be nil
 	// packings are those of the tables; empty: rows come as float32.
 	packings []wire.Packing
 	// ofRows and ofInput are the stages in front of the gather and behind it.
