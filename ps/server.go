@@ -110,6 +110,7 @@ func New(cfg Config) (*Server, error) {
 		grpc.MaxRecvMsgSize(frame.MaxMessage),
 		grpc.MaxSendMsgSize(frame.MaxReply),
 		grpc.MaxConcurrentStreams(1024),
+		grpc.NumStreamWorkers(callWorkers),
 		grpc.MaxHeaderListSize(16<<10),
 		grpc.ConnectionTimeout(identity.HandshakeTimeout),
 		grpc.InitialWindowSize(16<<20),
@@ -246,3 +247,6 @@ func (s *Server) die(err error) {
 	default:
 	}
 }
+
+// callWorkers is how many goroutines are kept for calls. A new one spends more on growing its stack than on a small pull.
+const callWorkers = 16

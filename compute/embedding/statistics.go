@@ -105,13 +105,13 @@ func (p *Plan) CounterKeys(dst [][]shard.Key, s Samples) [][]shard.Key {
 // Expand overwrites seen with the samples as Keys, Gather and Scatter take them: a field with a statistic has
 // the keys of its rows, with weights of zero until Weigh sets them, and the events are selected. The two must not share memory.
 func (p *Plan) Expand(seen *Samples, s Samples) {
-	rows := make([][]shard.Key, len(p.Fields))
+	rows, most := make([][]shard.Key, len(p.Fields)), len(s.Keys)
 	for _, c := range p.Counters {
 		for _, of := range c.Statistics {
-			rows[of.Field] = of.Rows
+			rows[of.Field], most = of.Rows, most+s.N*len(of.Rows)
 		}
 	}
-	keys, weights, offsets := seen.Keys[:0], seen.Weights[:0], append(seen.Offsets[:0], 0)
+	keys, weights, offsets := slices.Grow(seen.Keys[:0], most), slices.Grow(seen.Weights[:0], most), append(seen.Offsets[:0], 0)
 	entry, before := 0, make([][2]int32, len(p.ordered))
 	for range s.N {
 		for f, fixed := range rows {

@@ -9,13 +9,15 @@ type Bags struct {
 }
 
 // Fast reports whether there is code that takes all bags at once. Sum and Spread need it.
-func (b Bags) Fast(width int) bool { return b.Weights != nil && (width == 1 || Path() == AVX512) }
+func (b Bags) Fast(width int) bool {
+	return b.Weights != nil && (width == 1 || Path() == AVX512 || Path() == AVX2 && width >= vector)
+}
 
 // Sum sets row i of out [bags, width] to the sum of bag i, in ascending order.
 func (b Bags) Sum(out []float32, width int) {
 	if width != 1 {
 		if clear(out); b.check(out, width) {
-			b.eachVector(sumBagsVector, out, width)
+			b.eachVector(sumBagsVector, sumBagsPair, out, width)
 		}
 		return
 	}
@@ -35,7 +37,7 @@ func (b Bags) Sum(out []float32, width int) {
 func (b Bags) Spread(x []float32, width int) {
 	if width != 1 {
 		if b.check(x, width) {
-			b.eachVector(spreadBagsVector, x, width)
+			b.eachVector(spreadBagsVector, spreadBagsPair, x, width)
 		}
 		return
 	}
@@ -59,9 +61,19 @@ func (b Bags) check(x []float32, width int) bool {
 	return true
 }
 
-// eachVector calls a kernel for 16 columns at a time.
-func (b Bags) eachVector(kernel func(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, mask int), x []float32, width int) {
-	for j := 0; j < width; j += 16 {
-		kernel(&x[j], width, &b.Values[j], b.Stride, &b.Index[0], &b.Offsets[0], &b.Weights[0], len(b.Offsets)-1, 1<<min(16, width-j)-1)
+type bagsKernel func(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, columns int)
+
+// eachVector calls the kernel for AVX-512 or that for AVX2, with up to 16 columns at a time.
+func (b Bags) eachVector(masked, pair bagsKernel, x []float32, width int) {
+	for j, n := 0, 0; j < width; j += n {
+		n = min(2*vector, width-j)
+		kernel, columns := masked, 1<<n-1
+		if Path() == AVX2 {
+			if rest := width - j - n; rest > 0 && rest < vector {
+				n = vector
+			}
+			kernel, columns = pair, n
+		}
+		kernel(&x[j], width, &b.Values[j], b.Stride, &b.Index[0], &b.Offsets[0], &b.Weights[0], len(b.Offsets)-1, columns)
 	}
 }

@@ -19,11 +19,7 @@ func Ln(x float64) float64 {
 		l6      = 1.531383769920937332e-01
 		l7      = 1.479819860511658591e-01
 	)
-	m, exponent := math.Frexp(x)
-	if m < math.Sqrt2/2 {
-		m *= 2
-		exponent--
-	}
+	m, exponent := aroundOne(x)
 	f, k := m-1, float64(exponent)
 	s := f / (2 + f)
 	s2 := float64(s * s)
@@ -32,4 +28,16 @@ func Ln(x float64) float64 {
 	even := float64(s4 * (l2 + float64(s4*(l4+float64(s4*l6)))))
 	half := float64(0.5 * float64(f*f))
 	return float64(k*ln2High) - ((half - (float64(s*(half+(odd+even))) + float64(k*ln2Low))) - f)
+}
+
+// aroundOne returns the m in [sqrt(1/2), sqrt(2)) and the exponent for which x = m * 2^exponent.
+func aroundOne(x float64) (m float64, exponent int) {
+	if x >= 0x1p-1022 && x <= math.MaxFloat64 { // without the branch below, which is unpredictable
+		e := int64(math.Float64bits(x)-math.Float64bits(math.Sqrt2/2)) >> 52
+		return math.Float64frombits(math.Float64bits(x) - uint64(e)<<52), int(e)
+	}
+	if m, exponent = math.Frexp(x); m < math.Sqrt2/2 {
+		return 2 * m, exponent - 1
+	}
+	return m, exponent
 }

@@ -40,3 +40,15 @@ func TestExp64AndPowAgreeWithMath(t *testing.T) {
 		t.Errorf("1e9^-64 = %v, 7^0 = %v, 1^3 = %v", Pow(1e9, -64), Pow(7, 0), Pow(1, 3))
 	}
 }
+
+func TestAroundOneIsExact(t *testing.T) {
+	const least = float64(math.Sqrt2 / 2)
+	for e := -1070; e <= 1024; e++ {
+		for _, fraction := range []float64{0.5, math.Nextafter(least, 0), least, math.Nextafter(1, 0)} {
+			x := math.Ldexp(fraction, e)
+			if m, exponent := aroundOne(x); m < least || m >= 2*least || math.Ldexp(m, exponent) != x {
+				t.Fatalf("%v is split into %v and %d", x, m, exponent)
+			}
+		}
+	}
+}

@@ -22,3 +22,11 @@ func sumBagsVector(x *float32, width int, rows *float32, stride int, index, offs
 
 //go:noescape
 func spreadBagsVector(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, mask int)
+
+// sumBagsPair and spreadBagsPair are the same with AVX2, for 8 to 16 columns.
+//
+//go:noescape
+func sumBagsPair(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, columns int)
+
+//go:noescape
+func spreadBagsPair(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, columns int)

@@ -17,3 +17,11 @@ func sumBagsVector(x *float32, width int, rows *float32, stride int, index, offs
 func spreadBagsVector(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, mask int) {
 	panic(noVector)
 }
+
+func sumBagsPair(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, columns int) {
+	panic(noVector)
+}
+
+func spreadBagsPair(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, columns int) {
+	panic(noVector)
+}

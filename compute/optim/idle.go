@@ -102,8 +102,12 @@ func (o *moments) moveRows(f *stepFactors, w, u []float32, n int) {
 // leadingWithin counts the first elements that are 0, or whose magnitude is between two positive bounds.
 func leadingWithin(x []float32, least, greatest float32) int {
 	lo, hi := math.Float32bits(least)<<1, math.Float32bits(greatest)<<1 // without the sign
-	for i, v := range x {
-		if b := math.Float32bits(v) << 1; b-lo > hi-lo && b != 0 {
+	i := 0
+	if kernel.SIMD() {
+		i = withinVector(x, lo, hi)
+	}
+	for ; i < len(x); i++ {
+		if b := math.Float32bits(x[i]) << 1; b-lo > hi-lo && b != 0 {
 			return i
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"unsafe"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/shard"
@@ -105,6 +106,15 @@ func (t *Table) LeadRows(rows []float32, step uint64) {
 	}
 }
 
+// findWhole looks up the rows of up to ledRows keys, and prefetches them with their slots.
+func (t *Table) findWhole(rows []uint32, keys []shard.Key) {
+	t.index.findAll(rows, keys)
+	var at [group]unsafe.Pointer
+	for len(rows) > 0 {
+		rows = rows[t.ask(&at, rows, lines(t.stride, t.stride)):]
+	}
+}
+
 var copies = sync.Pool{New: func() any { return new([]float32) }}
 
 // gatherLazy is GatherOr at a step. With fresh, a key that may have a row reads as if it had got one at the beginning.
@@ -117,7 +127,7 @@ func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh b
 		far   [ledRows]bool
 	)
 	for keys := range slices.Chunk(keys, ledRows) {
-		t.index.findAll(found[:len(keys)], keys)
+		t.findWhole(found[:len(keys)], keys)
 		*room = slices.Grow((*room)[:0], len(keys)*t.rowFloats)[:len(keys)*t.rowFloats]
 		leading := &t.made.part(keys[0]).leading
 		leading.Lock()
@@ -152,10 +162,15 @@ func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh b
 // ready returns copies of the rows of some keys as they are at a step, for the updates that follow.
 func (t *Table) ready(keys []shard.Key, step uint64) []float32 {
 	t.led = slices.Grow(t.led[:0], len(keys)*t.rowFloats)[:len(keys)*t.rowFloats]
+	var found [ledRows]uint32
 	for i, k := range keys {
+		if i%ledRows == 0 {
+			n := min(ledRows, len(keys)-i)
+			t.findWhole(found[:n], keys[i:i+n])
+		}
 		row := t.led[i*t.rowFloats:][:t.rowFloats]
-		if own, ok := t.Row(k); ok {
-			copy(row, own)
+		if own := found[i%ledRows]; own != none {
+			copy(row, t.floats(t.at(own)))
 		} else if t.opens(k) {
 			t.fresh(row, k)
 		} else {
@@ -221,9 +236,12 @@ const sweepEvery = 256
 // depends on the key alone, so that the cut into shards does not show.
 func (t *Table) Sweep(step, to uint64) {
 	var due []uint32
-	for n := range uint32(t.rows) {
-		if (spread(*t.key(n))^step)%sweepEvery == 0 && t.last(t.floats(t.at(n))) < to {
-			due = append(due, n)
+	for first := 0; first < t.rows; first += 1 << t.rowBits {
+		keys := t.keysOf(t.base[first>>t.rowBits])
+		for i, k := range keys[:min(len(keys), t.rows-first)] {
+			if n := uint32(first + i); (spread(k)^step)%sweepEvery == 0 && t.last(t.floats(t.at(n))) < to {
+				due = append(due, n)
+			}
 		}
 	}
 	for rows := range slices.Chunk(due, ledRows) {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -46,9 +47,7 @@ func (b *bundle) request() []client.Rows {
 func (b *bundle) handTo(s *slot) (last bool) {
 	for i := 0; len(b.slots) > 1 && i < len(s.rows); i++ {
 		r, all := &s.rows[i], &b.tables[i]
-		for u, at := range all.unique.Index[r.first:][:len(r.unique.Keys)] {
-			copy(r.values[u*r.width:(u+1)*r.width], all.values[int(at)*r.width:])
-		}
+		kernel.GatherRows(r.values, r.width, all.values, r.width, all.unique.Index[r.first:][:len(r.unique.Keys)])
 	}
 	return b.waiting.Add(-1) == 0
 }

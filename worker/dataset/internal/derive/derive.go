@@ -39,6 +39,19 @@ type Member struct {
 	*Field
 	// bins is into how many the bins of a quantile field are merged.
 	bins int
+	// starts and keys have the first edge and the key of each merged bin.
+	starts []float32
+	keys   []shard.Key
+}
+
+func newMember(f *Field, bins int) Member {
+	m := Member{Field: f, bins: bins}
+	for at, edge := range f.edges {
+		if k := f.hash.Mixed(uint64(at * bins / len(f.edges))); at == 0 || k != m.keys[len(m.keys)-1] {
+			m.starts, m.keys = append(m.starts, edge), append(m.keys, k)
+		}
+	}
+	return m
 }
 
 // New returns the plan of some fields, or nil if all of them are used as they are read. A field that has not been fitted is
@@ -63,7 +76,7 @@ func New(fields []job.Field) (*Plan, error) {
 			if of == nil {
 				return nil, &fault.InputError{Msg: fmt.Sprintf("field %q: cross names %q, which is no field that reads a column", f.Name, name)}
 			}
-			p.Fields[i].Members = append(p.Fields[i].Members, Member{of, f.BinsOf(len(of.edges))})
+			p.Fields[i].Members = append(p.Fields[i].Members, newMember(of, f.BinsOf(len(of.edges))))
 		}
 	}
 	return p, nil
@@ -73,16 +86,16 @@ func New(fields []job.Field) (*Plan, error) {
 func (f *Field) Edges() int { return len(f.edges) }
 
 // Bins is the number of bins that a quantile field has in the cross, and 0 for any other.
-func (m Member) Bins() int { return m.bins }
+func (m *Member) Bins() int { return m.bins }
 
 // Unchanged reports whether the field is a raw one as it was read.
 func (f *Field) Unchanged() bool { return f.From >= 0 && len(f.edges) == 0 && f.deviation == 0 }
 
 // bin returns the last edge that is not above x, or the first one.
-func (f *Field) bin(x float32) (at int) {
-	for n := len(f.edges); n > 1; n -= n / 2 {
+func bin(edges []float32, x float32) (at int) {
+	for n := len(edges); n > 1; n -= n / 2 {
 		above := 0 // without a branch, which would be mispredicted half of the time
-		if f.edges[at+n/2] <= x {
+		if edges[at+n/2] <= x {
 			above = 1
 		}
 		at += above * (n / 2)
@@ -99,7 +112,7 @@ func (f *Field) Append(keys []shard.Key, weights []float32, k shard.Key, x float
 		z := (float64(x) - f.mean) / f.deviation
 		return append(keys, k), append(weights, float32(min(max(z, -job.StandardMax), job.StandardMax)))
 	}
-	at, last := f.bin(x), len(f.edges)-1
+	at, last := bin(f.edges, x), len(f.edges)-1
 	var share float32
 	if at == last || x <= f.edges[at] {
 		keys, weights = append(keys, f.hash.Mixed(uint64(at))), append(weights, job.EdgeWeight)
@@ -123,9 +136,9 @@ func (f *Field) Seed() shard.Key { return shard.Key(f.hash) }
 func Mix(cross, member shard.Key) shard.Key { return shard.Hasher(cross).Mixed(uint64(member)) }
 
 // Key returns what a member adds to a cross, from its raw keys and its number if it has one. A list counts as a whole, in any order.
-func (m Member) Key(keys []shard.Key, x float32) (sum shard.Key) {
+func (m *Member) Key(keys []shard.Key, x float32) (sum shard.Key) {
 	if m.bins > 0 && keys[0] != m.missing {
-		return m.hash.Mixed(uint64(m.bin(x) * m.bins / len(m.edges)))
+		return m.keys[bin(m.starts, x)]
 	}
 	for _, k := range keys {
 		sum += k
@@ -166,7 +179,8 @@ func (p *Plan) Apply(b *block.Batch) {
 // cross returns the key of a cross in the row of a raw batch that has these offsets.
 func (f *Field) cross(b *block.Batch, row []int32) shard.Key {
 	k := f.Seed()
-	for _, m := range f.Members {
+	for i := range f.Members {
+		m := &f.Members[i]
 		k = Mix(k, m.Key(b.Keys[row[m.From]:row[m.From+1]], b.Weights[row[m.From]]))
 	}
 	return k
