@@ -52,6 +52,15 @@ func (a *adapter) awaitLoad() {
 	a.mu.Lock()
 }
 
+// awaitWork returns when the entries that are being applied, or the snapshot that is being loaded, are done.
+func (a *adapter) awaitWork() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.load != nil {
+		a.awaitLoad()
+	}
+}
+
 // finish loads a snapshot, and newer ones that come meanwhile, and applies what
 // was committed since.
 func (a *adapter) finish(load *loading, f *snapshotFile) {

@@ -18,6 +18,8 @@ type recent struct {
 	raft.LogStore
 	most    int           // entries that are kept
 	applied func() uint64 // the newest entry that needs not be read to be applied
+	// beforeRead, unless it is nil, is called before an entry is read from the disk.
+	beforeRead func(index uint64)
 
 	// mu guards what follows.
 	mu    sync.Mutex
@@ -41,6 +43,9 @@ func (c *recent) IsMonotonic() bool {
 func (c *recent) GetLog(index uint64, l *raft.Log) error {
 	if c.find(index, l) {
 		return nil
+	}
+	if c.beforeRead != nil {
+		c.beforeRead(index)
 	}
 	return c.LogStore.GetLog(index, l)
 }

@@ -167,6 +167,7 @@ func (s *segment) grow() {
 func (s *segment) resize(n int) {
 	old := *s
 	s.memory = allocate(hugeSize(n * bucketBytes))
+	clear(s.memory.mem) // a new page that is read before it is written takes two page faults
 	n = len(s.memory.mem) / bucketBytes
 	s.buckets = unsafe.Slice((*bucket)(unsafe.Pointer(unsafe.SliceData(s.memory.mem))), n)
 	s.most = n * bucketSlots * 3 / 4
