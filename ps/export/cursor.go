@@ -50,7 +50,8 @@ func fileCursor(t *tableFile) *cursor {
 				return
 			}
 			t.mu.Lock()
-			batch, c.err = t.read(i)
+			batch = &rowBatch{}
+			c.err = t.read(i, batch)
 			t.mu.Unlock()
 			if c.err != nil {
 				return

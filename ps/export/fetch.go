@@ -158,12 +158,12 @@ func (t *tableFile) scan(ctx context.Context, f func(keys []shard.Key, weights [
 		*rowBatch
 		err error
 	}
+	var room [2]rowBatch
 	next := make(chan batch, 1)
 	read := func(i int) { // while f is at the one before
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		b, err := t.read(i)
-		next <- batch{b, err}
+		next <- batch{&room[i%2], t.read(i, &room[i%2])}
 	}
 	for i := range t.last {
 		if i == 0 {

@@ -307,23 +307,23 @@ func (t *tableFile) load(i int) ([][]byte, error) {
 	return buffers, err
 }
 
-// read decodes a record batch; the caller holds mu.
-func (t *tableFile) read(i int) (b *rowBatch, err error) {
+// read decodes a record batch into the memory of b; the caller holds mu.
+func (t *tableFile) read(i int, b *rowBatch) (err error) {
 	defer recovered(&err)
 	buffers, err := t.load(i)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	keys, columns := arrow.Uint64Traits.CastFromBytes(buffers[0]), buffers[1:]
 	n, width := len(keys), t.schema.Width()
-	b = &rowBatch{keys: make([]shard.Key, n), values: make([]float32, n*width)}
+	b.keys, b.values = slices.Grow(b.keys[:0], n)[:n], slices.Grow(b.values[:0], n*width)[:n*width]
 	for j, k := range keys {
 		b.keys[j] = shard.Key(k)
 	}
 	for j := range n {
 		t.decode(b.values[j*width:], storedRow{columns, j})
 	}
-	return b, nil
+	return nil
 }
 
 func (t *tableFile) close() error {

@@ -27,3 +27,12 @@ func (m region) release() {
 		panic("fathom: BUG: unmap a model: " + err.Error())
 	}
 }
+
+// populate faults the pages in without changing them. It goes backward, away from a writer that begins at the front, and
+// in pieces, because a call keeps others from mapping memory.
+func (m region) populate() {
+	const populateWrite, piece = 23, 8 << 20 // MADV_POPULATE_WRITE
+	for at := len(m) / piece * piece; at > 0; at -= piece {
+		_ = syscall.Madvise(m[at:min(at+piece, len(m))], populateWrite) // advice only, and unknown before Linux 5.14
+	}
+}

@@ -12,3 +12,5 @@ func mapMemory(n int) (region, error) {
 }
 
 func (region) release() {}
+
+func (region) populate() {}

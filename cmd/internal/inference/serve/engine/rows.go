@@ -56,6 +56,12 @@ func newRows(n, width int) (*rows, error) {
 	return r, nil
 }
 
+// populate has the system provide the memory that filling will write, which takes as long as the filling itself.
+func (r *rows) populate() {
+	r.memory[1].populate()
+	r.memory[0][:bucketBytes*r.homes].populate()
+}
+
 // home is the first bucket that may have a key. Keys are hashes, so that they are spread evenly.
 func (r *rows) home(k shard.Key) int {
 	at, _ := bits.Mul64(uint64(k), r.homes)

@@ -91,6 +91,9 @@ func loadTable(ctx context.Context, a *export.Artifact, at int) (*packed, error)
 
 // fill reads the rows of a table of an artifact.
 func (p *packed) fill(ctx context.Context, a *export.Artifact, at int) error {
+	var populating sync.WaitGroup
+	defer populating.Wait()
+	populating.Go(p.rows.populate)
 	f, row := filling{rows: p.rows}, make([]float32, p.rows.width)
 	err := a.ScanBase(ctx, at, func(keys []shard.Key, weights []float32) error {
 		for n, k := range keys {
