@@ -3,7 +3,8 @@ help:
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
 
 # Without tables for debuggers, the first build is quicker and the binary a third smaller. Stack traces and profiles keep their names.
-compile := go build -trimpath -gcflags=all=-dwarf=false -ldflags='-s -w'
+# With GOGC, the compiler collects its garbage less often.
+compile := GOGC=400 go build -trimpath -gcflags=all=-dwarf=false -ldflags='-s -w'
 
 build: ## build the static binary bin/fathom
 	CGO_ENABLED=0 $(compile) -o bin/fathom ./cmd/fathom
