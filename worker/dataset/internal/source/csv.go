@@ -125,7 +125,7 @@ func (c *csvDecoder) add(record []byte) (col int, msg string) {
 	c.rows++
 	col = -1
 	n, quoted := 0, c.d.syn.quotes && bytes.IndexByte(record, '"') >= 0
-	if !quoted && c.d.commas == nil && bytes.Count(record, []byte{c.d.syn.delim})+1 == len(c.d.slots) {
+	if !quoted && c.d.commas == nil && len(record) < plainBytes && bytes.Count(record, []byte{c.d.syn.delim})+1 == len(c.d.slots) {
 		if full := c.plain.add(record, c.d.syn.delim); full {
 			c.plain.split(c.columns, c.d)
 		}

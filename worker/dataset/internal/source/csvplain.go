@@ -14,7 +14,8 @@ type plainRecords struct {
 	next []int  // where each record's next value begins
 }
 
-// plainBytes is how much text is split at a time. It stays in the first-level cache.
+// plainBytes is how much text is split at a time. It stays in the first-level cache. Longer records are left out,
+// because every column needs room for all of the text.
 const plainBytes = 12 << 10
 
 func (p *plainRecords) reset() { p.text, p.next = p.text[:0], p.next[:0] }
