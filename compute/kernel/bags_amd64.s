@@ -31,6 +31,38 @@
 	LEAQ (DI)(R8*4), DI \
 	DECQ CX
 
+// With AVX2, a row is a pair of vectors that may overlap. The second begins R13 elements behind the first.
+#define PAIRARGUMENTS \
+	MOVQ         x+0(FP), DI         \
+	MOVQ         width+8(FP), R8     \
+	MOVQ         rows+16(FP), SI     \
+	MOVQ         stride+24(FP), R9   \
+	MOVQ         index+32(FP), R10   \
+	MOVQ         offsets+40(FP), R11 \
+	MOVQ         weights+48(FP), R12 \
+	MOVQ         bags+56(FP), CX     \
+	MOVQ         columns+64(FP), R13 \
+	SUBQ         $8, R13             \
+	MOVL         $0x7fc00000, AX     \
+	VMOVD        AX, X15             \
+	VPBROADCASTD X15, Y15            \
+	MOVL         (R11), AX
+
+// Points BX to the row of occurrence AX, and fills Y4 with its weight.
+#define OCCURRENCE \
+	MOVL         (R10)(AX*4), BX \
+	IMULQ        R9, BX          \
+	LEAQ         (SI)(BX*4), BX  \
+	VBROADCASTSS (R12)(AX*4), Y4
+
+#define STOREPAIR(to) \
+	VCMPPS    $3, Y0, Y0, Y4  \
+	VCMPPS    $3, Y1, Y1, Y5  \
+	VBLENDVPS Y4, Y15, Y0, Y0 \
+	VBLENDVPS Y5, Y15, Y1, Y1 \
+	VMOVUPS   Y0, (to)        \
+	VMOVUPS   Y1, (to)(R13*4)
+
 // func sumBagsVector(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, mask int)
 TEXT ·sumBagsVector(SB), NOSPLIT, $0-72
 	ARGUMENTS
@@ -76,38 +108,6 @@ more:
 	JNZ  bag
 	VZEROUPPER
 	RET
-
-// With AVX2, a row is a pair of vectors that may overlap. The second begins R13 elements behind the first.
-#define PAIRARGUMENTS \
-	MOVQ         x+0(FP), DI         \
-	MOVQ         width+8(FP), R8     \
-	MOVQ         rows+16(FP), SI     \
-	MOVQ         stride+24(FP), R9   \
-	MOVQ         index+32(FP), R10   \
-	MOVQ         offsets+40(FP), R11 \
-	MOVQ         weights+48(FP), R12 \
-	MOVQ         bags+56(FP), CX     \
-	MOVQ         columns+64(FP), R13 \
-	SUBQ         $8, R13             \
-	MOVL         $0x7fc00000, AX     \
-	VMOVD        AX, X15             \
-	VPBROADCASTD X15, Y15            \
-	MOVL         (R11), AX
-
-// Points BX to the row of occurrence AX, and fills Y4 with its weight.
-#define OCCURRENCE \
-	MOVL         (R10)(AX*4), BX \
-	IMULQ        R9, BX          \
-	LEAQ         (SI)(BX*4), BX  \
-	VBROADCASTSS (R12)(AX*4), Y4
-
-#define STOREPAIR(to) \
-	VCMPPS    $3, Y0, Y0, Y4  \
-	VCMPPS    $3, Y1, Y1, Y5  \
-	VBLENDVPS Y4, Y15, Y0, Y0 \
-	VBLENDVPS Y5, Y15, Y1, Y1 \
-	VMOVUPS   Y0, (to)        \
-	VMOVUPS   Y1, (to)(R13*4)
 
 // func sumBagsPair(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, columns int)
 TEXT ·sumBagsPair(SB), NOSPLIT, $0-72
