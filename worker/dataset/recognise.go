@@ -179,6 +179,7 @@ func peek(ctx context.Context, f source.File, d job.Data) (p peeked, err error) 
 		return p, err
 	}
 	names, _ = nameable(names)
+	f.Head = true
 	s, sources, err := openTexts(ctx, d, names, []source.File{f})
 	if err != nil {
 		return p, err

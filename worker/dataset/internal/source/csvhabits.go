@@ -88,7 +88,7 @@ func (t *textFile) findQuotes(ctx context.Context, in input, c *csvDialect) erro
 		if err != nil {
 			return err
 		}
-		if record == nil {
+		if record == nil || t.Head && line > BlockRows {
 			c.syn.quotes = needed > 0
 			return nil
 		}

@@ -63,6 +63,8 @@ type File struct {
 	recoded bool
 	Found   place.File
 	Plain   *place.Content
+	// Head makes a scan of text end after the first unit.
+	Head bool
 	// parked and kept are nil unless the file is read by shares.
 	parked *Parked
 	kept   *Kept

@@ -95,7 +95,7 @@ func (t *textFile) Scan(ctx context.Context) ([]*Unit, error) {
 		if err != nil {
 			return nil, err
 		}
-		if record == nil {
+		if record == nil || t.Head && u != nil && u.Records > 0 && u.full(w.pos) {
 			t.valid = s.normal && t.seen[fault.OddBytes].Count == 0
 			return units, nil
 		}
