@@ -93,15 +93,12 @@ type term struct {
 // penalties are tried for every term. Each is the inverse of the variance that its weights are believed to have.
 var penalties = [...]float32{1, 4, 16, 64}
 
-// newAdditive starts from the base rate. With byTime the folds are periods, so that it gains nothing to memorize a day.
-func newAdditive(labels []bool, byTime bool) *additive {
+// newAdditive starts from the base rate. fold has that of each record.
+func newAdditive(labels []bool, fold []uint8) *additive {
 	n := len(labels)
-	m := &additive{labels: labels, fold: make([]uint8, n), logit: make([]perFold, n), residual: make([]perFold, n), curvature: make([]perFold, n)}
+	m := &additive{labels: labels, fold: fold, logit: make([]perFold, n), residual: make([]perFold, n), curvature: make([]perFold, n)}
 	positives := 0.5
-	for i, positive := range labels {
-		if m.fold[i] = uint8(i % folds); byTime {
-			m.fold[i] = uint8(i * folds / n)
-		}
+	for _, positive := range labels {
 		if positive {
 			positives++
 		}

@@ -12,12 +12,17 @@ import (
 
 const (
 	// gainMin is by how much something must lower the cross-validated log loss, summed over the sample, to be chosen.
-	// Noise seldom reaches it. A second field for a column must reach twinGainMin, and more if it takes a row for most records.
-	gainMin, twinGainMin, rareTwinGainMin = 4, 10, 40
+	// Noise seldom reaches noiseMax. A category that takes a row for most records must reach rareGainMin.
+	noiseMax, gainMin, rareGainMin = 4, 10, 40
 	// gainShare is the least share of the constant's loss that is worth another field, however large the sample.
-	gainShare = 1e-4
+	gainShare = 1e-3
+	// A cross must add a share to the gain of those before it: fieldPrice, and rowPrice for each of its rows.
+	fieldPrice, rowPrice = 0.01, 5e-7
+	// recurMin is the least share of the records whose value of a cross must occur again. Otherwise its counters take a
+	// row for nearly every record, and new records find none.
+	recurMin = 0.25
 	// crossesMax and membersMax bound the crosses that are chosen, and the fields that are tried in them.
-	crossesMax, membersMax = 20, 16
+	crossesMax, membersMax = 8, 12
 	// orderMax is the most fields in a chosen cross, and crossBins the bins of a number in one.
 	orderMax, crossBins = 4, 12
 	// rareCount is up to how many records a value is too rare to learn an embedding well.
@@ -51,58 +56,47 @@ func (d *Draft) choose(s *sample) {
 	if len(s.labels) == 0 {
 		return
 	}
-	c := &chooser{Draft: d, s: s, model: newAdditive(s.labels, s.byTime)}
+	c := &chooser{Draft: d, s: s, model: newAdditive(s.labels, s.folds(d.fields))}
 	c.gainMin = max(gainMin, gainShare*c.model.constant)
-	singles := c.fitSingles()
-	twins := c.findTwins(singles)
+	singles := c.settleNumbers(c.fitSingles())
 	var made []field
 	for _, one := range singles {
-		if f := d.fields[one.of[0]]; f.Type != typeNumeric && !f.several() && one.values > rateValues && one.gain > c.least(one.coded) && c.rated(one.coded) {
+		if f := d.fields[one.of[0]]; f.Type != typeNumeric && !f.several() && one.values > rateValues && one.gain > c.gainMin && c.rated(one.coded) {
 			made = append(made, c.fieldOf(one))
 		}
 	}
 	for _, cross := range c.findCrosses(singles) {
 		made = append(made, c.fieldOf(cross))
 	}
-	for i := len(d.fields) - 1; i >= 0; i-- {
-		if twin, ok := twins[i]; ok {
-			d.insert(i+1, twin)
-		}
-	}
 	d.fields = append(d.fields, made...)
 }
 
-// fitSingles fits the model to all fields, and returns them as they would take part in a cross.
+// fitSingles fits the model to all fields, and gives a number few bins unless more pay. It returns the fields as they
+// would take part in a cross.
 func (c *chooser) fitSingles() (singles []candidate) {
 	const rounds = 4
-	for i := 0; i < len(c.fields); i++ { // they grow
-		f := c.fields[i]
+	fine := make([]coded, len(c.fields))
+	for i, f := range c.fields {
 		if f.left {
 			continue
 		}
-		var one, fine coded
+		var one coded
 		if f.Type == typeNumeric {
 			numbers := c.s.numbers(f)
 			edges := dataset.QuantileEdges(numbers, job.DefaultBins)
-			one, fine = binned(numbers, edges, crossBins), binned(numbers, edges, len(edges))
+			one, fine[i] = binned(numbers, edges, crossBins), binned(numbers, edges, len(edges))
 		} else {
 			one = categories(c.s.texts(f))
 		}
 		gain, penalty := c.model.gain(one)
 		if f.unsure {
-			// The values may name something if neighbors have little in common, or if they say nothing alone.
-			exact := categories(c.s.texts(f))
-			g, _ := c.model.gain(exact)
-			if g > 2*gain+rareTwinGainMin || !c.mostlyRare(exact) && (g > 2*gain+twinGainMin || max(g, gain) <= gainMin) {
-				c.fields[i].given = true // settled
-				c.insert(i+1, c.category(f))
-			}
+			exact, _ := c.model.gain(categories(c.s.texts(f)))
+			bins, _ := c.model.gain(fine[i])
+			c.fields[i].beatsBins = exact > bins+gainMin
 		}
 		singles = append(singles, candidate{one, []int{i}, gain})
 		if gain > 0 {
-			if c.model.add(one, max(penalty, 2)); fine.values > one.values {
-				c.model.add(fine, 16)
-			}
+			c.model.add(one, max(penalty, 2))
 		}
 	}
 	for range rounds {
@@ -110,26 +104,61 @@ func (c *chooser) fitSingles() (singles []candidate) {
 			c.model.fit(t)
 		}
 	}
+	for i, bins := range fine {
+		if gain, penalty := c.model.gain(bins); gain > noiseMax {
+			c.model.keep(bins, penalty)
+		} else if f := &c.fields[i]; bins.values > 0 && len(f.of.counts) > job.DefaultBins && c.s.records < enoughRecords {
+			f.Bins = crossBins // more would only help to memorize records
+		}
+	}
 	return singles
 }
 
-// findTwins uses a number as a category too, if its exact values say more than its bins, as the amounts in a tax form do.
-// It returns the second fields by the number of the first.
-func (c *chooser) findTwins(singles []candidate) map[int]field {
-	twins := map[int]field{}
-	for _, one := range singles {
+// settleNumbers makes a category of a number whose exact values matter. If its size matters too, as with the amounts in a
+// tax form, the column gets both fields. It returns the singles as they are then.
+func (c *chooser) settleNumbers(singles []candidate) []candidate {
+	for k, one := range singles {
 		i := one.of[0]
 		f := c.fields[i]
 		if f.Type != typeNumeric || f.given || !f.of.numeric() {
 			continue
 		}
 		exact := categories(c.s.texts(f))
-		if gain, penalty := c.model.gain(exact); gain > twinGainMin && exact.values > job.DefaultBins && !c.mostlyRare(exact) {
+		levels := f.of.levels(c.s)
+		own, trend := levels.effects()
+		gain, penalty := c.model.gain(exact)
+		rare, binned := c.mostlyRare(exact), exact.values > job.DefaultBins
+		adds := gain > gainMin && !rare || gain > rareGainMin && f.unsure
+		// Values that say nothing alone may still matter in pairs, which only their own embeddings can learn.
+		silent := one.gain <= noiseMax && binned && !rare
+		category := candidate{exact, one.of, one.gain + gain}
+		switch {
+		case f.unsure && !trend && f.of.hint() != amountHint && (adds && f.beatsBins || silent || own && !binned && !levels.counted()):
+			c.fields[i], singles[k] = f.asCategory(), category
+		case adds && binned && gain > c.gainMin && (f.of.whole || gain > one.gain):
+			category.of = []int{len(c.fields)}
+			if c.fields = append(c.fields, c.category(f)); gain > one.gain {
+				singles = append(singles, category)
+			}
+		default:
+			continue
+		}
+		if adds {
 			c.model.keep(exact, penalty)
-			twins[i] = c.category(f)
 		}
 	}
-	return twins
+	return singles
+}
+
+// mayCross reports whether a cross could earn its cost. The network learns by itself how numbers and flags interact.
+func (c *chooser) mayCross(fields []int, both coded) bool {
+	if !slices.ContainsFunc(fields, func(i int) bool { return c.fields[i].Type != typeNumeric && len(c.fields[i].of.counts) > 2 }) {
+		return false
+	}
+	if !c.rated(both) { // an embedding needs frequent values
+		return c.rareShare(both, rareCount) <= 0.05
+	}
+	return 1-c.rareShare(both, 1) >= recurMin
 }
 
 // findCrosses adds one cross after the other, always the one that gains most. It tries all pairs of the fields that say
@@ -147,11 +176,10 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 			if key := fmt.Sprint(of); len(of) <= orderMax && !slices.Contains(from.of, m.of[0]) && !tried[key] {
 				tried[key] = true
 				both := from.with(m.coded)
-				// A field that the others determine makes no new cross. One without a statistic needs frequent values.
-				if both.values == max(from.values, m.values) || !c.rated(both) && c.rareShare(both) > 0.05 {
+				if 100*both.values <= 103*max(from.values, m.values) || !c.mayCross(of, both) { // a field that the others nearly determine adds nothing
 					continue
 				}
-				if gain, _ := c.model.gain(both); gain > c.least(both) {
+				if gain, _ := c.model.gain(both); gain > c.gainMin {
 					open = append(open, candidate{both, of, gain})
 				}
 			}
@@ -160,15 +188,15 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 	for _, m := range members {
 		extend(m)
 	}
-	for len(chosen) < crossesMax && len(open) > 0 {
+	for gained := 0.0; len(chosen) < crossesMax && len(open) > 0; {
 		// Gains fall as the model grows, so only the leader's has to be up to date.
 		slices.SortStableFunc(open, byGain)
 		var penalty float32
 		open[0].gain, penalty = c.model.gain(open[0].coded)
-		if best := open[0]; best.gain <= c.least(best.coded) {
+		if best := open[0]; best.gain <= max(c.gainMin, gained*(fieldPrice+float64(rowPrice*float64(best.values)))) {
 			open = open[1:]
 		} else if len(open) == 1 || best.gain >= open[1].gain {
-			chosen, open = append(chosen, best), open[1:]
+			chosen, open, gained = append(chosen, best), open[1:], gained+best.gain
 			c.model.keep(best.coded, penalty)
 			extend(best)
 		}
@@ -176,30 +204,22 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 	return chosen
 }
 
-// rareShare estimates the share of the training records whose value is rare.
-func (c *chooser) rareShare(of coded) float64 {
+// rareShare estimates the share of the training records whose value occurs at most so many times.
+func (c *chooser) rareShare(of coded, times int64) float64 {
 	counts := make([]int64, of.values)
 	for _, v := range of.codes {
 		counts[v]++
 	}
 	sampled, rare := int64(len(of.codes)), int64(0)
 	for _, n := range counts {
-		if n == 1 || n*c.s.records <= rareCount*sampled {
+		if n == 1 || n*c.s.records <= times*sampled {
 			rare += n
 		}
 	}
 	return float64(rare) / float64(sampled)
 }
 
-func (c *chooser) mostlyRare(of coded) bool { return c.rareShare(of) >= 0.5 }
-
-// least is the gain that a term needs. In small data that of rare values is underestimated, because each fold lacks some of them.
-func (c *chooser) least(of coded) float64 {
-	if c.s.records < enoughRecords && c.mostlyRare(of) {
-		return c.gainMin / 2
-	}
-	return c.gainMin
-}
+func (c *chooser) mostlyRare(of coded) bool { return c.rareShare(of, rareCount) >= 0.5 }
 
 // rated reports whether values are better known by their target statistic than by an embedding alone.
 func (c *chooser) rated(of coded) bool {

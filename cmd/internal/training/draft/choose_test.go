@@ -69,3 +69,26 @@ func TestTheDataChooseCrossesAndStatistics(t *testing.T) {
 		t.Errorf("random labels got the fields %v", noise)
 	}
 }
+
+func TestALeanJobHasEachColumnOnce(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(5, 6))
+	var row []string
+	d, err := New(table(strings.Fields("label user title item_id b size width"), 20_000, func(i int) []string {
+		if i%100 != 99 { // which is logged twice
+			user, item, code, size := r.IntN(500), r.IntN(500), r.IntN(80), r.Float64()
+			z := math.Sin(float64(user*user)) + math.Sin(float64(item*item)) + math.Sin(float64(code*code)) + size
+			row = strings.Fields(fmt.Sprintf("%s u%d t%d %d %d %f %[6]f", flag(r.Float64() < 1/(1+math.Exp(-z))), user, 7*item, item, code, size))
+		}
+		return row
+	}), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := strings.Join(d.Summary(), "\n")
+	for _, want := range []string{"numbers: size\n", "categories: user, item_id, b\n", "statistics: user_rate, item_id_rate, b_rate\n", "title: it is a copy of item_id", "width: it is a copy of size"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s", want, got)
+		}
+	}
+}

@@ -82,6 +82,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 		}
 		return nil, fmt.Errorf("no column is left to learn the label %q from (--type keeps one); %s%s", d.label.name, strings.Join(why, "; "), cause(t, o))
 	}
+	d.dropCopies(s)
 	d.choose(s)
 	d.limit()
 	d.findSequences()

@@ -19,8 +19,8 @@ type field struct {
 	job.Field
 	why  string
 	left bool
-	// unsure marks a numeric field whose values could be categories as well.
-	unsure bool
+	// unsure marks a numeric field whose values could be categories as well, and beatsBins one that alone predicts better so.
+	unsure, beatsBins bool
 	// given marks a field whose type the user has named.
 	given bool
 	of    *column // nil if it reads none
@@ -99,8 +99,6 @@ func (d *Draft) freeName(like string) string {
 	d.taken[name] = true
 	return name
 }
-
-func (d *Draft) insert(at int, f field) { d.fields = slices.Insert(d.fields, at, f) }
 
 // lists reports whether the values are lists or maps, however they are written.
 func (c *column) lists() bool {

@@ -43,6 +43,30 @@ func (s *sample) numbers(f field) []float64 {
 	return all
 }
 
+// folds deals out the records for cross-validation. With byTime the folds are periods, so that it gains nothing to memorize
+// a day. Otherwise a record that was logged twice stays in one fold, unless equal records are so common that they are natural.
+func (s *sample) folds(fields []field) []uint8 {
+	n := len(s.rows)
+	whole := coded{codes: make([]int32, n), values: 1}
+	for _, f := range fields {
+		if !f.left && !s.byTime && whole.values < n {
+			whole = whole.with(categories(s.texts(f)))
+		}
+	}
+	all := make([]uint8, n)
+	for i := range all {
+		switch {
+		case s.byTime:
+			all[i] = uint8(i * folds / n)
+		case 10*whole.values > 9*n:
+			all[i] = uint8(whole.codes[i] % folds)
+		default:
+			all[i] = uint8(i % folds)
+		}
+	}
+	return all
+}
+
 // dependsOn reports whether the rate of positives differs between a few groups, more than chance has it once in about a thousand times.
 func (s *sample) dependsOn(groups []string) bool {
 	var all level

@@ -20,16 +20,25 @@ func (c *column) typeOf(kind, positive string) (string, error) {
 	case kind == typeNumeric && !c.numeric():
 		return "", fmt.Errorf("--type: the label %q has the value %.40q, which is no number", c.name, c.notNumber())
 	case positive != "" || kind == "" && c.called(outcomes) && c.mostlyZero():
-	case kind == typeNumeric || kind == "" && c.numeric() && different > gradesMax:
+	case kind == typeNumeric || kind == "" && c.numeric() && different > gradesMax && !c.classCodes():
 		return model.Regression, nil
 	case different > model.ClassesMax || c.unique():
 		return "", fmt.Errorf("the label %q has %d different texts (%s), which are too many classes: name the positive one with --positive-label, or another column with --label",
 			c.name, different, c.examples())
-	case kind == typeCategorical || different > 2 && !c.numeric():
+	case kind == typeCategorical || different > 2 && (!c.numeric() || c.classCodes()):
 		return model.Multiclass, nil
 	}
 	return model.Binary, nil
 }
+
+// classCodes reports whether whole numbers name classes. The column's name may say so. Under a neutral name such as target,
+// they do if they run from 0 without a gap: ratings begin at 1, and counts are mostly 0.
+func (c *column) classCodes() bool {
+	encoded := c.min == 0 && int(c.max) < min(len(c.counts), gradesMax) && !c.mostlyZero() && c.called(labelNames)
+	return c.whole && len(c.counts) <= model.ClassesMax && (encoded || c.hint() == idHint || c.hint() == noHint && c.named(classWords...))
+}
+
+var classWords = []string{"class", "species", "variety", "kind", "digit", "cluster", "segment", "genre", "topic"}
 
 // asTask completes a label that is not binary. Fields are chosen by whether it is above its mean, as model.Task.Binarized has it.
 func (l *label) asTask() *label {

@@ -101,6 +101,8 @@ func TestLabelsAreFoundOrListed(t *testing.T) {
 		{"drug=0,1 readmitted=<30,>30,NO", "", `3 classes ("<30", ">30", "NO"); --positive-label makes it binary`},
 		{"drug=0,1 readmitted=<30,>30,NO", "<30", `positive is "= <30" (33.3%`},
 		{"drug=0,1 target=10,20,45", "<30", `positive is "<30" (66.7%`},
+		{"x=a,b target=0,1,2", "", "3 classes"},
+		{"x=a,b target=1,2,3,4,5", "", `positive is ">= 3"`},
 		{"drug=0,1 target=no,yes", "Yes", `"Yes" fits 0 of the 18 labels`},
 	} {
 		var names []string

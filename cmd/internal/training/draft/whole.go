@@ -64,6 +64,24 @@ func (ls levels) coded() bool {
 	}) > 0.3
 }
 
+// erratic reports whether the frequency often jumps up and down from one number to the next, as the popularity of ids
+// does. Multiples of 5 do not count, because people round amounts.
+func (ls levels) erratic() bool {
+	var pairs, rises, falls int
+	for i := 1; i < len(ls); i++ {
+		a, b := ls[i-1], ls[i]
+		if b.value != a.value+1 || math.Mod(a.value*b.value, 5) == 0 || a.n+b.n < 30 {
+			continue
+		}
+		if pairs++; b.n > 2*a.n {
+			rises++
+		} else if a.n > 2*b.n {
+			falls++
+		}
+	}
+	return min(rises, falls) >= max(3, pairs/6)
+}
+
 // counted reports whether the numbers begin near 0, and become rarer from one peak on, as counts do.
 func (ls levels) counted() bool {
 	rises := 0 // after the first fall
@@ -142,7 +160,7 @@ func (c *column) wholeField(f field, s *sample) field {
 		return f.asNumber()
 	case c.unique() && !trend && (c.max-c.min < 2*float64(c.records) && c.min >= 0 && len(c.counts) == c.present || c.ascending()):
 		return f.leave("it numbers the records")
-	case ls.coded() && !(trend && !own):
+	case ls.coded() && !(trend && !own), ls.erratic() && !trend:
 		return f.asCategory()
 	case len(ls) <= fewValues && ls.counted():
 		return unsure

@@ -1,0 +1,38 @@
+package draft
+
+import (
+	"hash/maphash"
+	"slices"
+)
+
+// dropCopies leaves out the fields that say what another one says: numbers that are equal, and categories that only have
+// other names for its values. Of two categories, one that is named like an id stays, because histories refer to it.
+func (d *Draft) dropCopies(s *sample) {
+	if len(s.rows) < enough { // columns agree by chance
+		return
+	}
+	seed, originals := maphash.MakeSeed(), map[uint64][]field{}
+	for _, ids := range []bool{true, false} {
+		for i, f := range d.fields {
+			if f.left || f.several() || f.Part != "" || ids != (f.of.hint() == idHint) {
+				continue
+			}
+			var pattern uint64
+			codes := categories(s.texts(f)).codes // numbered as they first occur, whatever their names
+			for _, code := range codes {
+				pattern = maphash.Comparable(seed, pattern+uint64(code))
+			}
+			at := slices.IndexFunc(originals[pattern], func(other field) bool {
+				if f.Type == typeNumeric {
+					return other.Type == f.Type && slices.Equal(f.of.texts, other.of.texts)
+				}
+				return other.Type == f.Type && slices.Equal(codes, categories(s.texts(other)).codes)
+			})
+			if at >= 0 && !f.given && (f.Type == typeNumeric || !f.of.unique()) {
+				d.fields[i] = f.leave("it is a copy of %s", originals[pattern][at].Name)
+			} else {
+				originals[pattern] = append(originals[pattern], f)
+			}
+		}
+	}
+}
