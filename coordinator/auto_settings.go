@@ -32,20 +32,21 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 	}
 	var fits []job.Fit
 	for _, f := range data.GetFits() {
-		fits = append(fits, job.Fit{Field: f.GetField(), Edges: f.GetEdges(), Mean: f.GetMean(), Deviation: f.GetDeviation()})
+		fits = append(fits, job.Fit{Field: f.GetField(), Edges: f.GetEdges(), Mean: f.GetMean(), Deviation: f.GetDeviation(), Shares: f.GetShares()})
 	}
 	if full.Spec.Data = full.Spec.Data.WithFits(fits); full.Spec.Data.NeedsFit() {
 		return nil, nil, errors.New("the workers have not fitted the transforms of the fields: they must run the coordinator's version of fathom")
 	}
 	var ids int64
+	values := map[string]int64{}
 	for _, f := range data.GetFields() {
-		ids += int64(f.GetValues())
+		ids, values[f.GetName()] = ids+int64(f.GetValues()), int64(f.GetValues())
 	}
 	if full, err = full.ForIDs(ids); err != nil {
 		return nil, nil, err
 	}
 	rows := int64(train.GetRows())
-	full = full.OverParts(len(data.GetParts())).ForData(rows, train.GetPositives())
+	full = full.Resolve(job.Facts{Records: rows, Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values})
 	if err := full.Validate(); err != nil {
 		return nil, nil, fmt.Errorf("with what follows from %d training rows: %w", rows, err)
 	}

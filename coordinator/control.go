@@ -133,7 +133,7 @@ func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admi
 	if spec.Checkpoint.Dir == "" {
 		switch {
 		case spec.Train.RestoreBest:
-			return nil, fmt.Errorf("spec.train.restore_best: %w", errNoPlace)
+			return nil, fmt.Errorf("spec.train.restore_best: %w; or set restore_best: false to end with the last model", errNoPlace)
 		case spec.Budget.Serves():
 			return nil, fmt.Errorf("spec.budget.serving: %w", errNoPlace)
 		case spec.Checkpoint.AtEnd:

@@ -4125,6 +4125,7 @@ type FieldFit struct {
 	Edges         []float32              `protobuf:"fixed32,2,rep,packed,name=edges,proto3" json:"edges,omitempty"`
 	Mean          float32                `protobuf:"fixed32,3,opt,name=mean,proto3" json:"mean,omitempty"`
 	Deviation     float32                `protobuf:"fixed32,4,opt,name=deviation,proto3" json:"deviation,omitempty"`
+	Shares        []float32              `protobuf:"fixed32,5,rep,packed,name=shares,proto3" json:"shares,omitempty"` // of the classes of a task
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4185,6 +4186,13 @@ func (x *FieldFit) GetDeviation() float32 {
 		return x.Deviation
 	}
 	return 0
+}
+
+func (x *FieldFit) GetShares() []float32 {
+	if x != nil {
+		return x.Shares
+	}
+	return nil
 }
 
 // FieldVectors are the vectors that a field of the job begins with.
@@ -6433,12 +6441,13 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05parts\x18\x05 \x03(\v2\x0f.fathom.v1.PartR\x05parts\x121\n" +
 	"\avectors\x18\x06 \x03(\v2\x17.fathom.v1.FieldVectorsR\avectors\x12.\n" +
 	"\x06fields\x18\a \x03(\v2\x16.fathom.v1.FieldStatusR\x06fields\x12'\n" +
-	"\x04fits\x18\b \x03(\v2\x13.fathom.v1.FieldFitR\x04fits\"h\n" +
+	"\x04fits\x18\b \x03(\v2\x13.fathom.v1.FieldFitR\x04fits\"\x80\x01\n" +
 	"\bFieldFit\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05edges\x18\x02 \x03(\x02R\x05edges\x12\x12\n" +
 	"\x04mean\x18\x03 \x01(\x02R\x04mean\x12\x1c\n" +
-	"\tdeviation\x18\x04 \x01(\x02R\tdeviation\"R\n" +
+	"\tdeviation\x18\x04 \x01(\x02R\tdeviation\x12\x16\n" +
+	"\x06shares\x18\x05 \x03(\x02R\x06shares\"R\n" +
 	"\fFieldVectors\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\rR\x05width\x12\x16\n" +

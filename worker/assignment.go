@@ -244,7 +244,7 @@ func describe(d *dataset.Set, of *job.Job) *proto.DataReport {
 		r.Vectors = append(r.Vectors, &proto.FieldVectors{Field: v.Field, Width: uint32(v.Width), Digest: v.Digest})
 	}
 	for _, f := range d.Fits() {
-		r.Fits = append(r.Fits, &proto.FieldFit{Field: f.Field, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation})
+		r.Fits = append(r.Fits, &proto.FieldFit{Field: f.Field, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation, Shares: f.Shares})
 	}
 	for _, f := range d.FieldValues() {
 		status := &proto.FieldStatus{Name: f.Field, Values: uint64(f.Distinct), Compared: f.Unknown != nil, Missing: f.Missing, Several: f.Several, Forms: f.Forms}

@@ -34,6 +34,22 @@ func (a *app) loadGiven(path string, sets []string) (*job.Job, job.Given, error)
 	return resolveJob(path, text, sets)
 }
 
+// loadForCluster is loadJob for a job that is sent to a cluster. It tells what the job loses by the defaults of version 1.
+// placed says that the cluster will give it a place for checkpoints.
+func (a *app) loadForCluster(path string, sets []string, placed bool) (*job.Job, error) {
+	j, given, err := a.loadGiven(path, sets)
+	if err != nil {
+		return nil, err
+	}
+	if notice := j.Coupled(given); notice != "" {
+		fmt.Fprintf(a.err, "%s: %s\n", j.Metadata.Name, notice)
+	}
+	if j.LosesBest() && !placed {
+		fmt.Fprintf(a.err, "%s: without spec.checkpoint.dir, restore_best is off: the job ends with its last model, and fathom run with the best. Set it to get the same model\n", j.Metadata.Name)
+	}
+	return j, nil
+}
+
 // resolveJob is loadGiven for a text that was read already.
 func resolveJob(path string, text []byte, sets []string) (*job.Job, job.Given, error) {
 	j, given, err := job.ParseGiven(path, text, sets)

@@ -65,7 +65,7 @@ func (a *app) jobForPods(cmd *cobra.Command, path string, sets []string, f *foll
 		sets = append(slices.Clip(sets), "spec.from.model="+strconv.Quote(f.from))
 	}
 	if !f.on {
-		j, err := a.loadJob(path, sets)
+		j, err := a.loadForCluster(path, sets, f.publish != "")
 		if err == nil && f.publish != "" && len(j.Spec.Train.Seeds) > 0 {
 			return nil, nil, fault.Input(errors.New("--publish publishes one model: name one seed (train.seed)"))
 		}

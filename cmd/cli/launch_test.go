@@ -124,8 +124,8 @@ func TestLaunchFollowsTheJobToItsEnd(t *testing.T) {
 	code, out, errs = run(load("spec.cluster.shards=8"))
 	want(t, code, exitDone, out+errs, "00112233445566778899aabbccddeeff")
 	// Deleted without its volumes, launched as another job.
-	code, _, errs = run(load("spec.train.epochs=1"))
-	want(t, code, exitInput, errs, "spec.train.epochs: 1 before, 2 now\n", "fathom delete --purge quickstart")
+	code, _, errs = run(load("spec.train.epochs=2"))
+	want(t, code, exitInput, errs, "spec.train.epochs: 2 before, 1 now\n", "fathom delete --purge quickstart")
 }
 
 func TestWhatALaunchedJobTrainsCannotChange(t *testing.T) {
@@ -136,7 +136,7 @@ func TestWhatALaunchedJobTrainsCannotChange(t *testing.T) {
 	before := len(k.server.Calls())
 	for _, mode := range [][]string{{"--wait", "false"}, {"--diff"}, {"--dry-run", "server"}} {
 		code, _, errs := k.launch(append(mode, "--set", "spec.train.epochs=9", "--set", "spec.model.hidden=[8]", "--set", "spec.cluster.workers=3")...)
-		want(t, code, exitInput, errs, "fathom: job quickstart was launched as another job", "\nfathom: spec.train.epochs: 2 before, 9 now\n",
+		want(t, code, exitInput, errs, "fathom: job quickstart was launched as another job", "\nfathom: spec.train.epochs: 1 before, 9 now\n",
 			"\nfathom: spec.model.hidden: [128,64] before, [8] now\n", "give the new one another name (--set metadata.name=NAME)")
 		if strings.Contains(errs, "spec.cluster.workers:") {
 			t.Errorf("%v: names what can change:\n%s", mode, errs)

@@ -147,6 +147,9 @@ another size.`,
 					return fault.Input(err)
 				}
 			}
+			if notice := j.Coupled(given); notice != "" {
+				a.tellRun(&f, "%s: %s", j.Metadata.Name, notice)
+			}
 			if train.OneServer(j, given) {
 				a.tellRun(&f, "%s: one server, because copies on the same disk protect nothing; --replicas 3 makes three", j.Metadata.Name)
 			}

@@ -30,7 +30,7 @@ func (a *app) newSubmit() *cobra.Command {
 			if follow.on {
 				return a.submitFollowing(cmd.Context(), args[0], sets, &follow, &f)
 			}
-			j, err := a.loadJob(args[0], sets)
+			j, err := a.loadForCluster(args[0], sets, false)
 			if err != nil {
 				return err
 			}

@@ -44,6 +44,7 @@ type Block struct {
 	Residual      bool     `json:"residual,omitempty"`
 	Scale         bool     `json:"scale,omitempty"`
 	LayerNorm     bool     `json:"layer_norm,omitempty"`
+	Factor        float32  `json:"factor,omitempty"`
 	OutputDropout float32  `json:"output_dropout,omitempty"`
 }
 
@@ -212,7 +213,9 @@ func (t blockType) checkSettings(b Block) error {
 				faults.add("%s: %d is not in [1, %d]", name, x, most)
 			}
 		case float32:
-			faults.probability(name, x)
+			if name != "factor" {
+				faults.probability(name, x)
+			}
 		case []int:
 			faults.widths(name, x)
 		}

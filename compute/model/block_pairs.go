@@ -1,15 +1,17 @@
 package model
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/fathom-train/fathom/compute/graph"
+	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
 )
 
 // The blocks that multiply the vectors of their input with each other.
 var (
-	fmBlock = blockType{name: "fm", least: 1, most: blocksMax, build: ofVectors(buildFM),
+	fmBlock = blockType{name: "fm", least: 1, most: blocksMax, settings: "factor", build: ofVectors(buildFM),
 		doc: "The sum of the dot products of all pairs of vectors, as in a factorization machine."}
 	ffmBlock = blockType{name: "ffm", least: 1, most: 1, build: buildFFM,
 		doc: "The same for a field-aware factorization machine. Its input is an embedding of all fields with `field_aware`."}
@@ -34,12 +36,21 @@ func ofVectors(build func(b *site, in shape) (op, error)) func(*site) (op, error
 	}
 }
 
-func buildFM(_ *site, in shape) (op, error) {
-	l := &layer.FM{Fields: in.fields, Dim: in.dim}
+func buildFM(b *site, in shape) (op, error) {
+	l, factor := &layer.FM{Fields: in.fields, Dim: in.dim}, cmp.Or(b.Factor, 1)
 	return op{shape: flat(1), flops: 3 * in.width(), adds: true,
-		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x[0]); return c.y },
-		backward: func(c *call) { l.Backward(c.dx[0], c.dy, c.add) },
-		graph:    func(g *graph.Graph, _, x []graph.Value) graph.Value { return l.Graph(g, x[0]) },
+		forward: func(c *call) []float32 {
+			l.Forward(c.result(), c.x[0])
+			kernel.Scale(factor, c.y)
+			return c.y
+		},
+		backward: func(c *call) {
+			kernel.Scale(factor, c.dy)
+			l.Backward(c.dx[0], c.dy, c.add)
+		},
+		graph: func(g *graph.Graph, _, x []graph.Value) graph.Value {
+			return g.Do("Mul", l.Graph(g, x[0]), g.Scalar(factor))
+		},
 	}, nil
 }
 

@@ -66,6 +66,7 @@ const (
 	levels // and task_experts
 	blocks
 	towerHidden
+	fmTerm // fm_fields and fm_scale
 )
 
 // hasNetwork reports whether the model of a specification has hidden layers.
@@ -132,6 +133,8 @@ func (s Spec) checkOptions(d definition, f *faultList) {
 	number(attentionLayers, "attention_layers", s.AttentionLayers, 1, AttentionLayersMax)
 	number(attentionDim, "attention_dim", s.AttentionDim, 1, AttentionDimMax)
 	number(heads, "heads", s.Heads, 1, HeadsMax)
+	has(fmTerm, "fm_fields", len(s.FMFields) > 0)
+	has(fmTerm, "fm_scale", s.FMScale != 0)
 	has(residual, "residual", s.Residual != nil)
 	has(scale, "scale", s.Scale)
 	has(layerNorm, "layer_norm", s.LayerNorm)

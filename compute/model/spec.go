@@ -51,6 +51,10 @@ type Spec struct {
 	TowerWidth    int    `json:"tower_width,omitempty"`
 	NormPlacement string `json:"norm_placement,omitempty"`
 
+	// FMFields names the fields whose pairs the factorization machine multiplies (deepfm; default all), and FMScale
+	// multiplies their sum (default 1).
+	FMFields []string `json:"fm_fields,omitempty"`
+	FMScale  float32  `json:"fm_scale,omitempty"`
 	// CrossLayers is the number of cross layers (dcn, dcnv2; default 3).
 	CrossLayers int `json:"cross_layers,omitempty"`
 	// CrossStructure says how cross layers and network are combined: Parallel

@@ -45,6 +45,8 @@ type Task struct {
 	// Mean and Deviation are those of the training labels. Deviation is 0 until they are fitted.
 	Mean      float32 `json:"mean,omitempty"`
 	Deviation float32 `json:"deviation,omitempty"`
+	// Shares are those of the classes in the training labels. Their logarithms are added to the logits.
+	Shares []float32 `json:"shares,omitempty"`
 	// Slope and Offset calibrate the logits. Slope is 0 until they are fitted.
 	Slope  float32 `json:"slope,omitempty"`
 	Offset float32 `json:"offset,omitempty"`
@@ -150,6 +152,8 @@ func (t Task) objective() (objective, error) {
 		return nil, errors.New("classes: only a task of type multiclass has this setting")
 	case t.Type != Retrieval && (len(t.Item) > 0 || t.K != 0 || t.Temperature != 0 || t.Uncorrected || t.Repeats):
 		return nil, errors.New("item, k, temperature, uncorrected, repeats: only a task of type retrieval has this setting")
+	case len(t.Shares) > 0 && (len(t.Shares) != len(t.Classes) || slices.Min(t.Shares) <= 0):
+		return nil, errors.New("shares: fathom fills this in; leave it out")
 	case t.Deviation < 0 || t.Deviation == 0 && t.Mean != 0 || t.Slope < 0 || t.Slope == 0 && t.Offset != 0:
 		return nil, errors.New("mean, deviation, slope, offset: fathom fills this in; leave it out")
 	}

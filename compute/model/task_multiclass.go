@@ -22,23 +22,33 @@ var multiclassTask = taskType{name: Multiclass, metrics: []string{eval.Accuracy}
 type softmax struct {
 	classes int
 	slope   float64
+	// prior is added to the calibrated logits. It is empty for a task without shares.
+	prior []float32
 }
 
 func newSoftmax(t Task) (objective, error) {
 	if n := len(t.Classes); n < 2 || n > ClassesMax {
 		return nil, fmt.Errorf("classes: list the 2 to %d labels of the task, not %d; fathom init finds them", ClassesMax, n)
 	}
-	return softmax{len(t.Classes), float64(cmp.Or(t.Slope, 1))}, nil
+	s := softmax{classes: len(t.Classes), slope: float64(cmp.Or(t.Slope, 1))}
+	for _, share := range t.Shares {
+		s.prior = append(s.prior, float32(s.slope*kernel.Ln(float64(share))))
+	}
+	return s, nil
 }
 
 func (s softmax) size() int { return s.classes }
 
-func (softmax) predict(p, z []float32) {
+func (s softmax) predict(p, z []float32) {
 	copy(p, z)
+	kernel.Add(p[:len(s.prior)], s.prior)
 	kernel.SoftmaxRows(p, len(p))
 }
 
-func (softmax) graph(g *graph.Graph, z graph.Value) graph.Value {
+func (s softmax) graph(g *graph.Graph, z graph.Value) graph.Value {
+	if len(s.prior) > 0 {
+		z = g.Do("Add", z, graph.Numbers(g, s.prior, len(s.prior)))
+	}
 	return g.With("Softmax", graph.Attrs{"axis": 1}, z)
 }
 

@@ -17,7 +17,7 @@ var definitions = []definition{
 	{name: "fm", wire: wireFM, embedding: true},
 	{name: "dnn", wire: wireDNN, embedding: true, network: true},
 	{name: "wide_deep", wire: wireWideDeep, embedding: true, network: true},
-	{name: "deepfm", wire: wireDeepFM, embedding: true, network: true},
+	{name: "deepfm", wire: wireDeepFM, embedding: true, network: true, options: fmTerm},
 	{name: "fnn", wire: wireFNN, embedding: true, network: true},
 	{name: "ipnn", wire: wireIPNN, embedding: true, network: true},
 	{name: "dcn", wire: wireDCN("cross"), embedding: true, network: true, options: crossOptions, defaults: crossDefaults, faults: dcnFaults},
@@ -50,7 +50,11 @@ func wireDNN(w *wiring) { w.deep(w.features()) }
 func wireWideDeep(w *wiring) { w.logit(w.firstOrder(), w.deep(w.features())) }
 
 func wireDeepFM(w *wiring) {
-	w.logit(w.firstOrder(), w.plain("fm", w.embedding()), w.deep(w.features()))
+	first, factors := w.firstOrder(), w.embedding()
+	if len(w.FMFields) > 0 {
+		factors = w.block("factors", "embedding", Block{Fields: w.FMFields})
+	}
+	w.logit(first, w.block("fm", "fm", Block{Factor: w.FMScale}, factors), w.deep(w.features()))
 }
 
 func wireNFM(w *wiring) {

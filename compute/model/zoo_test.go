@@ -35,6 +35,7 @@ func zooSpecs() []Spec {
 		{Name: "autoint", EmbeddingDim: 3, AttentionDim: 6, Heads: 2, LayerNorm: true, NormPlacement: PeriNorm, Dropout: 0.1},
 		{Name: "finalmlp", EmbeddingDim: 3, Hidden: []int{4}, Hidden2: []int{3, 3}, Tower: Hourglass, TowerWidth: 6, Heads: 2},
 		{Name: "deepfm", EmbeddingDim: 3, Hidden: []int{19, 16}, Tower: Routed, Dropout: 0.2},
+		{Name: "deepfm", EmbeddingDim: 3, Hidden: []int{5}, FMScale: 2.5},
 		{Name: "dcnv2", EmbeddingDim: 3, Hidden: []int{35}, Tower: Routed, BatchNorm: true},
 		{Name: "nfm", EmbeddingDim: 6, Hidden: []int{9, 5}},
 		{Name: "nfm", EmbeddingDim: 6, Hidden: []int{9}, BatchNorm: true, Dropout: 0.2},

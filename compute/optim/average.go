@@ -9,12 +9,12 @@ const (
 	averageSpan = 0.3
 )
 
-// averaging keeps a moving average of the weights in a slot behind those of another optimizer. Every period steps, the
+// averaging keeps a moving average of the weights in a slot behind those of another optimizer. At stops steps of every period, the
 // weights and the average change places for one step. So a validation, a checkpoint or an export at such a step sees
 // the average, although none of them knows about it.
 type averaging struct {
 	Optimizer
-	period uint64
+	period, stops uint64
 }
 
 // averagingLayer is averaging for a Layerwise optimizer.
@@ -23,8 +23,8 @@ type averagingLayer struct {
 	layer Layerwise
 }
 
-func averaged(o Optimizer, period int64) Optimizer {
-	a := averaging{o, uint64(period)}
+func averaged(o Optimizer, c Config) Optimizer {
+	a := averaging{o, uint64(c.AverageSteps), uint64(max(c.AverageStops, 1))}
 	if l, ok := o.(Layerwise); ok {
 		return averagingLayer{a, l}
 	}
@@ -42,24 +42,27 @@ func (o averaging) Update(w, slots, g []float32, s Step) {
 	o.after(w, average, s.T)
 }
 
+// stopsAt reports whether a step is a stop. They are spread as a job's validations are.
+func (o averaging) stopsAt(step uint64) bool { return step%o.period*o.stops%o.period < o.stops }
+
 // before brings the weights back if the average has stood in for them.
 func (o averaging) before(w, average []float32, step uint64) {
-	if step > 1 && (step-1)%o.period == 0 {
+	if step > 1 && o.stopsAt(step-1) {
 		exchange(w, average)
 	}
 }
 
-// after moves the average, and lets it stand in for the weights at the end of a period.
+// after moves the average, and lets it stand in for the weights at a stop.
 func (o averaging) after(w, average []float32, step uint64) {
-	since := (step-1)%o.period + 1
-	if since%averageEvery != 0 && since != o.period {
+	since, stop := (step-1)%o.period+1, o.stopsAt(step)
+	if since%averageEvery != 0 && !stop {
 		return
 	}
 	steps := (since-1)%averageEvery + 1 // since the average has last moved
 	share := float32(min(1, float64(steps)/float64(averageSpan*float64(step))))
 	kernel.Scale(1-share, average)
 	kernel.Axpy(share, w, average)
-	if since == o.period {
+	if stop {
 		exchange(w, average)
 	}
 }

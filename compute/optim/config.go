@@ -54,6 +54,8 @@ type Config struct {
 	Beta1   float32 `json:"beta1,omitempty"`
 	Beta2   float32 `json:"beta2,omitempty"`
 	Epsilon float32 `json:"epsilon,omitempty"`
+	// LookAhead keeps the weights so many steps ahead along the momentum (lamb, adam, adamw): see lookahead.go.
+	LookAhead float32 `json:"look_ahead,omitempty"`
 	// WeightDecay is decoupled in lamb (inside the update, so inside the trust
 	// ratio) and adamw, and an L2 term of the gradient in the others.
 	WeightDecay float32 `json:"weight_decay,omitempty"`
@@ -116,6 +118,8 @@ type Config struct {
 	Since int64 `json:"since,omitempty"`
 	// AverageSteps is at every how many steps the weights are their moving average; 0: never. It needs an update at every step.
 	AverageSteps int64 `json:"average_steps,omitempty"`
+	// AverageStops is how often within those steps they are, evenly spread; 0: once.
+	AverageStops int64 `json:"average_stops,omitempty"`
 	// Warm makes ftrl update the weights that it finds, instead of deriving them from its state.
 	Warm bool `json:"warm,omitempty"`
 }
@@ -183,7 +187,7 @@ func (c Config) Dense() Config {
 	if c.Layerwise() {
 		c.Granularity = Row
 	}
-	c.EveryRow, c.RowWise, c.AverageSteps = false, false, 0
+	c.EveryRow, c.RowWise, c.AverageSteps, c.AverageStops = false, false, 0, 0
 	return c
 }
 

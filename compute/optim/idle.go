@@ -59,7 +59,7 @@ func Idle(o Optimizer, rows []Behind, to uint64, rate func(step uint64) float32)
 			copy(average[i:], r.Slots[2*n:])
 		}
 		end, padded := joined*n, (joined*n+vector-1)&^(vector-1)
-		f := inner.factors(Step{T: at, Rate: rate(at)})
+		f := inner.plainFactors(Step{T: at, Rate: rate(at)})
 		if outer.period > 0 {
 			outer.before(w[:end], average[:end], at)
 		}

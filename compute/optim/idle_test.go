@@ -13,6 +13,7 @@ func TestIdleHasTheBitsOfUpdates(t *testing.T) {
 	scales := []float64{1, 1, 1, 0.01, 0.01, 0, 1e-12, 1e-30, 1e25, math.Inf(1), math.NaN()}
 	for _, c := range []Config{
 		{Name: LAMB, Coupled: true, TrustFloor: 1, TrustMax: 0.1, AverageSteps: 21},
+		{Name: LAMB, Coupled: true, LookAhead: 2, AverageSteps: 50, AverageStops: 3},
 		{Name: LAMB, TrustFloor: 0.5, TrustMin: 0.1, TrustMax: 0.3},
 		{Name: LAMB, TrustFloor: 1},
 		{Name: LAMB, TrustMax: 2},

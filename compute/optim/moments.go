@@ -12,19 +12,19 @@ import (
 var (
 	lambDefinition = definition{
 		name: LAMB, about: "Adam with layer-wise learning rates, for large batches", layerwise: true,
-		settings: "every_row row_wise beta1 beta2 epsilon weight_decay granularity convention coupled sum_gradients trust_floor trust_min trust_max exclude_vectors",
+		settings: "every_row row_wise look_ahead beta1 beta2 epsilon weight_decay granularity convention coupled sum_gradients trust_floor trust_min trust_max exclude_vectors",
 		defaults: Config{LearningRate: 1e-3, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-6, Convention: TFA, Granularity: Row},
 		build:    withMoments,
 	}
 	adamDefinition = definition{
 		name:     Adam,
-		settings: "every_row row_wise beta1 beta2 epsilon weight_decay",
+		settings: "every_row row_wise look_ahead beta1 beta2 epsilon weight_decay",
 		defaults: Config{LearningRate: 1e-3, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8},
 		build:    withMoments,
 	}
 	adamWDefinition = definition{
 		name: AdamW, about: "Adam with decoupled weight decay",
-		settings: "every_row row_wise beta1 beta2 epsilon weight_decay",
+		settings: "every_row row_wise look_ahead beta1 beta2 epsilon weight_decay",
 		defaults: Config{LearningRate: 1e-3, Beta1: 0.9, Beta2: 0.999, Epsilon: 1e-8, WeightDecay: 1e-2},
 		build:    withMoments,
 	}
@@ -56,11 +56,12 @@ type moments struct {
 // fields up to t is known to the vector code.
 type stepFactors struct {
 	kernel.Moments
-	rate        float32 // learning rate
-	floor       float32 // least weight norm
-	least, most float32 // bounds of the trust ratio; most is infinite when there is none
-	layerwise   uint32  // 1: the rate is times the trust ratio
-	at          Step    // the count is left out
+	rate        float32      // learning rate
+	floor       float32      // least weight norm
+	least, most float32      // bounds of the trust ratio; most is infinite when there is none
+	layerwise   uint32       // 1: the rate is times the trust ratio
+	at          Step         // the count is left out
+	ahead       *stepFactors // for updates that look ahead
 }
 
 // stepsKept is of how many steps the factors are kept.
@@ -84,6 +85,9 @@ func (o *moments) Update(w, slots, g []float32, s Step) {
 	checkLengths(n, 2*n, slots, g)
 	if n == 0 {
 		return
+	}
+	if o.looksAhead(s) {
+		defer o.storeMoment(slots[:n], o.nextMoment(w, slots[:n], g, s))
 	}
 	f := o.factors(s)
 	if n > 1 && n <= shortLayer && kernel.SIMD() {
@@ -192,8 +196,16 @@ func (o *moments) Norms(w, slots, g []float32, s Step) (weight2, direction2 floa
 	return weight2, direction2
 }
 
-// factors returns the factors of a step.
+// factors returns the factors of an update.
 func (o *moments) factors(s Step) *stepFactors {
+	if o.looksAhead(s) {
+		return o.plainFactors(s).ahead
+	}
+	return o.plainFactors(s)
+}
+
+// plainFactors returns those of a step, whatever its count.
+func (o *moments) plainFactors(s Step) *stepFactors {
 	t := s.T
 	s.Count = 0
 	kept := &o.steps[t%stepsKept]
@@ -229,6 +241,9 @@ func (o *moments) factors(s Step) *stepFactors {
 		f.Decay = o.c.WeightDecay
 	default:
 		f.Coupled = o.c.WeightDecay
+	}
+	if o.c.LookAhead > 0 {
+		f.ahead = f.lookingAhead(o.c.LookAhead)
 	}
 	kept.Store(f)
 	return f

@@ -34,7 +34,7 @@ type Step struct {
 	// the coordinator when a score stopped rising; 1 leaves the rate alone.
 	Rate float32
 	// Count is how many samples' values the gradient comes from: the occurrences
-	// of a row's key in the global batch. Only cowclip looks at it.
+	// of a row's key in the global batch. It is 0 for a tensor.
 	Count uint32
 	// Trust is the trust ratio where a layer is more than what one call updates;
 	// 0: the call's own.
@@ -65,7 +65,7 @@ func New(c Config) (Optimizer, error) {
 	}
 	d, _ := find(c.Name)
 	if c.AverageSteps > 0 {
-		return averaged(d.build(c), c.AverageSteps), nil
+		return averaged(d.build(c), c), nil
 	}
 	return d.build(c), nil
 }

@@ -31,6 +31,9 @@ func (o rowWise) Update(w, slots, g []float32, s Step) {
 		return
 	}
 	checkLengths(n, n+1, slots, g)
+	if o.looksAhead(s) {
+		defer o.storeMoment(slots[:n], o.nextMoment(w, slots[:n], g, s))
+	}
 	f := *o.factors(s)
 	var short [2 * shortLayer]float32
 	room := short[:]

@@ -65,14 +65,15 @@ const (
 
 // ForData is ForRows for a training split whose share of positives is known, too; a negative one is not.
 func (j *Job) ForData(rows int64, positives float64) *Job {
+	if j.hasRecipe() {
+		return j.Resolve(Facts{Records: rows, Positives: positives})
+	}
 	if positives < 0 {
-		return j.ForRows(rows)
+		return j.forRows(rows, 0.5)
 	}
 	s := j.forRows(rows, min(positives, 1-positives))
 	t := &s.Spec.Train
-	// Half a record of each class keeps the odds finite.
-	half := 0.5 / float64(rows)
-	odds := float64(t.PositiveWeight) * (positives + half) / (1 - positives + half)
+	odds := s.odds(rows, positives)
 	if slices.Contains(j.Spec.Auto, autoBiasRate) && s.Spec.From != nil && !s.Async() && s.Spec.Data.Weight == "" {
 		before := 1.0 // the steepest that the loss can be
 		if t.BiasInit != nil {
@@ -81,10 +82,18 @@ func (j *Job) ForData(rows int64, positives float64) *Job {
 		t.BiasLearningRate = s.biasRate(rows, odds, before)
 	}
 	if slices.Contains(j.Spec.Auto, autoBiasInit) {
-		t.BiasInit = new(float32(kernel.Ln(odds)))
+		t.BiasInit = logOf(odds)
 	}
 	return s
 }
+
+// odds are those of the weighted positives. Half a record of each class keeps them finite.
+func (j *Job) odds(rows int64, positives float64) float64 {
+	half := 0.5 / float64(rows)
+	return float64(j.Spec.Train.PositiveWeight) * (positives + half) / (1 - positives + half)
+}
+
+func logOf(odds float64) *float32 { return new(float32(kernel.Ln(odds))) }
 
 // biasRate is the SGD rate with which the output bias makes a fraction of a Newton step. The reduced rates of a warm
 // start would take weeks to follow a change of the click rate. The curvature of the loss depends on the odds that the model

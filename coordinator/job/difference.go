@@ -26,7 +26,7 @@ func (d Difference) String() string {
 // in the order of the job file. Both are compared with their defaults; what one of
 // them leaves open is no difference.
 func Differences(before, now *Job) []Difference {
-	before, now = before.Like(now), now.Like(before)
+	before, now = aligned(before, now)
 	return differences(leaves(before), leaves(now))
 }
 
@@ -53,6 +53,7 @@ type fields struct {
 func leaves(j *Job) fields {
 	f := fields{values: map[string]string{}}
 	whole := j.WithDefaults()
+	setDefault(&whole.Spec.Defaults, 1)
 	walkValues(reflect.ValueOf(whole), "", func(path string, v reflect.Value) {
 		t := v.Type()
 		if t.Kind() == reflect.Struct || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestDifferencesNameEveryChangedField(t *testing.T) {
-	const path = "../../deploy/jobs/quickstart.yaml"
+	const path = "../../deploy/jobs/criteo-shaped.yaml"
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -46,6 +46,9 @@ func (j *Job) JSON() []byte { return encode(j) }
 // the cluster, where the data lie and how much of them is cached do not count.
 func (j *Job) Digest() string {
 	spec := j.WithDefaults().Spec
+	if !j.hasRecipe() {
+		spec.Defaults = 0
+	}
 	spec.Data.Root = ""
 	spec.Data.CacheBytes = 0
 	for i, f := range spec.Data.Fields { // WithDefaults has copied them

@@ -44,6 +44,7 @@ func (j *Job) ExplainFor(w io.Writer, given Given, size Size) error {
 	if err := j.writeNetwork(&b, "#   "); err != nil {
 		return fmt.Errorf("explain job: %w", err)
 	}
+	m.writeReasons(&b, j)
 	if err := j.summary(&b, size, idle); err != nil {
 		return fmt.Errorf("explain job: %w", err)
 	}
@@ -56,12 +57,17 @@ type marks struct {
 	given  Given
 	byRows []string // what follows from the rows
 	rows   string   // which ones
+	// ruled is what the recipe decides, and pending the part of that for which the data must be read first.
+	ruled, pending []string
 }
 
 // marked returns the job as it is explained for a training split of so many rows: with
 // what follows from them, or, when they are not known, with guesses that are marked.
 func (j *Job) marked(given Given, trainRows int64) (*Job, marks) {
 	m := marks{given: given, rows: "default for " + group(trainRows) + " rows"}
+	if j.hasRecipe() {
+		return j.markedByRecipe(m, trainRows)
+	}
 	for _, path := range byRows() {
 		if slices.Contains(j.Spec.Auto, path) {
 			m.byRows = append(m.byRows, path)
@@ -152,7 +158,7 @@ func (j *Job) summary(w io.Writer, size Size, idle []string) error {
 	for _, warning := range idle {
 		fmt.Fprintln(w, "# warning: "+warning)
 	}
-	if slices.Contains(j.Spec.Auto, autoRestoreBest) {
+	if !j.hasRecipe() && slices.Contains(j.Spec.Auto, autoRestoreBest) {
 		fmt.Fprintln(w, "# restore_best: true once checkpoints have a place, which fathom run gives them")
 	}
 	if len(j.Spec.Auto) > 0 {
@@ -223,12 +229,11 @@ func (k marks) node(v reflect.Value, path string) *yaml.Node {
 	}
 	n := &yaml.Node{Kind: yaml.MappingNode}
 	for _, m := range members(v.Type()) {
-		field := v.Field(m.index)
-		if omitted(v.Type().Field(m.index), field) {
+		field, here := v.Field(m.index), join(path, m.name)
+		if k.leavesOut(here, omitted(v.Type().Field(m.index), field)) {
 			continue
 		}
 		key := &yaml.Node{Kind: yaml.ScalarNode, Value: m.name}
-		here := join(path, m.name)
 		value := plainNode(field)
 		if fields, ok := field.Interface().([]Field); ok {
 			value = fieldNodes(fields)

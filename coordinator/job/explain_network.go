@@ -3,6 +3,7 @@ package job
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -31,6 +32,9 @@ func (j *Job) writeNetwork(w io.Writer, prefix string) error {
 	}
 	if j.Spec.Model.FixedBatchNorm {
 		lines = append(lines, "  fixed_batch_norm: true")
+	}
+	if slices.Contains(j.Spec.Auto, autoFMFields) && len(j.Spec.Model.FMFields) > 0 {
+		lines = append(lines, fmt.Sprintf("  # when the data are read, deepfm keeps only the fields with more than %d values in the block factors", idValues))
 	}
 	lines = append(lines, "  blocks:  # with the shape of each result and the cost of scoring one record")
 	for _, b := range model.Describe(net) {

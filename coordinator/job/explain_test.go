@@ -134,7 +134,7 @@ func TestMemoryPerServer(t *testing.T) {
 		t.Errorf("101 rows are %v in two tables, error %v", rows, err)
 	}
 	q := example(t, "quickstart.yaml")
-	if rows, known, err := q.RowsMax(1); !known || err != nil || len(rows) != 1 || rows[0] != 13*512+26*20_001 {
+	if rows, known, err := q.RowsMax(1); !known || err != nil || !slices.Equal(rows, append(slices.Repeat([]int64{512}, 13), slices.Repeat([]int64{20_001}, 26)...)) {
 		t.Errorf("quickstart: at most %d rows, known %v", rows, known)
 	}
 }

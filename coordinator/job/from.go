@@ -79,7 +79,10 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 			d.Quotes = d.DefaultQuotes() // it was a default of the newer rules
 		}
 	}
-	if slices.Contains(j.Spec.Auto, autoTables) {
+	if next.inherits(autoMinCount) && j.Spec.Embedding.Method == before.Spec.Embedding.Method {
+		next.Spec.Embedding.MinCount = before.Spec.Embedding.MinCount
+	}
+	if next.inherits(autoTables) {
 		next.Spec.Embedding.Tables = before.Spec.Embedding.Tables
 	}
 	next.keepCalibration(before)
@@ -163,7 +166,7 @@ func (j *Job) keepNetwork(before *Job) {
 	if m.Name != was.Name {
 		return
 	}
-	if slices.Contains(j.Spec.Auto, "model.hidden") {
+	if j.inherits(autoHidden) {
 		m.Hidden = was.Hidden
 	}
 	if slices.Contains(j.Spec.Auto, autoBatchNorm) {
@@ -171,6 +174,16 @@ func (j *Job) keepNetwork(before *Job) {
 	}
 	if slices.Contains(j.Spec.Auto, autoEmbeddingDim) {
 		m.EmbeddingDim = was.EmbeddingDim
+	}
+	kept := slices.DeleteFunc(slices.Clone(was.FMFields), func(name string) bool { return fieldNamed(j.Spec.Data.Fields, name) < 0 })
+	if len(was.FMFields) > 0 && len(kept) < 2 { // no pair is left
+		return
+	}
+	if j.inherits(autoFMFields) || !j.hasRecipe() && len(m.FMFields) == 0 {
+		m.FMFields = kept
+	}
+	if j.inherits(autoFMScale) || m.FMScale == 0 {
+		m.FMScale = was.FMScale
 	}
 }
 

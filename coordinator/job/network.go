@@ -86,6 +86,7 @@ func blockRules() map[string]rule {
 		"residual":       means("Adds the input to the result"),
 		"scale":          means("Divides the attention scores by the square root of the head size"),
 		"layer_norm":     means("Applies layer normalization to the result"),
+		"factor":         means("What the result is multiplied by").in(0, 1000).byDefault("`1`"),
 		"output_dropout": means("The dropout probability of the result"),
 	} {
 		r.doc += " (" + strings.Join(takers[setting], ", ") + ")."

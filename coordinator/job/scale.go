@@ -36,6 +36,9 @@ func (t Train) Optimizers() (rows, dense optim.Config) {
 	if t.DenseOptimizer != nil {
 		dense = *t.DenseOptimizer
 	}
+	if rows.AverageSteps > 0 && t.Monitor.PerEpoch > 1 {
+		rows.AverageStops = int64(t.Monitor.PerEpoch)
+	}
 	if t.ScaleRule == "" || t.ScaleRule == ScaleNone || t.BaseBatchSize < 1 {
 		return rows, dense
 	}

@@ -166,7 +166,7 @@ func (j *Job) Dense() ([]Dense, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, optimizer := j.Spec.Train.Optimizers()
+	rows, optimizer := j.Spec.Train.Optimizers()
 	if j.Spec.From != nil {
 		optimizer = optimizer.Warmed()
 	}
@@ -181,7 +181,7 @@ func (j *Job) Dense() ([]Dense, error) {
 	}
 	j.tuneOutputBias(all)
 	for i := range all {
-		all[i].Optimizer.AverageSteps = j.Spec.Train.Optimizer.AverageSteps
+		all[i].Optimizer.AverageSteps, all[i].Optimizer.AverageStops = rows.AverageSteps, rows.AverageStops
 	}
 	if j.Spec.Train.Freeze != nil {
 		numberLayers(all)

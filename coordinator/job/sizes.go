@@ -28,6 +28,14 @@ const (
 
 // lanesFor is the default number of lanes. It determines the model, so it must not depend on the cluster.
 func (j *Job) lanesFor(rows int64) int {
+	if slices.Contains(j.Spec.Auto, autoBatchSize) {
+		return j.lanesWithin(rows, mostLanes*laneRecords)
+	}
+	return j.lanesWithin(rows, j.Spec.Train.BatchSize)
+}
+
+// lanesOfData is how many lanes so many records can occupy.
+func (j *Job) lanesOfData(rows int64) int {
 	lanes := mostLanes
 	for above := int64(mostLanesRows); lanes > leastLanes && rows <= above; above /= 2 {
 		lanes /= 2
@@ -38,7 +46,13 @@ func (j *Job) lanesFor(rows int64) int {
 	if from := j.Spec.From; from != nil {
 		lanes = min(lanes, max(leastLanes, from.Lanes))
 	}
-	for !slices.Contains(j.Spec.Auto, autoBatchSize) && lanes > leastLanes && j.Spec.Train.BatchSize < lanes*laneRecordsMin {
+	return lanes
+}
+
+// lanesWithin is how many of these a batch and the network allow.
+func (j *Job) lanesWithin(rows int64, batch int) int {
+	lanes := j.lanesOfData(rows)
+	for lanes > leastLanes && batch < lanes*laneRecordsMin {
 		lanes /= 2
 	}
 	// A network may be too large for the gradients of so many lanes. The default shards do not count, nor does

@@ -37,8 +37,10 @@ type Metadata struct {
 // Search, Budget and From fully determine the trained model; Cluster, Checkpoint and Gate never
 // affect it. reference.go has the user's description of every setting.
 type Spec struct {
-	Data  Data       `json:"data"`
-	Model model.Spec `json:"model"`
+	// Defaults is the version of the rules for omitted settings; 0 stands for the first.
+	Defaults int        `json:"defaults,omitempty"`
+	Data     Data       `json:"data"`
+	Model    model.Spec `json:"model"`
 	// Embedding says which rows of which tables make up a field's values.
 	Embedding embedding.Spec `json:"embedding"`
 	Train     Train          `json:"train"`
@@ -55,7 +57,7 @@ type Spec struct {
 	From *From `json:"from,omitempty"`
 	// Calibration corrects the predicted probabilities.
 	Calibration Calibration `json:"calibration,omitzero"`
-	// Auto lists the settings, by their paths below spec, that ForRows computes once the
+	// Auto lists the settings, by their paths below spec, that Resolve computes once the
 	// training records are counted. Until then their values are placeholders. It is empty
 	// when training starts.
 	Auto []string `json:"auto,omitempty"`
@@ -237,7 +239,7 @@ type Train struct {
 	// RestoreBest scores the test split, and ends, with the model of the best
 	// validation instead of the last one.
 	RestoreBest bool `json:"restore_best,omitempty"`
-	// AverageWeights makes a moving average of the weights the model at the end of each epoch.
+	// AverageWeights makes a moving average of the weights the model at each validation.
 	AverageWeights bool `json:"average_weights,omitempty"`
 	// StatePrecision is the format of the rows on the parameter servers; empty: see stateOf.
 	StatePrecision string `json:"state_precision,omitempty"`

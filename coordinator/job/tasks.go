@@ -117,6 +117,7 @@ var taskRules = map[string]rule{
 	"spec.data.tasks[].classes":   means("The labels of a `multiclass` task, in the order of its predictions. A record with any other label is a bad record."),
 	"spec.data.tasks[].mean":      means("The mean of the training labels. Filled in by fathom, and kept when training continues."),
 	"spec.data.tasks[].deviation": means("Their standard deviation. Filled in like the mean."),
+	"spec.data.tasks[].shares":    means("The share of each class in the training labels, which an untrained model predicts. Filled in like the mean."),
 	"spec.data.tasks[].slope":     means("The factor of the task's [calibration](calibration.md). Filled in by fathom."),
 	"spec.data.tasks[].offset":    means("The offset of the task's calibration. Filled in by fathom."),
 	"spec.train.monitor.task":     means("The task whose metric is monitored.").byDefault("the weighted mean over the tasks that have the metric"),

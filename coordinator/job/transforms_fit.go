@@ -11,6 +11,7 @@ type Fit struct {
 	Field           string
 	Edges           []float32
 	Mean, Deviation float32
+	Shares          []float32 `json:",omitempty"`
 }
 
 // NeedsFit reports whether the field's transform still lacks its edges, or its mean and deviation.
@@ -27,16 +28,17 @@ func (d Data) NeedsFit() bool {
 type moments struct {
 	name, kind      string
 	mean, deviation *float32
+	task            *Task // nil for a dense input
 }
 
 func (d Data) moments() (all []moments) {
 	for i := range d.Tasks {
 		t := &d.Tasks[i]
-		all = append(all, moments{t.Name, t.Type, &t.Mean, &t.Deviation})
+		all = append(all, moments{t.Name, t.Type, &t.Mean, &t.Deviation, t})
 	}
 	for i := range d.Dense {
 		if in := &d.Dense[i]; in.Standardized() {
-			all = append(all, moments{in.Name, in.Transform, &in.Mean, &in.Deviation})
+			all = append(all, moments{in.Name, in.Transform, &in.Mean, &in.Deviation, nil})
 		}
 	}
 	return all
@@ -59,7 +61,9 @@ func (d Data) WithFits(fits []Fit) Data {
 	}
 	for _, m := range d.moments() {
 		if i := slices.IndexFunc(fits, func(f Fit) bool { return f.Field == m.name }); i >= 0 && *m.deviation == 0 {
-			*m.mean, *m.deviation = fits[i].Mean, fits[i].Deviation
+			if *m.mean, *m.deviation = fits[i].Mean, fits[i].Deviation; m.task != nil {
+				m.task.Shares = fits[i].Shares
+			}
 		}
 	}
 	return d
@@ -76,7 +80,7 @@ func (d Data) WithoutFits() Data {
 		*m.mean, *m.deviation = 0, 0
 	}
 	for i := range d.Tasks {
-		d.Tasks[i].Slope, d.Tasks[i].Offset = 0, 0
+		d.Tasks[i].Slope, d.Tasks[i].Offset, d.Tasks[i].Shares = 0, 0, nil
 	}
 	return d
 }
@@ -102,6 +106,9 @@ func (d Data) FittedLike(of Data) Data {
 	for _, m := range d.moments() {
 		if i := slices.IndexFunc(fitted, func(was moments) bool { return was.name == m.name && was.kind == m.kind }); i >= 0 && *m.deviation == 0 {
 			*m.mean, *m.deviation = *fitted[i].mean, *fitted[i].deviation
+			if was := fitted[i].task; m.task != nil && len(was.Shares) == len(m.task.Classes) {
+				m.task.Shares = was.Shares
+			}
 		}
 	}
 	return d

@@ -6,6 +6,7 @@ kind: TrainingJob
 metadata:
   name: beauty-din
 spec:
+  defaults: 2
   data:
     root: .
     format: parquet

@@ -6,6 +6,7 @@ kind: TrainingJob
 metadata:
   name: beauty-two-tower
 spec:
+  defaults: 2
   data:
     root: .
     format: parquet

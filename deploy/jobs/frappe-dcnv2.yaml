@@ -10,6 +10,7 @@ kind: TrainingJob
 metadata:
   name: frappe-dcnv2
 spec:
+  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
   data:
     root: .
     format: csv

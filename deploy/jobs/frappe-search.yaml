@@ -8,12 +8,13 @@
 #   --set spec.search=null --set 'spec.embedding={tables: per_field, fields: [
 #     {name: user, method: hash, buckets: 138, own_linear: true},
 #     {name: item, method: hash, buckets: 594, own_linear: true}]}'
-# .ci/search-table runs the search and both baselines for several budgets.
+# e2e/measure/experiments/search-table runs the search and both baselines for several budgets.
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata:
   name: frappe-search
 spec:
+  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
   data:
     root: .
     format: csv

@@ -6,6 +6,7 @@ kind: TrainingJob
 metadata:
   name: kuairand-esmm
 spec:
+  defaults: 2
   data:
     root: .
     format: parquet

@@ -6,6 +6,7 @@ kind: TrainingJob
 metadata:
   name: kuairand-ple
 spec:
+  defaults: 2
   data:
     root: .
     format: parquet

@@ -6,6 +6,7 @@ kind: TrainingJob
 metadata:
   name: movielens-small-deepfm
 spec:
+  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
   data:
     root: .
     format: csv

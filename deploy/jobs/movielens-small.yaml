@@ -7,6 +7,7 @@ kind: TrainingJob
 metadata:
   name: movielens-small
 spec:
+  defaults: 2
   data:
     root: .
     format: csv

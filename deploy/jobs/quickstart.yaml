@@ -6,6 +6,7 @@ kind: TrainingJob
 metadata:
   name: quickstart
 spec:
+  defaults: 2
   data:
     format: synthetic
     synthetic:
@@ -19,12 +20,7 @@ spec:
   model:
     name: deepfm
     embedding_dim: 8
-    hidden: [128, 64]
   train:
-    epochs: 2
-    batch_size: 2048
-    lanes: 4
+    epochs: 1
     seed: 1
-    optimizer: {name: lamb, learning_rate: 0.01, trust_floor: 0.3}
-    embedding_init: {kind: normal, scale: 0.01}
-  calibration: {method: platt}
+    restore_best: false  # so that a cluster needs no place for checkpoints

@@ -81,7 +81,8 @@ func TestSortedFilesLoseNoAUC(t *testing.T) {
 	auc := func(file string, version int) float64 {
 		name := fmt.Sprint(file, version)
 		var flags []string
-		for _, set := range []string{"metadata.name=" + name, "spec.cluster.replicas=1", "spec.cluster.shards=1", "spec.data.test=[test.csv]", "spec.data.train=[" + file + ".csv]",
+		for _, set := range []string{"metadata.name=" + name, "spec.defaults=2", "spec.model.batch_norm=true",
+			"spec.cluster.replicas=1", "spec.cluster.shards=1", "spec.data.test=[test.csv]", "spec.data.train=[" + file + ".csv]",
 			fmt.Sprint("spec.data.shuffle_version=", version), fmt.Sprint("spec.data.shuffle_window_rows=", sized(1<<18, 1<<20)), fmt.Sprint("spec.train.lanes=", *shuffleLanes)} {
 			flags = append(flags, "--set", set)
 		}

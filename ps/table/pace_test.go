@@ -51,3 +51,14 @@ func TestKeysWithoutARowScoreAsZeros(t *testing.T) {
 		}
 	}
 }
+
+func TestFrequentRowsCanBeAveraged(t *testing.T) {
+	table := oneWeight(t, 0, random.Init{}, optim.Config{Name: optim.SGD, LearningRate: 1, EveryRow: true, AverageSteps: 20})
+	keys, got := []shard.Key{1, 2}, make([]float32, 2)
+	for step := uint64(1); step <= 61; step++ {
+		table.UpdateRows(nil, keys, []uint32{10, 40}, []float32{-1, -1}, optim.At(step))
+		if table.GatherAt(got, keys, step); got[0] != 4*got[1] || step%20 != 0 && got[0] != float32(step) {
+			t.Fatalf("step %d: rows with 10 and 40 occurrences are at %v", step, got)
+		}
+	}
+}

@@ -52,10 +52,16 @@ type numberSummary struct {
 	schema  *schema.Schema
 	mu      sync.Mutex
 	moments []derive.Moments
+	// classes counts the labels of each class, by task.
+	classes [][]int64
 }
 
 func newNumberSummary(s *schema.Schema) *numberSummary {
-	return &numberSummary{schema: s, moments: make([]derive.Moments, 2*len(s.Tasks)+len(s.Dense))}
+	n := &numberSummary{schema: s, moments: make([]derive.Moments, 2*len(s.Tasks)+len(s.Dense))}
+	for _, t := range s.Tasks {
+		n.classes = append(n.classes, make([]int64, len(t.Classes)))
+	}
+	return n
 }
 
 func (s *numberSummary) add(b *block.Block) {
@@ -71,6 +77,11 @@ func (s *numberSummary) add(b *block.Block) {
 	tasks := len(s.schema.Tasks)
 	for k := range tasks {
 		add(&s.moments[k], b.Targets, k, tasks)
+		for i := k; i < len(b.Targets) && len(s.classes[k]) > 0; i += tasks {
+			if y := b.Targets[i]; y == y {
+				s.classes[k][int(y)]++
+			}
+		}
 	}
 	for k, in := range s.schema.Dense {
 		add(&s.moments[tasks+k], b.Dense, in.At, s.schema.DenseSize)
@@ -86,7 +97,12 @@ func (s *numberSummary) sampled() []derive.Moments {
 	return s.moments[len(s.moments)-len(s.schema.Tasks):]
 }
 
-func (s *numberSummary) merge(other []derive.Moments) {
+func (s *numberSummary) merge(other []derive.Moments, classes [][]int64) {
+	for k, counts := range classes {
+		for c, n := range counts {
+			s.classes[k][c] += n
+		}
+	}
 	for i := range other {
 		s.moments[i].Merge(&other[i])
 	}
@@ -99,7 +115,11 @@ func (s *numberSummary) fits() (all []job.Fit) {
 		lostMean, _ := s.sampled()[k].Standard()
 		lost := float64(float64(s.sampled()[k].Count) * (1/s.schema.Negatives - 1))
 		if kept := float64(s.moments[k].Count); kept > 0 {
-			all = append(all, job.Fit{Field: t.Name, Mean: mean + float32(float64(lostMean-mean)*lost/(kept+lost)), Deviation: deviation})
+			fit := job.Fit{Field: t.Name, Mean: mean + float32(float64(lostMean-mean)*lost/(kept+lost)), Deviation: deviation}
+			for _, n := range s.classes[k] { // one more of each, so that no class is impossible
+				fit.Shares = append(fit.Shares, float32(float64(n+1)/(kept+float64(len(t.Classes)))))
+			}
+			all = append(all, fit)
 		}
 	}
 	for k, in := range s.schema.Dense {

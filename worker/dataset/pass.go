@@ -280,7 +280,8 @@ type result struct {
 	Findings [len(schema.SplitNames)]findings
 	Values   []valueFacts     // by field
 	Numbers  []derive.Moments // see numberSummary
-	Seen     []bool           // see source.Seen
+	Classes  [][]int64
+	Seen     []bool // see source.Seen
 	// Fault is in a file of FaultSplit.
 	Fault      *fault.InputError
 	FaultSplit int

@@ -176,7 +176,7 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 	for _, r := range found {
 		x.Units = append(x.Units, r.Units...)
 		s.vocabulary.merge(r.Values)
-		s.vocabulary.numbers.merge(r.Numbers)
+		s.vocabulary.numbers.merge(r.Numbers, r.Classes)
 		for c, is := range r.Seen {
 			seen[c] = seen[c] || is
 		}

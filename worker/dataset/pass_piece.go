@@ -141,7 +141,7 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 			read = append(read, src)
 		}
 	}
-	r.Values, r.Numbers, r.Seen = values.facts(), values.numbers.moments, source.Seen(slices.Compact(read), p.set.schema)
+	r.Values, r.Numbers, r.Classes, r.Seen = values.facts(), values.numbers.moments, values.numbers.classes, source.Seen(slices.Compact(read), p.set.schema)
 	return false, nil
 }
 

@@ -24,6 +24,7 @@ var notRun = map[string]string{
 	"kubernetes.md":    "e2e/kubernetes runs its commands on a cluster",
 	"object-stores.md": "e2e/internal/stores runs its commands against emulators",
 	"accuracy.md":      "its commands are long measurements on downloaded data",
+	"quality.md":       "the step quality of .ci/run runs its quick part",
 	"datasets.md":      "its commands download data",
 	"recommender.md":   "it needs DuckDB and downloaded data",
 	"event-logs.md":    "e2e/internal/interop runs its SQL in DuckDB",

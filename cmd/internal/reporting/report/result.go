@@ -136,6 +136,7 @@ func New(s *proto.JobStatus) (*Result, error) {
 	r.Parts, r.Fields = PartsOf(s), fieldsOf(s)
 	r.addScores(s.GetScores(), s.GetStage(), j.Spec.Train.RestoreBest)
 	r.Notices = NoticesOf(s)
+	r.addDivergence(j)
 	r.addConstant()
 	r.addCalibration(s, j)
 	if text := s.GetSearch(); len(text) > 0 {

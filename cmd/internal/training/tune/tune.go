@@ -279,7 +279,10 @@ func (t *Tuner) count(s *proto.JobStatus) error {
 		if split.GetSplit() != "train" {
 			continue
 		}
-		now := Counts{Rows: int64(split.GetRows()), Positives: split.GetPositives(), Parts: len(s.GetParts())}
+		now := Counts{Rows: int64(split.GetRows()), Positives: split.GetPositives(), Parts: len(s.GetParts()), Values: map[string]int64{}}
+		for _, f := range s.GetFields() {
+			now.Values[f.GetName()] = int64(f.GetValues())
+		}
 		if len(t.Trials) > 0 && now.Rows != t.Counts.Rows {
 			return fault.Input(fmt.Errorf("the training data have changed from %s to %s records, so that trials cannot be compared: begin a new tuning",
 				show.Grouped(t.Counts.Rows), show.Grouped(now.Rows)))

@@ -4,6 +4,7 @@ kind: TrainingJob
 metadata:
   name: frappe-deepfm
 spec:
+  defaults: 1
   data:
     root: ../../deploy/jobs
     format: csv

@@ -4,6 +4,7 @@ kind: TrainingJob
 metadata:
   name: movielens-small-fm
 spec:
+  defaults: 1
   data:
     root: ../../deploy/jobs
     format: csv

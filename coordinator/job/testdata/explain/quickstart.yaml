@@ -4,6 +4,7 @@ kind: TrainingJob
 metadata:
   name: quickstart
 spec:
+  defaults: 2
   data:
     format: synthetic
     negative_rate: 1 # default
@@ -63,78 +64,158 @@ spec:
   model:
     name: deepfm
     embedding_dim: 8
-    hidden: [128, 64]
-  embedding: # default
-    tables: shared
-    method: rows
-    precision: f32
+    hidden: [128, 64] # default for 1,500,000 rows
+  embedding:
+    tables: per_field # default for 1,500,000 rows
+    method: rows # default
+    precision: f32 # default
+    min_count: 5 # default for 1,500,000 rows
   train:
-    epochs: 2
-    batch_size: 2048
-    lanes: 4
+    epochs: 1
+    batch_size: 2048 # default for 1,500,000 rows
+    lanes: 4 # default for 1,500,000 rows
     seed: 1
-    monitor: # default
-      metric: auc
-      per_epoch: 1
-      min_delta: 0.000001
-      min_epochs: 0
+    monitor:
+      metric: log_loss # default for 1,500,000 rows
+      per_epoch: 3 # default for 1,500,000 rows
+      min_epochs: 0 # default
+    early_stopping:
+      patience: 3 # default
+    restore_best: false
+    average_weights: true # default for 1,500,000 rows
     mode: sync # default
     pipeline_depth: 1 # default
     compute: f32 # default
     positive_weight: 1 # default
     optimizer:
-      name: lamb
-      learning_rate: 0.01
+      name: lamb # default
+      learning_rate: 0.15 # default for 1,500,000 rows
+      beta1: 0.9 # default for 1,500,000 rows
+      beta2: 0.999 # default
+      epsilon: 0.000001 # default
+      look_ahead: 2 # default for 1,500,000 rows
+      every_row: true # default for 1,500,000 rows
+      granularity: row # default
+      convention: tfa # default
+      coupled: true # default for 1,500,000 rows
+      trust_floor: 1 # default for 1,500,000 rows
+      trust_max: 0.1 # default for 1,500,000 rows
+      schedule: linear # default for 1,500,000 rows
+      decay_steps: 734 # default for 1,500,000 rows
+      average_steps: 733 # default for 1,500,000 rows
+    dense_optimizer:
+      name: lamb # default
+      learning_rate: 0.06 # default for 1,500,000 rows
       beta1: 0.9 # default
       beta2: 0.999 # default
       epsilon: 0.000001 # default
+      look_ahead: 2 # default for 1,500,000 rows
       granularity: row # default
       convention: tfa # default
-      trust_floor: 0.3
-      schedule: constant # default
-    dense_optimizer: # default
-      name: lamb
-      learning_rate: 0.01
-      beta1: 0.9
-      beta2: 0.999
-      epsilon: 0.000001
-      granularity: row
-      convention: tfa
-      trust_floor: 0.3
-      schedule: constant
+      trust_floor: 1 # default for 1,500,000 rows
+      trust_max: 0.1 # default for 1,500,000 rows
+      schedule: linear # default for 1,500,000 rows
+      decay_steps: 734 # default for 1,500,000 rows
+    linear_weight_decay: 0.0000067 # default for 1,500,000 rows
     scale_rule: none # default
     clip_norm: 0 # default
     noise_scale: 0 # default
-    embedding_init:
+    embedding_init: # default
       kind: normal
       scale: 0.01
-  cluster: # default
-    workers: 2
-    ps: 3
-    replicas: 3
-    shards: 4
+    frequent_share: 0.1 # default for 1,500,000 rows
+  cluster:
+    workers: 2 # default
+    ps: 3 # default
+    replicas: 3 # default
+    shards: 4 # default for 1,500,000 rows
   checkpoint: # default
     every_steps: 0
     every_minutes: 0
     keep: 3
   calibration:
-    method: platt
-  auto: [train.bias_init] # default
+    method: platt # default for 1,500,000 rows
 # the network as blocks; --network prints only this, to be pasted over spec.model and edited:
 #   model:
 #     name: custom
 #     embedding_dim: 8
+#     # when the data are read, deepfm keeps only the fields with more than 50 values in the block factors
 #     blocks:  # with the shape of each result and the cost of scoring one record
 #       - {name: weights, type: weights}  # [39 x 1]
 #       - {name: first_order, type: sum, inputs: [weights]}  # [1], 39 FLOPs
 #       - {name: embedding, type: embedding}  # [39 x 8]
-#       - {name: fm, type: fm, inputs: [embedding]}  # [1], 936 FLOPs
+#       - {name: factors, type: embedding, fields: [c1, c2, c3, c4, c5, c6, c7, c8, c9, c10, c11, c12, c13, c14, c15, c16, c17, c18, c19, c20, c21, c22, c23, c24, c25, c26]}  # [26 x 8]
+#       - {name: fm, type: fm, inputs: [factors], factor: 1}  # [1], 624 FLOPs
 #       - {name: mlp, type: mlp, inputs: [embedding], hidden: [128, 64], outputs: 1}  # [1], 48,385 parameters, 96,770 FLOPs
 #       - {name: logit, type: add, inputs: [first_order, fm, mlp]}  # [1], 2 FLOPs
-# steps: 733 per epoch, 1,466 in all; 1,500,000 rows in batches of 2,048, each in 4 lanes
-# parameters: 48,385 of the network, and 9 per row of the table
-# memory of one server, predicted: 74 MiB for at most 526,682 rows of 148 bytes, 1 MiB for the network, 256 MiB for the process; give it 331 MiB
+# the defaults and their reasons; those with ~ are guesses until the data are read, and are not in the job above:
+#   train.batch_size: 2048
+#       Large batches are cheaper, but a model learns by the step.
+#   train.lanes: 4
+#       Each lane can occupy a worker, and costs one gradient of the network.
+#   train.monitor.metric: "log_loss"
+#       The loss is less noisy than the AUC.
+#   train.monitor.per_epoch: 3
+#       A long epoch shows its progress, and can return to an earlier model.
+# ~ train.monitor.min_delta: 0.00001
+#       Smaller gains are not worth another epoch.
+#   train.early_stopping: {"patience":3}
+#       A few steps without a gain may be chance.
+#   calibration.method: "platt"
+#       Regularization distorts the probabilities.
+#   model.hidden: [128,64]
+#       A small network is fast, and most of what there is to learn is in the embeddings.
+# ~ model.fm_fields: ["c1","c2","c3","c4","c5","c6","c7","c8","c9","c10","c11","c...
+#       The hidden layers learn how numbers and flags interact, but hardly how ids do.
+#   embedding.min_count: 5
+#       Most values of a large log are too rare to learn a row of their own.
+#   train.optimizer.every_row: true
+#       Weight decay must reach the rows of rare values, which costs work for every row and step.
+#   train.optimizer.coupled: true
+#       As an L2 penalty, weight decay shrinks rare values more than frequent ones.
+# ~ train.optimizer.weight_decay: 0.000067
+#       Hidden layers would memorize rare values.
+#   train.linear_weight_decay: 0.0000067
+#       No layer can amplify the first-order weights.
+# ~ model.fm_scale: 1
+#       The sum must not grow with the number of fields, and must make up for the weight decay.
+#   train.average_weights: true
+#       The average removes the noise of a high learning rate.
+#   train.optimizer.average_steps: 733
+#       The average is the model at each validation.
+#   train.optimizer.trust_floor: 1
+#       Weights near zero must be able to move.
+#   train.optimizer.trust_max: 0.1
+#       Large weights must not take large steps.
+#   train.optimizer.learning_rate: 0.15
+#       A rate can be as high as large batches and averaging keep the noise low.
+#   train.optimizer.look_ahead: 2
+#       Stale gradients and momentum together make the weights oscillate.
+#   train.optimizer.schedule: "linear"
+#       The last steps must be small, but the newest file must still count.
+#   train.optimizer.decay_steps: 734
+#       The schedule ends with the training.
+#   train.dense_optimizer.trust_floor: 1
+#       Weights near zero must be able to move.
+#   train.dense_optimizer.trust_max: 0.1
+#       Large weights must not take large steps.
+#   train.dense_optimizer.learning_rate: 0.06
+#       A rate can be as high as large batches and averaging keep the noise low.
+#   train.dense_optimizer.look_ahead: 2
+#       Stale gradients and momentum together make the weights oscillate.
+#   train.dense_optimizer.schedule: "linear"
+#       The last steps must be small, but the newest file must still count.
+#   train.dense_optimizer.decay_steps: 734
+#       The schedule ends with the training.
+#   train.optimizer.beta1: 0.9
+#       A row's momentum moves only when its value occurs, which may be days later.
+#   train.frequent_share: 0.1
+#       The rows that most records read would all correct the same error, and overshoot together.
+# steps: 733 per epoch, 733 in all; 1,500,000 rows in batches of 2,048, each in 4 lanes
+# parameters: 48,385 of the network, and 9 per row of the 39 tables
+# memory of one server, predicted: 96 MiB for at most 526,682 rows of 192 bytes, 1 MiB for the network, 256 MiB for the process; give it 354 MiB
+# a value that min_count keeps waiting takes 37 bytes instead of a row: 35 MiB on one server for every 1,000,000
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 510,000 records a second, bound by the servers' disks; with twice the servers 650,000
-# disk, predicted: 2,937 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
-# digest: b63f9b6a8c03119fdc908a685be1b708ac02e7a8978660f909501512c0438e28 until the rows are counted, then that of the job with all values
+# disk, predicted: 3,049 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
+# digest: 9c40114fc0adae52a95ecd3baed8b38677589cd8f05bc293f40fb82c40c3b949 until the rows are counted, then that of the job with all values

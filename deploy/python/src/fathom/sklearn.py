@@ -21,9 +21,8 @@ from ._training import train
 __all__ = ["FathomClassifier", "FathomRegressor"]
 
 LABEL, WEIGHT = "fathom_label", "fathom_weight"
-# With fewer records, neither a validation split nor the guesses of init mean much. fathom's default epochs are then only a
-# few steps, and its weight decay erases what they learn.
-SMALL_ROWS, SMALL_BATCH, SMALL_STEPS, SMALL_DECAY = 500, 64, 100, 0.1
+# With fewer records, neither a validation split nor the guesses of init mean much.
+SMALL_ROWS = 500
 
 
 def _measures(column: pa.ChunkedArray) -> bool:
@@ -101,9 +100,6 @@ class _Estimator(BaseEstimator):
         splits: Json = {"data.holdout": {"valid": self.validation_fraction}}
         if rows < SMALL_ROWS or not self.validation_fraction:
             splits = {"data.holdout": None, "train.restore_best": None, "calibration": None}
-        if rows < SMALL_ROWS:
-            splits["train"] = {"batch_size": SMALL_BATCH, "epochs": min(30, SMALL_STEPS * SMALL_BATCH // rows)}
-            splits["train.optimizer.weight_decay"] = SMALL_DECAY
         return merged(splits, {path: value for path, value in named.items() if value is not None}, self.settings)
 
     def _fit(self, table: pa.Table, y: NDArray[Any], weights: ArrayLike | None, types: Json) -> Self:

@@ -8,7 +8,7 @@ import (
 
 // Batch normalization gets the most out of embeddings of ids, if there are enough labels. With few of them its statistics
 // are noise, and it magnifies rare values until the model is worse than a constant. Fitted features do not need it. Such
-// jobs get the plain defaults of this file; docs/accuracy.md has what they reach.
+// jobs get the plain defaults of this file in version 1.
 
 const (
 	autoBatchNorm   = "model.batch_norm"
@@ -81,7 +81,8 @@ func (j *Job) settlePlain(open func(path string) bool, plain, decays bool) {
 		if open(rowOptimizer + autoEveryRow) {
 			everyRow = decays
 		}
-		t.AverageWeights = plain && everyRow && j.cannotAverage() == ""
+		t.AverageWeights = plain && everyRow && j.cannotAverage() == "" && t.Monitor.PerEpoch == 1 &&
+			t.NewRowBoost == 0 && (t.FrequentShare == 0 || t.Optimizer.LookAhead > 0 || open(rowOptimizer+autoLookAhead)) // as released
 	}
 	if (plain || j.averages()) && open(autoMetric) && t.PositiveWeight == 1 && j.Spec.Data.Weight == "" {
 		t.Monitor.Metric = MetricLogLoss // far less noisy than the AUC where a label is rare
@@ -101,40 +102,5 @@ func (j *Job) settlePlain(open func(path string) bool, plain, decays bool) {
 	}
 	if open(autoStopping) {
 		t.EarlyStopping = stopping.EarlyStopping
-	}
-}
-
-// averages reports whether the weights are averaged. Those of a warm start are not: its learning rates fall to 0 instead,
-// and one job file serves both the first day and the later ones.
-func (j *Job) averages() bool { return j.Spec.Train.AverageWeights && j.Spec.From == nil }
-
-// cannotAverage names the setting that keeps the weights from being averaged, and why; it is empty if there is none.
-func (j *Job) cannotAverage() string {
-	switch t := &j.Spec.Train; {
-	case t.NewRowBoost != 0 || t.FrequentShare != 0:
-		return "new_row_boost and frequent_share, which scale the changes of rows"
-	case j.Spec.Search != nil:
-		return "spec.search, which changes the tables between its stages"
-	case j.Spec.Data.InTime() || t.Monitor.PerEpoch > 1:
-		return "validations within an epoch, because the average is the model only at the end of one"
-	case t.Freeze != nil:
-		return "spec.train.freeze, which skips the updates of some layers"
-	}
-	return ""
-}
-
-func (c *checker) average(j *Job) {
-	const path = "spec." + autoAverage
-	t := &j.Spec.Train
-	if o := t.DenseOptimizer; o != nil && o.AverageSteps != 0 || !t.AverageWeights && t.Optimizer.AverageSteps != 0 {
-		c.fault("spec.train", "fathom fills in average_steps: leave it out, and set average_weights")
-	}
-	if !j.averages() {
-		return
-	}
-	if why := j.cannotAverage(); why != "" {
-		c.fault(path, "does not go with %s: leave it out", why)
-	} else if !t.Optimizer.EveryRow {
-		c.fault(path, "needs spec.train.optimizer.every_row, because the average of every row moves at every step: set that, or leave this out")
 	}
 }

@@ -43,7 +43,7 @@ func TestPlainDefaults(t *testing.T) {
 		{5_000, 0.3, []string{"spec.train.monitor.per_epoch=4"}, plain},
 		{5_000, 0.3, []string{"spec.train.positive_weight=3"}, "norm false, average 20, plateau false, auc, "},
 		{5_000, 0.3, []string{"spec.train.monitor.metric=auc", "spec.calibration.method=none"}, "norm false, average 20, plateau false, auc, none"},
-		{2_000_000, 0.3, []string{"spec.train.average_weights=true", "spec.train.epochs=3"}, "norm true, average 123, plateau false, auc, "},
+		{2_000_000, 0.3, []string{"spec.train.average_weights=true", "spec.train.epochs=3"}, "norm true, average 245, plateau false, auc, "},
 	} {
 		j, err := Parse("job.yaml", []byte(plainJob), c.sets)
 		if err != nil {
@@ -66,7 +66,7 @@ func TestAveragingIsRefusedWithTheReason(t *testing.T) {
 	t.Parallel()
 	for set, want := range map[string]string{
 		"spec.train.optimizer.learning_rate=0.1":     "needs spec.train.optimizer.every_row",
-		"spec.train.monitor.per_epoch=2":             "validations within an epoch",
+		"spec.data.order=time":                       "the newest weights count",
 		"spec.search={budget: {fraction: 0.5}}":      "spec.search",
 		"spec.train.dense_optimizer.average_steps=3": "fathom fills in average_steps",
 	} {

@@ -1,0 +1,275 @@
+package job
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/optim"
+)
+
+// recipe has the defaults of version 2, in the order in which they are worked out. A rule may read the facts, the settings
+// above it and those that have no rule. It cannot see which of them the job has written, so writing one out changes
+// nothing. The numbers were chosen with the quality suite in e2e/measure.
+var recipe = slices.Concat(lengthRules, stoppingRules, networkRules, regularizationRules,
+	learningRules(rowOptimizer, 0.15, func(t *Train) *optim.Config { return &t.Optimizer }),
+	learningRules(denseOptimizer, 0.06, func(t *Train) *optim.Config { return t.DenseOptimizer }),
+	lastRules)
+
+const (
+	// leastSteps is how many steps a training needs in all.
+	leastSteps = 600
+	// denseRowsMax is up to how many records all rows are updated at every step.
+	denseRowsMax = 20_000_000
+	// idValues is above how many values a field is an id. Counts this small are exact, however the data are read.
+	idValues = 50
+)
+
+var lengthRules = []defaultRule{
+	{autoEpochs, "As many as fit into 20 million records, from 1 to 30. Without validation data, as many as fit into 2 million, from 1 to 5, and more below 800 records. 1 in time order. In a warm start 1, or with validation data as many as fit into 400,000 records, up to 4.",
+		"Early stopping usually ends the training before.", func(r resolver) any {
+			fitting := func(records, most int64) int {
+				return max(int(min(records/r.Records, most)), 1, r.Train.Monitor.MinEpochs)
+			}
+			switch {
+			case r.Data.InTime() || r.From != nil && !r.Data.validates():
+				return 1
+			case r.From != nil:
+				return fitting(400_000, 4)
+			case r.Data.validates():
+				return fitting(20_000_000, 30)
+			}
+			return max(fitting(2_000_000, 5), fitting(4000, 30))
+		}},
+	{autoSearchEpochs, "As `epochs`.", "The supernet needs as much training as the final model.",
+		func(r resolver) any { return r.Train.Epochs }},
+	{autoBatchSize, "A power of two from 32 to 16,384 that gives 40 to 150 steps per epoch. It is halved, down to 256, until there are 600 steps in all. Above 12.5 million records it is at least 1,024 per lane. 2,048 for retrieval.",
+		"Large batches are cheaper, but a model learns by the step.", func(r resolver) any {
+			if r.retrieves() {
+				return 2 * retrievalLane
+			}
+			batch := max(1024, autoBatch(r.Records, leastLanes))
+			for batch > 32 && r.Records < 40*int64(batch) {
+				batch /= 2
+			}
+			batch = enoughSteps(batch, 256, r.Records*int64(r.Train.Epochs))
+			if lanes := r.job.lanesOfData(r.Records); lanes > leastLanes {
+				return max(batch, lanes*laneRecords)
+			}
+			return max(batch, 8*r.Train.Lanes) // which matters only for more lanes than the next rule gives
+		}},
+	{autoLanes, "4 up to 12.5 million records, and [up to 64 for more](scaling.md#lanes). For retrieval, one for every 1,024 records of a batch.",
+		"Each lane can occupy a worker, and costs one gradient of the network.", func(r resolver) any {
+			if r.retrieves() { // a lane supplies the negatives
+				return min(max(1, r.Train.BatchSize/retrievalLane), mostLanes)
+			}
+			return min(r.job.lanesWithin(r.Records, r.Train.BatchSize), r.Train.BatchSize)
+		}},
+	{autoShuffle, "2 for more records than a shuffle window.", "Each worker then reads only its share.",
+		func(r resolver) any { return r.Data.shuffleFor(r.Records) }},
+}
+
+var stoppingRules = []defaultRule{
+	{autoMetric, "`log_loss`. `auc` if binary labels have weights, and `ndcg` for retrieval.",
+		"The loss is less noisy than the AUC.", func(r resolver) any {
+			return only(!r.retrieves() && r.Train.PositiveWeight == 1 && r.Data.Weight == "", MetricLogLoss)
+		}},
+	{"train.monitor.per_epoch", "One for every 500,000 records, from 1 to 8. 1 in a warm start.",
+		"A long epoch shows its progress, and can return to an earlier model.", func(r resolver) any {
+			return only(r.judged() && r.From == nil && !r.job.Async(), int(min(r.Records/500_000, 8)))
+		}},
+	{autoMinDelta, "0.03 % of the log loss of a constant prediction. 0.00001 with `tasks`.",
+		"Smaller gains are not worth another epoch.", func(r resolver) any {
+			if r.Positives < 0 || len(r.Data.Tasks) > 0 {
+				return 1e-5
+			}
+			return math.Ceil(300*eval.BaseLogLoss(r.Positives)) / 1e6
+		}},
+	{autoStopping, "On with validation data. Its `patience` is 3 to 10 validations, enough to span an epoch and 150 steps.",
+		"A few steps without a gain may be chance.", func(r resolver) any {
+			return only(r.judged(), &EarlyStopping{Patience: max(3, r.Train.Monitor.PerEpoch, int(min(10, 1+149/r.job.StepsPerEpoch(r.Records))))})
+		}},
+	{autoRestoreBest, "`true` with validation data in `sync` mode, unless there is only one validation. It needs `spec.checkpoint.dir`, which `fathom run` sets.",
+		"Early stopping ends after the best model.", func(r resolver) any {
+			return r.judged() && !r.job.Async() && r.Train.Epochs*r.Train.Monitor.PerEpoch > 1
+		}},
+	{autoCalibration, "`platt` with validation data, except in a search, for retrieval and with `positive_weight`.",
+		"Regularization distorts the probabilities.", func(r resolver) any {
+			return only(r.Data.validates() && r.Search == nil && !r.retrieves() && r.Train.PositiveWeight == 1, CalibrationPlatt)
+		}},
+}
+
+var networkRules = []defaultRule{
+	{autoHidden, "`[128, 64]`", "A small network is fast, and most of what there is to learn is in the embeddings.", func(r resolver) any {
+		return only(len(r.Model.Hidden) > 0 && cmp.Or(r.Model.Tower, model.MLP) == model.MLP, []int{128, 64})
+	}},
+	{"model.dropout", "0.1 for hidden layers, up to a million records.", "It delays overfitting when records are seen many times.",
+		func(r resolver) any { return only(len(r.Model.Hidden) > 0 && r.Records <= 1_000_000, 0.1) }},
+	{autoFixedNorm, "`true` in a warm start that adds no layers.", "One day's records must not replace the statistics of all days.",
+		func(r resolver) any { return r.From != nil && !r.From.NewLayers && r.Model.HasStatistics() }},
+	{autoFMFields, "The ids, if there are at least two. Otherwise all fields.",
+		"The hidden layers learn how numbers and flags interact, but hardly how ids do.", func(r resolver) any {
+			ids := r.ids()
+			return only(r.Model.Name == "deepfm" && len(ids) > 1, ids)
+		}},
+}
+
+var regularizationRules = []defaultRule{
+	{autoMinCount, "5 above a million records, and otherwise 2 with a training budget. None in a search, for retrieval without a budget, and with hashing or per-field embedding settings.",
+		"Most values of a large log are too rare to learn a row of their own.", func(r resolver) any {
+			switch {
+			case r.Search != nil || r.Embedding.Method != embedding.Rows || len(r.Embedding.Fields) > 0:
+				return nil
+			case r.Records > 1_000_000 && !r.retrieves() && len(r.Data.Fields) <= embedding.TablesMax/2:
+				return 5
+			}
+			return only(r.Budget.TrainingBytes() > 0, 2)
+		}},
+	{rowOptimizer + autoEveryRow, "`true` for LAMB and Adam up to 20 million records, except in a warm start, for retrieval and with settings that exclude it.",
+		"Weight decay must reach the rows of rare values, which costs work for every row and step.", func(r resolver) any {
+			t := &r.Train
+			excluded := r.job.Async() || t.NoiseScale > 0 || t.roundsState() || cmp.Or(t.Optimizer.Granularity, optim.Row) != optim.Row
+			return r.tunes(&t.Optimizer) && r.From == nil && r.Records <= denseRowsMax && !excluded
+		}},
+	{rowOptimizer + ".coupled", "`true` for LAMB.", "As an L2 penalty, weight decay shrinks rare values more than frequent ones.",
+		func(r resolver) any { return r.Train.Optimizer.Name == optim.LAMB }},
+	{rowOptimizer + autoDecay, "With `every_row`, 100 / R if there is an id, and otherwise 30 / R. It is 2,000 / R with batch normalization, and 5 / R without hidden layers.",
+		"Hidden layers would memorize rare values.", func(r resolver) any {
+			switch {
+			case r.Model.Normalizes():
+				return r.decay(2000)
+			case !r.Model.Deep():
+				return r.decay(linearPrior)
+			case len(r.ids()) > 0:
+				return r.decay(100)
+			}
+			return r.decay(30)
+		}},
+	{autoLinearDecay, "With `every_row` and hidden layers, 10 / R.", "No layer can amplify the first-order weights.",
+		func(r resolver) any { return only(r.Model.Deep(), r.decay(10)) }},
+	{autoFMScale, "For P pairs of `fm_fields`, 18 / √P with `every_row` and 4 / √P without. For P pairs of all fields, 1 / P.",
+		"The sum must not grow with the number of fields, and must make up for the weight decay.", func(r resolver) any {
+			pairs := func(n int) float64 { return float64(max(1, n*(n-1)/2)) }
+			switch n := len(r.Model.FMFields); {
+			case r.Model.Name != "deepfm":
+				return nil
+			case n == 0:
+				return round(1 / pairs(len(r.Data.Fields)))
+			case r.Train.Optimizer.EveryRow:
+				return round(18 / math.Sqrt(pairs(n)))
+			default:
+				return round(4 / math.Sqrt(pairs(n)))
+			}
+		}},
+	{autoAverage, "`true` with `every_row`, except in a search, in time order and with `freeze`.",
+		"The average removes the noise of a high learning rate.",
+		func(r resolver) any {
+			return r.Train.Optimizer.EveryRow && r.From == nil && r.job.cannotAverage() == ""
+		}},
+	{autoPeriod, "The steps of an epoch, with `average_weights`.", "The average is the model at each validation.",
+		func(r resolver) any { return only(r.job.averages(), r.job.StepsPerEpoch(r.Records)) }},
+	{autoPlateau, "On for several validated epochs without `average_weights`, except in a warm start. Its `patience` spans an epoch.",
+		"Without an average, a lower learning rate removes the noise.", func(r resolver) any {
+			return only(r.judged() && r.From == nil && r.Train.Epochs > 1 && !r.job.averages(), &Plateau{Patience: r.Train.Monitor.PerEpoch})
+		}},
+}
+
+// learningRules are those of one of the two optimizers.
+func learningRules(path string, rate float64, of func(*Train) *optim.Config) []defaultRule {
+	lamb := func(value float32) func(resolver) any {
+		return func(r resolver) any { return only(of(&r.Train).Name == optim.LAMB, value) }
+	}
+	return []defaultRule{
+		{path + ".trust_floor", "1 for LAMB.", "Weights near zero must be able to move.", lamb(1)},
+		{path + ".trust_max", "0.1 for LAMB.", "Large weights must not take large steps.", lamb(0.1)},
+		{path + autoRate, number(rate) + " for LAMB, and a tenth of that for Adam. It is multiplied by √(`batch_size` / 512) for smaller batches, and by 0.2 in a warm start or else by 0.4 without `average_weights`. 0.005 for Adam in retrieval.",
+			"A rate can be as high as large batches and averaging keep the noise low.", func(r resolver) any {
+				o, rate := of(&r.Train), rate*math.Sqrt(min(1, float64(r.baseBatch())/512))
+				if !r.tunes(o) {
+					return only(o.Name == optim.Adam, 0.005)
+				}
+				if r.From != nil && !r.From.NewLayers {
+					rate *= 0.2
+				} else if !r.job.averages() {
+					rate *= 0.4
+				}
+				if o.Name == optim.Adam {
+					rate /= 10
+				}
+				return round(rate)
+			}},
+		{path + autoLookAhead, "`pipeline_depth` + 1 for LAMB and Adam, at most 4.", "Stale gradients and momentum together make the weights oscillate.",
+			func(r resolver) any { return only(r.tunes(of(&r.Train)), r.job.lookAhead()) }},
+		{path + ".schedule", "`linear` for LAMB and Adam, except over several files in time order.", "The last steps must be small, but the newest file must still count.",
+			func(r resolver) any { return only(r.tunes(of(&r.Train)) && r.Parts <= 1, optim.Linear) }},
+		{path + autoSteps, "All steps after the warm-up.", "The schedule ends with the training.", func(r resolver) any {
+			o, steps := of(&r.Train), r.job.Steps(r.Records)*int64(r.Train.BatchSize)/int64(r.baseBatch())
+			return only(o.Schedule == optim.Linear || o.Schedule == optim.Cosine, min(max(1, steps+1-o.WarmupSteps), optim.StepsMax))
+		}},
+	}
+}
+
+var lastRules = []defaultRule{
+	{rowOptimizer + autoBeta1, "0.1 in a warm start with LAMB or Adam.", "A row's momentum moves only when its value occurs, which may be days later.",
+		func(r resolver) any { return only(r.From != nil && r.tunes(&r.Train.Optimizer), autoWarmBeta1) }},
+	{autoFrequent, "4 divided by the number of fields, for LAMB and Adam.", "The rows that most records read would all correct the same error, and overshoot together.",
+		func(r resolver) any { return only(r.tunes(&r.Train.Optimizer), r.job.frequentShare()) }},
+	{autoBiasRate, "In a warm start, high enough to [follow the click rate](calibration.md#when-the-click-rate-drifts).",
+		"The rate of positives changes from day to day.", func(r resolver) any {
+			if r.From == nil || r.Positives < 0 || len(r.Data.Tasks) > 0 || r.job.Async() || r.Data.Weight != "" {
+				return nil
+			}
+			return r.job.biasRate(r.Records, r.job.odds(r.Records, r.Positives), 1)
+		}},
+	{autoBiasInit, "The log-odds of the positives.", "An untrained model then predicts the base rate.", func(r resolver) any {
+		if r.Positives < 0 || len(r.Data.Tasks) > 0 {
+			return nil
+		}
+		return logOf(r.job.odds(r.Records, r.Positives))
+	}},
+}
+
+// ids lists the categorical columns with many values. Before they are counted, these are all.
+func (r resolver) ids() (names []string) {
+	for _, f := range r.Data.Fields {
+		n, counted := r.Values[f.Name]
+		if f.Type == "categorical" && !f.Crossed() && f.Statistic+f.Part+f.Sequence == "" && (n > idValues || !counted) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+func (r resolver) retrieves() bool { return r.Data.Retrieval() != nil }
+
+// judged reports whether validations can decide about the training.
+func (r resolver) judged() bool { return r.Data.validates() && !r.Data.InTime() }
+
+// tunes reports whether the recipe has settings for an optimizer. Others keep those of their papers.
+func (r resolver) tunes(o *optim.Config) bool {
+	return o.Name == optim.LAMB || o.Name == optim.Adam && !r.retrieves()
+}
+
+// decay is the weight decay with which the belief that a weight is zero counts as much as so many records.
+func (r resolver) decay(prior float64) any {
+	o := &r.Train.Optimizer
+	return only(o.EveryRow && r.tunes(o), round(min(1, prior/float64(r.Records))))
+}
+
+// baseBatch is the batch size that the optimizers' settings are for: a scale rule converts them to the job's.
+func (r resolver) baseBatch() int { return cmp.Or(r.Train.BaseBatchSize, r.Train.BatchSize) }
+
+// enoughSteps halves a batch, but not below least, until so many records take leastSteps.
+func enoughSteps(batch, least int, records int64) int {
+	for batch > least && records < leastSteps*int64(batch) {
+		batch /= 2
+	}
+	return batch
+}
+
+func (j *Job) lookAhead() float32 { return float32(min(1+j.Depth(), 4)) }
+
+func (j *Job) frequentShare() float32 { return round(4 / float64(max(4, len(j.Spec.Data.Fields)))) }

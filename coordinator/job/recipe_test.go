@@ -1,0 +1,108 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fathom-train/fathom/compute/optim"
+)
+
+const newest = "spec.defaults=2"
+
+func TestTheManualHasTheRecipe(t *testing.T) {
+	table := "| Setting | Default | Reason |\n|---|---|---|\n"
+	for _, r := range recipe {
+		table += fmt.Sprintf("| `%s` | %s | %s |\n", r.path, r.what, r.why)
+	}
+	checkGenerated(t, "defaults.md", table)
+}
+
+func TestOneSettingChangesOneThing(t *testing.T) {
+	before := mustParse(t, "f", bare, newest).ForData(50_000, 0.3)
+	for _, set := range []string{"train.optimizer.learning_rate=0.5", "train.dense_optimizer.learning_rate=0.5", "train.optimizer.weight_decay=0.5",
+		"train.optimizer.beta1=0.5", "train.optimizer.trust_max=0.5", "train.monitor.metric=auc", "model.hidden=[7]", "model.dropout=0"} {
+		if changed := Differences(before, mustParse(t, "f", bare, newest, "spec."+set).ForData(50_000, 0.3)); len(changed) != 1 {
+			t.Errorf("%s changes %v", set, changed)
+		}
+	}
+}
+
+// A cluster that is launched again must notice a new setting, but not that an upgrade has changed a guess.
+func TestUnsettledJobsDifferInWhatTheyWrite(t *testing.T) {
+	before := mustParse(t, "f", bare, newest)
+	for set, want := range map[string]int{"spec.train.epochs=1": 1, "spec.model.embedding_dim=4": 1, "spec.model.dropout=0.3": 1, "spec.model.dropout=0.1": 0} {
+		now := mustParse(t, "f", bare, newest, set)
+		if got := Differences(before, now); len(got) != want || SameModel(before, now) != (want == 0) {
+			t.Errorf("%s: %v", set, got)
+		}
+	}
+	now := mustParse(t, "f", bare)
+	released := now.without(rowOptimizer + autoLookAhead)
+	released.Spec.Train.Optimizer.LookAhead, released.Spec.Train.BatchSize = 0, 16384
+	if !SameModel(released, now) || !SameModel(now, released) {
+		t.Error(Differences(released, now))
+	}
+}
+
+func TestOnePassHasEnoughSteps(t *testing.T) {
+	for _, version := range []string{"spec.defaults=1", newest} {
+		for _, records := range []int64{200_000, 1_500_000, 30_000_000, 1_000_000_000} {
+			if steps := mustParse(t, "f", bare, version, "spec.train.epochs=1").ForRows(records).Steps(records); steps < leastSteps {
+				t.Errorf("%s: %d records take %d steps", version, records, steps)
+			}
+		}
+	}
+}
+
+func TestTheAverageIsTheModelAtEveryValidation(t *testing.T) {
+	const records = 3_600_000
+	j := mustParse(t, "f", bare, newest).ForRows(records)
+	rows, _ := j.Spec.Train.Optimizers()
+	o, err := optim.New(optim.Config{Name: optim.SGD, LearningRate: 1, AverageSteps: rows.AverageSteps, AverageStops: rows.AverageStops})
+	if err != nil || j.Spec.Train.Monitor.PerEpoch != 7 {
+		t.Fatal(err, j.Spec.Train.Monitor)
+	}
+	w, slots := []float32{0}, make([]float32, o.Slots(1))
+	for step := range j.Steps(records) {
+		o.Update(w, slots, []float32{-1}, optim.At(uint64(step+1)))
+		if lags, validated := w[0] < float32(step+1), j.NextValidation(records, step) == step+1; lags != validated {
+			t.Fatalf("step %d has the weight %v; validated: %v", step+1, w[0], validated)
+		}
+	}
+}
+
+func TestAWarmStartKeepsTheNetworkWhateverItsDayHas(t *testing.T) {
+	const third = "spec.data.fields[2]={name: city}"
+	for _, versions := range [][2]string{{"2", "2"}, {"1", "2"}, {"2", "1"}} {
+		before := mustParse(t, "f", bare, third, "spec.defaults="+versions[0]).Resolve(Facts{Records: 2_000_000, Positives: 0.3, Values: map[string]int64{"city": 9}})
+		next, err := mustParse(t, "f", bare, third, "spec.defaults="+versions[1], "spec.from.model=m").GoOn(before, 100, strings.Repeat("0", 32))
+		if err != nil {
+			t.Fatal(err)
+		}
+		next = next.Resolve(Facts{Records: 500, Positives: 0.3, Values: map[string]int64{"user": 9}})
+		if was, is := before.Spec.Model, next.Spec.Model; !slices.Equal(was.FMFields, is.FMFields) || was.FMScale != is.FMScale || was.BatchNorm != is.BatchNorm {
+			t.Errorf("versions %v: %+v became %+v", versions, was, is)
+		}
+		if changes, err := next.Changes(before); versions[1] == "2" && (err != nil || len(changes) > 0) {
+			t.Errorf("versions %v: %v, %v", versions, changes, err)
+		}
+	}
+}
+
+func TestJobsOfTheFirstVersionAreToldWhatTheyTurnOff(t *testing.T) {
+	const rate = "spec.train.optimizer.learning_rate=0.03"
+	for sets, want := range map[string]string{"": "", rate: "model.hidden", "spec.train.epochs=3": "restore_best", rate + " spec.defaults=1": "", rate + " " + newest: ""} {
+		j, given, err := ParseGiven("f", []byte(bare), strings.Fields(sets))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := j.Coupled(given); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %q", sets, got)
+		}
+	}
+	if j := mustParse(t, "f", bare); !j.LosesBest() || mustParse(t, "f", bare, withPlace).LosesBest() || j.Digest() != mustParse(t, "f", bare, "spec.defaults=1").Digest() {
+		t.Error("the best model needs a place, and naming the first version must change nothing")
+	}
+}

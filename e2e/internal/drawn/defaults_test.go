@@ -1,0 +1,84 @@
+package drawn
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+)
+
+// withRecipe calls test with drawn jobs that have the newest defaults, and with facts about data of many sizes.
+func withRecipe(t *testing.T, test func(j *Job, facts job.Facts)) {
+	t.Parallel()
+	sizes := []int64{7, 150, 5000, 200_000, 3_000_000, 1_000_000_000}
+	modes := []string{"spec.train.pipeline_depth=2", "spec.train.mode=async", "spec.data.order=time", "spec.data.valid=null", "spec.from.model=before",
+		"spec.train.scale_rule=lamb", "spec.train.seed=1"}
+	jobs := 28
+	if testing.Short() {
+		jobs = len(modes)
+	}
+	for n := range jobs {
+		j := &Job{Number: n, File: "job.yaml", Sets: []string{"spec.defaults=2", "spec.train=null", modes[Pick(n, 100, len(modes))]}}
+		j.draw()
+		if n%2 == 0 { // the recipe has most to say about the default optimizer
+			j.Sets = append(j.Sets, "spec.train.optimizer={}", "spec.train.average_weights=null")
+		}
+		test(j, job.Facts{Records: sizes[Pick(n, 101, len(sizes))], Positives: 0.2, Values: map[string]int64{"city": 5, "item": int64(2 * n)}})
+	}
+}
+
+func (j *Job) resolved(t *testing.T, facts job.Facts, sets ...string) *job.Job {
+	t.Helper()
+	parsed, err := j.With(sets...)
+	if err == nil {
+		parsed = parsed.Resolve(facts)
+		err = parsed.Validate()
+	}
+	if err != nil {
+		t.Fatalf("%v with %v for %d records: %v", j.Sets, sets, facts.Records, err)
+	}
+	return parsed
+}
+
+func TestWritingOutAResolvedValueChangesNothing(t *testing.T) {
+	withRecipe(t, func(j *Job, facts job.Facts) {
+		want := j.resolved(t, facts)
+		sets := []string{"spec.checkpoint.dir=/elsewhere", "spec.cluster.workers=9"}
+		for _, path := range slices.Concat(j.Parsed.Spec.Auto, strings.Fields(`model.name train.optimizer.name train.dense_optimizer.name train.dense_optimizer.beta2
+			train.optimizer.granularity train.embedding_init.scale train.pipeline_depth train.early_stopping.patience train.plateau.patience train.plateau.factor`)) {
+			if value := want.Setting("spec." + path); value != "" {
+				sets = append(sets, "spec."+path+"="+value)
+			}
+		}
+		for _, some := range append(slices.Collect(slices.Chunk(sets, 1)), sets) {
+			if got := j.resolved(t, facts, some...); got.Digest() != want.Digest() {
+				t.Errorf("%v for %d records: %v changes %v", j.Sets, facts.Records, some, job.Differences(want, got))
+			}
+		}
+	})
+}
+
+func TestAnExplainedJobTrainsTheSameModel(t *testing.T) {
+	withRecipe(t, func(j *Job, facts job.Facts) {
+		j.Sets = append(j.Sets, "spec.train.frequent_share=0")
+		parsed, given, err := job.ParseGiven(j.File, []byte(base), j.Sets)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, records := range []int64{0, facts.Records} {
+			var text bytes.Buffer
+			if err := parsed.Explain(&text, given, records); err != nil {
+				t.Fatal(err)
+			}
+			again, err := job.Parse(j.File, text.Bytes(), nil)
+			if err != nil {
+				t.Fatalf("%v for %d records: %v", j.Sets, records, err)
+			}
+			if got, want := again.Resolve(facts), parsed.Resolve(facts); got.Digest() != want.Digest() {
+				t.Errorf("%v for %d records: %v", j.Sets, records, job.Differences(want, got))
+			}
+		}
+	})
+}
