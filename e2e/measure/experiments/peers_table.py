@@ -1,6 +1,6 @@
 """Measures the table of docs/benchmarks.md that compares fathom with its peers, in alternating runs.
 
-Usage: python .ci/peers_table.py FATHOM FRAPPE_DIR PAIRS [ROW...]
+Usage: python e2e/measure/experiments/peers_table.py FATHOM FRAPPE_DIR PAIRS [ROW...]
 If the peers are in different environments, $TORCH_PYTHON, $VW_PYTHON and $ONNX_PYTHON name their interpreters.
 """
 
@@ -62,7 +62,7 @@ def frappe() -> Pair:
     began, records = time.perf_counter(), 3 * 202_027
     name = output(*peer("TORCH"), "frappe", FRAPPE).rsplit(maxsplit=1)[0]
     theirs = f"{name} {records / (time.perf_counter() - began)}"
-    return records / seconds_of_run(f"{HERE}/../deploy/jobs/frappe-deepfm.yaml", f"--set=spec.data.root={FRAPPE}", "--set=spec.train.epochs=3"), theirs
+    return records / seconds_of_run(f"{HERE}/../../../deploy/jobs/frappe-deepfm.yaml", f"--set=spec.data.root={FRAPPE}", "--set=spec.train.epochs=3"), theirs
 
 
 @functools.cache

@@ -1,4 +1,4 @@
-# The job of .ci/days-table, which gives it a day's files.
+# The job of e2e/measure/experiments/days-table, which gives it a day's files.
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: days}

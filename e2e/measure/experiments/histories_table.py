@@ -1,6 +1,6 @@
 """Compares the speed of history models with PyTorch, and of the top-k search with Faiss, in alternating runs.
 
-Usage: python .ci/histories_table.py FATHOM BEAUTY_DIR PAIRS [din] [bst] [towers] [search]
+Usage: python e2e/measure/experiments/histories_table.py FATHOM BEAUTY_DIR PAIRS [din] [bst] [towers] [search]
 It needs torch, faiss-cpu and pyarrow. See docs/benchmarks.md.
 """
 

@@ -1,6 +1,6 @@
 """The programs that peers_table.py compares fathom with. Each needs only its own library, and prints its version and its figure.
 
-Usage: python .ci/peers.py steps | frappe DIR | vw ARGUMENTS... | onnx
+Usage: python e2e/measure/experiments/peers.py steps | frappe DIR | vw ARGUMENTS... | onnx
 """
 
 import itertools

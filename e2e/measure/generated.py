@@ -1,0 +1,59 @@
+"""Generated data. Each table has the column TRUTH with the best possible prediction, which no program gets to see."""
+
+import numpy as np
+import pandas as pd
+
+TRUTH = "truth"
+Random = np.random.Generator
+
+
+def _labelled(rng: Random, columns: dict[str, np.ndarray], logit: np.ndarray) -> pd.DataFrame:
+    p = 1 / (1 + np.exp(-logit))
+    return pd.DataFrame({"label": (rng.random(len(p)) < p).astype(np.int8), **columns, TRUTH: p})
+
+
+def _zipf(rng: Random, values: int, n: int) -> np.ndarray:
+    weights = np.arange(1, values + 1) ** -1.1
+    return rng.permutation(values).astype(np.int32)[rng.choice(values, n, p=weights / weights.sum())]
+
+
+def tastes(rng: Random, n: int) -> pd.DataFrame:
+    """Users and items have a bias and three latent factors each."""
+    user, item = rng.integers(500, size=n), rng.integers(250, size=n)
+    u, v = rng.normal(size=(500, 4))[user], rng.normal(size=(250, 4))[item]
+    return _labelled(rng, {"user": user, "item": item}, (u[:, 1:] * v[:, 1:]).sum(1) + 0.5 * (u[:, 0] + v[:, 0]) - 1)
+
+
+def wide(rng: Random, n: int) -> pd.DataFrame:
+    """Of 200 columns, 187 are flags that are seldom set, so nearly all records read the same embeddings."""
+    user, item = rng.integers(150, size=(2, n))
+    u, v = rng.normal(size=(150, 2))[user], rng.normal(size=(150, 2))[item]
+    flags, x = rng.random((187, n)) < 0.05, rng.normal(size=(11, n)).round(3)
+    logit = 0.7 * (u[:, 0] + v[:, 0]) + u[:, 1] * v[:, 1] + rng.normal(size=20) @ flags[:20] + 0.5 * x[0] + 0.5 * x[1] * x[2]
+    columns = {f"flag{i}": np.where(flag, "yes", "no") for i, flag in enumerate(flags)} | {f"x{i}": of for i, of in enumerate(x)}
+    return _labelled(rng, {"user": user, "item": item, **columns}, logit)
+
+
+def clicks(rng: Random, n: int, bias: float = -1.5) -> pd.DataFrame:
+    """Six integer ids follow Zipf's law. They matter alone, in pairs and through a hidden layer."""
+    columns, logit, total, hidden = {}, np.full(n, bias), np.zeros((n, 3), np.float32), np.zeros((n, 6), np.float32)
+    for i, values in enumerate((100_000, 10_000, 1000, 200, 40, 10)):
+        ids = columns[f"c{i}"] = _zipf(rng, values, n)
+        factors = rng.standard_normal((values, 3), np.float32)[ids]
+        logit += rng.normal(0, 0.35, values)[ids] + 0.1 * (total * factors).sum(1)
+        total += factors
+        hidden += factors @ rng.standard_normal((3, 6), np.float32) / 4
+    return _labelled(rng, columns, logit + (np.abs(hidden) - 0.8) @ rng.normal(0, 0.5, 6))
+
+
+def rare(rng: Random, n: int) -> pd.DataFrame:
+    """Less than one of these clicks in a hundred is positive."""
+    return clicks(rng, n, bias=-6.0)
+
+
+def prices(rng: Random, n: int) -> pd.DataFrame:
+    """A price is nearly a straight line of one number, beside a number that means nothing."""
+    area, district = rng.uniform(30, 200, n).round(1), rng.integers(8, size=n)
+    price = area * rng.normal(3, 0.2, 8)[district]
+    columns = {"area": area, "floor": rng.integers(1, 30, n), "district": district}
+    return pd.DataFrame({"label": price + rng.normal(0, 15, n), **columns, TRUTH: price})

@@ -1,0 +1,145 @@
+"""Trains one program on one data set, with one thread or core. Each function returns what it measured."""
+
+import json
+import os
+import re
+import subprocess
+import time
+from dataclasses import dataclass
+from itertools import accumulate
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pandas as pd
+from suite import BINARY, CLASSES, REGRESSION, DataSet, Places, read
+
+Result = dict[str, Any]
+TREES, PATIENCE = 1000, 50
+
+
+@dataclass
+class Trial:
+    data: DataSet
+    files: dict[str, Path]
+    places: Places
+    seed: int
+    work: Path
+    settings: list[str]
+
+
+def spike(losses: list[float]) -> float:
+    """Return the largest rise of a loss above the best one before it, as a share of that."""
+    return max((loss / best - 1 for loss, best in zip(losses, accumulate(losses, min), strict=True)), default=0)
+
+
+def fathom(t: Trial) -> Result:
+    def call(*args: str) -> None:
+        env = os.environ | {"FATHOM_RUNS": str(t.work / "runs")}
+        done = subprocess.run([t.places.fathom, *args], cwd=t.work, env=env, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise SystemExit(f"{t.data.name}: fathom {args[0]} failed:\n{done.stderr}")
+
+    d, began = t.data, sum(os.times()[2:4])
+    task = f"--positive-label={d.positive}" if d.task == BINARY else f"--type={d.label}={'categorical' if d.task == CLASSES else 'numeric'}"
+    call("init", *map(str, t.files.values()), f"--label={d.label}", task)
+    settings = [f"spec.train.seed={t.seed}", *["spec.train.epochs=1"] * d.one_pass, *t.settings]
+    call("run", "job.yaml", "--workdir=run", "--page=off", *(f"--set={one}" for one in settings))
+    seconds = sum(os.times()[2:4]) - began
+    call("predict", "--model=run/artifact", f"--data={t.files['test']}", "--out=scores.csv")
+    scores = pd.read_csv(t.work / "scores.csv")
+    p = np.asarray(scores.filter(like="=") if d.task == CLASSES else scores.iloc[:, 0])
+    told = json.loads((t.work / "run/result.json").read_bytes())
+    curve = [round(epoch["valid"]["logloss"], 5) for epoch in told["epochs"] if "valid" in epoch]
+    return d.score(d.labels(read(t.files["test"])), p) | {
+        "cpu_seconds": seconds,
+        "bytes": sum(file.stat().st_size for file in (t.work / "run/artifact").rglob("*")),
+        "records": told["splits"]["train"],
+        "linear": told.get("baseline_scores", {}).get("test", {}).get("linear", {}).get("auc") if d.task == BINARY else None,
+        "spike": spike(curve),
+        "curve": curve,
+    }
+
+
+def truth(t: Trial) -> Result:
+    """Score the model that has generated the data, if there is one."""
+    file = t.files["test"].with_name("truth.npy")
+    return t.data.score(t.data.labels(read(t.files["test"])), np.load(file)) if file.exists() else {}
+
+
+def _typed(t: Trial) -> tuple[dict[str, pd.DataFrame], dict[str, np.ndarray]]:
+    """Return the features and labels of each split. The peers cannot read histories, so these are left out."""
+    parts = {split: read(file) for split, file in t.files.items()}
+    if "valid" not in parts:
+        tenth = len(parts["train"]) // 10
+        parts["valid"], parts["train"] = parts["train"][:tenth], parts["train"][tenth:]
+    x = pd.concat(parts).drop(columns=t.data.label).filter(regex="^(?!hist_)")
+    for name in x:
+        sample = x[name][:10_000].replace("", "0")
+        if re.fullmatch(t.data.ids, name) or pd.to_numeric(sample, errors="coerce").isna().mean() > 0.05:
+            x[name] = pd.Categorical(x[name].factorize(use_na_sentinel=False)[0])
+        else:
+            x[name] = pd.to_numeric(x[name], errors="coerce").astype(float)
+    return {split: x.loc[split] for split in parts}, {split: t.data.labels(part) for split, part in parts.items()}
+
+
+def _trees(t: Trial, model: Any, x: dict[str, pd.DataFrame], y: dict[str, np.ndarray]) -> Result:
+    began = time.process_time()
+    model.fit(x["train"], y["train"], eval_set=[(x["valid"], y["valid"])])
+    seconds = time.process_time() - began
+    p = model.predict(x["test"]) if t.data.task == REGRESSION else model.predict_proba(x["test"])
+    return t.data.score(y["test"], p[:, 1] if t.data.task == BINARY else p) | {"cpu_seconds": seconds}
+
+
+def lightgbm(t: Trial) -> Result:
+    import lightgbm as peer  # only who measures a peer needs it
+
+    kind = peer.LGBMRegressor if t.data.task == REGRESSION else peer.LGBMClassifier
+    model = kind(n_estimators=TREES, early_stopping_rounds=PATIENCE, n_jobs=1, verbose=-1, random_state=t.seed)
+    return _trees(t, model, *_typed(t)) | {"version": peer.__version__}
+
+
+def catboost(t: Trial) -> Result:
+    import catboost as peer
+
+    x, y = _typed(t)
+    kind = peer.CatBoostRegressor if t.data.task == REGRESSION else peer.CatBoostClassifier
+    ids = list(x["train"].select_dtypes("category"))
+    model = kind(cat_features=ids, early_stopping_rounds=PATIENCE, thread_count=1, verbose=0, allow_writing_files=False, random_seed=t.seed)
+    return _trees(t, model, x, y) | {"version": peer.__version__}
+
+
+def vowpalwabbit(t: Trial) -> Result:
+    """Train a linear model on categories and 16 quantile bins of each number. Of two learning rates, validation chooses one."""
+    import polars as pl
+    import vowpalwabbit as peer
+
+    x, y = _typed(t)
+    task, classes = t.data.task, np.unique(y["train"])
+    mean, unit = (y["train"].mean(), y["train"].std()) if task == REGRESSION else (0, 1)
+    for split, part in x.items():
+        labels = (
+            np.searchsorted(classes, y[split]) + 1 if task == CLASSES else 2 * y[split] - 1 if task == BINARY else (y[split] - mean) / unit
+        )
+        columns = {"label": pl.Series(labels).cast(pl.String) + " |"}
+        for i, (name, of) in enumerate(part.items()):
+            codes = of if of.dtype == "category" else np.searchsorted(np.nanquantile(x["train"][name], np.arange(1, 17) / 16), of)
+            columns[str(i)] = f"f{i}=" + pl.Series(np.asarray(codes)).cast(pl.String)
+        lines = pl.DataFrame(columns).sample(fraction=1, shuffle=split == "train", seed=t.seed)
+        lines.write_csv(t.work / split, separator=" ", include_header=False, quote_style="never")
+    loss = {BINARY: "--loss_function logistic --link logistic", CLASSES: f"--loss_function logistic --oaa {len(classes)} --probabilities"}
+
+    def scored(rate: float, split: str) -> Result:
+        peer.Workspace(f"--quiet -t -d {t.work}/{split} -i {t.work}/{rate} -p {t.work}/scores {loss.get(task, '')}").finish()
+        return t.data.score(y[split], mean + unit * np.loadtxt(re.sub(r"\d+:", "", (t.work / "scores").read_text()).splitlines()))
+
+    began, rates = time.process_time(), (0.15, 0.5)
+    passes = "-c --passes 20" if len(y["train"]) < 1_000_000 else ""
+    for rate in rates:
+        peer.Workspace(f"--quiet -b 22 -l {rate} -d {t.work}/train -f {t.work}/{rate} {passes} {loss.get(task, '')}").finish()
+    seconds = time.process_time() - began
+    best = min(rates, key=lambda rate: scored(rate, "valid")["loss"])
+    return scored(best, "test") | {"cpu_seconds": seconds, "version": peer.__version__}
+
+
+PROGRAMS = {program.__name__: program for program in (fathom, lightgbm, catboost, vowpalwabbit, truth)}

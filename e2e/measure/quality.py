@@ -1,0 +1,91 @@
+"""The quality suite: runs unedited jobs of fathom init, and prints their scores beside the stored ones of other programs."""
+
+import argparse
+import json
+import os
+import platform
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import tables
+from programs import PROGRAMS, Result, Trial
+from suite import ALL, BINARY, GROUPS, Places
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+RESULTS, MANUAL = HERE / "results.jsonl", ROOT / "docs/quality.md"
+SPIKE_MAX = 0.1
+
+
+def arguments() -> argparse.Namespace:
+    p = argparse.ArgumentParser(description=__doc__)
+    p.add_argument("--fathom", type=Path, default=ROOT / "bin/fathom", help="the binary")
+    p.add_argument("--data", type=Path, nargs="*", default=[], metavar="DIR", help="the folders with the real data sets")
+    p.add_argument("--cache", type=Path, default=ROOT / "bin/quality", metavar="DIR", help="where the prepared splits are kept")
+    p.add_argument("--sets", nargs="*", choices=[*GROUPS, *ALL], default=["all"], help="data sets, or groups of them")
+    p.add_argument("--programs", nargs="+", choices=PROGRAMS, default=["fathom"])
+    p.add_argument("--seeds", type=int, nargs="+", default=[1])
+    p.add_argument("--check", action="store_true", help="fail if a score is beyond its floor, a loss jumps, or the manual is outdated")
+    one = p.add_mutually_exclusive_group()
+    one.add_argument("--set", action="append", default=[], metavar="PATH=VALUE", help="try a setting in every job")
+    one.add_argument("--store", action="store_true", help="replace the stored results of these runs, and rewrite the manual's tables")
+    return p.parse_args()
+
+
+def origin() -> Result:
+    """Name the processor, and the commit of this checkout, from which the binary should be built."""
+    commit = subprocess.run(["git", "rev-parse", "--short=8", "HEAD"], cwd=ROOT, capture_output=True, text=True, check=False).stdout
+    named = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    return {"commit": commit.strip() or "unknown", "processor": named[1] if named else platform.machine()}
+
+
+def stored() -> list[Result]:
+    return [json.loads(line) for line in RESULTS.read_text().splitlines()]
+
+
+def store(result: Result) -> None:
+    by_run = {(r["program"], r["set"], r["seed"]): r for r in [*stored(), result]}
+    RESULTS.write_text("".join(json.dumps(by_run[run]) + "\n" for run in sorted(by_run)))
+
+
+def faults(results: list[Result]) -> list[str]:
+    found = []
+    for r in results:
+        d = ALL[r["set"]]
+        if d.floor is not None and not (r["score"] >= d.floor if d.task == BINARY else r["score"] <= d.floor):
+            found.append(f"{d.name}: the {d.metric} is {r['score']:.4f}, and its floor is {d.floor}")
+        if r.get("spike", 0) > SPIKE_MAX:
+            found.append(f"{d.name}: the validation loss rose by {r['spike']:.0%}: {r['curve']}")
+    if tables.manual(MANUAL.read_text(), stored()) != MANUAL.read_text():
+        found.append(f"the tables of {MANUAL} are outdated: --store --sets rewrites them")
+    return found
+
+
+def main() -> None:
+    args = arguments()
+    os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})  # every program gets one core
+    places = Places(str(args.fathom.resolve()), args.data, args.cache.resolve())
+    sets = [one for name in args.sets for one in GROUPS.get(name) or [ALL[name]]]
+    files, where = {one.name: one.prepare(places) for one in sets}, origin()
+    results = []
+    for one, program, seed in ((one, program, seed) for one in sets for program in args.programs for seed in args.seeds):
+        with tempfile.TemporaryDirectory() as work:
+            measured = PROGRAMS[program](Trial(one, files[one.name], places, seed, Path(work), args.set))
+        if measured:
+            rounded = {name: round(value, 6) if isinstance(value, float) else value for name, value in measured.items()}
+            results.append({"program": program, "set": one.name, "seed": seed} | rounded | where)
+            print(json.dumps(results[-1]), file=sys.stderr, flush=True)
+            if args.store:
+                store(results[-1])
+    print(tables.terminal(sets, [r for r in stored() if r["program"] not in args.programs] + results))
+    if args.store:
+        MANUAL.write_text(tables.manual(MANUAL.read_text(), stored()))
+    if args.check and (found := faults(results)):
+        raise SystemExit("\n".join(found))
+
+
+if __name__ == "__main__":
+    main()

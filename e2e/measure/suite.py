@@ -1,0 +1,172 @@
+"""The data sets of the quality suite, and how their predictions are scored. docs/datasets.md says where the real ones come from."""
+
+import subprocess
+import tempfile
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+import generated
+import numpy as np
+import pandas as pd
+from sklearn import datasets, metrics
+
+SPLITS = ("train", "valid", "test")
+BINARY, CLASSES, REGRESSION = "binary", "classes", "regression"
+Splits = dict[str, pd.DataFrame]
+
+
+@dataclass
+class Places:
+    """Where the program and the data are. Prepared files are kept in `cache`."""
+
+    fathom: str
+    data: list[Path]
+    cache: Path
+
+    def find(self, name: str) -> Path:
+        for folder in self.data:
+            if (folder / name).exists():
+                return folder / name
+        raise SystemExit(f"no folder of --data has {name}: see docs/datasets.md, or choose other sets with --sets")
+
+
+Source = Callable[[Places], Splits]
+
+
+def read(file: Path) -> pd.DataFrame:
+    if file.suffix == ".parquet":
+        return pd.read_parquet(file)
+    return pd.read_csv(file, dtype=str, keep_default_na=False)
+
+
+def _cut(table: pd.DataFrame, valid: int, test: int) -> Splits:
+    parts = table[valid + test :], table[test : valid + test], table[:test]
+    return {split: part for split, part in zip(SPLITS, parts, strict=True) if len(part)}
+
+
+def _shuffled(table: pd.DataFrame, valid: float, test: float) -> Splits:
+    return _cut(table.sample(frac=1, random_state=1), round(valid * len(table)), round(test * len(table)))
+
+
+def files(pattern: str) -> Source:
+    return lambda places: {split: read(places.find(pattern.format(split))) for split in SPLITS}
+
+
+def table(name: str) -> Source:
+    return files(f"tables/{name}/{{}}.csv.gz")
+
+
+def one_file(name: str) -> Source:
+    return lambda places: _shuffled(read(places.find(name)), 0.1, 0.2)
+
+
+def bundled(name: str) -> Source:
+    """A small table of scikit-learn. It has no validation split, so each program holds out its own."""
+    return lambda _: _shuffled(getattr(datasets, f"load_{name}")(as_frame=True).frame, 0, 0.3)
+
+
+def drawn(make: Callable[[generated.Random, int], pd.DataFrame], train: int, valid: int, test: int) -> Source:
+    return lambda _: _cut(make(np.random.default_rng(1), train + valid + test), valid, test)
+
+
+def criteo_shaped(places: Places) -> Splits:
+    with tempfile.TemporaryDirectory() as folder:
+        sizes = ["--train-rows=1500000", "--valid-rows=100000", "--test-rows=100000", "--vocabulary=10000000"]
+        subprocess.run([places.fathom, "data", "synth", f"{folder}/data", *sizes], check=True, capture_output=True)
+        return {split: read(Path(folder, "data", f"{split}.csv")) for split in SPLITS}
+
+
+@dataclass
+class DataSet:
+    name: str
+    source: Source
+    label: str = "label"
+    task: str = BINARY
+    positive: str = "1"
+    # A regular expression for the columns of numbers that are categories. Only the peers are told.
+    ids: str = ""
+    # Columns that leak the label or number the records.
+    drop: str = ""
+    suffix: str = "csv"
+    # The only edit that a job ever gets.
+    one_pass: bool = False
+    # The worst score that the quick check accepts.
+    floor: float | None = None
+
+    def prepare(self, places: Places) -> dict[str, Path]:
+        """Write the splits, unless they are there, and return their files."""
+        folder = places.cache / self.name
+        if not folder.exists():
+            splits = self.source(places)
+            places.cache.mkdir(parents=True, exist_ok=True)
+            partial = Path(tempfile.mkdtemp(dir=places.cache))
+            if generated.TRUTH in splits["test"]:
+                np.save(partial / "truth.npy", splits["test"][generated.TRUTH])
+            for split, part in splits.items():
+                kept = part.drop(columns=self.drop.split()).drop(columns=generated.TRUTH, errors="ignore")
+                getattr(kept, f"to_{self.suffix}")(partial / f"{split}.{self.suffix}", index=False)
+            partial.rename(folder)
+        return {split: file for split in SPLITS if (file := folder / f"{split}.{self.suffix}").exists()}
+
+    def labels(self, part: pd.DataFrame) -> np.ndarray:
+        if self.task == BINARY:
+            return np.asarray(part[self.label].astype(str).str.strip() == self.positive, dtype=int)
+        return np.asarray(pd.to_numeric(part[self.label]))
+
+    def score(self, y: np.ndarray, p: np.ndarray) -> dict[str, float]:
+        """The score is the AUC of a binary label, and otherwise the loss. Classes are in ascending order."""
+        if self.task == BINARY:
+            return {"score": metrics.roc_auc_score(y, p), "loss": metrics.log_loss(y, p)}
+        if self.task == REGRESSION:
+            return dict.fromkeys(("score", "loss"), metrics.root_mean_squared_error(y, p))
+        loss = metrics.log_loss(y, p / p.sum(1, keepdims=True))
+        return {"score": loss, "loss": loss, "accuracy": metrics.accuracy_score(y, np.unique(y)[p.argmax(1)])}
+
+    @property
+    def metric(self) -> str:
+        return {BINARY: "AUC", CLASSES: "log loss", REGRESSION: "RMSE"}[self.task]
+
+
+# The defaults are chosen on these.
+TUNING = [
+    DataSet("iris", bundled("iris"), "target", CLASSES, floor=0.3),
+    DataSet("cancer", bundled("breast_cancer"), "target"),
+    DataSet("prices", drawn(generated.prices, 1000, 0, 10_000), task=REGRESSION, ids="district", floor=16.5),
+    DataSet("forest", table("forest"), "Cover_Type", CLASSES, drop="Id"),
+    DataSet("california", files("california/{}.parquet"), "value", REGRESSION),
+    DataSet("wide", drawn(generated.wide, 20_000, 4000, 10_000), ids="user|item", floor=0.8),
+    DataSet("amazon", table("amazon_access"), "ACTION", ids=".*"),
+    DataSet("tastes", drawn(generated.tastes, 25_000, 5000, 20_000), ids=".*", floor=0.77),
+    DataSet("adult", table("adult"), "income", positive=">50K"),
+    DataSet("bank", table("bank"), "y", positive="yes"),
+    DataSet("flights", table("flights"), "dep_delayed_15min", positive="Y"),
+    DataSet("movielens", files("movielens-small/{}.csv"), ids=".*Id"),
+    DataSet("hotel", table("hotel"), "is_canceled", ids="agent|company", drop="reservation_status reservation_status_date"),
+    DataSet("rare", drawn(generated.rare, 100_000, 40_000, 200_000), ids=".*", floor=0.735),
+    DataSet(
+        "kuairand",
+        files("kuairand/rank-{}.parquet"),
+        ids="user|item|author|category|tab|activity",
+        drop="click long_view like play_ms time date",
+        suffix="parquet",
+    ),
+    DataSet("frappe", files("frappe/{}.csv"), ids=".*"),
+    DataSet("criteo-shaped", criteo_shaped, ids="c.*", one_pass=True),
+]
+
+# These only report. Look at them when a change is finished, and never to choose between changes.
+HELD_OUT = [
+    DataSet("wine", bundled("wine"), "target", CLASSES),
+    DataSet("diabetes", bundled("diabetes"), "target", REGRESSION),
+    DataSet("digits", bundled("digits"), "target", CLASSES),
+    DataSet("shoppers", one_file("online_shoppers_intention.csv"), "Revenue", ids="Oper.*|Browser|Region|Traffic.*"),
+    DataSet("job-change", one_file("aug_train.csv"), "target", positive="1.0", drop="enrollee_id"),
+    DataSet("credit", one_file("UCI_Credit_Card.csv"), "default_payment_next_month", ids="SEX|EDUCATION|MARRIAGE", drop="ID"),
+    DataSet("lastfm", files("lastfm/rank-{}.parquet"), ids=".*", suffix="parquet"),
+    DataSet("anime", files("anime/{}.csv"), ids="user|anime"),
+    DataSet("clicks", drawn(generated.clicks, 10_000_000, 100_000, 200_000), ids=".*", suffix="parquet"),
+]
+
+ALL = {one.name: one for one in TUNING + HELD_OUT}
+GROUPS = {"all": TUNING + HELD_OUT, "tuning": TUNING, "held-out": HELD_OUT, "quick": [one for one in TUNING if one.floor]}

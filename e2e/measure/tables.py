@@ -1,0 +1,61 @@
+"""Turns results into tables for the terminal and for the manual."""
+
+import re
+from collections.abc import Callable
+from statistics import mean
+
+from programs import Result
+from suite import HELD_OUT, TUNING, DataSet
+
+# A column has a program, a member of its results, what sums up the seeds, and a format.
+Columns = dict[str, tuple[str, str, Callable[[list[float]], float], str]]
+
+SCORES: Columns = {
+    "fathom": ("fathom", "score", mean, ".4f"),
+    "range": ("fathom", "score", lambda all: max(all) - min(all), ".4f"),
+    "linear": ("fathom", "linear", mean, ".4f"),
+    "LightGBM": ("lightgbm", "score", mean, ".4f"),
+    "CatBoost": ("catboost", "score", mean, ".4f"),
+    "VW": ("vowpalwabbit", "score", mean, ".4f"),
+    "truth": ("truth", "score", mean, ".4f"),
+}
+COSTS: Columns = {
+    "records": ("fathom", "records", mean, ",.0f"),
+    "CPU s": ("fathom", "cpu_seconds", mean, ".0f"),
+    "MB": ("fathom", "bytes", lambda all: mean(all) / 1e6, ".1f"),
+    "spike": ("fathom", "spike", max, ".1%"),
+}
+PEER_COSTS: Columns = {f"CPU s of {name}": (SCORES[name][0], "cpu_seconds", mean, ".1f") for name in ("LightGBM", "CatBoost", "VW")}
+
+
+def _rows(sets: list[DataSet], columns: Columns, results: list[Result]) -> list[list[str]]:
+    rows = [["data set", "metric", *columns]]
+    for one in sets:
+        rows.append([one.name, one.metric])
+        for program, member, summary, form in columns.values():
+            values = [r[member] for r in results if (r["set"], r["program"]) == (one.name, program) and r[member] is not None]
+            rows[-1].append(format(summary(values), form) if values else "")
+    return rows
+
+
+def terminal(sets: list[DataSet], results: list[Result]) -> str:
+    rows = _rows(sets, SCORES | COSTS, results)
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return "\n".join("  ".join(cell.rjust(widths[i]) if i > 1 else cell.ljust(widths[i]) for i, cell in enumerate(row)) for row in rows)
+
+
+def _markdown(rows: list[list[str]], texts: int) -> str:
+    lines = ["| " + " | ".join(row) + " |\n" for row in rows]
+    return lines[0] + "|---" * texts + "|---:" * (len(rows[0]) - texts) + "|\n" + "".join(lines[1:])
+
+
+def manual(page: str, results: list[Result]) -> str:
+    """Replace what the page has between the marks of each table."""
+    origins = {(r["program"], r.get("version", r["commit"]), r["processor"]) for r in results if r["program"] != "truth"}
+    made = {
+        "held out": _markdown(_rows(HELD_OUT, SCORES, results), 2),
+        "tuning": _markdown(_rows(TUNING, SCORES, results), 2),
+        "costs": _markdown([[row[0], *row[2:]] for row in _rows(HELD_OUT + TUNING, COSTS | PEER_COSTS, results)], 1),
+        "origins": _markdown([["program", "version or commit", "processor"], *map(list, sorted(origins))], 3),
+    }
+    return re.sub(r"(<!-- table: (.*?) -->\n).*?(<!-- end -->)", lambda m: m[1] + made[m[2]] + m[3], page, flags=re.DOTALL)
