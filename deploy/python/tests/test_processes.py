@@ -23,7 +23,7 @@ def alive(process):
 @pytest.mark.parametrize("how", ["interrupt", "kill"])
 def test_a_stopped_kernel_leaves_no_process_and_can_be_resumed(clicks, tmp_path, how):
     clicks.to_parquet(tmp_path / "clicks.parquet", index=False)
-    settings = QUICK | {"train": {"epochs": 25, "batch_size": 64, "restore_best": False}}
+    settings = QUICK | {"train": {"epochs": 25, "early_stopping": {"patience": 25}, "batch_size": 64, "restore_best": False}}
     manager, kernel = start_new_kernel(cwd=tmp_path)
     try:
         kernel.execute(f"import fathom, pandas; fathom.train(pandas.read_parquet('clicks.parquet'), settings={settings}, workdir='w')")
@@ -65,7 +65,7 @@ def test_submit_to_a_running_cluster(model, clicks, tmp_path):
         assert job.wait()["model_hash"] == model.hash
         assert fathom.RemoteJob(job.name, **cluster).model().predict(clicks).equals(model.predict(clicks))
 
-        settings |= {"metadata.name": "endless", "train": {"epochs": 10000, "restore_best": False}}
+        settings |= {"metadata.name": "endless", "train": {"epochs": 10000, "early_stopping": {"patience": 10000}, "restore_best": False}}
         job = fathom.submit(clicks, settings=settings, workdir=tmp_path / "second", **cluster)
         fathom.RemoteJob(**cluster).cancel()
         with pytest.raises(fathom.FathomError, match="cancelled"):

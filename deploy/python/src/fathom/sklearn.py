@@ -92,10 +92,11 @@ class _Estimator(BaseEstimator):
         seed = self.random_state
         if seed is not None and not isinstance(seed, numbers.Integral):
             seed = check_random_state(seed).randint(2**31 - 1)
+        adam = None if self.learning_rate is None else {"name": "adam", "learning_rate": self.learning_rate}
         named = merged(
             {"model": {"name": self.model, "embedding_dim": self.embedding_dim, "hidden": self.hidden, "dropout": self.dropout}},
             {"train": {"epochs": self.epochs, "batch_size": self.batch_size, "seed": seed}},
-            {"train.optimizer": None if self.learning_rate is None else {"name": "adam", "learning_rate": self.learning_rate}},
+            {"train.optimizer": adam, "train.dense_optimizer": adam},
         )
         splits: Json = {"data.holdout": {"valid": self.validation_fraction}}
         if rows < SMALL_ROWS or not self.validation_fraction:
