@@ -125,7 +125,7 @@ func TestMetricsOfTasks(t *testing.T) {
 func TestCalibrationOfEveryTypeOfTask(t *testing.T) {
 	want := []Task{{Name: "click", Slope: 0.7, Offset: 0.4}, {Name: "buy", Given: "click", Slope: 1.4, Offset: -0.8},
 		{Name: "price", Type: Regression, Mean: 5, Deviation: 3, Slope: 1, Offset: 0.5}, {Name: "time", Type: Regression, Loss: Tweedie, Slope: 1, Offset: -0.3},
-		{Name: "grade", Type: Multiclass, Classes: []string{"a", "b"}, Slope: 0.6}}
+		{Name: "grade", Type: Multiclass, Classes: []string{"a", "b"}, Shares: []float32{0.9, 0.1}, Slope: 0.6}}
 	truth, raw := newHead(t, want...), slices.Clone(want)
 	for i := range raw {
 		raw[i].Slope, raw[i].Offset = 0, 0

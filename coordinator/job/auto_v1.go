@@ -30,8 +30,8 @@ const (
 	// The bound of the trust ratio makes them a tenth for a single weight.
 	autoRowRate, autoDenseRate, autoRateBatch = 0.03, 0.01, 1024
 
-	// The fractions of these rates in a warm start, if the network has batch normalization. That
-	// magnifies small embeddings, so that a day's few records would undo what the model knows.
+	// The fractions of these rates in a warm start, if there are hidden layers. They
+	// magnify small embeddings, so that a day's few records would undo what the model knows.
 	autoRowCalm, autoDenseCalm = 0.2, 0.1
 	// New rows make up for that. Adam's steps are larger for them anyway, but not while its own step
 	// count is young, as it is after an artifact.
@@ -203,7 +203,7 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 	plain := j.plain(rarer * float64(rows))
 	decays := !goesOn && !t.roundsState() && (rows <= autoDecayRows || rows <= plainDecayRows && plain && open(autoAverage))
 	s.settlePlain(open, plain, decays)
-	if m := s.Spec.Model; goesOn && (m.Normalizes() || m.BatchNorm2) {
+	if m := s.Spec.Model; goesOn && (m.Normalizes() || m.BatchNorm2 || m.Deep() && j.defaultRates()) {
 		calm, denseCalm = autoRowCalm, autoDenseCalm
 		if s.Spec.From.NewLayers {
 			denseCalm = 1
@@ -230,8 +230,12 @@ func (j *Job) forRows(rows int64, rarer float64) *Job {
 			t.Epochs = max(1, t.Monitor.MinEpochs)
 		}
 	}
-	if open(autoBatchSize) && j.defaultRates() && !goesOn && t.Lanes <= leastLanes {
-		t.BatchSize = enoughSteps(t.BatchSize, autoLaneMin*leastLanes, rows*int64(t.Epochs))
+	switch {
+	case !open(autoBatchSize) || !j.defaultRates() || t.Lanes > leastLanes:
+	case !goesOn:
+		t.BatchSize = halved(t.BatchSize, 256, rows*int64(t.Epochs), leastSteps)
+	case calm < 1 && !s.Spec.Model.Normalizes():
+		t.BatchSize = halved(t.BatchSize, 64, rows, epochSteps)
 	}
 	if m := &s.Spec.Model; open(autoFixedNorm) {
 		m.FixedBatchNorm = goesOn && !s.Spec.From.NewLayers && m.HasStatistics()

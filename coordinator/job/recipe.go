@@ -20,8 +20,8 @@ var recipe = slices.Concat(lengthRules, stoppingRules, networkRules, regularizat
 	lastRules)
 
 const (
-	// leastSteps is how many steps a training needs in all.
-	leastSteps = 600
+	// leastSteps is how many steps a training needs in all, and epochSteps in each epoch.
+	leastSteps, epochSteps = 600, 40
 	// denseRowsMax is up to how many records all rows are updated at every step.
 	denseRowsMax = 20_000_000
 	// idValues is above how many values a field is an id. Counts this small are exact, however the data are read.
@@ -51,11 +51,8 @@ var lengthRules = []defaultRule{
 			if r.retrieves() {
 				return 2 * retrievalLane
 			}
-			batch := max(1024, autoBatch(r.Records, leastLanes))
-			for batch > 32 && r.Records < 40*int64(batch) {
-				batch /= 2
-			}
-			batch = enoughSteps(batch, 256, r.Records*int64(r.Train.Epochs))
+			batch := halved(max(1024, autoBatch(r.Records, leastLanes)), 32, r.Records, epochSteps)
+			batch = halved(batch, 256, r.Records*int64(r.Train.Epochs), leastSteps)
 			if lanes := r.job.lanesOfData(r.Records); lanes > leastLanes {
 				return max(batch, lanes*laneRecords)
 			}
@@ -262,9 +259,9 @@ func (r resolver) decay(prior float64) any {
 // baseBatch is the batch size that the optimizers' settings are for: a scale rule converts them to the job's.
 func (r resolver) baseBatch() int { return cmp.Or(r.Train.BaseBatchSize, r.Train.BatchSize) }
 
-// enoughSteps halves a batch, but not below least, until so many records take leastSteps.
-func enoughSteps(batch, least int, records int64) int {
-	for batch > least && records < leastSteps*int64(batch) {
+// halved halves a batch, but not below least, until the records take so many steps.
+func halved(batch, least int, records, steps int64) int {
+	for batch > least && records < steps*int64(batch) {
 		batch /= 2
 	}
 	return batch

@@ -45,6 +45,15 @@ func TestTasksAndDenseInputsAreRead(t *testing.T) {
 	}
 }
 
+func TestAnUntrainedModelPredictsTheSharesOfTheClasses(t *testing.T) {
+	d := tasksData(t, "csv", tasksCSV+strings.Repeat("d,0,0,low,1,\n", 6))
+	head := new(job.Job{Spec: job.Spec{Data: d.WithFits(open(t, d).Fits())}}.WithDefaults()).Head()
+	p := head.Predict(nil, make([]float32, head.Logits))
+	if got := fmt.Sprintf("%.4f", head.Outputs[head.Named("grade")].Of(p)); got != "[0.8000 0.2000]" { // 7 and 1, and one more of each
+		t.Errorf("the classes get %s", got)
+	}
+}
+
 func TestBadLabelsAndVectorsAreNamed(t *testing.T) {
 	for line, want := range map[string]string{
 		"d,2,0,low,1,":      "task click: label is \"2\", want 0 or 1",
