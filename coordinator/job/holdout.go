@@ -6,6 +6,8 @@ type Holdout struct {
 	// Valid and Test are shares of the records, drawn at random.
 	Valid float64 `json:"valid,omitempty"`
 	Test  float64 `json:"test,omitempty"`
+	// Group is a column whose values are drawn instead of the records, so that each is in one split.
+	Group string `json:"group,omitempty"`
 	// Column orders the records: from ValidFrom on they are the validation split, from
 	// TestFrom on the test split. Numbers are compared as numbers, dates as dates, and all else as text.
 	Column    string `json:"column,omitempty"`
@@ -35,6 +37,10 @@ func (c *checker) holdout(d *Data) {
 		c.fault(path, "generated data have splits of their own: set spec.data.synthetic.valid_rows and test_rows")
 	case h.Column != "" && !d.format().Columns:
 		c.fault(path+".column", "format %s has no named columns: hold out a share at random (valid, test)", d.Format)
+	case h.Group != "" && !d.format().Columns:
+		c.fault(path+".group", "format %s has no named columns: remove it", d.Format)
+	case h.Group != "" && bounds:
+		c.fault(path+".group", "keeps groups whole in a random holdout: give shares (valid, test), or remove it")
 	case h.Column == "" && bounds:
 		c.fault(path+".column", "is required with valid_from and test_from")
 	case h.Column != "" && !bounds:

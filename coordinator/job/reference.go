@@ -159,6 +159,7 @@ var dataRules = map[string]rule{
 	"spec.data.holdout":             means("Takes the validation and test splits out of the training files, either at random or by the value of a column.").byDefault("none: each split has its own files"),
 	"spec.data.holdout.valid":       means("The fraction of records that is drawn at random for the validation split.").in(0, 0.9),
 	"spec.data.holdout.test":        means("The fraction of records that is drawn at random for the test split.").in(0, 0.9),
+	"spec.data.holdout.group":       means("A column, such as a user id, whose values are drawn instead of single records. All records of a group are then in one split, and the scores are those of new groups.").byDefault("none"),
 	"spec.data.holdout.column":      means("A column, such as a timestamp, by which the records are split instead of at random. Use it with `valid_from` and `test_from`.").byDefault("none"),
 	"spec.data.holdout.valid_from":  means("The value of `column` at which the validation split begins. Numbers are compared numerically and everything else as text, so write dates with the year first.").byDefault("none"),
 	"spec.data.holdout.test_from":   means("The value of `column` at which the test split begins.").byDefault("none"),
