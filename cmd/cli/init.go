@@ -22,6 +22,7 @@ import (
 // initFlags are the flags of fathom init.
 type initFlags struct {
 	out, positive, example     string
+	weight, group              string
 	labels, valid, test, types []string
 	reading                    reading
 }
@@ -62,6 +63,8 @@ With --example, fathom writes a job for generated data or a public data set inst
 	cmd.Flags().StringArrayVar(&f.labels, "label", nil, "`COLUMN` of the label; repeat it for several tasks (default: found by its name or values)")
 	cmd.Flags().StringVar(&f.positive, "positive-label", "", `the value of the first label that counts as positive, such as yes or "<30", or a condition such as ">= 4"`)
 	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(draft.Types(), ", ")+" (repeatable)")
+	cmd.Flags().StringVar(&f.weight, "weight", "", "`COLUMN` of the sample weights; it does not become a feature")
+	cmd.Flags().StringVar(&f.group, "group", "", "`COLUMN` of groups, such as users, that a random holdout keeps whole; it is a feature only with --type")
 	cmd.Flags().StringSliceVar(&f.valid, "valid", nil, "files of the validation split (default: held out of DATA)")
 	cmd.Flags().StringSliceVar(&f.test, "test", nil, "files of the test split (default: held out of DATA)")
 	cmd.Flags().StringVar(&f.example, "example", "", "write this example: "+strings.Join(exampleNames(), ", "))
@@ -103,7 +106,7 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	if out == "" {
 		out = "job.yaml"
 	}
-	d := job.Data{Rules: job.RulesDefault, Train: files, Valid: f.valid, Test: f.test, Root: "."}
+	d := job.Data{Rules: job.RulesDefault, Train: files, Valid: f.valid, Test: f.test, Root: ".", Weight: f.weight, Group: f.group}
 	f.reading.apply(&d)
 	draft.FindSplits(&d)
 	types, err := columnTypes(f.types)

@@ -139,3 +139,11 @@ func (c *column) order(a, b string) int {
 	}
 	return cmp.Compare(number(a), number(b))
 }
+
+// columnNamed returns a column, or nil.
+func columnNamed(columns []*column, name string) *column {
+	if i := slices.IndexFunc(columns, func(c *column) bool { return c.name == name }); i >= 0 && name != "" {
+		return columns[i]
+	}
+	return nil
+}

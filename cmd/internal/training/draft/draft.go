@@ -22,7 +22,7 @@ type Options struct {
 	MoreLabels []string
 	// Types has one of Types for some columns.
 	Types map[string]string
-	// Data has the files and how to read them.
+	// Data has the files, how to read them, and the columns of the weights and groups.
 	Data job.Data
 }
 
@@ -66,6 +66,9 @@ func New(tables Tables, o Options) (*Draft, error) {
 	for _, c := range columns {
 		c.time = o.Types[c.name] == typeTime
 	}
+	if err := checkRoles(columns, o); err != nil {
+		return nil, err
+	}
 	if err := d.findLabel(columns, tables, o); err != nil {
 		return nil, fmt.Errorf("%w%s", err, cause(t, o))
 	}
@@ -93,7 +96,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 // findLabel sets the label, and remarks on the records and files that lack it.
 func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err error) {
 	if o.Label == "" {
-		columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return o.Types[c.name] != "" })
+		columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return o.Types[c.name] != "" || d.hasRole(c) })
 	}
 	for _, name := range append([]string{o.Label}, o.MoreLabels...) {
 		l, err := findLabel(columns, name, o.Positive, o.Types[name])
@@ -132,7 +135,7 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 		}
 	}
 	for _, c := range columns {
-		if d.isLabel(c) {
+		if d.isLabel(c) || d.hasRole(c) && o.Types[c.name] == "" {
 			continue
 		}
 		fields, err := d.fieldsOf(c, o.Types[c.name], s)

@@ -115,6 +115,9 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	case c.name == "" || len(c.name) > nameMax || strings.ContainsFunc(c.name, func(r rune) bool { return !unicode.IsPrint(r) }):
 		f = f.leave("its name is not 1 to %d bytes of printable text", nameMax)
 	case f.given:
+		if slices.ContainsFunc(d.labels, func(l *label) bool { return l.task.Type == model.Binary && l.toldBy(c) }) {
+			d.remarks = append(d.remarks, quote(c.name)+" gives the label away, and is kept by --type; check that it is known at the time of prediction")
+		}
 		return d.givenFields(f, kind, s)
 	case strings.HasPrefix(c.name, dataset.AnsweredPrefix):
 		f = f.leave("written by fathom serve --log-requests")

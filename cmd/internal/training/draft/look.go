@@ -23,8 +23,8 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 	}
 	d := o.Data
 	if job.FormatNamed(d.Format).Sparse() {
-		if len(o.Types) > 0 {
-			return nil, fault.Input(fmt.Errorf("--type names columns, and %s files have none: edit the job's fields", d.Format))
+		if len(o.Types) > 0 || d.Weight != "" || d.Group != "" {
+			return nil, fault.Input(fmt.Errorf("--type, --weight and --group name columns, and %s files have none: edit the job's fields", d.Format))
 		}
 		fields, err := dataset.SparseFields(ctx, d)
 		if err != nil {

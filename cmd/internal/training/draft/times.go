@@ -122,6 +122,9 @@ func (d *Draft) holdOut(columns []*column) *column {
 	if h.Valid = 0.1; test {
 		h.Test = 0.1
 	}
+	if h.Group = d.data.Group; h.Group != "" {
+		d.holdout = "at random, in whole groups of " + quote(h.Group)
+	}
 	return nil
 }
 

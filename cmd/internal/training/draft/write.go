@@ -85,6 +85,7 @@ func holdout(h *job.Holdout) string {
 	}
 	add("valid", fmt.Sprint(h.Valid))
 	add("test", fmt.Sprint(h.Test))
+	add("group", text(h.Group))
 	add("column", text(h.Column))
 	add("valid_from", text(h.ValidFrom))
 	add("test_from", text(h.TestFrom))
@@ -173,6 +174,12 @@ func (d *Draft) Data() []byte {
 	w := &writer{}
 	d.writeFiles(w)
 	d.writeLabel(w)
+	if d.data.Weight != "" {
+		w.line(2, "weight: "+quote(d.data.Weight)+"  # how much each record counts")
+	}
+	if d.data.Group != "" {
+		w.line(2, "group: "+quote(d.data.Group)+"  # the groups of the metric gauc")
+	}
 	d.writeDense(w)
 	d.writeFields(w)
 	return w.b.Bytes()
