@@ -37,6 +37,10 @@ type origin struct {
 	Chained bool `json:"chained,omitempty"`
 	// Frozen has the digests of that job's frozen vectors, by field.
 	Frozen map[string]string `json:"frozen,omitempty"`
+	// Rearranged says that tensors of that job are matched with other dense inputs or classes.
+	Rearranged bool `json:"rearranged,omitempty"`
+	// Constants are the numbers that were constant in that job, and are fitted again.
+	Constants []string `json:"constants,omitempty"`
 }
 
 // originOf is a checkpoint of the job as an origin.

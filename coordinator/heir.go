@@ -95,10 +95,25 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 			p.origin.Frozen[f.Name] = f.Vectors.Digest
 		}
 	}
+	for _, name := range before.Spec.Data.Constants() {
+		if d := next.Spec.Data; slices.ContainsFunc(d.Fields, func(f job.Field) bool { return f.Name == name && f.NeedsFit() }) ||
+			slices.ContainsFunc(d.Dense, func(in job.DenseInput) bool { return in.Name == name && in.Standardized() && in.Deviation == 0 }) {
+			p.origin.Constants = append(p.origin.Constants, name)
+		}
+	}
+	moves, err := next.Moves(before)
+	if err != nil {
+		return nil, err
+	}
+	p.origin.Rearranged = len(moves) > 0
 	some := false
 	for _, part := range of.Inherit(layout.checkpointSchema()) {
 		some = some || part.Weights > 0
-		p.inherited = append(p.inherited, &proto.Inherited{Name: part.Name, Taken: part.String()})
+		taken := part.String()
+		if _, moved := moves[part.Name]; moved {
+			taken = "continues, with dense inputs and classes matched by name"
+		}
+		p.inherited = append(p.inherited, &proto.Inherited{Name: part.Name, Taken: taken})
 	}
 	for _, f := range next.Spec.Data.Begun() {
 		if f.Vectors.Width == 0 { // the workers have not read them yet
@@ -147,6 +162,11 @@ func (r *run) notices(stage *job.Job, rows int64, data *proto.DataReport) []*pro
 			all = append(all, &proto.Notice{Text: changePrefix + "the frozen vectors of field " + f.Name + " have changed: they replace those that the network was trained with"})
 		}
 	}
+	for _, name := range cmp.Or(r.position.origin, &origin{}).Constants {
+		if !slices.Contains(stage.Spec.Data.Constants(), name) {
+			all = append(all, &proto.Notice{Text: changePrefix + name + " was constant or empty so far, and is now fitted on the new data: the model begins to learn from it"})
+		}
+	}
 	if text := stage.EarlyEviction(rows); text != "" {
 		all = append(all, &proto.Notice{Text: text})
 	}
@@ -163,6 +183,9 @@ func (r *run) restoreSource() *proto.RestoreSource {
 	from := r.position.origin
 	if from != nil {
 		s = &proto.RestoreSource{Location: from.Location, Step: from.Step, Heir: from.Heir, Version: from.Version, Artifact: from.Artifact, Chained: from.Chained}
+		if from.Rearranged {
+			s.RearrangeFor = r.stageSpec
+		}
 	}
 	if len(r.job.Spec.Data.Begun()) > 0 && (from == nil || from.Heir) {
 		if s == nil {

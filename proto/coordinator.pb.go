@@ -4689,6 +4689,8 @@ type RestoreSource struct {
 	// vectors is the JSON of a job whose fields begin with vectors of files; empty: none do.
 	// With them a group can begin without any model: then location is empty.
 	Vectors []byte `protobuf:"bytes,6,opt,name=vectors,proto3" json:"vectors,omitempty"`
+	// rearrange_for is the JSON of the job if its dense inputs or classes differ from the model's.
+	RearrangeFor []byte `protobuf:"bytes,7,opt,name=rearrange_for,json=rearrangeFor,proto3" json:"rearrange_for,omitempty"`
 	// chained: the checkpoint is kept for as long as the groups are. They need no copy of it, and their own
 	// checkpoints may be incremental.
 	Chained       bool `protobuf:"varint,20,opt,name=chained,proto3" json:"chained,omitempty"`
@@ -4764,6 +4766,13 @@ func (x *RestoreSource) GetArtifact() bool {
 func (x *RestoreSource) GetVectors() []byte {
 	if x != nil {
 		return x.Vectors
+	}
+	return nil
+}
+
+func (x *RestoreSource) GetRearrangeFor() []byte {
+	if x != nil {
+		return x.RearrangeFor
 	}
 	return nil
 }
@@ -6489,14 +6498,15 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
 	"checkpoint\x18) \x01(\v2\x1a.fathom.v1.CheckpointOrderR\n" +
 	"checkpoint\x12\x1a\n" +
-	"\bdiverged\x18* \x01(\tR\bdiverged\"\xbd\x01\n" +
+	"\bdiverged\x18* \x01(\tR\bdiverged\"\xe2\x01\n" +
 	"\rRestoreSource\x12\x1a\n" +
 	"\blocation\x18\x01 \x01(\tR\blocation\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x04R\x04step\x12\x12\n" +
 	"\x04heir\x18\x03 \x01(\bR\x04heir\x12\x18\n" +
 	"\aversion\x18\x04 \x01(\x04R\aversion\x12\x1a\n" +
 	"\bartifact\x18\x05 \x01(\bR\bartifact\x12\x18\n" +
-	"\avectors\x18\x06 \x01(\fR\avectors\x12\x18\n" +
+	"\avectors\x18\x06 \x01(\fR\avectors\x12#\n" +
+	"\rrearrange_for\x18\a \x01(\fR\frearrangeFor\x12\x18\n" +
 	"\achained\x18\x14 \x01(\bR\achained\"e\n" +
 	"\x0fCheckpointOrder\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +

@@ -48,6 +48,13 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 		return err
 	}
 	defer func() { err = errors.Join(err, b.Close()) }()
+	earlier := m.TrainedSpec
+	if len(earlier) == 0 {
+		earlier = m.Spec
+	}
+	if err := rearrange(h, earlier, from.GetRearrangeFor()); err != nil {
+		return err
+	}
 	wanted := map[uint32]bool{}
 	for _, t := range m.Schema.Dense {
 		wanted[t.ID] = slices.ContainsFunc(schema.Dense, func(d fsm.DenseTensor) bool { return d.Name == t.Name })
@@ -73,6 +80,29 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 		}
 	}
 	return nil
+}
+
+// rearrange makes the heir match the dense inputs and classes of two jobs by name. Without the second, they are the same.
+func rearrange(h *fsm.Heir, earlier, spec []byte) error {
+	if len(spec) == 0 {
+		return nil
+	}
+	before, err := job.FromJSON(earlier)
+	if err != nil {
+		return fmt.Errorf("job of the earlier model: %w", err)
+	}
+	j, err := job.FromJSON(spec)
+	if err != nil {
+		return err
+	}
+	moves, err := j.Moves(before)
+	h.Rearrange = func(t fsm.DenseTensor, data []float32) (fsm.DenseTensor, []float32) {
+		if m, moved := moves[t.Name]; moved {
+			t.Size, data = m.Size(), m.Apply(data)
+		}
+		return t, data
+	}
+	return err
 }
 
 // inheritFiles reads each file once, except the first of a model with lazy tables: the factors of the learning rates
@@ -103,6 +133,9 @@ func inheritArtifact(ctx context.Context, from *proto.RestoreSource, h *fsm.Heir
 	defer func() { err = errors.Join(err, a.Close()) }()
 	if a.Manifest.Step != from.GetStep() {
 		return fmt.Errorf("the model is of step %d, step %d was ordered", a.Manifest.Step, from.GetStep())
+	}
+	if err := rearrange(h, a.Manifest.Job, from.GetRearrangeFor()); err != nil {
+		return err
 	}
 	for i, t := range a.Manifest.Tables {
 		if err := a.Scan(ctx, i, func(keys []shard.Key, weights []float32) error { return h.AddRows(t.Schema, keys, weights) }); err != nil {

@@ -91,6 +91,7 @@ func (c *connector) block(b Block) error {
 		return fmt.Errorf("%s: %w", c.named(b), err)
 	}
 	c.results[b.Name] = c.add(o, at.in)
+	c.net.blocks = append(c.net.blocks, placed{b, c.results[b.Name].width(), c.net.params[params:]})
 	c.net.described = append(c.net.described, BlockInfo{b, c.results[b.Name].String(), weightsOf(c.net.params[params:]), c.flops - flops})
 	return nil
 }

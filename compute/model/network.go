@@ -17,8 +17,9 @@ type network struct {
 	pooled  []bool // see Histories
 	nodes   []*node
 	out     *value
-	// described has an entry for each block of the specification.
+	// described and blocks have an entry for each block of the specification.
 	described []BlockInfo
+	blocks    []placed
 
 	in Input // of the last Forward
 }

@@ -18,7 +18,7 @@ type From struct {
 	Model string `json:"model,omitempty"`
 	// StateHash is that model's hash; the coordinator fills it in.
 	StateHash string `json:"state_hash,omitempty"`
-	// NewLayers says that the network has tensors which that model lacks, so that it gets the full
+	// NewLayers says that the network has weights which that model lacks, so that it gets the full
 	// default learning rate. Filled in like the hash.
 	NewLayers bool `json:"new_layers,omitempty"`
 	// ZeroRows says that new rows start at zero, which is what their values were scored with while
@@ -93,10 +93,10 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	next.keepSizes(before)
 	next.keepOrder(before)
 	next.keepForms(before)
-	next.Spec.Data = next.Spec.Data.FittedLike(before.Spec.Data)
+	next.Spec.Data = next.Spec.Data.FittedLike(before.Spec.Data.withoutConstants())
 	next.keepNetwork(before)
 	next.vectorsLike(before, false)
-	err := next.keepWidths(before)
+	err := cmp.Or(next.keepTasks(before), next.keepWidths(before))
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,8 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 		return nil, err
 	}
 	from.ZeroRows = l.trained()
-	from.NewLayers, err = next.newLayers(before)
+	random, grown, err := next.newWeights(before)
+	from.NewLayers = len(random) > 0 || grown
 	return next, err
 }
 
@@ -148,16 +149,25 @@ func (j *Job) keepCalibration(before *Job) {
 	}
 }
 
-// newLayers reports whether the network has tensors that the one before lacks.
-func (j *Job) newLayers(before *Job) (bool, error) {
+// newWeights lists the tensors that cannot be taken over from the job before, and reports whether others gain weights.
+func (j *Job) newWeights(before *Job) (random []string, grown bool, err error) {
+	moves, err := j.Moves(before)
+	if err != nil {
+		return nil, false, err
+	}
 	old, err := before.Dense()
 	if err != nil {
-		return false, err
+		return nil, false, err
 	}
 	now, err := j.Dense()
-	return slices.ContainsFunc(now, func(d Dense) bool {
-		return !slices.ContainsFunc(old, func(o Dense) bool { return o.Name == d.Name && o.Size == d.Size })
-	}), err
+	for _, d := range now {
+		if m, moved := moves[d.Name]; moved {
+			grown = grown || m.Adds()
+		} else if !slices.ContainsFunc(old, func(o Dense) bool { return o.Name == d.Name && o.Size == d.Size }) {
+			random = append(random, d.Name)
+		}
+	}
+	return random, grown, err
 }
 
 // keepNetwork gives the job the network of the one before where it leaves its own open.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto/text"
 )
 
@@ -19,6 +20,8 @@ const (
 	otherTarget  = "the model will learn another target than it has so far"
 	otherNetwork = "the network computes something else, and layers whose size changes start from random weights, so scores are off until it has been retrained"
 	otherValues  = "its embeddings were trained for the old encoding, so scores are off until they have been retrained"
+	notLearned   = "the model has not learned it yet"
+	forgotten    = "the model loses what it has learned from it"
 )
 
 // effects has every setting, by itself or by a section above it; the longest path counts. A test fails
@@ -41,7 +44,8 @@ var effects = map[string]string{
 	"spec.data.tasks": otherTarget, "spec.data.tasks[].weight": harmless, "spec.data.tasks[].slope": harmless, "spec.data.tasks[].offset": harmless,
 	"spec.data.catalog": harmless, "spec.data.tasks[].k": harmless, "spec.data.tasks[].temperature": harmless,
 	"spec.data.tasks[].uncorrected": harmless, "spec.data.tasks[].repeats": harmless,
-	"spec.data.dense":          otherNetwork,
+	"spec.data.tasks[].classes": compared, "spec.data.tasks[].shares": compared,
+	"spec.data.dense":          "its weights are kept, and fit only if the network gets the same numbers as before",
 	"spec.data.positive_label": otherTarget,
 	"spec.data.weight":         "records are weighted differently, so the level of the scores can shift",
 	"spec.data.missing":        "other values count as missing, and records with them get other scores",
@@ -118,10 +122,25 @@ func (j *Job) Changes(before *Job) ([]string, error) {
 			c.embedding(f.Name, l, l.old.Fields[k], l.now.Fields[i], old[k].Share != f.Share)
 		}
 	}
+	c.dense(before.Spec.Data.Dense, j.Spec.Data.Dense)
+	c.tasks(before.Spec.Data.Tasks, j.Spec.Data.Tasks)
 	for _, d := range differences(leaves(before), leaves(j)) {
 		otherModel := before.Spec.Model.Name != j.Spec.Model.Name && within(d.Path, "spec.model") && d.Path != "spec.model.name"
-		if !strings.HasPrefix(d.Path, "spec.data.fields") && !otherModel {
+		list, _, _ := strings.Cut(d.Path, "[")
+		if !slices.Contains([]string{"spec.data.fields", "spec.data.dense", "spec.data.tasks"}, list) && !otherModel {
 			c.setting("", d.Path, d)
+		}
+	}
+	if was := before.Spec.Model.Name; was == model.SharedBottom && j.Spec.Model.Name != was && j.Spec.Model.Name == j.defaultModel() {
+		c.add("the default model depends on the tasks", "to keep the network, set spec.model.name to "+was)
+	}
+	random, _, err := j.newWeights(before)
+	if err != nil {
+		return nil, err
+	}
+	if len(old) == len(now) && c.causes[otherNetwork] == nil { // otherwise it has been said
+		for _, name := range random {
+			c.add("tensor "+name, "the earlier model has none of this shape, so it starts untrained")
 		}
 	}
 	// Rows that decay at every step stay float32 under a training budget, and a warm start leaves that decay out.
@@ -194,7 +213,7 @@ func (c *changes) fieldList(old, now []Field) {
 		c.add("field "+f.Name+" is new", "the model has not learned its values yet")
 	}
 	for _, f := range gone {
-		c.add("field "+f.Name+" is removed", "the model loses what it has learned from it")
+		c.add("field "+f.Name+" is removed", forgotten)
 	}
 	if len(old) != len(now) {
 		c.add(fmt.Sprintf("there were %d fields and are %d", len(old), len(now)),
@@ -202,17 +221,26 @@ func (c *changes) fieldList(old, now []Field) {
 	}
 }
 
-// field adds what differs in how a field reads its column.
-func (c *changes) field(was, is Field) {
-	only := func(f Field) fields { return leaves(&Job{Spec: Spec{Data: Data{Fields: []Field{f}}}}) }
-	refitted := func(name string) bool { // it follows from another change
-		return (is.NeedsFit() || was.Transform != is.Transform) && (name == "edges" || name == "mean" || name == "deviation")
-	}
-	for _, d := range differences(only(was), only(is)) {
-		if name, ok := strings.CutPrefix(d.Path, "spec.data.fields[0]."); ok && (was.Type == is.Type || name == "type") && !refitted(name) {
-			c.setting("field "+is.Name+": ", name, d)
+// element adds what differs between the only elements that two data have in a list. follows names the settings whose
+// change follows from another.
+func (c *changes) element(name, list string, was, is Data, follows func(setting string) bool) {
+	for _, d := range differences(leaves(&Job{Spec: Spec{Data: was}}), leaves(&Job{Spec: Spec{Data: is}})) {
+		if setting, ok := strings.CutPrefix(d.Path, list+"[0]."); ok && !follows(setting) {
+			c.setting(name+": ", setting, d)
 		}
 	}
+}
+
+// fitted reports whether a setting is fitted on the training split.
+func fitted(setting string) bool {
+	return setting == "edges" || setting == "mean" || setting == "deviation"
+}
+
+// field adds what differs in how a field reads its column.
+func (c *changes) field(was, is Field) {
+	c.element("field "+is.Name, "spec.data.fields", Data{Fields: []Field{was}}, Data{Fields: []Field{is}}, func(setting string) bool {
+		return was.Type != is.Type && setting != "type" || (is.NeedsFit() || was.Transform != is.Transform) && fitted(setting)
+	})
 	switch {
 	case is.Vectors == nil:
 	case was.Vectors == nil:

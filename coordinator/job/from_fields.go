@@ -8,7 +8,7 @@ import (
 
 // keepOrder puts the fields into the order of the earlier job: the network's weights and the salts of
 // hashed fields go by position. New fields take the places of those that are gone, and follow the
-// others when there are no such places left.
+// others when there are no such places left. Dense inputs keep their order too, with the new ones last.
 func (j *Job) keepOrder(before *Job) {
 	listed, old := j.Spec.Data.ResolvedFields(), before.Spec.Data.ResolvedFields()
 	added := slices.DeleteFunc(slices.Clone(listed), func(f Field) bool { return fieldNamed(old, f.Name) >= 0 })
@@ -30,6 +30,7 @@ func (j *Job) keepOrder(before *Job) {
 	}
 	m := &j.Spec.Model
 	j.Spec.Data.Fields, m.Context1, m.Context2 = fields, moved(m.Context1), moved(m.Context2)
+	sortLike(j.Spec.Data.Dense, func(in DenseInput) int { return denseNamed(before.Spec.Data.Dense, in.Name) })
 }
 
 // fieldNamed returns the position of a field, or -1.

@@ -62,7 +62,7 @@ func (d Data) WithFits(fits []Fit) Data {
 	for _, m := range d.moments() {
 		if i := slices.IndexFunc(fits, func(f Fit) bool { return f.Field == m.name }); i >= 0 && *m.deviation == 0 {
 			if *m.mean, *m.deviation = fits[i].Mean, fits[i].Deviation; m.task != nil {
-				m.task.Shares = fits[i].Shares
+				m.task.Shares = completeShares(m.task.Shares, fits[i].Shares)
 			}
 		}
 	}
@@ -106,11 +106,78 @@ func (d Data) FittedLike(of Data) Data {
 	for _, m := range d.moments() {
 		if i := slices.IndexFunc(fitted, func(was moments) bool { return was.name == m.name && was.kind == m.kind }); i >= 0 && *m.deviation == 0 {
 			*m.mean, *m.deviation = *fitted[i].mean, *fitted[i].deviation
-			if was := fitted[i].task; m.task != nil && len(was.Shares) == len(m.task.Classes) {
-				m.task.Shares = was.Shares
+			if m.task != nil {
+				keepShares(m.task, fitted[i].task)
 			}
 		}
 	}
+	return d
+}
+
+// shareOpen stands for the share of a new class until the training split has been read. No fitted share is that large.
+const shareOpen = 2
+
+// keepShares gives each class its earlier share, to which the network's logits are relative. A task with a new class needs a fit.
+func keepShares(t, was *Task) {
+	if t.Shares = was.Shares; slices.Equal(t.Classes, was.Classes) {
+		return
+	}
+	t.Shares = nil
+	for _, class := range t.Classes {
+		switch k := slices.Index(was.Classes, class); {
+		case k < 0:
+			t.Shares, t.Mean, t.Deviation = append(t.Shares, shareOpen), 0, 0
+		case len(was.Shares) == 0:
+			t.Shares = append(t.Shares, 1/float32(len(was.Classes)))
+		default:
+			t.Shares = append(t.Shares, was.Shares[k])
+		}
+	}
+}
+
+// completeShares gives the new classes their fitted shares. The others keep their proportions, and divide the rest.
+func completeShares(kept, fitted []float32) []float32 {
+	if !slices.Contains(kept, shareOpen) || len(kept) != len(fitted) {
+		return fitted
+	}
+	var before, rest float32
+	for k, share := range kept {
+		if share != shareOpen {
+			before, rest = before+share, rest+fitted[k]
+		}
+	}
+	shares := slices.Clone(fitted)
+	for k, share := range kept {
+		if share != shareOpen {
+			shares[k] = share / before * rest
+		}
+	}
+	return shares
+}
+
+// Constants lists the fields and dense inputs that were fitted on a column with one number, or with none.
+func (d Data) Constants() (names []string) {
+	// Such a column gets a deviation of exactly 1. So may one that came standardized, but its mean is a rounding error.
+	constant := func(mean, deviation float32) bool { return deviation == 1 && (mean == 0 || max(mean, -mean) > 1e-5) }
+	for _, f := range d.Fields {
+		if len(f.Edges) == 1 || constant(f.Mean, f.Deviation) {
+			names = append(names, f.Name)
+		}
+	}
+	for _, in := range d.Dense {
+		if constant(in.Mean, in.Deviation) {
+			names = append(names, in.Name)
+		}
+	}
+	return names
+}
+
+// withoutConstants leaves the Constants out, so that a warm start fits them again. Nothing was learned from their numbers.
+func (d Data) withoutConstants() Data {
+	names := d.Constants()
+	d = d.apart()
+	d.Fields = slices.DeleteFunc(d.Fields, func(f Field) bool { return slices.Contains(names, f.Name) })
+	d.Dense = slices.DeleteFunc(d.Dense, func(in DenseInput) bool { return slices.Contains(names, in.Name) })
 	return d
 }
 

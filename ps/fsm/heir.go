@@ -25,6 +25,9 @@ import (
 //		err = h.AddVectors(table, column, frozen, keys, vectors)
 //	state, err := h.Finish(1)
 type Heir struct {
+	// Rearrange, if set, turns a tensor of the model before, and its data, into the job's layout.
+	Rearrange func(DenseTensor, []float32) (DenseTensor, []float32)
+
 	model *model
 	keys  shard.Range
 	// converted says that rows were taken over from other tables than the job's.
@@ -171,6 +174,9 @@ func (h *Heir) AddVectors(tableName, column string, frozen bool, keys []shard.Ke
 // AddTensor takes over a dense tensor, if the shard has one of its name and size; data are its
 // weights, with its slots behind them where there are any.
 func (h *Heir) AddTensor(of DenseTensor, data []float32) {
+	if h.Rearrange != nil {
+		of, data = h.Rearrange(of, data)
+	}
 	i := slices.IndexFunc(h.model.dense, func(d *tensor) bool { return d.schema.Name == of.Name && d.schema.Size == of.Size })
 	if i < 0 || len(data) < of.Size {
 		return

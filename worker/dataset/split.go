@@ -77,6 +77,13 @@ func (p *Split) Positives() (int64, bool) {
 
 // Read fills dst with the rows [lo, hi) in the order of the files.
 func (p *Split) Read(ctx context.Context, dst *Batch, lo, hi int64) error {
+	if err := p.readRaw(ctx, dst, lo, hi); err != nil {
+		return err
+	}
+	return p.set.deliver(dst)
+}
+
+func (p *Split) readRaw(ctx context.Context, dst *Batch, lo, hi int64) error {
 	if err := p.check(lo, hi); err != nil {
 		return err
 	}
@@ -90,7 +97,7 @@ func (p *Split) Read(ctx context.Context, dst *Batch, lo, hi int64) error {
 			b.AppendRow((*block.Batch)(dst), int(lo-p.start[i]))
 		}
 	}
-	return p.set.deliver(dst)
+	return nil
 }
 
 // ReadEpoch fills dst with the rows at positions [lo, hi) of an epoch's order.

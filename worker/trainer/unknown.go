@@ -115,8 +115,8 @@ func (m *Unknown) Shares() (all []dataset.UnknownValues) {
 // A warm start looks at so many runs of so many records, spread over the training split.
 const unknownRuns, unknownRun = 8, 256
 
-// NewValues says which share of the training split's values the model lacks before its first step.
-// It returns nothing once that step is done.
+// NewValues says which share of the training split's values the model lacks before its first step, and which numbers have
+// drifted. It returns nothing once that step is done.
 func (t *Trainer) NewValues(ctx context.Context) ([]dataset.Notice, error) {
 	if version, err := t.cfg.Client.Version(ctx); err != nil || version != t.cfg.Start {
 		return nil, err
@@ -147,5 +147,6 @@ func (t *Trainer) NewValues(ctx context.Context) ([]dataset.Notice, error) {
 			return nil, err
 		}
 	}
-	return m.Notices(), nil
+	raw, err := t.train.RawSample(ctx, unknownRuns, unknownRun)
+	return append(m.Notices(), t.train.Drift(t.cfg.Job.Spec.Data, raw)...), err
 }

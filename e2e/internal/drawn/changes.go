@@ -36,7 +36,7 @@ func changes(j *job.Job) []Change {
 	}
 }
 
-// Change draws an edit that is valid for the job. It always lists the fields in another order.
+// Change draws an edit that is valid for the job. It always lists the fields and the dense inputs in another order.
 func (j *Job) Change() Change {
 	all := changes(j.Parsed)
 	first := Pick(j.Number, len(features), len(all))
@@ -46,6 +46,9 @@ func (j *Job) Change() Change {
 			fields := edited.Spec.Data.Fields
 			at := 1 + j.Number%(len(fields)-1)
 			c.Sets = append(c.Sets, "spec.data.fields="+encode(slices.Concat(fields[at:], fields[:at])))
+			if dense := edited.Spec.Data.Dense; len(dense) > 1 {
+				c.Sets = append(c.Sets, "spec.data.dense="+encode(slices.Concat(dense[1:], dense[:1])))
+			}
 			return c
 		}
 	}

@@ -1,0 +1,131 @@
+package dataset
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
+)
+
+// RawSample reads up to so many runs of rows, spread over the split. The batches have no crosses, and their numbers are neither
+// binned nor standardized.
+func (p *Split) RawSample(ctx context.Context, runs, rows int64) (sample []*Batch, err error) {
+	for lo := int64(0); lo < p.Rows(); lo += max(rows, (p.Rows()+runs-1)/runs) {
+		b := new(Batch)
+		if err := p.readRaw(ctx, b, lo, min(lo+rows, p.Rows())); err != nil {
+			return nil, err
+		}
+		sample = append(sample, b)
+	}
+	return sample, nil
+}
+
+const (
+	// driftNumbers is how many numbers it takes to tell that a fit is outdated.
+	driftNumbers = 50
+	// driftShare is the share of the numbers that must lie outside the edges, or beyond driftDeviations. Of the numbers that
+	// were fitted, at most a ninth are that far out (Chebyshev's inequality).
+	driftShare, driftDeviations = 0.2, 3
+	// driftClipped is the same share for job.StandardMax deviations, where the bound is a hundredth.
+	driftClipped = 0.04
+	// driftShrink is the factor by which the standard deviation must have fallen.
+	driftShrink = 30
+	// driftEdges is how many edges it takes for a bin with half of the numbers to be suspicious.
+	driftEdges = 8
+)
+
+// Drift names the fields, dense inputs and labels whose numbers in a RawSample no longer fit the edges, or the mean and the
+// deviation, that they have in d.
+func (p *Split) Drift(d job.Data, sample []*Batch) (all []Notice) {
+	// A missing number is NaN.
+	check := func(name string, misfit func([]float32) string, advice string, number func(b *Batch, r int) float32) {
+		var numbers []float32
+		for _, b := range sample {
+			for r := range b.N {
+				if x := number(b, r); x == x {
+					numbers = append(numbers, x)
+				}
+			}
+		}
+		if len(numbers) < driftNumbers {
+			return
+		}
+		if how := misfit(numbers); how != "" {
+			all = append(all, Notice{Text: fmt.Sprintf("%s has drifted: %s; check the column's unit, and if the change is real, %s", name, how, advice)})
+		}
+	}
+	const rescale = "set mean and deviation in the job, or train from scratch"
+	for i, f := range slices.DeleteFunc(slices.Clone(d.Fields), job.Field.Crossed) {
+		number := func(b *Batch, r int) float32 {
+			if at := b.Offsets[r*b.Fields+i]; b.Keys[at] != p.set.schema.Fields[i].Hash.Missing() {
+				return b.Weights[at]
+			}
+			return float32(math.NaN())
+		}
+		if len(f.Edges) > 0 {
+			check("field "+f.Name, binMisfit(f), "change bins to fit the edges again, or train from scratch (a time or a counter outgrows any bins)", number)
+		} else if f.Deviation != 0 {
+			check("field "+f.Name, scaleMisfit(f.Mean, f.Deviation), rescale, number)
+		}
+	}
+	for k, in := range d.Dense {
+		if in.Deviation != 0 {
+			check("dense input "+in.Name, scaleMisfit(in.Mean, in.Deviation), rescale, func(b *Batch, r int) float32 { return b.DenseOf(r, r+1)[p.set.schema.Dense[k].At] })
+		}
+	}
+	for k, t := range d.Tasks {
+		if t.Type == model.Regression {
+			check("the label of task "+t.Name, scaleMisfit(t.Mean, t.Deviation), rescale, func(b *Batch, r int) float32 { return b.Truth(r, r+1)[k] })
+		}
+	}
+	return all
+}
+
+// binMisfit returns a function that says how numbers do not fit the edges of a field, or nothing if they do.
+func binMisfit(f job.Field) func([]float32) string {
+	return func(numbers []float32) string {
+		// Numbers at an edge are left out, so that a frequent one, such as 0, cannot hide what became of the others.
+		last, counts, n := len(f.Edges)-1, make([]float64, len(f.Edges)+1), 0.0
+		for _, x := range numbers {
+			if above, atEdge := slices.BinarySearch(f.Edges, x); !atEdge {
+				counts[above], n = counts[above]+1, n+1
+			}
+		}
+		percent := 100 / float64(len(numbers))
+		if outside := counts[0] + counts[last+1]; outside >= max(driftNumbers, driftShare*n) {
+			return fmt.Sprintf("%.0f%% of its numbers are outside the range of its bins, %g to %g, and count as the nearest edge", percent*outside, f.Edges[0], f.Edges[last])
+		}
+		if most := slices.Max(counts); percent*most > 50 && f.Bins > 0 && len(f.Edges) >= driftEdges {
+			return fmt.Sprintf("%.0f%% of its numbers are in one of its %d fitted bins", percent*most, last)
+		}
+		return ""
+	}
+}
+
+// scaleMisfit is binMisfit for numbers that are standardized.
+func scaleMisfit(mean, deviation float32) func([]float32) string {
+	return func(numbers []float32) string {
+		var moments derive.Moments
+		var far, clipped float64
+		for _, x := range numbers {
+			if moments.Add(x); max(x-mean, mean-x) > driftDeviations*deviation {
+				far++
+			}
+			if max(x-mean, mean-x) > job.StandardMax*deviation {
+				clipped++
+			}
+		}
+		m, d := moments.Standard()
+		if slices.Min(numbers) == slices.Max(numbers) {
+			d = 0
+		}
+		if n := float64(len(numbers)); far < driftShare*n && clipped < driftClipped*n && (d == 0 || d*driftShrink > deviation) {
+			return ""
+		}
+		return fmt.Sprintf("its numbers have mean %.6g and deviation %.3g, and no longer fit the fitted %.6g and %.3g", m, d, mean, deviation)
+	}
+}
