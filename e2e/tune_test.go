@@ -141,8 +141,37 @@ func TestTuningSurvivesFailedTrialsAndTooLittleTime(t *testing.T) {
 	if !strings.Contains(said, "larger --time") {
 		t.Errorf("without time, it says: %s", said)
 	}
+	if _, said := cli(t, 64, "run", writeTunedJob(t), "--from", dir); !strings.Contains(said, "no best model yet") {
+		t.Errorf("a warm start from an unfinished tuning says: %s", said)
+	}
 	r := tune(t, dir, "--resume", "--trials", "3", "--ensemble", "1")
 	if r.Trials[0].Outcome != "failed" || r.Trials[1].Outcome != "done" || r.Best.ModelHash == "" || r.Ensemble.ModelHash != "" {
 		t.Errorf("trials %+v, best %+v, ensemble %+v", r.Trials, r.Best, r.Ensemble)
+	}
+}
+
+func TestATuningRefusesOtherRecordsAndGivesAWarmStart(t *testing.T) {
+	t.Parallel()
+	taste := func(item, _ int) float64 { return float64(item%3) - 1 }
+	dir, train, valid := t.TempDir(), clicks(t, 1, 600, taste), clicks(t, 2, 600, taste)
+	r := tune(t, dir, writeFile(t, "job.yaml", fmt.Sprintf(tunedJob, train, valid, "")), "--trials", "3")
+	move := func(from, to string) {
+		if err := os.Rename(from, to); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, file := range []string{train, valid} {
+		move(file, file+".old")
+		move(clicks(t, 3, 600, taste), file)
+		if _, said := cli(t, 64, "tune", "--resume", "--trials", "4", "--workdir", dir); !strings.Contains(said, "data have changed") {
+			t.Errorf("with as many other records, it says: %s", said)
+		}
+		move(file+".old", file)
+	}
+	if again := tune(t, dir, "--resume"); !reflect.DeepEqual(again, r) {
+		t.Errorf("with the first records again, the trials are %+v, want %+v", again.Trials, r.Trials)
+	}
+	if _, said := cli(t, 0, "run", filepath.Join(dir, "best.yaml"), "--from", dir, "--workdir", t.TempDir()); !strings.Contains(said, r.Best.ModelHash) {
+		t.Errorf("the warm start does not name the best model %s: %s", r.Best.ModelHash, said)
 	}
 }

@@ -21,9 +21,12 @@ import (
 	"github.com/fathom-train/fathom/ps/export"
 )
 
+// TuningFile has the state of fathom tune, in its working directory.
+const TuningFile = "tuning.json"
+
 // FindModel finds the model that run --from names. In the working directory of an earlier run it
 // is the checkpoint of the trained model, which has the optimizers' state, else the exported model,
-// which is not whole.
+// which is not whole. In that of a tuning it is the model of the best trial.
 func FindModel(ctx context.Context, from string) (location string, whole bool, err error) {
 	if location, err := newestIn(ctx, from); location != "" || err != nil {
 		return location, true, err
@@ -35,16 +38,22 @@ func FindModel(ctx context.Context, from string) (location string, whole bool, e
 	if err != nil {
 		return "", false, fmt.Errorf("--from %s: %w", from, err)
 	}
+	model := filepath.Join(dir, ArtifactDir)
 	if _, err := os.Stat(filepath.Join(dir, JobFile)); err != nil {
 		if _, err := export.ReadManifest(dir); err == nil {
 			return dir, true, nil
 		} else if errors.Is(err, export.ErrEnsemble) {
 			return "", false, fault.Input(fmt.Errorf("--from %w", err))
 		}
+		if _, err := os.Stat(model); err == nil {
+			return model, true, nil
+		}
+		if _, err := os.Stat(filepath.Join(dir, TuningFile)); err == nil {
+			return "", false, fault.Input(fmt.Errorf("--from %s: the tuning there has no best model yet: finish it with fathom tune --resume", from))
+		}
 		_, location, err := checkpoints.Newest(ctx, dir)
 		return location, true, err
 	}
-	model := filepath.Join(dir, ArtifactDir)
 	hash, missing := trainedHash(dir, model)
 	if missing != nil && hash == "" {
 		return "", false, fault.Input(fmt.Errorf("--from %s: the run there has no trained model: %w", from, missing))

@@ -58,6 +58,9 @@ func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 	case len(done) == 0:
 		return nil, fmt.Errorf("no trial has trained a model; the first one failed: %s", t.Trials[0].Error)
 	}
+	if err := t.checkData(ctx); err != nil {
+		return nil, err
+	}
 	best := done[0]
 	r := &Result{Job: t.Name, Metric: t.Metric, Trials: t.Trials, ranked: done, BestJob: filepath.Join(t.Dir, BestJobFile), Artifact: filepath.Join(t.Dir, train.ArtifactDir)}
 	r.Best = Model{Trials: []int{best.Number}, Artifact: r.Artifact, ModelHash: best.ModelHash, Metrics: map[string]report.Quality{"valid": *best.Valid}}

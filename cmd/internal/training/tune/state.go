@@ -17,6 +17,7 @@ import (
 	"syscall"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/newfile"
 )
@@ -26,7 +27,7 @@ const (
 	// BestJobFile is the job of the best trial.
 	BestJobFile = "best.yaml"
 	ensembleDir = "ensemble"
-	stateFile   = "tuning.json"
+	stateFile   = train.TuningFile
 	trialsDir   = "trials"
 )
 
@@ -63,6 +64,8 @@ type State struct {
 	Members int `json:"members"`
 	// Layout is the size of the local cluster whose data are in the working directory.
 	Layout job.Cluster `json:"layout"`
+	// DataDigest identifies the records of the trials. It is empty if only the cluster can read them.
+	DataDigest string `json:"data_digest,omitempty"`
 
 	Counts  Counts   `json:"counts"`
 	Trials  []*Trial `json:"trials"`

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -42,6 +43,8 @@ type Tuner struct {
 	began   time.Time
 	before  float64 // seconds that were spent before began
 	scoring *scoring
+	// checkSeconds is how long checkData takes.
+	checkSeconds float64
 	// unreadable is why this machine cannot score the data, if only the cluster's workers can read them.
 	unreadable error
 }
@@ -56,7 +59,8 @@ type Cluster struct {
 // errTimeIsUp is why the trial is given up that runs when the budget ends.
 var errTimeIsUp = errors.New("the time is up")
 
-// Begin starts the clock, checks that the data are there, and stores the state. Close must be called afterwards.
+// Begin starts the clock, checks that the data are there and are those of the earlier trials, and stores the state.
+// Close must be called afterwards.
 func (t *Tuner) Begin(ctx context.Context) (err error) {
 	t.began, t.before, t.scoring = t.Now(), t.Seconds, &scoring{}
 	if t.base, _, err = t.JobWith(nil); err != nil {
@@ -67,7 +71,33 @@ func (t *Tuner) Begin(ctx context.Context) (err error) {
 			return t.unreadable
 		}
 	}
+	if err := t.checkData(ctx); err != nil {
+		return err
+	}
+	t.checkSeconds = t.spent() - t.before
 	return t.save()
+}
+
+// checkData reads the records that trials are trained and compared on, and fails if they have changed since the first trial.
+func (t *Tuner) checkData(ctx context.Context) error {
+	d := t.base.Spec.Data
+	if t.unreadable != nil || d.Format == job.FormatSynthetic {
+		return nil
+	}
+	d.Test, d.CacheBytes = nil, 1<<20 // no record is read twice
+	data, err := dataset.Open(ctx, d, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return err
+	}
+	if len(t.Trials) > 0 && t.DataDigest != "" && t.DataDigest != data.Digest() {
+		return errors.Join(dataChanged("the training or validation data have changed since the first trial"), data.Close())
+	}
+	t.DataDigest = data.Digest()
+	return data.Close()
+}
+
+func dataChanged(how string) error {
+	return fault.Input(fmt.Errorf("%s, so that trials cannot be compared: begin a new tuning", how))
 }
 
 // Close stores the time that was spent, and closes the validation data.
@@ -83,11 +113,11 @@ func (t *Tuner) save() error {
 // stopSeconds is about how long it takes to cancel a trial and to stop a local cluster.
 const stopSeconds = 0.5
 
-// left is how many seconds of a budget in time remain for trials. The rest is for what Finish does: it scores the
-// ensemble on two splits and the best model on one.
+// left is how many seconds of a budget in time remain for trials. The rest is for what Finish does: it checks the data, and
+// scores the ensemble on two splits and the best model on one.
 func (t *Tuner) left() float64 {
 	members := float64(min(t.Members, len(t.Trials)+1))
-	return t.Budget.Seconds - t.spent() - stopSeconds - float64(3*t.scoring.openSeconds) - float64(2*(members+1)*t.scoring.memberSeconds)
+	return t.Budget.Seconds - t.spent() - stopSeconds - t.checkSeconds - float64(3*t.scoring.openSeconds) - float64(2*(members+1)*t.scoring.memberSeconds)
 }
 
 // Wanted reports whether the budget allows for another trial. One that is unlikely to end in time is not begun.
@@ -162,7 +192,7 @@ func (t *Tuner) try(ctx context.Context, c Cluster, trial *Trial) error {
 	switch {
 	case errors.Is(err, errPruned):
 		trial.Outcome = Pruned
-		return t.cancel(ctx, c.Control, name)
+		return errors.Join(t.count(last), t.cancel(ctx, c.Control, name))
 	case err != nil && watch.Err() != nil:
 		if t.Shared { // a local cluster is stopped, and continues the job when the tuning is resumed
 			return cmp.Or(t.cancel(ctx, c.Control, name), context.Cause(watch))
@@ -273,7 +303,8 @@ func (t *Tuner) conclude(ctx context.Context, c Cluster, trial *Trial, s *proto.
 	return nil
 }
 
-// count notes the size of the training split, which must stay the same.
+// count notes the size of the training split, which must stay the same. Unlike checkData, it works after every trial
+// and without access to the data.
 func (t *Tuner) count(s *proto.JobStatus) error {
 	for _, split := range s.GetSplits() {
 		if split.GetSplit() != "train" {
@@ -284,8 +315,10 @@ func (t *Tuner) count(s *proto.JobStatus) error {
 			now.Values[f.GetName()] = int64(f.GetValues())
 		}
 		if len(t.Trials) > 0 && now.Rows != t.Counts.Rows {
-			return fault.Input(fmt.Errorf("the training data have changed from %s to %s records, so that trials cannot be compared: begin a new tuning",
-				show.Grouped(t.Counts.Rows), show.Grouped(now.Rows)))
+			return dataChanged(fmt.Sprintf("the training data have changed from %s to %s records", show.Grouped(t.Counts.Rows), show.Grouped(now.Rows)))
+		}
+		if len(t.Trials) > 0 && now.Positives != t.Counts.Positives {
+			return dataChanged("the labels of the training data have changed")
 		}
 		t.Counts = now
 	}
