@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/coordinator/job"
 )
 
@@ -53,18 +56,25 @@ func (a *app) newJobExplain() *cobra.Command {
 		sets    []string
 		size    job.Size
 		network bool
+		o       output
 	)
 	cmd := &cobra.Command{
 		Use:   "explain JOB.yaml",
 		Short: "Print a job with all defaults, and estimate its steps, its parameters and the cluster it needs",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if o == outputJSON && (network || size != job.Size{}) {
+				return fault.Input(errors.New("-o json prints only the job: leave out --network, --rows and --train-rows"))
+			}
 			if err := checkSize(size); err != nil {
 				return err
 			}
 			j, given, err := a.loadGiven(args[0], sets)
 			if err != nil {
 				return err
+			}
+			if o == outputJSON {
+				return writeJSON(a.out, json.RawMessage(j.JSON()))
 			}
 			if network {
 				return j.ExplainNetwork(a.out, size.Records)
@@ -76,6 +86,7 @@ func (a *app) newJobExplain() *cobra.Command {
 	cmd.Flags().BoolVar(&network, "network", false, "print only the model, as a list of blocks that you can edit")
 	cmd.Flags().Int64Var(&size.Records, "train-rows", 0, "number of training records, if known (not needed for synthetic data)")
 	cmd.Flags().Int64Var(&size.IDs, "rows", 0, "number of embedding rows, if known (fathom data inspect counts them)")
+	o.add(cmd)
 	return cmd
 }
 
