@@ -1,4 +1,7 @@
-"""Puts the fathom binary into the wheel: the one that $FATHOM_WHEEL_BINARY names, or else one that Go builds now."""
+"""Puts the fathom binary into the wheel: the one that $FATHOM_WHEEL_BINARY names, or else one that Go builds now.
+
+A source distribution gets the Go sources instead, so that a wheel can be built from it alone.
+"""
 
 import gzip
 import os
@@ -6,6 +9,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -18,20 +22,38 @@ PLATFORMS = {
     "darwin/amd64": "macosx_12_0_x86_64",
     "darwin/arm64": "macosx_12_0_arm64",
 }
+SOURCES = "go"  # the folder of the Go module in a source distribution
+
+
+def go_sources(repository: Path) -> Iterator[Path]:
+    """Yield the files that the binary is built from."""
+    yield from (repository / name for name in ("go.mod", "go.sum", "LICENSE"))
+    for folder in ("cmd", "compute", "coordinator", "deploy", "proto", "ps", "shard", "worker"):
+        for parent, folders, names in os.walk(repository / folder):
+            folders[:] = sorted(set(folders) - {"python", "testdata"})
+            for file in (Path(parent, name) for name in sorted(names) if re.search(r"(?<!_test)\.(go|s|h|pgo)$", name)):
+                yield file
+                for patterns in re.findall(rb"^//go:embed (.+)", file.read_bytes(), re.MULTILINE):
+                    yield from (embedded for pattern in patterns.decode().split() for embedded in sorted(file.parent.glob(pattern)))
 
 
 class BinaryHook(BuildHookInterface[Any]):
     """Adds the binary and the licenses, and names the wheel after the binary's platform."""
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        repository = Path(self.root, SOURCES) if Path(self.root, SOURCES).exists() else Path(self.root).parents[1]
+        if self.target_name == "sdist":
+            build_data["force_include"] |= {str(file): str(SOURCES / file.relative_to(repository)) for file in go_sources(repository)}
+            return
         if not shutil.which("go"):
             raise SystemExit("building fathom needs Go on the PATH: install it from https://go.dev/dl, or install a wheel of fathom")
-        repository = Path(self.root).parents[1]
         self.scratch = tempfile.TemporaryDirectory()
         binary = os.environ.get("FATHOM_WHEEL_BINARY")
         if not binary:
             binary = os.path.join(self.scratch.name, "fathom")
             build = ["go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", binary, "./cmd/fathom"]
+            if not (repository / ".git").exists():  # Go would stamp it with the revision of any repository around the tree
+                build.insert(2, "-buildvcs=false")
             subprocess.run(build, cwd=repository, env=os.environ | {"CGO_ENABLED": "0"}, check=True)
         built = dict(re.findall(r"\t(GOOS|GOARCH)=(\w+)", subprocess.check_output(["go", "version", "-m", binary], text=True)))
         platform = f"{built['GOOS']}/{built['GOARCH']}"
@@ -46,4 +68,5 @@ class BinaryHook(BuildHookInterface[Any]):
         )
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
-        self.scratch.cleanup()
+        if self.target_name != "sdist":
+            self.scratch.cleanup()
