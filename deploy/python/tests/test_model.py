@@ -15,6 +15,7 @@ from conftest import QUICK, cli, serving
 from sklearn.metrics import roc_auc_score
 
 import fathom
+from fathom._draft import inputs
 
 SETS = ["--set=spec.train.epochs=2", "--set=spec.model.hidden=[16]", "--set=spec.model.embedding_dim=4"]
 
@@ -161,6 +162,11 @@ def test_recommendations_equal_those_of_the_server(model, clicks, tmp_path):
         served = fathom.Client(f"http://{server['http']}").recommend(users.iloc[2], 4, exclude=["p1"])
     assert found[found.row == 2].item.tolist() == [item["item"] for item in served] and len(found) == 12
     assert set(towers.recommend(users, file, filter={"page": ["p2", "p5"]}, rank=model).item) == {"p2", "p5"}
+    kept = towers.recommend(users, catalog, 2, keep="user_id")
+    assert kept.user_id.tolist() == users.user_id.repeat(2).tolist()
+    assert towers.recommend(users[:0], catalog, keep="user_id").equals(kept[:0])
+    users.to_csv(tmp_path / "users.csv")
+    assert towers.recommend(tmp_path / "users.csv", file, 2, keep="user_id")["user_id"].to_pylist() == kept.user_id.astype(str).tolist()
     catalog[:2].to_csv(file, index=False)
     assert set(towers.recommend(users, file).item) == set(towers.recommend(users, catalog[:2]).item) == set(catalog.page[:2])
     assert np.allclose(np.linalg.norm(np.stack(towers.embeddings(catalog, tower="item").vector), axis=1), 1)
@@ -192,3 +198,43 @@ def test_mlflow(model, clicks, tmp_path, monkeypatch):
     curve = mlflow.MlflowClient().get_metric_history(run.info.run_id, "curve.auc")
     assert sorted((p.step, p.value) for p in curve) == [(e["step"], e["valid"]["auc"]) for e in model.result["epochs"]]
     assert mlflow.pyfunc.load_model(uri).predict(clicks).equals(model.predict(clicks))
+    signature = mlflow.models.get_model_info(uri).signature
+    assert {c.name: c.type.name for c in signature.inputs} == {"user_id": "long", "page": "string", "price": "double"}
+    assert signature.outputs.input_names() == ["prediction"]
+
+    categories = clicks.astype({"page": "category"})  # for which MLflow has no type
+    other = fathom.train(categories, settings=QUICK, epochs=1)
+    with mlflow.start_run(run.info.run_id):
+        uri = other.log_to_mlflow("other")
+    both = mlflow.get_run(run.info.run_id).data
+    assert both.params["other.train.epochs"] == "1" and both.metrics["test.auc"] == run.data.metrics["test.auc"]
+    assert clicks.assign(score=mlflow.pyfunc.load_model(uri).predict(categories)).score.equals(other.predict(clicks))
+
+
+def test_ordinary_frames_are_scored(model, clicks, tmp_path):
+    scores = model.predict(clicks)
+    assert model.predict(clicks[:0]).equals(scores[:0]) and len(model.predict([])) == 0
+    mixed = clicks.user_id.astype(object).mask(clicks.user_id > 99, clicks.user_id.astype(str))
+    assert model.predict(clicks.assign(note=[1, object()] * 2500, user_id=mixed, price=pd.arrays.SparseArray(clicks.price))).equals(scores)
+    assert model.predict(clicks, keep=["user_id", "clicked"]).equals(clicks[["user_id", "clicked"]].assign(prediction=scores))
+    clicks.to_csv(file := tmp_path / "clicks.csv")
+    assert model.predict(file, keep="page").to_pydict() == {"page": clicks.page.tolist(), "prediction": scores.tolist()}
+
+
+def test_categories_stay_categories(clicks):
+    table = clicks.assign(band=pd.cut(clicks.price, 5), price=clicks.price.round(), leak=clicks.clicked * 2).astype("category")
+    with pytest.warns(fathom.FathomWarning, match="left out leak"):
+        model = fathom.train(table, "clicked", settings=QUICK)
+    assert {inputs(model.spec)[name][0]["type"] for name in ("band", "price")} == {"categorical"}
+    assert model.predict(table.assign(band=table.band.cat.reorder_categories(table.band.cat.categories[::-1]))).equals(model.predict(table))
+
+
+def test_weights_and_groups_are_no_features(clicks):
+    table = clicks.assign(w=1 + clicks.clicked + np.arange(5000) % 7 / 3)
+    model = fathom.train(table, "clicked", weight="w", group="user_id", epochs=1, seed=7, settings=QUICK)
+    assert (model.spec["train"]["epochs"], model.spec["train"]["seed"]) == (1, 7)
+    updated = model.update(table)
+    assert model.spec["data"]["holdout"]["group"] == updated.spec["data"]["holdout"]["group"] == "user_id"
+    for each in (model, updated, fathom.train(table, "clicked", settings=QUICK | {"data": {"weight": "w", "group": "user_id"}})):
+        assert (each.spec["data"]["weight"], each.spec["data"]["group"], set(inputs(each.spec))) == ("w", "user_id", {"page", "price"})
+        assert each.predict(table[["page", "price"]]).equals(each.predict(table))

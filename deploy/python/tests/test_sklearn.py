@@ -1,10 +1,13 @@
 import numpy as np
+import pandas as pd
+import pytest
 from sklearn.datasets import load_diabetes, load_iris
 from sklearn.impute import SimpleImputer
 from sklearn.model_selection import GridSearchCV, cross_val_score
 from sklearn.pipeline import make_pipeline
 from sklearn.utils.estimator_checks import parametrize_with_checks
 
+from fathom._draft import inputs
 from fathom.sklearn import FathomClassifier, FathomRegressor
 
 CANNOT_APPLY = {"check_sample_weight_equivalence_on_dense_data": "repeating a record changes the batches, and a weight does not"}
@@ -33,3 +36,39 @@ def test_weights_count(clicks):
     X, y = clicks[["page"]], clicks.clicked
     model = FathomClassifier(model="lr", epochs=3, learning_rate=0.1, validation_fraction=0)
     assert model.fit(X, y, 1 + 9 * y).predict_proba(X)[:, 1].mean() > model.fit(X, y).predict_proba(X)[:, 1].mean() + 0.1
+
+
+def test_no_column_is_left_out_and_dtypes_count():
+    random, n = np.random.default_rng(0), 1200
+    kind = random.choice(list("abcdef"), n)
+    numbers = {"row": range(n), "one": 1, "shop_id": random.integers(20, size=n), "time": pd.date_range("2024", periods=n, freq="min")}
+    others = {"copy": kind, "none": None, "key": [f"k{i}" for i in range(n)], "age": random.integers(90, size=n).astype(str)}
+    X, y = pd.DataFrame({"two\nlines": kind, **numbers, **others}), kind < "d"
+    fitted = FathomClassifier().fit(X[:1000], y[:1000])
+    types = {name: fields[0]["type"] for name, fields in inputs(fitted.model_.spec).items()}
+    assert types == dict.fromkeys(numbers, "numeric") | dict.fromkeys(["x0", *others], "categorical")
+    assert fitted.score(X[1000:], y[1000:]) > 0.95 and FathomClassifier().fit(X[["copy"]], y).score(X[["copy"]], y) == 1
+
+
+def test_eval_set_and_class_weight(clicks):
+    X, y = clicks[["page", "price"]], np.where(clicks.clicked, "None", "")
+    first, valid = (X[:4000], y[:4000]), (X[4000:], y[4000:])
+    fitted = FathomClassifier(epochs=2, class_weight={"None": 4}).fit(*first, eval_set=[valid, first])
+    assert {split: scores["samples"] for split, scores in fitted.model_.metrics.items()} == {"valid": 1000}
+    weights = 1 + 3 * clicks.clicked
+    same = FathomClassifier(epochs=2).fit(*first, weights[:4000], eval_set=valid, eval_sample_weight=[weights[4000:]])
+    assert np.array_equal(fitted.predict_proba(X), same.predict_proba(X))
+    with pytest.raises(ValueError, match="classes that y lacks"):
+        same.fit(*first, eval_set=[(X[:1], ["new"])])
+    with pytest.raises(ValueError, match="keys are among"):
+        FathomClassifier(class_weight={1: 4}).fit(X, y)
+
+
+@pytest.mark.parametrize("rows", [300, 1500])
+def test_feature_importances_with_and_without_validation(rows):
+    X = np.random.default_rng(0).normal(size=(rows, 3))
+    value = X @ [1, 0, 2]
+    names = np.array(["None", "", "NA", "a,b"])[np.digitize(value, [-1.5, 0, 1.5])]
+    for estimator, y in ((FathomRegressor(), value), (FathomClassifier(), names)):
+        shares = estimator.fit(X, y).feature_importances_
+        assert shares.argsort().tolist() == [1, 0, 2] and shares.sum() == pytest.approx(1) and estimator.score(X, y) > 0.8

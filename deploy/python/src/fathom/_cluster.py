@@ -55,7 +55,7 @@ class RemoteJob:
 
 
 def _in_memory(data: Data, options: Json) -> bool:
-    return any(table is not None and not _data.locations(table) for table in (data, *map(options.get, ("valid", "test", "catalog"))))
+    return any(_data.in_memory(table) for table in (data, *map(options.get, ("valid", "test", "catalog"))))
 
 
 def submit(data: Data = None, label: Label = None, *, workdir: StrPath | None = None, **options: Any) -> RemoteJob:

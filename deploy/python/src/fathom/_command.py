@@ -8,16 +8,24 @@ import subprocess
 import sys
 import tempfile
 import threading
-import weakref
+import warnings
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
+
+from ._folders import temporary_root
 
 Json = dict[str, Any]
 StrPath = str | os.PathLike[str]
 
 EXIT_INPUT = 64
 STOP_SECONDS = 20
+WARNINGS_REMEMBERED = 1000
+
+_shown: dict[Any, Any] = {}
+# A fork during the start of a process would inherit pipes whose end we wait for.
+_starting = threading.Lock()
+os.register_at_fork(before=_starting.acquire, after_in_parent=_starting.release, after_in_child=_starting.release)
 
 
 class FathomError(Exception):
@@ -37,6 +45,16 @@ class InputError(FathomError, ValueError):
 
 class FathomWarning(UserWarning):
     """Something about the data or the model that you should look at."""
+
+
+def warn(text: str) -> None:
+    """Warn at the line that has called into this package."""
+    frame = sys._getframe()
+    while frame.f_back and frame.f_globals.get("__package__") == __package__:
+        frame = frame.f_back
+    if len(_shown) > WARNINGS_REMEMBERED:  # warnings.warn would remember every text for as long as a service runs
+        _shown.clear()
+    warnings.warn_explicit(text, FathomWarning, frame.f_code.co_filename, frame.f_lineno, frame.f_globals.get("__name__", ""), _shown)
 
 
 def binary() -> str:
@@ -75,13 +93,15 @@ def quoted(text: object) -> str:
     return '"' + str(text).replace('"', '""') + '"'
 
 
-def _start(arguments: Sequence[str], **streams: Any) -> subprocess.Popen[str]:
-    # The child ends when this process dies. It has its own process group, so that Ctrl-C reaches it only once, through us.
+def start(arguments: Sequence[str], **streams: Any) -> subprocess.Popen[Any]:
+    """Start a command. It ends when this process dies, and has its own process group, so that Ctrl-C reaches it only through us."""
     environment = os.environ | {"FATHOM_PARENT": str(os.getpid())}
-    return subprocess.Popen([binary(), *arguments], env=environment, process_group=0, encoding="utf-8", errors="replace", **streams)
+    with _starting:
+        return subprocess.Popen([binary(), *arguments], env=environment, process_group=0, **streams)
 
 
-def _check(code: int, lines: Sequence[str]) -> None:
+def check(code: int, lines: Sequence[str]) -> None:
+    """Raise the error of a command that has failed."""
     if code != 0:
         told = [line.removeprefix("fathom: ") for line in lines if line.startswith("fathom: ")]
         message = "\n".join(told or [f"fathom ended with status {code}", *lines[:40]])
@@ -91,7 +111,10 @@ def _check(code: int, lines: Sequence[str]) -> None:
 def run(arguments: Sequence[str], on_event: Callable[[Json], None] | None = None) -> str:
     """Run a command and return its output. An interruption stops it, with all its processes."""
     lines = []
-    with tempfile.TemporaryFile() as out, _start(arguments, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.PIPE) as process:
+    with (
+        tempfile.TemporaryFile(dir=temporary_root()) as out,
+        start(arguments, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.PIPE, encoding="utf-8", errors="replace") as process,
+    ):
         assert process.stderr
         try:
             for line in process.stderr:
@@ -107,41 +130,6 @@ def run(arguments: Sequence[str], on_event: Callable[[Json], None] | None = None
             raise
         finally:
             process.kill()
-        _check(process.returncode, lines)
+        check(process.returncode, lines)
         out.seek(0)
         return out.read().decode(errors="replace")
-
-
-class Resident:
-    """A process that keeps models loaded between commands. It starts at the first command, and again after a failure or a fork."""
-
-    def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._process: subprocess.Popen[str] | None = None
-        self.close: Callable[[], object] = lambda: None
-
-    def run(self, arguments: Sequence[str]) -> list[str]:
-        """Run a command and return its messages."""
-        with self._lock:
-            if self._process is None or self._process.poll() is not None:  # after a fork, it is not our child and counts as ended
-                self.close()
-                self._process = _start(["resident"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-                self.close = weakref.finalize(self, _end, self._process)
-            assert self._process.stdin and self._process.stdout
-            try:
-                print(json.dumps(arguments), file=self._process.stdin, flush=True)
-                line = self._process.stdout.readline()
-            except BaseException:
-                self.close()  # its late answer would be taken for that of the next command
-                raise
-            if not line:
-                raise FathomError(f"the process that holds the model ended with status {self._process.wait()}")
-        answer = json.loads(line)
-        messages: list[str] = answer["messages"].splitlines()
-        _check(answer["code"], messages)
-        return messages
-
-
-def _end(process: subprocess.Popen[str]) -> None:
-    with contextlib.suppress(BrokenPipeError), process:
-        process.kill()

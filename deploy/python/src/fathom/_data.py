@@ -2,11 +2,8 @@
 
 import os
 import re
-import shutil
 import sys
-import tempfile
-import weakref
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -18,24 +15,6 @@ Data = Any
 """A table of pandas, Polars or Arrow, a dictionary of columns, a list of records, or one or several paths and URLs."""
 
 BATCH_ROWS = 65536
-
-
-class Folder:
-    """A directory. Without a path it is temporary, and is removed when nothing refers to it any more."""
-
-    def __init__(self, path: StrPath | None = None) -> None:
-        self.path = Path(path or tempfile.mkdtemp(prefix="fathom-")).expanduser().absolute()
-        self._removal = None if path else weakref.finalize(self, _remove, self.path, os.getpid())
-
-    def keep(self) -> None:
-        """Leave the directory in place."""
-        if self._removal:
-            self._removal.detach()
-
-
-def _remove(path: Path, owner: int) -> None:
-    if os.getpid() == owner:  # and not a fork of it
-        shutil.rmtree(path, ignore_errors=True)
 
 
 def location(path: StrPath) -> str:
@@ -54,17 +33,24 @@ def _is(data: Data, library: str, *types: str) -> bool:
     return library in sys.modules and isinstance(data, tuple(getattr(sys.modules[library], name) for name in types))
 
 
-def to_arrow(data: Data) -> pa.Table:
-    """Convert a table in memory. The index of pandas is not a column."""
+def to_arrow(data: Data, guessed: Callable[[str], bool] = lambda _: False) -> pa.Table:
+    """Convert a table in memory. The index of pandas is not a column.
+
+    Values of mixed types become texts, as in a CSV file. They are refused in a column whose type has yet to be `guessed`.
+    """
     try:
         if _is(data, "pandas", "DataFrame"):
-            return pa.table([_column(name, values) for name, values in data.items()], names=[str(name) for name in data.columns])
+            return pa.table(
+                [_column(name, values, guessed(str(name))) for name, values in data.items()], names=[str(name) for name in data.columns]
+            )
         if _is(data, "polars", "DataFrame", "LazyFrame"):
             return data.lazy().collect().to_arrow()
         if isinstance(data, list | tuple) and all(isinstance(record, Mapping) for record in data):
             data = {name: [record.get(name) for record in data] for name in dict.fromkeys(name for record in data for name in record)}
         if isinstance(data, Mapping):
-            return pa.table({str(name): _column(name, values) for name, values in data.items()})
+            return pa.table({str(name): _column(name, values, guessed(str(name))) for name, values in data.items()})
+        if isinstance(data, pa.Table):
+            return data
         if hasattr(data, "__arrow_c_stream__"):
             return pa.table(data)
     except pa.ArrowException as error:
@@ -72,15 +58,43 @@ def to_arrow(data: Data) -> pa.Table:
     raise InputError(f"fathom cannot read data of type {type(data).__name__}: give a table with named columns, or paths and URLs")
 
 
-def _column(name: object, values: Any) -> pa.Array:
+def _column(name: object, values: Any, strict: bool) -> pa.Array:
     if isinstance(values, str):
         raise InputError(f"column {name!r} is one text and not a list of values: put a single record into a list")
     if isinstance(values, pa.Array | pa.ChunkedArray):
         return values
+    if _is(dtype := getattr(values, "dtype", None), "pandas", "SparseDtype"):
+        values = values.to_numpy()
+    elif _is(dtype, "pandas", "CategoricalDtype", "IntervalDtype"):
+        values = sys.modules["pandas"].Categorical(values)
+        names = values.categories
+        names = _column(name, [str(band) for band in names] if _is(names, "pandas", "IntervalIndex") else names, False)
+        names = names.combine_chunks() if isinstance(names, pa.ChunkedArray) else names
+        return pa.DictionaryArray.from_arrays(pa.array(values.codes, mask=values.codes < 0), getattr(names, "storage", names))
     try:
         return pa.array(values, from_pandas=True)
     except (pa.ArrowException, TypeError, OverflowError) as error:
-        raise InputError(f"column {name!r} needs a list of values of one type, for example by astype(str): {error}") from error
+        if strict or not isinstance(values, Collection):
+            raise InputError(f"column {name!r} needs a list of values of one type, for example by astype(str): {error}") from error
+        return pa.array(map(_text, values), pa.string())
+
+
+def _text(value: object) -> str | None:
+    text = str(value)
+    return None if not isinstance(value, str) and text in ("None", "nan", "<NA>", "NaT") else text
+
+
+def in_memory(data: Data) -> bool:
+    """Report whether data are a table, and not the names of files."""
+    return data is not None and not locations(data)
+
+
+def dtypes(table: pa.Table) -> dict[str, str]:
+    """Name the type of each column. Missing values change the dtype that pandas gives to integers and booleans, so they are noted."""
+    return {
+        name: f"nullable {c.type}" if c.null_count and (pa.types.is_integer(c.type) or pa.types.is_boolean(c.type)) else str(c.type)
+        for name, c in zip(table.column_names, table.columns, strict=True)
+    }
 
 
 def files(data: Data, path: Path, without: Collection[str] = ()) -> list[str]:

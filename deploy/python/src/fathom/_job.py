@@ -3,15 +3,18 @@
 import json
 import os
 import re
-import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
+import pyarrow as pa
+
 from . import _data
-from ._command import FathomWarning, InputError, Json, StrPath, flags, quoted, run
-from ._data import Data, Folder
+from ._command import InputError, Json, StrPath, flags, quoted, warn
+from ._data import Data
+from ._draft import write_job
+from ._folders import Folder
 
 Label = str | Sequence[str] | None
 
@@ -28,6 +31,7 @@ class Recipe:
     settings: Json = field(default_factory=dict)
     command: str = "run"
     arguments: list[str] = field(default_factory=list)
+    dtypes: dict[str, str] = field(default_factory=dict)  # of a training table in memory
 
     def write(self, directory: Path) -> None:
         (directory / RECIPE_FILE).write_text(json.dumps(asdict(self), default=plain, indent=1), encoding="utf-8")
@@ -78,11 +82,33 @@ def new_folder(path: StrPath | None) -> Folder:
     return folder
 
 
-def _doubts(summary: str) -> str:
-    """Return what a user must know of the output of init: which columns it left out, and which label it took for positive."""
-    lines = summary.split("\n\n")[0].splitlines()
-    usual = ("numbers:", "categories:", "vectors:", "crosses", "validation", "test split", *([] if "is a guess" in summary else ["label "]))
-    return "\n".join(line for line in lines if not line.startswith(usual) and not line.endswith("by --type"))
+def _setting(settings: Json, path: str) -> Any:
+    """Return the value that merged settings give to a path, also from within a mapping."""
+    found = None
+    for key, value in settings.items():
+        if f"{path}.".startswith(f"{key}."):
+            for name in path[len(key) :].split(".")[1:]:
+                value = value.get(name) if isinstance(value, Mapping) else None
+            found = value
+    return found
+
+
+def _draft(file: Path, splits: Json, table: pa.Table | None, settings: Json, every_column: bool, guesses: Json) -> None:
+    """Write a first job. `guesses` are the flags of init, and the files that the job names are taken out of `splits`."""
+    types, label = dict(guesses.pop("type") or {}), guesses["label"]
+    labels = [str(name) for name in (label if isinstance(label, list | tuple) else [label])]
+    weight = _setting(settings, "spec.data.weight")
+    for path in ("spec.data.group", "spec.data.holdout.group"):
+        if (name := _setting(settings, path)) and name not in (*types, guesses["group"]):
+            types[name] = "drop"  # and not --group, which would make both settings
+            warn(f"left out {name}: it names the groups; to use it as a feature too, give it a type in types")
+    columns = {} if table is None else dict(zip(table.column_names, table.columns, strict=True))
+    for name in labels[guesses["positive_label"] is not None :]:
+        if name in columns and pa.types.is_dictionary(columns[name].type) and len(columns[name].drop_null().unique()) > 2:
+            types.setdefault(name, "categorical")
+    features = {name: column for name, column in columns.items() if name not in (*types, *labels, weight, guesses["group"])}
+    others = {name: [quoted(path) for path in splits.pop(name, [])] for name in ("valid", "test")}
+    write_job(file, [*splits.pop("train"), *flags(weight=weight, **others, **guesses)], types, features, every_column)
 
 
 def _format(files: Sequence[str]) -> Json:
@@ -106,26 +132,36 @@ def prepare(
     types: Mapping[str, str] | None = None,
     settings: Mapping[str, Any] | None = None,
     budget: str | int | None = None,
+    weight: str | None = None,
+    group: str | None = None,
+    epochs: int | None = None,
+    seed: int | None = None,
+    _every_column: bool = False,
     **options: Any,
 ) -> Recipe:
     """Write the tables and the job into a directory. Options that init does not take become flags of the command."""
+    for name, column in {"weight": weight, "group": group}.items():
+        if not isinstance(column, str | None):
+            raise InputError(f"{name} must be the name of a column: add its values to the data")
     tables = directory / "table"
     tables.mkdir()
-    given = {"train": data, "valid": valid, "test": test, "catalog": catalog}
-    splits = {name: _data.files(table, tables / f"{name}.arrow") for name, table in given.items() if table is not None}
-    guesses = flags(label=label, type=types, **{name: options.pop(name, None) for name in READING})
-    settings = merged(settings, {} if budget is None else {"budget.serving": str(budget)})
+    table = _data.to_arrow(data, lambda name: job is None and name not in (*(types or {}), group)) if _data.in_memory(data) else None
+    given = {"train": data if table is None else table, "valid": valid, "test": test, "catalog": catalog}
+    splits = {name: _data.files(split, tables / f"{name}.arrow") for name, split in given.items() if split is not None}
+    guesses = {"label": label, "type": types, "group": group} | {name: options.pop(name, None) for name in READING}
+    named = {"budget.serving": None if budget is None else str(budget), "data.weight": weight, "train.epochs": epochs, "train.seed": seed}
+    if isinstance(holdout := merged(settings).get("spec.data.holdout"), Mapping) and not holdout.keys() & {"column", "group"}:
+        named["data.holdout.group"] = group  # this holdout replaces the one that init writes
+    settings = merged(settings, {path: value for path, value in named.items() if value is not None})
     file = directory / "job.yaml"
     if job is None:
         if data is None:
             raise InputError("there is nothing to train on: give data or a job")
-        others = flags(**{name: [quoted(path) for path in splits.pop(name, [])] for name in ("valid", "test")})
-        if doubts := _doubts(run(["init", *splits.pop("train"), f"--out={file}", *others, *guesses])):
-            warnings.warn(doubts, FathomWarning, stacklevel=4)
-        if not _data.locations(data):  # init has named the job after a temporary directory
+        _draft(file, splits, table, settings, _every_column, guesses)
+        if table is not None:  # init has named the job after a temporary directory
             settings = merged({"metadata.name": "table"}, settings)
-    elif guesses:
-        raise InputError(f"a job names its own label, types and format, so use settings instead of {' '.join(guesses)}")
+    elif unused := flags(**guesses):
+        raise InputError(f"a job names its own label, types, groups and format, so use settings instead of {' '.join(unused)}")
     elif isinstance(job, Recipe):
         file.write_text(job.text, encoding="utf-8")
         settings = merged(job.settings, settings)
@@ -138,4 +174,9 @@ def prepare(
         raise InputError(f"there is no job file {file}")
     sets = merged(_format(splits.get("train", [])), settings, {f"data.{name}": paths for name, paths in splits.items()})
     values = {path: json.dumps(value, default=plain, ensure_ascii=False) for path, value in sets.items()}
-    return Recipe(file.read_text(encoding="utf-8"), settings, arguments=[str(file), *flags(set=values, **options)])
+    return Recipe(
+        file.read_text(encoding="utf-8"),
+        settings,
+        arguments=[str(file), *flags(set=values, **options)],
+        dtypes={} if table is None else _data.dtypes(table),
+    )

@@ -1,59 +1,24 @@
-"""Logs a model to MLflow, and loads it there as a pyfunc model."""
+"""Loads a model for mlflow.pyfunc. Logged models name this module, so it must keep its name."""
 
-import contextlib
-import importlib.metadata
-import re
-import time
-from collections.abc import Iterator
 from typing import Any
 
-import mlflow
-from mlflow.entities import Metric
-
-from ._data import Folder
-from ._model import REPORT, Model, load
-
-
-def _leaves(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    if isinstance(value, dict):
-        for key, member in value.items():
-            yield from _leaves(member, f"{path}.{key}" if path else key)
-    else:
-        yield re.sub(r"[^\w.\- ]", "_", path), value  # MLflow refuses names such as recall@10
-
-
-def log(model: Model, name: str) -> str:
-    """See Model.log_to_mlflow."""
-    points = [(epoch["step"], {"curve": epoch.get("valid", {})}) for epoch in model.result.get("epochs", [])]
-    points.append((model.result.get("steps", 0), model.metrics))
-    now = int(time.time() * 1000)
-    metrics = [Metric(key, value, now, step) for step, scores in points for key, value in _leaves(scores) if isinstance(value, int | float)]
-    folder = Folder()
-    saved = folder.path / "fathom"
-    model.save(saved)
-    active = mlflow.active_run()
-    with contextlib.nullcontext(active) if active else mlflow.start_run() as run:
-        mlflow.set_tag("fathom.model_hash", model.hash)
-        mlflow.log_params({key: value for key, value in _leaves(model.spec) if key != "data.fields"})
-        mlflow.log_dict(model.spec, "spec.json")
-        mlflow.MlflowClient().log_batch(run.info.run_id, metrics)
-        if (saved / REPORT).exists():
-            mlflow.log_artifact(str(saved / REPORT))
-        requirement = f"fathom-train=={importlib.metadata.version('fathom-train')}"
-        return str(
-            mlflow.pyfunc.log_model(name=name, loader_module=__name__, data_path=str(saved), pip_requirements=[requirement]).model_uri
-        )
+from ._command import Json
+from ._model import Model, load
 
 
 class _PyFunc:
     """MLflow passes its own arguments to a predict that takes any, so this one takes none."""
 
-    def __init__(self, model: Model) -> None:
+    def __init__(self, model: Model, arrays: bool) -> None:
         self.model = model
+        self._arrays = arrays
 
     def predict(self, data: Any) -> Any:
-        return self.model.predict(data)
+        scores = self.model.predict(data)
+        if not self._arrays:
+            return scores
+        return {name: scores[name].to_numpy() for name in scores.columns} if hasattr(scores, "columns") else scores.to_numpy()
 
 
-def _load_pyfunc(path: str) -> _PyFunc:
-    return _PyFunc(load(path))
+def _load_pyfunc(path: str, model_config: Json | None = None) -> _PyFunc:
+    return _PyFunc(load(path), (model_config or {}).get("arrays", False))

@@ -1,13 +1,13 @@
 """A trained model."""
 
+import csv
 import hashlib
 import html
 import json
+import os
 import shutil
 import tempfile
-import uuid
-import warnings
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -16,51 +16,65 @@ from typing import Any
 import pyarrow as pa
 
 from . import _data
-from ._command import FathomWarning, InputError, Json, Resident, StrPath, flags, quoted, run
-from ._data import Data, Folder
+from ._command import FathomError, InputError, Json, StrPath, flags, quoted, run, warn
+from ._data import Data
+from ._draft import inputs
+from ._folders import Folder, Snapshot, Watched
 from ._job import Recipe, merged, new_folder, read_json
+from ._resident import Resident
+from ._running import REPORT, RESULT, RUN, begin, execute
 
-RUN = "run"  # the working directory of the binary, inside ours
-MANIFEST, RESULT, REPORT = "manifest.json", "result.json", "report.html"
+MANIFEST = "manifest.json"
 
 
 class Model:
     """A trained model, from `fathom.train` or `fathom.load`. It can be pickled, and shows its report in a notebook.
 
     Attributes:
-        path: The directory of the artifact, which `fathom serve --model` takes. Use `save` to keep it.
         hash: The model hash, which is the same on the command line and on any cluster.
         spec: The settings of the job, with all defaults. For an ensemble, they are those of its first member.
         result: What the training reported, as in result.json. It is empty if that was not saved with the model.
     """
 
     def __init__(self, path: Path, records: Path, recipe: Recipe | None = None, folders: Iterable[Folder] = ()) -> None:
-        self.path = path
+        self._folders = list(folders)  # temporary ones must live as long as the model; the first has the artifact
+        self._source = Watched(path)
+        self._snapshot = Snapshot(self._source, next(iter(self._folders), None))
+        path = self._snapshot.directory()
         self._manifest = read_json(path / MANIFEST)["manifest"]
         self.hash: str = self._manifest["state_hash"]
         single = read_json(path / "member-1" / MANIFEST)["manifest"] if "members" in self._manifest else self._manifest
         self.spec: Json = single["spec"]["spec"]
         self.result = read_json(records / RESULT)
-        self._records = records  # has the result, the report and the checkpoints
+        self._report = (records / REPORT).read_text(encoding="utf-8") if (records / REPORT).exists() else None
+        # The training data and the checkpoints are too large to copy. They are used only while they are those of this model.
+        self._run = Watched(records / RESULT)
+        self._checkpoints = (
+            Watched(records / "checkpoints") if (records / "checkpoints").exists() and (records / "job.json").exists() else None
+        )
         self._recipe = recipe
-        self._folders = list(folders)  # temporary ones must live as long as the model
         self._resident = Resident()
-        self._scratch = Folder()
         self._catalog: Folder | None = None
-        self._warned = False
+        if not self._source.intact():
+            raise FathomError(f"{self._source.path} has changed while it was being loaded: load it again")
 
     @classmethod
     def _trained(cls, folder: Folder) -> "Model":
         records, recipe = folder.path / RUN, Recipe.read(folder.path)
         if recipe and recipe.command == "tune":
             best = records / "best.yaml"
-            recipe = Recipe(best.read_text(encoding="utf-8"), arguments=[str(best)])
+            recipe = Recipe(best.read_text(encoding="utf-8"), arguments=[str(best)], dtypes=recipe.dtypes)
         elif recipe and (root := read_json(records / "job.json").get("spec", {}).get("data", {}).get("root")):
             recipe.settings["spec.data.root"] = root  # a copy of the job lies elsewhere
         if not (path := _artifact(records)):
             folder.keep()
             raise InputError(f"{records} has no single model; after a job with several seeds, load each from there with fathom.load")
         return cls(path, records, recipe, [folder])
+
+    @property
+    def path(self) -> Path:
+        """A directory with the artifact, which `fathom serve --model` takes. It may be temporary, so use `save` to keep it."""
+        return self._source.path if self._source.intact() else self._snapshot.directory()
 
     @property
     def metrics(self) -> dict[str, Json]:
@@ -76,44 +90,78 @@ class Model:
     @contextmanager
     def _exchange(self) -> Iterator[tuple[Path, Path]]:
         """Provide the names of a command's input and output."""
-        given, out = (self._scratch.path / f"{uuid.uuid4().hex}{suffix}" for suffix in (".arrow", ""))
-        try:
-            yield given, out
-        except InputError as error:
-            raise InputError(str(error).replace(str(given), "the table")) from None
-        finally:
-            given.unlink(missing_ok=True)
-            out.unlink(missing_ok=True)
+        with Folder() as scratch:
+            try:
+                yield (given := scratch / "table.arrow"), scratch / "out"
+            except InputError as error:
+                raise InputError(str(error).replace(str(given), "the table")) from None
 
-    def _ask(self, command: str, /, **options: Any) -> None:
-        messages = self._resident.run([command, *flags(model=self.path, **options)])
+    def _ask(
+        self,
+        command: str,
+        data: Data,
+        /,
+        *,
+        without: Collection[str] = (),
+        rank: "Model | None" = None,
+        quiet: bool = False,
+        **options: Any,
+    ) -> pa.Table:
+        """Run a command on files or an Arrow table, and return its output."""
+        models = {"model": self, "rank": rank} if rank else {"model": self}
+        if empty := isinstance(data, pa.Table) and not len(data):  # a record without values tells the columns of the result
+            names = [*data.column_names, *(name for model in models.values() for name in inputs(model.spec))]
+            data = pa.table(dict.fromkeys(names, pa.nulls(1, pa.string())))
+        if data is not None:
+            options.setdefault("root", os.sep)  # all paths are absolute, and the current directory may have been deleted
+        for last in (False, True):
+            paths = {flag: model._snapshot.directory() for flag, model in models.items()}
+            with self._exchange() as (given, out):
+                try:
+                    arguments = flags(data=_data.files(data, given, without), out=out, **paths, **options)
+                    messages = self._resident.run([command, *arguments], paths.values())
+                    table = _recommended(out) if command == "recommend" else _data.read(out)
+                    break
+                except (FathomError, FileNotFoundError):  # try again if temporary files were deleted during this very call
+                    if last or out.parent.exists() and all(paths[flag] == model._snapshot.directory() for flag, model in models.items()):
+                        raise
         notices = [line.removeprefix("data: ") for line in messages if line.startswith("data: ")]
-        if notices and not self._warned:
-            self._warned = True
-            warnings.warn("\n".join(notices), FathomWarning, stacklevel=3)
+        if notices and not (empty or quiet):
+            warn("\n".join(notices).replace(str(given), "the table"))
+        return table.slice(0, 0) if empty else table
 
-    def predict(self, data: Data, **options: Any) -> Data:
+    def predict(self, data: Data, *, keep: str | Iterable[str] | None = None, **options: Any) -> Data:
         """Score records, like `fathom predict`. The first call loads the model, and later ones reuse it.
 
         The result is a Series for pandas and Polars, and otherwise an Arrow array. A model with several tasks or classes
-        gives a table, with a column for each. Options are flags that say how to read files, such as delimiter=";".
+        gives a table, with a column for each, and so does `keep`, which names columns of the data to copy.
+        Options are flags that say how to read files, such as delimiter=";".
         """
-        job = self.spec["data"]
-        labels = {job.get("label"), *(task.get("column") for task in job.get("tasks", []))} - {f.get("column") for f in job["fields"]}
-        with self._exchange() as (given, out):
-            self._ask("predict", data=_data.files(data, given, labels), out=out, output="arrow", **options)
-            table = _data.read(out)
-        return _data.like(data, table.select([f.name for f in table.schema if not f.nullable]), aligned=True)  # labels are nullable
+        job, records = self.spec["data"], _records(data)
+        labels = {job.get("label"), *(task.get("column") for task in job.get("tasks", []))} - set(inputs(self.spec))
+        kept, asked = _kept(records, keep)
+        table = self._ask("predict", records, without=labels, keep=asked, output="arrow", **options)
+        table = table.select([i for i, f in enumerate(table.schema) if i < len(asked) or not f.nullable])  # labels are nullable
+        return _data.like(data, _beside(kept, table), aligned=True)
 
     def recommend(
-        self, users: Data, catalog: Data, k: int = 10, *, exclude: Iterable[object] = (), rank: "Model | None" = None, **options: Any
+        self,
+        users: Data,
+        catalog: Data,
+        k: int = 10,
+        *,
+        exclude: Iterable[object] = (),
+        rank: "Model | None" = None,
+        keep: str | Iterable[str] | None = None,
+        **options: Any,
     ) -> Data:
         """Find the k best items of a catalog for each user, like `fathom recommend`.
 
         The result has the columns row (the user's position, from 0), rank (from 1), item (its id as text) and score. `rank` is
-        a model that reorders the candidates. Options are flags, such as filter={"genre": ["Drama", "Comedy"]}.
+        a model that reorders the candidates, and `keep` names columns of the users to copy.
+        Options are flags, such as filter={"genre": ["Drama", "Comedy"]}.
         """
-        with self._exchange() as (given, out):
+        with self._exchange() as (given, _):
             items = _data.files(catalog, given)
             if given.exists():  # the vectors of a file are computed only once, so equal tables must be one file
                 name, folder = f"{hashlib.sha256(given.read_bytes()).hexdigest()}.arrow", self._catalog
@@ -121,15 +169,10 @@ class Model:
                     self._catalog = folder = Folder()
                     shutil.move(given, folder.path / name)
                 items = [str(folder.path / name)]
-            options |= {
-                "exclude": [quoted(item) for item in ([exclude] if isinstance(exclude, str) else exclude)],
-                "rank": rank and rank.path,
-            }
-            self._ask("recommend", data=_data.files(users, given), catalog=items, top=k, out=out, output="json", **options)
-            answers = [json.loads(line)["items"] or [] for line in out.read_bytes().splitlines()]
-        rows = [{"row": row, "rank": place, **item} for row, found in enumerate(answers) for place, item in enumerate(found, 1)]
-        schema = pa.schema({"row": pa.int64(), "rank": pa.int64(), "item": pa.string(), "score": pa.float32()})
-        return _data.like(users, pa.Table.from_pylist(rows, schema))
+        options["exclude"] = [quoted(item) for item in ([exclude] if isinstance(exclude, str) else exclude)]
+        kept, asked = _kept(records := _records(users), keep)
+        table = self._ask("recommend", records, rank=rank, catalog=items, top=k, keep=asked, output="json", **options)
+        return _data.like(users, _beside({name: column.take(table["row"]) for name, column in kept.items()}, table))
 
     def embeddings(self, data: Data, field: str | None = None, *, tower: str | None = None, **options: Any) -> Data:
         """Return the embeddings of the values that a field has in the data, like `fathom embed`.
@@ -137,9 +180,7 @@ class Model:
         The result has a column with the values as text, and the column vector. Values that the model does not know are left out.
         With tower="user" or "item", it has the vector of each record instead.
         """
-        with self._exchange() as (given, out):
-            self._ask("embed", data=_data.files(data, given), field=field, tower=tower, out=out, output="arrow", **options)
-            return _data.like(data, _data.read(out))
+        return _data.like(data, self._ask("embed", _records(data), field=field, tower=tower, output="arrow", **options))
 
     def feature_importance(self, data: Data = None, **options: Any) -> dict[str, float]:
         """Return how much AUC is lost when each feature is shuffled, the most important first.
@@ -163,29 +204,34 @@ class Model:
 
     def _origin(self) -> Path:
         """Return where a warm start finds the most of the model."""
-        return self._records if (self._records / "checkpoints").exists() and (self._records / "job.json").exists() else self.path
+        if self._checkpoints and self._checkpoints.intact() and self._run.intact():
+            return self._run.path.parent
+        if self._checkpoints:
+            warn(f"the run in {self._run.path.parent} was deleted or replaced, so training continues without its optimizer state")
+        return self.path
 
     def update(self, data: Data, *, valid: Data = None, settings: Mapping[str, Any] | None = None, **options: Any) -> "Model":
         """Continue training on new data, like `fathom run --from`, and return the new model.
 
         It takes the arguments of `fathom.train`. Without `valid`, a tenth of the data is held out if the model had a validation split.
         """
-        from ._training import train
-
         job = self.spec["data"]
         validated = job.get("valid") or any(job.get("holdout", {}).get(key) for key in ("valid", "valid_from"))
-        splits: Json = {"valid": None, "test": None, "holdout": {"valid": 0.1} if validated and valid is None else None}
-        settings = merged({"data": splits}, settings)
-        return train(data, valid=valid, job=self._known_recipe(), settings=settings, warm_start=self, **options)
+        holdout = {"valid": 0.1} | {key: value for key, value in job.get("holdout", {}).items() if key == "group"}
+        splits: Json = {"valid": None, "test": None, "holdout": holdout if validated and valid is None else None}
+        options.update(valid=valid, job=self._known_recipe(), settings=merged({"data": splits}, settings), from_=self._origin())
+        workdir, progress, label = options.pop("workdir", None), options.pop("progress", True), options.pop("label", None)
+        return Model._trained(begin("run", workdir, progress, data, label, **options))
 
     def _again(self, command: str, workdir: StrPath | None, progress: bool, **options: Any) -> "Model":
-        from ._training import execute
-
         recipe = self._known_recipe()
         if not recipe.arguments:
             raise InputError("a saved model lacks its training data: load its working directory, or call fathom.train or fathom.tune")
+        if not self._run.intact():
+            raise InputError(f"the run in {self._run.path.parent} was deleted or replaced: give the data to fathom.train or fathom.tune")
         settings = merged(recipe.settings, {"budget.serving": options["budget"]} if "budget" in options else {})
-        model = execute(new_folder(workdir), Recipe(recipe.text, settings, command, recipe.arguments + flags(**options)), progress)
+        recipe = replace(recipe, settings=settings, command=command, arguments=recipe.arguments + flags(**options))
+        model = Model._trained(execute(new_folder(workdir), recipe, progress))
         model._folders += self._folders
         return model
 
@@ -198,12 +244,12 @@ class Model:
 
         This needs the frequencies of the values, which only a job with a budget counts. Any other model is trained once more.
         """
-        if not any(self.spec.get("budget", {}).values()) or self._origin() == self.path:
+        if not any(self.spec.get("budget", {}).values()) or not self._checkpoints or not self._checkpoints.intact():
             return self._again("run", None, progress, budget=str(budget))
         folder = Folder()
-        run(["export", *flags(checkpoint=self._records / "checkpoints", serving_budget=budget, out=folder.path / "artifact")])
+        run(["export", *flags(checkpoint=self._checkpoints.path, serving_budget=budget, out=folder.path / "artifact")])
         recipe = self._recipe and replace(self._recipe, settings=merged(self._recipe.settings, {"budget.serving": str(budget)}))
-        return Model(folder.path / "artifact", self._records, recipe, [folder, *self._folders])
+        return Model(folder.path / "artifact", self._run.path.parent, recipe, [folder, *self._folders])
 
     def export(self, path: StrPath, *, values: Data = None, data: Data = None, **options: Any) -> None:
         """Write the model to a new directory or URL, like `fathom export --model`.
@@ -222,27 +268,38 @@ class Model:
             raise InputError(f"cannot save to {path}: name a local directory that does not exist yet, or use export for a URL")
         target.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=target.parent, prefix=".fathom-") as partial:  # a model appears whole or not at all
-            copy = shutil.copytree(self.path, Path(partial, "model"))
+            self._snapshot.write(copy := Path(partial, "model"))
             if self.result:
                 (copy / RESULT).write_text(json.dumps(self.result, indent=1))
-            if (self._records / REPORT).exists():
-                shutil.copy(self._records / REPORT, copy)
+            if self._report:
+                (copy / REPORT).write_text(self._report, encoding="utf-8")
             if self._recipe:
                 replace(self._recipe, arguments=[]).write(copy)
             copy.rename(target)
 
-    def log_to_mlflow(self, name: str = "model") -> str:
-        """Log the settings, curves, scores, report and model to the active MLflow run or a new one. Return the model's URI."""
-        from . import _mlflow
+    def log_to_mlflow(self, name: str = "model", **options: Any) -> str:
+        """Log the settings, curves, scores, report and model to the active MLflow run or a new one. Return the model's URI.
 
-        return _mlflow.log(self, name)
+        Options go to `mlflow.pyfunc.log_model`. The signature has the dtypes of an `input_example`, or else of the training table.
+        """
+        from . import _tracking  # MLflow is optional
+
+        dtypes = self._recipe.dtypes if self._recipe else {}
+        if (example := options.get("input_example")) is not None:
+            dtypes = _data.dtypes(_data.to_arrow(example))
+        if "signature" not in options and self.spec["data"]["format"] not in ("libsvm", "libffm", "synthetic"):  # these have no columns
+            outputs = [f.name for f in self._ask("predict", pa.table({}), output="arrow").schema if not f.nullable]
+            options |= _tracking.interface(self.spec, dtypes, outputs)
+        with Folder() as directory:
+            self.save(directory / "fathom")
+            return _tracking.log(directory / "fathom", name, self.hash, self.spec, self.result, self.metrics, options)
 
     def close(self) -> None:
         """End the process that holds the model in memory. The next prediction starts it again."""
         self._resident.close()
 
     def __reduce__(self) -> tuple[Any, ...]:
-        with tempfile.TemporaryDirectory() as directory:
+        with Folder() as directory:
             self.save(out := Path(directory, "model"))
             return _unpickle, ({str(file.relative_to(out)): file.read_bytes() for file in sorted(out.rglob("*")) if file.is_file()},)
 
@@ -252,10 +309,41 @@ class Model:
         )
 
     def _repr_html_(self) -> str | None:
-        if not (self._records / REPORT).exists():
+        if not self._report:
             return None
-        page = html.escape((self._records / REPORT).read_text(encoding="utf-8"))
+        page = html.escape(self._report)
         return f'<iframe title="Training report" sandbox="allow-scripts" style="width:100%;height:40em;border:0" srcdoc="{page}"></iframe>'
+
+
+def _records(data: Data) -> Data:
+    return _data.to_arrow(data) if _data.in_memory(data) else data
+
+
+def _kept(records: Data, keep: str | Iterable[str] | None) -> tuple[dict[str, pa.ChunkedArray], list[str]]:
+    """Return the columns to keep of a table, which thus keep their types. For files, return the values of --keep instead."""
+    names = next(csv.reader([keep])) if isinstance(keep, str) else [] if keep is None else list(keep)
+    if not isinstance(records, pa.Table):
+        return {}, [quoted(name) for name in names]
+    if missing := [name for name in names if name not in records.column_names]:
+        raise InputError(f"keep names {missing}, but the columns are {records.column_names}")
+    return {name: records[name] for name in names}, []
+
+
+def _beside(kept: Mapping[str, Any], table: pa.Table) -> pa.Table:
+    for position, (name, column) in enumerate(kept.items()):
+        if name in table.column_names:
+            raise InputError(f"keep names {name!r}, but the result has a column of that name already: rename it in the data")
+        table = table.add_column(position, name, column)
+    return table
+
+
+def _recommended(path: Path) -> pa.Table:
+    """Read the output of `fathom recommend -o json`."""
+    answers = [json.loads(line) for line in path.read_bytes().splitlines()]
+    rows = [{"row": row, "rank": place, **item} for row, found in enumerate(answers) for place, item in enumerate(found["items"] or [], 1)]
+    table = pa.Table.from_pylist(rows, pa.schema({"row": pa.int64(), "rank": pa.int64(), "item": pa.string(), "score": pa.float32()}))
+    kept = pa.Table.from_pylist([found.get("keep", {}) for found in answers])
+    return _beside({name: kept[name].take(table["row"]) for name in kept.column_names}, table)
 
 
 def _artifact(directory: Path) -> Path | None:

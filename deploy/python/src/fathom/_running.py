@@ -1,0 +1,50 @@
+"""Runs `fathom run` and `fathom tune` in a working directory."""
+
+import shutil
+from typing import Any
+
+from ._command import InputError, StrPath, flags, run, warn
+from ._data import Data
+from ._folders import Folder
+from ._job import RECIPE_FILE, Label, Recipe, new_folder, prepare, read_json
+from ._progress import Progress
+
+RUN = "run"  # the working directory of the binary, inside ours
+RESULT, REPORT = "result.json", "report.html"
+
+
+def begin(command: str, workdir: StrPath | None, progress: bool, data: Data, label: Label, /, **options: Any) -> Folder:
+    """Prepare a job in a new working directory, and run it."""
+    for name in ("follow", "no_export"):
+        if options.get(name):
+            raise InputError(f"{name} leaves no model to return: use the command line, or fathom.launch for continuous training")
+    folder = new_folder(workdir)
+    try:
+        recipe = prepare(folder.path, data, label, **options)
+        recipe.command = command
+        return execute(folder, recipe, progress)
+    except BaseException as error:
+        begun = RUN if isinstance(error, InputError) else RECIPE_FILE
+        if not (folder.path / begun).exists():  # there is nothing to resume, so the next call may use the same directory
+            for path in list(folder.path.iterdir()):
+                shutil.rmtree(path) if path.is_dir() else path.unlink()
+        raise
+
+
+def execute(folder: Folder, recipe: Recipe, progress: bool, **options: Any) -> Folder:
+    """Run a prepared job, or continue it if it has begun."""
+    recipe.write(folder.path)
+    directory = folder.path / RUN
+    arguments = ["--resume"] if any(directory.glob("*.json")) else recipe.arguments
+    try:
+        with Progress(progress) as shown:
+            run([recipe.command, *arguments, *flags(workdir=directory, output="json", **options)], shown)
+    except InputError:
+        raise
+    except BaseException as error:
+        folder.keep()
+        error.add_note(f"To continue, call fathom.resume({str(folder.path)!r}). Otherwise delete that directory.")
+        raise
+    for text in read_json(directory / RESULT).get("warnings", []):
+        warn(text)
+    return folder
