@@ -193,6 +193,9 @@ func (r *run) score() *proto.Score {
 func scoreOf(r *eval.Result, reliability bool) *proto.Score {
 	s := &proto.Score{Task: r.Task, TaskType: r.Type, Samples: r.Samples, Auc: r.AUC, LogLoss: r.LogLoss, MeanLabel: r.MeanLabel, MeanPrediction: r.MeanScore,
 		OneLabel: r.OneLabel(), Gauc: r.GAUC, GaucSamples: r.GroupedSamples, Values: r.Values}
+	if r.Effective != float64(r.Samples) {
+		s.EffectiveSamples = r.Effective
+	}
 	if r.Task != "" || len(r.Parts) > 0 {
 		s.BaseLoss = r.BaseLoss
 	}

@@ -2515,12 +2515,13 @@ type Score struct {
 	Calibrated         bool               `protobuf:"varint,24,opt,name=calibrated,proto3" json:"calibrated,omitempty"`                                                                    // a validation that was repeated with its calibration; training is not judged by it
 	Reliability        []*ScoreBin        `protobuf:"bytes,25,rep,name=reliability,proto3" json:"reliability,omitempty"`                                                                   // the samples by ascending score; not of parts
 	// A job with tasks has a score for each output. Its own metrics are then their weighted means, and it has no mean label.
-	Tasks         []*Score `protobuf:"bytes,26,rep,name=tasks,proto3" json:"tasks,omitempty"`
-	Task          string   `protobuf:"bytes,27,opt,name=task,proto3" json:"task,omitempty"` // the name of the output
-	TaskType      string   `protobuf:"bytes,28,opt,name=task_type,json=taskType,proto3" json:"task_type,omitempty"`
-	BaseLoss      float64  `protobuf:"fixed64,29,opt,name=base_loss,json=baseLoss,proto3" json:"base_loss,omitempty"` // with tasks: the loss of predicting the mean label
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Tasks            []*Score `protobuf:"bytes,26,rep,name=tasks,proto3" json:"tasks,omitempty"`
+	Task             string   `protobuf:"bytes,27,opt,name=task,proto3" json:"task,omitempty"` // the name of the output
+	TaskType         string   `protobuf:"bytes,28,opt,name=task_type,json=taskType,proto3" json:"task_type,omitempty"`
+	BaseLoss         float64  `protobuf:"fixed64,29,opt,name=base_loss,json=baseLoss,proto3" json:"base_loss,omitempty"`                         // with tasks: the loss of predicting the mean label
+	EffectiveSamples float64  `protobuf:"fixed64,30,opt,name=effective_samples,json=effectiveSamples,proto3" json:"effective_samples,omitempty"` // so many samples without weights would give as precise a score; 0 if they have none
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Score) Reset() {
@@ -2710,6 +2711,13 @@ func (x *Score) GetTaskType() string {
 func (x *Score) GetBaseLoss() float64 {
 	if x != nil {
 		return x.BaseLoss
+	}
+	return 0
+}
+
+func (x *Score) GetEffectiveSamples() float64 {
+	if x != nil {
+		return x.EffectiveSamples
 	}
 	return 0
 }
@@ -3061,7 +3069,7 @@ type SplitInfo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Split         string                 `protobuf:"bytes,1,opt,name=split,proto3" json:"split,omitempty"`
 	Rows          uint64                 `protobuf:"varint,2,opt,name=rows,proto3" json:"rows,omitempty"`
-	Positives     float64                `protobuf:"fixed64,3,opt,name=positives,proto3" json:"positives,omitempty"` // share of label 1; negative when not counted
+	Positives     float64                `protobuf:"fixed64,3,opt,name=positives,proto3" json:"positives,omitempty"` // weighted share of label 1; negative when not counted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4126,6 +4134,7 @@ type FieldFit struct {
 	Mean          float32                `protobuf:"fixed32,3,opt,name=mean,proto3" json:"mean,omitempty"`
 	Deviation     float32                `protobuf:"fixed32,4,opt,name=deviation,proto3" json:"deviation,omitempty"`
 	Shares        []float32              `protobuf:"fixed32,5,rep,packed,name=shares,proto3" json:"shares,omitempty"` // of the classes of a task
+	Identity      string                 `protobuf:"bytes,6,opt,name=identity,proto3" json:"identity,omitempty"`      // in the fit without a field: what tells the records apart
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4193,6 +4202,13 @@ func (x *FieldFit) GetShares() []float32 {
 		return x.Shares
 	}
 	return nil
+}
+
+func (x *FieldFit) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
 }
 
 // FieldVectors are the vectors that a field of the job begins with.
@@ -6285,7 +6301,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04file\x18\x03 \x01(\tR\x04file\x12\x12\n" +
 	"\x04line\x18\x04 \x01(\x04R\x04line\x12\x14\n" +
 	"\x05count\x18\x05 \x01(\x04R\x05count\x12\x12\n" +
-	"\x04text\x18\x06 \x01(\tR\x04text\"\x98\x06\n" +
+	"\x04text\x18\x06 \x01(\tR\x04text\"\xc5\x06\n" +
 	"\x05Score\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05split\x18\x02 \x01(\tR\x05split\x12\x18\n" +
@@ -6313,7 +6329,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05tasks\x18\x1a \x03(\v2\x10.fathom.v1.ScoreR\x05tasks\x12\x12\n" +
 	"\x04task\x18\x1b \x01(\tR\x04task\x12\x1b\n" +
 	"\ttask_type\x18\x1c \x01(\tR\btaskType\x12\x1b\n" +
-	"\tbase_loss\x18\x1d \x01(\x01R\bbaseLoss\x1a9\n" +
+	"\tbase_loss\x18\x1d \x01(\x01R\bbaseLoss\x12+\n" +
+	"\x11effective_samples\x18\x1e \x01(\x01R\x10effectiveSamples\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"l\n" +
@@ -6450,13 +6467,14 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05parts\x18\x05 \x03(\v2\x0f.fathom.v1.PartR\x05parts\x121\n" +
 	"\avectors\x18\x06 \x03(\v2\x17.fathom.v1.FieldVectorsR\avectors\x12.\n" +
 	"\x06fields\x18\a \x03(\v2\x16.fathom.v1.FieldStatusR\x06fields\x12'\n" +
-	"\x04fits\x18\b \x03(\v2\x13.fathom.v1.FieldFitR\x04fits\"\x80\x01\n" +
+	"\x04fits\x18\b \x03(\v2\x13.fathom.v1.FieldFitR\x04fits\"\x9c\x01\n" +
 	"\bFieldFit\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05edges\x18\x02 \x03(\x02R\x05edges\x12\x12\n" +
 	"\x04mean\x18\x03 \x01(\x02R\x04mean\x12\x1c\n" +
 	"\tdeviation\x18\x04 \x01(\x02R\tdeviation\x12\x16\n" +
-	"\x06shares\x18\x05 \x03(\x02R\x06shares\"R\n" +
+	"\x06shares\x18\x05 \x03(\x02R\x06shares\x12\x1a\n" +
+	"\bidentity\x18\x06 \x01(\tR\bidentity\"R\n" +
 	"\fFieldVectors\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\rR\x05width\x12\x16\n" +

@@ -227,8 +227,8 @@ func describe(d *dataset.Set, of *job.Job) *proto.DataReport {
 			continue
 		}
 		info := &proto.SplitInfo{Split: name, Rows: uint64(split.Rows()), Positives: -1}
-		if n, ok := split.Positives(); ok && split.Rows() > 0 {
-			info.Positives = float64(n) / float64(split.Rows())
+		if _, ok := split.Positives(); ok && split.Rows() > 0 {
+			info.Positives = split.PositiveShare()
 		}
 		r.Splits = append(r.Splits, info)
 	}
@@ -244,7 +244,7 @@ func describe(d *dataset.Set, of *job.Job) *proto.DataReport {
 		r.Vectors = append(r.Vectors, &proto.FieldVectors{Field: v.Field, Width: uint32(v.Width), Digest: v.Digest})
 	}
 	for _, f := range d.Fits() {
-		r.Fits = append(r.Fits, &proto.FieldFit{Field: f.Field, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation, Shares: f.Shares})
+		r.Fits = append(r.Fits, &proto.FieldFit{Field: f.Field, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation, Shares: f.Shares, Identity: f.Identity})
 	}
 	for _, f := range d.FieldValues() {
 		status := &proto.FieldStatus{Name: f.Field, Values: uint64(f.Distinct), Compared: f.Unknown != nil, Missing: f.Missing, Several: f.Several, Forms: f.Forms}

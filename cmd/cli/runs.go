@@ -38,15 +38,19 @@ file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 			if o == outputJSON {
 				return writeJSON(a.out, all)
 			}
-			rows := [][]string{{"", "ended", "job", "valid auc", "test auc", "took", "model", "data"}}
+			metric := "auc"
+			if len(all) > 0 {
+				metric = all[0].Result.Headline()
+			}
+			rows := [][]string{{"", "ended", "job", "valid " + metric, "test " + metric, "took", "model", "data"}}
 			for i, k := range all {
 				row := []string{strconv.Itoa(i + 1), k.Ended.Local().Format("2006-01-02 15:04"), k.Result.Job}
 				for _, split := range []string{"valid", "test"} {
-					auc := "-"
+					score := "-"
 					if q, ok := k.Result.Metrics[split]; ok {
-						auc = q.AUC.String()
+						score = q.Cell(metric)
 					}
-					row = append(row, auc)
+					row = append(row, score)
 				}
 				rows = append(rows, append(row, show.Seconds(k.Result.WallSeconds), k.Result.ModelHash[:min(8, len(k.Result.ModelHash))], k.Data))
 			}

@@ -18,6 +18,8 @@ type FieldName struct {
 	MinCount, ExpireSteps int64
 	// Statistic is empty, Count or Target. Counter names the table that counts the values of such a field.
 	Statistic, Counter string
+	// Labels is nil if a statistic counts the labels 0 and 1.
+	Labels *Labels
 	// Sequence says that its values are events.
 	Sequence bool
 }

@@ -31,10 +31,13 @@ func NewFormula(kind string, all Tally) Formula {
 	return Formula{kind: kind, prior: Tally{priorWeight / rate, priorWeight / (1 - rate)}, lnRecords: max(1, kernel.Ln(1+records))}
 }
 
-// statisticRows is the number of rows of a field with a statistic.
-func statisticRows(kind string) int {
-	if kind == Count {
+// statisticRows is the number of rows of a field with a statistic, for each of so many counters.
+func statisticRows(kind string, counters int) int {
+	switch {
+	case kind == Count:
 		return 1
+	case counters > 1: // the others would be the same for all
+		return 2
 	}
 	return 4
 }
@@ -51,7 +54,8 @@ func (f *Formula) Add(dst []float32, value Tally, scale float32) {
 		return kernel.Ln((1 + float64(times*value.Positives)/f.prior.Positives) / (1 + float64(times*value.Negatives)/f.prior.Negatives))
 	}
 	// How far a rate can be trusted differs from field to field. The model learns that from two smoothings and the count.
-	for i, x := range [...]float64{odds(1), odds(8) / 2, records / (records + 1), kernel.Ln(1+records) / 4} {
+	all := [...]float64{odds(1), odds(8) / 2, records / (records + 1), kernel.Ln(1+records) / 4}
+	for i, x := range all[:min(len(dst), len(all))] {
 		dst[i] += float32(scale * float32(x))
 	}
 }

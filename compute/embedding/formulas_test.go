@@ -16,7 +16,7 @@ func TestFormulasAreThoseOfTheGuide(t *testing.T) {
 	} {
 		var got []float32
 		for _, kind := range []string{Count, Target} {
-			f, weights := NewFormula(kind, Tally{950, 50}), make([]float32, statisticRows(kind))
+			f, weights := NewFormula(kind, Tally{950, 50}), make([]float32, statisticRows(kind, 1))
 			f.Add(weights, value, 1)
 			got = append(got, weights...)
 		}

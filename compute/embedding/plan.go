@@ -91,8 +91,11 @@ func (p *Plan) Tells(s Spec, field int) bool {
 
 // Holders returns the ids of the tables in which the values of a field have rows, and whether values wait for these or lose them.
 func (p *Plan) Holders(field int) (tables []int, comeAndGo bool) {
-	if s, c := p.StatisticOf(field); s != nil {
-		return []int{len(p.Tables) + c}, p.Budgeted || p.Counters[c].ExpireSteps > 0
+	for _, c := range p.StatisticsOf(field) {
+		tables, comeAndGo = append(tables, len(p.Tables)+c), p.Counters[c].ExpireSteps > 0
+	}
+	if tables != nil {
+		return tables, comeAndGo || p.Budgeted
 	}
 	for _, part := range p.Fields[field] {
 		tables, comeAndGo = append(tables, part.Table), comeAndGo || p.Tables[part.Table].ComesAndGoes()

@@ -2,6 +2,7 @@ package embedding
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/fathom-train/fathom/shard"
@@ -34,43 +35,59 @@ type Counter struct {
 	Statistics []Statistic
 	// ExpireSteps is after how many steps without its value a row leaves; 0: it stays.
 	ExpireSteps int64
+
+	outcome outcome
 }
 
-// Statistic is a field with a statistic.
+// Statistic is what a field with a statistic takes from one counter.
 type Statistic struct {
 	Field int
 	// Kind is Count or Target.
 	Kind string
 	// Rows are the keys that the field looks up in the embedding tables.
 	Rows []shard.Key
+	// At is the place of the first among all rows of the field.
+	At int
 }
 
 // statistic enters a field that has one.
 func (b *builder) statistic(field int, f FieldName) error {
-	if _, taken := b.named[f.Counter]; taken {
-		return fmt.Errorf("tables: the counts of field %s would be in a table called %s, like that of a field: give that field another name", f.Name, f.Counter)
+	p, outcomes := b.plan, f.Labels.outcomes(f.Statistic)
+	for k, o := range outcomes {
+		name, rows := f.Counter+o.suffix, statisticRows(f.Statistic, len(outcomes))
+		if _, taken := b.named[name]; taken {
+			return fmt.Errorf("tables: the counts of field %s would be in a table called %s, like that of a field: give that field another name", f.Name, name)
+		}
+		at := slices.IndexFunc(p.Counters, func(c Counter) bool { return c.Name == name })
+		if at < 0 {
+			at, p.Counters = len(p.Counters), append(p.Counters, Counter{Name: name, ExpireSteps: b.spec.ExpireSteps, outcome: o})
+		}
+		s := Statistic{Field: field, Kind: f.Statistic, At: k * rows}
+		for i := range rows {
+			s.Rows = append(s.Rows, shard.NewHasher(f.Name+o.suffix).Int(int64(i)))
+		}
+		p.Counters[at].Statistics = append(p.Counters[at].Statistics, s)
 	}
-	p := b.plan
-	at := slices.IndexFunc(p.Counters, func(c Counter) bool { return c.Name == f.Counter })
-	if at < 0 {
-		at, p.Counters = len(p.Counters), append(p.Counters, Counter{Name: f.Counter, ExpireSteps: b.spec.ExpireSteps})
-	}
-	s := Statistic{Field: field, Kind: f.Statistic}
-	for i := range statisticRows(f.Statistic) {
-		s.Rows = append(s.Rows, shard.NewHasher(f.Name).Int(int64(i)))
-	}
-	p.Counters[at].Statistics = append(p.Counters[at].Statistics, s)
 	return nil
 }
 
-// StatisticOf returns the statistic of a field and the place of its table in Counters; nil if it has none.
-func (p *Plan) StatisticOf(field int) (s *Statistic, counter int) {
-	for c := range p.Counters {
-		for i := range p.Counters[c].Statistics {
-			if s := &p.Counters[c].Statistics[i]; s.Field == field {
-				return s, c
+// StatisticsOf yields the statistics of a field in the order of their rows, with the places of their tables in Counters.
+func (p *Plan) StatisticsOf(field int) iter.Seq2[*Statistic, int] {
+	return func(yield func(*Statistic, int) bool) {
+		for c := range p.Counters {
+			for i := range p.Counters[c].Statistics {
+				if s := &p.Counters[c].Statistics[i]; s.Field == field && !yield(s, c) {
+					return
+				}
 			}
 		}
+	}
+}
+
+// StatisticOf returns the first of StatisticsOf; nil if there is none.
+func (p *Plan) StatisticOf(field int) (s *Statistic, counter int) {
+	for s, counter := range p.StatisticsOf(field) {
+		return s, counter
 	}
 	return nil, -1
 }
@@ -79,9 +96,9 @@ func (p *Plan) StatisticOf(field int) (s *Statistic, counter int) {
 func (p *Plan) Only(field int) *Plan {
 	only := *p
 	only.Fields, only.Counters, only.sequences = p.Fields[field:field+1], nil, sequences{}
-	if s, c := p.StatisticOf(field); s != nil {
-		only.Counters = make([]Counter, c+1)
-		only.Counters[c].Statistics = []Statistic{{Kind: s.Kind, Rows: s.Rows}}
+	for s, c := range p.StatisticsOf(field) {
+		only.Counters = append(only.Counters, make([]Counter, c+1-len(only.Counters))...)
+		only.Counters[c].Statistics = []Statistic{{Kind: s.Kind, Rows: s.Rows, At: s.At}}
 	}
 	return &only
 }
@@ -108,7 +125,11 @@ func (p *Plan) Expand(seen *Samples, s Samples) {
 	rows, most := make([][]shard.Key, len(p.Fields)), len(s.Keys)
 	for _, c := range p.Counters {
 		for _, of := range c.Statistics {
-			rows[of.Field], most = of.Rows, most+s.N*len(of.Rows)
+			if most += s.N * len(of.Rows); of.At == 0 {
+				rows[of.Field] = slices.Clip(of.Rows)
+			} else {
+				rows[of.Field] = append(rows[of.Field], of.Rows...)
+			}
 		}
 	}
 	keys, weights, offsets := slices.Grow(seen.Keys[:0], most), slices.Grow(seen.Weights[:0], most), append(seen.Offsets[:0], 0)
@@ -167,7 +188,7 @@ func (p *Plan) Weigh(seen, s Samples, counters []TableRows, folds []uint8) {
 				if len(folds) > 0 {
 					fold = folds[i]
 				}
-				weights := seen.Weights[seen.Offsets[entry]:seen.Offsets[entry+1]]
+				weights := seen.Weights[int(seen.Offsets[entry])+of.At:][:len(of.Rows)]
 				for _, w := range s.Weights[s.Offsets[entry]:s.Offsets[entry+1]] {
 					formulas[fold].Add(weights, tallyWithout(row(next), fold), w)
 					next++
@@ -179,21 +200,30 @@ func (p *Plan) Weigh(seen, s Samples, counters []TableRows, folds []uint8) {
 
 // Tally adds the samples to the Grads of the counters, which the servers add to the rows.
 func (p *Plan) Tally(counters []TableRows, s Samples, labels []float32, folds []uint8) {
+	p.TallyWeighted(counters, s, labels, nil, folds)
+}
+
+// TallyWeighted is Tally with the weights of the samples, which may be empty. If a sample has several labels, the first counts.
+func (p *Plan) TallyWeighted(counters []TableRows, s Samples, labels, weights []float32, folds []uint8) {
 	for c, rows := range counters {
-		next, field := 1, p.Counters[c].Statistics[0].Field
+		next, counter := 1, &p.Counters[c]
 		for i, fold := range folds {
-			entry, at := i*len(p.Fields)+field, 2*int(fold)
-			if labels[i] != labels[i] { // the first task has no label
-				next += int(s.Offsets[entry+1] - s.Offsets[entry])
+			entry, label, weight := i*len(p.Fields)+counter.Statistics[0].Field, labels[i*(len(labels)/len(folds))], float32(1)
+			values := rows.Index[next:][:s.Offsets[entry+1]-s.Offsets[entry]]
+			if next += len(values); label != label {
 				continue
 			}
-			if labels[i] == 1 {
-				at++
+			if len(weights) > 0 {
+				weight = weights[i]
 			}
-			rows.Grads[int(rows.Index[0])*CounterWidth+at]++
-			for range s.Offsets[entry+1] - s.Offsets[entry] {
-				rows.Grads[int(rows.Index[next])*CounterWidth+at]++
-				next++
+			positive := float32(weight * counter.outcome.positive(label))
+			count := func(row int32) {
+				to := rows.Grads[int(row)*CounterWidth+2*int(fold):]
+				to[0], to[1] = to[0]+(weight-positive), to[1]+positive
+			}
+			count(rows.Index[0])
+			for _, row := range values {
+				count(row)
 			}
 		}
 	}

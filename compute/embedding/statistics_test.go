@@ -32,7 +32,7 @@ func TestSamplesSeeTheCountsOfOtherFolds(t *testing.T) {
 	}{{folds, Tally{0, 2}, Tally{0, 1}, Tally{0, 1}}, {nil, Tally{1, 3}, Tally{1, 2}, Tally{1, 1}}} {
 		var want []float32
 		for _, kind := range []string{Target, Count} {
-			f, weights := NewFormula(kind, c.all), make([]float32, statisticRows(kind))
+			f, weights := NewFormula(kind, c.all), make([]float32, statisticRows(kind, 1))
 			f.Add(weights, c.one, 0.5)
 			f.Add(weights, c.two, 0.5)
 			if want = append(want, weights...); kind == Target {

@@ -2,14 +2,14 @@
 // within groups of samples, and the mean log loss of any number of samples,
 // evaluated in blocks by any number of workers.
 //
-// An Accumulator holds one block: the multiset of (score, label) pairs, 4 bytes
+// An Accumulator holds one block: the multiset of (score, label, weight), 8 bytes
 // each, and the sum of their log losses. Blocks travel as bytes (Append, Parse)
 // and are combined by Merge in block order, so the result has the same bits
 // whoever evaluated which block. A block delivered twice must be dropped by the
 // caller before Merge. A Collector does both, in bounded memory.
 //
-// The AUC is a ratio of two integers, so it needs no tolerance; the losses are
-// float64 sums in sample order.
+// Every metric is a weighted mean, so the scale of the weights does not matter.
+// The losses are float64 sums in sample order, and the AUC in the order of the scores.
 package eval
 
 import (
@@ -31,9 +31,8 @@ const one = 0x3f800000
 // Accumulator collects the scores of one block. The zero value is empty and
 // ready; it is used by one goroutine at a time.
 type Accumulator struct {
-	// pairs holds scoreBits<<1 | label, in any order until sort is called; those
-	// of samples with a group are in grouped instead.
-	pairs   []uint32
+	// pairs are in any order until sort is called; those of samples with a group are in grouped instead.
+	pairs   []pair
 	grouped []member
 	sorted  bool
 	invalid uint64
@@ -42,10 +41,18 @@ type Accumulator struct {
 	sums    []float64
 }
 
+// pair has the bits of a score, a label and a weight, in the order in which they are sorted.
+type pair uint64
+
+func (p pair) scoreBits() uint32 { return uint32(p >> 33) }
+func (p pair) score() float64    { return float64(math.Float32frombits(p.scoreBits())) }
+func (p pair) label() int        { return int(p >> 32 & 1) }
+func (p pair) weight() float64   { return float64(math.Float32frombits(uint32(p))) }
+
 // member is the pair of a sample that belongs to a group.
 type member struct {
 	group uint64
-	pair  uint32
+	pair  pair
 }
 
 // before orders members by group, then as pairs.
@@ -60,24 +67,31 @@ func (a *Accumulator) Add(scores, labels []float32, groups []uint64) {
 	if len(scores) != len(labels) || len(groups) != 0 && len(groups) != len(scores) {
 		panic(fmt.Sprintf("compute/eval: BUG: %d scores, %d labels and %d groups", len(scores), len(labels), len(groups)))
 	}
-	a.sorted = false
 	for i, s := range scores {
-		if !(s >= 0 && s <= 1) {
-			a.invalid++
-			s = 0.5
-		}
-		pair, ofLabel := math.Float32bits(s+0)<<1, 1-float64(s) // s+0: -0 becomes 0
-		if labels[i] > 0.5 {
-			pair |= 1
-			ofLabel = float64(s)
-		}
-		if len(groups) > 0 {
-			a.grouped = append(a.grouped, member{groups[i], pair})
-		} else {
-			a.pairs = append(a.pairs, pair)
-		}
-		a.lossSum -= kernel.Ln(min(max(ofLabel, clamp), 1-clamp))
+		a.AddWeighted(s, labels[i], 1, groups[min(i, len(groups)):])
 	}
+}
+
+// AddWeighted is Add for one sample with a finite weight. Its group is the first of groups, if there is any. A sample of
+// weight 0 is left out.
+func (a *Accumulator) AddWeighted(score, label, weight float32, groups []uint64) {
+	if weight == 0 {
+		return
+	}
+	if a.sorted = false; !(score >= 0 && score <= 1) {
+		a.invalid++
+		score = 0.5
+	}
+	p, ofLabel := pair(math.Float32bits(score))<<33|pair(math.Float32bits(weight)), 1-float64(score) // the shift drops the sign of -0
+	if label > 0.5 {
+		p, ofLabel = p|1<<32, float64(score)
+	}
+	if len(groups) > 0 {
+		a.grouped = append(a.grouped, member{groups[0], p})
+	} else {
+		a.pairs = append(a.pairs, p)
+	}
+	a.lossSum -= float64(float64(weight) * kernel.Ln(min(max(ofLabel, clamp), 1-clamp)))
 }
 
 // Samples returns the number of samples added, to the largest part if there are parts.

@@ -135,7 +135,7 @@ func TestOneClassAndNoSamples(t *testing.T) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
-	if got := Merge(nil); !cmp.Equal(got, Result{AUC: 0.5, Values: valuesOf(func(func(uint32) bool) {})}) {
+	if got := Merge(nil); !cmp.Equal(got, Result{AUC: 0.5, Values: valuesOf(func(func(pair) bool) {})}) {
 		t.Errorf("no blocks: %+v", got)
 	}
 }
@@ -181,12 +181,6 @@ func TestAddPanicsOnUnequalLengths(t *testing.T) {
 		}
 	}()
 	(&Accumulator{}).Add([]float32{1}, nil, nil)
-}
-
-func TestAreaOfCountsBeyond64Bits(t *testing.T) {
-	if got, want := wide(1, 1<<63), math.Ldexp(1.5, 64); got != want {
-		t.Fatalf("wide = %v, want %v", got, want)
-	}
 }
 
 func BenchmarkMerge(b *testing.B) {

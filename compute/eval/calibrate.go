@@ -2,7 +2,6 @@ package eval
 
 import (
 	"cmp"
-	"math"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -16,7 +15,7 @@ const (
 	logitMax  = 16.2
 )
 
-// logitBin is the samples with nearly the same logit.
+// logitBin is the weighted samples with nearly the same logit.
 type logitBin struct{ samples, positives, logit float64 }
 
 // Platt fits sigmoid(slope*logit(score) + offset) to the labels of the blocks, by maximum likelihood. Both
@@ -45,9 +44,9 @@ func (c *Collector) Platt(was float64) (slope, offset float64, ok bool) {
 	}
 	was = cmp.Or(was, 1)
 	slope = root(min(1, SlopeMin/was), SlopeMax/was, func(slope float64) float64 { return sums(bins, slope, offsetFor(slope, positives)).gradient })
-	slope = 1 + Shrink(slope-1, 1/sums(bins, slope, offsetFor(slope, positives)).information)
+	slope = 1 + Shrink(slope-1, c.unit/sums(bins, slope, offsetFor(slope, positives)).information)
 	raw := sums(bins, 1, 0)
-	wanted := raw.predicted + Shrink(positives-raw.predicted, raw.variance)
+	wanted := raw.predicted + Shrink(positives-raw.predicted, c.unit*raw.variance)
 	if slope == 1 && wanted == raw.predicted {
 		return 1, 0, true
 	}
@@ -71,13 +70,13 @@ type logitHistogram struct {
 	z     float64
 }
 
-func (h *logitHistogram) add(pair uint32) {
-	if pair>>1 != h.score || h.z == 0 {
-		p := min(max(float64(math.Float32frombits(pair>>1)), clamp), 1-clamp)
-		h.score, h.z = pair>>1, kernel.Ln(p/(1-p))
+func (h *logitHistogram) add(p pair) {
+	if p.scoreBits() != h.score || h.z == 0 {
+		q := min(max(p.score(), clamp), 1-clamp)
+		h.score, h.z = p.scoreBits(), kernel.Ln(q/(1-q))
 	}
-	b := &h.bins[int((h.z+logitMax)/(2*logitMax)*logitBins)]
-	b.samples, b.positives, b.logit = b.samples+1, b.positives+float64(pair&1), b.logit+h.z
+	b, w := &h.bins[int((h.z+logitMax)/(2*logitMax)*logitBins)], p.weight()
+	b.samples, b.positives, b.logit = b.samples+w, b.positives+float64(w*float64(p.label())), b.logit+float64(w*h.z)
 }
 
 // used returns the bins that have samples.

@@ -26,6 +26,8 @@ var ErrCorrupt = errors.New("corrupt evaluation block")
 //
 //	uvarint: group - previous group, uvarint: samples, samples x uvarint: pair - previous pair
 //
+// These pairs are without their weights. Unless all are 1, the weights follow in the same order, 4 bytes each.
+//
 // Every accumulator has one encoding, and every accepted encoding is that one.
 // A block is either with or without groups.
 const (
@@ -55,13 +57,28 @@ func (a *Accumulator) Append(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(a.Samples()))
 	dst = binary.LittleEndian.AppendUint64(dst, a.invalid)
 	dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(a.lossSum))
-	var previous uint32
-	for _, pair := range a.pairs {
-		dst = binary.AppendUvarint(dst, uint64(pair-previous))
-		previous = pair
+	var previous pair
+	for _, p := range a.pairs {
+		dst, previous = binary.AppendUvarint(dst, uint64(p>>32-previous>>32)), p
 	}
-	dst = appendGroups(dst, a.grouped)
+	if dst = appendGroups(dst, a.grouped); a.weighted() {
+		a.each(func(p *pair) { dst = binary.LittleEndian.AppendUint32(dst, uint32(*p)) })
+	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
+}
+
+func (a *Accumulator) each(f func(*pair)) {
+	for i := range a.pairs {
+		f(&a.pairs[i])
+	}
+	for i := range a.grouped {
+		f(&a.grouped[i].pair)
+	}
+}
+
+func (a *Accumulator) weighted() (is bool) {
+	a.each(func(p *pair) { is = is || uint32(*p) != one })
+	return is
 }
 
 // appendGroups appends sorted members.
@@ -75,10 +92,9 @@ func appendGroups(dst []byte, all []member) []byte {
 		dst = binary.AppendUvarint(dst, all[0].group-previous)
 		dst = binary.AppendUvarint(dst, uint64(n))
 		previous = all[0].group
-		var pair uint32
+		var before pair
 		for _, m := range all[:n] {
-			dst = binary.AppendUvarint(dst, uint64(m.pair-pair))
-			pair = m.pair
+			dst, before = binary.AppendUvarint(dst, uint64(m.pair>>32-before>>32)), m.pair
 		}
 		all = all[n:]
 	}
@@ -113,17 +129,23 @@ func parseBlock(b []byte) (*Accumulator, error) {
 	if samples > uint64(len(body)) || a.invalid > samples {
 		return nil, fmt.Errorf("%w: %d samples, %d of them invalid, in %d bytes", ErrCorrupt, samples, a.invalid, len(body))
 	}
-	if !(a.lossSum >= 0 && a.lossSum <= lossMax*float64(samples)) {
-		return nil, fmt.Errorf("%w: loss sum %v of %d samples", ErrCorrupt, a.lossSum, samples)
-	}
 	var err error
 	if groups {
-		a.grouped, err = parseGroups(body, int(samples))
+		a.grouped, body, err = parseGroups(body, int(samples))
 	} else {
-		a.pairs, err = parsePairs(body, int(samples))
+		a.pairs, body, err = parsePairs(body, int(samples))
 	}
 	if err != nil {
 		return nil, err
+	}
+	weight := float64(samples)
+	if len(body) > 0 {
+		if weight, err = a.parseWeights(body); err != nil {
+			return nil, err
+		}
+	}
+	if !(a.lossSum >= 0 && a.lossSum <= lossMax*weight) {
+		return nil, fmt.Errorf("%w: loss sum %v of %d samples", ErrCorrupt, a.lossSum, samples)
 	}
 	return a, nil
 }
@@ -131,51 +153,59 @@ func parseBlock(b []byte) (*Accumulator, error) {
 // lossMax bounds the loss of one sample: -log(clamp) is 16.12.
 const lossMax = 17
 
-// parsePairs decodes n pairs, which must use up b.
-func parsePairs(b []byte, n int) ([]uint32, error) {
-	pairs := make([]uint32, n)
-	var previous uint64
-	var err error
-	for i := range pairs {
-		if previous, b, err = next(b, previous, pairMax); err != nil {
-			return nil, fmt.Errorf("pair %d of %d: %w", i, n, err)
-		}
-		pairs[i] = uint32(previous)
+// parseWeights gives the pairs their weights, and returns the sum of these.
+func (a *Accumulator) parseWeights(b []byte) (sum float64, err error) {
+	if len(b) != 4*a.Samples() {
+		return 0, fmt.Errorf("%w: %d bytes after the last pair", ErrCorrupt, len(b))
 	}
-	if len(b) != 0 {
-		return nil, fmt.Errorf("%w: %d bytes after the last pair", ErrCorrupt, len(b))
+	least := math.Inf(1)
+	a.each(func(p *pair) {
+		*p, b = *p>>32<<32|pair(binary.LittleEndian.Uint32(b)), b[4:]
+		sum, least = sum+p.weight(), min(least, p.weight())
+	})
+	if !(least > 0) || math.IsInf(sum, 0) || !a.weighted() || !slices.IsSorted(a.pairs) || !slices.IsSortedFunc(a.grouped, member.before) {
+		return 0, fmt.Errorf("%w: weights are out of range or out of order", ErrCorrupt)
 	}
-	return pairs, nil
+	return sum, nil
 }
 
-// parseGroups decodes the n members of groups, at least one, which must use up b.
-func parseGroups(b []byte, n int) ([]member, error) {
-	all := make([]member, 0, n)
+// parsePairs decodes n pairs of weight 1.
+func parsePairs(b []byte, n int) (pairs []pair, rest []byte, err error) {
+	pairs = make([]pair, n)
+	var bits uint64
+	for i := range pairs {
+		if bits, b, err = next(b, bits, pairMax); err != nil {
+			return nil, nil, fmt.Errorf("pair %d of %d: %w", i, n, err)
+		}
+		pairs[i] = pair(bits<<32 | one)
+	}
+	return pairs, b, nil
+}
+
+// parseGroups decodes the n members of groups, at least one.
+func parseGroups(b []byte, n int) (all []member, rest []byte, err error) {
+	all = make([]member, 0, n)
 	var group, size uint64
-	var err error
 	for first := true; len(all) < n || first; first = false {
 		before := group
 		if group, b, err = next(b, group, math.MaxUint64); err != nil {
-			return nil, fmt.Errorf("group: %w", err)
+			return nil, nil, fmt.Errorf("group: %w", err)
 		}
 		if size, b, err = next(b, 0, uint64(n-len(all))); err != nil {
-			return nil, fmt.Errorf("size of a group: %w", err)
+			return nil, nil, fmt.Errorf("size of a group: %w", err)
 		}
 		if size == 0 || !first && group == before {
-			return nil, fmt.Errorf("%w: group %#x is empty or comes twice", ErrCorrupt, group)
+			return nil, nil, fmt.Errorf("%w: group %#x is empty or comes twice", ErrCorrupt, group)
 		}
-		var pair uint64
+		var bits uint64
 		for range size {
-			if pair, b, err = next(b, pair, pairMax); err != nil {
-				return nil, fmt.Errorf("pair of group %#x: %w", group, err)
+			if bits, b, err = next(b, bits, pairMax); err != nil {
+				return nil, nil, fmt.Errorf("pair of group %#x: %w", group, err)
 			}
-			all = append(all, member{group, uint32(pair)})
+			all = append(all, member{group, pair(bits<<32 | one)})
 		}
 	}
-	if len(b) != 0 {
-		return nil, fmt.Errorf("%w: %d bytes after the last group", ErrCorrupt, len(b))
-	}
-	return all, nil
+	return all, b, nil
 }
 
 // next decodes a number that is told as the difference to the one before, and

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +16,7 @@ type Scratch interface {
 }
 
 // Collector takes numbered blocks in any order and gives the result of Merge, in bounded memory. What does not fit goes
-// to a temporary file: 4 bytes for a sample, or 16 if it has a group. It is safe for concurrent use.
+// to a temporary file: 8 bytes for a sample, or 24 if it has a group. It is safe for concurrent use.
 type Collector struct {
 	// Memory is how many bytes of samples are held. With 0 all are, and the other two fields are not used.
 	Memory int
@@ -30,11 +31,12 @@ type Collector struct {
 	parts            []*Collector
 	has              []bool
 	samples, invalid uint64
-	pairs            sorter[uint32]
+	pairs            sorter[pair]
 	members          sorter[member]
 	file             Scratch
 	fileSize         int64
 	bins             []logitBin
+	unit             float64 // the weight of one effective sample
 }
 
 // Add takes a block, unless it has one of that number.
@@ -55,7 +57,7 @@ func (c *Collector) Add(block int, a *Accumulator) {
 	for _, m := range a.grouped {
 		c.pairs.held = append(c.pairs.held, m.pair)
 	}
-	if c.Memory > 0 && len(c.pairs.held)*pairOrder.memory+len(c.members.held)*memberOrder.memory > c.Memory {
+	if c.Memory > 0 && len(c.pairs.held)*pairOrder.stored+len(c.members.held)*memberOrder.stored > c.Memory {
 		if err := c.spill(); err != nil {
 			c.Memory = 0
 			c.Warn(err)
@@ -86,15 +88,15 @@ func (c *Collector) Result() (r Result, err error) {
 	for _, loss := range c.losses {
 		r.LogLoss += loss
 	}
-	r.LogLoss /= float64(max(c.samples, 1))
 	r.GAUC, r.GroupedSamples = areaOfGroups(c.members.ascending(&err))
 	pairs := c.pairs.ascending(&err)
 	c.bins = r.rank(pairs)
+	c.unit, r.LogLoss = r.Weight/r.Effective, r.LogLoss/cmp.Or(r.Weight, 1)
 	r.Values = valuesOf(pairs)
 	if c.file != nil {
 		err = errors.Join(err, c.file.Close())
 	}
-	c.pairs, c.members, c.file = sorter[uint32]{}, sorter[member]{}, nil
+	c.pairs, c.members, c.file = sorter[pair]{}, sorter[member]{}, nil
 	if err != nil {
 		return Result{}, fmt.Errorf("read the scores back from their temporary file: %w", err)
 	}

@@ -54,7 +54,7 @@ func TestACollectorGivesTheBitsOfMergeInAnyMemory(t *testing.T) {
 		c := &Collector{Memory: rapid.IntRange(1, 100_000).Draw(t, "memory"), Create: func() (Scratch, error) { return file, nil }, Warn: func(error) { warnings++ }}
 		for _, i := range rapid.Permutation(order).Draw(t, "order") {
 			c.Add(i, blocks[i])
-			if held := 4*len(c.pairs.held) + 16*len(c.members.held); warnings == 0 && held > c.Memory {
+			if held := 8*len(c.pairs.held) + 16*len(c.members.held); warnings == 0 && held > c.Memory {
 				t.Fatalf("%d bytes are held, of %d", held, c.Memory)
 			}
 		}

@@ -2,8 +2,6 @@ package eval
 
 import (
 	"iter"
-	"math"
-	"math/bits"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -11,20 +9,22 @@ import (
 // Result is the quality of a model on a set of samples.
 type Result struct {
 	Samples, Positives uint64
+	// Weight is that of all samples, and Effective is how many samples of equal weight would be as precise.
+	Weight, Effective float64
 	// Invalid counts samples whose score was no probability; a trained model has
 	// none unless it diverged.
 	Invalid uint64
 	// AUC is the share of (positive, negative) pairs that the scores order
 	// right, ties counting one half. It is 1/2 when a class is missing.
 	AUC float64
-	// MeanScore is the mean of the scores; beside Positives/Samples it shows how well
+	// MeanScore is the mean of the scores; beside MeanLabel it shows how well
 	// they are calibrated.
 	MeanScore float64
 	// LogLoss is the mean binary cross entropy, probabilities being clamped to
 	// [1e-7, 1-1e-7]. It is 0 without samples.
 	LogLoss float64
 	// GAUC is the mean of the AUCs within the groups that have both classes,
-	// weighted by their samples, of which there are GroupedSamples. It is 0 when
+	// by the weight of their samples, of which there are GroupedSamples. It is 0 when
 	// there is no such group.
 	GAUC           float64
 	GroupedSamples uint64
@@ -66,101 +66,107 @@ func Merge(blocks []*Accumulator) Result {
 	return r
 }
 
+// Means sums up weighted samples. The zero value has none.
+type Means struct {
+	Samples uint64
+	Weight  float64
+
+	scores, labels float64
+	// errors and noise sum the squared errors times the weight, and times its square.
+	errors, noise float64
+}
+
+// Add adds a sample whose weight is not 0.
+func (m *Means) Add(score, label, weight float64) {
+	e := float64(weight * max((score-label)*(score-label), clamp))
+	m.Samples, m.Weight, m.errors, m.noise = m.Samples+1, m.Weight+weight, m.errors+e, m.noise+float64(weight*e)
+	m.scores, m.labels = m.scores+float64(weight*score), m.labels+float64(weight*label)
+}
+
+// Bin returns the means of at least one sample.
+func (m *Means) Bin() Bin { return Bin{m.Samples, m.scores / m.Weight, m.labels / m.Weight} }
+
+// Effective returns how many samples of equal weight would tell the mean error as precisely. Unlike Kish's formula, this
+// knows that heavy samples cost little precision if they are easy to predict, as sampled negatives are.
+func (m *Means) Effective() float64 { return float64(m.Weight * (m.errors / m.noise)) }
+
 // rank fills in what follows from the r.Samples pairs in ascending order, and returns their bins for Platt.
-func (r *Result) rank(pairs iter.Seq[uint32]) []logitBin {
+func (r *Result) rank(pairs iter.Seq[pair]) []logitBin {
 	var (
-		all         area
+		ranks       area
 		bins        logitHistogram
-		sum         float64
-		decile      Bin // with sums in place of the means
-		size, score = (r.Samples + 9) / 10, uint32(0)
+		all, decile Means
 	)
-	endDecile := func() {
-		n := float64(decile.Samples)
-		r.Reliability, decile = append(r.Reliability, Bin{decile.Samples, decile.MeanScore / n, decile.MeanLabel / n}), Bin{}
-	}
-	for pair := range pairs {
-		if decile.Samples >= size && pair>>1 != score { // equal scores stay together, because they are sorted by their labels
-			endDecile()
+	for p := range pairs {
+		if decile.Samples >= (r.Samples+9)/10 && p.scoreBits() != ranks.score { // equal scores stay together, because they are sorted by their labels
+			r.Reliability, decile = append(r.Reliability, decile.Bin()), Means{}
 		}
-		score = pair >> 1
-		p := float64(math.Float32frombits(score))
-		sum, decile = sum+p, Bin{decile.Samples + 1, decile.MeanScore + p, decile.MeanLabel + float64(pair&1)}
-		all.add(pair)
-		bins.add(pair)
+		r.Positives += uint64(p.label())
+		all.Add(p.score(), float64(p.label()), p.weight())
+		decile.Add(p.score(), float64(p.label()), p.weight())
+		ranks.add(p)
+		bins.add(p)
 	}
-	if decile.Samples > 0 {
-		endDecile()
-	}
-	r.AUC, r.Positives, r.MeanScore = all.auc(), all.positives, sum/float64(max(r.Samples, 1))
-	if r.Samples > 0 {
-		r.MeanLabel = float64(r.Positives) / float64(r.Samples)
+	if r.AUC = ranks.auc(); all.Samples > 0 {
+		r.Reliability = append(r.Reliability, decile.Bin())
+		r.Weight, r.Effective, r.MeanScore, r.MeanLabel = all.Weight, all.Effective(), all.Bin().MeanScore, all.Bin().MeanLabel
 		r.BaseLoss = BaseLogLoss(r.MeanLabel)
 	}
 	return bins.used()
 }
 
-// areaOfGroups returns the mean AUC of the groups of sorted members that have
-// both classes, weighted by their samples, and the number of these. The sum is
-// made in the order of the groups.
+// areaOfGroups returns the weighted mean AUC of the groups of sorted members that have both classes, and the number of their
+// samples. The sum is made in the order of the groups.
 func areaOfGroups(all iter.Seq[member]) (mean float64, samples uint64) {
 	var (
-		sum   float64
-		group uint64
-		a     area
+		sum, weight float64
+		group, size uint64
+		a           area
 	)
 	endGroup := func() {
-		if a.positives > 0 && a.negatives > 0 {
-			sum += float64(float64(a.positives+a.negatives) * a.auc())
-			samples += a.positives + a.negatives
+		if w := a.positives + a.negatives; a.positives > 0 && a.negatives > 0 {
+			sum, weight, samples = sum+float64(w*a.auc()), weight+w, samples+size
 		}
-		a = area{}
+		a, size = area{}, 0
 	}
 	for m := range all {
 		if m.group != group {
 			endGroup()
 		}
-		group = m.group
+		group, size = m.group, size+1
 		a.add(m.pair)
 	}
 	if endGroup(); samples == 0 {
 		return 0, 0
 	}
-	return sum / float64(samples), samples
+	return sum / weight, samples
 }
 
-// area computes the AUC of pairs that come in ascending order.
+// area computes the AUC of pairs that come in ascending order. Without weights, its sums are exact up to 130 million samples.
 type area struct {
-	negatives, positives uint64
-	// lower is how many of the negatives are below the latest score.
-	lower uint64
+	negatives, positives float64
+	// lower is the weight of the negatives below the latest score.
+	lower float64
 	score uint32
-	// hi and lo are twice the rank statistic, an integer of up to 128 bits.
-	hi, lo uint64
+	// twice is twice the rank statistic.
+	twice float64
 }
 
-func (a *area) add(pair uint32) {
-	if pair>>1 != a.score {
-		a.score, a.lower = pair>>1, a.negatives
+func (a *area) add(p pair) {
+	if p.scoreBits() != a.score {
+		a.score, a.lower = p.scoreBits(), a.negatives
 	}
-	if pair&1 == 0 {
-		a.negatives++
+	if p.label() == 0 {
+		a.negatives += p.weight()
 		return
 	}
 	// The negatives of the same score have all come, and count half.
-	var carry uint64
-	a.lo, carry = bits.Add64(a.lo, a.lower+a.negatives, 0)
-	a.hi, a.positives = a.hi+carry, a.positives+1
+	a.twice, a.positives = a.twice+float64(p.weight()*(a.lower+a.negatives)), a.positives+p.weight()
 }
 
 func (a *area) auc() float64 {
 	if a.positives == 0 || a.negatives == 0 {
 		return 0.5
 	}
-	return wide(a.hi, a.lo) / wide(bits.Mul64(a.positives, 2*a.negatives))
-}
-
-// wide converts a 128-bit integer, rounding the two halves separately.
-func wide(hi, lo uint64) float64 {
-	return math.Ldexp(float64(hi), 64) + float64(lo)
+	return min(1, a.twice/(2*a.positives*a.negatives))
 }

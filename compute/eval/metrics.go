@@ -21,7 +21,7 @@ type Metric struct {
 	OneLabel bool
 	// of computes it, a finite number, from pairs of score and label, sorted as in an
 	// Accumulator. Metrics without it are fields of a Result, or are computed by a task.
-	of func(pairs iter.Seq[uint32]) float64
+	of func(pairs iter.Seq[pair]) float64
 }
 
 // The names of the metrics that are fields of a Result.
@@ -66,7 +66,7 @@ func MetricNamed(name string) (Metric, bool) {
 }
 
 // valuesOf computes the metrics that are no fields of a Result; nil when there are none.
-func valuesOf(pairs iter.Seq[uint32]) map[string]float64 {
+func valuesOf(pairs iter.Seq[pair]) map[string]float64 {
 	var values map[string]float64
 	for _, m := range metrics {
 		if m.of != nil {

@@ -9,7 +9,7 @@ import (
 func TestMetricOfTheListIsComputed(t *testing.T) {
 	before := metrics
 	t.Cleanup(func() { metrics = before })
-	metrics = append(slices.Clone(metrics), Metric{Name: "size", of: func(pairs iter.Seq[uint32]) float64 { return float64(len(slices.Collect(pairs))) }})
+	metrics = append(slices.Clone(metrics), Metric{Name: "size", of: func(pairs iter.Seq[pair]) float64 { return float64(len(slices.Collect(pairs))) }})
 	a := &Accumulator{}
 	a.Add([]float32{0.1, 0.9, 0.5}, []float32{0, 1, 1}, nil)
 	if got := Merge([]*Accumulator{a}).Values; got["size"] != 3 {

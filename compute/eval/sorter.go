@@ -13,21 +13,24 @@ import (
 type order[T any] struct {
 	compare func(a, b T) int
 	sort    func([]T)
-	// An element takes memory bytes in a slice and stored bytes in a file.
-	memory, stored int
-	append         func([]byte, T) []byte
-	read           func([]byte) T
+	// stored is the bytes of an element, in a slice or in a file.
+	stored int
+	append func([]byte, T) []byte
+	read   func([]byte) T
 }
 
 var (
-	pairOrder = order[uint32]{cmp.Compare[uint32], slices.Sort[[]uint32], 4, 4, binary.LittleEndian.AppendUint32, binary.LittleEndian.Uint32}
+	pairOrder = order[pair]{cmp.Compare[pair], slices.Sort[[]pair], 8, appendPair, readPair}
 
-	memberOrder = order[member]{member.before, func(all []member) { slices.SortFunc(all, member.before) }, 16, 12,
+	memberOrder = order[member]{member.before, func(all []member) { slices.SortFunc(all, member.before) }, 16,
 		func(b []byte, m member) []byte {
-			return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(b, m.group), m.pair)
+			return appendPair(binary.LittleEndian.AppendUint64(b, m.group), m.pair)
 		},
-		func(b []byte) member { return member{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint32(b[8:])} }}
+		func(b []byte) member { return member{binary.LittleEndian.Uint64(b), readPair(b[8:])} }}
 )
+
+func appendPair(b []byte, p pair) []byte { return binary.LittleEndian.AppendUint64(b, uint64(p)) }
+func readPair(b []byte) pair             { return pair(binary.LittleEndian.Uint64(b)) }
 
 // sorter is an external merge sort: what it is told to spill becomes a sorted run in a file.
 type sorter[T any] struct {

@@ -26,6 +26,8 @@ type Head struct {
 	Logits int
 	// Retrieval is the only task if it has that type, and otherwise nil. Loss, Curvature and Calibrated are not for it.
 	Retrieval *Task
+	// Imputes says that Loss replaces a missing label of a task that has Task.Given by its expected value.
+	Imputes bool
 
 	tasks []headTask
 }
@@ -192,14 +194,17 @@ func (h *Head) Loss(dLogits, predictions, labels, weights []float32, scale float
 		t, o := &h.tasks[k], &h.Outputs[k]
 		total += float64(t.Weight)
 		for i := range len(labels) / len(h.tasks) {
-			y, weight := labels[i*len(h.tasks)+k], t.Weight
+			truth, p, dz := row(labels, i, len(h.tasks)), row(predictions, i, h.Width), row(dLogits, i, h.Logits)
+			y, weight := truth[k], t.Weight*weightAt(weights, i)
 			if y != y {
+				if t.given >= 0 && h.Imputes {
+					// Records without a click always count as 0, so skipping this one would bias the task. It gets its expected label.
+					chance := h.expected(p, truth, k)
+					h.productGradient(dz, p, k, 1, chance*weight*scale)
+					h.productGradient(dz, p, k, 0, (1-chance)*weight*scale)
+				}
 				continue
 			}
-			if len(weights) > 0 {
-				weight *= weights[i]
-			}
-			p, dz := row(predictions, i, h.Width), row(dLogits, i, h.Logits)
 			if sum += float64(float64(weight) * t.loss(o.Of(p), y)); t.given >= 0 {
 				h.productGradient(dz, p, k, y, weight*scale)
 				continue
@@ -209,6 +214,18 @@ func (h *Head) Loss(dLogits, predictions, labels, weights []float32, scale float
 		}
 	}
 	return sum / total
+}
+
+// expected returns the chance that the label of a binary task is 1, given the labels that the record has.
+func (h *Head) expected(p, truth []float32, task int) float32 {
+	if task < 0 {
+		return 1
+	}
+	if y := truth[task]; y == y {
+		return y
+	}
+	t := &h.tasks[task]
+	return float32(p[h.Outputs[t.own].At] * h.expected(p, truth, t.given))
 }
 
 // productGradient adds the gradient of the log loss of a product of probabilities to the logits of all its factors.

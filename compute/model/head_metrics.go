@@ -8,17 +8,48 @@ import (
 	"github.com/fathom-train/fathom/compute/eval"
 )
 
-// labelled yields the numbers and the labels of the records that an output is measured on.
-func (h *Head) labelled(output int, labels []float32) iter.Seq2[int, float32] {
-	return func(yield func(int, float32) bool) {
+// weighted is a label with the weight that it has in the metrics.
+type weighted struct{ label, weight float32 }
+
+// labelled yields the numbers and the labels of the records that an output is measured on. weights may be empty.
+func (h *Head) labelled(output int, labels, weights []float32) iter.Seq2[int, weighted] {
+	return func(yield func(int, weighted) bool) {
 		task := h.Outputs[output].task
+		given, known := h.tasks[task].given, h.knownShare(task, labels, weights)
 		for i := range len(labels) / len(h.tasks) {
-			y := row(labels, i, len(h.tasks))
-			if y[task] == y[task] && (output == task || y[h.tasks[task].given] == 1) && !yield(i, y[task]) {
+			y, w := row(labels, i, len(h.tasks)), weightAt(weights, i)
+			if given >= 0 && y[given] == 0 {
+				w *= known
+			}
+			if y[task] == y[task] && w > 0 && (output == task || y[given] == 1) && !yield(i, weighted{y[task], w}) {
 				return
 			}
 		}
 	}
+}
+
+func weightAt(weights []float32, i int) float32 {
+	if len(weights) == 0 {
+		return 1
+	}
+	return weights[i]
+}
+
+// knownShare returns the share of the clicks whose purchase is known, for a task that has Task.Given. Records without a click
+// always have the label 0, so they must count that much less.
+func (h *Head) knownShare(task int, labels, weights []float32) float32 {
+	var known, all float64
+	for i, given := 0, h.tasks[task].given; given >= 0 && i < len(labels)/len(h.tasks); i++ {
+		if y, w := row(labels, i, len(h.tasks)), float64(weightAt(weights, i)); y[given] == 1 {
+			if all += w; y[task] == y[task] {
+				known += w
+			}
+		}
+	}
+	if all == 0 {
+		return 1
+	}
+	return float32(known / all)
 }
 
 // measured returns what an output is measured by in record i.
@@ -31,17 +62,22 @@ func (h *Head) measured(o *Output, predictions []float32, i int) []float32 {
 
 // Measure adds records to an evaluation. For retrieval it takes Ranks instead of predictions. groups are theirs, or empty.
 func (h *Head) Measure(acc *eval.Accumulator, predictions, labels []float32, groups []uint64) {
+	h.MeasureWeighted(acc, predictions, labels, nil, groups)
+}
+
+// MeasureWeighted is Measure with the weights of the records, which may be empty.
+func (h *Head) MeasureWeighted(acc *eval.Accumulator, predictions, labels, weights []float32, groups []uint64) {
 	for k, o := range h.Outputs {
 		t, part := &h.tasks[o.task], acc
 		if !h.Plain {
 			part = acc.Part(k)
 		}
 		sums := part.Sums(t.sums())
-		for i, y := range h.labelled(k, labels) {
+		for i, y := range h.labelled(k, labels, weights) {
 			p := h.measured(&o, predictions, i)
-			score, label := t.ranked(p, y)
-			if part.Add([]float32{score}, []float32{label}, groups[min(i, len(groups)):min(i+1, len(groups))]); score == score {
-				t.tally(sums, p, y)
+			score, label := t.ranked(p, y.label)
+			if part.AddWeighted(score, label, y.weight, groups[min(i, len(groups)):]); score == score {
+				t.tally(sums, p, y.label, float64(y.weight))
 			}
 		}
 	}
@@ -52,21 +88,28 @@ type Record struct {
 	Loss float64
 	// Score and Label are what the AUC ranks. Where each record has an AUC of its own instead, Score is that and Label is -1.
 	Score, Label float32
+	// Truth is the label as the task has it, and Weight how much the record counts.
+	Truth, Weight float32
 }
 
 // Records yields the records that have a label for an output, with their numbers.
 func (h *Head) Records(output int, predictions, labels []float32) iter.Seq2[int, Record] {
+	return h.WeightedRecords(output, predictions, labels, nil)
+}
+
+// WeightedRecords is Records with the weights of the records, which may be empty. It leaves out those of weight 0.
+func (h *Head) WeightedRecords(output int, predictions, labels, weights []float32) iter.Seq2[int, Record] {
 	return func(yield func(int, Record) bool) {
 		o := &h.Outputs[output]
-		for i, y := range h.labelled(output, labels) {
+		for i, y := range h.labelled(output, labels, weights) {
 			t, p := &h.tasks[o.task], h.measured(o, predictions, i)
-			score, label := t.ranked(p, y)
+			score, label := t.ranked(p, y.label)
 			if own, ok := t.objective.(interface {
 				auc([]float32, float32) float64
 			}); ok {
-				score, label = float32(own.auc(p, y)), -1
+				score, label = float32(own.auc(p, y.label)), -1
 			}
-			if !yield(i, Record{t.loss(p, y), score, label}) {
+			if !yield(i, Record{t.loss(p, y.label), score, label, y.label, y.weight}) {
 				return
 			}
 		}
@@ -91,6 +134,7 @@ func (h *Head) Result(c *eval.Collector) (eval.Result, error) {
 		if part.Task, part.Type = o.Name, o.Type; part.Samples > 0 {
 			t.finish(part)
 		}
+		r.Weight, r.Effective = max(r.Weight, part.Weight), max(r.Effective, part.Effective)
 		r.Samples, r.GroupedSamples, r.Invalid = max(r.Samples, part.Samples), max(r.GroupedSamples, part.GroupedSamples), max(r.Invalid, part.Invalid)
 	}
 	h.average(&r)

@@ -76,7 +76,7 @@ type objective interface {
 	ranked(p []float32, y float32) (score, label float32)
 	// tally adds a record to so many sums, from which finish completes the metrics.
 	sums() int
-	tally(sums []float64, p []float32, y float32)
+	tally(sums []float64, p []float32, y float32, weight float64)
 	finish(r *eval.Result)
 }
 
@@ -123,8 +123,8 @@ func (t Task) HasMetric(name string) bool {
 	return (i < 0 || taskTypes[i].name == t.Type) && (name != eval.GAUC || t.Type == Binary || t.Type == Regression)
 }
 
-// Binarized returns the label of 0 or 1 that stands for a label where only two are possible, as in target statistics:
-// whether it is above the mean. A missing label stays NaN.
+// Binarized returns the label of 0 or 1 that stands for a label where only two are possible, as in the target statistics
+// of older models: whether it is above the mean. A missing label stays NaN.
 func (t *Task) Binarized(y float32) float32 {
 	switch {
 	case t.Type == Binary || t.Type == Retrieval || y != y:

@@ -43,7 +43,7 @@ func (logistic) ranked(p []float32, y float32) (score, label float32) { return p
 
 func (logistic) sums() int { return 0 }
 
-func (logistic) tally([]float64, []float32, float32) {}
+func (logistic) tally([]float64, []float32, float32, float64) {}
 
 func (logistic) finish(*eval.Result) {}
 

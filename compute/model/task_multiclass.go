@@ -23,14 +23,14 @@ type softmax struct {
 	classes int
 	slope   float64
 	// prior is added to the calibrated logits. It is empty for a task without shares.
-	prior []float32
+	prior, shares []float32
 }
 
 func newSoftmax(t Task) (objective, error) {
 	if n := len(t.Classes); n < 2 || n > ClassesMax {
 		return nil, fmt.Errorf("classes: list the 2 to %d labels of the task, not %d; fathom init finds them", ClassesMax, n)
 	}
-	s := softmax{classes: len(t.Classes), slope: float64(cmp.Or(t.Slope, 1))}
+	s := softmax{classes: len(t.Classes), slope: float64(cmp.Or(t.Slope, 1)), shares: t.Shares}
 	for _, share := range t.Shares {
 		s.prior = append(s.prior, float32(s.slope*kernel.Ln(float64(share))))
 	}
@@ -81,15 +81,10 @@ func (softmax) ranked(p []float32, y float32) (score, label float32) {
 // slopes are the inverse temperatures that a calibration chooses from. The first one changes nothing.
 var slopes = [...]float32{1, 0.5, 0.6, 0.7, 0.8, 0.9, 1.1, 1.25, 1.5, 2}
 
-// The sums of a multiclass task: the loss at each of the slopes, the AUC, and the number of labels of each class.
-const (
-	sumAUC = len(slopes) + iota
-	sumClasses
-)
+// sums are the loss at each of the slopes, and then for each class the weight and the AUC of its records.
+func (s softmax) sums() int { return len(slopes) + 2*s.classes }
 
-func (s softmax) sums() int { return sumClasses + s.classes }
-
-func (s softmax) tally(sums []float64, p []float32, y float32) {
+func (s softmax) tally(sums []float64, p []float32, y float32, weight float64) {
 	var totals [len(slopes)]float64
 	for _, q := range p {
 		z := kernel.Log(max(q, leastProbability))
@@ -100,33 +95,39 @@ func (s softmax) tally(sums []float64, p []float32, y float32) {
 	totals[0] = 1
 	loss := s.loss(p, y)
 	for i, slope := range slopes {
-		sums[i] += float64(float64(slope)*loss) + kernel.Ln(totals[i])
+		sums[i] += float64(weight * (float64(float64(slope)*loss) + kernel.Ln(totals[i])))
 	}
-	sums[sumAUC] += s.auc(p, y)
-	sums[sumClasses+int(y)]++
+	class := sums[len(slopes)+2*int(y):]
+	class[0], class[1] = class[0]+weight, class[1]+float64(weight*s.auc(p, y))
 }
 
-// auc is the share of the wrong classes that are less likely than the right one.
-func (softmax) auc(p []float32, y float32) float64 {
+// auc is the share of the wrong classes that rank below the right one. Classes rank by their probability over their share,
+// or a dominant one would always come first.
+func (s softmax) auc(p []float32, y float32) float64 {
+	lift := func(class int) float32 { return p[class] / weightAt(s.shares, class) }
 	halves := -1 // the class ties with itself
-	for _, q := range p {
-		halves += 1 + cmp.Compare(p[int(y)], q)
+	for class := range p {
+		halves += 1 + cmp.Compare(lift(int(y)), lift(class))
 	}
 	return float64(halves) / float64(2*(len(p)-1))
 }
 
+// finish gives every class the same part in the AUC, so that a constant prediction has 1/2.
 func (softmax) finish(r *eval.Result) {
-	n := float64(r.Samples)
-	r.LogLoss, r.BaseLoss, r.Values = r.Sums[0]/n, 0, map[string]float64{eval.Accuracy: r.MeanLabel}
-	r.AUC, r.HasAUC, r.GAUC, r.GroupedSamples = r.Sums[sumAUC]/n, true, 0, 0
-	for _, count := range r.Sums[sumClasses:] {
-		r.BaseLoss -= float64(count / n * kernel.Ln(max(count, 1)/n))
+	r.LogLoss, r.BaseLoss, r.Values = r.Sums[0]/r.Weight, 0, map[string]float64{eval.Accuracy: r.MeanLabel}
+	var aucs, classes float64
+	for class := range slices.Chunk(r.Sums[len(slopes):], 2) {
+		if share := class[0] / r.Weight; share > 0 {
+			r.BaseLoss -= float64(share * kernel.Ln(share))
+			aucs, classes = aucs+class[1]/class[0], classes+1
+		}
 	}
+	r.AUC, r.HasAUC, r.GAUC, r.GroupedSamples = aucs/max(classes, 1), true, 0, 0
 }
 
 // calibrate is temperature scaling. A slope must gain more than fitting one number to noise does (Akaike's criterion).
 func (s softmax) calibrate(_ *eval.Collector, r eval.Result) (slope, offset float64) {
-	slope, least := 1, r.Sums[0]-1
+	slope, least := 1, r.Sums[0]-r.Weight/r.Effective
 	for i, other := range slopes {
 		if total := s.slope * float64(other); r.Sums[i] < least && total >= eval.SlopeMin && total <= eval.SlopeMax {
 			slope, least = float64(other), r.Sums[i]

@@ -124,23 +124,22 @@ const (
 	sumErrors
 	sumSquaredErrors
 	sumPerfect // likelihood of perfect predictions
+	sumNoise   // the variance of the sum of the weighted errors
 	regressionSums
 )
 
 func (deviance) sums() int { return regressionSums }
 
-func (d deviance) tally(sums []float64, p []float32, y float32) {
+func (d deviance) tally(sums []float64, p []float32, y float32, weight float64) {
 	e := float64(p[0]) - float64(y)
-	sums[sumLoss] += d.loss(p, y)
-	sums[sumLabels] += float64(y)
-	sums[sumPredictions] += float64(p[0])
-	sums[sumErrors] += math.Abs(e)
-	sums[sumSquaredErrors] += float64(e * e)
-	sums[sumPerfect] += d.likelihood(d.scaled(y), d.scaled(y))
+	for i, x := range [regressionSums]float64{sumLoss: d.loss(p, y), sumLabels: float64(y), sumPredictions: float64(p[0]), sumErrors: math.Abs(e),
+		sumSquaredErrors: e * e, sumNoise: weight * e * e, sumPerfect: d.likelihood(d.scaled(y), d.scaled(y))} {
+		sums[i] += float64(weight * x)
+	}
 }
 
 func (d deviance) finish(r *eval.Result) {
-	mean := func(sum int) float64 { return r.Sums[sum] / float64(r.Samples) }
+	mean := func(sum int) float64 { return r.Sums[sum] / r.Weight }
 	r.LogLoss, r.MeanLabel, r.MeanScore, r.Reliability = mean(sumLoss), mean(sumLabels), mean(sumPredictions), nil
 	r.Values = map[string]float64{eval.RMSE: math.Sqrt(mean(sumSquaredErrors)), eval.MAE: mean(sumErrors)}
 	constant := d.scaled(float32(r.MeanLabel))
@@ -149,8 +148,7 @@ func (d deviance) finish(r *eval.Result) {
 
 // calibrate moves the mean prediction to the mean label, as far as sampling error does not explain their difference.
 func (d deviance) calibrate(_ *eval.Collector, r eval.Result) (slope, offset float64) {
-	n := float64(r.Samples)
-	shift := eval.Shrink(r.MeanLabel-r.MeanScore, r.Sums[sumSquaredErrors]/n/n)
+	shift := eval.Shrink(r.MeanLabel-r.MeanScore, r.Sums[sumNoise]/r.Weight/r.Weight)
 	if d.power == 0 {
 		return 1, shift / float64(d.deviation)
 	}

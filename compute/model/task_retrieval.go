@@ -66,22 +66,22 @@ const (
 
 func (ranking) sums() int { return rankingSums }
 
-func (m ranking) tally(sums []float64, p []float32, y float32) {
+func (m ranking) tally(sums []float64, p []float32, y float32, weight float64) {
 	r := ranksOf(p)
 	for i, rank := range [...]float32{r.Model, r.Popular} {
 		if rank >= 1 && rank <= min(float32(m.k), r.Items) {
-			sums[sumHits+i]++
-			sums[sumGains+i] += math.Ln2 / kernel.Ln(1+float64(rank))
+			sums[sumHits+i] += weight
+			sums[sumGains+i] += weight * math.Ln2 / kernel.Ln(1+float64(rank))
 		}
 	}
-	sums[sumCrossEntropy] += float64(r.Loss)
-	sums[sumCrossEntropy+1] += kernel.Ln(float64(r.Items))
-	sums[sumShareBelow] += m.auc(p, y)
-	sums[sumShareBelow+1] += float64(min(r.Popular, 1))
+	sums[sumCrossEntropy] += float64(weight * float64(r.Loss))
+	sums[sumCrossEntropy+1] += float64(weight * kernel.Ln(float64(r.Items)))
+	sums[sumShareBelow] += float64(weight * m.auc(p, y))
+	sums[sumShareBelow+1] += float64(weight * float64(min(r.Popular, 1)))
 }
 
 func (m ranking) finish(r *eval.Result) {
-	mean := func(sum int) float64 { return r.Sums[sum] / float64(r.Samples) }
+	mean := func(sum int) float64 { return r.Sums[sum] / r.Weight }
 	r.LogLoss, r.BaseLoss, r.AUC, r.HasAUC, r.Reliability = mean(sumCrossEntropy), mean(sumCrossEntropy+1), mean(sumShareBelow), true, nil
 	if r.Values = map[string]float64{"k": float64(m.k), eval.Recall: mean(sumHits), eval.NDCG: mean(sumGains)}; mean(sumShareBelow+1) > 0 {
 		r.Values[eval.Popular+eval.Recall], r.Values[eval.Popular+eval.NDCG] = mean(sumHits+1), mean(sumGains+1)

@@ -135,11 +135,12 @@ func (j *Job) Like(of *Job) *Job {
 		s.Spec.From.Lanes = of.Spec.From.Lanes
 	}
 	// Parsing the file of a job that an earlier release has begun must not make it another job.
-	if d, was := &s.Spec.Data, of.Spec.Data; d.Rules == RulesDefault && was.Rules >= RulesNormal && was.Rules < d.Rules {
+	if d, was := &s.Spec.Data, of.Spec.Data; d.Rules == d.defaultRules() && was.Rules >= RulesNormal && was.Rules < d.Rules {
 		if d.Rules = was.Rules; d.Quotes == QuotesAuto {
 			d.Quotes = was.Quotes
 		}
 	}
+	setDefault(&s.Spec.Data.Identity.Chosen, of.Spec.Data.Identity.Chosen)
 	s.vectorsLike(of, true)
 	s.Spec.Data = s.Spec.Data.FittedLike(of.Spec.Data)
 	return s

@@ -84,7 +84,7 @@ func (j *Job) settlePlain(open func(path string) bool, plain, decays bool) {
 		t.AverageWeights = plain && everyRow && j.cannotAverage() == "" && t.Monitor.PerEpoch == 1 &&
 			t.NewRowBoost == 0 && (t.FrequentShare == 0 || t.Optimizer.LookAhead > 0 || open(rowOptimizer+autoLookAhead)) // as released
 	}
-	if (plain || j.averages()) && open(autoMetric) && t.PositiveWeight == 1 && j.Spec.Data.Weight == "" {
+	if (plain || j.averages()) && open(autoMetric) && t.PositiveWeight == 1 {
 		t.Monitor.Metric = MetricLogLoss // far less noisy than the AUC where a label is rare
 	}
 	if plain && open(autoCalibration) {

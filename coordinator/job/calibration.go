@@ -74,7 +74,7 @@ func (j *Job) ForData(rows int64, positives float64) *Job {
 	s := j.forRows(rows, min(positives, 1-positives))
 	t := &s.Spec.Train
 	odds := s.odds(rows, positives)
-	if slices.Contains(j.Spec.Auto, autoBiasRate) && s.Spec.From != nil && !s.Async() && s.Spec.Data.Weight == "" {
+	if slices.Contains(j.Spec.Auto, autoBiasRate) && s.Spec.From != nil && !s.Async() && !s.Spec.Data.absoluteWeights() {
 		before := 1.0 // the steepest that the loss can be
 		if t.BiasInit != nil {
 			before = float64(kernel.Exp(*t.BiasInit))
@@ -86,6 +86,9 @@ func (j *Job) ForData(rows int64, positives float64) *Job {
 	}
 	return s
 }
+
+// absoluteWeights reports whether the scale of the weights is that of the gradients.
+func (d *Data) absoluteWeights() bool { return d.Weight != "" && d.Rules < RulesRecords }
 
 // odds are those of the weighted positives. Half a record of each class keeps them finite.
 func (j *Job) odds(rows int64, positives float64) float64 {

@@ -74,11 +74,8 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	} else if err := j.scheduleLeft(int64(steps)); err != nil {
 		return nil, err
 	}
-	if d, was := &next.Spec.Data, &before.Spec.Data; d.Format != FormatSynthetic && was.Format != FormatSynthetic && d.Rules != was.Rules {
-		if d.Rules = was.Rules; d.Rules < RulesNormal || d.Quotes == QuotesAuto {
-			d.Quotes = d.DefaultQuotes() // it was a default of the newer rules
-		}
-	}
+	next.Spec.Data.keepRules(&before.Spec.Data)
+	next.Spec.Data.keepIdentity(before.Spec.Data)
 	if next.inherits(autoMinCount) && j.Spec.Embedding.Method == before.Spec.Embedding.Method {
 		next.Spec.Embedding.MinCount = before.Spec.Embedding.MinCount
 	}

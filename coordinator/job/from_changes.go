@@ -38,8 +38,8 @@ var effects = map[string]string{
 	"spec.data.delimiter": harmless, "spec.data.encoding": harmless, "spec.data.quotes": harmless, "spec.data.group": harmless,
 	"spec.data.decimal": harmless, "spec.data.date_order": harmless,
 	"spec.data.synthetic": harmless, "spec.data.max_bad_records": harmless, "spec.data.shuffle_window_rows": harmless,
-	"spec.data.shuffle_version": harmless,
-	"spec.data.cache_bytes":     harmless, "spec.data.rules": harmless, // GoOn keeps the earlier rules
+	"spec.data.shuffle_version": harmless, "spec.data.identity": compared,
+	"spec.data.cache_bytes": harmless, "spec.data.rules": harmless, // GoOn keeps the earlier rules
 	"spec.data.label": otherTarget,
 	"spec.data.tasks": otherTarget, "spec.data.tasks[].weight": harmless, "spec.data.tasks[].slope": harmless, "spec.data.tasks[].offset": harmless,
 	"spec.data.catalog": harmless, "spec.data.tasks[].k": harmless, "spec.data.tasks[].temperature": harmless,
@@ -142,6 +142,9 @@ func (j *Job) Changes(before *Job) ([]string, error) {
 		for _, name := range random {
 			c.add("tensor "+name, "the earlier model has none of this shape, so it starts untrained")
 		}
+	}
+	if j.Spec.Data.movesRecords(before.Spec.Data) {
+		c.add("records that the earlier model has seen get other splits or folds", "their labels can leak into the scores and the statistics; train on new files only, or see spec.data.identity")
 	}
 	// Rows that decay at every step stay float32 under a training budget, and a warm start leaves that decay out.
 	if before.Spec.Train.Optimizer.EveryRow && !j.Spec.Train.Optimizer.EveryRow && j.stateOf(nil) != "" {

@@ -1,5 +1,7 @@
 package job
 
+import "slices"
+
 // Holdout takes validation and test samples out of the training files: at random, or
 // those with the largest values of a column, such as a time.
 type Holdout struct {
@@ -18,6 +20,9 @@ type Holdout struct {
 // Validates and Tests tell whether a split is held out; nil holds out none.
 func (h *Holdout) Validates() bool { return h != nil && (h.Valid > 0 || h.ValidFrom != "") }
 func (h *Holdout) Tests() bool     { return h != nil && (h.Test > 0 || h.TestFrom != "") }
+
+// Random reports whether records or groups are drawn.
+func (h *Holdout) Random() bool { return h != nil && h.Column == "" }
 
 // validates reports whether there is a validation split.
 func (d *Data) validates() bool {
@@ -39,6 +44,8 @@ func (c *checker) holdout(d *Data) {
 		c.fault(path+".column", "format %s has no named columns: hold out a share at random (valid, test)", d.Format)
 	case h.Group != "" && !d.format().Columns:
 		c.fault(path+".group", "format %s has no named columns: remove it", d.Format)
+	case h.Group != "" && slices.Contains(d.LabelColumns(), h.Group):
+		c.fault(path+".group", "%q has labels, which must not decide the split of a record", short(h.Group))
 	case h.Group != "" && bounds:
 		c.fault(path+".group", "keeps groups whole in a random holdout: give shares (valid, test), or remove it")
 	case h.Column == "" && bounds:

@@ -71,7 +71,7 @@ func parse(file string, text []byte, sets []string, stored bool) (*Job, Given, e
 	}
 	if !stored {
 		if j.Spec.Data.Format != FormatSynthetic {
-			setDefault(&j.Spec.Data.Rules, RulesDefault)
+			setDefault(&j.Spec.Data.Rules, j.Spec.Data.defaultRules())
 		}
 		j.leaveOpen(func(path string) bool { _, ok := d.given["spec."+path]; return ok })
 	}

@@ -1,5 +1,7 @@
 package job
 
+import "slices"
+
 // The versions of the rules by which values are read (Data.Rules).
 const (
 	// RulesFirst takes every text as it stands; only the empty one is missing.
@@ -9,14 +11,36 @@ const (
 	// RulesPortable reads one table alike from more writers, such as durations in Parquet: docs/data.md
 	// lists the differences.
 	RulesPortable = 3
+	// RulesRecords reads values as RulesPortable does, and differs in how records count: weights are relative, holdouts and
+	// folds follow from a record's Identity, target statistics suit their task, and missing labels do not bias Task.Given.
+	RulesRecords = 4
 
-	// RulesDefault is the version of a job that names none.
+	// RulesDefault is the version of a job that names none, unless RulesRecords makes a difference to it.
 	RulesDefault = RulesPortable
 	// RulesNewest keeps the value that it was released with.
 	//
 	// Deprecated: use RulesDefault.
 	RulesNewest = RulesNormal
 )
+
+// defaultRules leaves a job the digest that earlier releases gave it, where it can.
+func (d *Data) defaultRules() int {
+	if d.draws() || d.Weight != "" || slices.ContainsFunc(d.Tasks, func(t Task) bool { return t.Given != "" }) {
+		return RulesRecords
+	}
+	return RulesDefault
+}
+
+// keepRules has a warm start read values as the earlier model did. Of what RulesRecords changes, only statistics are part of a model.
+func (d *Data) keepRules(was *Data) {
+	free := min(d.Rules, was.Rules) >= RulesPortable && !was.HasStatistics()
+	if d.Format == FormatSynthetic || was.Format == FormatSynthetic || d.Rules == was.Rules || free && d.Rules > was.Rules {
+		return
+	}
+	if d.Rules = was.Rules; d.Rules < RulesNormal || d.Quotes == QuotesAuto {
+		d.Quotes = d.DefaultQuotes() // it was a default of the newer rules
+	}
+}
 
 // The values of Data.Quotes.
 const (

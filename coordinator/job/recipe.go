@@ -70,9 +70,9 @@ var lengthRules = []defaultRule{
 }
 
 var stoppingRules = []defaultRule{
-	{autoMetric, "`log_loss`. `auc` if binary labels have weights, and `ndcg` for retrieval.",
+	{autoMetric, "`log_loss`. `auc` with `positive_weight`, and `ndcg` for retrieval.",
 		"The loss is less noisy than the AUC.", func(r resolver) any {
-			return only(!r.retrieves() && r.Train.PositiveWeight == 1 && r.Data.Weight == "", MetricLogLoss)
+			return only(!r.retrieves() && r.Train.PositiveWeight == 1, MetricLogLoss)
 		}},
 	{"train.monitor.per_epoch", "One for every 500,000 records, from 1 to 8. 1 in a warm start.",
 		"A long epoch shows its progress, and can return to an earlier model.", func(r resolver) any {
@@ -216,7 +216,7 @@ var lastRules = []defaultRule{
 		func(r resolver) any { return only(r.tunes(&r.Train.Optimizer), r.job.frequentShare()) }},
 	{autoBiasRate, "In a warm start, high enough to [follow the click rate](calibration.md#when-the-click-rate-drifts).",
 		"The rate of positives changes from day to day.", func(r resolver) any {
-			if r.From == nil || r.Positives < 0 || len(r.Data.Tasks) > 0 || r.job.Async() || r.Data.Weight != "" {
+			if r.From == nil || r.Positives < 0 || len(r.Data.Tasks) > 0 || r.job.Async() || r.Data.absoluteWeights() {
 				return nil
 			}
 			return r.job.biasRate(r.Records, r.job.odds(r.Records, r.Positives), 1)

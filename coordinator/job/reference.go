@@ -58,7 +58,7 @@ const (
 // rules has one entry for every field of the job, by pattern; a test compares
 // it with the types. Ranges of the model, the optimizers and the initial
 // distribution are checked by their own packages.
-var rules = merge(jobRules, dataRules, transformRules, taskRules, denseRules, historyRules, retrievalRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules,
+var rules = merge(jobRules, dataRules, identityRules, transformRules, taskRules, denseRules, historyRules, retrievalRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules,
 	optimizerRules("spec.train.optimizer"), optimizerRules("spec.train.dense_optimizer"))
 
 func merge(parts ...map[string]rule) map[string]rule {
@@ -167,14 +167,14 @@ var dataRules = map[string]rule{
 	"spec.data.delimiter":           means("The single-byte character that separates the columns of CSV and TSV files.").byDefault("a comma for CSV, a tab for TSV"),
 	"spec.data.label":               means("The column that holds the binary label in " + those(columned) + " files. In libsvm and libffm files, the label is the first item of each line.").byDefault("`label`"),
 	"spec.data.fields":              means("The input features of the model.").byDefault("for `synthetic` data, all generated fields: i1, i2, ... (numeric, bucketed), then c1, c2, ..."),
-	"spec.data.rules":               means("The version of the [rules for parsing values](data.md). Artifacts and checkpoints record their version, so an old model keeps reading values the way it was trained.").in(0, RulesDefault).byDefault("the newest, `3`"),
+	"spec.data.rules":               means("The version of the [rules for parsing values](data.md). Artifacts and checkpoints record their version, so an old model keeps reading values the way it was trained.").in(0, RulesRecords).byDefault("`4`, or `3` where that is the same"),
 	"spec.data.encoding":            means("The character encoding of text files, by its WHATWG name, such as `windows-1252`, `shift_jis` or `utf-16le`.").byDefault("UTF-8, or UTF-16 if the file has a byte order mark"),
 	"spec.data.quotes":              means("How quoted values in CSV and TSV files are parsed.\n`double`: a quote inside a quoted value is written twice.\n`backslash`: it is preceded by a backslash, as Spark writes it.\n`none`: quotes are ordinary characters.\n`auto`: `double` for a TSV file that is quoted as pandas and DuckDB write it, and otherwise `none`.").of("", QuotesDouble, QuotesBackslash, QuotesNone, QuotesAuto).byDefault("`double` for CSV, `auto` for TSV"),
 	"spec.data.decimal":             means("The decimal separator of numbers in CSV and TSV files. With a comma, `1.234,5` is read as 1234.5.").of("", ".", ",").byDefault("a point"),
 	"spec.data.date_order":          means("Whether the day or the month comes first in [dates](data.md#dates) such as `04/08/2026`.").of("", DayFirst, MonthFirst).byDefault("such dates are refused"),
 	"spec.data.missing":             means("The strings that mean a missing value. The empty string always does; write `[\"\"]` to make it the only one.").byDefault("`NaN`, `nan`, `NULL`, `null`, `None`, `\\N`, `N/A`, `n/a`, `#N/A`, `<NA>`"),
 	"spec.data.positive_label":      means("The label value that counts as positive, such as `yes`, or a condition on a number, such as `>= 4`. `<30` is a condition if the labels are numbers and a text otherwise; `= <30` is always the text. Every other value counts as negative.").byDefault("labels are 0 and 1, -1 and 1, or false and true"),
-	"spec.data.weight":              means("A column of sample weights between 0 and 1048576. The training loss of each record is multiplied by its weight; metrics are not weighted. Supported for " + those(named) + " data.").byDefault("none: every record has weight 1"),
+	"spec.data.weight":              means("A column of [sample weights](splits.md#sample-weights), which apply to training, calibration and all metrics. Only their ratios matter. Supported for " + those(named) + " data.").byDefault("none: every record has weight 1"),
 	"spec.data.group":               means("The column that defines the groups, such as users, for the metric `gauc`. Supported for " + those(named) + " data.").byDefault("none"),
 	"spec.data.negative_rate":       means("Negative downsampling: the fraction of negative training records to keep. The odds of every prediction are multiplied by this rate, so that predictions stay calibrated for the full data.").in(0, 1),
 	"spec.data.max_bad_records":     means("The number of malformed records that may be skipped before the job fails.").in(0, rowsMax),

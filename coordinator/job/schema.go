@@ -67,9 +67,10 @@ func (j *Job) Embedding() (*embedding.Plan, error) {
 		return nil, err
 	}
 	var fields []embedding.FieldName
+	labels := j.Spec.Data.countedLabels()
 	for _, f := range j.Spec.Data.ResolvedFields() {
 		fields = append(fields, embedding.FieldName{Name: f.Name, Share: f.Share, MinCount: f.MinCount, ExpireSteps: f.ExpireSteps,
-			Statistic: f.Statistic, Counter: f.counter(), Sequence: f.Sequence != ""})
+			Statistic: f.Statistic, Counter: f.counter(), Labels: labels, Sequence: f.Sequence != ""})
 	}
 	plan, err := embedding.New(j.embeddingSpec(), m.Columns(), fields)
 	if err == nil {

@@ -81,6 +81,8 @@ type Data struct {
 	Order string `json:"order,omitempty"`
 	// Holdout takes the splits that name no files out of the training files.
 	Holdout *Holdout `json:"holdout,omitempty"`
+	// Identity decides the split and the fold of a record.
+	Identity Identity `json:"identity,omitzero"`
 	// Header reports whether csv and tsv files start with a line of column names
 	// (default true). Without one, columns are named "0", "1", ...
 	Header *bool `json:"header,omitempty"`
@@ -91,8 +93,7 @@ type Data struct {
 	Label string `json:"label,omitempty"`
 	// Tasks take the place of Label where the model predicts anything else than one binary label.
 	Tasks []Task `json:"tasks,omitempty"`
-	// Weight names the column of the samples' weights: what their losses are
-	// multiplied with in training.
+	// Weight names the column of the samples' weights: how much they count in training and in the metrics.
 	Weight string `json:"weight,omitempty"`
 	// Group names the column of the groups of the metric gauc, such as the user.
 	Group string `json:"group,omitempty"`

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/optim"
 )
 
@@ -24,6 +25,29 @@ func (f Field) counter() string {
 		name += fmt.Sprint(f.Bins)
 	}
 	return name
+}
+
+// classCountersMax bounds the tables of a target statistic of classes.
+const classCountersMax = 16
+
+// countedLabels says how target statistics count the first task's labels. It is nil where they are 0 and 1, or taken as such.
+func (d Data) countedLabels() *embedding.Labels {
+	if d.Rules < RulesRecords || len(d.Tasks) == 0 {
+		return nil
+	}
+	t, targets := d.Tasks[0], 0
+	if t.Type == model.Regression {
+		return &embedding.Labels{Mean: t.Mean, Deviation: cmp.Or(t.Deviation, 1)}
+	}
+	for _, f := range d.Fields {
+		if f.Statistic == embedding.Target {
+			targets++
+		}
+	}
+	if t.Type != model.Multiclass {
+		return nil
+	}
+	return &embedding.Labels{Classes: t.Classes, Counters: min(classCountersMax, max(1, embedding.TablesMax/2/max(1, targets)))}
 }
 
 // KeyName is the name that the values of the field are hashed with. Fields that share rows or counters have the same.

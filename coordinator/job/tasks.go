@@ -24,6 +24,7 @@ func (j *Job) Head() *model.Head {
 	if err != nil {
 		panic(fmt.Sprintf("job: BUG: the tasks were not validated: %v", err))
 	}
+	h.Imputes = j.Spec.Data.Rules >= RulesRecords
 	return h
 }
 

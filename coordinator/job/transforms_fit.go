@@ -12,6 +12,8 @@ type Fit struct {
 	Edges           []float32
 	Mean, Deviation float32
 	Shares          []float32 `json:",omitempty"`
+	// Identity is Identity.Chosen, in a fit without a field.
+	Identity string `json:",omitempty"`
 }
 
 // NeedsFit reports whether the field's transform still lacks its edges, or its mean and deviation.
@@ -19,9 +21,10 @@ func (f Field) NeedsFit() bool {
 	return f.Transform == TransformQuantile && len(f.Edges) == 0 || f.Transform == TransformStandard && f.Deviation == 0
 }
 
-// NeedsFit reports whether any field, task or dense input does.
+// NeedsFit reports whether any field, task or dense input does, or the identity of the records.
 func (d Data) NeedsFit() bool {
-	return slices.ContainsFunc(d.Fields, Field.NeedsFit) || slices.ContainsFunc(d.moments(), func(m moments) bool { return *m.deviation == 0 })
+	return d.ChoosesIdentity() && d.Identity.Chosen == "" ||
+		slices.ContainsFunc(d.Fields, Field.NeedsFit) || slices.ContainsFunc(d.moments(), func(m moments) bool { return *m.deviation == 0 })
 }
 
 // moments points to what is fitted for a task or a dense input. It holds only for the same kind of numbers.
@@ -54,6 +57,9 @@ func (d Data) apart() Data {
 func (d Data) WithFits(fits []Fit) Data {
 	d = d.apart()
 	for _, fit := range fits {
+		if fit.Identity != "" {
+			d.Identity.Chosen = fit.Identity
+		}
 		if i := fieldNamed(d.Fields, fit.Field); i >= 0 && d.Fields[i].NeedsFit() {
 			f := &d.Fields[i]
 			f.Edges, f.Mean, f.Deviation = fit.Edges, fit.Mean, fit.Deviation
@@ -72,6 +78,7 @@ func (d Data) WithFits(fits []Fit) Data {
 // WithoutFits returns the data with nothing fitted. Files are decoded in the same way with and without fits.
 func (d Data) WithoutFits() Data {
 	d = d.apart()
+	d.Identity.Chosen = ""
 	for i := range d.Fields {
 		f := &d.Fields[i]
 		f.Edges, f.Mean, f.Deviation = nil, 0, 0

@@ -188,6 +188,7 @@ func (c *checker) data(d *Data) {
 	}
 	c.reading(d)
 	c.holdout(d)
+	c.identity(d)
 }
 
 func (c *checker) synthetic(d *Data) {

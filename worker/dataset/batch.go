@@ -21,6 +21,21 @@ func (b *Batch) Truth(lo, hi int) []float32 {
 	return block.Rows(b.Targets, b.N, lo, hi)
 }
 
+// Weight returns that of a sample.
+func (b *Batch) Weight(sample int) float32 {
+	if len(b.Samples) == 0 {
+		return 1
+	}
+	return b.Samples[sample]
+}
+
+// Relative divides the weights of the samples by a mean weight.
+func (b *Batch) Relative(mean float64) {
+	for i, w := range b.Samples {
+		b.Samples[i] = float32(float64(w) / mean)
+	}
+}
+
 // DenseOf returns the dense inputs of samples lo to hi.
 func (b *Batch) DenseOf(lo, hi int) []float32 { return block.Rows(b.Dense, b.N, lo, hi) }
 

@@ -46,6 +46,9 @@ type Set struct {
 	repeated     []Notice // see noteRepeated
 	members      []Notice // about those of JSON Lines
 	hints        hints
+	survey       survey
+	chooses      bool // see job.Data.ChoosesIdentity
+	weighing     weighing
 	vocabulary   *vocabulary
 	begun        []begun
 	items        *Items
@@ -78,6 +81,15 @@ type Set struct {
 // A fault in the data or in its description is an *InputError (inside the
 // error), a bad record beyond MaxBadRecords one with its line.
 func Open(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
+	for d.Identity.Chosen = job.ByContent; ; d.Identity.Chosen = nextIdentity[d.Identity.Chosen] {
+		if s, err := openIdentified(ctx, d, log); !errors.Is(err, errNatural) {
+			return s, err
+		}
+	}
+}
+
+// openIdentified is Open with one way to identify the records.
+func openIdentified(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
 	s, sources, err := prepare(ctx, d, false, true, log)
 	if err != nil {
 		return nil, err
@@ -86,7 +98,7 @@ func Open(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	if err = s.indexAll(ctx, sources, d.MaxBadRecords); err == nil {
-		err = s.fit(s.vocabulary.fits())
+		s.weighing, err = s.vocabulary.numbers.weighing(), s.fit(s.foundFits())
 	}
 	if err == nil {
 		s.digest = s.computeDigest(d)
@@ -138,7 +150,9 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	if err != nil {
 		return nil, err
 	}
-	sc.Scoring = scoring
+	if sc.Scoring = scoring; d.Format != job.FormatSynthetic && (!scoring || d.Holdout.Random() && len(d.Train) > 0) {
+		sc.Identify(d)
+	}
 	if (!labelled || len(d.LabelColumns()) == 0) && !schema.Sparse(d.Format) {
 		sc.DropLabel()
 	}
@@ -147,6 +161,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 		return nil, err
 	}
 	s := &Set{files: source.NewFiles(log), schema: sc, fields: fields, numbers: numbersOf(d), format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
+	s.chooses = d.ChoosesIdentity() && !scoring
 	s.cache = newCache(d.CacheBytes, s.read)
 	s.spill = &spill{files: s.files, log: log}
 	s.encoders.New = func() any { return encode.New(sc) }
@@ -158,7 +173,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 // blank returns a set of the same files that knows nothing of them yet. It reads no rows, and needs no Close.
 func (s *Set) blank() *Set {
 	return &Set{files: s.files, schema: s.schema, fields: s.fields, format: s.format, inTime: s.inTime, teacher: s.teacher, splits: map[string]*Split{},
-		encoders: sync.Pool{New: s.encoders.New}, log: s.log}
+		encoders: sync.Pool{New: s.encoders.New}, chooses: s.chooses, log: s.log}
 }
 
 // shared reports whether the set was opened by an index, and so reads only what it is asked for.
@@ -249,6 +264,7 @@ func (s *Set) load(ctx context.Context, u *unit, found func(*encode.Encoder, []f
 	e := s.encoders.Get().(*encode.Encoder)
 	defer s.encoders.Put(e)
 	e.Begin(u.split, u.number, u.Records)
+	e.Surveys = u.rows == 0 && !s.schema.Scoring && !s.schema.HeldOut(u.split) // while it is indexed
 	if err := encodeUnit(ctx, e, u.Unit, found); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,19 @@
 package dataset
 
-// identity is a number that stays with a row when files are added before it, left out or renamed, and when the job's fields
+import "github.com/fathom-train/fathom/worker/dataset/internal/encode"
+
+// Folds appends those of a batch that ReadEpoch has read at the positions [lo, hi).
+func (o *Order) Folds(dst []uint8, b *Batch, seed, epoch uint64, lo, hi int64) []uint8 {
+	if len(b.Folds) > 0 {
+		return append(dst, b.Folds...)
+	}
+	for _, n := range o.Identities(make([]uint64, 0, b.N), seed, epoch, lo, hi) {
+		dst = append(dst, encode.Fold(n))
+	}
+	return dst
+}
+
+// identity is that of job.ByPosition. It stays with a row when files are added before it, left out or renamed, and when the job's fields
 // change. The block's positives tell daily files apart that list the same users in the same order.
 func (u *unit) identity(row int) uint64 {
 	return uint64(u.positives)<<40 | uint64(u.rows)<<20 | uint64(row)

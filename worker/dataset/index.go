@@ -59,6 +59,9 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 			return err
 		}
 	}
+	if name == "train" && s.mustRetry(&s.survey) {
+		return errNatural
+	}
 	return s.checkSplit(name, units, sources)
 }
 
@@ -89,6 +92,12 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 		}
 		if s.schema.Held != nil {
 			msg += " by data.holdout, which divides them into the splits"
+		}
+		if g := s.schema.Identity.Group; g != nil {
+			msg += fmt.Sprintf("; column %q may have too few groups", g.Column)
+		}
+		if s.schema.Weight != nil && !s.schema.Scoring {
+			msg += "; records of weight 0 do not count"
 		}
 		return &InputError{Msg: msg}
 	}

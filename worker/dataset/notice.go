@@ -57,7 +57,7 @@ func (s *Set) Notices() []Notice {
 	var out []Notice
 	var files [fault.OddKinds]int
 	for _, t := range s.odd {
-		if t.Kind == fault.OddUnlabelled && !s.labelled {
+		if (t.Kind == fault.OddUnlabelled || t.Kind == fault.OddWeightless) && !s.labelled {
 			continue // none has a label, which is usual
 		}
 		if t.Kind == fault.OddLeak && !s.leaks(t.Count) {
@@ -77,7 +77,7 @@ func (s *Set) Notices() []Notice {
 	}
 	out = slices.Concat(out, s.leftOut(), s.repeated, s.members, s.listNotices())
 	if s.splits[schema.SplitNames[0]] != nil {
-		out = append(out, s.settingNotices()...)
+		out = slices.Concat(out, s.duplicateNotices(), s.labelNotices(), s.settingNotices())
 		out = append(out, s.vectorNotices()...)
 		out = append(out, s.vocabulary.notices()...)
 	}
@@ -129,6 +129,9 @@ type findings struct {
 	Zero, Minus *fault.InputError
 	Labelled    bool
 	Others      []string // as in Set
+	// The records of one unit are sightings, and those of several a Survey.
+	sightings []encode.Sighting
+	Survey    survey
 }
 
 // add takes in the findings of later units.
@@ -147,6 +150,7 @@ func (f *findings) add(later *findings) {
 		f.Forms[i].Add(forms...)
 	}
 	f.Hints.add(later.Hints)
+	f.Survey.take(later)
 	f.Zero, f.Minus, f.Labelled = cmp.Or(f.Zero, later.Zero), cmp.Or(f.Minus, later.Minus), f.Labelled || later.Labelled
 	for _, v := range later.Others {
 		f.Others = encode.AddOther(f.Others, v)
@@ -163,6 +167,7 @@ func (f *findings) take(e *encode.Encoder, r *cells.Records) {
 		e.Observe(&f.Forms[i], field, r.Rec.Column(1+field.Col))
 	}
 	f.Hints.take(e.Schema, r)
+	f.sightings = append(f.sightings, e.Sightings...)
 	for _, o := range e.Events {
 		i := slices.IndexFunc(f.Tallies, func(t fault.Tally) bool { return t.Kind == o.Kind && t.Field == o.Field })
 		if i < 0 {
@@ -192,6 +197,7 @@ func (f *findings) take(e *encode.Encoder, r *cells.Records) {
 func (s *Set) learn(f *findings) error {
 	s.merge(f.Tallies)
 	s.hints.add(f.Hints)
+	s.survey.take(f)
 	for i, forms := range f.Forms {
 		s.vocabulary.fields[i].forms.Add(forms...)
 	}
@@ -242,6 +248,11 @@ func noticeOf(t *fault.Tally, s *schema.Schema) Notice {
 		n.Text = fmt.Sprintf("in %d records the history ends with the record's own item, which leaks the answer: keep only the events before the record", t.Count)
 	case fault.OddUnlabelled:
 		n.Text = counted(t.Count, "record has", "records have") + " no label and no part in the score: add the labels if they should count"
+	case fault.OddWeightless:
+		n.Text = counted(t.Count, "record has", "records have") + fmt.Sprintf(" no positive weight in column %q and no part in the score: add weights if they should count", s.Weight.Column)
+	case fault.OddClass:
+		n.Text = counted(t.Count, "record has", "records have") + fmt.Sprintf(
+			" a class that task %s does not know, and no part in its score: add it to the classes and train again", s.Tasks[t.Field].Name)
 	case fault.OddBytes:
 		n.Text = counted(t.Count, "line is", "lines are") + " not UTF-8 and read as windows-1252: set data.encoding if that is wrong"
 		if s.Encoding != "" {

@@ -2,6 +2,8 @@ package dataset
 
 import (
 	"fmt"
+	"iter"
+	"slices"
 	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -46,84 +48,139 @@ func (n numbers) apply(b *Batch) {
 	}
 }
 
-// numberSummary has the moments of the training split: those of each task, then those of the first number of each dense input,
-// and last those of each task in the records that negative_rate samples.
+// numberFacts are what the first pass finds of labels, dense inputs and weights.
+type numberFacts struct {
+	// Moments are those of the training split: of each task, then of the first number of each dense input, and last of each
+	// task in the records that negative_rate samples.
+	Moments []derive.Moments
+	// Classes has the weight of each class, by task.
+	Classes []derive.Sums
+	// Labels has those of all splits, for each task that is a regression.
+	Labels []derive.Histogram
+	// Weights has those of the training records by their block.Block.Labels, or is empty.
+	Weights derive.Sums
+}
+
 type numberSummary struct {
-	schema  *schema.Schema
-	mu      sync.Mutex
-	moments []derive.Moments
-	// classes counts the labels of each class, by task.
-	classes [][]int64
+	schema *schema.Schema
+	mu     sync.Mutex
+	numberFacts
 }
 
 func newNumberSummary(s *schema.Schema) *numberSummary {
-	n := &numberSummary{schema: s, moments: make([]derive.Moments, 2*len(s.Tasks)+len(s.Dense))}
-	for _, t := range s.Tasks {
-		n.classes = append(n.classes, make([]int64, len(t.Classes)))
-	}
-	return n
+	return &numberSummary{schema: s, numberFacts: numberFacts{Moments: make([]derive.Moments, 2*len(s.Tasks)+len(s.Dense)),
+		Classes: make([]derive.Sums, len(s.Tasks)), Labels: slices.Repeat([]derive.Histogram{{Limit: histogramMin}}, len(s.Tasks))}}
 }
 
-func (s *numberSummary) add(b *block.Block) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	add := func(to *derive.Moments, values []float32, first, step int) {
-		for i := first; i < len(values); i += step {
-			if x := values[i]; x == x {
-				to.Add(x)
+// present yields the rows that have a number in a column of a block's matrix, and the numbers.
+func present(b *block.Block, matrix []float32, column int, onlyNegatives bool) iter.Seq2[int, float32] {
+	return func(yield func(int, float32) bool) {
+		for r, width := 0, len(matrix)/max(1, b.Rows); r < b.Rows; r++ {
+			if x := matrix[r*width+column]; x == x && (!onlyNegatives || b.Labels[r] == block.LabelNegative) && !yield(r, x) {
+				return
 			}
 		}
 	}
-	tasks := len(s.schema.Tasks)
-	for k := range tasks {
-		add(&s.moments[k], b.Targets, k, tasks)
-		for i := k; i < len(b.Targets) && len(s.classes[k]) > 0; i += tasks {
-			if y := b.Targets[i]; y == y {
-				s.classes[k][int(y)]++
+}
+
+func (s *numberSummary) add(split string, b *block.Block) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for k, t := range s.schema.Tasks {
+		if !t.Binary && t.Numeric {
+			s.Labels[k].AddBlock(present(b, b.Targets, k, false), nil)
+		}
+	}
+	if split != schema.SplitNames[0] {
+		return
+	}
+	for k, t := range s.schema.Tasks {
+		labels := present(b, b.Targets, k, false)
+		if s.Moments[k].AddBlock(labels, b.Samples); s.schema.Negatives < 1 {
+			s.sampled()[k].AddBlock(present(b, b.Targets, k, true), b.Samples)
+		}
+		if classes, of := make([]float64, len(t.Classes)), (Batch{Samples: b.Samples}); len(classes) > 0 {
+			for r, y := range labels {
+				classes[int(y)] += float64(of.Weight(r))
 			}
+			s.Classes[k].Add(classes...)
 		}
 	}
 	for k, in := range s.schema.Dense {
-		add(&s.moments[tasks+k], b.Dense, in.At, s.schema.DenseSize)
+		s.Moments[len(s.schema.Tasks)+k].AddBlock(present(b, b.Dense, in.At, false), b.Samples)
 	}
-	for i := 0; i < len(b.Targets) && s.schema.Negatives < 1; i++ {
-		if y := b.Targets[i]; y == y && b.Labels[i/tasks] == block.LabelNegative {
-			s.sampled()[i%tasks].Add(y)
+	if len(b.Samples) > 0 {
+		var weights [block.LabelNone + 1]float64
+		for r, w := range b.Samples {
+			weights[b.Labels[r]] += float64(w)
 		}
+		s.Weights.Add(weights[:]...)
 	}
 }
 
 func (s *numberSummary) sampled() []derive.Moments {
-	return s.moments[len(s.moments)-len(s.schema.Tasks):]
+	return s.Moments[len(s.Moments)-len(s.schema.Tasks):]
 }
 
-func (s *numberSummary) merge(other []derive.Moments, classes [][]int64) {
-	for k, counts := range classes {
-		for c, n := range counts {
-			s.classes[k][c] += n
-		}
+func (s *numberSummary) merge(other *numberFacts) {
+	for k := range other.Classes {
+		s.Classes[k].Merge(other.Classes[k])
+		s.Labels[k].Merge(&other.Labels[k])
 	}
-	for i := range other {
-		s.moments[i].Merge(&other[i])
+	for i := range other.Moments {
+		s.Moments[i].Merge(&other.Moments[i])
 	}
+	s.Weights.Merge(other.Weights)
+}
+
+// weighing is the weight of the training records and of their positives. Both are 0 if they have no weights.
+type weighing struct{ All, Positives float64 }
+
+func (s *numberSummary) weighing() weighing {
+	w := s.Weights
+	return weighing{w.At(block.LabelNegative) + w.At(block.LabelPositive) + w.At(block.LabelNone), w.At(block.LabelPositive)}
+}
+
+// MeanWeight returns what training divides the weights by, so that their scale does not matter.
+func (s *Set) MeanWeight() float64 {
+	if s.weighing.All == 0 || s.schema.Rules < job.RulesRecords {
+		return 1
+	}
+	return s.weighing.All / float64(s.splits["train"].Rows())
+}
+
+// PositiveShare returns the share of the Positives. That of the training split is weighted.
+func (p *Split) PositiveShare() float64 {
+	if w := p.set.weighing; p.name == "train" && w.All > 0 {
+		return w.Positives / w.All
+	}
+	return float64(p.positives) / float64(p.Rows())
 }
 
 // fits leaves out a task without labels. The mean of a task is that before sampling, which its model is to predict.
 func (s *numberSummary) fits() (all []job.Fit) {
 	for k, t := range s.schema.Tasks {
-		mean, deviation := s.moments[k].Standard()
+		m := &s.Moments[k]
+		mean, deviation := m.Standard()
 		lostMean, _ := s.sampled()[k].Standard()
-		lost := float64(float64(s.sampled()[k].Count) * (1/s.schema.Negatives - 1))
-		if kept := float64(s.moments[k].Count); kept > 0 {
+		lost := float64(s.sampled()[k].Weight() * (1/s.schema.Negatives - 1))
+		if kept := m.Weight(); kept > 0 {
 			fit := job.Fit{Field: t.Name, Mean: mean + float32(float64(lostMean-mean)*lost/(kept+lost)), Deviation: deviation}
-			for _, n := range s.classes[k] { // one more of each, so that no class is impossible
-				fit.Shares = append(fit.Shares, float32(float64(n+1)/(kept+float64(len(t.Classes)))))
+			if t.Given >= 0 && len(all) == k && m.Count < s.Moments[t.Given].Count && s.schema.Rules >= job.RulesRecords {
+				// Only clicks can lack a label. The rate among those that have one holds for all of them.
+				clicks, _ := s.Moments[t.Given].Standard()
+				if known := kept - float64(s.Moments[t.Given].Weight()*float64(1-clicks)); known > 0 {
+					fit.Mean = all[t.Given].Mean * float32(min(1, float64(mean)*kept/known))
+				}
+			}
+			for c := range len(t.Classes) { // one more record of each, so that no class is impossible
+				fit.Shares = append(fit.Shares, float32((s.Classes[k].At(c)/(kept/float64(m.Count))+1)/float64(m.Count+int64(len(t.Classes)))))
 			}
 			all = append(all, fit)
 		}
 	}
 	for k, in := range s.schema.Dense {
-		mean, deviation := s.moments[len(s.schema.Tasks)+k].Standard()
+		mean, deviation := s.Moments[len(s.schema.Tasks)+k].Standard()
 		all = append(all, job.Fit{Field: in.Name, Mean: mean, Deviation: deviation})
 	}
 	return all
@@ -164,7 +221,7 @@ func (s *Set) numberReports() (all []NumberReport) {
 		all = append(all, NumberReport{Name: in.Name, Type: "dense"})
 	}
 	for i := range all {
-		m := &s.vocabulary.numbers.moments[i]
+		m := &s.vocabulary.numbers.Moments[i]
 		all[i].Present = m.Count
 		all[i].Mean, all[i].Deviation = m.Standard()
 	}

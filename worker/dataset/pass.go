@@ -12,7 +12,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -31,6 +30,7 @@ type Pass struct {
 	files      []passFile // split after split; those that are held out have none
 	kept       source.Kept
 	key, shape string
+	firstBy    string // how records are identified unless errNatural follows
 }
 
 type passFile struct {
@@ -40,7 +40,7 @@ type passFile struct {
 }
 
 // indexFormat changes with the structures that workers exchange and store. It is part of every key and shape.
-const indexFormat = "fathom index 1"
+const indexFormat = "fathom index 2"
 
 // recordBytesMin is less than a record takes in any usual file. Data of fewer bytes than that for each row of a shuffle
 // window are not worth dividing.
@@ -52,13 +52,14 @@ func NewPass(ctx context.Context, d job.Data, build string, log *slog.Logger) (*
 	if d.Format != job.FormatSynthetic && d.Rules < job.RulesNormal {
 		return nil, nil // they have other units
 	}
+	d.Identity.Chosen = "" // the index also serves jobs that have not chosen yet
 	s, err := newSet(d, false, true, log)
 	if err != nil {
 		return nil, err
 	}
 	s.parked = new(source.Parked)
 	s.files.ReadDirectly()
-	p := &Pass{set: s, data: d}
+	p := &Pass{set: s, data: d, firstBy: s.schema.Identity.By}
 	p.kept.Reset(s.cache.capacity)
 	if err = p.list(ctx); err == nil {
 		err = p.identify(ctx, build)
@@ -165,6 +166,7 @@ type index struct {
 	Key string
 	// Small says that the data fit a shuffle window, and nothing else: every worker needs all of them anyway.
 	Small  bool
+	By     string          // see schema.Identity
 	Habits []source.Habits // by file
 	Units  []unitEntry
 	Report report
@@ -190,6 +192,7 @@ type report struct {
 	Digest     string
 	BadRecords int64
 	Labelled   bool
+	Weighing   weighing
 	Vectors    []job.FoundVectors
 	Fits       []job.Fit
 	Notices    []Notice
@@ -210,6 +213,7 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 		}
 		return Open(ctx, p.data, s.log)
 	}
+	s.schema.Identity.By, s.weighing = x.By, x.Report.Weighing
 	p.kept.Reset(0)
 	s.parked.Clear()
 	for i, h := range x.Habits {
@@ -257,6 +261,7 @@ func (p *Pass) units(entries []unitEntry) (all [len(schema.SplitNames)][]*unit) 
 type task struct {
 	Scans []scan
 	Runs  []run
+	By    string // see schema.Identity
 }
 
 // scan is the bytes [Lo, Hi) of a file, or the Whole of it.
@@ -278,9 +283,8 @@ type result struct {
 	Sections []section
 	Units    []unitEntry
 	Findings [len(schema.SplitNames)]findings
-	Values   []valueFacts     // by field
-	Numbers  []derive.Moments // see numberSummary
-	Classes  [][]int64
+	Values   []valueFacts // by field
+	Numbers  numberFacts
 	Seen     []bool // see source.Seen
 	// Fault is in a file of FaultSplit.
 	Fault      *fault.InputError

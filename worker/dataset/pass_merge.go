@@ -23,7 +23,7 @@ type Round struct {
 
 // passState is what the rounds so far have found.
 type passState struct {
-	Key      string
+	Key, By  string
 	Pieces   int
 	Decoding bool
 	Files    []struct{ Layout *source.Layout }
@@ -43,7 +43,7 @@ const (
 func (p *Pass) Merge(ctx context.Context, state []byte, results [][]byte, workers int) (Round, error) {
 	defer context.AfterFunc(ctx, p.set.files.Stop)()
 	if len(state) == 0 {
-		return p.begin(max(workers, 1))
+		return p.begin(max(workers, 1), p.firstBy)
 	}
 	var st passState
 	if err := decodeGob(state, &st); err != nil {
@@ -59,14 +59,21 @@ func (p *Pass) Merge(ctx context.Context, state []byte, results [][]byte, worker
 			st.Key = ""
 		}
 	}
-	if st.Decoding {
-		return p.finish(ctx, &st, found)
+	if !st.Decoding {
+		return p.scanned(&st, found)
 	}
-	return p.scanned(&st, found)
+	var training survey
+	for _, r := range found {
+		training.take(&r.Findings[0])
+	}
+	if p.set.schema.Identity.By = st.By; p.set.mustRetry(&training) {
+		return p.begin(max(workers, 1), nextIdentity[st.By])
+	}
+	return p.finish(ctx, &st, found)
 }
 
 // begin divides the bytes of all files for scanning.
-func (p *Pass) begin(workers int) (Round, error) {
+func (p *Pass) begin(workers int, by string) (Round, error) {
 	if stored := p.set.files.Note(p.key); stored != nil {
 		var x index
 		if err := decodeGob(stored, &x); err != nil {
@@ -76,7 +83,7 @@ func (p *Pass) begin(workers int) (Round, error) {
 	}
 	total := p.bytes()
 	each := min(max(total/int64(workers)/pieceBytes, 1), piecesEach, int64(max(1, piecesMax/workers)))
-	st := &passState{Key: p.key, Pieces: workers * int(each), Files: make([]struct{ Layout *source.Layout }, len(p.files))}
+	st := &passState{Key: p.key, By: by, Pieces: workers * int(each), Files: make([]struct{ Layout *source.Layout }, len(p.files))}
 	tasks := make([]task, st.Pieces)
 	size := (total + int64(st.Pieces)) / int64(st.Pieces)
 	var before int64
@@ -95,7 +102,7 @@ func (p *Pass) begin(workers int) (Round, error) {
 func round(st *passState, tasks []task) Round {
 	r := Round{State: encodeGob(st)}
 	for _, t := range tasks {
-		if len(t.Scans)+len(t.Runs) > 0 {
+		if t.By = st.By; len(t.Scans)+len(t.Runs) > 0 {
 			r.Pieces = append(r.Pieces, encodeGob(t))
 		}
 	}
@@ -161,7 +168,7 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 	if err := s.readVectors(ctx, p.data); err != nil {
 		return Round{}, err
 	}
-	x := index{Key: st.Key}
+	x := index{Key: st.Key, By: st.By}
 	sources := map[string][]source.Source{}
 	for i, f := range p.files {
 		x.Habits = append(x.Habits, st.Files[i].Layout.Habits)
@@ -176,7 +183,7 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 	for _, r := range found {
 		x.Units = append(x.Units, r.Units...)
 		s.vocabulary.merge(r.Values)
-		s.vocabulary.numbers.merge(r.Numbers, r.Classes)
+		s.vocabulary.numbers.merge(&r.Numbers)
 		for c, is := range r.Seen {
 			seen[c] = seen[c] || is
 		}
@@ -202,7 +209,8 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 	if err := source.CheckColumns(schema.SplitNames[0], seen, first, s.schema); err != nil {
 		return Round{}, err
 	}
-	x.Report = report{Digest: s.computeDigest(p.data), BadRecords: s.badRecords, Labelled: s.labelled, Vectors: s.Vectors(), Fits: s.vocabulary.fits(), Notices: s.Notices()}
+	x.Report = report{Digest: s.computeDigest(p.data), BadRecords: s.badRecords, Labelled: s.labelled, Vectors: s.Vectors(), Fits: s.foundFits(),
+		Weighing: s.vocabulary.numbers.weighing(), Notices: s.Notices()}
 	if x.Report.Fields, err = json.Marshal(s.readValues()); err != nil {
 		return Round{}, fmt.Errorf("encode the index of the data: %w", err)
 	}

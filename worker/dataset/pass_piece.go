@@ -28,6 +28,7 @@ func (p *Pass) Piece(ctx context.Context, piece []byte) (found []byte, failed bo
 		return nil, false, err
 	}
 	r := &result{Key: p.key}
+	p.set.schema.Identity.By = t.By
 	if len(t.Runs) > 0 {
 		failed, err = p.decodeRuns(ctx, t.Runs, r)
 	} else {
@@ -141,7 +142,7 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 			read = append(read, src)
 		}
 	}
-	r.Values, r.Numbers, r.Classes, r.Seen = values.facts(), values.numbers.moments, values.numbers.classes, source.Seen(slices.Compact(read), p.set.schema)
+	r.Values, r.Numbers, r.Seen = values.facts(), values.numbers.numberFacts, source.Seen(slices.Compact(read), p.set.schema)
 	return false, nil
 }
 
@@ -185,7 +186,7 @@ func (d *runDecoder) run(ctx context.Context, r run) error {
 		for i, split := range splits {
 			encoders[i].Begin(schema.SplitNames[split], number, u.Records)
 		}
-		number++
+		number, e.Surveys = number+1, true
 		entry := unitEntry{File: r.File, Line: u.Line, Records: u.Records, Lo: u.Lo, Hi: u.Hi, Torn: u.Torn}
 		var found findings
 		err := encodeUnit(ctx, e, u, func(e *encode.Encoder, faults []fault.Record, records *cells.Records) {

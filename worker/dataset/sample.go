@@ -110,7 +110,7 @@ func (s *Sampler) unitsOf(ctx context.Context, split string, some bool) (all []*
 	switch {
 	case d.Format == job.FormatSynthetic:
 		err = s.set.addSynthetic(d, sources)
-	case some && d.Holdout == nil: // a holdout goes by the place of a record among all files
+	case some && (d.Holdout == nil || d.Holdout.Random() && d.IdentifiedBy() != job.ByPosition):
 		files, err = someFiles(ctx, s.set.files, d, split, patterns, 4*filesLooked)
 	default:
 		files, err = source.Resolve(ctx, s.set.files, d, split, patterns)

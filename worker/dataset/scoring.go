@@ -17,7 +17,7 @@ import (
 const scoringCacheBytes = 64 << 20
 
 // OpenScoring opens one split of a job's data to be scored, like Open. Files need
-// no label and no group; see Labelled. Weights of samples are not read.
+// no label, weight or group; see Labelled. Records of weight 0 are kept.
 func OpenScoring(ctx context.Context, d job.Data, split string, log *slog.Logger) (*Set, error) {
 	return openScoring(ctx, d, split, log, nil)
 }
@@ -51,7 +51,6 @@ func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	if !slices.Contains(schema.SplitNames[:], split) {
 		return nil, &InputError{Msg: fault.Unknown("split", split, schema.SplitNames[:])}
 	}
-	d.Weight = ""
 	// Every record is read twice: now, and when it is scored.
 	if d.CacheBytes <= 0 || d.CacheBytes > scoringCacheBytes {
 		d.CacheBytes = scoringCacheBytes
@@ -125,7 +124,7 @@ func (s *Set) noteAbsent(sources []source.Source) error {
 	return nil
 }
 
-// hasLabel reports whether the records of a file have labels. It forgets the group
+// hasLabel reports whether the records of a file have labels. It forgets the group and the weight
 // of the data when the file has none, and notes the label columns that it lacks.
 func hasLabel(f source.File, d *job.Data) (bool, error) {
 	if schema.Sparse(d.Format) {
@@ -142,7 +141,11 @@ func hasLabel(f source.File, d *job.Data) (bool, error) {
 		_, err := schema.FindColumn(names, c)
 		return err == nil
 	})
-	return len(d.Lacking) < len(d.LabelColumns()), nil
+	labelled := len(d.Lacking) < len(d.LabelColumns())
+	if _, err := schema.FindColumn(names, d.Weight); err != nil || !labelled && len(d.Lacking) > 0 {
+		d.Weight = ""
+	}
+	return labelled, nil
 }
 
 func noSplit(name string) error {

@@ -53,12 +53,10 @@ func (f *fieldVocabulary) summarize(b *block.Block, at int) {
 	s := f.summary
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for x := range b.Numbers(at, f.Hash.Value()) {
-		if s.Histogram != nil {
-			s.Histogram.Add(x, 1)
-		} else {
-			s.Moments.Add(x)
-		}
+	if numbers := b.Numbers(at, f.Hash.Value()); s.Histogram != nil {
+		s.Histogram.AddBlock(numbers, b.Samples)
+	} else {
+		s.Moments.AddBlock(numbers, b.Samples)
 	}
 }
 
@@ -85,6 +83,14 @@ func (v *vocabulary) fits() (all []job.Fit) {
 		all = append(all, fit)
 	}
 	return append(all, v.numbers.fits()...)
+}
+
+// foundFits returns all that the first pass has fitted.
+func (s *Set) foundFits() []job.Fit {
+	if s.chooses {
+		return append(s.vocabulary.fits(), job.Fit{Identity: s.schema.Identity.By})
+	}
+	return s.vocabulary.fits()
 }
 
 // fit ends the opening of a set: fields that need a fit take theirs, and from now on batches have the fields of the model.

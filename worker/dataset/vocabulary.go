@@ -88,9 +88,7 @@ func newVocabulary(s *schema.Schema, crosses *derive.Plan, model []job.Field) *v
 // add takes in a unit of a split.
 func (v *vocabulary) add(split string, b *block.Block) {
 	addBlock(v.fields[:b.Fields], split, b)
-	if split == schema.SplitNames[0] {
-		v.numbers.add(b)
-	}
+	v.numbers.add(split, b)
 	if v.crosses != nil {
 		addBlock(v.fields[b.Fields:], split, v.crosses.Crosses(b))
 	}

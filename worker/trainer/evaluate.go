@@ -30,7 +30,7 @@ func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo
 		negatives = 1
 	}
 	err := t.predict(ctx, split, version, lo, hi, negatives, func(_ int64, probabilities []float32, b *dataset.Batch) error {
-		t.head.Measure(acc, probabilities, b.Truth(0, b.N), b.Groups)
+		t.head.MeasureWeighted(acc, probabilities, b.Truth(0, b.N), b.Samples, b.Groups)
 		return nil
 	})
 	return acc, err

@@ -149,7 +149,7 @@ func (t *Trainer) evaluateRanks(ctx context.Context, acc *eval.Accumulator, spli
 		gather(s)
 		vectors, err := t.towers(s)
 		if err == nil {
-			t.head.Measure(acc, t.ranker.rank(vectors, s.asRead()), s.data.Truth(0, s.data.N), nil)
+			t.head.MeasureWeighted(acc, t.ranker.rank(vectors, s.asRead()), s.data.Truth(0, s.data.N), s.data.Samples, nil)
 		}
 		return err
 	})

@@ -90,6 +90,7 @@ func (g *softGates) train(s *slot) error {
 	t.gather(held, false)
 	t.growGradients(held.data.N)
 	logits := t.forward(held, true)
+	held.data.Relative(t.cfg.Data.MeanWeight())
 	weights := held.data.Samples // the validation split has all its negatives
 	if t.head.Plain {
 		weights = t.sampleWeights(&held.data)

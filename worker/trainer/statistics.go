@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -20,8 +20,7 @@ type statistics struct {
 	counters []tableRows
 	keys     [][]shard.Key
 	// folds are those of the samples in training, and empty in scoring.
-	folds      []uint8
-	identities []uint64
+	folds []uint8
 	// counts says that the samples are added to the counters.
 	counts bool
 	// cache is nil unless it may be used for the samples. records are their numbers in it, and recalled says that it had them.
@@ -44,7 +43,7 @@ func (t *Trainer) carriesCounters(ctx context.Context) (bool, error) {
 	return false, err
 }
 
-// drawFolds gives each sample of a lane its fold. It follows from the record's place in its file, so it is
+// drawFolds gives each sample of a lane its fold. It follows from the record's identity, so it is
 // the same in every epoch and says nothing about its label. Records are counted in the first epoch only.
 func (t *Trainer) drawFolds(s *slot) {
 	if len(t.plan.Counters) == 0 {
@@ -52,13 +51,7 @@ func (t *Trainer) drawFolds(s *slot) {
 	}
 	c := &s.statistics
 	c.counts = s.epoch == 1 && !t.counted
-	c.identities = t.order.Identities(c.identities[:0], t.cfg.Job.Spec.Train.Seed, s.epoch, s.lo, s.hi)
-	c.folds = c.folds[:0]
-	// Without the seed: a job that continues on the same files must leave out the same records.
-	stream := random.Stream(0, random.Counters, 0, 0, 0)
-	for _, n := range c.identities {
-		c.folds = append(c.folds, uint8(random.Below(stream, n, embedding.Folds)))
-	}
+	c.folds = t.order.Folds(c.folds[:0], &s.data, t.cfg.Job.Spec.Train.Seed, s.epoch, s.lo, s.hi)
 }
 
 // expand swaps the slot's samples for those that the model sees, and sets the keys of their counters.
@@ -133,7 +126,9 @@ func (t *Trainer) tally(s *slot) {
 			clear(r.grads)
 		}
 	}
-	if c.counts {
+	if c.counts && t.cfg.Job.Spec.Data.Rules >= job.RulesRecords {
+		t.plan.TallyWeighted(c.planned(), c.read, s.data.Truth(0, s.data.N), s.data.Samples, c.folds)
+	} else if c.counts {
 		t.plan.Tally(c.planned(), c.read, s.data.Labels, c.folds)
 	}
 }

@@ -47,7 +47,9 @@ func (c *StatisticsCache) of(t *Trainer) *recordStatistics {
 	r := &recordStatistics{run: t.cfg.Run, start: t.cfg.Start}
 	for _, counter := range t.plan.Counters {
 		for _, s := range counter.Statistics {
-			r.fields, r.width = append(r.fields, s.Field), r.width+len(s.Rows)
+			if r.width += len(s.Rows); s.At == 0 {
+				r.fields = append(r.fields, s.Field)
+			}
 		}
 	}
 	if n := t.train.Rows() * int64(r.width); n > 0 && 4*n <= statisticsCacheBytes {

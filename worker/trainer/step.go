@@ -30,6 +30,7 @@ func (t *Trainer) load(ctx context.Context, s *slot, step uint64, lane int) erro
 	if err := t.order.ReadEpoch(ctx, &s.data, t.cfg.Job.Spec.Train.Seed, s.epoch, lo, hi); err != nil {
 		return fmt.Errorf("read the samples of step %d lane %d: %w", step, lane, err)
 	}
+	s.data.Relative(t.cfg.Data.MeanWeight())
 	t.numberRecords(s)
 	t.find(s)
 	t.drawFolds(s)

@@ -132,17 +132,23 @@ func (s *sensitivity) loss(e []float32) (sum float64) {
 
 // curvature replaces the logits of a piece of the records by the root of the loss's second derivative.
 func (m *full) curvature(logits []float32, b *dataset.Batch, piece uint64) {
-	if head := m.Job.Head(); head.Retrieval != nil { // the gradient stands in for it (the empirical Fisher information)
-		new(trainer.InBatch).Loss(&m.Job.Spec.Data, logits, slices.Clone(logits), b, 1)
-		return
-	} else if !head.Plain {
+	head := m.Job.Head()
+	switch {
+	case head.Retrieval != nil: // the gradient stands in for it (the empirical Fisher information)
+		unweighted := *b
+		unweighted.Samples = nil
+		new(trainer.InBatch).Loss(&m.Job.Spec.Data, logits, slices.Clone(logits), &unweighted, 1)
+	case !head.Plain:
 		head.Curvature(logits, head.Predict(nil, logits), piece)
-		return
+	default:
+		slope, offset := float64(cmp.Or(m.Job.Spec.Calibration.Slope, 1)), float64(m.Job.Spec.Calibration.Offset)+kernel.Ln(m.Job.Spec.Data.NegativeRate)
+		for i, z := range logits {
+			odds := kernel.Exp64(-math.Abs(float64(slope*float64(z)) + offset))
+			logits[i] = float32(slope * math.Sqrt(odds) / (1 + odds))
+		}
 	}
-	slope, offset := float64(cmp.Or(m.Job.Spec.Calibration.Slope, 1)), float64(m.Job.Spec.Calibration.Offset)+kernel.Ln(m.Job.Spec.Data.NegativeRate)
-	for i, z := range logits {
-		odds := kernel.Exp64(-math.Abs(float64(slope*float64(z)) + offset))
-		logits[i] = float32(slope * math.Sqrt(odds) / (1 + odds))
+	for i, w := range b.Samples {
+		kernel.Scale(float32(math.Sqrt(float64(w))), logits[i*head.Logits:][:head.Logits])
 	}
 }
 

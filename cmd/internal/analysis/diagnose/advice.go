@@ -174,7 +174,7 @@ func adviseLayer(u *Use) {
 	}
 	var least *LayerUse
 	for i, l := range u.Layers {
-		if l.Skipped != nil && l.Skipped.AUC > -leastAUC && layers[stack(l)] > 1 && (least == nil || l.Skipped.AUC > least.Skipped.AUC) {
+		if l.Skipped != nil && !l.Skipped.matters() && layers[stack(l)] > 1 && (least == nil || l.Skipped.Importance < least.Skipped.Importance) {
 			least = &u.Layers[i]
 		}
 	}

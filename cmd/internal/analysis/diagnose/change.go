@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
+	"github.com/fathom-train/fathom/compute/eval"
 )
 
 // Change is what became of a score.
@@ -12,30 +13,42 @@ type Change struct {
 	LogLoss float64 `json:"logloss"`
 	// Error is the standard error of LogLoss.
 	Error float64 `json:"standard_error"`
+	// Importance is by how much the Metric that suits the tasks has become worse.
+	Metric     string  `json:"metric"`
+	Importance float64 `json:"importance"`
+	// relative is LogLoss over the loss before.
+	relative float64
 }
 
 // changeOf returns by how much a score differs from the one before, of the same records.
 func changeOf(s, before *probe.Score) Change {
 	var sum, squares float64
 	for i, l := range s.Losses {
-		d := l - before.Losses[i]
+		d := s.Weights[i] * (l - before.Losses[i])
 		sum, squares = sum+d, squares+d*d
 	}
 	n := float64(len(s.Losses))
 	mean := sum / n
-	return Change{s.AUC - before.AUC, mean, math.Sqrt(max(0, squares/n-mean*mean) / n)}
+	return Change{s.AUC - before.AUC, mean, math.Sqrt(max(0, squares/n-mean*mean) / n), s.Metric(), s.Worse(before), mean / before.LogLoss}
 }
 
 // hurts reports whether the order of the records is worse, by so much that anybody cares, and not by chance. The loss of a
 // model that is too sure of itself may even fall then.
-func (c Change) hurts() bool { return math.Abs(c.LogLoss) > sure*c.Error && c.AUC < -leastAUC }
+func (c Change) hurts() bool { return math.Abs(c.LogLoss) > sure*c.Error && c.matters() }
+
+func (c Change) matters() bool {
+	if c.Metric == eval.RMSE || c.Metric == eval.LogLoss {
+		return c.relative > leastLoss
+	}
+	return c.AUC < -leastAUC
+}
 
 // leastAUC is the smallest difference that is worth a word.
 const leastAUC = 0.0005
 
 // harmless reports whether the metrics are known to stay as they were. With few records a change may neither hurt nor be harmless.
 func (c Change) harmless(before *probe.Score) bool {
-	return c.AUC > -leastAUC && c.LogLoss+2*c.Error < leastLoss*before.LogLoss
+	return !c.matters() && c.LogLoss+2*c.Error < leastLoss*before.LogLoss
 }
 
 // leastLoss is the smallest relative rise of the log loss that matters.

@@ -115,7 +115,7 @@ func (v *Valley) judge() {
 	}
 	ensemble := 0.0 // the log loss of the mean of the predictions
 	for i, l := range first.Losses {
-		ensemble -= math.Log((math.Exp(-l)+math.Exp(-last.Losses[i]))/2) / float64(len(first.Losses))
+		ensemble -= first.Weights[i] * math.Log((math.Exp(-l)+math.Exp(-last.Losses[i]))/2) / float64(len(first.Losses))
 	}
 	switch {
 	case v.One && middle.AUC > max(first.AUC, last.AUC) && middle.LogLoss < best.LogLoss:
@@ -148,7 +148,7 @@ func (m *Model) sameShape(o *Model) error {
 	if !reflect.DeepEqual(fieldsOf(m.Job), fieldsOf(o.Job)) {
 		return fmt.Errorf("%w: their fields differ, or the order of them; train both with one spec.data.fields", ErrOther)
 	}
-	if max(m.Job.Spec.Data.Rules, job.RulesFirst) != max(o.Job.Spec.Data.Rules, job.RulesFirst) {
+	if min(max(m.Job.Spec.Data.Rules, job.RulesFirst), job.RulesPortable) != min(max(o.Job.Spec.Data.Rules, job.RulesFirst), job.RulesPortable) {
 		return fmt.Errorf("%w: their values were read by different spec.data.rules, and so have different rows; train both with the same", ErrOther)
 	}
 	if m.Job.Spec.Embedding.Selector != nil || o.Job.Spec.Embedding.Selector != nil {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/proto/text"
 )
 
@@ -87,12 +89,12 @@ func (i *Information) Write(w io.Writer) {
 // Write writes for people what a model makes of its parts.
 func (u *Use) Write(w io.Writer) {
 	var todo advice
-	first := "table"
+	first, metric := "table", "AUC"
 	if u.Score != nil {
-		first = "field"
-		fmt.Fprintf(w, "%s: AUC %.4f, log loss %.4f, on %s\n\n", text.Line(u.Job), u.Score.AUC, u.Score.LogLoss, of(u.Records, u.Total))
+		first, metric = "field", report.MetricTitle(u.Score.Metric())
+		fmt.Fprintf(w, "%s: %s, on %s\n\n", text.Line(u.Job), report.Measured(u.Score.Result).Title(), of(u.Records, u.Total))
 	}
-	rows := [][]string{{first, "dimensions", "used", "effective rank", "AUC when shuffled"}}
+	rows := [][]string{{first, "dimensions", "used", "effective rank", metric + " when shuffled"}}
 	for _, f := range u.Fields {
 		name := show.Clip(text.Line(f.Name), 30)
 		row := []string{name, "-", "-", "-", "-"}
@@ -108,7 +110,7 @@ func (u *Use) Write(w io.Writer) {
 	writeTable(w, "lrrrr", rows)
 	if len(u.Layers) > 0 {
 		fmt.Fprintln(w)
-		rows = [][]string{{"layer", "AUC without it"}}
+		rows = [][]string{{"layer", metric + " without it"}}
 		for _, l := range u.Layers {
 			change := "cannot be skipped"
 			if l.Skipped != nil {
@@ -125,8 +127,13 @@ func (u *Use) Write(w io.Writer) {
 	}
 }
 
-// text is the change of the AUC.
-func (c *Change) text() string { return fmt.Sprintf("%+.4f", c.AUC) }
+// text is the change of the metric.
+func (c *Change) text() string {
+	if c.Metric == eval.AUC {
+		return fmt.Sprintf("%+.4f", c.AUC)
+	}
+	return fmt.Sprintf("%+.4f", c.Importance)
+}
 
 // Write writes for people what lies between two models.
 func (v *Valley) Write(w io.Writer) {

@@ -27,7 +27,7 @@ const (
 
 // Add explains the result of a job whose model was exported to this machine. It needs a validation or a test split.
 func Add(ctx context.Context, r *report.Result, j *job.Job) (err error) {
-	splits := slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Metrics[split]; return !ok || !q.AUC.Defined() })
+	splits := slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Metrics[split]; return !ok || !q.Informative() })
 	if r.Artifact == nil || len(splits) == 0 || j.Spec.Data.Retrieval() != nil { // whose baseline is popularity
 		return nil
 	}
@@ -105,7 +105,7 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 			c.Model = report.Scores{AUC: score.AUC, LogLoss: score.LogLoss}
 		}
 		linear := l.score(of)
-		c.Linear, c.Constant = &report.Scores{AUC: linear.AUC, LogLoss: linear.LogLoss}, report.ConstantScores(float64(linear.Positives)/float64(linear.Samples))
+		c.Linear, c.Constant = &report.Scores{AUC: linear.AUC, LogLoss: linear.LogLoss}, report.ConstantScores(linear.MeanLabel)
 		compared[split] = c
 	}
 	r.AddLinear(report.Linear{Samples: uint64(len(train.Labels())), Sampled: !train.Whole, L2: penalty}, compared, m.Job.Spec.Model.Name)

@@ -20,7 +20,7 @@ const (
 	workShare = 4
 )
 
-// importance measures how much AUC the model loses when a column has the values of other records. work is how many samples it was
+// importance measures how much worse the model is when a column has the values of other records. work is how many samples it was
 // trained on. The result is nil if all labels are the same.
 func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sample, work int64) (*report.Importance, error) {
 	labels, columns := s.Labels(), s.Columns()
@@ -38,7 +38,7 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 	for i := range donors {
 		donors[i] = int(random.Permute(1, uint64(len(labels)), uint64(i)))
 	}
-	all := &report.Importance{Method: "permutation", Split: split, Samples: uint64(len(rows))}
+	all := &report.Importance{Method: "permutation", Metric: before.Metric(), Split: split, Samples: uint64(len(rows))}
 	all.Features = make([]report.Feature, len(columns))
 	errs, slots := make([]error, len(columns)), make(chan struct{}, runtime.GOMAXPROCS(0))
 	var scoring sync.WaitGroup
@@ -47,7 +47,7 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 		scoring.Go(func() {
 			after, err := scoreOf(ctx, m, s, rows, donors, column)
 			if errs[i] = err; err == nil {
-				all.Features[i] = report.Feature{Name: column, AUCLoss: before.AUC - after.AUC}
+				all.Features[i] = featureOf(column, before, after)
 			}
 			<-slots
 		})
@@ -56,8 +56,17 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 	if err := cmp.Or(errs...); err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(all.Features, func(a, b report.Feature) int { return cmp.Compare(b.AUCLoss, a.AUCLoss) })
+	slices.SortStableFunc(all.Features, func(a, b report.Feature) int { return cmp.Compare(b.Importance, a.Importance) })
 	return all, nil
+}
+
+func featureOf(column string, before, after *probe.Score) report.Feature {
+	f := report.Feature{Name: column, Importance: after.Worse(before), AUCLoss: before.AUC - after.AUC}
+	for k := 0; k < len(after.Tasks) && len(after.Tasks) > 1; k++ {
+		t := after.Tasks[k]
+		f.Tasks = append(f.Tasks, report.TaskImportance{Task: t.Result.Task, Metric: t.Metric(), Importance: t.Worse(before.Tasks[k])})
+	}
+	return f
 }
 
 // balanced draws n records, half of each label as far as there are enough. The AUC does not depend on the share of the positives,

@@ -49,6 +49,7 @@ type records struct {
 	entries []entry
 	begin   []int32
 	labels  []float32
+	weight  func(record int) float32
 }
 
 func newLinear(b *dataset.Batch) *linear {
@@ -93,7 +94,7 @@ func newLinear(b *dataset.Batch) *linear {
 
 // encode leaves out the keys that training did not have.
 func (l *linear) encode(b *dataset.Batch) *records {
-	of := &records{labels: b.Labels, begin: []int32{0}}
+	of := &records{labels: b.Labels, weight: (&dataset.Batch{Samples: b.Samples}).Weight, begin: []int32{0}}
 	for r := range b.N {
 		for i := b.Offsets[r*b.Fields]; i < b.Offsets[(r+1)*b.Fields]; i++ {
 			if f, ok := l.feature[b.Keys[i]]; ok {
@@ -183,15 +184,13 @@ func (l *linear) step(penalty float64, state []slope) float64 {
 func sigmoid(z float64) float64 { return 1 / (1 + kernel.Exp64(-min(max(z, -30), 30))) }
 
 func (l *linear) score(of *records) eval.Result {
-	scores := make([]float32, len(of.labels))
-	for r := range scores {
+	all := &eval.Accumulator{}
+	for r, label := range of.labels {
 		z := l.weights[0]
 		for _, e := range of.entries[of.begin[r]:of.begin[r+1]] {
 			z += float64(l.weights[e.at] * float64(e.value))
 		}
-		scores[r] = float32(sigmoid(z))
+		all.AddWeighted(float32(sigmoid(z)), label, of.weight(r), nil)
 	}
-	all := &eval.Accumulator{}
-	all.Add(scores, of.labels, nil)
 	return eval.Merge([]*eval.Accumulator{all})
 }

@@ -1,8 +1,12 @@
 package probe
 
 import (
+	"cmp"
 	"math"
 	"slices"
+	"sort"
+
+	"github.com/fathom-train/fathom/compute/model"
 )
 
 // Two models err mostly on the same records, so the difference of their scores is far more certain than either score.
@@ -19,38 +23,64 @@ func (s *Score) AUCError(other *Score) (bound float64) {
 	if len(s.Tasks) > 0 {
 		return bound
 	}
-	if len(s.aucs) > 0 {
-		return math.Sqrt(pairedVariance(s.aucs, other.aucs))
+	if len(s.records) > 0 && s.records[0].Label < 0 {
+		a, weights := s.ownAUCs()
+		b, _ := other.ownAUCs()
+		return math.Sqrt(pairedVariance(a, b, weights))
 	}
-	return math.Sqrt(pairedVariance(s.placements(0), other.placements(0)) + pairedVariance(s.placements(1), other.placements(1)))
+	for label := range 2 {
+		a, weights := s.placements(float32(label))
+		b, _ := other.placements(float32(label))
+		bound += pairedVariance(a, b, weights)
+	}
+	return math.Sqrt(bound)
 }
 
 // LogLossError is AUCError for the log loss.
 func (s *Score) LogLossError(other *Score) float64 {
-	return math.Sqrt(pairedVariance(s.Losses, other.Losses))
+	return math.Sqrt(pairedVariance(s.Losses, other.Losses, s.Weights))
+}
+
+// ownAUCs returns those of records that each have one. All classes get the same weight.
+func (s *Score) ownAUCs() (aucs, weights []float64) {
+	classes := map[float32]float64{}
+	for _, r := range s.records {
+		classes[r.Truth] += float64(r.Weight)
+	}
+	for _, r := range s.records {
+		aucs, weights = append(aucs, float64(r.Score)), append(weights, float64(r.Weight)/classes[r.Truth])
+	}
+	return aucs, weights
 }
 
 // placements has, for each record with a label, the share of the other label's records that score lower.
-func (s *Score) placements(label int) (shares []float64) {
-	others := slices.Sorted(slices.Values(s.byLabel[1-label]))
-	for _, p := range s.byLabel[label] {
-		below, _ := slices.BinarySearch(others, p)
-		upTo, _ := slices.BinarySearch(others, math.Nextafter32(p, 2))
-		shares = append(shares, float64(below+upTo)/float64(2*len(others)))
+func (s *Score) placements(label float32) (shares, weights []float64) {
+	others := slices.DeleteFunc(slices.Clone(s.records), func(r model.Record) bool { return r.Label == label })
+	slices.SortFunc(others, func(a, b model.Record) int { return cmp.Compare(a.Score, b.Score) })
+	before := make([]float64, len(others)+1)
+	for i, r := range others {
+		before[i+1] = before[i] + float64(r.Weight)
 	}
-	return shares
+	for _, r := range s.records {
+		if r.Label == label {
+			below := sort.Search(len(others), func(i int) bool { return others[i].Score >= r.Score })
+			upTo := sort.Search(len(others), func(i int) bool { return others[i].Score > r.Score })
+			shares, weights = append(shares, (before[below]+before[upTo])/(2*before[len(others)])), append(weights, float64(r.Weight))
+		}
+	}
+	return shares, weights
 }
 
-// pairedVariance is the variance of the difference between the means of two measurements of the same records.
-func pairedVariance(a, b []float64) float64 {
-	var sum, squares float64
-	for i := range a {
-		sum += a[i] - b[i]
+// pairedVariance is the variance of the difference between the weighted means of two measurements of the same records.
+func pairedVariance(a, b, weights []float64) float64 {
+	var sum, total, squares float64
+	for i, w := range weights {
+		sum, total = sum+float64(w*(a[i]-b[i])), total+w
 	}
-	n := float64(len(a))
-	for i := range a {
-		d := a[i] - b[i] - sum/n
+	for i, w := range weights {
+		d := w * (a[i] - b[i] - sum/total)
 		squares += float64(d * d)
 	}
-	return squares / (n * (n - 1))
+	n := float64(len(a))
+	return squares / (total * (total - total/n))
 }

@@ -16,7 +16,7 @@ const PieceRows = 2048
 // ErrOneLabel means that nothing can be measured against the labels.
 var ErrOneLabel error = &dataset.InputError{Msg: "all records have the same label, so that nothing can tell them apart: is it the right column, or a part of the data?"}
 
-// Records are some of a split, in memory.
+// Records are some of a split, in memory. Their mean weight is 1.
 type Records struct {
 	Pieces []*dataset.Batch
 	// N of Total records are there.
@@ -50,18 +50,29 @@ func Read(ctx context.Context, data *dataset.Set, split string, most int64) (*Re
 	if r.N == 0 {
 		return nil, &dataset.InputError{Msg: "no record has a label"}
 	}
+	var weight float64
+	for _, b := range r.Pieces {
+		for _, w := range b.Samples {
+			weight += float64(w)
+		}
+	}
+	for _, b := range r.Pieces {
+		b.Relative(weight / float64(r.N))
+	}
 	return r, nil
 }
 
-// labelled returns a batch without the records that have no label.
+// labelled returns a batch without the records that have no label, or the weight 0.
 func labelled(b *dataset.Batch) *dataset.Batch {
-	if !slices.ContainsFunc(b.Labels, func(l float32) bool { return l != l }) {
+	if !slices.ContainsFunc(b.Labels, func(l float32) bool { return l != l }) && !slices.Contains(b.Samples, 0) {
 		return b
 	}
-	with := &dataset.Batch{Fields: b.Fields, Offsets: []int32{0}}
+	with := &dataset.Batch{Fields: b.Fields, Offsets: []int32{0}, Items: b.Items}
 	for i, l := range b.Labels {
-		if slices.ContainsFunc(b.Truth(i, i+1), func(y float32) bool { return y == y }) {
-			with.N++
+		if slices.ContainsFunc(b.Truth(i, i+1), func(y float32) bool { return y == y }) && b.Weight(i) > 0 {
+			if with.N++; len(b.Samples) > 0 {
+				with.Samples = append(with.Samples, b.Samples[i])
+			}
 			with.Labels, with.Dense = append(with.Labels, l), append(with.Dense, b.DenseOf(i, i+1)...)
 			if len(b.Targets) > 0 {
 				with.Targets = append(with.Targets, b.Truth(i, i+1)...)
@@ -115,7 +126,7 @@ func (r *Records) Shuffled(fields []job.Field, field int) []*dataset.Batch {
 	var pieces []*dataset.Batch
 	next := 0
 	for _, p := range r.Pieces {
-		b := &dataset.Batch{N: p.N, Fields: p.Fields, Labels: p.Labels, Targets: p.Targets, Dense: p.Dense, Items: p.Items, Offsets: make([]int32, 1, len(p.Offsets))}
+		b := &dataset.Batch{N: p.N, Fields: p.Fields, Labels: p.Labels, Samples: p.Samples, Targets: p.Targets, Dense: p.Dense, Items: p.Items, Offsets: make([]int32, 1, len(p.Offsets))}
 		for i := range p.N {
 			from := all[deal[next]]
 			next++

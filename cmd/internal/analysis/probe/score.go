@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
@@ -14,12 +15,10 @@ import (
 type Score struct {
 	AUC     float64 `json:"auc"`
 	LogLoss float64 `json:"logloss"`
-	// Losses has the log loss of every record.
-	Losses []float64 `json:"-"`
-	// byLabel has the scores of the negatives and of the positives.
-	byLabel [2][]float32
-	// aucs takes its place where each record has an AUC.
-	aucs []float64
+	// Losses has the log loss of every record, and Weights its weight. The mean weight is 1.
+	Losses  []float64 `json:"-"`
+	Weights []float64 `json:"-"`
+	records []model.Record
 
 	// Result has all metrics.
 	Result eval.Result `json:"-"`
@@ -35,30 +34,30 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 	if err != nil {
 		return nil, err
 	}
-	var scores, labels []float32
+	var scores, labels, weights []float32
 	for _, b := range records {
 		some, err := scorer.Measured(ctx, b)
 		if err != nil {
 			return nil, err
 		}
-		scores, labels = append(scores, some...), append(labels, b.Truth(0, b.N)...)
+		scores, labels, weights = append(scores, some...), append(labels, b.Truth(0, b.N)...), append(weights, b.Samples...)
 	}
-	return NewScore(j.Head(), scores, labels), nil
+	return NewScore(j.Head(), scores, labels, weights...), nil
 }
 
-// NewScore measures predictions against labels.
-func NewScore(head *model.Head, predictions, labels []float32) *Score {
+// NewScore measures predictions against labels, with the weights of the records if they have any.
+func NewScore(head *model.Head, predictions, labels []float32, weights ...float32) *Score {
 	n, tasks := len(labels)/len(head.Tasks()), head.Tasks()
 	width := len(predictions) / max(1, n)
 	var blocks []*eval.Accumulator // those of workers and of predict, so that the log loss has the same bits
 	for lo := 0; lo < n; lo += job.EvaluationBlockRows {
 		block, hi := &eval.Accumulator{}, min(lo+job.EvaluationBlockRows, n)
-		head.Measure(block, predictions[lo*width:hi*width], labels[lo*len(tasks):hi*len(tasks)], nil)
+		head.MeasureWeighted(block, predictions[lo*width:hi*width], labels[lo*len(tasks):hi*len(tasks)], weights[min(lo, len(weights)):], nil)
 		blocks = append(blocks, block)
 	}
 	s := scoreOf(head.Merge(blocks...))
 	if head.Plain || n == 0 {
-		for _, r := range head.Records(0, predictions, labels) {
+		for _, r := range head.WeightedRecords(0, predictions, labels, weights) {
 			s.add(r)
 		}
 		return s
@@ -67,13 +66,13 @@ func NewScore(head *model.Head, predictions, labels []float32) *Score {
 	for _, t := range tasks {
 		total += float64(t.Weight)
 	}
-	s.Losses = make([]float64, n)
+	s.Losses, s.Weights = make([]float64, n), slices.Repeat([]float64{1}, n) // the losses include the weights, which differ by task
 	for k, t := range tasks {
 		own := scoreOf(s.Result.Parts[k])
 		own.share, s.Tasks = float64(t.Weight)/total, append(s.Tasks, own)
-		for i, r := range head.Records(k, predictions, labels) {
+		for i, r := range head.WeightedRecords(k, predictions, labels, weights) {
 			own.add(r)
-			s.Losses[i] += own.share * r.Loss * float64(n) / float64(own.Result.Samples)
+			s.Losses[i] += own.share * r.Loss * float64(r.Weight) * float64(n) / own.Result.Weight
 		}
 	}
 	return s
@@ -82,9 +81,33 @@ func NewScore(head *model.Head, predictions, labels []float32) *Score {
 func scoreOf(r eval.Result) *Score { return &Score{AUC: r.AUC, LogLoss: r.LogLoss, Result: r} }
 
 func (s *Score) add(r model.Record) {
-	if s.Losses = append(s.Losses, r.Loss); r.Label < 0 {
-		s.aucs = append(s.aucs, float64(r.Score))
-	} else {
-		s.byLabel[int(r.Label)] = append(s.byLabel[int(r.Label)], r.Score)
+	s.records, s.Losses = append(s.records, r), append(s.Losses, r.Loss)
+	s.Weights = append(s.Weights, float64(r.Weight)*float64(s.Result.Samples)/s.Result.Weight)
+}
+
+// Metric names what suits the tasks for telling small differences: the AUC of binary labels and rankings, the RMSE of a single
+// regression, and otherwise the loss. The accuracy of classes would hide all that does not change the likeliest one.
+func (s *Score) Metric() string {
+	parts := s.Result.Parts
+	if len(parts) == 0 {
+		parts = []eval.Result{s.Result}
 	}
+	switch {
+	case !slices.ContainsFunc(parts, func(r eval.Result) bool { return r.Type == model.Regression || r.Type == model.Multiclass }):
+		return eval.AUC
+	case len(parts) == 1 && parts[0].Type == model.Regression:
+		return eval.RMSE
+	}
+	return eval.LogLoss
+}
+
+// Worse returns by how much the score is worse than another one, in their Metric.
+func (s *Score) Worse(than *Score) float64 {
+	switch s.Metric() {
+	case eval.AUC:
+		return than.AUC - s.AUC
+	case eval.RMSE:
+		return s.Result.Values[eval.RMSE] - than.Result.Values[eval.RMSE]
+	}
+	return s.LogLoss - than.LogLoss
 }

@@ -62,7 +62,7 @@ func (m *Model) readsOf(ctx context.Context, records []*dataset.Batch) ([]reads,
 	if err != nil {
 		return nil, nil, err
 	}
-	all, losses := make([]reads, len(m.Plan.Tables)), s.Losses
+	all, losses, weights := make([]reads, len(m.Plan.Tables)), s.Losses, s.Weights
 	for t := range all {
 		all[t] = reads{}
 	}
@@ -75,11 +75,11 @@ func (m *Model) readsOf(ctx context.Context, records []*dataset.Batch) ([]reads,
 			p := kernel.Exp64(-losses[entry/read.Fields])
 			for o := b.Offsets[entry]; o < b.Offsets[entry+1]; o++ {
 				for _, part := range m.Plan.Fields[entry%read.Fields] {
-					all[part.Table][part.Key.Row(b.Keys[o])] += float64(p * (1 - p) * float64(b.Weights[o]*b.Weights[o]))
+					all[part.Table][part.Key.Row(b.Keys[o])] += float64(weights[entry/read.Fields] * p * (1 - p) * float64(b.Weights[o]*b.Weights[o]))
 				}
 			}
 		}
-		losses = losses[b.N:]
+		losses, weights = losses[b.N:], weights[b.N:]
 	}
 	return all, s, nil
 }
@@ -135,7 +135,7 @@ func (c changed) Pull(ctx context.Context, version uint64, wanted []client.Rows,
 func divergence(s, exact *probe.Score) (mean float64) {
 	for i, loss := range s.Losses {
 		p, q := min(kernel.Exp64(-exact.Losses[i]), 1-1e-7), min(kernel.Exp64(-loss), 1-1e-7)
-		mean += float64(p*kernel.Ln(p/q)) + float64((1-p)*kernel.Ln((1-p)/(1-q)))
+		mean += float64(s.Weights[i] * (float64(p*kernel.Ln(p/q)) + float64((1-p)*kernel.Ln((1-p)/(1-q)))))
 	}
 	return max(0, mean/float64(len(s.Losses)))
 }

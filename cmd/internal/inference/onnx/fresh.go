@@ -42,8 +42,9 @@ func (b *builder) setNumbers() error {
 func (b *builder) told(field int, keys []shard.Key) (map[shard.Key]bool, error) {
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
-	if s, counter := b.plan.StatisticOf(field); s != nil {
-		return b.counted(counter, keys)
+	if s, _ := b.plan.StatisticOf(field); s != nil {
+		tables, _ := b.plan.Holders(field)
+		return b.counted(keys, tables...)
 	}
 	known := map[shard.Key]bool{}
 	for _, p := range b.plan.Fields[field] {

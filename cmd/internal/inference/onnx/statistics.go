@@ -19,27 +19,31 @@ func (b *builder) statistics(bags []bag) (all []bag, err error) {
 	for _, of := range bags {
 		var fields, stay []int
 		for at, field := range of.fields {
-			s, counter := b.plan.StatisticOf(field)
-			if s == nil {
+			var keys []int64
+			var parts []graph.Value
+			for s, counter := range b.plan.StatisticsOf(field) {
+				table := len(b.plan.Tables) + counter
+				if found[table] == "" {
+					if found[table], err = b.findCounted(table, b.arrange(of.keys, []int{at}, len(of.fields))); err != nil {
+						return nil, err
+					}
+				}
+				weights, err := b.weightsOf(s, table)
+				if err != nil {
+					return nil, err
+				}
+				parts = append(parts, b.Reshape(b.Do("Gather", weights, found[table]), -1, len(s.Rows)))
+				for _, k := range s.Rows {
+					keys = append(keys, int64(k))
+				}
+			}
+			if len(parts) == 0 {
 				fields, stay = append(fields, field), append(stay, at)
 				continue
 			}
-			table := len(b.plan.Tables) + counter
-			if found[table] == "" {
-				if found[table], err = b.findCounted(table, b.arrange(of.keys, []int{at}, len(of.fields))); err != nil {
-					return nil, err
-				}
-			}
-			weights, err := b.weightsOf(s, table)
-			if err != nil {
-				return nil, err
-			}
-			if weights = b.Reshape(b.Do("Gather", weights, found[table]), -1, len(s.Rows)); of.list {
-				weights = b.weighed(of, weights, len(s.Rows))
-			}
-			keys := make([]int64, len(s.Rows))
-			for i, k := range s.Rows {
-				keys[i] = int64(k)
+			weights := b.joined(parts)
+			if of.list {
+				weights = b.weighed(of, weights, len(keys))
 			}
 			all = append(all, bag{fields: []int{field}, keys: graph.Numbers(b.Graph, keys, len(keys), 1), weights: weights, fixed: true})
 		}
@@ -72,7 +76,7 @@ func (b *builder) weightsOf(s *embedding.Statistic, table int) (graph.Value, err
 		return "", err
 	}
 	formula, weights := embedding.NewFormula(s.Kind, embedding.TallyOf(total)), make([]float32, len(s.Rows))
-	return b.Constant(fmt.Sprint("statistic.", s.Field), graph.Float32, []int{1 + b.rowsOf(table), len(weights)}, func(w io.Writer) error {
+	return b.Constant(fmt.Sprint("statistic.", s.Field, ".", s.At), graph.Float32, []int{1 + b.rowsOf(table), len(weights)}, func(w io.Writer) error {
 		write := func(value embedding.Tally) error {
 			clear(weights)
 			formula.Add(weights, value, 1)
@@ -86,26 +90,31 @@ func (b *builder) weightsOf(s *embedding.Statistic, table int) (graph.Value, err
 	}), nil
 }
 
-// counted returns which of some ascending keys a counter table has.
-func (b *builder) counted(counter int, keys []shard.Key) (map[shard.Key]bool, error) {
-	has, err := b.from.Has(len(b.plan.Tables)+counter, keys)
+// counted returns which of some ascending keys any of some counter tables has.
+func (b *builder) counted(keys []shard.Key, tables ...int) (map[shard.Key]bool, error) {
 	known := map[shard.Key]bool{}
-	for i := range has {
-		if has[i] {
-			known[keys[i]] = true
+	for _, table := range tables {
+		has, err := b.from.Has(table, keys)
+		if err != nil {
+			return nil, err
+		}
+		for i := range has {
+			if has[i] {
+				known[keys[i]] = true
+			}
 		}
 	}
-	return known, err
+	return known, nil
 }
 
 // unreachableCounts is unreachable for the statistics of fields whose inputs are texts.
 func (b *builder) unreachableCounts() (all []Unreachable, err error) {
 	for c, of := range b.plan.Counters {
 		field := of.Statistics[0].Field
-		if b.fields[field].Crossed() {
+		if b.fields[field].Crossed() || of.Statistics[0].At > 0 {
 			continue
 		}
-		known, err := b.counted(c, slices.Sorted(slices.Values(append(b.inputKeys(field), embedding.TotalKey))))
+		known, err := b.counted(slices.Sorted(slices.Values(append(b.inputKeys(field), embedding.TotalKey))), len(b.plan.Tables)+c)
 		if err != nil {
 			return nil, err
 		}

@@ -160,7 +160,7 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 				}
 			}
 			if p.head.Retrieval == nil {
-				p.head.Measure(acc, probabilities, b.Truth(0, b.N), b.Groups)
+				p.head.MeasureWeighted(acc, probabilities, b.Truth(0, b.N), b.Samples, b.Groups)
 			}
 			if p.metricsOnly {
 				return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -30,21 +31,10 @@ const (
 	rereadMax = 3_000_000
 )
 
-// tally sums up labelled records.
-type tally struct{ records, predicted, positives float64 }
-
-func (t *tally) add(score, label float32) {
-	t.records, t.predicted, t.positives = t.records+1, t.predicted+float64(score), t.positives+float64(label)
-}
-
-func (t *tally) group() report.Group {
-	return report.Group{Samples: uint64(t.records), MeanPrediction: t.predicted / t.records, MeanLabel: t.positives / t.records}
-}
-
 // segments has the tallies of one categorical field: by value, and of all values without a row.
 type segments struct {
-	values  map[shard.Key]*tally
-	unknown tally
+	values  map[shard.Key]*eval.Means
+	unknown eval.Means
 }
 
 // addSegments takes in the labelled records that have one value in a field. p.met has seen the batch.
@@ -58,22 +48,22 @@ func (p *Predictions) addSegments(scores []float32, b *dataset.Batch) {
 		}
 		s := &p.segments[i]
 		if s.values == nil {
-			s.values = map[shard.Key]*tally{}
+			s.values = map[shard.Key]*eval.Means{}
 		}
 		for r, score := range scores {
 			keys, label := b.Keys[b.Offsets[r*b.Fields+i]:b.Offsets[r*b.Fields+i+1]], b.Labels[r]
-			if len(keys) != 1 || label != label {
+			if len(keys) != 1 || label != label || b.Weight(r) == 0 {
 				continue
 			}
 			t := s.values[keys[0]]
 			if p.met.Lacks(i, keys[0]) {
 				t = &s.unknown
 			} else if t == nil && len(s.values) < valuesWatched {
-				t = &tally{}
+				t = new(eval.Means)
 				s.values[keys[0]] = t
 			}
 			if t != nil {
-				t.add(score, label)
+				t.Add(float64(score), float64(label), float64(b.Weight(r)))
 			}
 		}
 	}
@@ -82,7 +72,9 @@ func (p *Predictions) addSegments(scores []float32, b *dataset.Batch) {
 // worstSegments returns the large segments with the clearest errors.
 func (p *Predictions) worstSegments(ctx context.Context) (worst []report.Segment, err error) {
 	all := float64(p.result.Samples)
-	large := func(t *tally) bool { return t.records >= max(segmentShare*all, segmentRecords) && t.records < all }
+	large := func(t *eval.Means) bool {
+		return float64(t.Samples) >= max(segmentShare*all, segmentRecords) && float64(t.Samples) < all
+	}
 	type found struct {
 		report.Segment
 		field int
@@ -92,14 +84,14 @@ func (p *Predictions) worstSegments(ctx context.Context) (worst []report.Segment
 	for i, s := range p.segments {
 		name := p.met.Fields()[i].Name
 		if large(&s.unknown) {
-			list = append(list, found{Segment: report.Segment{Field: name, Value: "(unknown values)", Group: s.unknown.group()}})
+			list = append(list, found{Segment: report.Segment{Field: name, Value: "(unknown values)", Group: report.GroupOf(&s.unknown)}})
 		}
 		keys := slices.SortedFunc(maps.Keys(s.values), func(a, b shard.Key) int {
-			return cmp.Or(cmp.Compare(s.values[b].records, s.values[a].records), cmp.Compare(a, b))
+			return cmp.Or(cmp.Compare(s.values[b].Samples, s.values[a].Samples), cmp.Compare(a, b))
 		})
 		for rank, key := range keys {
 			if t := s.values[key]; large(t) {
-				list = append(list, found{report.Segment{Field: name, Value: fmt.Sprintf("(frequent value %d)", rank+1), Group: t.group()}, i, &key})
+				list = append(list, found{report.Segment{Field: name, Value: fmt.Sprintf("(frequent value %d)", rank+1), Group: report.GroupOf(t)}, i, &key})
 			}
 		}
 	}

@@ -101,8 +101,13 @@ func (b *Budget) Warning() string {
 
 // String sums it up in one line.
 func (b *Budget) String() string {
-	return fmt.Sprintf("budget %s: files of %s instead of %s, %s AUC %s instead of %s", b.Size,
-		show.Bytes(b.Compact.FileBytes), show.Bytes(b.Full.FileBytes), b.Difference.Split, b.Compact.AUC, b.Full.AUC)
+	full, compact := b.Full.Quality, b.Compact.Quality
+	if len(full.Tasks) == 1 {
+		full, compact = full.Tasks[0], compact.Tasks[0]
+	}
+	metric, _ := full.Headline()
+	return fmt.Sprintf("budget %s: files of %s instead of %s, %s %s %s instead of %s", b.Size,
+		show.Bytes(b.Compact.FileBytes), show.Bytes(b.Full.FileBytes), b.Difference.Split, MetricTitle(metric), compact.Cell(metric), full.Cell(metric))
 }
 
 func (b *Budget) modelRows() [][]string {

@@ -17,13 +17,23 @@ type Group struct {
 	Samples        uint64  `json:"samples"`
 	MeanPrediction float64 `json:"mean_prediction"`
 	MeanLabel      float64 `json:"mean_label"`
+	// Effective is as in Quality.
+	Effective float64 `json:"effective_samples,omitempty"`
 }
+
+// GroupOf describes at least one record.
+func GroupOf(m *eval.Means) Group {
+	b := m.Bin()
+	return Group{b.Samples, b.MeanScore, b.MeanLabel, ifWeighted(m.Effective(), b.Samples)}
+}
+
+func (q Quality) group() Group { return Group{q.Samples, *q.MeanPrediction, *q.MeanLabel, q.Effective} }
 
 // Errors is by how many standard errors the label rate differs from the prediction. Scores that vary within
 // the group make the true number larger.
 func (g Group) Errors() float64 {
 	p := min(max(g.MeanPrediction, 1e-7), 1-1e-7)
-	return math.Abs(g.MeanLabel-p) / math.Sqrt(p*(1-p)/float64(g.Samples))
+	return math.Abs(g.MeanLabel-p) / math.Sqrt(p*(1-p)/cmp.Or(g.Effective, float64(g.Samples)))
 }
 
 // off reports whether the prediction is wrong by more than 5 %, and chance does not explain that.
@@ -54,7 +64,7 @@ type Calibrated struct {
 // ReliabilityOf converts the groups of an evaluation.
 func ReliabilityOf(bins []eval.Bin) (all []Group) {
 	for _, b := range bins {
-		all = append(all, Group{b.Samples, b.MeanScore, b.MeanLabel})
+		all = append(all, Group{b.Samples, b.MeanScore, b.MeanLabel, 0})
 	}
 	return all
 }
@@ -74,16 +84,16 @@ func (r *Result) addCalibration(s *proto.JobStatus, j *job.Job) {
 		}
 		c.Split, c.Reliability, r.Calibration = score.GetSplit(), nil, c
 		for _, b := range score.GetReliability() {
-			c.Reliability = append(c.Reliability, Group{b.GetSamples(), b.GetMeanPrediction(), b.GetMeanLabel()})
+			c.Reliability = append(c.Reliability, Group{b.GetSamples(), b.GetMeanPrediction(), b.GetMeanLabel(), 0})
 		}
 	}
 	valid, validated := r.Metrics["valid"]
-	if j.Spec.Calibration.Method == job.CalibrationPlatt && (!validated || !valid.AUC.Defined()) {
+	if j.Spec.Calibration.Method == job.CalibrationPlatt && (!validated || len(valid.Tasks) == 0 && !valid.AUC.Defined()) {
 		r.Warnings = append(r.Warnings, "no calibration was fitted: that needs validation records of both labels, from spec.data.holdout or spec.data.valid")
 		return
 	}
 	q := r.Metrics[c.Split]
-	if q.MeanLabel == nil || !q.AUC.Defined() || j.Spec.Calibration.Method == job.CalibrationNone || !(Group{q.Samples, *q.MeanPrediction, *q.MeanLabel}).off() {
+	if q.MeanLabel == nil || !q.AUC.Defined() || j.Spec.Calibration.Method == job.CalibrationNone || !q.group().off() {
 		return
 	}
 	advice := "set spec.calibration.method: platt to correct that"

@@ -17,7 +17,8 @@ type comparison struct {
 
 // compare draws the last stage of every run.
 func compare(runs []*Run) *comparison {
-	var loss, auc, valid lines
+	var loss, headline, valid lines
+	metric := runs[0].Result.Headline()
 	for i, r := range runs {
 		name := fmt.Sprintf("%d %s", i+1, r.Result.Job)
 		stage := ""
@@ -33,15 +34,15 @@ func compare(runs []*Run) *comparison {
 			if s.Split != "valid" || s.Calibrated || s.Stage != stage {
 				continue
 			}
-			title := fmt.Sprintf("%s, step %s: AUC %s, log loss %.4f", name, show.Grouped(s.Version), s.AUC, s.LogLoss)
+			title := fmt.Sprintf("%s, step %s: %s", name, show.Grouped(s.Version), s.Title())
 			valid.add("", name, point{X: float64(s.Version), Y: s.LogLoss, Title: title, Mark: s.Best})
-			if s.AUC.Defined() {
-				auc.add("", name, point{X: float64(s.Version), Y: float64(s.AUC), Title: title, Mark: s.Best})
+			if own, v := s.Headline(); own == metric && v.Defined() {
+				headline.add("", name, point{X: float64(s.Version), Y: float64(v), Title: title, Mark: s.Best})
 			}
 		}
 	}
 	c := &comparison{Scores: comparedScores(runs), Settings: comparedSettings(runs)}
-	for _, p := range []*plot{loss.plot("loss", "Training loss"), valid.plot("valid-loss", "Log loss on the validation split"), auc.plot("valid-auc", "AUC on the validation split")} {
+	for _, p := range []*plot{loss.plot("loss", "Training loss"), valid.plot("valid-loss", "Log loss on the validation split"), headline.plot("valid-"+metric, MetricTitle(metric)+" on the validation split")} {
 		if p != nil {
 			c.Curves = append(c.Curves, p)
 		}
@@ -50,10 +51,11 @@ func compare(runs []*Run) *comparison {
 }
 
 func comparedScores(runs []*Run) [][]string {
-	rows := [][]string{{"run", "valid auc", "test auc", "valid log loss", "test log loss", "steps", "samples/s", "model"}}
+	metric := runs[0].Result.Headline()
+	rows := [][]string{{"run", "valid " + metric, "test " + metric, "valid log loss", "test log loss", "steps", "samples/s", "model"}}
 	for i, r := range runs {
 		row := []string{fmt.Sprintf("%d %s", i+1, r.Result.Job)}
-		for _, of := range []func(Quality) string{func(q Quality) string { return q.AUC.String() }, func(q Quality) string { return fmt.Sprintf("%.4f", q.LogLoss) }} {
+		for _, of := range []func(Quality) string{func(q Quality) string { return q.Cell(metric) }, func(q Quality) string { return fmt.Sprintf("%.4f", q.LogLoss) }} {
 			for _, split := range []string{"valid", "test"} {
 				text := "-"
 				if q, ok := r.Result.Metrics[split]; ok {

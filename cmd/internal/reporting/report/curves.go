@@ -26,7 +26,7 @@ func curves(scores []Score, moments []history.Moment) []*plot {
 			continue
 		}
 		c := s.Quality.ratio()
-		title := fmt.Sprintf("step %s, epoch %d: AUC %s, log loss %.4f, calibration %.3f", show.Grouped(s.Version), s.Epoch, s.AUC, s.LogLoss, c)
+		title := fmt.Sprintf("step %s, epoch %d: %s, calibration %.3f", show.Grouped(s.Version), s.Epoch, s.Title(), c)
 		if len(s.Tasks) > 0 {
 			title = fmt.Sprintf("step %s, epoch %d: %s", show.Grouped(s.Version), s.Epoch, s.Brief())
 		}

@@ -11,8 +11,8 @@ func (q Quality) Deviation() float64 {
 	if q.MeanLabel == nil || !q.AUC.Defined() {
 		return 0
 	}
-	a, positives := float64(q.AUC), float64(q.Samples)**q.MeanLabel
-	negatives := float64(q.Samples) - positives
+	a, positives := float64(q.AUC), q.effective()**q.MeanLabel
+	negatives := q.effective() - positives
 	if positives < 1 || negatives < 1 {
 		return 0
 	}

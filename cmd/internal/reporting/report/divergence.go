@@ -15,9 +15,9 @@ const jumpShare, jumpSum = 0.1, 20
 // constant. Overfitting raises it slowly, or only makes the model too confident.
 func (r *Result) addDivergence(j *job.Job) {
 	jumped := func(q *Quality, from float64) bool {
-		return from > 0 && q.LogLoss > (1+jumpShare)*from && (q.LogLoss-from)*float64(q.Samples) > jumpSum
+		return from > 0 && q.LogLoss > (1+jumpShare)*from && (q.LogLoss-from)*q.effective() > jumpSum
 	}
-	seen, useless := "", len(r.Epochs) > 0 && j.Spec.Train.PositiveWeight == 1 && j.Spec.Data.Weight == ""
+	seen, useless := "", len(r.Epochs) > 0 && j.Spec.Train.PositiveWeight == 1
 	for i, e := range r.Epochs {
 		q, before := e.Valid, r.Epochs[max(i-1, 0)].Valid
 		if seen == "" && jumped(q, before.LogLoss) && q.AUC < before.AUC {

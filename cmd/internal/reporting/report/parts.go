@@ -57,7 +57,8 @@ func partRows(parts []Part, most int) (rows [][]string, earlier int) {
 		return nil, 0
 	}
 	earlier = max(0, len(scored)-most)
-	rows = [][]string{{"part", "records", "auc", "log loss", "calibration"}}
+	metric, _ := scored[0].Headline()
+	rows = [][]string{{"part", "records", metric, "log loss", "calibration"}}
 	if grouped {
 		rows[0] = append(rows[0], "gauc")
 	}
@@ -66,7 +67,7 @@ func partRows(parts []Part, most int) (rows [][]string, earlier int) {
 		if p.Calibration > 0 {
 			calibration = fmt.Sprintf("%.3f", p.Calibration)
 		}
-		row := []string{p.Name, show.Grouped(p.Records), p.AUC.String(), fmt.Sprintf("%.4f", p.LogLoss), calibration}
+		row := []string{p.Name, show.Grouped(p.Records), p.Cell(metric), fmt.Sprintf("%.4f", p.LogLoss), calibration}
 		if grouped {
 			row = append(row, fmt.Sprintf("%.4f", p.GAUC))
 		}
@@ -96,16 +97,17 @@ func PartLines(parts []Part, most int) []string {
 // partNameRunes leaves room for the numbers in a line of 80.
 const partNameRunes = 32
 
-// partPlots are the AUC and the log loss of the parts; none with fewer than two.
+// partPlots are the headline and the log loss of the parts; none with fewer than two.
 func partPlots(parts []Part) []*plot {
-	var auc, loss []point
+	var headline, loss []point
+	var metric string
 	for i, p := range parts {
 		if p.Quality == nil {
 			continue
 		}
-		title := fmt.Sprintf("%s: AUC %s, log loss %.4f", p.Name, p.AUC, p.LogLoss)
-		if p.AUC.Defined() {
-			auc = append(auc, point{X: float64(i + 1), Y: float64(p.AUC), Title: title})
+		title := p.Name + ": " + p.Title()
+		if own, v := p.Headline(); v.Defined() {
+			metric, headline = own, append(headline, point{X: float64(i + 1), Y: float64(v), Title: title})
 		}
 		loss = append(loss, point{X: float64(i + 1), Y: p.LogLoss, Title: title})
 	}
@@ -113,7 +115,7 @@ func partPlots(parts []Part) []*plot {
 	for _, of := range []struct {
 		label  string
 		points []point
-	}{{"AUC of every part before it was trained on", auc}, {"Log loss of every part before it was trained on", loss}} {
+	}{{MetricTitle(metric) + " of every part before it was trained on", headline}, {"Log loss of every part before it was trained on", loss}} {
 		if len(of.points) > 1 {
 			plots = append(plots, newPlot(xAxis{label: "part", unit: 1, text: steps.text}, plotHeight, of.label,
 				series{Name: "part", Class: "front", Points: of.points, Line: true}))

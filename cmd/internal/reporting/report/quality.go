@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -21,6 +22,8 @@ type Quality struct {
 	AUC     Measure `json:"auc"`
 	LogLoss float64 `json:"logloss"`
 	Samples uint64  `json:"samples"`
+	// Effective is there if the records have weights: so many records without weights would give as precise a score.
+	Effective float64 `json:"effective_samples,omitempty"`
 	// GAUC is there when the job has groups.
 	GAUC float64 `json:"gauc,omitempty"`
 	// Values are those of the other metrics, by name.
@@ -38,7 +41,7 @@ type Quality struct {
 // QualityOf is a score as the coordinator reports it.
 func QualityOf(s *proto.Score) Quality {
 	q := Quality{AUC: Measure(show.Finite(s.GetAuc())), LogLoss: show.Finite(s.GetLogLoss()), Samples: s.GetSamples(), GAUC: show.Finite(s.GetGauc()), Values: s.GetValues()}
-	if s.GetOneLabel() {
+	if q.Effective = ifWeighted(s.GetEffectiveSamples(), q.Samples); s.GetOneLabel() {
 		q.AUC = Undefined
 	}
 	q.Task, q.Type, q.BaseLoss = s.GetTask(), s.GetTaskType(), s.GetBaseLoss()
@@ -55,7 +58,7 @@ func QualityOf(s *proto.Score) Quality {
 // Measured is QualityOf for an evaluation in this process.
 func Measured(r eval.Result) Quality {
 	q := Quality{Task: r.Task, Type: r.Type, AUC: Measure(r.AUC), LogLoss: r.LogLoss, Samples: r.Samples, GAUC: r.GAUC, Values: r.Values}
-	if r.OneLabel() {
+	if q.Effective = ifWeighted(r.Effective, q.Samples); r.OneLabel() {
 		q.AUC = Undefined
 	}
 	for _, part := range r.Parts {
@@ -69,6 +72,16 @@ func Measured(r eval.Result) Quality {
 	}
 	return q
 }
+
+// ifWeighted returns an effective number of samples, or 0 if it is the actual one.
+func ifWeighted(effective float64, samples uint64) float64 {
+	if math.Round(effective) == float64(samples) {
+		return 0
+	}
+	return math.Round(effective)
+}
+
+func (q Quality) effective() float64 { return cmp.Or(q.Effective, float64(q.Samples)) }
 
 // Useless reports whether a constant is known to have no higher loss.
 func (q Quality) Useless() bool {

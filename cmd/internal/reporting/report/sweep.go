@@ -122,18 +122,19 @@ func (s *Sweep) sizeLine() string {
 
 // WriteSummary writes the sweep for people, in lines of at most 80 characters.
 func (s *Sweep) WriteSummary(w io.Writer) {
-	rows := [][]string{{"seed", "split", "auc", "log loss", "epochs", "model"}}
+	metric := s.Seeds[0].Result.Headline()
+	rows := [][]string{{"seed", "split", metric, "log loss", "epochs", "model"}}
 	for _, one := range s.Seeds {
 		seed, epochs, model := fmt.Sprint(one.Seed), fmt.Sprint(len(one.Result.Epochs)), one.Result.ModelHash
 		for _, split := range splitOrder {
 			if q, ok := one.Result.Metrics[split]; ok {
-				rows = append(rows, []string{seed, split, q.AUC.String(), fmt.Sprintf("%.4f", q.LogLoss), epochs, model})
+				rows = append(rows, []string{seed, split, q.Cell(metric), fmt.Sprintf("%.4f", q.LogLoss), epochs, model})
 				seed, epochs, model = "", "", ""
 			}
 		}
 	}
 	for _, split := range splitOrder {
-		if m, ok := s.Metrics[split]; ok {
+		if m, ok := s.Metrics[split]; ok && metric == "auc" { // taskLines has the others
 			rows = append(rows, []string{"all", split,
 				fmt.Sprintf("%s +- %s", m.AUC, m.AUCDeviation), fmt.Sprintf("%.4f +- %.4f", m.LogLoss, m.LogLossDeviation), "", ""})
 		}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -26,6 +27,48 @@ func (q Quality) Headline() (metric string, value Measure) {
 		}
 	}
 	return eval.AUC, q.AUC
+}
+
+// Informative reports whether the labels can tell a good model from a bad one.
+func (q Quality) Informative() bool {
+	_, v := q.Headline()
+	return v.Defined()
+}
+
+// MetricTitle names a metric in a heading.
+func MetricTitle(metric string) string {
+	return cmp.Or(map[string]string{eval.AUC: "AUC", eval.RMSE: "RMSE", eval.LogLoss: "loss"}[metric], metric)
+}
+
+// Title has the headline and the loss.
+func (q Quality) Title() string {
+	if len(q.Tasks) > 0 {
+		return q.Brief()
+	}
+	return fmt.Sprintf("AUC %s, log loss %.4f", q.AUC, q.LogLoss)
+}
+
+// Cell writes the headline in the column of a metric, with its name if it is another one.
+func (q Quality) Cell(column string) string {
+	metric, v := q.Headline()
+	text := v.String()
+	if metric == eval.RMSE {
+		text = Figure(float64(v))
+	}
+	if metric != column {
+		return metric + " " + text
+	}
+	return text
+}
+
+// Headline returns the metric of Quality.Headline.
+func (r *Result) Headline() (metric string) {
+	q, ok := r.Metrics["valid"]
+	if !ok {
+		q = r.Metrics["test"]
+	}
+	metric, _ = q.Headline()
+	return metric
 }
 
 // Figure writes a number whose size depends on the unit of a label.
@@ -146,8 +189,8 @@ func (q Quality) taskFaults(split string) (lines []string) {
 				lines = append(lines, fmt.Sprintf("on %s, the model has a lower recall than the most popular items", split))
 			}
 		case t.LogLoss > t.BaseLoss:
-			lines = append(lines, fmt.Sprintf("on %s, %s is predicted worse than by a constant: loss %.4f against %.4f", split, t.Task, t.LogLoss, t.BaseLoss))
-		case t.Type == model.Binary && (Group{t.Samples, *t.MeanPrediction, *t.MeanLabel}).off():
+			lines = append(lines, fmt.Sprintf("on %s, %s is predicted worse than by a constant: loss %s against %s", split, t.Task, Figure(t.LogLoss), Figure(t.BaseLoss)))
+		case t.Type == model.Binary && t.group().off():
 			lines = append(lines, fmt.Sprintf("on %s, the mean prediction of %s is %+.0f %% off its mean label", split, t.Task, 100*(t.ratio()-1)))
 		}
 	}

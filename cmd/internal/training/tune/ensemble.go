@@ -22,10 +22,10 @@ const choosingRecords = 100_000
 
 // scoring has the probabilities that the best trials give to the validation records. The split is opened once.
 type scoring struct {
-	job    *job.Job // of the model that it was opened for
-	data   *dataset.Set
-	labels []float32
-	groups []uint64
+	job             *job.Job // of the model that it was opened for
+	data            *dataset.Set
+	labels, weights []float32
+	groups          []uint64
 	// of has the probabilities by the number of the trial; nil if its model reads other fields than job.
 	of map[int][]float32
 	// How long it took to open the split, and to score it with one model on average.
@@ -84,7 +84,7 @@ func (t *Tuner) score(ctx context.Context, trial int, m artifact.Member) (err er
 	}
 	split, _ := s.data.Split("valid") // OpenScoring has opened it
 	stride := (split.Rows() + choosingRecords - 1) / choosingRecords
-	s.labels, s.groups = s.labels[:0], s.groups[:0]
+	s.labels, s.weights, s.groups = s.labels[:0], s.weights[:0], s.groups[:0]
 	err = scorer.Predict(ctx, "valid", 0, 0, split.Rows(), func(first int64, probabilities []float32, b *dataset.Batch) error {
 		width := len(probabilities) / b.N
 		for i := range b.N {
@@ -92,7 +92,7 @@ func (t *Tuner) score(ctx context.Context, trial int, m artifact.Member) (err er
 				continue
 			}
 			s.of[trial], s.labels = append(s.of[trial], probabilities[i*width:][:width]...), append(s.labels, b.Truth(i, i+1)...)
-			if len(b.Groups) > 0 {
+			if s.weights = append(s.weights, b.Weight(i)); len(b.Groups) > 0 {
 				s.groups = append(s.groups, b.Groups[i])
 			}
 		}
@@ -125,7 +125,7 @@ func (s *scoring) choose(candidates []*Trial, most int, value func(report.Qualit
 			mean[i] = float32((sums[i] + float64(p)) / float64(len(chosen)+1))
 		}
 		acc.Reset()
-		head.Measure(acc, mean, s.labels, s.groups)
+		head.MeasureWeighted(acc, mean, s.labels, s.weights, s.groups)
 		return report.Measured(head.Merge(acc))
 	}
 	alone := with(candidates[0])

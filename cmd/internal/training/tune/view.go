@@ -59,7 +59,7 @@ func (v *View) running(s *State, t *Trial, status *proto.JobStatus, spent float6
 		state += ": " + text.Line(status.GetDetail())
 	}
 	if t.Valid != nil {
-		state += ", best valid auc " + t.Valid.AUC.String()
+		state += ", best valid " + t.Valid.Cell("")
 	}
 	switch {
 	case v.screen != nil:
@@ -80,7 +80,7 @@ func (v *View) ended(s *State, t *Trial) {
 		v.event("trial", t)
 		return
 	}
-	lines := trialLines(s.Metric, []*Trial{t})
+	lines := trialLines(shownMetric(s.Metric, s.ranked()), []*Trial{t})
 	if v.headed {
 		lines = lines[1:]
 	}
@@ -125,16 +125,26 @@ func rankedBy(metric string) string {
 	return job.MetricAUC
 }
 
+// shownMetric is rankedBy, but with the usual metric of the task once some trials are done.
+func shownMetric(metric string, done []*Trial) string {
+	if metric == job.MetricLogLoss && len(done) > 0 && done[0].Valid != nil {
+		metric, _ = done[0].Valid.Headline()
+	}
+	return rankedBy(metric)
+}
+
 func qualityCells(metric string, q *report.Quality) []string {
 	switch {
 	case q == nil:
 		return []string{"-", "-"}
 	case q.Values[metric] != 0:
 		return []string{report.Figure(q.Values[metric]), fmt.Sprintf("%.4f", q.LogLoss)}
+	case metric == job.MetricAUC:
+		return []string{q.AUC.String(), fmt.Sprintf("%.4f", q.LogLoss)}
 	case metric == job.MetricGAUC:
 		return []string{fmt.Sprintf("%.4f", q.GAUC), fmt.Sprintf("%.4f", q.LogLoss)}
 	}
-	return []string{q.AUC.String(), fmt.Sprintf("%.4f", q.LogLoss)}
+	return []string{q.Cell(job.MetricAUC), fmt.Sprintf("%.4f", q.LogLoss)}
 }
 
 func (t *Trial) cells(metric string) []string {
@@ -150,10 +160,11 @@ func (t *Trial) cells(metric string) []string {
 
 // table is what the page shows of some trials.
 func (s *State) table(trials []*Trial) *report.Trials {
-	table := &report.Trials{Heads: heads(s.Metric)}
 	done := s.ranked()
+	metric := shownMetric(s.Metric, done)
+	table := &report.Trials{Heads: heads(metric)}
 	for _, t := range trials {
-		table.Rows = append(table.Rows, report.TrialRow{Job: s.jobName(t), Cells: t.cells(s.Metric), Error: t.Error, Best: len(done) > 0 && t == done[0]})
+		table.Rows = append(table.Rows, report.TrialRow{Job: s.jobName(t), Cells: t.cells(metric), Error: t.Error, Best: len(done) > 0 && t == done[0]})
 	}
 	return table
 }
@@ -199,18 +210,18 @@ func (r *Result) WriteSummary(w io.Writer) {
 		}
 	}
 	lines := []string{fmt.Sprintf("%s: tuned in %s; the trials by their validation %s", r.Job, show.Seconds(r.WallSeconds), r.Metric), ""}
-	lines = append(lines, trialLines(r.Metric, shown)...)
+	metric := shownMetric(r.Metric, r.ranked)
+	lines = append(lines, trialLines(metric, shown)...)
 	if more := len(order) - len(shown); more > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more in %s", more, report.ResultFile))
 	}
-	metric := rankedBy(r.Metric)
 	scores := [][]string{{"model", "valid " + metric, "valid log loss", "test " + metric, "test log loss"}}
 	files := [][]string{{"best job", r.BestJob}, {"its model", r.Best.Artifact}}
 	add := func(name string, m *Model) {
 		row := []string{name}
 		for _, split := range []string{"valid", "test"} {
 			if q, ok := m.Metrics[split]; ok {
-				row = append(row, qualityCells(r.Metric, &q)...)
+				row = append(row, qualityCells(metric, &q)...)
 			} else {
 				row = append(row, "-", "-")
 			}

@@ -22,6 +22,7 @@ type Block struct {
 	Labels       []uint8
 	Samples      []float32 // weights of the rows; nil without such a column
 	Groups       []uint64  // likewise
+	Folds        []uint8   // as in a Batch
 	// Targets and Dense are those of a Batch, but the dense inputs are not standardized yet, and NaN where they are missing.
 	Targets, Dense []float32
 
@@ -41,7 +42,7 @@ type Block struct {
 
 // Bytes returns the memory the block takes.
 func (b *Block) Bytes() int64 {
-	return int64(unsafe.Sizeof(*b)) + int64(cap(b.Labels)) + 4*int64(cap(b.Samples)+cap(b.Targets)+cap(b.Dense)) + 8*int64(cap(b.Groups)) +
+	return int64(unsafe.Sizeof(*b)) + int64(cap(b.Labels)+cap(b.Folds)) + 4*int64(cap(b.Samples)+cap(b.Targets)+cap(b.Dense)) + 8*int64(cap(b.Groups)) +
 		2*int64(cap(b.Index)) + 4*int64(cap(b.First)) + 4*int64(cap(b.Weighted)) +
 		8*int64(cap(b.Keys)) + 4*int64(cap(b.Weights)) + 4*int64(cap(b.Offsets))
 }
@@ -84,6 +85,10 @@ func (b *Block) SetRow(dst *Batch, at, r int) {
 		}
 		dst.Groups[at] = b.Groups[r]
 	}
+	if len(b.Folds) > 0 {
+		dst.Folds = resize(dst.Folds, dst.N)
+		dst.Folds[at] = b.Folds[r]
+	}
 	if len(b.Targets)+len(b.Dense) > 0 {
 		dst.Targets, dst.Dense = resize(dst.Targets, len(b.Targets)/b.Rows*dst.N), resize(dst.Dense, len(b.Dense)/b.Rows*dst.N)
 		copy(Rows(dst.Targets, dst.N, at, at+1), Rows(b.Targets, b.Rows, r, r+1))
@@ -118,6 +123,9 @@ func (b *Block) AppendRow(dst *Batch, r int) {
 	}
 	if b.Groups != nil {
 		dst.Groups = append(dst.Groups, b.Groups[r])
+	}
+	if len(b.Folds) > 0 {
+		dst.Folds = append(dst.Folds, b.Folds[r])
 	}
 	if len(b.Targets)+len(b.Dense) > 0 {
 		dst.Targets, dst.Dense = append(dst.Targets, Rows(b.Targets, b.Rows, r, r+1)...), append(dst.Dense, Rows(b.Dense, b.Rows, r, r+1)...)
@@ -175,7 +183,7 @@ func (b *Block) Sum() xxh3.Uint128 {
 	}
 	put32(&d, b.Targets, math.Float32bits)
 	put32(&d, b.Dense, math.Float32bits)
-	d.flush()
+	d.bytes(b.Folds)
 	return d.to.Sum128()
 }
 
@@ -279,9 +287,9 @@ func (b *Block) Span(r, at int) (lo, hi int) {
 	return int(b.Offsets[lo]), int(b.Offsets[lo+1])
 }
 
-// Numbers yields the numbers of a numeric field: the weights of the rows that have its key for a value.
-func (b *Block) Numbers(at int, value shard.Key) iter.Seq[float32] {
-	return func(yield func(float32) bool) {
+// Numbers yields the numbers of a numeric field with their rows: the weights of the rows that have its key for a value.
+func (b *Block) Numbers(at int, value shard.Key) iter.Seq2[int, float32] {
+	return func(yield func(int, float32) bool) {
 		weighted := slices.Index(b.Weighted, int32(at))
 		for r := range b.Rows {
 			key, _ := b.Span(r, at)
@@ -293,7 +301,7 @@ func (b *Block) Numbers(at int, value shard.Key) iter.Seq[float32] {
 			if b.Weights != nil && (b.Index == nil || weighted >= 0) {
 				x = b.Weights[weight]
 			}
-			if b.Keys[key] == value && !yield(x) {
+			if b.Keys[key] == value && !yield(r, x) {
 				return
 			}
 		}

@@ -8,22 +8,22 @@ import (
 
 // blockHead is what a stored block begins with: the numbers of its elements.
 type blockHead struct {
-	rows, fields                                                                                int64
-	groups, keys, samples, weights, offsets, first, weighted, index, labelCount, targets, dense int64
+	rows, fields                                                                                       int64
+	groups, keys, samples, weights, offsets, first, weighted, index, labelCount, targets, dense, folds int64
 }
 
 // Stored returns the block as bytes: after the head come its slices, those with the widest
 // elements first, so that each is aligned.
 func (b *Block) Stored() []byte {
 	head := [1]blockHead{{int64(b.Rows), int64(b.Fields), int64(len(b.Groups)), int64(len(b.Keys)), int64(len(b.Samples)), int64(len(b.Weights)),
-		int64(len(b.Offsets)), int64(len(b.First)), int64(len(b.Weighted)), int64(len(b.Index)), int64(len(b.Labels)), int64(len(b.Targets)), int64(len(b.Dense))}}
+		int64(len(b.Offsets)), int64(len(b.First)), int64(len(b.Weighted)), int64(len(b.Index)), int64(len(b.Labels)), int64(len(b.Targets)), int64(len(b.Dense)), int64(len(b.Folds))}}
 	out := make([]byte, 0, int64(unsafe.Sizeof(head))+b.Bytes())
 	out = appendRaw(out, head[:])
 	out = appendRaw(appendRaw(out, b.Groups), b.Keys)
 	out = appendRaw(appendRaw(appendRaw(out, b.Samples), b.Weights), b.Offsets)
 	out = appendRaw(appendRaw(out, b.First), b.Weighted)
 	out = appendRaw(appendRaw(out, b.Targets), b.Dense)
-	return appendRaw(appendRaw(out, b.Index), b.Labels)
+	return append(appendRaw(appendRaw(out, b.Index), b.Labels), b.Folds...)
 }
 
 // Restored returns the block whose bytes these are; it keeps them.
@@ -35,6 +35,7 @@ func Restored(data []byte) *Block {
 	b.First, b.Weighted = takeRaw[int32](&data, head.first), takeRaw[int32](&data, head.weighted)
 	b.Targets, b.Dense = takeRaw[float32](&data, head.targets), takeRaw[float32](&data, head.dense)
 	b.Index, b.Labels = takeRaw[uint16](&data, head.index), takeRaw[uint8](&data, head.labelCount)
+	b.Folds = takeRaw[uint8](&data, head.folds)
 	return b
 }
 

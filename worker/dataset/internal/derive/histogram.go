@@ -14,7 +14,9 @@ type Histogram struct {
 	Level   int
 	Cells   []Cell
 	Largest float32
-	places  map[uint32]int32 // in Cells
+	// Bands take the place of Cells if the numbers have weights.
+	Bands  map[int]*Histogram
+	places map[uint32]int32 // in Cells
 }
 
 // Cell counts the numbers that differ only in the ignored bits.
@@ -59,6 +61,9 @@ func (h *Histogram) raise(level int) {
 
 // Merge adds the counts of a histogram of the same limit.
 func (h *Histogram) Merge(other *Histogram) {
+	for number, band := range other.Bands {
+		h.band(number).Merge(band)
+	}
 	if other.Level > h.Level {
 		h.raise(other.Level)
 	}
@@ -71,6 +76,7 @@ func (h *Histogram) Merge(other *Histogram) {
 // Edges returns at most bins+1 ascending edges, from the least number to the largest, and at least one. A number that would
 // fill a bin gets exactly one, and the others share the remaining bins evenly.
 func (h *Histogram) Edges(bins int) []float32 {
+	h = h.joined()
 	cells := slices.Clone(h.Cells)
 	var light int64 // the count of the numbers that share bins
 	for _, c := range cells {

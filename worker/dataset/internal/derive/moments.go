@@ -9,6 +9,8 @@ import (
 // Moments sums numbers and their squares exactly, so that their order does not matter.
 type Moments struct {
 	Count int64
+	// Weighted is nil, or has the weighted sums of 1, of the numbers and of their squares. Standard then goes by them.
+	Weighted Sums
 	// ByExponent has the sums of the mantissas of the numbers with each exponent.
 	ByExponent [256]struct {
 		Sum                     int64
@@ -39,6 +41,7 @@ func (m *Moments) add(exponent int, sum int64, high, low uint64) {
 // Merge adds the numbers of another.
 func (m *Moments) Merge(other *Moments) {
 	m.Count += other.Count
+	m.Weighted.Merge(other.Weighted)
 	for exponent, of := range &other.ByExponent {
 		m.add(exponent, of.Sum, of.SquaresHigh, of.SquaresLow)
 	}
@@ -55,10 +58,14 @@ func (m *Moments) Standard() (mean, deviation float32) {
 		squares.Add(squares, x.Lsh(x, uint(2*exponent)))
 	}
 	unit := new(big.Int).Lsh(n, bias)
-	mean, _ = new(big.Rat).SetFrac(sum, unit).Float32()
-	squares.Mul(squares, n).Sub(squares, sum.Mul(sum, sum))
-	variance, _ := new(big.Rat).SetFrac(squares, unit.Mul(unit, unit)).Float64()
-	if deviation = float32(math.Sqrt(variance)); deviation == 0 {
+	first, second := new(big.Rat).SetFrac(sum, unit), new(big.Rat).SetFrac(squares, new(big.Int).Lsh(unit, bias))
+	if w := m.Weighted; w != nil {
+		first.Quo(w[1], w[0])
+		second.Quo(w[2], w[0])
+	}
+	mean, _ = first.Float32()
+	variance, _ := second.Sub(second, first.Mul(first, first)).Float64()
+	if deviation = float32(math.Sqrt(max(variance, 0))); deviation == 0 {
 		deviation = 1
 	}
 	return mean, deviation

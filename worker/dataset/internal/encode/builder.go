@@ -14,7 +14,7 @@ const indexedMax = 1 << 16
 // batches.
 type builder struct {
 	fields         int
-	labels         []uint8
+	labels, folds  []uint8
 	samples        []float32
 	groups         []uint64
 	targets, dense []float32
@@ -34,7 +34,7 @@ type builder struct {
 func (b *builder) reset(fields, records int) {
 	b.fields, b.indexed = fields, records <= indexedMax
 	b.samples, b.groups, b.targets, b.dense = b.samples[:0], b.groups[:0], b.targets[:0], b.dense[:0]
-	b.index, b.weighted = b.index[:0], b.weighted[:0]
+	b.index, b.weighted, b.folds = b.index[:0], b.weighted[:0], b.folds[:0]
 	b.labels, b.keys, b.weights, b.offsets = b.labels[:0], b.keys[:0], b.weights[:0], b.offsets[:0]
 	b.met = slices.Grow(b.met[:0], fields)[:fields]
 	for i := range b.met {
@@ -199,6 +199,9 @@ func (b *builder) Block() *block.Block {
 		}
 	}
 	out.Labels, out.Targets, out.Dense = slices.Clone(b.labels), slices.Clone(b.targets), slices.Clone(b.dense)
+	if len(b.folds) > 0 {
+		out.Folds = slices.Clone(b.folds)
+	}
 	if len(b.samples) > 0 {
 		out.Samples = slices.Clone(b.samples)
 	}

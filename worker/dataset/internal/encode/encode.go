@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -44,7 +45,11 @@ type Encoder struct {
 	Zero, Minus int
 	thin        thin
 	portion     portion
-	Out         builder
+	identities  identities
+	// Surveys may be set after Begin. Sightings then has the good records of the record batch, of all splits.
+	Surveys   bool
+	Sightings []Sighting
+	Out       builder
 	// Also are encoders that have begun the same unit for the splits that are held out of it. Encode fills their Out, too.
 	Also []*Encoder
 }
@@ -76,7 +81,9 @@ func (e *Encoder) Begin(split string, number, records int) {
 	for _, h := range e.helpers {
 		h.Begin("", number, records)
 	}
-	e.thin, e.portion = newThin(e.Schema, split, number), newPortion(e.Schema, split, number)
+	e.thin, e.Surveys = newThin(e.Schema, split, number), false
+	e.portion.begin(e.Schema, split, number)
+	e.identities = identities{hashes: e.identities.hashes, groups: e.identities.groups}
 }
 
 // Encode appends the good rows of r to e.Out and returns one fault per bad
@@ -108,23 +115,30 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 	e.Faults = slices.CompactFunc(e.Faults, func(a, b fault.Record) bool { return a.Row == b.Row })
 	e.Bad = slices.Grow(e.Bad[:0], rows)[:rows]
 	for r, label := range e.Labels {
-		e.Bad[r] = e.Schema.Retrieval && label != block.LabelPositive
+		e.Bad[r] = e.Schema.Retrieval && label != block.LabelPositive || e.weightless(r) && !e.Schema.Scoring
 	}
 	for _, f := range e.Faults {
 		e.Bad[f.Row] = true
 	}
+	if err := e.identify(r.Rec); err != nil {
+		return nil, err
+	}
+	if err := e.portion.assign(e, r.Rec); err != nil {
+		return nil, err
+	}
+	e.sight()
 	for _, other := range e.Also {
 		other.Labels, other.Bad, other.Faults = append(other.Labels[:0], e.Labels...), append(other.Bad[:0], e.Bad...), other.Faults[:0]
 	}
 	e.drop()
-	if err := e.add(e, r.Rec); err != nil {
+	if err := e.add(e); err != nil {
 		return nil, err
 	}
 	for _, other := range e.Also {
 		for i := range e.Cols {
 			e.Cols[i].WriteOut() // the places of a dictionary's values are those of e.Out
 		}
-		if err := other.add(e, r.Rec); err != nil {
+		if err := other.add(e); err != nil {
 			return nil, err
 		}
 	}
@@ -132,9 +146,12 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 }
 
 // add appends the rows of its split to e.Out, from the columns that an encoder has.
-func (e *Encoder) add(from *Encoder, rec arrow.Record) error {
-	if err := e.portion.leaveOut(e, rec); err != nil {
-		return err
+func (e *Encoder) add(from *Encoder) error {
+	folds := e.Schema.Identity.Folds && e.Schema.Identity.By != job.ByPosition
+	for r, split := range from.portion.splits {
+		if e.Bad[r] = e.Bad[r] || split != e.portion.split; folds && !e.Bad[r] {
+			e.Out.folds = append(e.Out.folds, Fold(from.identities.hashes[r]))
+		}
 	}
 	e.Out.add(e.Labels, e.Bad, from.Cols[:len(e.Schema.Fields)])
 	e.Out.addExtras(e.Bad, from.samples, from.Cols[len(e.Schema.Fields)].Keys)

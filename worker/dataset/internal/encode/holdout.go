@@ -17,60 +17,72 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
-// portion says which rows of a unit belong to the split that reads it, where the splits
-// share their files. The zero value: all. It depends on a row's place in the files or on
-// its value alone, so every row is in one split, and every worker finds the same.
+// The places of the splits in schema.SplitNames.
+const (
+	inTrain = iota
+	inValid
+	inTest
+)
+
+// portion says which rows of a unit belong to the split that reads it, where the splits share their files. That depends on the
+// unit alone, so every row is in one split, and every worker finds the same.
 type portion struct {
-	split  string
+	split  uint8
 	held   *job.Holdout // nil: all rows
 	stream uint64
 	row    uint64 // of the unit, the next one
+	// splits has that of each row of the record batch.
+	splits []uint8
 }
 
-// newPortion returns the portion of a unit, whose number in the training files is the
-// same for every split that is taken out of them.
-func newPortion(s *schema.Schema, split string, unit int) portion {
-	if s.Held == nil || split != schema.SplitNames[0] && !s.HeldOut(split) {
-		return portion{}
+// begin begins a unit, whose number in the training files is the same for every split that is taken out of them.
+func (p *portion) begin(s *schema.Schema, split string, unit int) {
+	*p = portion{split: uint8(max(inTrain, slices.Index(schema.SplitNames[:], split))), splits: p.splits}
+	if split == schema.SplitNames[inTrain] || s.HeldOut(split) {
+		p.held, p.stream = s.Held, random.Stream(0, random.Holdout, uint64(unit), 0, 0)
 	}
-	return portion{split: split, held: s.Held, stream: random.Stream(0, random.Holdout, uint64(unit), 0, 0)}
 }
 
-// leaveOut marks the rows of other splits.
-func (p *portion) leaveOut(e *Encoder, rec arrow.Record) error {
-	if p.held == nil {
-		return nil
-	}
-	of := p.atRandom
-	if p.held.Column != "" {
-		var err error
+// assign fills p.splits.
+func (p *portion) assign(e *Encoder, rec arrow.Record) (err error) {
+	of := func(int) uint8 { return p.split }
+	if p.held.Random() {
+		of = func(r int) uint8 { return p.atRandom(e, r) }
+	} else if p.held != nil {
 		if of, err = p.byColumn(e, rec); err != nil {
 			return err
 		}
 	}
+	p.splits = p.splits[:0]
 	for r := range e.Labels {
-		if of(r) != p.split {
-			e.Bad[r] = true
-		}
+		p.splits = append(p.splits, of(r))
 	}
 	p.row += uint64(len(e.Labels))
 	return nil
 }
 
-// atRandom returns the split of a row of the record batch.
-func (p *portion) atRandom(r int) string {
-	switch u := random.Unit64(random.Word(p.stream, p.row+uint64(r))); {
-	case u < p.held.Test:
-		return schema.SplitNames[2]
-	case u < p.held.Test+p.held.Valid:
-		return schema.SplitNames[1]
+var identityStream = random.Stream(0, random.Holdout, 0, 1, 0)
+
+// atRandom returns the split of a row of the record batch. One without a group is drawn by itself.
+func (p *portion) atRandom(e *Encoder, r int) uint8 {
+	word := random.Word(p.stream, p.row+uint64(r))
+	if id := &e.Schema.Identity; id.Group != nil && e.identities.groups[r] != id.Group.Hash.Missing() {
+		word = random.Word(identityStream, uint64(e.identities.groups[r]))
+	} else if id.By == job.ByContent || id.By == job.ByNeighbors {
+		word = random.Word(identityStream, e.identities.hashes[r])
 	}
-	return schema.SplitNames[0]
+	switch u := random.Unit64(word); {
+	case u < p.held.Test:
+		return inTest
+	case u < p.held.Test+p.held.Valid:
+		return inValid
+	}
+	return inTrain
 }
 
 // byColumn returns what tells the split of a row by the value of the column. A row
 // without a value is one of training.
-func (p *portion) byColumn(e *Encoder, rec arrow.Record) (func(r int) string, error) {
+func (p *portion) byColumn(e *Encoder, rec arrow.Record) (func(r int) uint8, error) {
 	a := rec.Column(1 + e.Schema.Order.Col)
 	valid, test := p.held.ValidFrom, p.held.TestFrom
 	validAt, validIs := number(valid)
@@ -81,14 +93,14 @@ func (p *portion) byColumn(e *Encoder, rec arrow.Record) (func(r int) string, er
 			return nil, fmt.Errorf("column %q of data.holdout: %w", p.held.Column, err)
 		}
 		values = slices.Clone(values) // e reuses them
-		return func(r int) string {
+		return func(r int) uint8 {
 			switch v := values[r]; {
 			case test != "" && v >= testAt:
-				return schema.SplitNames[2]
+				return inTest
 			case valid != "" && v >= validAt:
-				return schema.SplitNames[1]
+				return inValid
 			}
-			return schema.SplitNames[0]
+			return inTrain
 		}, nil
 	}
 	validFrom, testFrom := []byte(valid), []byte(test)
@@ -98,7 +110,7 @@ func (p *portion) byColumn(e *Encoder, rec arrow.Record) (func(r int) string, er
 	if dates {
 		validFrom, testFrom = validDate, testDate
 	}
-	splits := make([]string, a.Len())
+	splits := make([]uint8, a.Len())
 	for r := range splits {
 		v := textAt(e.Schema.Order, a, r)
 		if dates && len(v) > 0 {
@@ -109,14 +121,14 @@ func (p *portion) byColumn(e *Encoder, rec arrow.Record) (func(r int) string, er
 		}
 		switch {
 		case test != "" && bytes.Compare(v, testFrom) >= 0:
-			splits[r] = schema.SplitNames[2]
+			splits[r] = inTest
 		case valid != "" && bytes.Compare(v, validFrom) >= 0:
-			splits[r] = schema.SplitNames[1]
+			splits[r] = inValid
 		default:
-			splits[r] = schema.SplitNames[0]
+			splits[r] = inTrain
 		}
 	}
-	return func(r int) string { return splits[r] }, nil
+	return func(r int) uint8 { return splits[r] }, nil
 }
 
 // textAt returns the text of a row's value, empty when it has none.

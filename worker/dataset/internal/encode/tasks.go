@@ -34,6 +34,7 @@ func (e *Encoder) encodeTasks(rec arrow.Record) error {
 	e.Targets = slices.Grow(e.Targets[:0], rows*len(tasks))[:rows*len(tasks)]
 	for k := range tasks {
 		t, h := &tasks[k], e.helper(k)
+		h.Schema.Normal = t.Normal
 		label, err := h.taskLabels(t, rec)
 		if t.Lacking && e.Schema.Retrieval {
 			label = func(int) float32 { return 1 }
@@ -51,6 +52,10 @@ func (e *Encoder) encodeTasks(rec arrow.Record) error {
 			}
 		}
 		for _, f := range h.Faults {
+			if e.Schema.Scoring && len(t.Classes) > 0 {
+				e.event(f.Row, k, fault.OddClass, 1)
+				continue
+			}
 			e.Fault(f.Row, 1+t.Col, "task %s: %s", t.Name, strings.ReplaceAll(f.Msg, "data.positive_label", "its positive_label"))
 		}
 	}

@@ -9,18 +9,34 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 
 	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
 
-// sampleWeightMax bounds the weight of one sample.
-const sampleWeightMax = 1 << 20
+// weightless reports whether training leaves out a row because its weight is 0.
+func (e *Encoder) weightless(row int) bool {
+	return len(e.samples) > 0 && e.samples[row] == 0 && e.Schema.Rules >= job.RulesRecords
+}
 
 // encodeWeightAndGroup fills the weights and the groups of the samples.
 func (e *Encoder) encodeWeightAndGroup(rec arrow.Record) error {
 	e.samples = e.samples[:0]
 	if f := e.Schema.Weight; f != nil {
+		before := len(e.Faults)
 		if err := e.encodeSamples(f, rec.Column(1+f.Col)); err != nil {
 			return fmt.Errorf("column %q of the weights: %w", f.Column, err)
+		}
+		if e.Schema.Scoring { // a prediction needs no weight
+			for _, bad := range e.Faults[before:] {
+				e.samples[bad.Row] = 0
+			}
+			for r := range e.samples {
+				if e.samples[r] == 0 {
+					e.event(r, len(e.Cols)-1, fault.OddWeightless, 1)
+				}
+			}
+			e.Faults = e.Faults[:before]
 		}
 	}
 	if f := e.Schema.Group; f != nil {
@@ -44,13 +60,17 @@ func (e *Encoder) encodeSamples(f *schema.Field, a arrow.Array) error {
 		return err
 	}
 	e.samples = slices.Grow(e.samples, len(values))[:len(values)]
+	most := 1e30
+	if e.Schema.Rules < job.RulesRecords { // they multiply the gradients
+		most = 1 << 20
+	}
 	for r, v := range values {
 		e.samples[r] = float32(v)
 		switch {
 		case math.IsNaN(v):
 			e.Fault(r, 1+f.Col, "the weight is missing")
-		case v < 0 || v > sampleWeightMax:
-			e.Fault(r, 1+f.Col, "weight %v is not in [0, %d]", v, sampleWeightMax)
+		case v < 0 || v > most:
+			e.Fault(r, 1+f.Col, "weight %v is not in [0, %.7g]", v, most)
 		}
 	}
 	return nil

@@ -7,6 +7,8 @@ const (
 	OddCut        Oddity = iota // more values than a field takes
 	OddLarge                    // integers that a float cannot tell apart
 	OddUnlabelled               // a record without a label, where others have one
+	OddWeightless               // a scored record whose weight is 0 or unusable
+	OddClass                    // a scored record of a class that the model lacks; its field is the task
 	OddLeak                     // a history that ends with the candidate
 	OddBytes                    // text that is not UTF-8
 	OddQuotes                   // a quoted value over many lines

@@ -79,6 +79,8 @@ type Schema struct {
 	// Held takes splits out of the training files, by the column that order reads, or is nil.
 	Held  *job.Holdout
 	Order *Field
+	// Identity is set by Identify.
+	Identity Identity
 	// Rules is the version of the rules by which values are read (job.Data.Rules).
 	Rules int
 	// Encoding is the one of text files that the job names, or empty.
@@ -198,7 +200,7 @@ func (s *Schema) DropLabel() {
 	for i := range s.Dense {
 		s.Dense[i].Col--
 	}
-	for _, f := range []*Field{s.Weight, s.Group, s.Order} {
+	for _, f := range append([]*Field{s.Weight, s.Group, s.Order, s.Identity.Group}, s.Identity.Others...) {
 		if f != nil {
 			f.Col--
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 )
 
 // Task reads the labels of one of a job's tasks.
@@ -23,6 +24,8 @@ type Task struct {
 	Given int
 	// Classes numbers the labels, by their keys.
 	Classes map[shard.Key]int
+	// Normal is that of the schema, except that no class means that the label is missing.
+	Normal *normal.Normalizer
 	// Unsigned says that no label may be negative.
 	Unsigned bool
 }
@@ -40,7 +43,14 @@ func (s *Schema) addTasks(d job.Data, read func(column string) int) (err error) 
 		t := Task{Field: Field{Name: of.Name, Column: of.Column, Hash: shard.NewHasher(of.Name), ValuesMax: 1, Numeric: len(of.Classes) == 0},
 			Lacking: of.Column == "" || slices.Contains(d.Lacking, of.Column), Binary: of.Type == model.Binary || of.Type == model.Retrieval, Unsigned: of.Loss != model.Squared,
 			Given: slices.IndexFunc(s.Tasks, func(t Task) bool { return t.Name == of.Given }), Classes: map[shard.Key]int{}}
-		if t.Absent = s.Normal.Keys(t.Hash); !t.Lacking {
+		if t.Normal = s.Normal; s.Normal != nil && len(of.Classes) > 0 {
+			missing := d.Missing
+			if len(missing) == 0 {
+				missing = job.MissingTexts()
+			}
+			t.Normal = normal.New(append(slices.DeleteFunc(slices.Clone(missing), func(text string) bool { return slices.Contains(of.Classes, text) }), ""), s.Rules)
+		}
+		if t.Absent = t.Normal.Keys(t.Hash); !t.Lacking {
 			t.Col = read(t.Column)
 		}
 		if of.PositiveLabel != "" {
@@ -50,7 +60,7 @@ func (s *Schema) addTasks(d job.Data, read func(column string) int) (err error) 
 			t.Numeric = t.Positive.Bound != nil
 		}
 		for i, class := range of.Classes {
-			v := s.Normal.Value(new([]byte), []byte(class))
+			v := t.Normal.Value(new([]byte), []byte(class))
 			if t.Classes[t.Hash.Bytes(v)] = i; len(v) == 0 || len(t.Classes) == i {
 				return &fault.InputError{Msg: fmt.Sprintf("task %s: class %q is listed twice, or means that a label is missing (see data.missing)", t.Name, class)}
 			}

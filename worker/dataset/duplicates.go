@@ -1,0 +1,195 @@
+package dataset
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+)
+
+// Records with equal features are either copies of one event, or different events of a log with few fields. Copies must stay
+// in one split and fold, and different events must not. Single records cannot tell which they are, but their labels together
+// can: those of copies always agree.
+
+// surveyMax bounds the identities of a survey.
+const surveyMax = 1 << 13
+
+// survey counts the records of a sample of the identities, which is chosen as that of a keySample is.
+type survey struct {
+	Level int
+	Of    map[shard.Key]sightings
+	// All counts the records of every identity.
+	All sightings
+}
+
+// sightings are counts of records by split, and outcomes by their labels.
+type (
+	sightings [len(schema.SplitNames)]outcomes
+	outcomes  [encode.Outcomes]int64
+)
+
+func (o outcomes) plus(more outcomes) outcomes {
+	for i, n := range more {
+		o[i] += n
+	}
+	return o
+}
+
+func (o outcomes) count() (n float64) {
+	for _, of := range o {
+		n += float64(of)
+	}
+	return n
+}
+
+// disagreeing counts the pairs of one record from each whose labels differ.
+func (o outcomes) disagreeing(other outcomes) (pairs float64) {
+	for i, n := range o {
+		pairs += float64(float64(n) * (other.count() - float64(other[i])))
+	}
+	return pairs
+}
+
+func (s sightings) plus(more sightings) sightings {
+	return sightings{s[0].plus(more[0]), s[1].plus(more[1]), s[2].plus(more[2])}
+}
+
+func (s sightings) pooled() outcomes { return s[0].plus(s[1]).plus(s[2]) }
+
+// take adds the records of some findings. Neither their order nor how the data were divided matters.
+func (s *survey) take(f *findings) {
+	for _, r := range f.sightings {
+		if s.All[r.Split][r.Outcome]++; covered(shard.Key(r.Identity), s.Level) {
+			var one sightings
+			one[r.Split][r.Outcome] = 1
+			s.add(shard.Key(r.Identity), one)
+		}
+	}
+	s.raise(f.Survey.Level)
+	s.All = s.All.plus(f.Survey.All)
+	for k, of := range f.Survey.Of {
+		if covered(k, s.Level) {
+			s.add(k, of)
+		}
+	}
+}
+
+func (s *survey) add(k shard.Key, more sightings) {
+	if s.Of == nil {
+		s.Of = map[shard.Key]sightings{}
+	}
+	for s.Of[k] = s.Of[k].plus(more); len(s.Of) > surveyMax; {
+		s.raise(s.Level + 1)
+	}
+}
+
+func (s *survey) raise(level int) {
+	if level > s.Level {
+		s.Level = level
+		maps.DeleteFunc(s.Of, func(k shard.Key, _ sightings) bool { return !covered(k, level) })
+	}
+}
+
+// sorted returns the sample in a fixed order, for sums that do not depend on that of the map.
+func (s *survey) sorted() (all []sightings) {
+	for _, k := range slices.Sorted(maps.Keys(s.Of)) {
+		all = append(all, s.Of[k])
+	}
+	return all
+}
+
+// repeats describes how often some records have the identity of another.
+type repeats struct {
+	// records counts all, and distinct estimates their identities.
+	records, distinct float64
+	// The sample has so many records. Of these, twins share their identity, and later are not its first.
+	sampled, twins, later float64
+	// differing is how many of the later ones differ in their label, and chance how many would if they were unrelated.
+	differing, chance float64
+}
+
+func (s *survey) repeats(of func(sightings) outcomes) (r repeats) {
+	for _, seen := range s.sorted() {
+		o := of(seen)
+		if r.sampled += o.count(); o.count() > 1 {
+			r.twins, r.later, r.differing = r.twins+o.count(), r.later+o.count()-1, r.differing+o.disagreeing(o)/o.count()
+		}
+	}
+	all := of(s.All)
+	r.records, r.distinct = all.count(), math.Ldexp(r.sampled-r.later, s.Level)
+	r.chance = r.later * all.disagreeing(all) / max(1, r.records*r.records)
+	return r
+}
+
+// natural reports whether many records are equal although they are different events.
+func (r repeats) natural(s *schema.Schema) bool {
+	id, times := &s.Identity, r.records/max(1, r.distinct)
+	switch {
+	case times < 1.1: // keeping so few together does no harm
+		return false
+	case s.Weight != nil && r.differing == r.later: // equal rows were merged, and each label has one with its count
+		return false
+	case 9*times*times >= r.distinct: // too few different records to draw from
+		return true
+	case id.By != job.ByNeighbors && len(id.Fields) == 1 && len(id.Dense)+len(id.Others) == 0: // held-out values would all be new
+		return true
+	}
+	// The more records repeat, the more it costs to keep them together, and the less evidence is needed.
+	return r.differing > 0 && times*r.differing >= r.chance
+}
+
+// errNatural says that the first pass must begin again, with the next way to identify records.
+var errNatural = errors.New("equal records are natural")
+
+var nextIdentity = map[string]string{job.ByContent: job.ByNeighbors, job.ByNeighbors: job.ByPosition}
+
+// mustRetry reports whether the survey of the training files calls for errNatural.
+func (s *Set) mustRetry(of *survey) bool {
+	return s.chooses && nextIdentity[s.schema.Identity.By] != "" && of.repeats(sightings.pooled).natural(s.schema)
+}
+
+// duplicateNotices report copies within the training split, and records of other splits that it has, too.
+func (s *Set) duplicateNotices() (all []Notice) {
+	train := s.survey.repeats(func(of sightings) outcomes { return of[0] })
+	natural := train.natural(s.schema)
+	if share := train.later / train.sampled; !natural && share >= 0.05 && train.chance >= 5 && train.differing < train.chance/4 {
+		advice := "copies count as more weight, so oversampled labels raise the predictions; remove them if that is not intended"
+		if id := s.schema.Identity; id.By == job.ByPosition && (id.Folds || s.schema.Held.Random()) {
+			advice = "copies leak their labels to each other; remove them, or set data.identity.by to content"
+		}
+		all = append(all, Notice{Text: fmt.Sprintf("%s of the training records duplicate another one: %s", percent(share), advice)})
+	}
+	for split, name := range schema.SplitNames {
+		if split == 0 || slices.ContainsFunc(s.repeated, func(n Notice) bool { return n.Split == name }) {
+			continue
+		}
+		if share := s.survey.overlap(split, train, natural); share >= 0.01 {
+			all = append(all, Notice{Split: name, Text: fmt.Sprintf(
+				"%s of the records of %s duplicate training records, so its score may look better than the model is: remove the overlap between the splits", percent(share), name)})
+		}
+	}
+	return all
+}
+
+// overlap returns the share of a split's records that the training split has, too, or 0 if chance explains them.
+func (s *survey) overlap(split int, train repeats, natural bool) float64 {
+	var records, shared, differing float64
+	for _, seen := range s.sorted() {
+		if records += seen[split].count(); seen[0].count() > 0 {
+			shared, differing = shared+seen[split].count(), differing+seen[split].disagreeing(seen[0])/seen[0].count()
+		}
+	}
+	// A fresh record has a twin in the training split about as often as a training record has.
+	expected := records * train.twins / train.sampled
+	chance := shared * s.All[split].disagreeing(s.All[0]) / (s.All[split].count() * train.records)
+	if shared-expected > float64(4*math.Sqrt(expected+1)) && (differing < 0.6*chance || shared > 0.9*records) || !natural && chance >= 5 && differing < chance/10 {
+		return shared / records
+	}
+	return 0
+}
