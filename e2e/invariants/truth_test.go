@@ -29,8 +29,8 @@ type event struct {
 	label, weight     float64
 }
 
-// world is a drawn generator with a job for it.
-type world struct {
+// shop is a drawn generator with a job for it.
+type shop struct {
 	*testing.T
 	*rand.Rand
 	task                 string
@@ -43,8 +43,8 @@ type world struct {
 
 var truthTasks = []string{"label: y", "tasks: [{name: y, type: regression}]", `tasks: [{name: y, type: multiclass, classes: ["0", "1", "2"]}]`}
 
-func drawWorld(t *testing.T, number int, c change) *world {
-	w := &world{T: t, Rand: rand.New(rand.NewPCG(uint64(drawn.Pick(number, 200, 1000)), uint64(number))), task: truthTasks[drawn.Pick(number, 201, 3)],
+func drawShop(t *testing.T, number int, c change) *shop {
+	w := &shop{T: t, Rand: rand.New(rand.NewPCG(uint64(drawn.Pick(number, 200, 1000)), uint64(number))), task: truthTasks[drawn.Pick(number, 201, 3)],
 		users: 200, items: 40, prices: 1000, names: [3]string{"user", "item", "price"}, sets: []string{fmt.Sprint("spec.defaults=", 1+drawn.Pick(number, 202, 2))}}
 	if drawn.Pick(number, 203, 2) == 0 && !c.copies || c.merges { // equal records are natural
 		w.users, w.items, w.prices = 40, 20, 3
@@ -56,7 +56,7 @@ func drawWorld(t *testing.T, number int, c change) *world {
 	return w
 }
 
-func (w *world) events(n int) (all []event) {
+func (w *shop) events(n int) (all []event) {
 	for range n {
 		e := event{user: w.IntN(w.users), item: w.IntN(w.items), price: w.IntN(w.prices), weight: 1}
 		z := 0.5*w.effects[e.user] + 1.2*w.effects[300+e.item] - 2*float64(e.price)/float64(w.prices)
@@ -68,7 +68,7 @@ func (w *world) events(n int) (all []event) {
 	return all
 }
 
-func (w *world) write(name, text string) string {
+func (w *shop) write(name, text string) string {
 	name = filepath.Join(w.TempDir(), name)
 	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
 		w.Fatal(err)
@@ -76,7 +76,7 @@ func (w *world) write(name, text string) string {
 	return name
 }
 
-func (w *world) file(events []event) string {
+func (w *shop) file(events []event) string {
 	lines := []string{strings.Join(w.names[:], ",") + ",y,w"}
 	for _, e := range events {
 		lines = append(lines, fmt.Sprintf("u%d,i%d,%d,%g,%g", e.user, e.item, e.price, e.label, e.weight))
@@ -85,7 +85,7 @@ func (w *world) file(events []event) string {
 }
 
 // train returns the working directory. The statistic of a rare cross is the quickest way for a label to leak.
-func (w *world) train(events []event, flags ...string) string {
+func (w *shop) train(events []event, flags ...string) string {
 	file := w.write("job.yaml", fmt.Sprintf(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: truth}, spec: {
   data: {format: csv, train: [%q], %s, weight: w, holdout: {valid: 0.15, test: 0.25},
     fields: [{name: %s}, {name: %s}, {name: %s, type: numeric, transform: quantile, bins: 4}, {name: pair, cross: [%[3]s, %[4]s], statistic: target}]},
@@ -101,7 +101,7 @@ type verdict struct {
 	fresh, reported, calibration float64
 }
 
-func (w *world) judge(dir string, fresh []event) (v verdict) {
+func (w *shop) judge(dir string, fresh []event) (v verdict) {
 	var result struct {
 		Hash    string `json:"model_hash"`
 		Metrics map[string]struct {
@@ -133,12 +133,12 @@ type change struct {
 	name string
 	// exact says that not a bit may change. Scattered copies can only be found among distinct records, and merging needs equal ones.
 	exact, copies, merges bool
-	train                 func(w *world, events []event) (dir string)
+	train                 func(w *shop, events []event) (dir string)
 }
 
 // rewritten trains on what a function makes of each event.
-func rewritten(f func(w *world, e event) []event) func(*world, []event) string {
-	return func(w *world, events []event) string {
+func rewritten(f func(w *shop, e event) []event) func(*shop, []event) string {
+	return func(w *shop, events []event) string {
 		var all []event
 		for _, e := range events {
 			all = append(all, f(w, e)...)
@@ -150,21 +150,21 @@ func rewritten(f func(w *world, e event) []event) func(*world, []event) string {
 func (e event) weighing(weight float64) []event { e.weight = weight; return []event{e} }
 
 var neutralChanges = []change{
-	{name: "scale the weights", exact: true, train: rewritten(func(_ *world, e event) []event { return e.weighing(1.0 / (1 << 30)) })},
-	{name: "add records of weight 0", exact: true, train: rewritten(func(w *world, e event) []event {
+	{name: "scale the weights", exact: true, train: rewritten(func(_ *shop, e event) []event { return e.weighing(1.0 / (1 << 30)) })},
+	{name: "add records of weight 0", exact: true, train: rewritten(func(w *shop, e event) []event {
 		return []event{e, {user: 999, item: e.item, price: 1e6, label: 1}}[:1+w.IntN(80)/79] // they still fit one block
 	})},
-	{name: "sample and reweigh", train: rewritten(func(w *world, e event) []event {
+	{name: "sample and reweigh", train: rewritten(func(w *shop, e event) []event {
 		if e.label == 0 {
 			return e.weighing(3)[:w.IntN(3)/2]
 		}
 		return e.weighing(1)
 	})},
-	{name: "oversample and reweigh", copies: true, train: rewritten(func(_ *world, e event) []event {
+	{name: "oversample and reweigh", copies: true, train: rewritten(func(_ *shop, e event) []event {
 		times := 1 + 2*min(1, e.label)
 		return slices.Repeat(e.weighing(1/times), int(times))
 	})},
-	{name: "merge equal rows", merges: true, train: func(w *world, events []event) string {
+	{name: "merge equal rows", merges: true, train: func(w *shop, events []event) string {
 		var merged []event
 		at := map[event]int{}
 		for _, e := range events {
@@ -176,12 +176,12 @@ var neutralChanges = []change{
 		}
 		return w.train(merged)
 	}},
-	{name: "duplicate, reorder and rename", copies: true, train: func(w *world, events []event) string {
+	{name: "duplicate, reorder and rename", copies: true, train: func(w *shop, events []event) string {
 		events, w.names = slices.Repeat(events, 2), [3]string{"visitor", "product", "cost"}
 		w.Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
 		return w.train(events)
 	}},
-	{name: "overlap days and correct a label", train: func(w *world, events []event) string {
+	{name: "overlap days and correct a label", train: func(w *shop, events []event) string {
 		dir := w.train(events[:6000])
 		for _, first := range []int{1000, 2000} {
 			events[first+50].label = events[first].label
@@ -197,7 +197,7 @@ func TestReportedScoresAreThoseOfFreshRecords(t *testing.T) {
 		c := neutralChanges[number%len(neutralChanges)]
 		t.Run(fmt.Sprint(number, " ", c.name), func(t *testing.T) {
 			t.Parallel()
-			w := drawWorld(t, number, c)
+			w := drawShop(t, number, c)
 			events, fresh := w.events(8000), w.events(10000)
 			plain := w.judge(w.train(events), fresh)
 			changed := w.judge(c.train(w, events), fresh)
