@@ -138,7 +138,10 @@ func (p *Pass) identify(ctx context.Context, build string) error {
 			versioned = versioned && f.Version != ""
 			fmt.Fprintf(key, "%#v\n", f.found.Partitions) // a table's log may change them
 			if f.found.Table != nil {
-				fmt.Fprintf(key, "%q\n", f.found.Table.Columns)
+				fmt.Fprintf(key, "%q %#v\n", f.found.Table.Columns, f.found.Table.Mapping)
+			}
+			if vector, ok := f.found.Vector(); ok {
+				fmt.Fprintf(shape, "%#v\n", vector)
 			}
 		}
 	}

@@ -16,16 +16,16 @@ import (
 
 // action is one line of a commit or one row of a checkpoint. Other kinds than these do not concern a reader.
 type action struct {
-	Add, Remove *fileAction
-	Protocol    *protocol
-	MetaData    *metadata
+	Add, Remove, Sidecar *fileAction
+	Protocol             *protocol
+	MetaData             *metadata
 }
 
 type fileAction struct {
 	Path             string
 	PartitionValues  map[string]string
 	ModificationTime int64
-	DeletionVector   *struct{}
+	DeletionVector   Vector
 }
 
 type protocol struct {
@@ -44,12 +44,14 @@ type state struct {
 	Table
 	protocol *protocol
 	metadata *metadata
+	// sidecars are the files in which a V2 checkpoint has its data files.
+	sidecars []string
 }
 
 // lineMax bounds an action, which may hold a schema or the statistics of all columns.
 const lineMax = 64 << 20
 
-// commit applies a JSON commit.
+// commit applies a commit, or a checkpoint in JSON.
 func (s *state) commit(in io.ReaderAt, size int64) error {
 	lines := bufio.NewScanner(io.NewSectionReader(in, 0, size))
 	lines.Buffer(nil, lineMax)
@@ -92,12 +94,17 @@ func (s *state) apply(a action) {
 	if a.MetaData != nil {
 		s.metadata = a.MetaData
 	}
+	if a.Sidecar != nil {
+		s.sidecars = append(s.sidecars, "_sidecars/"+path.Base(a.Sidecar.path()))
+	}
 	if a.Remove != nil {
-		delete(s.Files, a.Remove.path())
+		if s.Files[a.Remove.path()].Vector.same(a.Remove.DeletionVector) {
+			delete(s.Files, a.Remove.path())
+		}
 		s.Removed[a.Remove.path()] = true
 	}
 	if a.Add != nil {
-		s.Files[a.Add.path()] = File{Written: a.Add.ModificationTime, Partition: a.Add.PartitionValues, masked: a.Add.DeletionVector != nil}
+		s.Files[a.Add.path()] = File{Written: a.Add.ModificationTime, Partition: a.Add.PartitionValues, Vector: a.Add.DeletionVector}
 	}
 }
 
@@ -110,8 +117,9 @@ func (a *fileAction) path() string {
 	return path.Clean(p)
 }
 
-// harmless are the reader features that need nothing from fathom, or only when they are in use, which is checked apart.
-var harmless = []string{"columnMapping", "deletionVectors", "timestampNtz", "vacuumProtocolCheck", "variantType", "variantType-preview"}
+// supported are the reader features that fathom has, or that only concern columns which it cannot read.
+var supported = []string{"columnMapping", "deletionVectors", "timestampNtz", "v2Checkpoint", "vacuumProtocolCheck",
+	"variantType", "variantType-preview", "variantShredding", "variantShredding-preview"}
 
 // finish checks that reading the table's files gives its rows.
 func (s *state) finish() (*Table, error) {
@@ -122,40 +130,14 @@ func (s *state) finish() (*Table, error) {
 		return nil, unsupported(fmt.Sprintf("reader version %d", v))
 	}
 	for _, feature := range s.protocol.ReaderFeatures {
-		if !slices.Contains(harmless, feature) {
+		if !slices.Contains(supported, feature) {
 			return nil, unsupported(fmt.Sprintf("%q", feature))
 		}
 	}
-	if mode := s.metadata.Configuration["delta.columnMapping.mode"]; mode != "" && !strings.EqualFold(mode, "none") {
-		return nil, unsupported("column mapping")
-	}
 	for _, p := range slices.Sorted(maps.Keys(s.Files)) {
-		if s.Files[p].masked {
-			return nil, unsupported("deletion vectors")
-		}
 		if first, _, _ := strings.Cut(p, "/"); first == "" || first == ".." || strings.HasSuffix(first, ":") && !strings.Contains(first, "=") {
 			return nil, unsupported("data files outside its folder (a shallow clone)")
 		}
 	}
-	var schema any
-	if err := json.Unmarshal([]byte(s.metadata.SchemaString), &schema); err != nil {
-		return nil, fmt.Errorf("its log is damaged: the schema: %w", err)
-	}
-	s.Columns, s.PartitionColumns = columns(nil, "", schema), s.metadata.PartitionColumns
-	return &s.Table, nil
-}
-
-// columns appends the paths of the fields below a type of the schema, through structs and arrays.
-func columns(all []string, prefix string, typ any) []string {
-	t, _ := typ.(map[string]any)
-	if element, ok := t["elementType"]; ok {
-		return columns(all, prefix, element)
-	}
-	fields, _ := t["fields"].([]any)
-	for _, f := range fields {
-		field, _ := f.(map[string]any)
-		name, _ := field["name"].(string)
-		all = columns(append(all, prefix+name), prefix+name+".", field["type"])
-	}
-	return all
+	return &s.Table, s.readSchema(s.metadata)
 }

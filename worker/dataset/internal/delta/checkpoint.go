@@ -17,7 +17,12 @@ const (
 	addPath        = "add.path"
 	addPartition   = "add.partitionValues"
 	addTime        = "add.modificationTime"
-	addVector      = "add.deletionVector.storageType"
+	vectorType     = "add.deletionVector.storageType"
+	vectorPath     = "add.deletionVector.pathOrInlineDv"
+	vectorOffset   = "add.deletionVector.offset"
+	vectorSize     = "add.deletionVector.sizeInBytes"
+	vectorRows     = "add.deletionVector.cardinality"
+	sidecarPath    = "sidecar.path"
 	removePath     = "remove.path"
 	readerVersion  = "protocol.minReaderVersion"
 	readerFeatures = "protocol.readerFeatures"
@@ -29,7 +34,7 @@ const (
 // batchRows is how many rows of a checkpoint are decoded at a time.
 const batchRows = 4096
 
-// checkpoint applies a checkpoint, or one of its parts.
+// checkpoint applies a checkpoint in Parquet, or one of its parts or sidecars.
 func (s *state) checkpoint(in io.ReaderAt, size int64) error {
 	file, err := parquet.Open(in, size)
 	if err != nil {
@@ -38,7 +43,8 @@ func (s *state) checkpoint(in io.ReaderAt, size int64) error {
 	var numbers []int
 	for i, c := range file.Columns {
 		switch c.Name {
-		case addPath, addPartition, addTime, addVector, removePath, readerVersion, readerFeatures, schemaString, partitionBy, configuration:
+		case addPath, addPartition, addTime, vectorType, vectorPath, vectorOffset, vectorSize, vectorRows,
+			sidecarPath, removePath, readerVersion, readerFeatures, schemaString, partitionBy, configuration:
 			if c.Unsupported != "" {
 				return errors.New("column " + c.Name + " has the type " + c.Unsupported)
 			}
@@ -78,9 +84,10 @@ type row struct {
 func (r row) action() (a action) {
 	if p := r.text(addPath); p != "" {
 		a.Add = &fileAction{Path: p, PartitionValues: r.pairs(addPartition), ModificationTime: r.number(addTime)}
-		if r.text(addVector) != "" {
-			a.Add.DeletionVector = &struct{}{}
-		}
+		a.Add.DeletionVector = Vector{r.text(vectorType), r.text(vectorPath), r.number(vectorOffset), r.number(vectorSize), r.number(vectorRows)}
+	}
+	if p := r.text(sidecarPath); p != "" {
+		a.Sidecar = &fileAction{Path: p}
 	}
 	if v := r.number(readerVersion); v != 0 {
 		a.Protocol = &protocol{MinReaderVersion: v, ReaderFeatures: r.list(readerFeatures, 0)}

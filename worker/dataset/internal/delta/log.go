@@ -1,5 +1,6 @@
 // Package delta finds the data files of a Delta Lake table by replaying its transaction log: the newest complete
-// checkpoint, and the JSON commits after it. Tables that need more from a reader than reading those files are refused.
+// checkpoint, and the JSON commits after it. It also decodes deletion vectors and column mappings. Tables with other
+// reader features are refused.
 package delta
 
 import (
@@ -8,9 +9,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
+
+	"github.com/apache/arrow/go/v17/arrow"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/parquet"
 )
 
 // LogFolder is the folder of a table that holds its log.
@@ -28,19 +34,22 @@ type Table struct {
 	Columns []string
 	// PartitionColumns are those whose values are in the log instead of the files.
 	PartitionColumns []string
+	// Types has those of the top-level columns that are not nested.
+	Types map[string]arrow.DataType
+	// Mapping is nil unless the files have other names for the columns.
+	Mapping []parquet.Mapped
 }
 
 // File is a data file of a table.
 type File struct {
 	// Written is when it was, in milliseconds since 1970.
 	Written int64
-	// Partition has the values of the partition columns; the empty text is null.
+	// Partition has the values of the partition columns by their stored names; the empty text is null.
 	Partition map[string]string
-	// masked says that a deletion vector hides some of its rows.
-	masked bool
+	Vector    Vector
 }
 
-// Read is given the name of a file in the log folder, and calls use with its content.
+// Read is given the name of a file, and calls use with its content.
 type Read func(name string, use func(in io.ReaderAt, size int64) error) error
 
 // Replay returns the table whose log folder has files of these names.
@@ -50,20 +59,34 @@ func Replay(names []string, read Read) (*Table, error) {
 		return nil, err
 	}
 	s := &state{Table: Table{Version: version, Files: map[string]File{}, Removed: map[string]bool{}}}
-	for i, name := range slices.Concat(checkpoint, commits) {
-		apply := s.commit
-		if i < len(checkpoint) {
-			apply = s.checkpoint
+	apply := func(names []string) error {
+		for _, name := range names {
+			use := s.checkpoint
+			if path.Ext(name) == ".json" {
+				use = s.commit
+			}
+			if err := read(name, use); err != nil {
+				return fmt.Errorf("%s/%s cannot be read: %w", LogFolder, name, err)
+			}
 		}
-		if err := read(name, apply); err != nil {
-			return nil, fmt.Errorf("%s/%s cannot be read: %w", LogFolder, name, err)
+		return nil
+	}
+	if err := apply(checkpoint); err != nil {
+		return nil, err
+	}
+	for _, name := range s.sidecars {
+		if !slices.Contains(names, name) {
+			return nil, fmt.Errorf("%q is missing from its log: copy the whole folder %s with the table", name, LogFolder)
 		}
+	}
+	if err := apply(slices.Concat(s.sidecars, commits)); err != nil {
+		return nil, err
 	}
 	return s.finish()
 }
 
 // logName matches commits, checkpoints, the parts of checkpoints, and checkpoints of version 2, which have a UUID.
-var logName = regexp.MustCompile(`^(\d{20})\.(?:(json)|checkpoint(?:\.\d{10}\.(\d{10}))?\.parquet|(checkpoint\.[-0-9a-fA-F]{36}\.(?:json|parquet)))$`)
+var logName = regexp.MustCompile(`^(\d{20})\.(?:(json)|checkpoint(?:\.\d{10}\.(\d{10}))?\.parquet|checkpoint\.[-0-9a-fA-F]{36}\.(?:json|parquet))$`)
 
 // segment returns the files that make up the newest version. The listing has them all, so _last_checkpoint, which may be
 // out of date, is not needed.
@@ -80,12 +103,12 @@ func segment(names []string) (checkpoint, commits []string, version int64, err e
 		switch {
 		case err != nil:
 			return nil, nil, 0, fmt.Errorf("its log has the impossible version %s", m[1])
-		case m[4] != "":
-			return nil, nil, 0, unsupported("v2Checkpoint")
 		case m[2] != "":
 			byVersion[v], version = name, v
+		case m[3] == "" || m[3] == "0000000001": // a version may have several whole checkpoints, and any will do
+			checkpoints[group{v, 1}] = []string{name}
 		default:
-			parts, _ := strconv.ParseInt(cmp.Or(m[3], "1"), 10, 64) // ten digits fit
+			parts, _ := strconv.ParseInt(m[3], 10, 64) // ten digits fit
 			checkpoints[group{v, parts}] = append(checkpoints[group{v, parts}], name)
 		}
 	}

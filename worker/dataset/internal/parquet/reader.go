@@ -46,13 +46,24 @@ func (f *File) Reader(columns []int, uuids bool) *Reader {
 // Read returns n rows from row on, which the file must have, as a column each. These are
 // valid until the next call; dictionaries stay as they are.
 func (r *Reader) Read(in io.ReaderAt, row int64, n int) ([]arrow.Array, error) {
-	group := r.f.groupOf(row)
+	return r.ReadSpans(in, Span{row, n})
+}
+
+// Span is a range of the rows of a file.
+type Span struct {
+	First int64
+	Rows  int
+}
+
+// ReadSpans is Read for several ranges, without the rows between them.
+func (r *Reader) ReadSpans(in io.ReaderAt, spans ...Span) ([]arrow.Array, error) {
+	group := r.f.groupOf(spans[0].First)
 	out := make([]arrow.Array, len(r.columns))
 	errs := make([]error, len(r.columns))
 	var next atomic.Int64
 	work := func() {
 		for i := int(next.Add(1) - 1); i < len(out); i = int(next.Add(1) - 1) {
-			out[i], errs[i] = r.columns[i].guarded(in, group, row-r.f.starts[group], n, r.texts)
+			out[i], errs[i] = r.columns[i].guarded(in, spans, r.texts)
 		}
 	}
 	var others sync.WaitGroup
@@ -73,31 +84,34 @@ func (r *Reader) Read(in io.ReaderAt, row int64, n int) ([]arrow.Array, error) {
 const columnsAtOnce = 8
 
 // guarded is read on a goroutine whose panic the caller could not turn into an error.
-func (c *columnReader) guarded(in io.ReaderAt, group int, row int64, n int, uuids bool) (a arrow.Array, err error) {
+func (c *columnReader) guarded(in io.ReaderAt, spans []Span, uuids bool) (a arrow.Array, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("it is corrupt: %v", p)
 		}
 	}()
-	return c.read(in, group, row, n, uuids)
+	return c.read(in, spans, uuids)
 }
 
 // groupAt returns the row group in which something went wrong.
 func (r *leafReader) groupAt(wanted int) int { return max(r.group, wanted) }
 
-func (c *columnReader) read(in io.ReaderAt, group int, row int64, n int, uuids bool) (arrow.Array, error) {
+func (c *columnReader) read(in io.ReaderAt, spans []Span, uuids bool) (arrow.Array, error) {
 	for _, l := range c.leaves {
 		l.in.in = in
-		if err := l.seek(group, row); err != nil {
-			return nil, err
-		}
 		l.begin()
 		read := l.readFlat
 		if c.list {
 			read = l.readList
 		}
-		if err := read(n); err != nil {
-			return nil, err
+		for _, s := range spans {
+			group := l.f.groupOf(s.First)
+			if err := l.seek(group, s.First-l.f.starts[group]); err != nil {
+				return nil, err
+			}
+			if err := read(s.Rows); err != nil {
+				return nil, err
+			}
 		}
 	}
 	first := c.leaves[0]
@@ -119,7 +133,7 @@ func (c *columnReader) read(in io.ReaderAt, group int, row int64, n int, uuids b
 	}
 	first.out.offsets = append(first.out.offsets, int32(first.out.n))
 	nulls := bytes.Count(first.out.lists, []byte{0})
-	return newArray(arrow.ListOf(values.DataType()), n, nulls, pack(first.out.lists), [][]byte{arrow.Int32Traits.CastToBytes(first.out.offsets)}, values.Data()), nil
+	return newArray(arrow.ListOf(values.DataType()), len(first.out.lists), nulls, pack(first.out.lists), [][]byte{arrow.Int32Traits.CastToBytes(first.out.offsets)}, values.Data()), nil
 }
 
 // array returns the output as a column: a dictionary where that is allowed and smaller.

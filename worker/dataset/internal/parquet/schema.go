@@ -67,7 +67,7 @@ var errSchema = errors.New("the schema is malformed")
 const depthMax = 100
 
 // columnsOf returns the columns of a schema and the number of its leaves.
-func columnsOf(elements []format.SchemaElement) ([]Column, int, error) {
+func columnsOf(elements []format.SchemaElement, mapping ...Mapped) ([]Column, int, error) {
 	if len(elements) == 0 {
 		return nil, 0, errSchema
 	}
@@ -107,7 +107,7 @@ func columnsOf(elements []format.SchemaElement) ([]Column, int, error) {
 		}
 		fields = append(fields, top)
 	}
-	return flatten(fields), leaves, nil
+	return flatten(rename(fields, mapping)), leaves, nil
 }
 
 func (n *node) is(r format.FieldRepetitionType) bool {

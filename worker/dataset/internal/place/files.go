@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/RoaringBitmap/roaring/v2"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -86,6 +87,8 @@ type Content struct {
 	Recoded bool
 	// Distant says that every read is a request to a store.
 	Distant bool
+	// Deleted has the rows that a deletion vector hides, or is nil.
+	Deleted *roaring.Bitmap
 	open    func() (Input, error)
 }
 
@@ -120,11 +123,14 @@ func (f *Files) Prepare(ctx context.Context, found []File, text Text) ([]*Conten
 
 // prepare looks at how a file begins.
 func (f *Files) prepare(ctx context.Context, file *File, text Text) (*Content, error) {
-	raw, err := f.plain(ctx, file, text)
-	if raw != nil || err != nil {
-		return raw, err
+	content, err := f.plain(ctx, file, text)
+	if content == nil && err == nil {
+		content, err = f.derive(ctx, file, text)
 	}
-	return f.derive(ctx, file, text)
+	if err == nil {
+		content.Deleted, err = f.deleted(ctx, file)
+	}
+	return content, err
 }
 
 // Plain reports whether a file can be read where it lies, from any byte on.

@@ -61,25 +61,33 @@ func (f *Files) applyTables(ctx context.Context, at bucket.Location, found []mat
 	if err := checkTables(found); err != nil {
 		return nil, err
 	}
-	// The folders that may be Delta Lake tables, and whether all that is in them has been found.
+	// The folders that are Delta Lake tables, and whether all that is in them has been found.
 	whole, probed := map[string]bool{}, map[string]bool{}
 	for _, m := range found {
-		p := m.slashed()
-		if dir := path.Dir(p); path.Base(dir) == delta.LogFolder {
+		if dir := path.Dir(m.slashed()); path.Base(dir) == delta.LogFolder {
 			if root := path.Dir(dir); m.inNamedFolder(root) {
 				whole[root] = true
 			}
+		}
+	}
+	for _, m := range found {
+		p := m.slashed()
+		if path.Ext(p) != ".parquet" {
 			continue
 		}
 		root := tableFolder(p)
-		if path.Ext(p) != ".parquet" || probed[root] {
-			continue
+		if !probed[root] {
+			if err := f.checkAround(ctx, &m, root); err != nil {
+				return nil, err
+			}
+			probed[root] = true
 		}
-		if probed[root] = true; !m.inNamedFolder(root) {
-			whole[root] = false
-		}
-		if err := f.checkAround(ctx, &m, root); err != nil {
+		above, err := f.tableAbove(ctx, &m, whole)
+		if err != nil {
 			return nil, err
+		}
+		if above != "" {
+			whole[above] = false
 		}
 	}
 	var outer []string
@@ -99,6 +107,36 @@ func (f *Files) applyTables(ctx context.Context, at bucket.Location, found []mat
 	return found, nil
 }
 
+// tableAbove returns the folder of the Delta Lake table that a file lies in, if there is one that is not yet known. Data
+// files may lie in any subfolder, but so may unrelated ones, so a table further up counts only if its log has the file.
+func (f *Files) tableAbove(ctx context.Context, m *match, known map[string]bool) (string, error) {
+	var roots []string
+	for root := m.slashed(); root != tableFolder(root); {
+		root = tableFolder(root)
+		if _, ok := known[root]; ok {
+			return "", nil
+		}
+		if !m.inNamedFolder(root) { // else its log would have been found
+			roots = append(roots, root)
+		}
+	}
+	for _, root := range roots {
+		nearest := root == tableFolder(m.slashed())
+		table, err := f.table(ctx, m.at, root)
+		if err != nil && (nearest || !errors.As(err, new(None))) {
+			return "", err
+		}
+		if table == nil {
+			continue
+		}
+		p := relative(root, m.slashed())
+		if _, live := table.Files[p]; live || table.Removed[p] || nearest {
+			return root, nil
+		}
+	}
+	return "", nil
+}
+
 // applyTable is applyTables for the Delta Lake table in root. whole says that all of it was named.
 func (f *Files) applyTable(ctx context.Context, at bucket.Location, root string, table *Table, whole bool, found []match) (kept []match, err error) {
 	seen := map[string]bool{}
@@ -111,7 +149,7 @@ func (f *Files) applyTable(ctx context.Context, at bucket.Location, root string,
 			m.Table, m.inTable, seen[p] = table, p, true
 		case named && table.Removed[p]:
 			return nil, &Fault{m.at.Name(), "is no longer part of the Delta Lake table " + table.Name + ": name the table's folder instead of its files"}
-		case p != "" && !named && (whole || path.Ext(p) == ".parquet"):
+		case p != "" && !named && (whole || path.Ext(p) == ".parquet" || delta.IsVectorFile(p)):
 			continue
 		}
 		kept = append(kept, m)
@@ -174,20 +212,25 @@ func (f *Files) replay(ctx context.Context, log []match) (*delta.Table, error) {
 	files := map[string]*File{}
 	for i, m := range log {
 		files[m.inside] = &log[i].File
-		log[i].Name = m.at.Name()
 	}
 	return delta.Replay(slices.Collect(maps.Keys(files)), func(name string, use func(io.ReaderAt, int64) error) error {
-		content, err := f.raw(ctx, files[name])
-		if err != nil {
-			return storageError{err}
-		}
-		in, err := content.Open()
-		if err != nil {
-			return storageError{err}
-		}
-		defer in.Close() // read only
-		return use(storage{in}, in.Size())
+		return f.readRaw(ctx, files[name], use)
 	})
+}
+
+// readRaw calls use with a file that list has found.
+func (f *Files) readRaw(ctx context.Context, file *File, use func(io.ReaderAt, int64) error) error {
+	file.Name = file.at.Name()
+	content, err := f.raw(ctx, file)
+	if err != nil {
+		return storageError{err}
+	}
+	in, err := content.Open()
+	if err != nil {
+		return storageError{err}
+	}
+	defer in.Close() // read only
+	return use(storage{in}, in.Size())
 }
 
 // storageError is a failure to read, which is no fault of the table.
@@ -236,18 +279,23 @@ func (f *Files) list(ctx context.Context, at bucket.Location, p string, single b
 
 // tablePartitions returns the columns that the log of its table gives a file, after those of the folders above the table.
 func (f *File) tablePartitions(ofFolders []Partition) []Partition {
-	all := slices.DeleteFunc(ofFolders, func(p Partition) bool { return slices.Contains(f.Table.PartitionColumns, p.Column) })
+	all := slices.DeleteFunc(ofFolders, func(p Partition) bool {
+		return slices.ContainsFunc(f.Table.PartitionColumns, func(c string) bool { return p.Column == c || p.Column == f.Table.StoredName(c) })
+	})
 	for _, column := range f.Table.PartitionColumns {
-		value := f.Table.Files[f.inTable].Partition[column]
+		value := f.Table.Files[f.inTable].Partition[f.Table.StoredName(column)]
 		all = append(all, Partition{Column: column, Value: value, Missing: value == ""})
 	}
 	return all
 }
 
-// compareFiles orders files by name. The names in a table are random, so within each of its folders the older file comes
+// compareFiles orders files by name. The names in a table are random, so within each of its partitions the older file comes
 // first. The files of a table's first version are equally old.
 func compareFiles(a, b File) int {
 	key := func(f *File) (name string, written int64) {
+		if f.Table != nil && f.Table.Mapping != nil { // its folders are random too
+			return strings.TrimSuffix(f.Name, f.inTable) + fmt.Sprint(f.Partitions), f.Table.Files[f.inTable].Written
+		}
 		if f.Table == nil || f.Table.Version == 0 {
 			return f.Name, 0
 		}

@@ -1,6 +1,8 @@
 package source
 
 import (
+	"math"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/parquet"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -15,7 +17,11 @@ func openParquet(f File, d job.Data, s *schema.Schema) (_ Source, err error) {
 	}
 	defer file.Close()
 	in := &watched{ReaderAt: file}
-	data, err := parquet.Open(in, file.Size())
+	var mapping []parquet.Mapped
+	if f.Found.Table != nil {
+		mapping = f.Found.Table.Mapping
+	}
+	data, err := parquet.Open(in, file.Size(), mapping...)
 	if err != nil {
 		return nil, in.blame(f.Path, f.Bad("not a readable Parquet file: %v", err))
 	}
@@ -30,10 +36,19 @@ func openParquet(f File, d job.Data, s *schema.Schema) (_ Source, err error) {
 	if err != nil {
 		return nil, err
 	}
+	live := liveRows{data, f.Plain.Deleted}
+	if live.deleted != nil {
+		if t.rows = live; live.NumRows()+int64(live.deleted.GetCardinality()) != data.NumRows() || data.NumRows() > math.MaxUint32 {
+			return nil, f.Bad("its deletion vector does not fit its %d rows: the Delta Lake table is damaged", data.NumRows())
+		}
+	}
 	// The first rules took the 16 bytes of a UUID as they are.
 	t.readers.New = func() any {
 		r := data.Reader(columns, t.rules >= job.RulesNormal)
 		r.Distant = f.Plain.Distant
+		if live.deleted != nil {
+			return liveReader{live, r}
+		}
 		return r
 	}
 	return t, nil

@@ -183,7 +183,11 @@ func (t *tableFile) consume(columns []arrow.Array, first int64, consume func(*ce
 		c.Release() // the record holds them now
 	}
 	return consume(&cells.Records{Rec: rec, At: func(row, _ int) fault.InputError {
-		return fault.InputError{File: fmt.Sprintf("%s: row %d", t.Path, first+int64(row)+1)}
+		stored := first + int64(row)
+		if live, ok := t.rows.(liveRows); ok {
+			stored = live.stored(stored)
+		}
+		return fault.InputError{File: fmt.Sprintf("%s: row %d", t.Path, stored+1)}
 	}})
 }
 
