@@ -102,8 +102,6 @@ func (f *predictFlags) check() error {
 		return errors.New("give either --data or --split")
 	case len(f.keep) > 0 && f.split != "":
 		return errors.New("--keep needs --data: splits of the job are scored without their other columns")
-	case !slices.Contains([]string{"", ".", ","}, f.reading.decimal):
-		return fmt.Errorf("--decimal %s: want a point or a comma", f.reading.decimal)
 	case f.part != "" && f.split != "":
 		return errors.New("--part needs --data")
 	case !slices.Contains(predictFormats, f.format):
@@ -181,6 +179,9 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 
 // data describes the records to score and names the split they are in.
 func (f *predictFlags) data(ctx context.Context, d job.Data) (_ job.Data, split string, err error) {
+	if !slices.Contains([]string{"", ".", ","}, f.reading.decimal) {
+		return d, "", fault.Input(fmt.Errorf("--decimal %s: want a point or a comma", f.reading.decimal))
+	}
 	if d.Root, err = bucket.Absolute(f.root); err != nil {
 		return d, "", err
 	}

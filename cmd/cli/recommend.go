@@ -106,7 +106,8 @@ func (f *recommendFlags) write(ctx context.Context, r *predict.Retrieval, to *bu
 		}
 		defer release() // read only
 	}
-	if err := cmp.Or(f.resident, &resident{}).loadCatalog(ctx, r.Model, r.Data.Root, f.catalog); err != nil {
+	text := engine.CatalogText{Delimiter: f.reading.delimiter, Quotes: f.reading.quotes, Decimal: f.reading.decimal, Encoding: f.reading.encoding}
+	if err := cmp.Or(f.resident, &resident{}).loadCatalog(ctx, r.Model, r.Data.Root, f.catalog, text); err != nil {
 		return err
 	}
 	return r.WriteItems(ctx, to, f.query)

@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/memory"
 )
 
-// Vectors writes ids with their vectors as an Arrow IPC file: a column of text, and one of lists of
+// Vectors writes ids with their vectors as an Arrow IPC file: a column of ids, and one of lists of
 // float32 that are all as long.
 type Vectors struct {
 	to    *ipc.FileWriter
@@ -22,8 +22,13 @@ const vectorsAtOnce = 16384
 
 // NewVectors begins a file; id names its first column.
 func NewVectors(to io.Writer, id string, width int) (*Vectors, error) {
+	return NewTypedVectors(to, arrow.Field{Name: id, Type: arrow.BinaryTypes.String}, width)
+}
+
+// NewTypedVectors is NewVectors for ids of any type. Append each to IDs, and then call AddVector.
+func NewTypedVectors(to io.Writer, id arrow.Field, width int) (*Vectors, error) {
 	schema := arrow.NewSchema([]arrow.Field{
-		{Name: id, Type: arrow.BinaryTypes.String},
+		id,
 		{Name: "vector", Type: arrow.FixedSizeListOfNonNullable(int32(width), arrow.PrimitiveTypes.Float32)},
 	}, nil)
 	w, err := NewArrowFile(to, schema)
@@ -40,7 +45,15 @@ func NewArrowFile(to io.Writer, schema *arrow.Schema) (*ipc.FileWriter, error) {
 
 // Add writes one id.
 func (v *Vectors) Add(id string, vector []float32) error {
-	v.build.Field(0).(*array.StringBuilder).Append(id)
+	v.IDs().(*array.StringBuilder).Append(id)
+	return v.AddVector(vector)
+}
+
+// IDs returns the column of the ids.
+func (v *Vectors) IDs() array.Builder { return v.build.Field(0) }
+
+// AddVector writes the vector of the last id.
+func (v *Vectors) AddVector(vector []float32) error {
 	lists := v.build.Field(1).(*array.FixedSizeListBuilder)
 	lists.Append(true)
 	lists.ValueBuilder().(*array.Float32Builder).AppendValues(vector, nil)

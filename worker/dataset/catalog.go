@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
@@ -14,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
@@ -54,6 +57,9 @@ func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
 	d.Test, d.TestShare, d.Order = d.Catalog, job.Share{}, ""
+	if d.Encoding != "" && isUTF8(ctx, in, d) {
+		d.Encoding = ""
+	}
 	files, err := someFiles(ctx, in, d, "catalog", d.Catalog, 1)
 	if err != nil {
 		return err
@@ -83,6 +89,22 @@ func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 	}
 	c.values, err = NewValues(d)
 	return err
+}
+
+// isUTF8 reports whether a catalog is clearly UTF-8, whatever the encoding of the other data is. Reading it reports any errors.
+func isUTF8(ctx context.Context, in *place.Files, d job.Data) bool {
+	d.Encoding = ""
+	files, err := someFiles(ctx, in, d, "catalog", d.Catalog, 1)
+	if err != nil || len(files) == 0 {
+		return false
+	}
+	file, err := files[0].Open()
+	if err != nil {
+		return false
+	}
+	defer file.Close() // read only
+	text, err := io.ReadAll(file)
+	return err == nil && utf8.Valid(text) && utf8.RuneCount(text) < len(text)
 }
 
 // encode fills in the Items.
@@ -140,10 +162,22 @@ func (c *Catalog) Cell(item, column int) string {
 
 // Add adds a cell to a column of v.
 func (c *Catalog) Add(v *Values, to, item, column int) error {
-	if err := v.AddCell(to, c.Cell(item, column), c.data.Format); err != nil {
+	if err := v.AddCellOf(&c.data, to, c.Cell(item, column)); err != nil {
 		return &InputError{Msg: fmt.Sprintf("item %s: %v", fault.Clip(c.Cell(item, 0)), err)}
 	}
 	return nil
+}
+
+// AddCellOf is AddCell for the files of d, whose numbers may have decimal commas.
+func (v *Values) AddCellOf(d *job.Data, column int, cell string) error {
+	if d.Decimal == "," && job.FormatNamed(d.Format).Delimiter != "" && v.e.Schema.ReadsNumbers(v.names[column]) {
+		number, err := source.WithPoint(nil, []byte(cell))
+		if err != nil {
+			return fmt.Errorf("column %q: %w", v.names[column], err)
+		}
+		cell = string(number)
+	}
+	return v.AddCell(column, cell, d.Format)
 }
 
 // AddCell adds what Texts has read from a file of some format.

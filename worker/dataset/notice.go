@@ -75,7 +75,7 @@ func (s *Set) Notices() []Notice {
 			out = append(out, Notice{Count: int64(n - noticesOfAKind), Text: fmt.Sprintf("%d more files have %s", n-noticesOfAKind, fault.Oddity(kind).Thing())})
 		}
 	}
-	out = slices.Concat(out, s.leftOut(), s.repeated, s.members, s.listNotices())
+	out = slices.Concat(out, s.leftOut(), s.repeated, s.members, s.hintNotices())
 	if s.splits[schema.SplitNames[0]] != nil {
 		out = slices.Concat(out, s.duplicateNotices(), s.labelNotices(), s.settingNotices())
 		out = append(out, s.vectorNotices()...)
@@ -166,7 +166,7 @@ func (f *findings) take(e *encode.Encoder, r *cells.Records) {
 		field := &e.Schema.Fields[i]
 		e.Observe(&f.Forms[i], field, r.Rec.Column(1+field.Col))
 	}
-	f.Hints.take(e.Schema, r)
+	f.Hints.take(e, r)
 	f.sightings = append(f.sightings, e.Sightings...)
 	for _, o := range e.Events {
 		i := slices.IndexFunc(f.Tallies, func(t fault.Tally) bool { return t.Kind == o.Kind && t.Field == o.Field })

@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
@@ -27,16 +28,21 @@ type hints struct {
 	Missing map[string]bool
 	// Digits has, by the name of a part without a time_format, those of job.TimeFormats that all values so far would fit.
 	Digits map[string][]string
+	// Notices has the first one about each field, and the first one about none.
+	Notices []Notice
 }
 
-func newHints() hints { return hints{map[string]string{}, map[string]bool{}, map[string][]string{}} }
+func newHints() hints {
+	return hints{map[string]string{}, map[string]bool{}, map[string][]string{}, nil}
+}
 
 // hintRows is how many records of a batch are searched for lists and digits of dates.
 const hintRows = 32
 
 // take looks at a record batch.
-func (h *hints) take(s *schema.Schema, r *cells.Records) {
-	found := newHints()
+func (h *hints) take(e *encode.Encoder, r *cells.Records) {
+	s, found := e.Schema, newHints()
+	found.Notices = append(paddingNotices(s, r), totalsNotices(e, r)...)
 	for _, f := range s.Fields {
 		a := cells.Entries(r.Rec.Column(1 + f.Col))
 		if f.Part != "" && f.TimeFormat == "" {
@@ -84,7 +90,8 @@ func mayHave(a arrow.Array, text string) bool {
 		return mayHave(a.ListValues(), text)
 	default:
 		id := a.DataType().ID()
-		return isNumber(text) || !arrow.IsInteger(id) && !arrow.IsFloating(id)
+		_, notNumber := strconv.ParseFloat(strings.TrimSpace(text), 64)
+		return notNumber == nil || !arrow.IsInteger(id) && !arrow.IsFloating(id)
 	}
 }
 
@@ -104,14 +111,24 @@ func (h *hints) add(later hints) {
 		}
 		h.Digits[field] = slices.Clone(formats)
 	}
+	for _, n := range later.Notices {
+		if !slices.ContainsFunc(h.Notices, func(o Notice) bool { return o.Field == n.Field }) {
+			h.Notices = append(h.Notices, n)
+		}
+	}
 	for text, found := range later.Missing {
 		h.Missing[text] = h.Missing[text] || found
 	}
 }
 
-// listNotices names the fields whose values are lists in brackets that are not read as lists.
-func (s *Set) listNotices() (all []Notice) {
-	for _, f := range s.schema.Fields {
+// hintNotices names the values that are probably not read as they were meant.
+func (s *Set) hintNotices() []Notice {
+	all := slices.Clone(s.hints.Notices)
+	for i, f := range s.schema.Fields {
+		if met := s.vocabulary.fields[i].forms; met.Has(spelling.Days) && len(f.Forms) == 0 && (met.Dated() || f.Part != "" && !met.Has(spelling.Text)) {
+			all = append(all, Notice{Field: f.Name, Text: "it has numbers that look like a spreadsheet's day numbers, but are read as seconds of 1 January 1970: " +
+				spelling.DaysRemedy + " (or set forms: text if they are seconds)"})
+		}
 		if text := s.hints.Lists[f.Name]; text != "" {
 			what := "is read as one value: set forms: list on the field (or forms: text if it is one value)"
 			if f.Separator != "" {

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/apache/arrow/go/v17/arrow"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
@@ -19,6 +21,27 @@ import (
 // slice is reused.
 func Texts(ctx context.Context, d job.Data, columns []string) iter.Seq2[[]string, error] {
 	return func(yield func([]string, error) bool) {
+		row := make([]string, len(columns))
+		for batch, err := range columnBatches(ctx, d, columns, func(*Set, []source.Source) {}) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for n := range batch[0].Len() {
+				for c := range row {
+					row[c] = cells.Shown(batch[c], n)
+				}
+				if !yield(row, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// columnBatches reads columns of the test files of d, some records at a time. It calls opened before the first ones.
+func columnBatches(ctx context.Context, d job.Data, columns []string, opened func(*Set, []source.Source)) iter.Seq2[[]arrow.Array, error] {
+	return func(yield func([]arrow.Array, error) bool) {
 		in := source.NewFiles(slog.New(slog.DiscardHandler))
 		defer in.Close() // read only
 		files, err := source.Resolve(ctx, in, d, schema.SplitNames[2], d.Test)
@@ -36,17 +59,26 @@ func Texts(ctx context.Context, d job.Data, columns []string) iter.Seq2[[]string
 			return
 		}
 		defer s.Close()
-		for _, src := range sources {
-			more := true
-			err := s.eachText(ctx, src, func(row []string, _ bool) bool {
-				more = yield(row, nil)
-				return more
-			})
-			if err != nil {
-				yield(nil, err)
-				return
+		opened(s, sources)
+		batch := make([]arrow.Array, len(columns))
+		deliver := func(r *cells.Records) error {
+			for c := range batch {
+				batch[c] = r.Rec.Column(1 + s.schema.Fields[c].Col)
 			}
-			if !more {
+			if !yield(batch, nil) {
+				return errFound
+			}
+			return nil
+		}
+		for _, src := range sources {
+			units, err := src.Scan(ctx)
+			for i := 0; i < len(units) && err == nil; i++ {
+				err = src.Load(ctx, units[i], deliver)
+			}
+			if err != nil {
+				if !errors.Is(err, errFound) {
+					yield(nil, err)
+				}
 				return
 			}
 		}
@@ -98,24 +130,7 @@ func openTexts(ctx context.Context, d job.Data, columns []string, files []source
 	return s, sources, nil
 }
 
-// eachText calls f with every record of a source until it returns false. bad says that
-// the record could not be cut into columns.
-func (s *Set) eachText(ctx context.Context, src source.Source, f func(row []string, bad bool) bool) error {
-	units, err := src.Scan(ctx)
-	for i := 0; i < len(units) && err == nil; i++ {
-		more := true
-		err = s.eachTextOf(ctx, units[i], func(_ *cells.Records, row []string, bad bool) bool {
-			more = f(row, bad)
-			return more
-		})
-		if !more {
-			return err
-		}
-	}
-	return err
-}
-
-// eachTextOf is eachText for a unit.
+// eachTextOf calls f with every record of a unit until it returns false. bad says that the record could not be cut into columns.
 func (s *Set) eachTextOf(ctx context.Context, u *source.Unit, f func(r *cells.Records, row []string, bad bool) bool) error {
 	row := make([]string, len(s.schema.Fields))
 	err := u.Src.Load(ctx, u, func(r *cells.Records) error {

@@ -256,12 +256,11 @@ func (v *Values) number(f *schema.Field, x Value) float64 {
 		n = float64(uint64(x.int))
 	case valueFloat:
 		if n = x.float; math.IsInf(n, 0) {
-			v.e.Fault(0, 1+f.Col, "%v is not a finite number", n)
-			n = math.NaN()
+			n = v.e.Infinite(0, f, n)
 		}
 	}
 	if x.kind != valueText {
-		n = f.Speller.Seconds(n)
+		n = v.e.Seconds(0, f, n)
 	}
 	if v.e.Schema.Normal.Absent(n) {
 		return math.NaN()

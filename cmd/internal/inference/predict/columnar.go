@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
@@ -19,23 +18,28 @@ import (
 // A row group ends after so many records, or bytes of values.
 const groupRows, groupBytes = 1 << 20, 64 << 20
 
-// columnar writes predictions as a Parquet or Arrow file: the kept columns as text, the predictions, and perhaps the labels.
+// columnar writes predictions as a Parquet or Arrow file: the kept columns, the predictions, and perhaps the labels.
 type columnar struct {
 	file  dataset.RecordWriter
 	group *array.RecordBuilder
 	head  *model.Head
+	kept  *dataset.Copier // nil without such columns
 	bytes int
 }
 
-func newColumnar(to io.Writer, format string, names []string, kept int, head *model.Head) (_ *columnar, err error) {
-	var fields []arrow.Field
+func newColumnar(to io.Writer, format string, names []string, copier *dataset.Copier, head *model.Head) (_ *columnar, err error) {
+	var fields, kept []arrow.Field
+	if copier != nil {
+		kept = copier.Fields
+	}
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
 			return nil, fault.Input(fmt.Errorf("--keep %s: the output has a column of that name already, and a file of Arrow or Parquet allows only one; leave it out", name))
 		}
 		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
-		switch task := i - kept - head.Width; {
-		case i < kept:
+		switch task := i - len(kept) - head.Width; {
+		case i < len(kept):
+			f = kept[i]
 		case task < 0:
 			f.Type, f.Nullable = arrow.PrimitiveTypes.Float32, false
 		case head.Outputs[task].Type == model.Binary:
@@ -46,7 +50,7 @@ func newColumnar(to io.Writer, format string, names []string, kept int, head *mo
 		fields = append(fields, f)
 	}
 	schema := arrow.NewSchema(fields, nil)
-	t := &columnar{head: head, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
+	t := &columnar{head: head, kept: copier, group: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
 	if format == "arrow" {
 		t.file, err = export.NewArrowFile(to, schema)
 	} else {
@@ -55,21 +59,22 @@ func newColumnar(to io.Writer, format string, names []string, kept int, head *mo
 	return t, err
 }
 
-func (t *columnar) add(kept []string, predictions, labels []float32) error {
+func (t *columnar) add(predictions, labels []float32) error {
 	columns := t.group.Fields()
-	for i, v := range kept {
-		if t.bytes += len(v); v == "" {
-			columns[i].AppendNull()
-		} else {
-			columns[i].(*array.StringBuilder).Append(strings.ToValidUTF8(v, "\uFFFD")) // readers refuse other text
+	if t.kept != nil {
+		n := len(t.kept.Fields)
+		size, err := t.kept.Next(columns[:n]...)
+		if err != nil {
+			return err
 		}
+		t.bytes, columns = t.bytes+size, columns[n:]
 	}
 	for i, v := range predictions {
-		columns[len(kept)+i].(*array.Float32Builder).Append(v)
+		columns[i].(*array.Float32Builder).Append(v)
 	}
 	t.bytes += 4 * len(predictions)
 	for task, y := range labels {
-		to := columns[len(kept)+len(predictions)+task]
+		to := columns[len(predictions)+task]
 		if y != y {
 			to.AppendNull()
 			continue

@@ -62,6 +62,7 @@ type Predictions struct {
 	// to keep, record by record.
 	labelled bool
 	kept     func() ([]string, error, bool)
+	copier   *dataset.Copier // takes the place of kept for Parquet and Arrow
 	met      *trainer.Unknown
 	segments []segments // by field
 	worst    []report.Segment
@@ -115,8 +116,14 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 func (p *Predictions) Close() error { return p.data.Close() }
 
 // Write writes one line for every record, in their order.
-func (p *Predictions) Write(ctx context.Context, to *bufio.Writer) error {
+func (p *Predictions) Write(ctx context.Context, to *bufio.Writer) (err error) {
 	p.to = to
+	if p.typed() && len(p.Keep) > 0 {
+		if p.copier, err = dataset.NewCopier(ctx, p.source, p.Keep); err != nil {
+			return err
+		}
+		defer p.copier.Close()
+	}
 	next, stop := iter.Pull2(dataset.Texts(ctx, p.source, p.Keep))
 	defer stop()
 	p.kept = next
@@ -143,7 +150,12 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 	records, _ := p.data.Split(p.split) // OpenScoring has opened it
 	first, end := p.Part.Range(records.Rows())
 	for i := int64(0); i < first && len(p.Keep) > 0; i++ {
-		if _, err := p.nextKept(); err != nil {
+		if p.copier != nil {
+			_, err = p.copier.Next()
+		} else {
+			_, err = p.nextKept()
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -186,14 +198,16 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 	return err
 }
 
+func (p *Predictions) typed() bool { return p.Format == "parquet" || p.Format == "arrow" }
+
 func (p *Predictions) begin() (err error) {
 	if p.Format == "json" {
 		p.to.WriteString("{\"predictions\": [")
 		return nil
 	}
 	names := slices.Concat(p.Keep, p.head.Columns(), p.labelColumns())
-	if p.Format == "parquet" || p.Format == "arrow" {
-		p.table, err = newColumnar(p.to, p.Format, names, len(p.Keep), p.head)
+	if p.typed() {
+		p.table, err = newColumnar(p.to, p.Format, names, p.copier, p.head)
 		return err
 	}
 	p.line = appendCSV(p.line[:0], p.Formulas.cells(names))
@@ -201,9 +215,9 @@ func (p *Predictions) begin() (err error) {
 	return nil
 }
 
-// nextKept returns the columns to keep of the next record.
+// nextKept returns the columns to keep of the next record, for output as text.
 func (p *Predictions) nextKept() ([]string, error) {
-	if len(p.Keep) == 0 {
+	if len(p.Keep) == 0 || p.copier != nil {
 		return nil, nil
 	}
 	values, err, ok := p.kept()
@@ -224,7 +238,7 @@ func (p *Predictions) add(predictions, labels []float32) error {
 	}
 	switch p.rows++; {
 	case p.table != nil:
-		return p.table.add(kept, predictions, labels)
+		return p.table.add(predictions, labels)
 	case p.Format == "json":
 		p.line = p.appendObject(p.line[:0], kept, predictions, labels)
 	default:

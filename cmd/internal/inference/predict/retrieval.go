@@ -73,7 +73,7 @@ func (r *Retrieval) ask(m *engine.Model, columns []string, rows [][]string, f fu
 	defer q.Close() // the caller keeps the model open
 	for i, row := range rows {
 		for _, name := range columns {
-			if err := q.AddCell(q.Column([]byte(name)), r.cell(row, name), r.Data.Format); err != nil {
+			if err := q.AddCellOf(&r.Data, q.Column([]byte(name)), r.cell(row, name)); err != nil {
 				return &dataset.RecordError{Record: i, Msg: err.Error()}
 			}
 		}
@@ -86,12 +86,18 @@ func (r *Retrieval) ask(m *engine.Model, columns []string, rows [][]string, f fu
 const recordColumn = "record"
 
 // WriteVectors writes those of the user's tower, or of the item's. At most one column can be kept.
-func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item bool) error {
+func (r *Retrieval) WriteVectors(ctx context.Context, to *bufio.Writer, item bool) (err error) {
 	d, width, at := r.Model.Data, r.Model.Head.Logits/2, 0
+	typed := r.Format == "arrow" && len(r.Keep) > 0
 	if item {
 		at, r.Keep = width, append(r.Keep, d.Fields[d.ItemID()].Column)
 	}
-	w, err := newVectorWriter(to, r.Format, append(r.Keep, recordColumn)[0], width, &r.Formulas)
+	var w vectorWriter
+	if typed {
+		w, err = newKeptVectors(ctx, to, r.Data, r.Keep[0], width)
+	} else {
+		w, err = newVectorWriter(to, r.Format, append(r.Keep, recordColumn)[0], width, &r.Formulas)
+	}
 	if err != nil {
 		return err
 	}

@@ -249,6 +249,34 @@ func newVectorWriter(to *bufio.Writer, format, id string, width int, formulas *F
 	return w, w.Write(header)
 }
 
+// keptVectors is an Arrow file with a vector for every record. It takes the ids from the data, so that they keep their type.
+type keptVectors struct {
+	file *export.Vectors
+	ids  *dataset.Copier
+}
+
+func newKeptVectors(ctx context.Context, to *bufio.Writer, d job.Data, id string, width int) (w keptVectors, err error) {
+	if w.ids, err = dataset.NewCopier(ctx, d, []string{id}); err != nil {
+		return w, err
+	}
+	if w.file, err = export.NewTypedVectors(to, w.ids.Fields[0], width); err != nil {
+		w.ids.Close()
+	}
+	return w, err
+}
+
+func (w keptVectors) Add(_ string, vector []float32) error {
+	if _, err := w.ids.Next(w.file.IDs()); err != nil {
+		return err
+	}
+	return w.file.AddVector(vector)
+}
+
+func (w keptVectors) Close() error {
+	w.ids.Close()
+	return w.file.Close()
+}
+
 // csvVectors has a column for every dimension.
 type csvVectors struct {
 	*csv.Writer

@@ -29,6 +29,7 @@ type followed struct {
 	store    *store
 	keep     []string // columns for the request log
 	catalog  []string
+	decimal  string // of the catalog
 	log      *slog.Logger
 	metrics  *metrics
 	observer *observer
@@ -48,7 +49,7 @@ func (s *Server) open(ctx context.Context, from Source) (*followed, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &followed{name: from.Name, store: &store{location: from.Location, pointer: pointer, versions: s.Versions}, keep: s.LogKeep, catalog: s.Catalog, log: s.Log, metrics: s.metrics}
+	f := &followed{name: from.Name, store: &store{location: from.Location, pointer: pointer, versions: s.Versions}, keep: s.LogKeep, catalog: s.Catalog, decimal: s.Decimal, log: s.Log, metrics: s.metrics}
 	f.standing.Store(&standing{labels: map[string]*version{}, local: map[string]ref{}, refused: map[string]refusal{}})
 	w, err := f.store.read(ctx, f.standing.Load())
 	if err != nil {

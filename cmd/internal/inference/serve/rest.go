@@ -124,10 +124,10 @@ type inferOutput struct {
 
 // parameters are the ones that this server uses. The protocol says to ignore all others.
 type parameters struct {
-	Strict       bool `json:"strict"`
-	Size         *int `json:"binary_data_size"`   // of an input
-	Binary       bool `json:"binary_data"`        // of an output
-	BinaryOutput bool `json:"binary_data_output"` // of all outputs
+	Strict       bool  `json:"strict"`
+	Size         *int  `json:"binary_data_size"`   // of an input
+	Binary       *bool `json:"binary_data"`        // of an output
+	BinaryOutput bool  `json:"binary_data_output"` // of the outputs that do not say
 }
 
 // infer answers a request for scores.
@@ -212,7 +212,13 @@ func (in *inferRequest) respond(w http.ResponseWriter, modelName string, q *engi
 	var binary []byte
 	for _, o := range outputs {
 		out, values := inferScores{metadataTensor: tensorOf(o, q.N)}, valuesOf(q, o)
-		if in.Parameters.BinaryOutput || slices.ContainsFunc(in.Outputs, func(asked inferOutput) bool { return asked.Name == o.Name && asked.Parameters.Binary }) {
+		asBinary := in.Parameters.BinaryOutput
+		for _, asked := range in.Outputs {
+			if asked.Name == o.Name && asked.Parameters.Binary != nil {
+				asBinary = *asked.Parameters.Binary
+			}
+		}
+		if asBinary {
 			out.Parameters, binary = map[string]int{"binary_data_size": 4 * len(values)}, appendRaw(slices.Grow(binary, 1+4*len(values)), values)
 		} else {
 			out.Data = appendEach(nil, values, 1, appendValue)

@@ -50,6 +50,8 @@ type Config struct {
 	Models       []Source
 	// Catalog names the files with the items of the retrieval models. They are read whenever one is loaded.
 	Catalog []string
+	// Decimal is their decimal separator, or empty for that of training.
+	Decimal string
 	// Versions is how many of a store's recent versions are served, besides the labelled ones. 0 means 1.
 	Versions int
 	Identity *identity.Source // nil: plain text
@@ -117,6 +119,9 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 			return s, errors.Join(fault.Input(fmt.Errorf("two models have the name %s: name them with --model NAME=%s", m.name, from.Location)), m.close())
 		}
 		s.models[m.name] = m
+	}
+	if c.Decimal != "" && (len(c.Catalog) == 0 || c.Decimal != "." && c.Decimal != ",") {
+		return s, fault.Input(errors.New("--decimal is a point or a comma, and needs --catalog: requests always have decimal points"))
 	}
 	if len(c.Catalog) > 0 && len(s.retrievers()) == 0 {
 		return s, fault.Input(errors.New("--catalog needs a model with a task of type retrieval; see docs/retrieval.md"))

@@ -110,6 +110,10 @@ func TestShapesAreScoredRightOrRefused(t *testing.T) {
 			t.Errorf("%s: %s, want %s", inputs, got, want)
 		}
 	}
+	asText := `], "parameters": {"binary_data_output": true}, "outputs": [{"name": "prediction", "parameters": {"binary_data": false}}]}`
+	if _, got := posted(s, "/v2/models/clicks/infer", `{"inputs": [`+tags("[1]", `["a"]`)+asText); !strings.Contains(got, `"data":[`) {
+		t.Errorf("an output that is not to be binary: %s", got)
+	}
 	for inputs, want := range map[string]string{
 		tags("[2, 2]", `[["a", "b", "c"], ["d"]]`): "record 0 has 3 values",
 		tags("[2, 1]", `[["a", "b"]]`):             "one list for each record",

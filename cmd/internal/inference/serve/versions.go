@@ -188,7 +188,7 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 	v := &version{ref: r, model: m}
 	m.Accept(f.keep)
 	if err = m.Try(ctx); err == nil && len(f.catalog) > 0 && m.Head.Retrieval != nil {
-		err = m.LoadCatalog(ctx, "", f.catalog)
+		err = m.LoadCatalog(ctx, "", f.catalog, engine.CatalogText{Decimal: f.decimal})
 	}
 	if err == nil {
 		v.published, err = export.PublishedAt(ctx, r.at)

@@ -15,7 +15,22 @@ type Column struct {
 	// Type is that of the field, or a list of it if the field is in a list.
 	Type arrow.DataType
 	// path has the number of the top-level field, then that of the field in each struct.
-	path []int
+	path   []int
+	node   *node
+	inList bool
+}
+
+// Declared is Type, but with maps as such, and with what extensions are converted to.
+func (c *Column) Declared(extensions bool) arrow.DataType {
+	t := c.node.project(nil, extensions).result
+	if c.node.typ.ID() == arrow.MAP {
+		pair := t.(*arrow.ListType).Elem().(*arrow.StructType)
+		t = arrow.MapOf(pair.Field(0).Type, pair.Field(1).Type)
+	}
+	if c.inList {
+		return arrow.ListOf(t)
+	}
+	return t
 }
 
 // Depth returns how many structs the column is in. A Reader returns it within them, as their only field.
@@ -23,23 +38,18 @@ func (c *Column) Depth() int { return len(c.path) - 1 }
 
 // flatten returns the columns of the top-level fields, followed by those of the fields of structs, level by level.
 func flatten(fields []node) (columns []Column) {
-	type place struct {
-		node   *node
-		inList bool
-	}
-	var places []place
 	add := func(prefix string, parent int, path []int, nodes []node, inList bool) {
 		for i := range nodes {
-			c := Column{Name: prefix + nodes[i].name, Parent: parent, Type: nodes[i].project(nil, false).result, path: append(slices.Clip(path), i)}
+			c := Column{Name: prefix + nodes[i].name, Parent: parent, Type: nodes[i].project(nil, false).result, path: append(slices.Clip(path), i), node: &nodes[i], inList: inList}
 			if inList {
 				c.Type = arrow.ListOf(c.Type)
 			}
-			columns, places = append(columns, c), append(places, place{&nodes[i], inList})
+			columns = append(columns, c)
 		}
 	}
 	add("", -1, nil, fields, false)
 	for i := 0; i < len(columns); i++ {
-		n, inList := places[i].node, places[i].inList
+		n, inList := columns[i].node, columns[i].inList
 		if _, list := n.typ.(arrow.ListLikeType); list && !inList && n.typ.ID() != arrow.MAP {
 			n, inList = &n.children[0], true
 		}

@@ -97,7 +97,7 @@ func (e *Encoder) AddItems(row, i int, f *schema.Field, c *Column, items []shard
 			w = float32(weights[j])
 		}
 		if math.IsNaN(float64(w)) || math.IsInf(float64(w), 0) {
-			e.Fault(row, 1+f.Col, "weight of a value is not a finite 32-bit float")
+			e.Fault(row, 1+f.Col, "in field %q, the weight of a value is null or not a finite 32-bit float: give it a weight, or leave the value out", f.Name)
 			w = 1
 		}
 		c.Keys = append(c.Keys, items[j])

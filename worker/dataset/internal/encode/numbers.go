@@ -40,13 +40,12 @@ func (e *Encoder) readNumbers(f *schema.Field, a arrow.Array) ([]float64, error)
 		values, err := e.Floats(a)
 		for r, v := range values {
 			if math.IsInf(v, 0) {
-				e.Fault(r, 1+f.Col, "%v is not a finite number", v)
-				values[r] = 0
+				values[r] = e.Infinite(r, f, v)
 			}
 		}
-		if id := a.DataType().ID(); f.Speller != nil && (arrow.IsInteger(id) || arrow.IsFloating(id)) {
+		if f.Speller != nil && isNumber(a.DataType().ID()) {
 			for r, v := range values {
-				values[r] = f.Speller.Seconds(v)
+				values[r] = e.Seconds(r, f, v)
 			}
 		}
 		return values, err
@@ -75,12 +74,23 @@ func (e *Encoder) TextNumber(row int, f *schema.Field, v []byte) float64 {
 			return math.NaN()
 		}
 	}
+	if err == nil && math.IsInf(x, 0) && e.Schema.Normal.Absent(x) {
+		return math.NaN()
+	}
 	if err != nil || math.IsInf(x, 0) {
 		text := string(v)
 		e.Fault(row, 1+f.Col, "%s of numeric field %q is not a finite number%s", fault.Clip(text), f.Name, e.Schema.Normal.Remedy(text))
 		return math.NaN()
 	}
-	return f.Speller.Seconds(x)
+	return e.Seconds(row, f, x)
+}
+
+// Infinite refuses a row's infinite number, unless the job lists it as missing. It returns NaN.
+func (e *Encoder) Infinite(row int, f *schema.Field, x float64) float64 {
+	if !e.Schema.Normal.Absent(x) {
+		e.Fault(row, 1+f.Col, "%v of numeric field %q is not a finite number%s", x, f.Name, e.Schema.Normal.Remedy("inf"))
+	}
+	return math.NaN()
 }
 
 // onlyWeights returns, for a numeric field of a libffm file, the value of the
@@ -106,8 +116,7 @@ func (e *Encoder) onlyWeights(f *schema.Field, l array.ListLike) ([]float64, err
 			continue
 		}
 		if e.numbers[r] = weights.Value(int(lo)); math.IsInf(e.numbers[r], 0) {
-			e.Fault(r, 1+f.Col, "%v of numeric field %q is not a finite number", e.numbers[r], f.Name)
-			e.numbers[r] = 0
+			e.numbers[r] = e.Infinite(r, f, e.numbers[r])
 		}
 	}
 	return e.numbers, nil

@@ -27,8 +27,7 @@ func (e *Encoder) encodeParts(f *schema.Field, c *Column, a arrow.Array) error {
 		return nil
 	}
 	values, err := e.Floats(a)
-	id := a.DataType().ID()
-	numbers := arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id) // the others have a unit
+	numbers := isNumber(a.DataType().ID())
 	for r, x := range values {
 		if numbers || math.IsNaN(x) {
 			c.Keys[r] = e.PartOfNumber(r, f, x)
@@ -40,11 +39,17 @@ func (e *Encoder) encodeParts(f *schema.Field, c *Column, a arrow.Array) error {
 	return err
 }
 
+// isNumber reports whether a type is that of numbers without a unit.
+func isNumber(id arrow.Type) bool {
+	return arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id)
+}
+
 // PartOfText returns the key of a field's part of the time in a row's text.
 func (e *Encoder) PartOfText(row int, f *schema.Field, v []byte) shard.Key {
 	if v = e.Schema.Normal.Value(&e.text, v); len(v) == 0 {
 		return f.Hash.Missing()
 	}
+	e.checkDays(row, f, v)
 	t, err := spelling.ParseTime(v, f.TimeFormat, e.Schema.DateOrder)
 	return e.part(row, f, t, err, func() string { return string(v) })
 }
@@ -54,7 +59,7 @@ func (e *Encoder) PartOfNumber(row int, f *schema.Field, x float64) shard.Key {
 	if math.IsNaN(x) || e.Schema.Normal.Absent(x) {
 		return f.Hash.Missing()
 	}
-	t, err := spelling.TimeOfNumber(x, f.TimeFormat)
+	t, err := spelling.TimeOfNumber(e.Seconds(row, f, x), f.TimeFormat)
 	return e.part(row, f, t, err, func() string { return strconv.FormatFloat(x, 'f', -1, 64) })
 }
 

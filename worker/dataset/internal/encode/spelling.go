@@ -22,6 +22,7 @@ func (e *Encoder) TextKey(row, i int, f *schema.Field, v []byte) shard.Key {
 		return f.Hash.Missing()
 	}
 	if f.Speller != nil {
+		e.checkDays(row, f, v)
 		var err error
 		if v, err = f.Speller.Spell(&e.spelled, v); err != nil {
 			e.Fault(row, 1+f.Col, "%v", err)
@@ -75,7 +76,7 @@ func (e *Encoder) AddBracketed(row, i int, f *schema.Field, c *Column, text stri
 
 // Observe adds the forms of a column's values to those of its field.
 func (e *Encoder) Observe(forms *spelling.Forms, f *schema.Field, a arrow.Array) {
-	if e.Schema.Normal == nil || e.Schema.Sparse || f.Separator != "" || f.Part != "" {
+	if e.Schema.Normal == nil || e.Schema.Sparse || f.Separator != "" || f.TimeFormat != "" {
 		return
 	}
 	switch a := cells.Entries(a).(type) {
@@ -90,8 +91,11 @@ func (e *Encoder) Observe(forms *spelling.Forms, f *schema.Field, a arrow.Array)
 		if a.NullN() == a.Len() || forms.Has(spelling.Text) {
 			return
 		}
-		if cells.TextOf(a) != nil {
-			e.observeTexts(forms, f, a)
+		id, text := a.DataType().ID(), cells.TextOf(a) != nil
+		if (f.Numeric || f.Part != "") && (text || isNumber(id)) {
+			e.observeTimes(forms, f, a)
+		} else if text {
+			e.observeTexts(forms, a)
 		} else {
 			e.observeTyped(forms, f, a)
 		}
@@ -100,11 +104,13 @@ func (e *Encoder) Observe(forms *spelling.Forms, f *schema.Field, a arrow.Array)
 
 func (e *Encoder) observeTyped(forms *spelling.Forms, f *schema.Field, a arrow.Array) {
 	switch t := a.DataType(); {
+	case f.Part != "" && (t.ID() == arrow.TIMESTAMP || t.ID() == arrow.DATE32 || t.ID() == arrow.DATE64):
+		forms.Add(spelling.Time)
 	case t.ID() == arrow.TIMESTAMP:
 		forms.Add(spelling.Timestamp, spelling.Shortest)
 	case t.ID() == arrow.DATE32 || t.ID() == arrow.DATE64:
 		forms.Add(spelling.Date)
-	case f.Numeric: // how a number is written does not matter
+	case f.Numeric || f.Part != "": // how a number is written does not matter
 		forms.Add(spelling.Text)
 	case t.ID() == arrow.TIME32 || t.ID() == arrow.TIME64:
 		forms.Add(spelling.Clock, spelling.Shortest)
@@ -128,7 +134,7 @@ func (e *Encoder) observeTyped(forms *spelling.Forms, f *schema.Field, a arrow.A
 }
 
 // observeTexts reads only as many values as can make a difference: for words and whole numbers, the first one.
-func (e *Encoder) observeTexts(forms *spelling.Forms, f *schema.Field, a arrow.Array) {
+func (e *Encoder) observeTexts(forms *spelling.Forms, a arrow.Array) {
 	if _, raw := a.(*array.FixedSizeBinary); raw {
 		forms.Add(spelling.Text)
 		return
@@ -143,10 +149,7 @@ func (e *Encoder) observeTexts(forms *spelling.Forms, f *schema.Field, a arrow.A
 			continue
 		}
 		kind := o.Observe(v)
-		if f.Numeric && !strings.HasPrefix(kind, spelling.Date) {
-			forms.Add(spelling.Text)
-		}
-		if kind == spelling.Text || f.Numeric || first && kind == spelling.Number && wholeNumbers(a) {
+		if kind == spelling.Text || first && kind == spelling.Number && wholeNumbers(a) {
 			return
 		}
 		first = false

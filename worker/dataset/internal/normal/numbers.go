@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 )
@@ -35,6 +36,8 @@ func (n *Normalizer) Remedy(text string) string {
 		return ""
 	case strings.Contains(text, ",") && strings.Trim(text, "0123456789+-., ") == "":
 		return `, such as 1234.5; for decimal commas in a CSV file, set data.decimal to "," (or pass --decimal ,)`
+	case strings.ContainsFunc(text, func(r rune) bool { return r == '%' || unicode.Is(unicode.Sc, r) }):
+		return ", such as 1234.5: write it without a currency or percent sign"
 	case strings.ContainsAny(text, "0123456789"):
 		return ", such as 1234.5"
 	}

@@ -1,6 +1,7 @@
 package parquet
 
 import (
+	"cmp"
 	"encoding/base64"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -18,8 +19,8 @@ type Column struct {
 	// Unsupported names the type when the column cannot be read.
 	Unsupported string
 	// leaves are the physical columns: one, or two for a list of pairs.
-	leaves []leaf
-	list   bool
+	leaves      []leaf
+	list, isMap bool
 }
 
 // flatten returns the columns of the top-level fields, followed by those of the fields of structs, level by level.
@@ -45,6 +46,7 @@ func flatten(top []*node) []Column {
 		if own && len(element.children) == 2 {
 			nodes = element.children
 		}
+		columns[i].isMap = n.isMap()
 		if !columns[i].read(nodes, repeated) {
 			columns[i].Unsupported = n.typeName()
 		}
@@ -91,13 +93,24 @@ func (c *Column) read(nodes []*node, repeated *node) bool {
 }
 
 // Type returns the type of what is read of the column, nil if it cannot be read.
-func (c *Column) Type() arrow.DataType {
+func (c *Column) Type() arrow.DataType { return c.typeBy((*leaf).arrowType) }
+
+// Declared is Type as the writer meant it, with maps, narrow integers and time zones.
+func (c *Column) Declared() arrow.DataType {
+	declared := func(l *leaf) arrow.DataType { return cmp.Or(l.declared, l.arrowType()) }
+	if c.isMap && len(c.leaves) == 2 {
+		return arrow.MapOf(declared(&c.leaves[0]), declared(&c.leaves[1]))
+	}
+	return c.typeBy(declared)
+}
+
+func (c *Column) typeBy(of func(*leaf) arrow.DataType) arrow.DataType {
 	if len(c.leaves) == 0 {
 		return nil
 	}
-	t := c.leaves[0].arrowType()
+	t := of(&c.leaves[0])
 	if len(c.leaves) == 2 {
-		t = arrow.StructOf(arrow.Field{Name: c.leaves[0].name, Type: t}, arrow.Field{Name: c.leaves[1].name, Type: c.leaves[1].arrowType()})
+		t = arrow.StructOf(arrow.Field{Name: c.leaves[0].name, Type: t}, arrow.Field{Name: c.leaves[1].name, Type: of(&c.leaves[1])})
 	}
 	if c.list {
 		return arrow.ListOf(t)
@@ -124,6 +137,12 @@ func (f *File) UseWriterTypes() {
 				continue
 			}
 			switch t := meant[l.index].(type) {
+			case *arrow.TimestampType:
+				if l.kind == kindInt96 {
+					l.declared = t
+				} else if l.kind == kindTimestamp {
+					l.declared = &arrow.TimestampType{Unit: arrow.TimeUnit(l.unit), TimeZone: t.TimeZone}
+				}
 			case *arrow.DurationType:
 				if l.kind == kindInt && l.width == 8 {
 					l.kind, l.unit = kindDuration, int(t.Unit)

@@ -62,8 +62,11 @@ const (
 	tail = 8
 )
 
-// Open reads the footer of a file of the given size. With a mapping, the file has only those columns.
-func Open(in io.ReaderAt, size int64, mapping ...Mapped) (*File, error) {
+// Open reads the footer of a file of the given size.
+func Open(in io.ReaderAt, size int64) (*File, error) { return OpenMapped(in, size, nil) }
+
+// OpenMapped is Open for a file of a table. If that has a mapping, the file has only those columns.
+func OpenMapped(in io.ReaderAt, size int64, mapping []Mapped) (*File, error) {
 	end := make([]byte, tail)
 	if size < 2*tail-4 {
 		return nil, fmt.Errorf("it has %d bytes: not a Parquet file, or cut off", size)
@@ -98,7 +101,7 @@ func Open(in io.ReaderAt, size int64, mapping ...Mapped) (*File, error) {
 func newFile(meta *format.FileMetaData, end int64, mapping []Mapped) (*File, error) {
 	f := &File{starts: make([]int64, 1, len(meta.RowGroups)+1), pages: make(map[int][]pageStart)}
 	var err error
-	if f.Columns, f.leaves, err = columnsOf(meta.Schema, mapping...); err != nil {
+	if f.Columns, f.leaves, err = columnsOf(meta.Schema, mapping); err != nil {
 		return nil, fmt.Errorf("its footer is damaged: %w", err)
 	}
 	for _, pair := range meta.KeyValueMetadata {

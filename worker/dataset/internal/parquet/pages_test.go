@@ -295,7 +295,7 @@ func TestUnusedColumns(t *testing.T) {
 	if err != nil || columnstest.Text(columns[0], 0) != "4" {
 		t.Errorf("the column beside it: %v, %v", columns, err)
 	}
-	nested, _, err := columnsOf([]format.SchemaElement{groupOf("schema", 0, 1), variant, leafOf("metadata", format.ByteArray, 0), leafOf("value", format.ByteArray, 0)})
+	nested, _, err := columnsOf([]format.SchemaElement{groupOf("schema", 0, 1), variant, leafOf("metadata", format.ByteArray, 0), leafOf("value", format.ByteArray, 0)}, nil)
 	if err != nil || !strings.HasPrefix(nested[0].Unsupported, "struct<metadata: BYTE_ARRAY") {
 		t.Errorf("a variant: %+v, %v", nested, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
 )
@@ -14,6 +15,8 @@ type leaf struct {
 	index int
 	name  string
 	kind  kind
+	// declared is nil unless the writer meant another type than the one that is read.
+	declared arrow.DataType
 	// width is the bytes of a stored value, 0 for byte arrays.
 	width int
 	// scale and precision are of a decimal; unit of a time, as a power of 1000 per
@@ -67,7 +70,7 @@ var errSchema = errors.New("the schema is malformed")
 const depthMax = 100
 
 // columnsOf returns the columns of a schema and the number of its leaves.
-func columnsOf(elements []format.SchemaElement, mapping ...Mapped) ([]Column, int, error) {
+func columnsOf(elements []format.SchemaElement, mapping []Mapped) ([]Column, int, error) {
 	if len(elements) == 0 {
 		return nil, 0, errSchema
 	}
@@ -183,10 +186,18 @@ func (n *node) values() (leaf, bool) {
 	default:
 		return l, false
 	}
+	if n.ConvertedType.Valid {
+		l.declared = narrowIntegers[n.ConvertedType.V]
+	}
 	if n.LogicalType.Value != nil {
 		return l, n.logical(&l)
 	}
 	return l, !n.ConvertedType.Valid || n.converted(&l)
+}
+
+var narrowIntegers = map[deprecated.ConvertedType]arrow.DataType{
+	deprecated.Int8: arrow.PrimitiveTypes.Int8, deprecated.Int16: arrow.PrimitiveTypes.Int16,
+	deprecated.Uint8: arrow.PrimitiveTypes.Uint8, deprecated.Uint16: arrow.PrimitiveTypes.Uint16,
 }
 
 // logical takes in the logical type; false when the column cannot be read by it.
@@ -199,7 +210,7 @@ func (n *node) logical(l *leaf) bool {
 	case *format.BsonType:
 		return true
 	case *format.UUIDType:
-		l.kind = kindUUID
+		l.kind, l.declared = kindUUID, arrow.BinaryTypes.String
 		return l.width == 16
 	case *format.DateType:
 		l.kind = kindDate
@@ -208,7 +219,7 @@ func (n *node) logical(l *leaf) bool {
 		l.kind = kindHalf
 		return l.width == 2
 	case *format.NullType:
-		l.kind = kindNull
+		l.kind, l.declared = kindNull, arrow.Null
 		return true
 	case *format.DecimalType:
 		l.kind, l.scale, l.precision = kindDecimal, t.Scale, t.Precision

@@ -1,12 +1,16 @@
 package parquet
 
 import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
+	"slices"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
+	"github.com/apache/arrow/go/v17/arrow/ipc"
 	pq "github.com/apache/arrow/go/v17/parquet"
 	"github.com/apache/arrow/go/v17/parquet/compress"
 	"github.com/apache/arrow/go/v17/parquet/file"
@@ -43,20 +47,41 @@ func NewWriter(to io.Writer, s *arrow.Schema) *Writer {
 	}
 	w := &Writer{to: &sink{to: to}}
 	w.file = file.NewParquetWriter(w.to, groupNode("schema", pq.Repetitions.Required, s.Fields()...), file.WithWriterProps(pq.NewWriterProperties(settings...)))
+	// Parquet itself has no durations and no names of time zones.
+	var message bytes.Buffer
+	w.to.err = errors.Join(w.to.err, ipc.NewWriter(&message, ipc.WithSchema(s)).Close(),
+		w.file.AppendKeyValueMetadata("ARROW:schema", base64.StdEncoding.EncodeToString(message.Bytes())))
 	return w
 }
 
-var writtenTypes = map[arrow.Type]struct {
-	physical pq.Type
-	logical  schema.LogicalType
-}{
-	arrow.INT8:      {pq.Types.Int32, schema.NewIntLogicalType(8, true)},
-	arrow.UINT8:     {pq.Types.Int32, schema.NewIntLogicalType(8, false)},
-	arrow.INT32:     {pq.Types.Int32, schema.NewIntLogicalType(32, true)},
-	arrow.TIMESTAMP: {pq.Types.Int64, schema.NewTimestampLogicalType(true, schema.TimeUnitMicros)},
-	arrow.FLOAT32:   {pq.Types.Float, schema.NoLogicalType{}},
-	arrow.FLOAT64:   {pq.Types.Double, schema.NoLogicalType{}},
-	arrow.STRING:    {pq.Types.ByteArray, schema.StringLogicalType{}},
+var (
+	plainTypes = map[arrow.Type]pq.Type{arrow.BOOL: pq.Types.Boolean, arrow.FLOAT32: pq.Types.Float, arrow.FLOAT64: pq.Types.Double,
+		arrow.BINARY: pq.Types.ByteArray, arrow.DURATION: pq.Types.Int64}
+	timeUnits = map[arrow.TimeUnit]schema.TimeUnitType{arrow.Millisecond: schema.TimeUnitMillis, arrow.Microsecond: schema.TimeUnitMicros, arrow.Nanosecond: schema.TimeUnitNanos}
+)
+
+// writtenType returns how values are stored. length is that of fixed-length bytes.
+func writtenType(t arrow.DataType) (logical schema.LogicalType, physical pq.Type, length int) {
+	if plain, ok := plainTypes[t.ID()]; ok {
+		return schema.NoLogicalType{}, plain, -1
+	}
+	if t.ID() == arrow.STRING {
+		return schema.StringLogicalType{}, pq.Types.ByteArray, -1
+	}
+	bits := t.(arrow.FixedWidthDataType).BitWidth()
+	switch t := t.(type) {
+	case arrow.DecimalType:
+		return schema.NewDecimalLogicalType(t.GetPrecision(), t.GetScale()), pq.Types.FixedLenByteArray, bits / 8
+	case *arrow.Date32Type:
+		logical = schema.DateLogicalType{}
+	case *arrow.TimestampType:
+		logical = schema.NewTimestampLogicalType(t.TimeZone != "", timeUnits[t.Unit])
+	case arrow.TemporalWithUnit:
+		logical = schema.NewTimeLogicalType(false, timeUnits[t.TimeUnit()])
+	default:
+		logical = schema.NewIntLogicalType(int8(bits), arrow.IsSignedInteger(t.ID()))
+	}
+	return logical, either(bits == 64, pq.Types.Int64, pq.Types.Int32), -1
 }
 
 func groupNode(name string, repetition pq.Repetition, fields ...arrow.Field) *schema.GroupNode {
@@ -75,17 +100,17 @@ func nodeOf(f arrow.Field) schema.Node {
 	switch t := f.Type.(type) {
 	case *arrow.StructType:
 		return groupNode(f.Name, repetition, t.Fields()...)
+	case *arrow.MapType:
+		pairs := schema.FieldList{groupNode("key_value", pq.Repetitions.Repeated, t.KeyField(), t.ItemField())}
+		return schema.Must(schema.NewGroupNodeLogical(f.Name, repetition, pairs, schema.MapLogicalType{}, -1))
 	case *arrow.ListType:
 		element := t.ElemField()
 		element.Name = "element"
 		list := schema.FieldList{groupNode("list", pq.Repetitions.Repeated, element)}
 		return schema.Must(schema.NewGroupNodeLogical(f.Name, repetition, list, schema.NewListLogicalType(), -1))
 	}
-	t, ok := writtenTypes[f.Type.ID()]
-	if !ok {
-		panic(fmt.Sprintf("parquet: BUG: type %s cannot be written", f.Type))
-	}
-	return schema.Must(schema.NewPrimitiveNodeLogical(f.Name, repetition, t.logical, t.physical, -1, -1))
+	logical, physical, length := writtenType(f.Type)
+	return schema.Must(schema.NewPrimitiveNodeLogical(f.Name, repetition, logical, physical, length, -1))
 }
 
 // slot is a value of an array with its repetition and definition levels. at is negative where something around it is null or empty.
@@ -110,7 +135,7 @@ func (w *Writer) Write(rec arrow.Record) error {
 
 // writeArray writes the leaves below an array, which lead through one list at most.
 func writeArray(group file.SerialRowGroupWriter, a arrow.Array, nullable bool, outer []slot) error {
-	list, _ := a.(*array.List)
+	list, _ := a.(array.ListLike)
 	slots := make([]slot, 0, len(outer))
 	for _, s := range outer {
 		if nullable && s.at >= 0 && a.IsValid(int(s.at)) {
@@ -131,6 +156,8 @@ func writeArray(group file.SerialRowGroupWriter, a arrow.Array, nullable bool, o
 		}
 	}
 	switch a := a.(type) {
+	case *array.Map:
+		return writeArray(group, a.ListValues(), false, slots)
 	case *array.List:
 		return writeArray(group, a.ListValues(), a.DataType().(*arrow.ListType).ElemField().Nullable, slots)
 	case *array.Struct:
@@ -144,16 +171,35 @@ func writeArray(group file.SerialRowGroupWriter, a arrow.Array, nullable bool, o
 		return writeLeaf(group, slots, func(i int) int32 { return int32(a.Value(i)) })
 	case *array.Uint8:
 		return writeLeaf(group, slots, func(i int) int32 { return int32(a.Value(i)) })
-	case *array.Int32:
+	case *array.Int16:
+		return writeLeaf(group, slots, func(i int) int32 { return int32(a.Value(i)) })
+	case *array.Uint16:
+		return writeLeaf(group, slots, func(i int) int32 { return int32(a.Value(i)) })
+	case *array.Boolean:
 		return writeLeaf(group, slots, a.Value)
-	case *array.Timestamp:
-		return writeLeaf(group, slots, func(i int) int64 { return int64(a.Value(i)) })
+	case *array.Binary:
+		return writeLeaf(group, slots, func(i int) pq.ByteArray { return a.Value(i) })
+	case *array.String:
+		return writeLeaf(group, slots, func(i int) pq.ByteArray { return pq.ByteArray(a.Value(i)) })
 	case *array.Float32:
 		return writeLeaf(group, slots, a.Value)
 	case *array.Float64:
 		return writeLeaf(group, slots, a.Value)
 	}
-	return writeLeaf(group, slots, func(i int) pq.ByteArray { return pq.ByteArray(a.(*array.String).Value(i)) })
+	// All other types are integers of some width.
+	width := a.DataType().(arrow.FixedWidthDataType).Bytes()
+	raw := func(i int) []byte { return a.Data().Buffers()[1].Bytes()[(a.Data().Offset()+i)*width:][:width] }
+	switch width {
+	case 4:
+		return writeLeaf(group, slots, func(i int) int32 { return int32(binary.LittleEndian.Uint32(raw(i))) })
+	case 8:
+		return writeLeaf(group, slots, func(i int) int64 { return int64(binary.LittleEndian.Uint64(raw(i))) })
+	}
+	return writeLeaf(group, slots, func(i int) pq.FixedLenByteArray {
+		decimal := slices.Clone(raw(i))
+		slices.Reverse(decimal)
+		return decimal
+	})
 }
 
 func writeLeaf[T any](group file.SerialRowGroupWriter, slots []slot, value func(int) T) error {

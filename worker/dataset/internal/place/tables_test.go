@@ -20,6 +20,10 @@ func TestTables(t *testing.T) {
 		"all/delta/day=1/z.parquet":                      "1",
 		"all/delta/day=1/a.parquet":                      "1",
 		"all/delta/day=1/uncommitted.parquet":            "1",
+		"random/_delta_log/00000000000000000000.json":    head + add("x7/new.parquet", 1) + `{"remove": {"path": "aB/old.parquet"}}`,
+		"random/aB/old.parquet":                          "1",
+		"random/x7/new.parquet":                          "1",
+		"random/export/own.parquet":                      "1",
 		"all/plain.parquet":                              "1",
 		"partial/_delta_log/00000000000000000000.json":   head + add("lost.parquet", 1),
 		"empty/_delta_log/00000000000000000000.json":     head,
@@ -37,6 +41,8 @@ func TestTables(t *testing.T) {
 		for name, want := range map[string]string{
 			"all":                                 "z.parquet a.parquet plain.parquet",
 			"all/delta":                           "z.parquet a.parquet",
+			"random/*/*.parquet":                  "new.parquet",
+			"random/export":                       "own.parquet",
 			"all/delta/*":                         "z.parquet a.parquet",
 			"all/delta/day=1":                     "z.parquet a.parquet",
 			"all/delta/*/*.parquet":               "z.parquet a.parquet",
@@ -53,6 +59,7 @@ func TestTables(t *testing.T) {
 		}
 		for name, want := range map[string]string{
 			"all/delta/day=1/old.parquet": "no longer part of the Delta Lake table",
+			"random/aB/old.parquet":       "no longer part",
 			"partial":                     `"lost.parquet" is missing`,
 			"empty":                       "without rows",
 			"iceberg":                     "iceberg: is an Iceberg table",
@@ -63,6 +70,19 @@ func TestTables(t *testing.T) {
 			if _, err := files.Find(t.Context(), root, name, false); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s in %s: %v, want %q", name, root, err, want)
 			}
+		}
+	}
+}
+
+func TestVectorsStayInTheStoreOfTheirTable(t *testing.T) {
+	f := File{inTable: "x7/a.parquet"}
+	f.at.Scheme, f.at.Bucket, f.at.Path = "s3", "clicks", "table/x7/a.parquet"
+	for name, want := range map[string]string{
+		"aB/v.bin": "table/aB/v.bin", "s3a://clicks/a%20b/v.bin": "a b/v.bin", "abfss://clicks@account/v.bin": "v.bin",
+		"s3://other/v.bin": "", "file:///v.bin": "", "/v.bin": "",
+	} {
+		if got, ok := f.vectorPath(name); ok != (want != "") || ok && got != want {
+			t.Errorf("%s: %q, %v", name, got, ok)
 		}
 	}
 }

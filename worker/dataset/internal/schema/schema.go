@@ -46,6 +46,8 @@ type Field struct {
 	// Forms are those that the values had in training, where the job knows them. Speller rewrites values into them, or is nil.
 	Forms   spelling.Forms
 	Speller *spelling.Speller
+	// Dated is Forms.Dated.
+	Dated bool
 	// Bracketed says that the field had lists in training, so that a text such as [a, b] is one. Single says that it
 	// never had several values, so that requests with several are refused.
 	Bracketed, Single bool
@@ -148,9 +150,11 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 			return nil, fmt.Errorf("data.fields[%d]: %w", i, &fault.InputError{
 				Msg: fmt.Sprintf("field %q reads the label column %q: the model would see the answer", f.Name, s.Label)})
 		}
-		if s.Normal != nil && f.Separator == "" && f.Part == "" {
+		if s.Normal != nil && f.Separator == "" {
 			f.Forms = spelling.Parse(jf.Forms)
-			f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
+			if f.Dated = f.Forms.Dated() && f.TimeFormat == ""; f.Part == "" {
+				f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
+			}
 		}
 		f.Col = read(f.Column)
 		f.Absent = s.Normal.Keys(f.Hash)

@@ -23,7 +23,7 @@ func openArrow(f File, d job.Data, s *schema.Schema) (_ Source, err error) {
 	data.Extensions = d.Rules >= job.RulesPortable
 	var all []column
 	for _, c := range data.Columns {
-		all = append(all, column{name: c.Name, parent: c.Parent, typ: c.Type, depth: c.Depth()})
+		all = append(all, column{name: c.Name, parent: c.Parent, typ: c.Type, declared: c.Declared(data.Extensions), depth: c.Depth()})
 	}
 	t, columns, err := newTable(f, d, s, data, all)
 	if err != nil {

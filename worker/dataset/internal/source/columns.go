@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
 
@@ -20,6 +22,8 @@ type column struct {
 	// typ is nil if the values cannot be decoded; typeName names their type then.
 	typ      arrow.DataType
 	typeName string
+	// declared is the type that the writer meant, which may be narrower than typ.
+	declared arrow.DataType
 	// depth counts the structs around the values that a reader returns.
 	depth int
 }
@@ -95,4 +99,39 @@ func UsableColumns(f File, d job.Data) (names []string, left []Unusable, err err
 	}
 	add(-1)
 	return slices.Concat(names, all[len(t.names):]), left, nil
+}
+
+// CopyType returns the type that a column of the record batches has in Parquet and Arrow output.
+func CopyType(sources []Source, col int) (common arrow.DataType) {
+	for _, src := range sources {
+		if t := declaredType(src, col); t != nil && t.ID() != arrow.NULL {
+			t = cells.CopyType(t)
+			common = cells.CommonType(cmp.Or(common, t), t)
+		}
+	}
+	return cmp.Or[arrow.DataType](common, arrow.BinaryTypes.String)
+}
+
+// declaredType returns nil for a column of which a file has no values.
+func declaredType(src Source, col int) arrow.DataType {
+	t, ok := stored(src).(*tableFile)
+	if !ok {
+		return arrow.BinaryTypes.String
+	}
+	var folder *place.Partition
+	if p, ok := src.(*partitioned); ok {
+		folder = p.columns[col]
+		col = len(slices.DeleteFunc(slices.Clone(p.columns[:col]), func(c *place.Partition) bool { return c != nil }))
+	}
+	var types map[string]arrow.DataType
+	if t.Found.Table != nil {
+		types = t.Found.Table.Types
+	}
+	switch {
+	case folder == nil:
+		return cmp.Or(types[t.columns[col].name], t.columns[col].declared)
+	case types[folder.Column] != nil || folder.Missing:
+		return types[folder.Column]
+	}
+	return arrow.BinaryTypes.String
 }

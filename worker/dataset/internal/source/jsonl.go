@@ -20,8 +20,9 @@ import (
 // jsonDialect is JSON Lines: every line is an object, and a column is the path of a member, such as device.os.
 type jsonDialect struct {
 	syn syntax
-	// members are those of the first lines.
+	// members are those of the first lines, and names their paths. A file that is read keeps only some names, for messages.
 	members *member
+	names   []string
 	// paths has the columns that are read, and the objects on the way to them.
 	paths map[string]jsonPath
 	// read describes the columns of the record batch.
@@ -47,7 +48,7 @@ type jsonRead struct {
 
 func (j *jsonDialect) syntax() *syntax      { return &j.syn }
 func (j *jsonDialect) decoder() lineDecoder { return newJSONDecoder(j) }
-func (j *jsonDialect) columns() []string    { return j.members.paths(false) }
+func (j *jsonDialect) columns() []string    { return j.names }
 
 // JSON Lines have no header. Their columns are the members of the first linesListed lines. To read known columns, fewer
 // lines are enough: they only tell the letter case of the names.
@@ -86,6 +87,7 @@ func openJSON(f File, d job.Data, s *schema.Schema) (Source, error) {
 		j.read[c].fixed = j.members.fixed(name)
 		j.read[c].single, j.read[c].separator = s.Reads(j.read[c].name)
 	}
+	j.members, j.names = nil, slices.Clone(names[:min(len(names), mapMembers)])
 	return t, nil
 }
 
@@ -111,13 +113,14 @@ func (j *jsonDialect) list(t *textFile, lines int) error {
 			break
 		}
 		if err = p.begin(t.text(j.syn.trim(record))); err == nil {
-			err = p.end(j.members.add(&p))
+			err = p.end(j.members.add(&p, false))
 		}
 		if err != nil && first == nil {
 			first = &fault.InputError{File: t.Path, Line: w.line - 1, Msg: jsonFault(err)}
 		}
 		good = good || err == nil
 	}
+	j.names = j.members.paths(false)
 	if first == nil || !good {
 		return first
 	}
@@ -133,6 +136,8 @@ type jsonParser struct {
 	jsontext.Decoder
 	in   bytes.Buffer
 	line []byte
+	// listed counts the members that were found in all lines.
+	listed int
 }
 
 // notFinite matches strings, and outside of them what Python writes for floats that JSON has no words for.
@@ -245,11 +250,17 @@ type member struct {
 	listed bool
 }
 
-// membersMax bounds the members that are listed of one object.
-const membersMax = 10_000
+const (
+	// membersMax bounds the members that are listed of one object.
+	membersMax = 10_000
+	// An object that has had more than mapMembers different members is probably keyed by ids, and has ever new paths.
+	mapMembers = 200
+	// Once a file has listedMany paths, no more are listed within such objects. From listedMax on, only top-level ones are.
+	listedMany, listedMax = 20_000, 100_000
+)
 
-// add takes in the value that comes next. Lists are looked through.
-func (m *member) add(p *jsonParser) error {
+// add takes in the value that comes next. Lists are looked through. keyed says that an object around it is keyed by ids.
+func (m *member) add(p *jsonParser, keyed bool) error {
 	kind := p.PeekKind()
 	m.other = m.other || kind != '0' && kind != 'n'
 	if !p.nested() {
@@ -257,31 +268,34 @@ func (m *member) add(p *jsonParser) error {
 	}
 	if kind == '[' {
 		m.listed = true
-		return p.each(func([]byte) error { return m.add(p) })
+		return p.each(func([]byte) error { return m.add(p, keyed) })
 	}
 	if m.objects++; m.byName == nil {
 		m.byName = map[string]*member{}
 	}
 	return p.each(func(name []byte) error {
 		m.entries++
+		keyed := keyed || len(m.children) > mapMembers
 		child := m.byName[string(name)]
 		if child == nil {
-			if len(m.children) == membersMax || len(m.path)+len(name) > 1<<10 {
+			full := p.StackDepth() > 1 && (p.listed >= listedMax || keyed && p.listed >= listedMany)
+			if full || len(m.children) == membersMax || len(m.path)+len(name) > 1<<10 {
 				return p.skip(nil)
 			}
+			p.listed++
 			if child = (&member{path: string(name)}); m.path != "" {
 				child.path = m.path + "." + child.path
 			}
 			m.children, m.byName[string(name)] = append(m.children, child), child
 		}
-		return child.add(p)
+		return child.add(p, keyed)
 	})
 }
 
 // isMap reports whether the names in an object are values, as in {"Drama": 0.7}: each record has a few of many.
 func (m *member) isMap() bool {
 	n := len(m.children)
-	return n > 5 && 3*m.entries <= n*m.objects && (n > 200 || !slices.ContainsFunc(m.children, func(c *member) bool { return c.other }))
+	return n > 5 && 3*m.entries <= n*m.objects && (n > mapMembers || !slices.ContainsFunc(m.children, func(c *member) bool { return c.other }))
 }
 
 // fixed returns the path of the first member of the objects at a path, if there are several and all have the same members.

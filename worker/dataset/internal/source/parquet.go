@@ -21,7 +21,7 @@ func openParquet(f File, d job.Data, s *schema.Schema) (_ Source, err error) {
 	if f.Found.Table != nil {
 		mapping = f.Found.Table.Mapping
 	}
-	data, err := parquet.Open(in, file.Size(), mapping...)
+	data, err := parquet.OpenMapped(in, file.Size(), mapping)
 	if err != nil {
 		return nil, in.blame(f.Path, f.Bad("not a readable Parquet file: %v", err))
 	}
@@ -30,7 +30,7 @@ func openParquet(f File, d job.Data, s *schema.Schema) (_ Source, err error) {
 	}
 	var all []column
 	for _, c := range data.Columns {
-		all = append(all, column{name: c.Name, parent: c.Parent, typ: c.Type(), typeName: c.Unsupported})
+		all = append(all, column{name: c.Name, parent: c.Parent, typ: c.Type(), declared: c.Declared(), typeName: c.Unsupported})
 	}
 	t, columns, err := newTable(f, d, s, data, all)
 	if err != nil {

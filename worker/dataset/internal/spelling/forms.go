@@ -31,6 +31,9 @@ const (
 	// digits is followed by the length of a fraction that does not end in 0, padded by that of one that does.
 	digits, padded = "digits:", "padded:"
 
+	// Time stands for dates whose layout does not matter. Days is for numbers that IsDayNumber; a field that has some stores no forms.
+	Time, Days = "time", "days"
+
 	// List says that the column had the type of a list.
 	List = "list"
 )
@@ -52,6 +55,11 @@ func (f *Forms) Add(forms ...string) {
 
 // Has reports whether a form is in the set.
 func (f Forms) Has(form string) bool { return slices.Contains(f, form) }
+
+// Dated reports whether the values were dates or timestamps, and no plain numbers.
+func (f Forms) Dated() bool {
+	return !f.Has(Text) && !f.Has(Number) && slices.ContainsFunc(f, func(form string) bool { return form == Time || strings.HasPrefix(form, Date) })
+}
 
 // AddDecimals adds the forms of a column of decimals with so many digits after the point.
 func (f *Forms) AddDecimals(scale int) {
@@ -82,7 +90,7 @@ func (o *Observer) Observe(v []byte) (kind string) {
 // String returns the forms as they are stored, separated by commas. It is empty if they change nothing about how values
 // are read, as for ids and words.
 func (f Forms) String() string {
-	if len(f) <= formsMax && !f.Has(Text) && slices.ContainsFunc(f, func(form string) bool { return form != Number && form != digits+"0" && form != List }) {
+	if len(f) <= formsMax && !f.Has(Text) && !f.Has(Days) && slices.ContainsFunc(f, func(form string) bool { return form != Number && form != digits+"0" && form != List }) {
 		return strings.Join(f, ",")
 	}
 	if f.Has(List) {

@@ -59,6 +59,13 @@ func TimeOfNumber(x float64, format string) (time.Time, error) {
 	return t, nil
 }
 
+// IsDayNumber reports whether a number could be a spreadsheet's date from 1927 to 2119. It is not converted, because programs
+// count their days from 1900, 1904, 1960 or 1970.
+func IsDayNumber(x float64) bool { return x >= 10_000 && x < 80_000 }
+
+// DaysRemedy says what to do about day numbers.
+const DaysRemedy = "write the values as dates, such as 2026-04-08 13:05:00"
+
 // TimeOfSeconds returns the time so many seconds after 1970, in the years 1 to 9999.
 func TimeOfSeconds(x float64) (time.Time, error) {
 	if !(x >= -62135596800 && x < 253402300800) {

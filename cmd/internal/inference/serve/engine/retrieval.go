@@ -12,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/nearest"
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -35,13 +36,24 @@ func (m *Model) Retrieves() error {
 	return nil
 }
 
+// CatalogText says how a catalog of text is written. What is empty is as in training, or as the file tells.
+type CatalogText struct{ Delimiter, Quotes, Decimal, Encoding string }
+
 // LoadCatalog sets Catalog. Call it before the first request.
-func (m *Model) LoadCatalog(ctx context.Context, root string, files []string) error {
+func (m *Model) LoadCatalog(ctx context.Context, root string, files []string, text CatalogText) error {
 	if err := m.Retrieves(); err != nil {
 		return err
 	}
 	d := m.Data
-	d.Root, d.Catalog = root, files
+	d.Root, d.Catalog, d.Test, d.Encoding = root, files, files, cmp.Or(text.Encoding, d.Encoding)
+	if text.Delimiter != "" { // it is only the first one that Fit tries
+		d.Format, d.Delimiter = job.FormatCSV, text.Delimiter
+	}
+	// Fit forgets these settings if the format is not that of training. ReadCatalog reports its errors.
+	if fitted, err := dataset.Fit(ctx, d); err == nil {
+		d = fitted
+	}
+	d.Quotes, d.Decimal = cmp.Or(text.Quotes, d.Quotes), cmp.Or(text.Decimal, d.Decimal)
 	c, err := dataset.ReadCatalog(ctx, d, true)
 	if err != nil {
 		return err
