@@ -60,11 +60,14 @@ func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 	if d.Encoding != "" && isUTF8(ctx, in, d) {
 		d.Encoding = ""
 	}
-	files, err := someFiles(ctx, in, d, "catalog", d.Catalog, 1)
-	if err != nil {
+	if _, err := source.Find(ctx, in, d, "catalog", d.Catalog); err != nil { // Fit would call them test files
 		return err
 	}
 	if c.data, err = Fit(ctx, d); err != nil {
+		return err
+	}
+	files, err := source.Resolve(ctx, in, c.data, "catalog", d.Catalog)
+	if err != nil {
 		return err
 	}
 	var others []string

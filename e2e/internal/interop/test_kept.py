@@ -5,7 +5,6 @@ from decimal import Decimal
 import duckdb
 import polars as pl
 import pyarrow as pa
-import pyarrow.csv
 import pyarrow.parquet as pq
 from pyarrow import feather
 
@@ -32,14 +31,14 @@ VALUES = {
 }
 
 
-def test_kept_columns_have_their_types(fathom, train, tmp_path):
-    train("lr")
+def test_kept_columns_have_their_types(fathom, write_job, tmp_path):
     want = pa.table({f"k{i}": pa.array([*values, None] * 2, kind) for i, (kind, values) in enumerate(VALUES.items())})
-    table = pyarrow.csv.read_csv(tmp_path / "train.csv")[:6]
-    for name in want.column_names:
-        table = table.append_column(name, want[name])
+    table = want.append_column("label", [[0, 1] * 3])
     pq.write_table(table, tmp_path / "new.parquet")
     feather.write_feather(table, tmp_path / "new.arrow")
+    data = {"format": "parquet", "train": [str(tmp_path / "new.parquet")], "fields": [{"name": "k0"}]}
+    job = write_job(tmp_path / "job.yaml", data=data, model={"name": "lr"}, train={"epochs": 1})
+    fathom("run", job, "--workdir", tmp_path / "run")
     predict = ["predict", "--model", tmp_path / "run/artifact", "--keep", ",".join(want.column_names), "--part", "1/2"]
     for source in "new.parquet", "new.arrow":
         for output, read in ("parquet", pq.read_table), ("arrow", feather.read_table):

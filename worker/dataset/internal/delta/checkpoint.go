@@ -3,6 +3,7 @@ package delta
 import (
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -52,6 +53,9 @@ func (s *state) checkpoint(in io.ReaderAt, size int64) error {
 		}
 	}
 	if len(numbers) == 0 {
+		if slices.ContainsFunc(file.Columns, func(c parquet.Column) bool { return c.Name == "txn" || c.Name == "domainMetadata" }) {
+			return nil // a part that only concerns writers
+		}
 		return errors.New("it has none of the columns of a checkpoint")
 	}
 	reader := file.Reader(numbers, false)
