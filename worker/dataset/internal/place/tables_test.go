@@ -12,6 +12,10 @@ func TestTables(t *testing.T) {
 	add := func(path string, written int) string {
 		return fmt.Sprintf(`{"add": {"path": %q, "modificationTime": %d, "partitionValues": {"day": "one"}}}`+"\n", path, written)
 	}
+	const masked = `{"add": {"path": "a.parquet", "deletionVector": {"storageType": "u", "pathOrInlineDv": "aB00000000000000000001", "sizeInBytes": 34, "cardinality": 1}}}`
+	const vectorFile = "masked/aB/deletion_vector_00000000-0000-0000-0000-000000000001.bin"
+	const row7 = "\x01\x00\x00\x00\x22\xd1\xd3\x39\x64\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" +
+		"\x3a\x30\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x10\x00\x00\x00\x07\x00\xb8\xe7\x22\x72"
 	dir, s := t.TempDir(), newStore(t)
 	for name, text := range map[string]string{
 		"all/delta/_delta_log/00000000000000000000.json": head + add("day=1/old.parquet", 1) + add("day=1/z.parquet", 1),
@@ -24,6 +28,9 @@ func TestTables(t *testing.T) {
 		"random/aB/old.parquet":                          "1",
 		"random/x7/new.parquet":                          "1",
 		"random/export/own.parquet":                      "1",
+		"masked/_delta_log/00000000000000000000.json":    head + masked,
+		"masked/a.parquet":                               "1",
+		vectorFile:                                       row7,
 		"all/plain.parquet":                              "1",
 		"partial/_delta_log/00000000000000000000.json":   head + add("lost.parquet", 1),
 		"empty/_delta_log/00000000000000000000.json":     head,
@@ -38,6 +45,13 @@ func TestTables(t *testing.T) {
 	}
 	files := newFiles(t, NewCache(t.TempDir(), 0))
 	for _, root := range []string{dir, "s3://clicks/data" + s.url} {
+		found, err := files.Find(t.Context(), root, "masked", false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if rows, err := files.deleted(t.Context(), &found[0]); err != nil || rows.String() != "{7}" {
+			t.Errorf("deleted in %s: %v, %v", root, rows, err)
+		}
 		for name, want := range map[string]string{
 			"all":                                 "z.parquet a.parquet plain.parquet",
 			"all/delta":                           "z.parquet a.parquet",
