@@ -47,6 +47,7 @@ type pair uint64
 func (p pair) scoreBits() uint32 { return uint32(p >> 33) }
 func (p pair) score() float64    { return float64(math.Float32frombits(p.scoreBits())) }
 func (p pair) label() int        { return int(p >> 32 & 1) }
+func (p pair) weighted() bool    { return uint32(p) != one }
 func (p pair) weight() float64   { return float64(math.Float32frombits(uint32(p))) }
 
 // member is the pair of a sample that belongs to a group.

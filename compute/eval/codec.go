@@ -77,7 +77,7 @@ func (a *Accumulator) each(f func(*pair)) {
 }
 
 func (a *Accumulator) weighted() (is bool) {
-	a.each(func(p *pair) { is = is || uint32(*p) != one })
+	a.each(func(p *pair) { is = is || p.weighted() })
 	return is
 }
 

@@ -16,7 +16,7 @@ type Scratch interface {
 }
 
 // Collector takes numbered blocks in any order and gives the result of Merge, in bounded memory. What does not fit goes
-// to a temporary file: 8 bytes for a sample, or 24 if it has a group. It is safe for concurrent use.
+// to a temporary file: 4 bytes for a sample, or 16 if it has a group, and 8 or 24 with weights. It is safe for concurrent use.
 type Collector struct {
 	// Memory is how many bytes of samples are held. With 0 all are, and the other two fields are not used.
 	Memory int

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"math/rand/v2"
+	"os"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -26,7 +27,12 @@ func TestAWeightCountsLikeRepeatedSamples(t *testing.T) {
 			t.Fatalf("the block changes on its way: %v", err)
 		}
 		metrics := func(a *Accumulator) []float64 {
-			r := Merge([]*Accumulator{a})
+			c := &Collector{Memory: 1, Create: func() (Scratch, error) { return os.CreateTemp(t.TempDir(), "") }}
+			c.Add(0, a)
+			r, err := c.Result()
+			if err != nil {
+				t.Fatal(err)
+			}
 			return []float64{r.AUC, r.GAUC, r.LogLoss, r.BaseLoss, r.MeanLabel, r.MeanScore}
 		}
 		if diff := cmp.Diff(metrics(&repeated), metrics(sent), cmpopts.EquateApprox(1e-12, 0)); diff != "" {

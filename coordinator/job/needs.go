@@ -68,6 +68,9 @@ func (j *Job) Needs(size Size, shards, servers int, everyFile bool) (Needs, erro
 		scored /= scoredPart
 	}
 	n.Scores, n.ScoreMemory = scoreBytes*scored, scored
+	if j.Spec.Data.Weight != "" {
+		n.Scores *= 2
+	}
 	return n, nil
 }
 

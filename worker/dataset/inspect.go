@@ -1,7 +1,6 @@
 package dataset
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -75,7 +74,7 @@ type ValueCount struct {
 }
 
 // Inspect opens the data of a job as Open does and describes it. When the job
-// lists no fields, every column but the label is taken as a categorical field.
+// lists no fields, every column but the labels, the weight and the group is taken as a categorical field.
 func Inspect(ctx context.Context, d job.Data, log *slog.Logger) (*Report, error) {
 	var suggested []job.Field
 	if len(d.Fields) == 0 && d.Format != "synthetic" {
@@ -143,10 +142,10 @@ func inferFields(ctx context.Context, d job.Data, log *slog.Logger) ([]job.Field
 	if err != nil {
 		return nil, err
 	}
-	label := cmp.Or(d.Label, "label")
+	others := append(d.LabelColumns(), "", d.Weight, d.Group)
 	var fields []job.Field
 	for _, n := range names {
-		if n != label && n != "" {
+		if !slices.Contains(others, n) {
 			fields = append(fields, job.Field{Name: n})
 		}
 	}

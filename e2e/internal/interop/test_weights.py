@@ -32,7 +32,7 @@ def test_weighted_metrics_are_those_of_scikit_learn(fathom, write_job, tmp_path,
     job = write_job(tmp_path / "job.yaml", defaults=2, data=data, model={"name": "shared_bottom" if tasks else "dnn"}, train={"epochs": 4})
     reported = fathom("run", job, "--workdir", tmp_path / "run", "--page", "off")["metrics"]["test"]
     ask = ["predict", "--model", tmp_path / "run/artifact", "--data", tmp_path / "test.csv"]
-    p = pd.read_csv(io.StringIO(fathom(*ask, output="text")))
+    p = pd.read_csv(io.StringIO(fathom(*ask, output="csv")))
     click, w = p["label" if tasks else "prediction"], {"sample_weight": test.w}
 
     groups = [(metrics.roc_auc_score(g.label, click[g.index], sample_weight=g.w), g.w.sum()) for _, g in test.groupby("user")]

@@ -183,16 +183,16 @@ class Model:
         return _data.like(data, self._ask("embed", _records(data), field=field, tower=tower, output="arrow", **options))
 
     def feature_importance(self, data: Data = None, **options: Any) -> dict[str, float]:
-        """Return how much AUC is lost when each feature is shuffled, the most important first.
+        """Return how much worse the model's metric is when each feature is shuffled, the most important first.
 
         Without data, these are the figures of the report, by column. With labelled data, `fathom diagnose` measures each field.
         """
         if data is not None:
             with self._exchange() as (given, _):
                 found = json.loads(run(["diagnose", *flags(model=self.path, data=_data.files(data, given), output="json", **options)]))
-            losses = {field["name"]: -field["shuffled"]["auc"] for field in found["fields"] if "shuffled" in field}
+            losses = {field["name"]: field["shuffled"]["importance"] for field in found["fields"] if "shuffled" in field}
         else:
-            losses = {f["name"]: f["auc_loss"] for f in self.result.get("feature_importance", {}).get("features", [])}
+            losses = {f["name"]: f.get("importance", f["auc_loss"]) for f in self.result.get("feature_importance", {}).get("features", [])}
         if not losses:
             raise InputError("the importance of this model's features is not known: give data with labels to measure it")
         return dict(sorted(losses.items(), key=lambda item: -item[1]))
