@@ -3,6 +3,7 @@ import pandas as pd
 import pytest
 from sklearn.datasets import load_diabetes, load_iris
 from sklearn.impute import SimpleImputer
+from sklearn.linear_model import LogisticRegression
 from sklearn.model_selection import GridSearchCV, cross_val_score
 from sklearn.pipeline import make_pipeline
 from sklearn.utils.estimator_checks import parametrize_with_checks
@@ -72,3 +73,11 @@ def test_feature_importances_with_and_without_validation(rows):
     for estimator, y in ((FathomRegressor(), value), (FathomClassifier(), names)):
         shares = estimator.fit(X, y).feature_importances_
         assert shares.argsort().tolist() == [1, 0, 2] and shares.sum() == pytest.approx(1) and estimator.score(X, y) > 0.8
+
+
+def test_balanced_classes_agree_with_a_logistic_regression():
+    random = np.random.default_rng(0)
+    X = random.normal(size=(5000, 2))
+    y = X[:, 0] + random.logistic(size=5000) > 2.5
+    ours, theirs = (kind(class_weight="balanced").fit(X, y).predict_proba(X) for kind in (FathomClassifier, LogisticRegression))
+    assert np.abs(ours - theirs).mean() < 0.1

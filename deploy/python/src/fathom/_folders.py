@@ -44,9 +44,10 @@ def _remove(path: Path, owner: int) -> None:
 class Watched:
     """A file, or the files of a directory, as they are now."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, files: list[Path] | None = None) -> None:
         self.path = path
-        self.files = sorted(Path(parent, name) for parent, _, names in os.walk(path, followlinks=True) for name in names) or [path]
+        found = (Path(parent, name) for parent, _, names in os.walk(path, followlinks=True) for name in names)
+        self.files = files or sorted(found) or [path]
         self._state = self._look()
 
     def _look(self) -> list[tuple[int, int, int]] | None:
@@ -86,7 +87,7 @@ class Snapshot:
 
     def _copy(self) -> tuple[Watched, Folder]:
         self.write((folder := Folder()).path)
-        return Watched(folder.path), folder
+        return Watched(folder.path, [folder.path / name for name in self._ranges]), folder  # some may be gone already
 
     def directory(self) -> Path:
         """Return the temporary directory. If it was deleted or changed, this is a new one."""

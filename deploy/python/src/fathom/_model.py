@@ -8,7 +8,7 @@ import os
 import shutil
 import tempfile
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -25,6 +25,7 @@ from ._resident import Resident
 from ._running import REPORT, RESULT, RUN, begin, execute
 
 MANIFEST = "manifest.json"
+ATTEMPTS = 3
 
 
 class Model:
@@ -114,17 +115,19 @@ class Model:
             data = pa.table(dict.fromkeys(names, pa.nulls(1, pa.string())))
         if data is not None:
             options.setdefault("root", os.sep)  # all paths are absolute, and the current directory may have been deleted
-        for last in (False, True):
-            paths = {flag: model._snapshot.directory() for flag, model in models.items()}
-            with self._exchange() as (given, out):
+        for attempt in range(1, ATTEMPTS + 1):  # temporary files may be deleted during this very call
+            with suppress(FileNotFoundError) if attempt < ATTEMPTS else nullcontext(), self._exchange() as (given, out):
+                paths = {flag: model._snapshot.directory() for flag, model in models.items()}
+                arguments = flags(data=_data.files(data, given, without), out=out, **paths, **options)
                 try:
-                    arguments = flags(data=_data.files(data, given, without), out=out, **paths, **options)
                     messages = self._resident.run([command, *arguments], paths.values())
-                    table = _recommended(out) if command == "recommend" else _data.read(out)
-                    break
-                except (FathomError, FileNotFoundError):  # try again if temporary files were deleted during this very call
-                    if last or out.parent.exists() and all(paths[flag] == model._snapshot.directory() for flag, model in models.items()):
-                        raise
+                except FathomError:
+                    moved = any(paths[flag] != model._snapshot.directory() for flag, model in models.items())
+                    if attempt < ATTEMPTS and (moved or not (given if isinstance(data, pa.Table) else out.parent).exists()):
+                        continue
+                    raise
+                table = _recommended(out) if command == "recommend" else _data.read(out)
+                break
         notices = [line.removeprefix("data: ") for line in messages if line.startswith("data: ")]
         if notices and not (empty or quiet):
             warn("\n".join(notices).replace(str(given), "the table"))
