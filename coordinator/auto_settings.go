@@ -46,7 +46,7 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 		return nil, nil, err
 	}
 	rows := int64(train.GetRows())
-	full = full.Resolve(job.Facts{Records: rows, Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values})
+	full = full.Resolve(job.Facts{Records: rows, Merged: int64(train.GetMerged()), Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values})
 	if err := full.Validate(); err != nil {
 		return nil, nil, fmt.Errorf("with what follows from %d training rows: %w", rows, err)
 	}

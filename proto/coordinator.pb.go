@@ -3070,6 +3070,7 @@ type SplitInfo struct {
 	Split         string                 `protobuf:"bytes,1,opt,name=split,proto3" json:"split,omitempty"`
 	Rows          uint64                 `protobuf:"varint,2,opt,name=rows,proto3" json:"rows,omitempty"`
 	Positives     float64                `protobuf:"fixed64,3,opt,name=positives,proto3" json:"positives,omitempty"` // weighted share of label 1; negative when not counted
+	Merged        uint64                 `protobuf:"varint,4,opt,name=merged,proto3" json:"merged,omitempty"`        // how many records the rows stand for, if equal ones were merged and weighted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3121,6 +3122,13 @@ func (x *SplitInfo) GetRows() uint64 {
 func (x *SplitInfo) GetPositives() float64 {
 	if x != nil {
 		return x.Positives
+	}
+	return 0
+}
+
+func (x *SplitInfo) GetMerged() uint64 {
+	if x != nil {
+		return x.Merged
 	}
 	return 0
 }
@@ -6363,11 +6371,12 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x1c\n" +
 	"\tprocesses\x18\x02 \x01(\rR\tprocesses\x12\x1f\n" +
 	"\vcpu_seconds\x18\x03 \x01(\x01R\n" +
-	"cpuSeconds\"S\n" +
+	"cpuSeconds\"k\n" +
 	"\tSplitInfo\x12\x14\n" +
 	"\x05split\x18\x01 \x01(\tR\x05split\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x1c\n" +
-	"\tpositives\x18\x03 \x01(\x01R\tpositives\"\xbf\x04\n" +
+	"\tpositives\x18\x03 \x01(\x01R\tpositives\x12\x16\n" +
+	"\x06merged\x18\x04 \x01(\x04R\x06merged\"\xbf\x04\n" +
 	"\n" +
 	"NodeReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +

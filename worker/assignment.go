@@ -226,7 +226,7 @@ func describe(d *dataset.Set, of *job.Job) *proto.DataReport {
 		if !ok {
 			continue
 		}
-		info := &proto.SplitInfo{Split: name, Rows: uint64(split.Rows()), Positives: -1}
+		info := &proto.SplitInfo{Split: name, Rows: uint64(split.Rows()), Positives: -1, Merged: split.Merged()}
 		if _, ok := split.Positives(); ok && split.Rows() > 0 {
 			info.Positives = split.PositiveShare()
 		}

@@ -253,7 +253,7 @@ func (r resolver) tunes(o *optim.Config) bool {
 // decay is the weight decay with which the belief that a weight is zero counts as much as so many records.
 func (r resolver) decay(prior float64) any {
 	o := &r.Train.Optimizer
-	return only(o.EveryRow && r.tunes(o), round(min(1, prior/float64(r.Records))))
+	return only(o.EveryRow && r.tunes(o), round(min(1, prior/float64(max(r.Records, r.Merged)))))
 }
 
 // baseBatch is the batch size that the optimizers' settings are for: a scale rule converts them to the job's.

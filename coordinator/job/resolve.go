@@ -14,6 +14,8 @@ const DefaultsNewest = 2
 // Facts are what defaults may know of the training split.
 type Facts struct {
 	Records int64
+	// Merged is how many records they stand for if equal ones were merged, and otherwise 0.
+	Merged int64
 	// Positives is the share of the positive labels, and negative if it is not known.
 	Positives float64
 	// Parts is the number of files in time order.
@@ -72,7 +74,13 @@ func (o opener) openRecipe() {
 // Resolve returns the job with all that it leaves open worked out for its training split.
 func (j *Job) Resolve(f Facts) *Job {
 	if !j.hasRecipe() {
-		return j.OverParts(f.Parts).ForData(f.Records, f.Positives)
+		s := j.OverParts(f.Parts).ForData(f.Records, f.Positives)
+		for path, decay := range map[string]*float32{rowOptimizer + autoDecay: &s.Spec.Train.Optimizer.WeightDecay, autoLinearDecay: &s.Spec.Train.LinearWeightDecay} {
+			if f.Merged > 0 && slices.Contains(j.Spec.Auto, path) {
+				*decay = round(float64(*decay) * float64(f.Records) / float64(f.Merged))
+			}
+		}
+		return s
 	}
 	s := j.apart()
 	s.Spec.Auto, f.Records = nil, max(f.Records, 1)

@@ -98,7 +98,7 @@ func openIdentified(ctx context.Context, d job.Data, log *slog.Logger) (*Set, er
 		return nil, errors.Join(err, s.Close())
 	}
 	if err = s.indexAll(ctx, sources, d.MaxBadRecords); err == nil {
-		s.weighing, err = s.vocabulary.numbers.weighing(), s.fit(s.foundFits())
+		s.weighing, err = s.foundWeights(), s.fit(s.foundFits())
 	}
 	if err == nil {
 		s.digest = s.computeDigest(d)

@@ -62,6 +62,8 @@ func (s sightings) plus(more sightings) sightings {
 
 func (s sightings) pooled() outcomes { return s[0].plus(s[1]).plus(s[2]) }
 
+func trainingOnly(s sightings) outcomes { return s[0] }
+
 // take adds the records of some findings. Neither their order nor how the data were divided matters.
 func (s *survey) take(f *findings) {
 	for _, r := range f.sightings {
@@ -127,13 +129,16 @@ func (s *survey) repeats(of func(sightings) outcomes) (r repeats) {
 	return r
 }
 
+// merged reports whether equal rows were merged, so that each label has one row with their number as its weight.
+func (r repeats) merged(s *schema.Schema) bool {
+	return s.Weight != nil && r.later >= 8 && r.differing == r.later
+}
+
 // natural reports whether many records are equal although they are different events.
 func (r repeats) natural(s *schema.Schema) bool {
 	id, times := &s.Identity, r.records/max(1, r.distinct)
 	switch {
-	case times < 1.1: // keeping so few together does no harm
-		return false
-	case s.Weight != nil && r.differing == r.later: // equal rows were merged, and each label has one with its count
+	case times < 1.1 || r.merged(s): // keeping so few together does no harm
 		return false
 	case 9*times*times >= r.distinct: // too few different records to draw from
 		return true
@@ -156,7 +161,7 @@ func (s *Set) mustRetry(of *survey) bool {
 
 // duplicateNotices report copies within the training split, and records of other splits that it has, too.
 func (s *Set) duplicateNotices() (all []Notice) {
-	train := s.survey.repeats(func(of sightings) outcomes { return of[0] })
+	train := s.survey.repeats(trainingOnly)
 	natural := train.natural(s.schema)
 	if share := train.later / train.sampled; !natural && share >= 0.05 && train.chance >= 5 && train.differing < train.chance/4 {
 		advice := "copies count as more weight, so oversampled labels raise the predictions; remove them if that is not intended"

@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -199,9 +200,29 @@ func TestUnusualLabelsAreReadOrNamed(t *testing.T) {
 	} {
 		d := newest("csv", fields("a")...)
 		d.Label, d.Tasks = "", []job.Task{c.task}
-		s := mustOpen(t, "a,y\nNone,"+lines(2000, func(i int) string { return fmt.Sprintf("%v\n", c.label(i)) + strings.Repeat(fmt.Sprint(i, ","), min(1, 1999-i)) }), d)
+		s := mustOpen(t, "a,y\nNone,"+lines(2000, func(i int) string {
+			return fmt.Sprintf("%v\n", c.label(i)) + strings.Repeat(fmt.Sprint(i, ","), min(1, 1999-i))
+		}), d)
 		if got := fmt.Sprint(s.Notices()); !strings.Contains(got, c.want) || all(t, s, "train").Keys[0] != shard.NewHasher("a").Missing() {
 			t.Errorf("%s: %s, or None is a value of the field", name, got)
+		}
+	}
+}
+
+func TestMergedRowsStandForTheirRecords(t *testing.T) {
+	day, counts := events(1, 3000, 30, 10), map[string]int{}
+	for _, line := range day {
+		counts[line[:strings.Index(line, ",e")]]++
+	}
+	var merged []string
+	for _, row := range slices.Sorted(maps.Keys(counts)) {
+		merged = append(merged, fmt.Sprintf("%s,e,%g\n", row, float64(counts[row])/3000))
+	}
+	for want, file := range map[uint64][]string{3000: merged, 0: day} {
+		d := eventData(t, file)
+		d.Weight, d.Holdout = "w", nil
+		if got := open(t, d).splits["train"].Merged(); got != want {
+			t.Errorf("got %d, want %d", got, want)
 		}
 	}
 }

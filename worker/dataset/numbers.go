@@ -59,6 +59,8 @@ type numberFacts struct {
 	Labels []derive.Histogram
 	// Weights has those of the training records by their block.Block.Labels, or is empty.
 	Weights derive.Sums
+	// Lightest is the least of them.
+	Lightest float32
 }
 
 type numberSummary struct {
@@ -115,6 +117,7 @@ func (s *numberSummary) add(split string, b *block.Block) {
 			weights[b.Labels[r]] += float64(w)
 		}
 		s.Weights.Add(weights[:]...)
+		s.lighten(slices.Min(b.Samples))
 	}
 }
 
@@ -131,30 +134,13 @@ func (s *numberSummary) merge(other *numberFacts) {
 		s.Moments[i].Merge(&other.Moments[i])
 	}
 	s.Weights.Merge(other.Weights)
+	s.lighten(other.Lightest)
 }
 
-// weighing is the weight of the training records and of their positives. Both are 0 if they have no weights.
-type weighing struct{ All, Positives float64 }
-
-func (s *numberSummary) weighing() weighing {
-	w := s.Weights
-	return weighing{w.At(block.LabelNegative) + w.At(block.LabelPositive) + w.At(block.LabelNone), w.At(block.LabelPositive)}
-}
-
-// MeanWeight returns what training divides the weights by, so that their scale does not matter.
-func (s *Set) MeanWeight() float64 {
-	if s.weighing.All == 0 || s.schema.Rules < job.RulesRecords {
-		return 1
+func (s *numberSummary) lighten(weight float32) {
+	if weight > 0 && (s.Lightest == 0 || weight < s.Lightest) {
+		s.Lightest = weight
 	}
-	return s.weighing.All / float64(s.splits["train"].Rows())
-}
-
-// PositiveShare returns the share of the Positives. That of the training split is weighted.
-func (p *Split) PositiveShare() float64 {
-	if w := p.set.weighing; p.name == "train" && w.All > 0 {
-		return w.Positives / w.All
-	}
-	return float64(p.positives) / float64(p.Rows())
 }
 
 // fits leaves out a task without labels. The mean of a task is that before sampling, which its model is to predict.

@@ -210,7 +210,7 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 		return Round{}, err
 	}
 	x.Report = report{Digest: s.computeDigest(p.data), BadRecords: s.badRecords, Labelled: s.labelled, Vectors: s.Vectors(), Fits: s.foundFits(),
-		Weighing: s.vocabulary.numbers.weighing(), Notices: s.Notices()}
+		Weighing: s.foundWeights(), Notices: s.Notices()}
 	if x.Report.Fields, err = json.Marshal(s.readValues()); err != nil {
 		return Round{}, fmt.Errorf("encode the index of the data: %w", err)
 	}

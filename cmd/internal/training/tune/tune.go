@@ -310,7 +310,7 @@ func (t *Tuner) count(s *proto.JobStatus) error {
 		if split.GetSplit() != "train" {
 			continue
 		}
-		now := Counts{Rows: int64(split.GetRows()), Positives: split.GetPositives(), Parts: len(s.GetParts()), Values: map[string]int64{}}
+		now := Counts{Rows: int64(split.GetRows()), Merged: int64(split.GetMerged()), Positives: split.GetPositives(), Parts: len(s.GetParts()), Values: map[string]int64{}}
 		for _, f := range s.GetFields() {
 			now.Values[f.GetName()] = int64(f.GetValues())
 		}
