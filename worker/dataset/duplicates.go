@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -112,26 +113,34 @@ type repeats struct {
 	records, distinct float64
 	// The sample has so many records. Of these, twins share their identity, and later are not its first.
 	sampled, twins, later float64
-	// differing is how many of the later ones differ in their label, and chance how many would if they were unrelated.
-	differing, chance float64
+	// Of so many judged later ones, differing have another label, and chance would if they were unrelated.
+	judged, differing, chance float64
 }
 
 func (s *survey) repeats(of func(sightings) outcomes) (r repeats) {
+	var repeated []outcomes
 	for _, seen := range s.sorted() {
 		o := of(seen)
 		if r.sampled += o.count(); o.count() > 1 {
-			r.twins, r.later, r.differing = r.twins+o.count(), r.later+o.count()-1, r.differing+o.disagreeing(o)/o.count()
+			r.twins, r.later, repeated = r.twins+o.count(), r.later+o.count()-1, append(repeated, o)
+		}
+	}
+	// Only the rarer half is judged. Where there are copies, the others are often the copies of several events.
+	slices.SortStableFunc(repeated, func(a, b outcomes) int { return cmp.Compare(a.count(), b.count()) })
+	for _, o := range repeated {
+		if o.count() <= repeated[len(repeated)/2].count() {
+			r.judged, r.differing = r.judged+o.count()-1, r.differing+o.disagreeing(o)/o.count()
 		}
 	}
 	all := of(s.All)
 	r.records, r.distinct = all.count(), math.Ldexp(r.sampled-r.later, s.Level)
-	r.chance = r.later * all.disagreeing(all) / max(1, r.records*r.records)
+	r.chance = r.judged * all.disagreeing(all) / max(1, r.records*r.records)
 	return r
 }
 
 // merged reports whether equal rows were merged, so that each label has one row with their number as its weight.
 func (r repeats) merged(s *schema.Schema) bool {
-	return s.Weight != nil && r.later >= 8 && r.differing == r.later
+	return s.Weight != nil && r.judged-r.chance >= 6 && r.differing == r.judged
 }
 
 // natural reports whether many records are equal although they are different events.
@@ -146,7 +155,7 @@ func (r repeats) natural(s *schema.Schema) bool {
 		return true
 	}
 	// The more records repeat, the more it costs to keep them together, and the less evidence is needed.
-	return r.differing > 0 && times*r.differing >= r.chance
+	return r.differing > 0 && times*times*r.differing >= r.chance
 }
 
 // errNatural says that the first pass must begin again, with the next way to identify records.
@@ -163,7 +172,7 @@ func (s *Set) mustRetry(of *survey) bool {
 func (s *Set) duplicateNotices() (all []Notice) {
 	train := s.survey.repeats(trainingOnly)
 	natural := train.natural(s.schema)
-	if share := train.later / train.sampled; !natural && share >= 0.05 && train.chance >= 5 && train.differing < train.chance/4 {
+	if share := train.later / train.sampled; !natural && share >= 0.05 && train.chance >= 5 && train.differing < train.chance/8 {
 		advice := "copies count as more weight, so oversampled labels raise the predictions; remove them if that is not intended"
 		if id := s.schema.Identity; id.By == job.ByPosition && (id.Folds || s.schema.Held.Random()) {
 			advice = "copies leak their labels to each other; remove them, or set data.identity.by to content"

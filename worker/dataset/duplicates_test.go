@@ -107,6 +107,7 @@ func TestNaturalRepeatsAreToldFromCopies(t *testing.T) {
 		"distinct":                 {[][]string{day}, job.ByContent, false},
 		"doubled":                  {[][]string{day, day}, job.ByContent, true},
 		"oversampled":              {[][]string{day, slices.Repeat(positives, 5)}, job.ByContent, true},
+		"doubled among repeats":    {[][]string{slices.Repeat(events(1, 4000, 100, 100), 2)}, job.ByContent, true},
 		"two records":              {[][]string{events(1, 2000, 2, 1)}, job.ByNeighbors, false},
 		"rare ids alone":           {[][]string{events(1, 9000, 4000, 1)}, job.ByNeighbors, false},
 		"sorted":                   {[][]string{slices.Sorted(slices.Values(events(1, 3000, 3, 1)))}, "", false},

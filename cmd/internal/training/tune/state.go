@@ -60,6 +60,8 @@ type State struct {
 	Budget Budget            `json:"budget"`
 	// OtherOdds says that the job has a positive_weight.
 	OtherOdds bool `json:"other_odds,omitempty"`
+	// Rules are those of the job when the tuning began. Releases before job.RulesRecords did not note them.
+	Rules int `json:"rules,omitempty"`
 	// Members is the largest size of the ensemble.
 	Members int `json:"members"`
 	// Layout is the size of the local cluster whose data are in the working directory.
@@ -88,7 +90,7 @@ func New(j *job.Job, file string, text []byte, sets, pins []string) (*State, err
 		return nil, errors.New("the job has no validation split to compare trials on: set spec.data.synthetic.valid_rows")
 	}
 	s := &State{Format: stateFormat, ID: strings.ToLower(rand.Text()[:4]), Job: string(text), Name: j.Metadata.Name, Metric: j.Spec.Train.Monitor.Metric, Seed: j.Spec.Train.Seed, Members: EnsembleSize,
-		Task: j.Spec.Train.Monitor.Task, Models: modelsFor(j)}
+		Task: j.Spec.Train.Monitor.Task, Models: modelsFor(j), Rules: d.Rules}
 	s.OtherOdds, sets = j.Spec.Train.PositiveWeight != 1, slices.Clone(sets)
 	if seeds := j.Spec.Train.Seeds; len(seeds) > 0 {
 		s.Seed = seeds[0]
@@ -144,6 +146,9 @@ func Load(dir string) (*State, error) {
 			return nil, fault.Input(fmt.Errorf("%s is damaged: trial %d is incomplete", path, i+1))
 		}
 	}
+	if j, _, err := s.JobWith(nil); err == nil && s.Rules == 0 && j.Spec.Data.Rules == job.RulesRecords { // all trials need one holdout
+		return s, s.set(fmt.Sprint("spec.data.rules=", job.RulesPortable))
+	}
 	return s, nil
 }
 
@@ -153,8 +158,10 @@ func (s *State) Save(dir string) error {
 }
 
 // MoveData says that the data are now in another directory.
-func (s *State) MoveData(root string) error {
-	edited, err := job.Edit(BestJobFile, []byte(s.Job), []string{"spec.data.root=" + strconv.Quote(root)})
+func (s *State) MoveData(root string) error { return s.set("spec.data.root=" + strconv.Quote(root)) }
+
+func (s *State) set(setting string) error {
+	edited, err := job.Edit(BestJobFile, []byte(s.Job), []string{setting})
 	if err == nil {
 		s.Job = string(edited)
 	}
