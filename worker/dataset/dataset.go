@@ -81,11 +81,7 @@ type Set struct {
 // A fault in the data or in its description is an *InputError (inside the
 // error), a bad record beyond MaxBadRecords one with its line.
 func Open(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
-	for d.Identity.Chosen = job.ByContent; ; d.Identity.Chosen = nextIdentity[d.Identity.Chosen] {
-		if s, err := openIdentified(ctx, d, log); !errors.Is(err, errNatural) {
-			return s, err
-		}
-	}
+	return choosingIdentity(d, func(d job.Data) (*Set, error) { return openIdentified(ctx, d, log) })
 }
 
 // openIdentified is Open with one way to identify the records.
@@ -264,7 +260,7 @@ func (s *Set) load(ctx context.Context, u *unit, found func(*encode.Encoder, []f
 	e := s.encoders.Get().(*encode.Encoder)
 	defer s.encoders.Put(e)
 	e.Begin(u.split, u.number, u.Records)
-	e.Surveys = u.rows == 0 && !s.schema.Scoring && !s.schema.HeldOut(u.split) // while it is indexed
+	e.Surveys = u.rows == 0 && (s.chooses || !s.schema.Scoring) && !s.schema.HeldOut(u.split) // while it is indexed
 	if err := encodeUnit(ctx, e, u.Unit, found); err != nil {
 		return nil, err
 	}

@@ -163,6 +163,15 @@ var errNatural = errors.New("equal records are natural")
 
 var nextIdentity = map[string]string{job.ByContent: job.ByNeighbors, job.ByNeighbors: job.ByPosition}
 
+// choosingIdentity opens the data with one way to identify records after the other, for as long as that ends with errNatural.
+func choosingIdentity(d job.Data, open func(job.Data) (*Set, error)) (*Set, error) {
+	for d.Identity.Chosen = job.ByContent; ; d.Identity.Chosen = nextIdentity[d.Identity.Chosen] {
+		if s, err := open(d); !errors.Is(err, errNatural) {
+			return s, err
+		}
+	}
+}
+
 // mustRetry reports whether the survey of the training files calls for errNatural.
 func (s *Set) mustRetry(of *survey) bool {
 	return s.chooses && nextIdentity[s.schema.Identity.By] != "" && of.repeats(sightings.pooled).natural(s.schema)

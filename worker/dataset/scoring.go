@@ -19,7 +19,10 @@ const scoringCacheBytes = 64 << 20
 // OpenScoring opens one split of a job's data to be scored, like Open. Files need
 // no label, weight or group; see Labelled. Records of weight 0 are kept.
 func OpenScoring(ctx context.Context, d job.Data, split string, log *slog.Logger) (*Set, error) {
-	return openScoring(ctx, d, split, log, nil)
+	if d.ChoosesIdentity() && d.Identity.Chosen == "" { // the job has not been trained
+		return choosingIdentity(d, func(d job.Data) (*Set, error) { return openScoring(ctx, d, split, log, nil, true) })
+	}
+	return openScoring(ctx, d, split, log, nil, false)
 }
 
 // visitRows is the most records that VisitTest shows at a time. They stay in the processor's cache.
@@ -28,7 +31,7 @@ const visitRows = 128
 // VisitTest is OpenScoring of the test split for a caller that needs every record once, and only a few later. It shows the
 // records to visit as they are checked, in any order and on several goroutines at once. visit must not keep the batch.
 func VisitTest(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, error) {
-	return openScoring(ctx, d, "test", log, visit)
+	return openScoring(ctx, d, "test", log, visit, false)
 }
 
 // show hands the records of a block to the set's visitor.
@@ -47,7 +50,7 @@ func (s *Set) show(b *block.Block) error {
 	return nil
 }
 
-func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger, visit func(*Batch)) (*Set, error) {
+func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger, visit func(*Batch), chooses bool) (*Set, error) {
 	if !slices.Contains(schema.SplitNames[:], split) {
 		return nil, &InputError{Msg: fault.Unknown("split", split, schema.SplitNames[:])}
 	}
@@ -83,7 +86,7 @@ func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	if err != nil {
 		return nil, err
 	}
-	s.visit = visit
+	s.visit, s.chooses = visit, chooses
 	if len(sources[split]) == 0 {
 		err = noSplit(split)
 	} else if split != "train" {

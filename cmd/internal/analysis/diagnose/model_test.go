@@ -158,7 +158,11 @@ func TestTwoNamesOfOneModel(t *testing.T) {
 
 // TestWorseOrderHurts also where the loss falls, as it does when a model that is too sure of itself knows less.
 func TestWorseOrderHurts(t *testing.T) {
-	for change, hurts := range map[Change]bool{{-0.15, -0.1, 0.001}: true, {-0.15, 0.1, 0.001}: true, {-0.001, 0.001, 0.001}: false, {0.01, 0.1, 0.001}: false} {
+	for change, hurts := range map[Change]bool{
+		{AUC: -0.15, LogLoss: -0.1, Error: 0.001}: true, {AUC: -0.15, LogLoss: 0.1, Error: 0.001}: true,
+		{AUC: -0.001, LogLoss: 0.001, Error: 0.001}: false, {AUC: 0.01, LogLoss: 0.1, Error: 0.001}: false,
+		{Metric: "rmse", LogLoss: 0.1, relative: 0.2, Error: 0.001}: true,
+	} {
 		if change.hurts() != hurts {
 			t.Errorf("%+v: want %v", change, hurts)
 		}

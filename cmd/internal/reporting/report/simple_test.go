@@ -9,7 +9,7 @@ func TestABaselineThatWinsIsWarnedOfOnce(t *testing.T) {
 	t.Parallel()
 	q := Quality{AUC: 0.6, LogLoss: 0.8, Samples: 1000}
 	q.Calibrate(0.5, 0.5)
-	r := &Result{Metrics: map[string]Quality{"valid": q, "test": q}, Importance: &Importance{Split: "valid", Samples: 200, Features: []Feature{{"user\x1b", 0.1}, {"page", -1e-6}}}}
+	r := &Result{Metrics: map[string]Quality{"valid": q, "test": q}, Importance: &Importance{Split: "valid", Samples: 200, Features: []Feature{{Name: "user\x1b", AUCLoss: 0.1}, {Name: "page", AUCLoss: -1e-6}}}}
 	r.addConstant()
 	c := Comparison{Samples: 500, Model: Scores{0.6, 0.8}, Linear: &Scores{0.7, 0.6}, Constant: ConstantScores(0.5)}
 	r.AddLinear(Linear{Samples: 9000, Sampled: true}, map[string]Comparison{"valid": c, "test": c}, "deepfm")
