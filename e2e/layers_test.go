@@ -200,7 +200,7 @@ var layers = map[string][]string{
 		"cmd/internal/reporting/live", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/training/train", "compute/eval", "compute/gemm", "compute/model",
 		"coordinator/client", "coordinator/job", "proto", "proto/text", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "worker/trainer"},
 	// gate decides whether the model of a job may be published.
-	"cmd/internal/training/gate": {"compute/kernel", "cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/reporting/report", "cmd/internal/training/checkpoints",
+	"cmd/internal/training/gate": {"compute/eval", "compute/model", "worker/trainer", "compute/kernel", "cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/reporting/report", "cmd/internal/training/checkpoints",
 		"compute/eval", "compute/model", "compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
 	"cmd/internal/training/follow": {"cmd/internal/analysis/budget", "compute/gemm", "cmd/internal/training/gate", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",

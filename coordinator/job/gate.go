@@ -87,13 +87,13 @@ var gateRules = func() map[string]rule {
 		"spec.gate.skip":    means("Checks to turn off: any of `records`, `label_rate`, `duplicates`, `missing`, `unknown`, `cardinality`, `file_auc`, `model_auc` and `model_log_loss`.").byDefault("none"),
 
 		"spec.gate.records_ratio":       threshold("The factor by which a file's number of records may lie outside the range of the recent files.", 1e6, usual.RecordsRatio),
-		"spec.gate.label_rate_ratio":    threshold("The factor by which a file's share of positive labels, or of negative ones, may lie outside the range of the recent files.", 1e6, usual.LabelRateRatio),
+		"spec.gate.label_rate_ratio":    threshold("The factor by which a file's share of positive labels, or of negative ones, the share of a class, or the mean of numeric labels may lie outside the range of the recent files.", 1e6, usual.LabelRateRatio),
 		"spec.gate.duplicates_rise":     threshold("By how much the share of records that repeat another record of the same file may exceed the highest share of the recent files.", 1, usual.DuplicatesRise),
 		"spec.gate.present_drop":        threshold("The fraction by which the share of records that have a value in a field may fall below the lowest share of the recent files.", 1, usual.PresentDrop),
 		"spec.gate.known_drop":          threshold("The fraction by which the share of a field's values that the model knows may fall below the lowest share of the recent files.", 1, usual.KnownDrop),
 		"spec.gate.cardinality_ratio":   threshold("The factor by which the effective number of different values of a field may lie outside the range of the recent files.", 1e6, usual.CardinalityRatio),
 		"spec.gate.file_auc_drop":       threshold("The fraction of its usual advantage over guessing (the AUC minus 0.5) that the current model may lose on a new file.", 1, usual.FileAUCDrop),
-		"spec.gate.model_auc_drop":      threshold("By how much the AUC of a new model may be below that of the current model on the same records.", 1, usual.ModelAUCDrop),
+		"spec.gate.model_auc_drop":      threshold("By how much the AUC of a new model may be below that of the current model on the same records. It also applies to the accuracy of classes and the concordance of numbers.", 1, usual.ModelAUCDrop),
 		"spec.gate.model_log_loss_rise": threshold("The fraction by which the log loss of a new model may exceed that of the current model on the same records.", 1e6, usual.ModelLogLossRise),
 	}
 }()

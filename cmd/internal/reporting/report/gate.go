@@ -40,6 +40,11 @@ type FileStats struct {
 	Name      string  `json:"name"`
 	Records   int64   `json:"records"`
 	LabelRate float64 `json:"label_rate"`
+	// Weight is the sum of the sample weights, Size the effective sample size, and LabelRateSize that of the label rate. All shares
+	// but Duplicates are weighted. Older records lack the three, and are not weighted.
+	Weight        float64 `json:"weight,omitempty"`
+	Size          float64 `json:"size,omitempty"`
+	LabelRateSize float64 `json:"label_rate_size,omitempty"`
 	// Duplicates is the share of the records that repeat another one of the file.
 	Duplicates float64 `json:"duplicates"`
 	// Digest identifies the records, whatever their order and format.
@@ -60,15 +65,60 @@ type FileStats struct {
 	Tasks []TaskStats `json:"tasks,omitempty"`
 }
 
+// Task returns the measurements of a task, which are empty if the file has none.
+func (f FileStats) Task(name string) TaskStats {
+	for _, t := range f.Tasks {
+		if t.Task == name {
+			return t
+		}
+	}
+	return TaskStats{}
+}
+
 // TaskStats are the measurements of one task in a file.
 type TaskStats struct {
 	Task   string `json:"task"`
 	Labels int64  `json:"labels"`
 	// LabelRate is the share of the labels that are 1, or above the mean of the first training.
-	LabelRate float64 `json:"label_rate"`
+	LabelRate     float64 `json:"label_rate"`
+	LabelRateSize float64 `json:"label_rate_size,omitempty"`
 	// AUC is that of FileStats, on so many Scored records.
 	AUC    *float64 `json:"auc,omitempty"`
 	Scored int64    `json:"scored,omitempty"`
+	// Classes has the share of each class, and Numbers describes the labels of a regression.
+	Classes map[string]Estimate `json:"classes,omitempty"`
+	Numbers *NumberStats        `json:"numbers,omitempty"`
+	// Metrics has the concordance of a regression, or the AUC of each class against the others.
+	Metrics map[string]float64 `json:"metrics,omitempty"`
+}
+
+// Estimate is a weighted mean or share. It is as certain as that of Size records without weights.
+type Estimate struct {
+	Mean      float64 `json:"mean"`
+	Deviation float64 `json:"deviation"`
+	Size      float64 `json:"size"`
+}
+
+// NumberStats describe the labels of a regression.
+type NumberStats struct {
+	Estimate
+	Min          float64 `json:"min"`
+	Max          float64 `json:"max"`
+	MeanAbsolute float64 `json:"mean_absolute"`
+	// Logarithm is that of the absolute values other than 0.
+	Logarithm Estimate `json:"logarithm"`
+	// These are shares. Outliers are far outside the range of the files before.
+	Zeros     Estimate `json:"zeros"`
+	Negatives Estimate `json:"negatives"`
+	Outliers  Estimate `json:"outliers"`
+}
+
+// TaskComparison has the main metric of a task for the current and the new model.
+type TaskComparison struct {
+	Task    string  `json:"task"`
+	Metric  string  `json:"metric"`
+	Current Measure `json:"current"`
+	New     Measure `json:"new"`
 }
 
 // ModelComparison has the metrics of the current and the new model on the same records.
@@ -79,6 +129,8 @@ type ModelComparison struct {
 	NewAUC         Measure `json:"new_auc"`
 	CurrentLogLoss float64 `json:"current_logloss"`
 	NewLogLoss     float64 `json:"new_logloss"`
+	// Tasks has those that both models predict. The metrics above are then their weighted means.
+	Tasks []TaskComparison `json:"tasks,omitempty"`
 }
 
 // failuresShown is how many failures are listed for people.
@@ -104,7 +156,11 @@ func (v *Verdict) Lines() []string {
 	if !v.Passed {
 		lines = append([]string{"publishing gate: FAILED"}, v.Reasons()...)
 	}
-	if m := v.Models; m != nil {
+	if m := v.Models; m != nil && len(m.Tasks) > 0 {
+		for _, t := range m.Tasks {
+			lines = append(lines, fmt.Sprintf("on %s %s records, the %s of task %s went from %s to %s", show.Grouped(m.Records), m.Split, t.Metric, t.Task, t.Current, t.New))
+		}
+	} else if m != nil {
 		lines = append(lines, fmt.Sprintf("on %s %s records, AUC went from %s to %s and log loss from %.4f to %.4f",
 			show.Grouped(m.Records), m.Split, m.CurrentAUC, m.NewAUC, m.CurrentLogLoss, m.NewLogLoss))
 	}

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -36,6 +37,8 @@ type history struct {
 	files []report.FileStats
 	// modelAUC is what the current model reached on the records of its own job; 0: unknown.
 	modelAUC float64
+	// heldOut is the same for the metrics of each task.
+	heldOut byTask
 }
 
 func (h *history) add(f report.FileStats) {
@@ -70,6 +73,8 @@ type checks struct {
 	task string
 	// retrieval says that only positives are read.
 	retrieval bool
+	// otherClasses are the tasks whose list of classes is not the current model's.
+	otherClasses []string
 }
 
 func (c checks) fail(f report.GateFailure, format string, args ...any) {
@@ -92,7 +97,7 @@ func (c checks) file(m *measured, h history) bool {
 	before := len(c.verdict.Failures)
 	c.records(m, h)
 	if m.Records > 0 {
-		c.eachLabel(checks.labelRate, m, h)
+		c.labels(m, h)
 		c.duplicates(m, h)
 		for _, field := range slices.Sorted(maps.Keys(m.Missing)) {
 			c.missing(m, h, field)
@@ -103,12 +108,28 @@ func (c checks) file(m *measured, h history) bool {
 		for _, field := range slices.Sorted(maps.Keys(m.Cardinality)) {
 			c.cardinality(m, h, field)
 		}
-		c.eachLabel(checks.auc, m, h)
+		c.quality(m, h)
 	}
 	return len(c.verdict.Failures) == before
 }
 
+// size, rateSize and weight stand in for what older records lack.
+func size(f report.FileStats) float64     { return cmp.Or(f.Size, float64(f.Records)) }
+func rateSize(f report.FileStats) float64 { return cmp.Or(f.LabelRateSize, float64(f.Records)) }
+func weight(f report.FileStats) float64   { return cmp.Or(f.Weight, float64(f.Records)) }
+
+// sameRecords reports whether two files have the same records and, but for their scale, the same weights. Files of merged
+// rows may differ in nothing else.
+func sameRecords(a, b report.FileStats) bool {
+	return a.Digest == b.Digest && (a.Size == 0 || b.Size == 0 || math.Abs(a.Size/b.Size-1)+math.Abs(a.LabelRate-b.LabelRate) < 1e-6)
+}
+
 func (c checks) records(m *measured, h history) {
+	// Sampling and merging change the number of records and keep their weight. Scaling the weights does the opposite.
+	least, most, _ := h.extremes(func(f report.FileStats) (float64, bool) { return weight(f), !f.First })
+	if w := weight(m.FileStats); w*c.RecordsRatio >= weight(least) && w <= weight(most)*c.RecordsRatio {
+		return
+	}
 	least, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return float64(f.Records), !f.First })
 	n, lo, hi := float64(m.Records), float64(least.Records), float64(most.Records)
 	if ok && (n*c.RecordsRatio < lo && lo-n > sigmas*math.Sqrt(lo+n) || n > hi*c.RecordsRatio && n-hi > sigmas*math.Sqrt(hi+n)) {
@@ -133,7 +154,10 @@ func (c checks) labelRate(m *measured, h history) {
 		return
 	}
 	lo, hi := min(m.LabelRate, nearest.LabelRate), max(m.LabelRate, nearest.LabelRate)
-	if (hi > lo*c.LabelRateRatio || 1-lo > (1-hi)*c.LabelRateRatio) && differ(m.LabelRate, float64(m.Records), nearest.LabelRate, float64(nearest.Records)) {
+	beside := func(f, other report.FileStats) float64 {
+		return sizeBeside(f.LabelRate, rateSize(f), f.Records, rateSize(other)/float64(other.Records))
+	}
+	if (hi > lo*c.LabelRateRatio || 1-lo > (1-hi)*c.LabelRateRatio) && differ(m.LabelRate, beside(m.FileStats, nearest), nearest.LabelRate, beside(nearest, m.FileStats)) {
 		c.fail(failure, "its label rate is %s, and that of recent files was %s", percent(m.LabelRate), span(percent(least.LabelRate), percent(most.LabelRate)))
 	}
 }
@@ -141,7 +165,7 @@ func (c checks) labelRate(m *measured, h history) {
 func (c checks) duplicates(m *measured, h history) {
 	failure := report.GateFailure{Check: job.CheckDuplicates, File: m.Name}
 	for _, f := range h.files {
-		if f.Digest == m.Digest {
+		if sameRecords(f, m.FileStats) {
 			c.fail(failure, "it has the same records as the earlier file %s", f.Name)
 			return
 		}
@@ -155,7 +179,7 @@ func (c checks) duplicates(m *measured, h history) {
 func (c checks) missing(m *measured, h history, field string) {
 	_, most, ok := h.extremes(func(f report.FileStats) (v float64, ok bool) { v, ok = f.Missing[field]; return })
 	now, was := m.Missing[field], most.Missing[field]
-	if ok && dropped(1-now, 1-was, c.PresentDrop) && differ(now, float64(m.Records), was, float64(most.Records)) {
+	if ok && dropped(1-now, 1-was, c.PresentDrop) && differ(now, size(m.FileStats), was, size(most)) {
 		c.fail(report.GateFailure{Check: job.CheckMissing, File: m.Name, Field: field},
 			"field %s is missing in %s of its records, and was in at most %s of recent files", field, percent(now), percent(was))
 	}
@@ -178,14 +202,16 @@ func (c checks) unknown(m *measured, h history, field string) {
 func (c checks) cardinality(m *measured, h history, field string) {
 	least, most, ok := h.extremes(func(f report.FileStats) (v float64, ok bool) { v, ok = f.Cardinality[field]; return })
 	now, lo, hi := m.Cardinality[field], least.Cardinality[field], most.Cardinality[field]
+	// A number that was constant, or that older records counted as its last edge, may begin to vary.
+	rises := cmp.Or(m.leastCardinality[field], now) > hi*c.CardinalityRatio && (hi >= 2 || !m.fitted[field])
 	// A day may well have fewer values than a long history.
-	if ok && (now > hi*c.CardinalityRatio || now*c.CardinalityRatio < lo && !(least.First && len(h.files) == 1)) {
+	if ok && (rises || now*c.CardinalityRatio < lo && !(least.First && len(h.files) == 1)) {
 		c.fail(report.GateFailure{Check: job.CheckCardinality, File: m.Name, Field: field}, "the effective number of values of field %s is %s, and was %s in recent files",
 			field, whole(now), span(whole(lo), whole(hi)))
 	}
 }
 
-func (c checks) auc(m *measured, h history) {
+func (c checks) auc(m *measured, h history, metric string) {
 	if m.AUC == nil {
 		return
 	}
@@ -193,12 +219,12 @@ func (c checks) auc(m *measured, h history) {
 	chance := float64(sigmas * m.aucError)
 	switch usual, ok := h.usualAUC(); {
 	case ok && auc < usual-max(chance, leastAUCDrop, c.FileAUCDrop*(usual-0.5)):
-		c.fail(failure, "the model's AUC on it is %.4f, and was %.4f on recent files", auc, usual)
+		c.fail(failure, "the model's %s on it is %.4f, and was %.4f on recent files", metric, auc, usual)
 	case !ok && auc < 0.5-max(chance, leastAUCDrop):
-		c.fail(failure, "the model's AUC on it is %.4f, which is worse than guessing", auc)
+		c.fail(failure, "the model's %s on it is %.4f, which is worse than guessing", metric, auc)
 	case !ok && auc < min(guessing, 0.5+chance) && auc < h.modelAUC-max(chance, leastAUCDrop, c.FileAUCDrop*(h.modelAUC-0.5)):
 		// A model's AUC on the records of its own job is higher than on later ones, so only a collapse counts.
-		c.fail(failure, "the model's AUC on it is %.4f, which is no better than guessing, and was %.4f on its own data", auc, h.modelAUC)
+		c.fail(failure, "the model's %s on it is %.4f, which is no better than guessing, and was %.4f on its own data", metric, auc, h.modelAUC)
 	}
 }
 
@@ -224,12 +250,6 @@ func (h history) usualAUC() (usual float64, ok bool) {
 
 // dropped reports whether a share has fallen by more than a fraction of what it was.
 func dropped(now, was, fraction float64) bool { return was-now > max(leastDrop, fraction*was) }
-
-// differ reports whether the shares of two samples differ by more than chance.
-func differ(a, na, b, nb float64) bool {
-	pooled := (float64(a*na) + float64(b*nb)) / (na + nb)
-	return math.Abs(a-b) > sigmas*math.Sqrt(pooled*(1-pooled)*(1/na+1/nb))
-}
 
 func percent(share float64) string { return fmt.Sprintf("%.3g %%", 100*share) }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/coordinator/job"
 )
@@ -105,7 +104,7 @@ func TestFileChecks(t *testing.T) {
 }
 
 // predictions are those of a model that sees the true logit through noise, and adds a bias. Many of them tie.
-func predictions(n int, noise, bias float64) *probe.Score {
+func predictions(n int, noise, bias float64) *scored {
 	truth, blur := rand.New(rand.NewPCG(1, 1)), rand.New(rand.NewPCG(2, uint64(100*noise)))
 	var scores, labels []float32
 	for range n {
@@ -117,12 +116,12 @@ func predictions(n int, noise, bias float64) *probe.Score {
 		labels = append(labels, label)
 		scores = append(scores, float32(1/(1+math.Exp(-math.Round(4*(z+noise*blur.NormFloat64()))/4-bias))))
 	}
-	return probe.NewScore(new(job.Job).Head(), scores, labels)
+	return newScored(new(job.Job).Head(), scores, labels, nil)
 }
 
 func TestModelChecks(t *testing.T) {
 	for name, c := range map[string]struct {
-		was, now *probe.Score
+		was, now *scored
 		want     string
 	}{
 		"better":                     {predictions(5000, 1, 0), predictions(5000, 0.5, 0), ""},

@@ -16,19 +16,31 @@ import (
 // counts are what is measured on all records of a file. They do not depend on the order of the records.
 type counts struct {
 	fields []job.Field
+	dense  []job.DenseInput
 	absent []shard.Key
 
-	mu                         sync.Mutex // guards what follows
-	records, positives, digest uint64
-	missing                    []int64 // by field
-	numbers                    numberCounts
+	mu              sync.Mutex // guards what follows
+	records, digest uint64
+	totals
+	tasks []labelCounts
 	// sampled are the hashes that were small when they came.
 	sampled []uint64
 }
 
-func newCounts(d job.Data) *counts {
+// The sums of a file. The last are those of the records that lack each field, and then each dense input.
+const (
+	ofRecords = iota
+	ofOnes
+	ofMissing
+)
+
+func newCounts(d job.Data, h history) *counts {
 	fields := d.ResolvedFields()
-	return &counts{fields: fields, absent: missingKeys(fields), missing: make([]int64, len(fields)), numbers: newNumberCounts(d)}
+	c := &counts{fields: fields, dense: d.Dense, absent: missingKeys(fields), totals: make(totals, ofMissing+len(fields)+len(d.Dense))}
+	for _, t := range d.Tasks {
+		c.tasks = append(c.tasks, newLabelCounts(t, h))
+	}
+	return c
 }
 
 // small bounds the hashes of the records among which duplicates are counted, so that all copies of a record are in or out.
@@ -36,38 +48,63 @@ func (c *counts) small() uint64 { return math.MaxUint64 / (1 + c.records/sampleR
 
 // add counts a batch. Several goroutines may call it.
 func (c *counts) add(b *dataset.Batch) {
-	hashes, missing, positives := make([]uint64, b.N), make([]int64, len(c.fields)), uint64(0)
+	hashes, s := make([]uint64, b.N), make([]sums, len(c.totals))
 	for r, label := range b.Labels {
-		if label == 1 {
-			positives, hashes[r] = positives+1, 1
+		if len(c.tasks) > 0 { // as in the digests of older records
+			label = c.tasks[0].Binarized(b.Truth(r, r+1)[0])
+		}
+		if s[ofRecords].count(float64(b.Weight(r))); label == 1 {
+			s[ofOnes].count(float64(b.Weight(r)))
+			hashes[r] = 1
 		}
 	}
-	for f := range missing {
-		missing[f] = hashField(hashes, b, f, c.absent[f])
+	for f := range c.fields {
+		s[ofMissing+f] = hashField(hashes, b, f, c.absent[f])
 	}
+	c.hashNumbers(hashes, b, s[ofMissing+len(c.fields):])
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.records, c.positives = c.records+uint64(b.N), c.positives+positives
-	for f, n := range missing {
-		c.missing[f] += n
+	c.totals.add(s)
+	for k := range c.tasks {
+		c.tasks[k].add(b, k)
 	}
 	small := c.small()
 	for r, hash := range hashes {
-		hash = c.numbers.add(b, r, hash)
-		if c.digest += hash; hash <= small {
+		if b.Weight(r) == 0 {
+			continue
+		}
+		if c.records, c.digest = c.records+1, c.digest+hash; hash <= small {
 			c.sampled = append(c.sampled, hash)
+		}
+	}
+}
+
+// hashNumbers is hashField for the labels of the tasks and for the dense inputs.
+func (c *counts) hashNumbers(hashes []uint64, b *dataset.Batch, missing []sums) {
+	for r := range hashes {
+		dense := b.DenseOf(r, r+1)
+		for _, numbers := range [][]float32{b.Truth(r, r+1)[:len(c.tasks)], dense} {
+			for _, x := range numbers {
+				hashes[r] = random.Word(hashes[r], uint64(math.Float32bits(x)))
+			}
+		}
+		for k, in := range c.dense {
+			if !slices.ContainsFunc(dense[:in.Size], func(x float32) bool { return x != 0 }) { // as a missing one is
+				missing[k].count(float64(b.Weight(r)))
+			}
+			dense = dense[in.Size:]
 		}
 	}
 }
 
 // hashField mixes a field into the hash of every record, and counts the records that lack it. Going field by field lets
 // the processor work on many hashes at once.
-func hashField(hashes []uint64, b *dataset.Batch, entry int, absent shard.Key) (missing int64) {
+func hashField(hashes []uint64, b *dataset.Batch, entry int, absent shard.Key) (missing sums) {
 	keys, weights, offsets := b.Keys, b.Weights[:len(b.Keys)], b.Offsets
 	for r, hash := range hashes {
 		lo, hi := int(offsets[entry]), int(offsets[entry+1])
 		if keys[lo] == absent {
-			missing++
+			missing.count(float64(b.Weight(r)))
 		}
 		for i := lo; i < hi; i++ {
 			hash = random.Word(hash^uint64(keys[i]), uint64(math.Float32bits(weights[i])))
@@ -78,14 +115,21 @@ func hashField(hashes []uint64, b *dataset.Batch, entry int, absent shard.Key) (
 }
 
 func (c *counts) report(to *report.FileStats) {
-	n := float64(c.records)
-	to.Records, to.LabelRate, to.Digest = int64(c.records), float64(c.positives)/n, fmt.Sprintf("%016x", c.digest)
+	all := c.at(ofRecords)
+	to.Records, to.Weight, to.Size, to.Digest = int64(c.records), all.weight(), all.size(), fmt.Sprintf("%016x", c.digest)
+	rate := c.at(ofOnes).shareOf(all)
+	to.LabelRate, to.LabelRateSize = rate.Mean, rate.Size
 	sampled := slices.DeleteFunc(c.sampled, func(hash uint64) bool { return hash > c.small() })
 	slices.Sort(sampled)
 	to.Duplicates = float64(len(sampled)-len(slices.Compact(sampled))) / float64(max(len(sampled), 1))
 	to.Missing = map[string]float64{}
 	for f, field := range c.fields {
-		to.Missing[field.Name] = float64(c.missing[f]) / n
+		to.Missing[field.Name] = c.at(ofMissing + f).shareOf(all).Mean
 	}
-	c.numbers.report(to)
+	for k, in := range c.dense {
+		to.Missing[in.Name] = c.at(ofMissing + len(c.fields) + k).shareOf(all).Mean
+	}
+	for _, t := range c.tasks {
+		to.Tasks, to.Missing[t.Name] = append(to.Tasks, t.report()), 1-t.at(ofLabels).shareOf(all).Mean
+	}
 }

@@ -78,6 +78,8 @@ type examination struct {
 	checks
 	// current is the model that the job continued from, and trained its own. Either may be nil.
 	current, trained *model
+	// shared are the tasks, and their classes, that both predict.
+	shared []job.Task
 	// history has the recent files, including those of this job that have passed.
 	history history
 	recent  recentValues
@@ -103,18 +105,18 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 			e.note("the earlier model has no statistics of its files, so some checks begin with the next file")
 		}
 	}
-	e.history = history{files: slices.Clone(before.Files), modelAUC: before.AUC}
+	e.history = history{files: slices.Clone(before.Files), modelAUC: before.AUC, heldOut: before.HeldOut}
 	own := cmp.Or(c.Artifact, c.Checkpoint)
 	if c.Job.Spec.Budget.Serves() { // the earlier model is a checkpoint, and only full models tell which values are new
 		own = c.Checkpoint
 	}
 	err := c.withModel(ctx, own, func(trained *model) error {
-		e.trained = trained
+		e.trained, e.shared = trained, sharedTasks(c.Job.Spec.Data, c.Job.Spec.Data)
 		if c.Job.Spec.From == nil {
 			return e.checkFiles(ctx, measureOnly)
 		}
 		return c.withModel(ctx, earlier, func(current *model) error {
-			e.current = current
+			e.setCurrent(current)
 			if from := c.Job.Spec.From; from.StateHash != "" && current.Artifact.Manifest.StateHash != from.StateHash {
 				return fault.Input(fmt.Errorf("%s no longer has the model that the job continued from", from.Model))
 			}
@@ -135,11 +137,21 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	}
 	e.verdict.Passed = len(e.verdict.Failures) == 0
 	all := slices.Concat(before.Files, e.verdict.Files)
-	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC}
+	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
 	if measureOnly {
 		r.Verdict = nil
 	}
 	return r, nil
+}
+
+func (e *examination) setCurrent(m *model) {
+	today, was := e.Job.Spec.Data, m.Job.Spec.Data
+	e.current, e.shared = m, sharedTasks(today, was)
+	for _, t := range today.Tasks {
+		if k := outputFor(was, t); k >= 0 && !slices.Equal(was.LabelTasks()[k].Classes, t.Classes) {
+			e.otherClasses = append(e.otherClasses, t.Name)
+		}
+	}
 }
 
 // measuredBytes bounds the files of a job from scratch that are read once more, only to be measured.
@@ -168,7 +180,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		// In time order, a later file has been scored by a model that knew the files before it, as if they had come
 		// one by one. That score means nothing once the model has learned from a bad file.
 		progressive := inOrder && i > 0
-		m, err := e.measure(ctx, files[i].Name, !progressive)
+		m, err := e.measure(ctx, e.Job.Spec.Data, files[i].Name, !progressive)
 		if isInput(err) {
 			e.fail(report.GateFailure{Check: Unreadable, File: Name(files[i].Name)}, "it cannot be checked: %v", err)
 			continue
@@ -176,7 +188,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 			return err
 		}
 		// A job may train on the last days again. Those have been checked, but something must be new.
-		if slices.ContainsFunc(learned, func(f report.FileStats) bool { return f.Name == m.Name && f.Digest == m.Digest }) {
+		if slices.ContainsFunc(learned, func(f report.FileStats) bool { return f.Name == m.Name && sameRecords(f, m.FileStats) }) {
 			if repeated++; repeated == len(files) {
 				e.fail(report.GateFailure{Check: job.CheckDuplicates, File: m.Name}, "the model was trained on it before, and the job has no new file")
 			}
@@ -192,7 +204,11 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 				m.forgetAUC()
 			}
 		}
-		m.Failed = !measureOnly && !e.file(m, e.history)
+		if !measureOnly {
+			if err := e.check(ctx, m, files[i].Name, !progressive); err != nil {
+				return err
+			}
+		}
 		if !m.Failed {
 			e.history.add(m.FileStats)
 			e.recent.add(m.values)
@@ -203,7 +219,30 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		e.verdict.Files = append(e.verdict.Files, m.FileStats)
 	}
 	if e.current == nil {
-		e.history.modelAUC = e.fit
+		if e.history.modelAUC = e.fit; begin == 0 { // a holdout takes another pass over all files
+			return e.measureHeldOut(ctx)
+		}
+	}
+	return nil
+}
+
+// check sets m.Failed. Older records were measured without sample weights, so while the reference has such, a file also passes
+// if it resembles them without its weights, and the newer ones with them.
+func (e *examination) check(ctx context.Context, m *measured, file string, score bool) error {
+	before, old, d := len(e.verdict.Failures), e.history, e.Job.Spec.Data
+	old.files = slices.DeleteFunc(slices.Clone(old.files), func(f report.FileStats) bool { return f.Weight > 0 || f.Records == 0 })
+	if m.Failed = !e.file(m, e.history); !m.Failed || d.Weight == "" || len(old.files) == 0 {
+		return nil
+	}
+	d.Weight = ""
+	plain, err := e.measure(ctx, d, file, score)
+	if err != nil {
+		return err
+	}
+	apart, newer := e.checks, e.history
+	apart.verdict, newer.files = &report.Verdict{}, slices.DeleteFunc(slices.Clone(newer.files), func(f report.FileStats) bool { return f.Weight == 0 })
+	if apart.file(plain, old) && apart.file(m, newer) {
+		m.Failed, e.verdict.Failures = false, e.verdict.Failures[:before]
 	}
 	return nil
 }

@@ -26,6 +26,12 @@ const sampleRecords = 1 << 15
 type measured struct {
 	report.FileStats
 	aucError float64
+	// errors are the standard errors of the tasks' metrics.
+	errors byTask
+	// leastCardinality is Cardinality if weights are counts of equal records. It is empty if all weights are equal.
+	leastCardinality map[string]float64
+	// fitted marks the fields whose numbers are binned or standardized.
+	fitted map[string]bool
 	// independent is, by field, the number of equally frequent values that would vary as much as the sample's.
 	independent map[string]float64
 	// values are the keys of the sample, ascending.
@@ -34,18 +40,48 @@ type measured struct {
 
 // setAUC notes the AUC on so many of the file's records, with its standard error for a model that guesses.
 func (m *measured) setAUC(auc float64, records int64) {
+	n := float64(records) * rateSize(m.FileStats) / float64(m.Records)
 	if rate := m.LabelRate; !math.IsNaN(auc) && rate > 0 && rate < 1 {
-		m.AUC, m.aucError = &auc, math.Sqrt(1/(12*float64(records)*rate*(1-rate)))
+		m.AUC, m.aucError = &auc, math.Sqrt(1/(12*n*rate*(1-rate)))
 	} else if !math.IsNaN(auc) && rate == 1 { // of retrieval, where each record has its own
-		m.AUC, m.aucError = &auc, math.Sqrt(1/(12*float64(records)))
+		m.AUC, m.aucError = &auc, math.Sqrt(1/(12*n))
 	}
 }
 
-// measure reads a training file, and if score is set, scores a sample of it.
-func (e *examination) measure(ctx context.Context, name string, score bool) (*measured, error) {
+// setQuality notes how a model has done on so many records of the file.
+func (m *measured) setQuality(q report.Quality, records int64) {
+	m.setAUC(float64(q.AUC), records)
+	for k := range m.Tasks {
+		if t, of := &m.Tasks[k], q.Of(m.Tasks[k].Task); of.Task != "" && of.AUC.Defined() {
+			t.AUC, t.Scored = new(float64(of.AUC)), int64(of.Samples)
+		}
+	}
+}
+
+// setScores is setQuality with the metrics that only the predictions themselves give.
+func (m *measured) setScores(s *scored) {
+	m.setQuality(report.Measured(s.Result), int64(len(s.Losses)))
+	var metrics byTask
+	metrics, m.errors = s.rankings()
+	for k := range m.Tasks {
+		if t := &m.Tasks[k]; t.Classes != nil || t.Numbers != nil {
+			t.Metrics = metrics[t.Task]
+		}
+	}
+}
+
+func (m *measured) forgetAUC() {
+	m.AUC, m.Tasks = nil, slices.Clone(m.Tasks)
+	for k := range m.Tasks {
+		m.Tasks[k].AUC, m.Tasks[k].Metrics = nil, nil
+	}
+}
+
+// measure reads a training file of some data, and if score is set, scores a sample of it.
+func (e *examination) measure(ctx context.Context, of job.Data, name string, score bool) (*measured, error) {
 	m := &measured{FileStats: report.FileStats{Name: Name(name)}}
-	d, by := asTest(e.Job.Spec.Data, name), cmp.Or(e.current, e.trained)
-	all := newCounts(d)
+	d, by := asTest(of, name), cmp.Or(e.current, e.trained)
+	all := newCounts(d, e.history)
 	data, err := dataset.VisitTest(ctx, d, unlogged, all.add)
 	if empty := new(dataset.InputError); errors.As(err, &empty) && strings.HasPrefix(empty.Msg, dataset.NoRecords) {
 		return m, nil // a header alone, which training accepts beside other files
@@ -54,23 +90,27 @@ func (e *examination) measure(ctx context.Context, name string, score bool) (*me
 		return nil, err
 	}
 	all.report(&m.FileStats)
+	split, _ := data.Split("test")
+	raw, err := split.RawSample(ctx, sampleRecords/probe.PieceRows, probe.PieceRows)
+	if err != nil || m.Records == 0 {
+		return m, errors.Join(err, data.Close())
+	}
 	sample, err := sampleAndClose(ctx, data, "test")
 	if err != nil {
 		return nil, err
 	}
 	var beside sync.WaitGroup
 	defer beside.Wait()
-	asRead := sample
-	beside.Go(func() { m.Cardinality = cardinalities(asRead, d.ResolvedFields()) })
+	beside.Go(func() { m.setCardinalities(raw, d.ResolvedFields()) })
 	if sample, err = e.readFor(ctx, by, d, "test", sample); sample == nil {
 		return m, err
 	}
-	if err := e.countUnknown(m, by, sample); err != nil || !score {
+	if err := e.countUnknown(m, by, sample); err != nil || !score || len(e.shared) == 0 {
 		return m, err
 	}
-	scores, err := by.score(ctx, sample)
+	scores, err := e.score(ctx, by, sample)
 	if err == nil {
-		m.setQuality(report.Measured(scores.Result), sample.N)
+		m.setScores(scores)
 	}
 	return m, err
 }
@@ -101,10 +141,10 @@ func sampleAndClose(ctx context.Context, data *dataset.Set, split string) (*prob
 // returns nil if the files do not have these fields any more.
 func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split string, sample *probe.Records) (*probe.Records, error) {
 	was := m.Job.Spec.Data
-	if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Tasks, d.WithoutFits().Tasks) {
+	if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Retrieval(), d.WithoutFits().Retrieval()) {
 		return sample, nil
 	}
-	if d.Fields, d.Dense = was.Fields, was.Dense; len(was.Tasks)+len(d.Tasks) > 0 {
+	if d.Fields, d.Dense = was.Fields, was.Dense; was.Retrieval() != nil || d.Retrieval() != nil { // such a task names fields
 		d.Tasks, d.Label, d.PositiveLabel = was.Tasks, was.Label, was.PositiveLabel
 	}
 	if len(d.Catalog) == 0 {
@@ -121,42 +161,46 @@ func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split s
 // leastPairs is how many pairs of equal values, and how many values, it takes to estimate a cardinality.
 const leastPairs = 100
 
-// cardinalities returns the inverse of Simpson's index for each field. Unlike a count of the different values, it
-// does not grow with the sample.
-func cardinalities(sample *probe.Records, fields []job.Field) map[string]float64 {
+// setCardinalities measures the inverse of Simpson's index for each field. Unlike a count of the different values, it
+// does not grow with the sample. The numbers are raw, because all that are beyond the last edge would look alike.
+func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 	type value struct {
 		key    shard.Key
 		number float32
 	}
-	all := map[string]float64{}
+	type tally struct{ records, weight float64 }
+	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
+	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
 	for f, absent := range missingKeys(fields) {
-		if fields[f].ExpectsNewValues() { // a file has one month or two, and the members of a cross are checked themselves
+		field := &fields[f]
+		if field.ExpectsNewValues() { // a file has one month or two
 			continue
 		}
-		times := map[value]int64{}
-		for _, b := range sample.Pieces {
+		seen := map[value]tally{}
+		var equalPairs tally
+		var all, pairs, squares float64
+		for _, b := range raw {
 			for r := range b.N {
-				for i := b.Offsets[r*b.Fields+f]; i < b.Offsets[r*b.Fields+f+1] && b.Keys[i] != absent; i++ {
+				w := float64(b.Weight(r))
+				for i := b.Offsets[r*b.Fields+f]; i < b.Offsets[r*b.Fields+f+1] && b.Keys[i] != absent && w > 0; i++ {
 					v := value{key: b.Keys[i]}
-					if fields[f].Type == "numeric" {
+					if field.Type == "numeric" {
 						v.number = b.Weights[i]
 					}
-					times[v]++
-					if fields[f].Type == "numeric" {
-						break // the first of its rows tells the number
-					}
+					same := seen[v]
+					pairs, equalPairs = pairs+float64(w*all), tally{equalPairs.records + same.records, equalPairs.weight + float64(w*same.weight)}
+					all, seen[v], squares = all+w, tally{same.records + 1, same.weight + w}, squares+float64(w*w)
 				}
 			}
 		}
-		var n, pairs int64
-		for _, t := range times {
-			n, pairs = n+t, pairs+t*(t-1)/2
+		if equalPairs.records < leastPairs || all*all < leastPairs*squares {
+			continue
 		}
-		if min(n, pairs) >= leastPairs {
-			all[fields[f].Name] = float64(n*(n-1)/2) / float64(pairs)
+		m.Cardinality[field.Name], m.fitted[field.Name] = pairs/equalPairs.weight, len(field.Edges) > 0 || field.Deviation != 0
+		if m.Size < 0.99*float64(m.Records) {
+			m.leastCardinality[field.Name] = all * all / (float64(2*equalPairs.weight) + squares)
 		}
 	}
-	return all
 }
 
 func missingKeys(fields []job.Field) (keys []shard.Key) {
@@ -193,7 +237,7 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 		if !by.Plan.Tells(by.Job.Spec.Embedding, f) || fields[f].ExpectsNewValues() {
 			continue
 		}
-		early, times := map[shard.Key]bool{}, map[shard.Key]int{}
+		early, times := map[shard.Key]bool{}, map[shard.Key]float64{}
 		var record int64
 		for _, b := range sample.Pieces {
 			for r := range b.N {
@@ -201,7 +245,7 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 					if record < half {
 						early[k] = true
 					} else if k != absent {
-						times[k]++
+						times[k] += float64(b.Weight(r))
 					}
 				}
 				record++
@@ -216,15 +260,15 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 		if err != nil {
 			return err
 		}
-		var all, unknown, squares int
+		var all, unknown, squares float64
 		for i, k := range keys {
-			all, squares = all+times[k], squares+times[k]*times[k]
+			all, squares = all+times[k], squares+float64(times[k]*times[k])
 			if !known[i] && !early[k] && !e.recent.has(k) {
 				unknown += times[k]
 			}
 		}
-		m.Unknown[fields[f].Name] = float64(unknown) / float64(all)
-		m.independent[fields[f].Name] = float64(all) * float64(all) / float64(squares)
+		m.Unknown[fields[f].Name] = unknown / all
+		m.independent[fields[f].Name] = all * all / squares
 	}
 	slices.Sort(m.values)
 	return nil

@@ -24,7 +24,7 @@ func TestCountsAndDigestOfAFile(t *testing.T) {
 	// Run records store digests, and later runs compare theirs with them.
 	const storedDigest = "557083753f68ad3e"
 	var m measured
-	all := newCounts(d)
+	all := newCounts(d, history{})
 	data, err := dataset.VisitTest(t.Context(), d, unlogged, all.add)
 	if err != nil {
 		t.Fatal(err)

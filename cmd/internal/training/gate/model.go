@@ -5,13 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
+	"github.com/fathom-train/fathom/compute/eval"
+	network "github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -112,16 +113,35 @@ func (m *model) knows(field int, keys []shard.Key) ([]bool, error) {
 	return known, nil
 }
 
-// score scores a sample. Its AUC is NaN if all records have one label, so that no comparison with it holds.
-func (m *model) score(ctx context.Context, sample *probe.Records) (*probe.Score, error) {
-	s, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, sample.Pieces)
-	if err != nil {
-		return nil, cmp.Or(ctx.Err(), fault.Input(err)) // a score is not a number
+// heldOutSplit returns the split on which models are compared, or "" if the data hold out no records.
+func heldOutSplit(d job.Data) string {
+	switch {
+	case len(d.Test) > 0 || d.Holdout.Tests():
+		return "test"
+	case len(d.Valid) > 0 || d.Holdout.Validates():
+		return "valid"
 	}
-	if s.OneLabel() {
-		s.AUC = math.NaN()
+	return ""
+}
+
+// measureHeldOut notes what a model from scratch surely reaches for each task and class. The next file has no other reference.
+func (e *examination) measureHeldOut(ctx context.Context) error {
+	d := e.Job.Spec.Data
+	if len(d.Tasks) == 0 || e.retrieval || heldOutSplit(d) == "" {
+		return nil
 	}
-	return s, nil
+	sample, err := readSample(ctx, d, heldOutSplit(d))
+	if isInput(err) {
+		e.note("the held-out records are no reference for the next file: %v", err)
+		return nil
+	} else if err != nil {
+		return err
+	}
+	s, err := e.score(ctx, e.trained, sample)
+	if err == nil {
+		e.history.heldOut = s.lowerBounds()
+	}
+	return err
 }
 
 // compareModels scores the same records with the current and the new model.
@@ -130,27 +150,30 @@ func (e *examination) compareModels(ctx context.Context) error {
 		e.note("the new model is not compared with the current one, because the run kept neither an artifact nor a checkpoint")
 		return nil
 	}
-	d, split, name := e.Job.Spec.Data, "test", "test"
-	switch {
-	case len(d.Test) > 0 || d.Holdout.Tests():
-	case len(d.Valid) > 0 || d.Holdout.Validates():
-		split, name = "valid", "valid"
-	default:
-		d, name = asTest(d, d.Train...), "train"
+	d := e.Job.Spec.Data
+	if len(e.shared) < len(d.LabelTasks()) {
+		e.note("tasks that are new or changed are not compared with the current model")
+	}
+	if len(e.shared) == 0 {
+		return nil
+	}
+	split, name := heldOutSplit(d), heldOutSplit(d)
+	if split == "" {
+		d, split, name = asTest(d, d.Train...), "test", "train"
 		e.note("the job holds out no records, so the models are compared on training records, which cannot reveal overfitting")
 	}
 	sample, err := readSample(ctx, d, split)
 	if err != nil {
 		return err
 	}
-	now, err := e.trained.score(ctx, sample)
+	now, err := e.score(ctx, e.trained, sample)
 	if err != nil {
 		return err
 	}
 	if sample, err = e.readFor(ctx, e.current, d, split, sample); sample == nil {
 		return err
 	}
-	was, err := e.current.score(ctx, sample)
+	was, err := e.score(ctx, e.current, sample)
 	if err != nil {
 		return err
 	}
@@ -159,36 +182,45 @@ func (e *examination) compareModels(ctx context.Context) error {
 }
 
 // models checks the new model's metrics against the current model's, on the same records.
-func (c checks) models(was, now *probe.Score, split string) {
+func (c checks) models(was, now *scored, split string) {
 	c.verdict.Models = &report.ModelComparison{Split: split, Records: int64(len(now.Losses)),
 		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
-	if len(was.Tasks)+len(now.Tasks) == 0 {
-		c.metrics(was, now, split)
-		return
-	}
-	compared := 0
-	for _, t := range now.Tasks {
-		for _, old := range was.Tasks {
-			// The loss of a constant is equal only for the same labels in the same unit.
-			if a, b := old.Result, t.Result; a.Task == b.Task && a.Type == b.Type && a.Samples == b.Samples && a.BaseLoss == b.BaseLoss {
-				c.task, compared = b.Task, compared+1
-				c.metrics(old, t, split)
-			}
+	ranking := func(metric string, was, now, noise float64) {
+		// With too few records of a label the standard error is NaN, and the comparison false.
+		if was-now > max(c.ModelAUCDrop, sigmas*noise) {
+			c.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has %s of %.4f on the %s split, and the current one %.4f", metric, now, split, was)
 		}
 	}
-	if compared < max(1, len(now.Tasks)) {
-		c.note("tasks that are new or changed are not compared with the current model")
-	}
-}
-
-func (c checks) metrics(was, now *probe.Score, split string) {
-	// With too few records of a label the standard error is NaN, and the comparison false.
-	chance := sigmas * was.AUCError(now)
-	if was.AUC-now.AUC > max(c.ModelAUCDrop, chance) {
-		c.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has an AUC of %.4f on the %s split, and the current one %.4f", now.AUC, split, was.AUC)
-	}
-	chance = sigmas * was.LogLossError(now)
-	if now.LogLoss-was.LogLoss > max(c.ModelLogLossRise*was.LogLoss, chance) {
-		c.fail(report.GateFailure{Check: job.CheckModelLogLoss}, "the new model has a log loss of %.4f on the %s split, and the current one %.4f", now.LogLoss, split, was.LogLoss)
+	for k, t := range now.head.Tasks() {
+		a, b, loss := was.Score, now.Score, "log loss"
+		if !now.head.Plain {
+			c.task, a, b = t.Name, was.Tasks[k], now.Tasks[k]
+		}
+		if b.Result.Samples == 0 {
+			continue
+		}
+		main := report.TaskComparison{Task: t.Name, Metric: metricAUC, Current: report.Measured(a.Result).AUC, New: report.Measured(b.Result).AUC}
+		own := func(metric, ranked string, x, y perRecord) {
+			main.Metric, main.Current, main.New = metric, report.Measure(a.Result.Values[metric]), report.Measure(b.Result.Values[metric])
+			ranking(ranked, x.mean(), y.mean(), x.pairedError(y))
+		}
+		switch t.Type {
+		case network.Regression:
+			x, _ := was.concordance(k, 0)
+			y, _ := now.concordance(k, 0)
+			own(eval.RMSE, "a concordance", x, y)
+			loss = "loss"
+		case network.Multiclass:
+			own(eval.Accuracy, "an accuracy", was.accuracy(k), now.accuracy(k))
+			fallthrough // a dominant class blinds the accuracy
+		default:
+			ranking("an AUC", a.AUC, b.AUC, a.AUCError(b))
+		}
+		if b.LogLoss-a.LogLoss > max(c.ModelLogLossRise*a.LogLoss, sigmas*a.LogLossError(b)) {
+			c.fail(report.GateFailure{Check: job.CheckModelLogLoss}, "the new model has a %s of %.4f on the %s split, and the current one %.4f", loss, b.LogLoss, split, a.LogLoss)
+		}
+		if !now.head.Plain {
+			c.verdict.Models.Tasks = append(c.verdict.Models.Tasks, main)
+		}
 	}
 }

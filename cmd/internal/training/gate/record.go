@@ -27,6 +27,8 @@ type record struct {
 	Files []report.FileStats `json:"files"`
 	// AUC is what the model is known to reach, for as long as no file has an AUC; 0: unknown.
 	AUC float64 `json:"auc,omitempty"`
+	// HeldOut is the same for the metrics of each task.
+	HeldOut byTask `json:"held_out,omitempty"`
 }
 
 // load reads the record of the model at a location; nil: it has none that this version can use.
