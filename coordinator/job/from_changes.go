@@ -119,6 +119,7 @@ func (j *Job) Changes(before *Job) ([]string, error) {
 	for i, f := range now {
 		if k := fieldNamed(old, f.Name); k >= 0 {
 			c.field(old[k], f)
+			c.counters(f.Name, l, k, i)
 			c.embedding(f.Name, l, l.old.Fields[k], l.now.Fields[i], old[k].Share != f.Share)
 		}
 	}

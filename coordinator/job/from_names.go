@@ -46,6 +46,17 @@ func (j *Job) keepTasks(before *Job) error {
 		return fmt.Errorf("spec.data.tasks: the target statistic of field %s has counted the %s labels in column %q, and the job no longer has that task: "+
 			"keep the task, remove the fields with statistics, or train from scratch", d.Fields[target].Name, old[0].Type, old[0].Column)
 	}
+	if target < 0 || d.countedLabels() != nil || slices.Equal(d.LabelTasks()[0].Classes, old[0].Classes) {
+		return nil
+	}
+	// Under the older rules, the statistic counts whether the place of a class is above the mean place.
+	t, n := &d.Tasks[0], len(old[0].Classes)
+	if len(t.Classes) < n || !slices.Equal(t.Classes[:n], old[0].Classes) {
+		return fmt.Errorf("spec.data.tasks: the target statistic of field %s was counted by an earlier version of fathom, and depends on the order of the classes of task %s: "+
+			"list them as before with new ones last, or train from scratch", d.Fields[target].Name, t.Name)
+	}
+	t.Mean, t.Deviation = old[0].Mean, old[0].Deviation
+	t.Shares = completeShares(t.Shares, slices.Repeat([]float32{1 / float32(len(t.Classes))}, len(t.Classes)))
 	return nil
 }
 
@@ -79,6 +90,21 @@ func (j *Job) Moves(before *Job) (map[string]model.Move, error) {
 		}
 	}
 	return now.Moves(old), nil
+}
+
+// counters adds a statistic that keeps none of its counts, as when the classes become too many for a table each.
+func (c *changes) counters(name string, l lineage, old, now int) {
+	lost := false
+	for _, was := range l.old.StatisticsOf(old) {
+		for _, is := range l.now.StatisticsOf(now) {
+			if lost = l.old.Counters[was].Name != l.now.Counters[is].Name; !lost {
+				return
+			}
+		}
+	}
+	if lost {
+		c.add("the statistic of field "+name+" is counted in other tables", "its counts start over")
+	}
 }
 
 // dense adds what differs in the dense inputs.

@@ -27,13 +27,16 @@ func TestNamesAreMatched(t *testing.T) {
 		{[]string{tasks}, "spec.data.tasks[1].classes=[XS, S, M, L]", `class "XS" of task size is new`},
 		{[]string{tasks}, "spec.data.tasks[0].column=tap", "task click: column was click and is tap"},
 		{[]string{tasks, statistic}, "spec.data.tasks[0].name=buy", "the job no longer has that task"},
+		{[]string{swapped, statistic}, "spec.data.tasks[0].classes=[S, M, L]", ""},
+		{[]string{swapped, statistic, "spec.data.rules=3"}, "spec.data.tasks[0].classes=[S, M, L]", "with new ones last"},
+		{[]string{swapped, statistic, "spec.data.rules=3"}, "spec.data.tasks[0].classes=[L, S, M, XL]", `class "XL" of task size is new`},
 		{[]string{tasks, summed}, swapped, "list the classes as before"},
 	} {
 		before, next, err := continued(t, c.yesterday, c.today)
 		var lines []string
 		if err == nil {
 			lines, err = next.Changes(before)
-			if slices.Contains(c.yesterday, statistic) && next.Spec.Data.Tasks[0].Name != "click" {
+			if slices.Contains(c.yesterday, statistic) && next.Spec.Data.Tasks[0].Name != before.Spec.Data.Tasks[0].Name {
 				t.Errorf("%s: the statistic counts another task", c.today)
 			}
 		}

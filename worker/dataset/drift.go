@@ -41,13 +41,23 @@ const (
 // Drift names the fields, dense inputs and labels whose numbers in a RawSample no longer fit the edges, or the mean and the
 // deviation, that they have in d.
 func (p *Split) Drift(d job.Data, sample []*Batch) (all []Notice) {
-	// A missing number is NaN.
+	var total, squares float64
+	for _, b := range sample {
+		for r := range b.N {
+			w := float64(b.Weight(r))
+			total, squares = total+w, squares+float64(w*w)
+		}
+	}
+	// A missing number is NaN. Records are resampled by their weights, down to the effective sample size.
 	check := func(name string, misfit func([]float32) string, advice string, number func(b *Batch, r int) float32) {
 		var numbers []float32
+		var due float64
 		for _, b := range sample {
 			for r := range b.N {
-				if x := number(b, r); x == x {
-					numbers = append(numbers, x)
+				for due += float64(b.Weight(r)) * total / squares; due > 0.5; due-- {
+					if x := number(b, r); x == x {
+						numbers = append(numbers, x)
+					}
 				}
 			}
 		}
@@ -79,7 +89,7 @@ func (p *Split) Drift(d job.Data, sample []*Batch) (all []Notice) {
 	}
 	for k, t := range d.Tasks {
 		if t.Type == model.Regression {
-			check("the label of task "+t.Name, scaleMisfit(t.Mean, t.Deviation), rescale, func(b *Batch, r int) float32 { return b.Truth(r, r+1)[k] })
+			check("the label of task "+t.Name, scaleMisfit(t.Mean, t.Deviation), "train from scratch", func(b *Batch, r int) float32 { return b.Truth(r, r+1)[k] })
 		}
 	}
 	return all
