@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 )
@@ -22,6 +23,20 @@ func (p *Split) RawSample(ctx context.Context, runs, rows int64) (sample []*Batc
 		sample = append(sample, b)
 	}
 	return sample, nil
+}
+
+// hashRawNumbers fills in RawNumbers, which tell records apart whose times have all drifted beyond the last edge.
+func (b *Batch) hashRawNumbers() {
+	b.RawNumbers = b.RawNumbers[:0]
+	for r := range b.N {
+		var hash uint64
+		for _, numbers := range [][]float32{b.Weights[b.Offsets[r*b.Fields]:b.Offsets[(r+1)*b.Fields]], b.DenseOf(r, r+1)} {
+			for _, x := range numbers {
+				hash = random.Word(hash, uint64(math.Float32bits(x)))
+			}
+		}
+		b.RawNumbers = append(b.RawNumbers, hash)
+	}
 }
 
 const (

@@ -42,6 +42,9 @@ func (s *Set) show(b *block.Block) error {
 		for r := range batch.N {
 			b.AppendRow(batch, lo+r)
 		}
+		if s.derived != nil || len(batch.Dense) > 0 {
+			(*Batch)(batch).hashRawNumbers()
+		}
 		if err := s.deliver((*Batch)(batch)); err != nil {
 			return err
 		}

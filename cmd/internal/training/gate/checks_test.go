@@ -131,7 +131,7 @@ func TestModelChecks(t *testing.T) {
 		"the same order, but biased": {predictions(5000, 0.5, 0), predictions(5000, 0.5, 2), "model_log_loss"},
 	} {
 		gate := checks{Gate: new(job.Gate).Filled(), verdict: &report.Verdict{}}
-		if gate.models(c.was, c.now, "test"); failures(gate) != c.want {
+		if gate.models(c.was, c.now, "test", history{}); failures(gate) != c.want {
 			t.Errorf("%s fails %q, want %q: %+v", name, failures(gate), c.want, gate.verdict.Models)
 		}
 	}

@@ -73,7 +73,10 @@ func (c *counts) add(b *dataset.Batch) {
 		if b.Weight(r) == 0 {
 			continue
 		}
-		if c.records, c.digest = c.records+1, c.digest+hash; hash <= small {
+		if c.records, c.digest = c.records+1, c.digest+hash; len(b.RawNumbers) > 0 {
+			hash = random.Word(hash, b.RawNumbers[r])
+		}
+		if hash <= small {
 			c.sampled = append(c.sampled, hash)
 		}
 	}

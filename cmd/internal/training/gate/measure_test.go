@@ -35,3 +35,25 @@ func TestCountsAndDigestOfAFile(t *testing.T) {
 		t.Errorf("the statistics are %+v", m.FileStats)
 	}
 }
+
+func TestTimesBeyondTheLastEdgeAreNoDuplicates(t *testing.T) {
+	text := []byte("label,time,weight\n")
+	for i := range 1000 {
+		text = fmt.Appendf(text, "%d,%d,%d\n1,5,0\n", i%2, 100+i, 3-2*(i%2))
+	}
+	file := filepath.Join(t.TempDir(), "day.csv")
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d := asTest(job.Data{Format: "csv", Label: "label", Weight: "weight", Fields: []job.Field{{Name: "time", Type: "numeric", Transform: job.TransformQuantile, Edges: []float32{0, 9}}}}, file)
+	var m measured
+	all := newCounts(d, history{})
+	data, err := dataset.VisitTest(t.Context(), d, unlogged, all.add)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer data.Close()
+	if all.report(&m.FileStats); m.Records != 1000 || m.LabelRate != 0.25 || m.Duplicates != 0 {
+		t.Errorf("the statistics are %+v", m.FileStats)
+	}
+}

@@ -177,12 +177,12 @@ func (e *examination) compareModels(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	e.models(was, now, name)
+	e.models(was, now, name, e.history)
 	return nil
 }
 
 // models checks the new model's metrics against the current model's, on the same records.
-func (c checks) models(was, now *scored, split string) {
+func (c checks) models(was, now *scored, split string, h history) {
 	c.verdict.Models = &report.ModelComparison{Split: split, Records: int64(len(now.Losses)),
 		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
 	ranking := func(metric string, was, now, noise float64) {
@@ -192,7 +192,7 @@ func (c checks) models(was, now *scored, split string) {
 		}
 	}
 	for k, t := range now.head.Tasks() {
-		a, b, loss := was.Score, now.Score, "log loss"
+		a, b, loss, rise := was.Score, now.Score, "log loss", c.ModelLogLossRise
 		if !now.head.Plain {
 			c.task, a, b = t.Name, was.Tasks[k], now.Tasks[k]
 		}
@@ -209,14 +209,14 @@ func (c checks) models(was, now *scored, split string) {
 			x, _ := was.concordance(k, 0)
 			y, _ := now.concordance(k, 0)
 			own(eval.RMSE, "a concordance", x, y)
-			loss = "loss"
+			loss, rise = "loss", rise*now.missingTail(k, h.numbers(t.Name))
 		case network.Multiclass:
 			own(eval.Accuracy, "an accuracy", was.accuracy(k), now.accuracy(k))
 			fallthrough // a dominant class blinds the accuracy
 		default:
 			ranking("an AUC", a.AUC, b.AUC, a.AUCError(b))
 		}
-		if b.LogLoss-a.LogLoss > max(c.ModelLogLossRise*a.LogLoss, sigmas*a.LogLossError(b)) {
+		if b.LogLoss-a.LogLoss > max(rise*a.LogLoss, sigmas*a.LogLossError(b)) {
 			c.fail(report.GateFailure{Check: job.CheckModelLogLoss}, "the new model has a %s of %.4f on the %s split, and the current one %.4f", loss, b.LogLoss, split, a.LogLoss)
 		}
 		if !now.head.Plain {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	network "github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/trainer"
@@ -179,12 +180,14 @@ func ranks(values, weights []float64) []float64 {
 // perRecord is a metric that is the weighted mean of a term for each record.
 type perRecord struct{ terms, weights []float64 }
 
-func (p perRecord) mean() float64 {
+func (p perRecord) mean() float64 { return p.estimate().Mean }
+
+func (p perRecord) estimate() report.Estimate {
 	var s sums
 	for i, w := range p.weights {
 		s.add(w, p.terms[i])
 	}
-	return s.mean().Mean
+	return s.mean()
 }
 
 // pairedError is the standard error of the difference to another model's metric on the same records.
@@ -209,6 +212,21 @@ func indicator(is bool) float32 {
 func (s *scored) accuracy(k int) (p perRecord) {
 	p.terms, p.weights = s.column(k, func(p []float32, y float32) float32 { return indicator(slices.Index(p, slices.Max(p)) == int(y)) })
 	return p
+}
+
+// missingTail returns how many times the usual variance of the k-th task's labels exceeds that in the sample, and at least 1.
+// A sample that lacks the rare large labels has too small a loss, and favors whichever model predicts less.
+func (s *scored) missingTail(k int, recent []*report.NumberStats) float64 {
+	if len(recent) == 0 {
+		return 1
+	}
+	slices.SortFunc(recent, func(a, b *report.NumberStats) int { return cmp.Compare(a.Deviation, b.Deviation) })
+	usual := recent[len(recent)/2]
+	labels, weights := s.column(k, func(_ []float32, y float32) float32 { return y - float32(usual.Mean) })
+	if own := (perRecord{labels, weights}).estimate().Deviation; own < usual.Deviation {
+		return min(usual.Deviation*usual.Deviation/(own*own), 1000) // the labels may all be 0
+	}
+	return 1
 }
 
 // concordance is a rank correlation between the labels of the k-th task and its predictions, or those of one class. It is 1/2

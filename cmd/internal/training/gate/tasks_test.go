@@ -232,3 +232,21 @@ func TestConcordanceOfTwoLabelsIsTheAUC(t *testing.T) {
 		t.Errorf("the concordance is %v, and the AUC %v", p.mean(), s.AUC)
 	}
 }
+
+func TestASampleWithoutTheTailFailsOnlyAWreckedModel(t *testing.T) {
+	j := &job.Job{Spec: job.Spec{Data: job.Data{Tasks: []job.Task{job.Task{Name: "y", Type: network.Regression}.WithDefaults()}}}}
+	always := func(p float32) *scored {
+		return newScored(j.Head(), slices.Repeat([]float32{p}, 400), slices.Repeat([]float32{0, 2}, 200), nil)
+	}
+	for _, c := range []struct {
+		deviation  float64
+		prediction float32
+		want       string
+	}{{1, 2, "model_log_loss"}, {10, 2, ""}, {10, 20, "model_log_loss"}} {
+		recent := report.TaskStats{Task: "y", Labels: 4000, Numbers: &report.NumberStats{Estimate: report.Estimate{Deviation: c.deviation}}}
+		gate := checks{Gate: new(job.Gate).Filled(), verdict: &report.Verdict{}}
+		if gate.models(always(1), always(c.prediction), "test", history{files: []report.FileStats{{Tasks: []report.TaskStats{recent}}}}); failures(gate) != c.want {
+			t.Errorf("%+v fails %q", c, failures(gate))
+		}
+	}
+}

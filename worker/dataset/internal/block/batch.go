@@ -30,6 +30,8 @@ type Batch struct {
 	Keys    []shard.Key
 	Weights []float32
 	Offsets []int32
+	// RawNumbers has a hash of each sample's numbers before they were binned or clipped. Only VisitTest may fill it in.
+	RawNumbers []uint64
 	// Items are those that a retrieval task chooses from, or nil.
 	Items *Items
 }
