@@ -64,5 +64,6 @@ func TestNumbersAndClassesAcrossDays(t *testing.T) {
 			"--set", "spec.data.tasks=[{name: amount, type: regression}, {name: size, type: multiclass, classes: [L, X, S, M]}]"),
 			true, `"metric": "accuracy"`, `"metric": "rmse"`, "field serial has drifted", "stock was constant")
 	}
-	expect(train(1, "MSL", 100, "--from", first), false, "for task amount, the mean label", "for task size, the model's AUC for class")
+	expect(train(1, "MSL", 100, "--from", first, "--set", "spec.data.dense=[{name: a}]"), false,
+		"\"models\": {\n      \"split\": \"test\"", "for task amount, the mean label", "for task size, the model's AUC for class")
 }

@@ -103,6 +103,7 @@ func (e *examination) measure(ctx context.Context, of job.Data, name string, sco
 	defer beside.Wait()
 	beside.Go(func() { m.setCardinalities(raw, d.ResolvedFields()) })
 	if sample, err = e.readFor(ctx, by, d, "test", sample); sample == nil {
+		e.note(unfit)
 		return m, err
 	}
 	if err := e.countUnknown(m, by, sample); err != nil || !score || len(e.shared) == 0 {
@@ -138,11 +139,14 @@ func sampleAndClose(ctx context.Context, data *dataset.Set, split string) (*prob
 }
 
 // readFor returns the records of a sample as a model reads them, whose fields may be others than the job's. It
-// returns nil if the files do not have these fields any more.
+// returns nil if the files do not have these fields any more, or if they give other records.
 func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split string, sample *probe.Records) (*probe.Records, error) {
 	was := m.Job.Spec.Data
 	if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Retrieval(), d.WithoutFits().Retrieval()) {
 		return sample, nil
+	}
+	if d.Holdout.Random() {
+		d.Identity.Columns = d.IdentityColumns() // today's columns draw the holdout
 	}
 	if d.Fields, d.Dense = was.Fields, was.Dense; was.Retrieval() != nil || d.Retrieval() != nil { // such a task names fields
 		d.Tasks, d.Label, d.PositiveLabel = was.Tasks, was.Label, was.PositiveLabel
@@ -151,11 +155,18 @@ func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split s
 		d.Catalog = was.Catalog
 	}
 	own, err := readSample(ctx, d, split)
-	if isInput(err) || err == nil && own.N != sample.N {
-		e.note("the checks that need the current model are skipped, because the new records do not fit its fields")
+	if isInput(err) || err == nil && !sameLabels(own, sample) {
 		return nil, nil
 	}
 	return own, err
+}
+
+const unfit = "the checks that need the current model are skipped, because the new records do not fit its fields"
+
+func sameLabels(a, b *probe.Records) bool {
+	return slices.EqualFunc(a.Pieces, b.Pieces, func(a, b *dataset.Batch) bool {
+		return slices.Compare(a.Truth(0, a.N), b.Truth(0, b.N)) == 0 // for which missing ones are equal
+	})
 }
 
 // leastPairs is how many pairs of equal values, and how many values, it takes to estimate a cardinality.

@@ -157,11 +157,26 @@ func (e *examination) compareModels(ctx context.Context) error {
 	if len(e.shared) == 0 {
 		return nil
 	}
-	split, name := heldOutSplit(d), heldOutSplit(d)
-	if split == "" {
-		d, split, name = asTest(d, d.Train...), "test", "train"
-		e.note("the job holds out no records, so the models are compared on training records, which cannot reveal overfitting")
+	why := "the job holds out no records"
+	if split := heldOutSplit(d); split != "" {
+		if err := e.compareOn(ctx, d, split, split); err != nil || e.verdict.Models != nil {
+			return err
+		}
+		why = "the current model's fields give other held-out records"
 	}
+	if err := e.compareOn(ctx, asTest(d, d.Train...), "test", "train"); err != nil {
+		return err
+	}
+	if e.verdict.Models == nil {
+		e.note(unfit)
+	} else {
+		e.note("%s, so the models are compared on training records, which cannot reveal overfitting", why)
+	}
+	return nil
+}
+
+// compareOn compares the models on a split, if both can read it. name is what the verdict calls it.
+func (e *examination) compareOn(ctx context.Context, d job.Data, split, name string) error {
 	sample, err := readSample(ctx, d, split)
 	if err != nil {
 		return err
@@ -174,11 +189,10 @@ func (e *examination) compareModels(ctx context.Context) error {
 		return err
 	}
 	was, err := e.score(ctx, e.current, sample)
-	if err != nil {
-		return err
+	if err == nil {
+		e.models(was, now, name, e.history)
 	}
-	e.models(was, now, name, e.history)
-	return nil
+	return err
 }
 
 // models checks the new model's metrics against the current model's, on the same records.
