@@ -149,7 +149,7 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 			return nil
 		}}, nil
 	}
-	results, ok := round.Merge(worker, workers)
+	results, ok := round.Merge(worker, workers, now)
 	if !ok {
 		return nil, nil
 	}

@@ -52,7 +52,11 @@ func (l *leader) shareOut(now time.Time) {
 		if r.evaluation == nil {
 			return
 		}
-		moved = r.evaluation.share.Rebalance(l.eligible(r, now))
+		workers := l.eligible(r, now)
+		moved = r.evaluation.share.Rebalance(workers)
+		if late := r.evaluation.share.Overtake(workers, now); len(late) > 0 {
+			l.log.Warn("blocks are late and go to another worker as well", "job", r.name, "split", r.evaluation.split, "blocks", late)
+		}
 	}
 	if moved {
 		l.metrics.reassignments.Inc()

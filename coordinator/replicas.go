@@ -83,7 +83,7 @@ func (l *leader) moveReplicas(r *run, now time.Time) *write {
 	next := r.place.clone()
 	var news []string
 	for i := range next.Shards {
-		news = append(news, l.advance(r, &next.Shards[i], now)...)
+		news = slices.Concat(news, l.advance(r, &next.Shards[i], now), l.complete(r, &next.Shards[i], now))
 	}
 	if m, ok := placement.Next(l.placementNodes(r, now), l.placementShards(r, next, now)); ok {
 		news = append(news, l.begin(&next.Shards[m.Shard], m))

@@ -205,6 +205,8 @@ func (l *leader) gone(name string, now time.Time) bool {
 func (l *leader) serversAwaited(r *run, now time.Time) int {
 	k := r.job.Spec.Cluster
 	switch {
+	case l.makesDo(now):
+		return k.PS/2 + 1
 	case !r.reshardingIs(proto.Resharding_STATE_FORMING):
 		return k.PS
 	case r.reshard.forming.IsZero():
@@ -215,14 +217,15 @@ func (l *leader) serversAwaited(r *run, now time.Time) int {
 	return max(k.Replicas, int(r.position.status.GetResharding().GetServers()))
 }
 
-// goneMember names a server that the new shards of a resharding wait for in vain; empty: there is none.
+// goneMember names a server that the new shards of a resharding or of a follower wait for in vain; empty: there is none.
 func (l *leader) goneMember(r *run, now time.Time) string {
-	if !r.reshardingIs(proto.Resharding_STATE_FORMING) {
+	makesDo := l.makesDo(now)
+	if !r.reshardingIs(proto.Resharding_STATE_FORMING) && !makesDo {
 		return ""
 	}
 	for _, s := range r.place.Shards {
 		for _, m := range s.Members {
-			if l.gone(m.Node, now) {
+			if n := l.nodes[m.Node]; l.gone(m.Node, now) || makesDo && (n == nil || !n.alive(now)) {
 				return m.Node
 			}
 		}

@@ -45,6 +45,8 @@ type run struct {
 	progress   progress
 	// fault is what ends the job as failed; nil: none.
 	fault *fault
+	// firstInspected is when a worker had first read the data.
+	firstInspected time.Time
 	// finalSince is when all shards were first seen at the last step of the job.
 	finalSince time.Time
 	// leadersSeen is who led the shards, leadersSince since when.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,12 +75,19 @@ func (l *leader) placeShards(r *run, now time.Time) *write {
 		pool := l.nodes[name].report.GetPool()
 		pools[pool], domains[name] = append(pools[pool], name), l.domainOf(l.nodes[name])
 	}
+	short := l.makesDo(now) && len(names) < cluster.PS
+	if short {
+		cluster.Replicas = replicasOn(pools, cluster.Replicas)
+	}
 	placed, err := placement.PlaceOver(pools, domains, cluster.Shards, cluster.Replicas)
 	if err != nil {
-		if !r.reshardingIs(proto.Resharding_STATE_FORMING) { // else the servers of a pool are yet to come back
+		if !r.reshardingIs(proto.Resharding_STATE_FORMING) && !short { // else the servers of a pool are yet to come back
 			r.fail(true, "%v", err)
 		}
 		return nil
+	}
+	if short {
+		l.log.Warn("the job begins without some of its servers", "job", r.name, "servers", len(names), "of", cluster.PS, "replicas", cluster.Replicas)
 	}
 	placed = l.stayPut(r, placed, now)
 	p := &place{MapVersion: 1, Dense: shard.PlaceDense(r.layout.sizes, cluster.Shards), Relayed: r.job.Relays(r.layout.sizes)}
@@ -104,19 +112,26 @@ func (l *leader) setPlace(r *run, p *place) *write {
 	}}
 }
 
+// inspectionPatience is how long a job waits for the other workers after one has read the data.
+const inspectionPatience = 20 * time.Second
+
 // inspected stores what the workers found in the data once all living ones
-// have found the same.
+// have found the same. One that is late is compared with that when it is done.
 func (l *leader) inspected(r *run, now time.Time) *write {
-	workers := l.live(roleWorker, now)
+	live := l.live(roleWorker, now)
+	workers := slices.DeleteFunc(slices.Clone(live), func(n *node) bool { return n.worker(r.id()).GetData().GetDigest() == "" })
 	if len(workers) == 0 {
+		return nil
+	}
+	if r.firstInspected.IsZero() {
+		r.firstInspected = now
+	}
+	if len(workers) < len(live) && now.Sub(r.firstInspected) < inspectionPatience {
 		return nil
 	}
 	var agreed *proto.DataReport
 	for _, n := range workers {
 		data := n.worker(r.id()).GetData()
-		if data.GetDigest() == "" {
-			return nil
-		}
 		if agreed == nil {
 			agreed = data
 		}

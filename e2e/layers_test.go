@@ -75,7 +75,7 @@ var layers = map[string][]string{
 	// machine knows the memory that a process may use.
 	"ps/internal/machine": {},
 	// job says which fields have pretrained vectors; the reader of their files is handed in.
-	"ps": {"ps/internal/relay", "ps/tracing", "ps/internal/machine", "shard", "compute/random", "compute/model", "compute/optim", "compute/supernet", "coordinator/job", "proto", "proto/identity", "ps/wire", "ps/frame", "ps/table", "ps/fsm", "ps/checkpoint", "ps/export", "ps/replica", "coordinator/client"},
+	"ps": {"worker/dataset", "ps/internal/relay", "ps/tracing", "ps/internal/machine", "shard", "compute/random", "compute/model", "compute/optim", "compute/supernet", "coordinator/job", "proto", "proto/identity", "ps/wire", "ps/frame", "ps/table", "ps/fsm", "ps/checkpoint", "ps/export", "ps/replica", "coordinator/client"},
 
 	"coordinator/search": {"compute/kernel", "compute/random", "compute/exact", "compute/supernet", "compute/embedding"},
 	// cost estimates the time of a step.

@@ -33,8 +33,7 @@ type Config struct {
 	DataRoot string
 	// Errands exports models and runs the publishing gate for the coordinator; nil: the server does neither.
 	Errands func(context.Context, *proto.Errand) error
-	// ReadVectors reads the pretrained vectors of a field; dataset.ReadVectors does. A server without it
-	// refuses jobs that have any.
+	// ReadVectors reads the pretrained vectors of a field; nil: dataset.ReadVectors.
 	ReadVectors func(ctx context.Context, d job.Data, field string, log *slog.Logger, each func(keys []shard.Key, vectors []float32) error) (job.FoundVectors, error)
 	// Coordinators are the coordinators' addresses.
 	Coordinators []string

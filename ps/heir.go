@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // inherit builds the state in which a shard begins that goes on from another job's model, from
@@ -150,8 +151,9 @@ func inheritArtifact(ctx context.Context, from *proto.RestoreSource, h *fsm.Heir
 
 // inheritVectors reads the files of vectors that fields of a job begin with.
 func (s *Server) inheritVectors(ctx context.Context, spec []byte, h *fsm.Heir) error {
-	if s.cfg.ReadVectors == nil {
-		return errors.New("the job has pretrained vectors, and this server has no reader for them: set ps.Config.ReadVectors to dataset.ReadVectors")
+	read := s.cfg.ReadVectors
+	if read == nil {
+		read = dataset.ReadVectors
 	}
 	j, err := job.FromJSON(spec)
 	if err != nil {
@@ -170,7 +172,7 @@ func (s *Server) inheritVectors(ctx context.Context, spec []byte, h *fsm.Heir) e
 			continue
 		}
 		to := plan.Tables[plan.Fields[i][0].Table].Name
-		_, err := s.cfg.ReadVectors(ctx, d, f.Name, s.cfg.Logger, func(keys []shard.Key, vectors []float32) error {
+		_, err := read(ctx, d, f.Name, s.cfg.Logger, func(keys []shard.Key, vectors []float32) error {
 			return h.AddVectors(to, model.Embedding, f.Vectors.Frozen, keys, vectors)
 		})
 		if err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/training/follow"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps"
-	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // serverGarbage is how much garbage a server's heap may gather, in percent of what is in use: half of
@@ -36,7 +35,7 @@ func (a *app) newPS() *cobra.Command {
 			}
 			return a.runProcess(cmd.Context(), identity.PS, &f, []string{cfg.Listen, cfg.Advertise}, func(p *process.Process) (process.Component, []string, error) {
 				cfg.Node, cfg.Logger, cfg.Registerer, cfg.Tracer = f.name, p.Log, p.Registry, p.Tracer
-				cfg.Identity, cfg.ReadVectors = p.Identity, dataset.ReadVectors
+				cfg.Identity = p.Identity
 				cfg.MemoryLimit = memory.limit()
 				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, follow.Errands(cfg.DataRoot)
 				s, err := ps.New(cfg)

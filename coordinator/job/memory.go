@@ -3,6 +3,7 @@ package job
 import (
 	"fmt"
 
+	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/optim"
 )
 
@@ -126,8 +127,8 @@ const bucketsMax = 512
 
 // RowsMax bounds the rows that training can create in every table, as far as
 // the job alone tells: where the values of synthetic data do, and where values
-// share a fixed number of rows. unknown stands for all tables together of which it
-// tells nothing. The job must be valid.
+// share a fixed number of rows. unknown stands for all embedding tables together of which it
+// tells nothing. A table of counts has the share of these ids that its fields have. The job must be valid.
 func (j *Job) RowsMax(unknown int64) (rows []int64, known bool, err error) {
 	tables, err := j.StoredTables()
 	if err != nil {
@@ -135,13 +136,22 @@ func (j *Job) RowsMax(unknown int64) (rows []int64, known bool, err error) {
 	}
 	d := j.Spec.Data
 	var open []int
+	columns := map[string]bool{}
+	for _, f := range d.Fields {
+		if f.Type != "numeric" && !f.Crossed() {
+			columns[f.Column] = true
+		}
+	}
+	known = true
 	for i, t := range tables {
 		n := t.RowsMax
 		if n == 0 {
 			for _, f := range t.Fields {
 				n += d.ids(d.Fields[f])
 			}
-			if n == 0 {
+			if known = known && n > 0; n == 0 && t.Columns[0].Name == embedding.CounterColumn {
+				n = unknown / int64(max(1, len(columns))) * int64(max(1, len(d.Fields[t.Fields[0]].Cross)))
+			} else if n == 0 {
 				open = append(open, i)
 			}
 		}
@@ -150,7 +160,7 @@ func (j *Job) RowsMax(unknown int64) (rows []int64, known bool, err error) {
 	for k, i := range open {
 		rows[i] = (unknown + int64(k)) / int64(len(open))
 	}
-	return rows, len(open) == 0, nil
+	return rows, known, nil
 }
 
 // ids bounds the different values of a field of synthetic data: no more than

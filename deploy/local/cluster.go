@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -65,7 +66,25 @@ func Start(ctx context.Context, p plan.Plan, o Options) (*Cluster, error) {
 		c.stopNow()
 		return nil, err
 	}
+	go c.renew()
 	return c, nil
+}
+
+// renewal is how often the certificates of a running cluster are issued again. They last a year.
+const renewal = 30 * 24 * time.Hour
+
+// renew keeps a follower's certificates valid. The processes take up new ones by themselves.
+func (c *Cluster) renew() {
+	for {
+		select {
+		case <-c.stopping:
+			return
+		case <-time.After(renewal):
+			if err := c.issue(); err != nil {
+				slog.Warn("the certificates were not renewed", "error", err)
+			}
+		}
+	}
 }
 
 // prepare takes the directory and the ports.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -13,6 +15,18 @@ const (
 	tailLines    = 12
 	lineBytesMax = 4 << 10
 )
+
+// startNote begins the line that marks a start of the process.
+const startNote = "# process "
+
+var crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |runtime: failed ).{1,200}`)
+
+// begin is called before each start of the process.
+func (l *logFile) begin() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.crash, l.written = "", 0
+}
 
 // logFile is the log of one process over all of its restarts: a file of bounded
 // size, and the end of it in memory for messages.
@@ -24,7 +38,10 @@ type logFile struct {
 	file *os.File
 	size int64
 	tail []byte
-	err  error // first failure to write
+	// crash is why the last process has crashed. The stacks that follow would push that line out of the tail.
+	crash   string
+	written int   // by the last process
+	err     error // first failure to write
 }
 
 func openLog(path string, bytesMax int64) (*logFile, error) {
@@ -55,6 +72,10 @@ func (l *logFile) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.tail = append(l.tail, b...)
+	if found := crashLine.Find(l.tail[max(0, len(l.tail)-len(b)-min(l.written, 200)):]); found != nil {
+		l.crash = strings.ToValidUTF8(string(found), "?")
+	}
+	l.written += len(b)
 	if n := len(l.tail) - tailBytesMax; n > 0 {
 		l.tail = append(l.tail[:0], l.tail[n:]...)
 	}
@@ -87,11 +108,18 @@ func (l *logFile) note(err error) {
 	}
 }
 
-// end returns the last lines, indented.
+// end returns the last lines, indented. The very last is the cause of a failure.
 func (l *logFile) end() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	lines := strings.Split(strings.TrimRight(strings.ToValidUTF8(string(l.tail), "?"), "\n"), "\n")
+	// On a busy machine, the note of a start can come after all that the process has written.
+	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, startNote) })
+	if l.crash != "" {
+		lines = append(lines, l.crash)
+	} else if len(lines) == 0 {
+		lines = []string{"the process has written nothing"}
+	}
 	lines = lines[max(0, len(lines)-tailLines):]
 	return "\t" + strings.Join(lines, "\n\t")
 }

@@ -137,6 +137,7 @@ func (m *member) start() (*exec.Cmd, error) {
 	cmd.Stderr = m.log
 	cmd.WaitDelay = pipeDelay
 	m.starts++
+	m.log.begin()
 	again := m.starts > 1
 	// The pid is set before the process can say that it is ready.
 	pid := make(chan int, 1)
@@ -144,7 +145,7 @@ func (m *member) start() (*exec.Cmd, error) {
 	if err := c.launch(cmd, m.process.Ports); err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(m.log, "# process %d, start %d\n", cmd.Process.Pid, m.starts)
+	fmt.Fprintf(m.log, startNote+"%d, start %d\n", cmd.Process.Pid, m.starts)
 	pid <- cmd.Process.Pid
 	m.cmd = cmd
 	return cmd, nil

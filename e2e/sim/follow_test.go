@@ -194,6 +194,9 @@ func follow(t *testing.T, files []string, seed uint64, s schedule, known *truth,
 		f.paused = false
 		f.mu.Unlock()
 		<-time.After(time.Duration(seed%30) * 100 * time.Millisecond)
+		if s.meanwhile != nil {
+			s.meanwhile(c, f)
+		}
 		s.run(c)
 		if !until(progressLimit, func() bool { return len(f.published()) == len(files) }) {
 			state, err := c.ctl.Following(t.Context())
@@ -233,5 +236,22 @@ func TestFollowerUnderFaults(t *testing.T) {
 				t.Errorf("models %v, want %v\n%v", got, want, s)
 			}
 		})
+	}
+}
+
+func TestAFollowerTrainsOnAMajorityOfItsServers(t *testing.T) {
+	files, known := writeFollowed(t), newTruth()
+	want := follow(t, files, 0, schedule{}, known, 1)
+	for _, seed := range []uint64{0, 7, 11, 22} { // which is when the server goes
+		got := follow(t, files, seed, schedule{meanwhile: func(c *cluster, f *following) {
+			c.kill(c.node(servers[0]), true)
+			if !until(2*time.Minute, func() bool { return len(f.published()) >= 4 }) {
+				c.wrong.Errorf("seed %d: %d models without one server", seed, len(f.published()))
+			}
+			c.start(c.node(servers[0]))
+		}}, known, 1)
+		if !slices.Equal(got, want) {
+			t.Errorf("seed %d: models %v, want %v", seed, got, want)
+		}
 	}
 }

@@ -52,6 +52,8 @@ var (
 
 // schedule is what happens in one run. It is a function of the seed alone.
 type schedule struct {
+	// meanwhile disturbs a follower before the faults do. It may be nil.
+	meanwhile         func(*cluster, *following)
 	size              size
 	twice, late, lost float64
 	faults            []fault

@@ -111,7 +111,7 @@ func (m *Mux) Group(name, advertise string, onHungUp func()) (*layer, error) {
 	l := &layer{
 		acceptor: newAcceptor(address(advertise)), entries: newAcceptor(address(advertise)),
 		mux: m, name: name, onHungUp: onHungUp,
-		conns: map[net.Conn]struct{}{},
+		conns: map[*tracked]struct{}{},
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

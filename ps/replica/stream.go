@@ -30,7 +30,7 @@ type layer struct {
 
 	// mu guards conns and shut.
 	mu    sync.Mutex
-	conns map[net.Conn]struct{}
+	conns map[*tracked]struct{}
 	shut  bool
 }
 
@@ -140,7 +140,7 @@ func (l *layer) Close() error {
 	defer l.mu.Unlock()
 	l.shut = true
 	for conn := range l.conns {
-		conn.Close()
+		conn.release()
 	}
 	clear(l.conns)
 	return nil
@@ -153,8 +153,8 @@ func (l *layer) track(conn net.Conn) (*tracked, error) {
 		conn.Close()
 		return nil, net.ErrClosed
 	}
-	l.conns[conn] = struct{}{}
 	t := &tracked{Conn: conn, layer: l}
+	l.conns[t] = struct{}{}
 	if l.mux.identity != nil {
 		// It must not outlive the certificates it began with for long.
 		t.age = time.AfterFunc(identity.ConnectionAge, func() { t.Close() })
@@ -214,8 +214,13 @@ func (t *tracked) Read(b []byte) (int, error) {
 
 func (t *tracked) Close() error {
 	t.layer.mu.Lock()
-	delete(t.layer.conns, t.Conn)
+	delete(t.layer.conns, t)
 	t.layer.mu.Unlock()
+	return t.release()
+}
+
+// release closes the connection and stops its timer, which would keep the whole replica in memory.
+func (t *tracked) release() error {
 	if t.age != nil {
 		t.age.Stop()
 	}

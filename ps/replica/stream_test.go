@@ -80,7 +80,7 @@ func TestBrokenPipelineDoesNotHoldUpItsSender(t *testing.T) {
 // Raft's deadline of a snapshot is that of a fast link.
 func TestTransferThatGetsOnIsNotGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &layer{mux: new(Mux), onHungUp: func() {}, conns: map[net.Conn]struct{}{}}
+		l := &layer{mux: new(Mux), onHungUp: func() {}, conns: map[*tracked]struct{}{}}
 		near, far := net.Pipe()
 		conn, err := l.track(near)
 		if err != nil {

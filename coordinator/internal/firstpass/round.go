@@ -25,6 +25,8 @@ type Round struct {
 	// idle is since when a worker has found nothing to do.
 	idle   map[string]time.Time
 	merger string
+	// mergeLate is when another worker may merge as well.
+	mergeLate time.Time
 }
 
 type piece struct {
@@ -124,12 +126,12 @@ func (r *Round) Done(number int, result []byte, failed bool, now time.Time) {
 }
 
 // Merge returns the results if all are there and the worker is the one to merge them: the first to ask, or the first after
-// that one has left.
-func (r *Round) Merge(worker string, workers []string) (results [][]byte, ok bool) {
-	if done, all := r.Progress(); done < all || r.merger != worker && slices.Contains(workers, r.merger) {
+// that one has left or is late.
+func (r *Round) Merge(worker string, workers []string, now time.Time) (results [][]byte, ok bool) {
+	if done, all := r.Progress(); done < all || r.merger != worker && slices.Contains(workers, r.merger) && now.Before(r.mergeLate) {
 		return nil, false
 	}
-	r.merger = worker
+	r.merger, r.mergeLate = worker, now.Add(max(patienceMin, 2*r.longest))
 	for _, p := range r.pieces {
 		results = append(results, p.result)
 	}

@@ -32,11 +32,11 @@ func TestAFastWorkerDoesOnlyItsShare(t *testing.T) {
 	r.Next("b", all[1:2], start) // the others come a moment later
 	want(t, work(r, "c", all, start), 4, 5)
 	want(t, work(r, "a", all, start), 1, 2)
-	if _, ok := r.Merge("a", all); ok {
+	if _, ok := r.Merge("a", all, time.Time{}); ok {
 		t.Error("a round is merged before its end")
 	}
 	want(t, work(r, "b", all, start), 0, 3)
-	if results, ok := r.Merge("c", all); !ok || string(slices.Concat(results...)) != "baabcc" {
+	if results, ok := r.Merge("c", all, time.Time{}); !ok || string(slices.Concat(results...)) != "baabcc" {
 		t.Errorf("results %q", results)
 	}
 }
@@ -51,14 +51,14 @@ func TestThePiecesOfALostOrStuckWorkerGoToOthers(t *testing.T) {
 	for i, piece := range []int{5, 4, 2} {
 		want(t, work(r, "a", all[:2], start.Add(time.Duration(i+1)*2*patienceMin)), piece)
 	}
-	if _, ok := r.Merge("a", all[:2]); !ok {
+	if _, ok := r.Merge("a", all[:2], time.Time{}); !ok {
 		t.Fatal("the round has not ended")
 	}
-	if _, ok := r.Merge("b", all[:2]); ok {
+	if _, ok := r.Merge("b", all[:2], time.Time{}); ok {
 		t.Error("two workers merge")
 	}
 	r.Leave("a")
-	if _, ok := r.Merge("b", all[:2]); !ok {
+	if _, ok := r.Merge("b", all[:2], time.Time{}); !ok {
 		t.Error("nobody merges in the place of a worker that has left")
 	}
 }
@@ -70,11 +70,20 @@ func TestAFaultEndsTheRoundOnceEarlierPiecesAreDone(t *testing.T) {
 	}
 	r.Done(1, nil, true, start)
 	r.Done(2, nil, false, start)
-	if _, ok := r.Merge("b", all); ok {
+	if _, ok := r.Merge("b", all, time.Time{}); ok {
 		t.Error("an earlier fault may be missed")
 	}
 	r.Done(0, nil, false, start)
-	if results, ok := r.Merge("b", all); !ok || len(results) != 2 {
+	if results, ok := r.Merge("b", all, time.Time{}); !ok || len(results) != 2 {
 		t.Errorf("%d results", len(results))
+	}
+}
+
+func TestALateMergeGoesToAnotherWorker(t *testing.T) {
+	r, workers, now := NewRound(nil, nil), []string{"a", "b"}, time.Unix(1, 0)
+	r.Merge("a", workers, now)
+	_, early := r.Merge("b", workers, now.Add(patienceMin/2))
+	if _, late := r.Merge("b", workers, now.Add(patienceMin)); early || !late {
+		t.Errorf("b merges early: %t, and late: %t", early, late)
 	}
 }
