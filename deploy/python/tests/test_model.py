@@ -145,7 +145,8 @@ def test_onnx_runtime_agrees(model, clicks, tmp_path):
 
 def test_tune(model, clicks):
     best = model.tune(trials=4)
-    assert len(best.result["trials"]) == 4 and best.metrics["valid"]["auc"] >= model.metrics["valid"]["auc"]
+    assert len(best.result["trials"]) == 4 and best.result["metric"] == "log_loss"
+    assert best.metrics["valid"]["logloss"] <= model.metrics["valid"]["logloss"]
     assert pickle.loads(pickle.dumps(best)).predict(clicks).equals(best.predict(clicks))
     single = fathom.tune(clicks, settings=QUICK, trials=4, ensemble=1)
     assert single.hash == best.result["best"]["model_hash"] != single.update(clicks[:900]).hash

@@ -79,5 +79,6 @@ def test_balanced_classes_agree_with_a_logistic_regression():
     random = np.random.default_rng(0)
     X = random.normal(size=(5000, 2))
     y = X[:, 0] + random.logistic(size=5000) > 2.5
-    ours, theirs = (kind(class_weight="balanced").fit(X, y).predict_proba(X) for kind in (FathomClassifier, LogisticRegression))
-    assert np.abs(ours - theirs).mean() < 0.1
+    ours = FathomClassifier(class_weight="balanced", validation_fraction=0.4).fit(X, y)  # the calibration needs enough positives
+    theirs = LogisticRegression(class_weight="balanced").fit(X, y)
+    assert np.abs(ours.predict_proba(X) - theirs.predict_proba(X)).mean() < 0.1
