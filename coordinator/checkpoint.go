@@ -41,8 +41,9 @@ type checkpoints struct {
 	failure string
 	retryAt time.Time
 	place   placeTry
-	// resuming says that this leader has begun to look for a checkpoint to continue from.
+	// resuming says that this leader has begun to look for a checkpoint to continue from, unlisted why it has to wait.
 	resuming bool
+	unlisted string
 	// late says that the attempt was begun after the job was done.
 	late bool
 	// written is the attempt that was committed last, generation the newest of the

@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -18,7 +19,7 @@ import (
 // of the same name, settings, data and version of fathom. Training on from there gives the same model as
 // training from the start.
 
-// resumeTries is how often the place of checkpoints is read before the job trains from the start instead.
+// resumeTries is how often the place of checkpoints is read before the job trains from the start instead. An outage is waited for.
 const resumeTries = 6
 
 // resume begins to look for such a checkpoint, on the side. The caller holds mu.
@@ -31,7 +32,7 @@ func (c *checkpoints) resume(ctx context.Context) {
 	spec, data := r.spec, r.position.digest
 	l.side.Go(func() {
 		from, err := newestOwn(ctx, spec, data)
-		for try := 1; err != nil && try < resumeTries && ctx.Err() == nil; try++ {
+		for try := 1; (c.awaitsList(err) || err != nil && try < resumeTries) && ctx.Err() == nil; try++ {
 			select {
 			case <-time.After(retryPause):
 				from, err = newestOwn(ctx, spec, data)
@@ -54,6 +55,16 @@ func (c *checkpoints) resume(ctx context.Context) {
 			l.tooLarge(r.entry, err)
 		}
 	})
+}
+
+// awaitsList reports whether the search for a checkpoint has met an outage that the job still waits for.
+func (c *checkpoints) awaitsList(err error) bool {
+	c.leader.mu.Lock()
+	defer c.leader.mu.Unlock()
+	if c.unlisted = ""; bucket.Passing(err, false) && !c.run.ended() {
+		c.unlisted = err.Error()
+	}
+	return c.unlisted != ""
 }
 
 // resumeFrom is the write that lets a job start again from a checkpoint; with nil, that lets it go on as it is.

@@ -79,13 +79,14 @@ func (c *control) Submit(ctx context.Context, r *proto.SubmitRequest) (*proto.Su
 	}
 	a, err := l.admit(ctx, j, r.GetRestore())
 	if err != nil {
-		return nil, status.Error(codes.InvalidArgument, err.Error())
+		return nil, status.Error(refusalCode(err), err.Error())
 	}
 	a.run = r.GetRun()
 	err = l.commit(ctx, func(now time.Time) (*write, error) {
 		if slices.ContainsFunc(l.entries, a.storedAs) {
 			return nil, nil // the answer to an earlier attempt was lost
 		}
+		a.resumes = a.source == nil && l.find(j.Metadata.Name).interrupted()
 		return l.submit(a, now)
 	})
 	if err != nil {
@@ -101,7 +102,7 @@ type admission struct {
 	source *manifestSource // of the same job; nil: none
 	before *predecessor    // with other data; nil: none
 	run    uint64          // drawn by the client; 0: not
-	// resumes: a cluster whose store is lost may have trained it in part.
+	// resumes: it may have been trained in part, before an outage or by a cluster whose store is lost.
 	resumes bool
 }
 
@@ -275,7 +276,7 @@ func (l *leader) get(name string) (*entry, error) {
 	e := l.find(name)
 	switch {
 	case len(l.entries) == 0 && l.refusal != nil:
-		return nil, status.Errorf(codes.InvalidArgument, "the job cannot start: %v", l.refusal)
+		return nil, status.Errorf(refusalCode(l.refusal), "the job cannot start: %v", l.refusal)
 	case e == nil && name == "":
 		return nil, status.Error(codes.NotFound, "there is no job yet")
 	case e == nil:

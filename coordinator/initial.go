@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // insist begins what the coordinator was started with, and tries again while it leads: a bucket may
@@ -21,7 +22,7 @@ func (l *leader) insist(ctx context.Context, failure string, try func() error) {
 		if ctx.Err() != nil || isStoreError(err) {
 			return
 		}
-		if err != nil {
+		if err != nil && !bucket.Passing(err, false) {
 			err = errors.New(status.Convert(err).Message())
 		}
 		l.mu.Lock()
@@ -56,7 +57,7 @@ func (s *Service) followInitial(ctx context.Context, l *leader) {
 }
 
 // submitInitial submits the job the coordinator was started with, once: a job
-// that has ended is not run again.
+// that has ended is not run again, unless an outage has ended it.
 func (s *Service) submitInitial(ctx context.Context, l *leader) {
 	l.insist(ctx, "the job the coordinator was started with is not submitted", func() error {
 		j, err := job.FromJSON(s.initial)
@@ -90,19 +91,19 @@ func (l *leader) submitInitial(ctx context.Context, j *job.Job) error {
 	}
 	a.resumes = true
 	return l.commit(ctx, func(now time.Time) (*write, error) {
-		if l.find(j.Metadata.Name) != nil {
+		if e := l.find(j.Metadata.Name); e != nil && e != l.unfinished {
 			return nil, nil // somebody has submitted it meanwhile
 		}
 		return l.submit(a, now)
 	})
 }
 
-// newest is the job of the name that was submitted last; nil: none ever was.
+// newest is the job of the name that was submitted last; nil: it has yet to be submitted.
 func (l *leader) newest(name string) (*job.Job, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.find(name)
-	if e == nil || e.spec == nil {
+	if e == nil || e.spec == nil || e == l.unfinished {
 		return nil, nil
 	}
 	return job.FromJSON(e.spec)

@@ -46,6 +46,10 @@ type leader struct {
 	// replaceAfter is how long a server may be gone before others take over its
 	// replicas.
 	replaceAfter time.Duration
+	// outage is the wait for storage outside of a job.
+	outage outage
+	// unfinished is the job that the coordinator was started with, if an outage had ended it before this leader began.
+	unfinished *entry
 	// metricsAddress is that of this process.
 	metricsAddress string
 	surroundings   Surroundings  // nil: no files are followed
@@ -213,6 +217,7 @@ func (l *leader) reconcile(ctx context.Context) error {
 		r.checkpoints.tendAttempt(ctx, r.checkpoints.attempt, now)
 	}
 	l.refreshOrders(now)
+	l.tendOutage(now)
 	l.observe(now)
 	return nil
 }

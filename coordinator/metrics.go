@@ -21,6 +21,7 @@ type metrics struct {
 	samplesPerSecond *prometheus.GaugeVec
 	loss             *prometheus.GaugeVec
 	concentrated     *prometheus.GaugeVec
+	outage           *prometheus.GaugeVec
 	scores           *prometheus.GaugeVec
 	filesWaiting     *prometheus.GaugeVec
 	filesHeldBack    *prometheus.GaugeVec
@@ -49,6 +50,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		step:             gauge("job_step", "Last global step applied by every shard of the active job."),
 		samplesPerSecond: gauge("job_samples_per_second", "Training speed of the active job."),
 		loss:             gauge("job_loss", "Mean training loss of the last steps of the active job."),
+		outage:           gauge("storage_wait_seconds", "How long training or publishing has stood still because an object store or a volume is away."),
 		scores:           gauge("job_score", "Newest scores of the active job.", "split", "score"),
 		concentrated:     gauge("job_concentrated_shards", "Replicated shards of the active job that have most of their replicas on one host, or in one of several zones.", "domain"),
 		filesWaiting:     prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_follow_files_waiting", Help: "Files that have arrived and wait to be trained on or published."}, nil),
@@ -61,14 +63,14 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		m.checkpoints.WithLabelValues(outcome)
 	}
 	if reg != nil {
-		reg.MustRegister(m.leads, m.nodes, m.reports, m.orders, m.reassignments, m.overtaken, m.phaseChanges, m.writeSeconds, m.step, m.samplesPerSecond, m.loss, m.scores, m.concentrated, m.filesWaiting, m.filesHeldBack, m.checkpoints, m.checkpointSeconds)
+		reg.MustRegister(m.leads, m.nodes, m.reports, m.orders, m.reassignments, m.overtaken, m.phaseChanges, m.writeSeconds, m.step, m.samplesPerSecond, m.loss, m.outage, m.scores, m.concentrated, m.filesWaiting, m.filesHeldBack, m.checkpoints, m.checkpointSeconds)
 	}
 	return m
 }
 
 // stepDown drops what only a leader knows, so that no old value stands beside the next leader's.
 func (m *metrics) stepDown() {
-	for _, g := range []*prometheus.GaugeVec{m.nodes, m.step, m.samplesPerSecond, m.loss, m.scores, m.concentrated, m.filesWaiting, m.filesHeldBack} {
+	for _, g := range []*prometheus.GaugeVec{m.nodes, m.step, m.samplesPerSecond, m.loss, m.outage, m.scores, m.concentrated, m.filesWaiting, m.filesHeldBack} {
 		g.Reset()
 	}
 	m.leads.Set(0)

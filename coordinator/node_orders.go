@@ -7,6 +7,7 @@ import (
 
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -126,10 +127,11 @@ func (l *leader) lastEnded() *proto.EndedJob {
 			last = e
 		}
 	}
-	if last == nil {
+	if last == nil || last == l.unfinished {
 		return nil
 	}
-	return &proto.EndedJob{Job: last.name, Phase: last.phase(), Error: last.position.status.GetError()}
+	s := last.position.status
+	return &proto.EndedJob{Job: last.name, Phase: last.phase(), Error: s.GetError(), Retryable: client.Retryable(s)}
 }
 
 func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto.WorkerOrder {

@@ -44,7 +44,8 @@ type run struct {
 	evaluation *evaluation
 	progress   progress
 	// fault is what ends the job as failed; nil: none.
-	fault *fault
+	fault  *fault
+	outage outage
 	// firstInspected is when a worker had first read the data.
 	firstInspected time.Time
 	// finalSince is when all shards were first seen at the last step of the job.
@@ -64,7 +65,8 @@ type run struct {
 // fault is why a job failed.
 type fault struct {
 	message string
-	input   bool // the spec or the data is at fault
+	input   bool   // the spec or the data is at fault
+	outage  string // the fault of storage that has outlasted the deadline
 }
 
 // shardState is what the members of one shard have reported since this leader
@@ -241,8 +243,10 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 			continue
 		}
 		if g.GetError() != "" {
-			if !r.place.Formed && g.GetUnusable() {
-				r.fail(true, "%s: %s", n.name, g.GetError())
+			from := r.position.origin
+			own := from != nil && !from.Heir && from.DataDigest == "" // a checkpoint of this very job
+			if !r.place.Formed && g.GetUnusable() && !(own && g.GetOutage()) {
+				r.fail(!own, "%s: %s", n.name, g.GetError())
 			}
 			continue
 		}

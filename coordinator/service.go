@@ -219,6 +219,7 @@ func (s *Service) campaign(ctx context.Context) {
 	s.setObstacle(nil)
 	s.log.Info("coordinator leads", "node", s.self.Node, "term", rights.Term())
 	s.metrics.leads.Set(1)
+	l.unfinished = l.interruptedAs(s.initial)
 	s.led.Store(l)
 	if s.initial != nil {
 		s.receivers.Go(func() { s.submitInitial(ctx, l) })

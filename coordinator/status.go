@@ -43,7 +43,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 		}
 	}
 	if r := l.active(); r != nil && r.entry == e {
-		s.CheckpointError = r.checkpoints.failure
+		s.CheckpointError, s.Outage = r.checkpoints.failure, r.outage.why
 	}
 	s.Detail, s.Publication = l.detail(e, now), l.publication(e)
 	return s
@@ -113,7 +113,7 @@ func (l *leader) detail(e *entry, now time.Time) string {
 		return "waits to be started"
 	}
 	does := l.does(r, now)
-	return strings.TrimPrefix(does+l.reshardDetail(r, now), "; ") + r.checkpoints.writes() + l.reasons(r, does, now) + l.domainWarning(r)
+	return r.outageDetail(now) + strings.TrimPrefix(does+l.reshardDetail(r, now), "; ") + r.checkpoints.writes() + l.reasons(r, does, now) + l.domainWarning(r)
 }
 
 // does is what a run does, or what it waits for.
@@ -216,7 +216,7 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 		waits = append(waits, fmt.Sprintf("forms the shards: %d of %d are ready", formed, len(r.place.Shards)))
 	}
 	if r.checkpoints.resuming && r.position.resumes {
-		waits = append(waits, "looks for a checkpoint to continue from")
+		waits = append(waits, strings.TrimSuffix("looks for a checkpoint to continue from: "+r.checkpoints.unlisted, ": "))
 	}
 	if len(waits) == 0 && r.checkpoints.place == placeTrying {
 		waits = append(waits, "checks whether checkpoints can be written")

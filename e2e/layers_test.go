@@ -75,7 +75,7 @@ var layers = map[string][]string{
 	// machine knows the memory that a process may use.
 	"ps/internal/machine": {},
 	// job says which fields have pretrained vectors; the reader of their files is handed in.
-	"ps": {"worker/dataset", "ps/internal/relay", "ps/tracing", "ps/internal/machine", "shard", "compute/random", "compute/model", "compute/optim", "compute/supernet", "coordinator/job", "proto", "proto/identity", "ps/wire", "ps/frame", "ps/table", "ps/fsm", "ps/checkpoint", "ps/export", "ps/replica", "coordinator/client"},
+	"ps": {"ps/bucket", "worker/dataset", "ps/internal/relay", "ps/tracing", "ps/internal/machine", "shard", "compute/random", "compute/model", "compute/optim", "compute/supernet", "coordinator/job", "proto", "proto/identity", "ps/wire", "ps/frame", "ps/table", "ps/fsm", "ps/checkpoint", "ps/export", "ps/replica", "coordinator/client"},
 
 	"coordinator/search": {"compute/kernel", "compute/random", "compute/exact", "compute/supernet", "compute/embedding"},
 	// cost estimates the time of a step.
@@ -90,7 +90,7 @@ var layers = map[string][]string{
 	"coordinator/recipe":           {"proto", "coordinator/job", "coordinator/internal/monitor"},
 	"coordinator/store":            {"proto/identity"},
 	"coordinator/client":           {"proto"},
-	"coordinator": {"shard", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
+	"coordinator": {"ps/bucket", "shard", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
 		"coordinator/job", "coordinator/task", "coordinator/placement", "coordinator/internal/monitor", "coordinator/internal/chain", "coordinator/store", "coordinator/client", "ps/checkpoint", "ps/newfile",
 		"coordinator/internal/firstpass",
 		"ps/fsm", "ps/table"}, // the schema that begins the log of a shard
@@ -117,7 +117,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/synthetic": {"compute/eval", "compute/kernel", "compute/random", "coordinator/job", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/schema", "worker/dataset/internal/source"},
 	"worker/trainer": {"compute/gemm", "ps/tracing", "shard", "compute/exact", "compute/supernet", "coordinator/search", "compute/random", "compute/kernel", "compute/optim", "compute/layer", "compute/model", "compute/eval",
 		"compute/embedding", "ps/wire", "ps/client", "coordinator/job", "worker/dataset"},
-	"worker": {"ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
+	"worker": {"ps/bucket", "ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
 		"ps/wire", "ps/client", "coordinator/job", "coordinator/search", "coordinator/client", "worker/dataset", "worker/trainer"},
 
 	"deploy/plan":     {"coordinator/job"},

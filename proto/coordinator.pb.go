@@ -1783,7 +1783,9 @@ type JobStatus struct {
 	Resharding  *Resharding    `protobuf:"bytes,80,opt,name=resharding,proto3" json:"resharding,omitempty"`   // the newest; absent: there was none
 	// earliest_end is the first step at which early stopping can end the job, given its validations so far;
 	// eta_seconds is then the time until that step. It is 0 if the job runs to the last of its steps.
-	EarliestEnd   uint64 `protobuf:"varint,90,opt,name=earliest_end,json=earliestEnd,proto3" json:"earliest_end,omitempty"`
+	EarliestEnd uint64 `protobuf:"varint,90,opt,name=earliest_end,json=earliestEnd,proto3" json:"earliest_end,omitempty"`
+	// outage is the fault of an object store or a volume that the job waits for, or has failed by.
+	Outage        string `protobuf:"bytes,100,opt,name=outage,proto3" json:"outage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2105,6 +2107,13 @@ func (x *JobStatus) GetEarliestEnd() uint64 {
 	return 0
 }
 
+func (x *JobStatus) GetOutage() string {
+	if x != nil {
+		return x.Outage
+	}
+	return ""
+}
+
 // Publication tells whether the model of a job has reached its place of models.
 type Publication struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2113,6 +2122,7 @@ type Publication struct {
 	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`                       // why the last attempt failed; the coordinator tries again
 	Term          uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`                        // of the coordinator that is to publish it; the next leader starts over
 	HeldBack      []string               `protobuf:"bytes,5,rep,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"` // why the publishing gate holds the model back
+	Outage        bool                   `protobuf:"varint,20,opt,name=outage,proto3" json:"outage,omitempty"`                   // the error is an outage of the store
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2180,6 +2190,13 @@ func (x *Publication) GetHeldBack() []string {
 		return x.HeldBack
 	}
 	return nil
+}
+
+func (x *Publication) GetOutage() bool {
+	if x != nil {
+		return x.Outage
+	}
+	return false
 }
 
 // FieldStatus is what the data have of a field, and how its embedding does.
@@ -3465,8 +3482,11 @@ type GroupReport struct {
 	Lost         bool                   `protobuf:"varint,21,opt,name=lost,proto3" json:"lost,omitempty"`                      // its data are damaged or gone: only a new replica can take its place
 	// unusable: it can never be opened as it is ordered, whatever is tried, and error
 	// says why. A group that is not formed yet then ends its job.
-	Unusable bool   `protobuf:"varint,25,opt,name=unusable,proto3" json:"unusable,omitempty"`
-	Waiting  string `protobuf:"bytes,26,opt,name=waiting,proto3" json:"waiting,omitempty"` // it is in service, and what it waits for to go on; empty: nothing
+	Unusable bool `protobuf:"varint,25,opt,name=unusable,proto3" json:"unusable,omitempty"`
+	// outage: the storage that it begins from is away. If it is also unusable, a file is missing or
+	// refused, which only a job that has written that file waits for.
+	Outage  bool   `protobuf:"varint,60,opt,name=outage,proto3" json:"outage,omitempty"`
+	Waiting string `protobuf:"bytes,26,opt,name=waiting,proto3" json:"waiting,omitempty"` // it is in service, and what it waits for to go on; empty: nothing
 	// Who belongs to the group as far as a majority knows, by replica (node, or
 	// node#number).
 	Voters   []string `protobuf:"bytes,22,rep,name=voters,proto3" json:"voters,omitempty"`
@@ -3605,6 +3625,13 @@ func (x *GroupReport) GetLost() bool {
 func (x *GroupReport) GetUnusable() bool {
 	if x != nil {
 		return x.Unusable
+	}
+	return false
+}
+
+func (x *GroupReport) GetOutage() bool {
+	if x != nil {
+		return x.Outage
 	}
 	return false
 }
@@ -3882,6 +3909,7 @@ type WorkerReport struct {
 	Fields        *FieldMeasures         `protobuf:"bytes,6,opt,name=fields,proto3" json:"fields,omitempty"`
 	StageSeconds  []float64              `protobuf:"fixed64,7,rep,packed,name=stage_seconds,json=stageSeconds,proto3" json:"stage_seconds,omitempty"` // see NodeStatus
 	Notices       []*Notice              `protobuf:"bytes,8,rep,name=notices,proto3" json:"notices,omitempty"`                                        // about the values that a warm start does not know
+	Outage        string                 `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                                         // why the data cannot be read for now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3970,6 +3998,13 @@ func (x *WorkerReport) GetNotices() []*Notice {
 		return x.Notices
 	}
 	return nil
+}
+
+func (x *WorkerReport) GetOutage() string {
+	if x != nil {
+		return x.Outage
+	}
+	return ""
 }
 
 // FieldMeasures are the norms and gradients of all fields at a step: see FieldStatus.
@@ -5886,6 +5921,7 @@ type EndedJob struct {
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"` // its name
 	Phase         Phase                  `protobuf:"varint,2,opt,name=phase,proto3,enum=fathom.v1.Phase" json:"phase,omitempty"`
 	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	Retryable     bool                   `protobuf:"varint,4,opt,name=retryable,proto3" json:"retryable,omitempty"` // it has failed, and neither its spec nor its data are at fault
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5939,6 +5975,13 @@ func (x *EndedJob) GetError() string {
 		return x.Error
 	}
 	return ""
+}
+
+func (x *EndedJob) GetRetryable() bool {
+	if x != nil {
+		return x.Retryable
+	}
+	return false
 }
 
 type EvaluationBlock struct {
@@ -6227,7 +6270,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x15certificate_ends_unix\x18\x1a \x01(\x03R\x13certificateEndsUnix\x12#\n" +
 	"\rstage_seconds\x18\x1b \x03(\x01R\fstageSeconds\x12\x12\n" +
 	"\x04host\x18\x1c \x01(\tR\x04host\x12\x12\n" +
-	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xcb\v\n" +
+	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xe3\v\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x16\n" +
@@ -6277,13 +6320,15 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
 	"resharding\x18P \x01(\v2\x15.fathom.v1.ReshardingR\n" +
 	"resharding\x12!\n" +
-	"\fearliest_end\x18Z \x01(\x04R\vearliestEnd\"\x82\x01\n" +
+	"\fearliest_end\x18Z \x01(\x04R\vearliestEnd\x12\x16\n" +
+	"\x06outage\x18d \x01(\tR\x06outage\"\x9a\x01\n" +
 	"\vPublication\x12\x16\n" +
 	"\x06models\x18\x01 \x01(\tR\x06models\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\tR\x05model\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x12\n" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x1b\n" +
-	"\theld_back\x18\x05 \x03(\tR\bheldBack\"\x8e\x02\n" +
+	"\theld_back\x18\x05 \x03(\tR\bheldBack\x12\x16\n" +
+	"\x06outage\x18\x14 \x01(\bR\x06outage\"\x8e\x02\n" +
 	"\vFieldStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06values\x18\x02 \x01(\x04R\x06values\x12\x1a\n" +
@@ -6408,7 +6453,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04once\x18\x06 \x01(\bR\x04once\"4\n" +
 	"\fErrandReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
-	"\x05error\x18\x02 \x01(\tR\x05error\"\xda\x04\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error\"\xf2\x04\n" +
 	"\vGroupReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
@@ -6427,7 +6472,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\bhas_data\x18\v \x01(\bR\ahasData\x12\x18\n" +
 	"\areplica\x18\x14 \x01(\rR\areplica\x12\x12\n" +
 	"\x04lost\x18\x15 \x01(\bR\x04lost\x12\x1a\n" +
-	"\bunusable\x18\x19 \x01(\bR\bunusable\x12\x18\n" +
+	"\bunusable\x18\x19 \x01(\bR\bunusable\x12\x16\n" +
+	"\x06outage\x18< \x01(\bR\x06outage\x12\x18\n" +
 	"\awaiting\x18\x1a \x01(\tR\awaiting\x12\x16\n" +
 	"\x06voters\x18\x16 \x03(\tR\x06voters\x12\x1a\n" +
 	"\blearners\x18\x17 \x03(\tR\blearners\x12\x16\n" +
@@ -6452,7 +6498,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05since\x18\x14 \x01(\tR\x05since\"8\n" +
 	"\bHashMark\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xc4\x02\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xdc\x02\n" +
 	"\fWorkerReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x04data\x18\x02 \x01(\v2\x15.fathom.v1.DataReportR\x04data\x12+\n" +
@@ -6461,7 +6507,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\awaiting\x18\x05 \x01(\tR\awaiting\x120\n" +
 	"\x06fields\x18\x06 \x01(\v2\x18.fathom.v1.FieldMeasuresR\x06fields\x12#\n" +
 	"\rstage_seconds\x18\a \x03(\x01R\fstageSeconds\x12+\n" +
-	"\anotices\x18\b \x03(\v2\x11.fathom.v1.NoticeR\anotices\"W\n" +
+	"\anotices\x18\b \x03(\v2\x11.fathom.v1.NoticeR\anotices\x12\x16\n" +
+	"\x06outage\x18\x14 \x01(\tR\x06outage\"W\n" +
 	"\rFieldMeasures\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\x04R\x04step\x12\x14\n" +
 	"\x05norms\x18\x02 \x03(\x02R\x05norms\x12\x1c\n" +
@@ -6638,11 +6685,12 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"candidates\x12\x14\n" +
 	"\x05round\x18* \x01(\x04R\x05round\x128\n" +
 	"\vcalibration\x182 \x01(\v2\x16.fathom.v1.CalibrationR\vcalibration\x12\x18\n" +
-	"\arelayed\x18F \x01(\bR\arelayed\"Z\n" +
+	"\arelayed\x18F \x01(\bR\arelayed\"x\n" +
 	"\bEndedJob\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x14\n" +
-	"\x05error\x18\x03 \x01(\tR\x05error\"\xa0\x02\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x12\x1c\n" +
+	"\tretryable\x18\x04 \x01(\bR\tretryable\"\xa0\x02\n" +
 	"\x0fEvaluationBlock\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x14\n" +

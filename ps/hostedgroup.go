@@ -51,6 +51,7 @@ type hostedGroup struct {
 	order   *proto.GroupOrder
 	group   *replica.Group // nil when it could not be opened
 	err     error          // why not
+	outage  error          // of the last attempt; it is reported during the next, which may take a minute to fail
 	tried   time.Time
 	opened  chan struct{}      // closed when open has ended
 	stop    context.CancelFunc // of open, tend and lead
@@ -89,6 +90,9 @@ func (h *hostedGroup) open(ctx context.Context) {
 	opened := make(chan struct{})
 	h.mu.Lock()
 	h.err, h.stop, h.opened = errOpening, stop, opened
+	if h.outage != nil {
+		h.err = fmt.Errorf("%w again: %w", errOpening, h.outage)
+	}
 	o := h.order
 	h.mu.Unlock()
 	_, fresh := os.Stat(h.dir(o))
@@ -118,6 +122,9 @@ func (h *hostedGroup) openNow(ctx context.Context) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.group, h.err, h.tried = g, err, time.Now()
+	if h.outage = nil; away(err, false) && !errors.Is(err, replica.ErrElsewhere) {
+		h.outage = err
+	}
 	if err != nil {
 		h.server.cfg.Logger.Error("group cannot be opened", "group", h.name, "error", err)
 		return

@@ -73,11 +73,11 @@ func (h *hostedGroup) report() *proto.GroupReport {
 		Replica: o.GetReplica(),
 	}
 	g, err := h.replica()
-	if errors.Is(err, errOpening) {
+	if r.Outage = away(err, true); errors.Is(err, errOpening) && !r.Outage {
 		return r // not in service yet, and nothing is wrong
 	}
 	if err != nil {
-		r.Error, r.Lost, r.Unusable = err.Error(), lost(err), errors.Is(err, errCheckpoint) || errors.Is(err, errVectors) || errors.Is(err, errOrder)
+		r.Error, r.Lost, r.Unusable = err.Error(), lost(err), !away(err, false) && (errors.Is(err, errCheckpoint) || errors.Is(err, errVectors) || errors.Is(err, errOrder))
 		return r
 	}
 	r.Served, r.Waiting = h.served.Load(), cmp.Or(h.server.disk.waiting(), h.troubles.waiting())

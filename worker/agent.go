@@ -4,6 +4,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,6 +63,8 @@ type Agent struct {
 	statistics  trainer.StatisticsCache
 	incarnation uint64
 	orders      chan *proto.NodeOrder // newest order only
+	// folders had the data that were opened last. They belong to the task under way.
+	folders []string
 
 	// mu guards the report.
 	mu     sync.Mutex
@@ -98,6 +101,9 @@ func New(cfg Config) (*Agent, error) {
 
 // ErrJobFailed is what Run returns when the job of Config.Until has failed.
 var ErrJobFailed = errors.New("the job failed")
+
+// ErrRetryable is the ErrJobFailed of a job whose settings and data are not at fault.
+var ErrRetryable = fmt.Errorf("%w", ErrJobFailed)
 
 // Run joins the cluster and works until ctx ends, or until the job of
 // Config.Until has ended well or was cancelled; then it returns nil.
@@ -140,6 +146,9 @@ func (a *Agent) work(ctx context.Context) error {
 			return nil
 		case order := <-a.orders:
 			if ended := order.GetWorker().GetEnded(); ended != nil && ended.GetJob() == a.cfg.Until {
+				if ended.GetRetryable() {
+					return fmt.Errorf("%w: %s", ErrRetryable, ended.GetError())
+				}
 				if ended.GetPhase() == proto.Phase_PHASE_FAILED {
 					return fmt.Errorf("%w: %s", ErrJobFailed, ended.GetError())
 				}
@@ -192,12 +201,12 @@ func (a *Agent) beginReport(w *proto.WorkerOrder) {
 func (a *Agent) nodeReport() *proto.NodeReport {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	w := &proto.WorkerReport{Job: a.report.Job, Data: a.report.Data, Failure: a.report.Failure, Fields: a.report.Fields, Notices: a.report.Notices, StageSeconds: a.metrics.Spent()}
+	w := &proto.WorkerReport{Job: a.report.Job, Data: a.report.Data, Failure: a.report.Failure, Outage: a.report.Outage, Fields: a.report.Fields, Notices: a.report.Notices, StageSeconds: a.metrics.Spent()}
 	for _, l := range a.lanes {
 		w.Lanes = append(w.Lanes, &proto.LaneReport{Lane: l.Lane, Step: l.Step, LossSum: l.LossSum, Samples: l.Samples})
 	}
 	if a.waits != nil {
-		w.Waiting = a.waits()
+		w.Waiting = cmp.Or(w.Outage, a.waits())
 	}
 	return &proto.NodeReport{
 		Node: a.cfg.Node, Role: "worker", MetricsAddress: a.cfg.MetricsAddress,

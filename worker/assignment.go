@@ -34,8 +34,6 @@ type assignment struct {
 	mu sync.Mutex
 	// again is set when it is ordered again, ended when it has ended.
 	again, ended bool
-	// lacks is why the data cannot be opened; see openAgain.
-	lacks string
 }
 
 // start begins the ordered task; data may be the already open data of the run.
@@ -45,11 +43,11 @@ func (a *Agent) start(ctx context.Context, order *proto.WorkerOrder, data *openD
 		ps: client.Dial(order.GetJob(), order.GetRun(), a.cfg.dialOptions(identity.PS)...)}
 	s.ps.SetRoutes(routes(order))
 	a.mu.Lock()
-	a.waits = s.waiting
+	a.waits = s.ps.Waiting
 	a.mu.Unlock()
 	go func() {
 		defer close(s.done)
-		if err := s.run(ctx); err != nil && ctx.Err() == nil {
+		if err := s.persist(ctx); err != nil && ctx.Err() == nil {
 			a.fail(err)
 		}
 	}()
@@ -97,7 +95,7 @@ func (s *assignment) repeats() bool {
 	return again
 }
 
-// release hands the open data to the next assignment of the run. Only after done.
+// release gives up the open data. Others than the task may call it only after done.
 func (s *assignment) release() *openData {
 	d := s.data
 	s.data = nil
@@ -122,19 +120,8 @@ func (s *assignment) stop() {
 	}
 }
 
-func (s *assignment) run(ctx context.Context) error {
-	if s.order.GetTask() == proto.Task_TASK_IDLE {
-		return nil
-	}
-	spec, err := job.FromJSON(s.order.GetSpec())
-	if err != nil {
-		return fmt.Errorf("read the ordered job: %w", err)
-	}
-	if s.data == nil {
-		if s.data, err = s.openAgain(ctx, spec); err != nil {
-			return err
-		}
-	}
+// run makes one attempt at the task, with the data open.
+func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 	if s.order.GetTask() == proto.Task_TASK_INSPECT {
 		s.agent.reportData(describe(s.data.Set, spec))
 		return nil

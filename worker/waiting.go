@@ -3,46 +3,88 @@ package worker
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
-// reopenPause is between two attempts to open the data of a job that trains already.
+// reopenPause is between two attempts to open the data.
 const reopenPause = 5 * time.Second
 
-// waiting reports what the task waits for; empty: nothing.
-func (s *assignment) waiting() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return cmp.Or(s.lacks, s.ps.Waiting())
-}
-
-func (s *assignment) setLacks(why string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.lacks = why
-}
-
-// openAgain opens the data. Those of a job that has begun with them were there: until
-// they are again, such as when a folder is mounted, this worker has none, and the others
-// go on.
-func (s *assignment) openAgain(ctx context.Context, j *job.Job) (*openData, error) {
-	defer s.setLacks("")
+// persist does the task, and begins it again for as long as the data are away. The coordinator ends the wait.
+func (s *assignment) persist(ctx context.Context) error {
+	if s.order.GetTask() == proto.Task_TASK_IDLE {
+		return nil
+	}
+	spec, err := job.FromJSON(s.order.GetSpec())
+	if err != nil {
+		return fmt.Errorf("read the ordered job: %w", err)
+	}
+	a, begun := s.agent, s.order.GetDataDigest() != ""
+	folders := foldersOf(cmp.Or(a.cfg.DataRoot, spec.Spec.Data.Root), spec.Spec.Data.Train)
 	for {
-		data, err := s.agent.open(ctx, s.order.GetJob(), j)
-		if err == nil || s.order.GetDataDigest() == "" {
-			return data, err
+		if s.data == nil {
+			if s.data, err = a.open(ctx, s.order.GetJob(), spec); err == nil {
+				a.folders = slices.DeleteFunc(slices.Clone(folders), vacant)
+			}
+		}
+		if s.data != nil {
+			a.reportOutage("")
+			err = s.run(ctx, spec)
+		}
+		// Data that other workers have opened are sound, whatever this one finds in their place.
+		unmounted := s.data == nil && (begun || slices.ContainsFunc(folders, a.lost))
+		if ctx.Err() != nil || !unmounted && !bucket.Passing(err, begun) {
+			return err
+		}
+		if d := s.release(); d != nil { // its files may be of a mount that is gone
+			err = errors.Join(err, d.close())
 		}
 		why := fmt.Sprintf("cannot open the data, which is tried again every %s: %v", reopenPause, err)
-		s.agent.log.Warn(why)
-		s.setLacks(why)
-		s.agent.session.Poke()
+		a.log.Warn(why)
+		a.reportOutage(why)
 		select {
 		case <-time.After(reopenPause):
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return ctx.Err()
 		}
 	}
+}
+
+// foldersOf lists the places at which a volume with the files may be mounted.
+func foldersOf(root string, files []string) []string {
+	folders := []string{root}
+	for _, f := range files {
+		if !filepath.IsAbs(f) {
+			f = filepath.Join(root, f)
+		}
+		folders = append(folders, filepath.Dir(f))
+	}
+	return slices.Compact(folders)
+}
+
+// lost reports whether a folder had the data of the last job, and now looks like a volume that is not mounted.
+func (a *Agent) lost(folder string) bool { return slices.Contains(a.folders, folder) && vacant(folder) }
+
+// vacant reports whether a folder is missing, unreadable or empty.
+func vacant(folder string) bool {
+	f, err := os.Open(folder)
+	if err == nil {
+		defer f.Close() // read only
+		_, err = f.Readdirnames(1)
+	}
+	return err != nil
+}
+
+func (a *Agent) reportOutage(why string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.report.Outage = why
 }

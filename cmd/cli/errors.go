@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -54,6 +55,10 @@ func exitCode(err error) int {
 		return exitInterrupted
 	case errors.As(err, &coded):
 		return coded.code
+	case errors.Is(err, worker.ErrRetryable):
+		return exitTempFail
+	case bucket.Passing(err, false):
+		return exitFailed
 	case errors.Is(err, worker.ErrJobFailed):
 		return exitInput // nothing that a restart of the worker changes
 	case fault.IsInput(err), errors.Is(err, export.ErrCompact), errors.As(err, &usage), errors.As(err, &faults), errors.As(err, &data):

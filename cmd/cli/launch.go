@@ -274,6 +274,11 @@ func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *la
 	for _, s := range certificates.Make {
 		fmt.Fprintf(a.out, "secret/%s created\n", s)
 	}
+	if err := c.Retry(ctx, j, plan, a.dial, func(failure string) {
+		fmt.Fprintf(a.err, "job %s is submitted again after this failure: %s\n", name, text.Line(failure))
+	}); err != nil {
+		return err
+	}
 	if err := a.apply(ctx, c, name, plan, f); err != nil {
 		return err
 	}

@@ -21,13 +21,13 @@ const (
 )
 
 // handOver waits until the model of a finished job is published, and then removes the cluster if --rm asks for it.
-func (a *app) handOver(ctx context.Context, c *launch.Cluster, name string, f *launchFlags) error {
+func (a *app) handOver(ctx context.Context, c *launch.Cluster, name string, outage time.Duration, f *launchFlags) error {
 	if f.follow.publish == "" {
 		fmt.Fprintf(a.err, "\nThe model is on the servers of the cluster. To get it, launch again with --publish URL, or run:\n  fathom export --on kubernetes -n %s --cluster %s --out DIR\n",
 			text.Shell(c.Namespace()), name)
 		return nil
 	}
-	w := publishWatch{models: f.follow.publish, force: f.follow.force, timeout: f.timeout, since: time.Now(), terms: map[uint64]bool{}}
+	w := publishWatch{models: f.follow.publish, force: f.follow.force, timeout: f.timeout, outage: outage, since: time.Now(), terms: map[uint64]bool{}}
 	fmt.Fprintf(a.err, "\n%s: waits for the model to be published\n", name)
 	var model string
 	err := c.Attend(ctx, name, a.dial, func(why error) {
@@ -82,7 +82,8 @@ type publishWatch struct {
 	models  string
 	force   bool
 	timeout time.Duration
-	since   time.Time // when all was last well
+	outage  time.Duration // how long the store may be away
+	since   time.Time     // when all was last well
 	trouble string
 	terms   map[uint64]bool
 }
@@ -108,7 +109,11 @@ func (w *publishWatch) look(p *proto.Publication, now time.Time) (model string, 
 	if w.trouble == "" {
 		w.since = now
 	}
-	if w.trouble = p.GetError(); w.trouble != "" && now.Sub(w.since) >= min(w.timeout, publishPatience) {
+	patience := min(w.timeout, publishPatience)
+	if p.GetOutage() {
+		patience = w.outage
+	}
+	if w.trouble = p.GetError(); w.trouble != "" && now.Sub(w.since) >= patience {
 		return "", errors.New(w.trouble)
 	}
 	return "", nil

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc/codes"
+
 	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
@@ -50,6 +52,10 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	var done *report.Result
 	var restored string
 	err = c.Follow(ctx, j, f.timeout, a.dial, func(why error) {
+		if rpcStatus(why).Code() == codes.Aborted {
+			fmt.Fprintf(a.err, "%s: waits for its storage: %s\n", name, errorText(why))
+			return
+		}
 		fmt.Fprintf(a.err, "no progress is shown until a coordinator leads: %s\n", errorText(why))
 	}, func(ctx context.Context, control client.API) error {
 		p := progress.New(a.err, false, a.now)
@@ -82,7 +88,7 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	if err := a.printFollowed(outputText, done); err != nil {
 		return err
 	}
-	return a.handOver(ctx, c, name, f)
+	return a.handOver(ctx, c, name, j.Spec.Cluster.OutageLimit(), f)
 }
 
 // podTable shows how the pods of a job are: in place on a terminal, otherwise a

@@ -305,3 +305,8 @@ func (c *Control) Watch(ctx context.Context, job string, f func(*proto.JobStatus
 func Ended(p proto.Phase) bool {
 	return p == proto.Phase_PHASE_DONE || p == proto.Phase_PHASE_FAILED || p == proto.Phase_PHASE_CANCELLED
 }
+
+// Retryable reports whether a job has failed although neither its settings nor its data are at fault.
+func Retryable(s *proto.JobStatus) bool {
+	return s.GetPhase() == proto.Phase_PHASE_FAILED && !s.GetErrorIsInput()
+}

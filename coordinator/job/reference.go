@@ -141,11 +141,12 @@ var jobRules = map[string]rule{
 	"spec.from.zero_rows":  means("Filled in by fathom. It is true if new embedding rows start at zero instead of `embedding_init`, which is the case unless the job has embedding dimensions that the earlier model lacks."),
 	"spec.from.schedule":   means("Whether the warm-up and the learning rate schedule start over (`restart`) or resume at the step count of the earlier model (`continue`). `continue` needs a checkpoint, and a schedule that has not yet fallen to 0.").of(ScheduleRestart, ScheduleContinue).byDefault("`restart`"),
 
-	"spec.cluster":          means("The size of the cluster. These settings do not affect the trained model."),
-	"spec.cluster.workers":  means("The number of worker processes, which read the data and compute gradients. If it is left out, `fathom run` starts only one on a machine with one or two CPUs.").in(1, 1024),
-	"spec.cluster.ps":       means("The number of parameter servers. If the job sets neither `ps` nor `replicas`, `fathom run` starts only one, because replicas on a single disk add no safety.").in(1, 1024),
-	"spec.cluster.replicas": means("The number of copies of each shard, kept on different servers: 1, 3 or 5. With 3, training survives the loss of any one server.").in(1, 5).byDefault("`3`, or `1` if `ps` is below 3"),
-	"spec.cluster.shards":   means("The number of partitions of the parameters. Each shard is replicated as one Raft group. It does not affect the model, and `fathom reshard` changes it while the job runs.").in(1, ShardsMax).byDefault("one per server and at least 4; [more for large tables, and one for a small local job](scaling.md#shards)"),
+	"spec.cluster":                means("The size of the cluster. These settings do not affect the trained model."),
+	"spec.cluster.outage_minutes": means("How many minutes the job [waits for an object store or a volume](object-stores.md#outages) before it fails.").in(0, 1<<20).byDefault("`360`"),
+	"spec.cluster.workers":        means("The number of worker processes, which read the data and compute gradients. If it is left out, `fathom run` starts only one on a machine with one or two CPUs.").in(1, 1024),
+	"spec.cluster.ps":             means("The number of parameter servers. If the job sets neither `ps` nor `replicas`, `fathom run` starts only one, because replicas on a single disk add no safety.").in(1, 1024),
+	"spec.cluster.replicas":       means("The number of copies of each shard, kept on different servers: 1, 3 or 5. With 3, training survives the loss of any one server.").in(1, 5).byDefault("`3`, or `1` if `ps` is below 3"),
+	"spec.cluster.shards":         means("The number of partitions of the parameters. Each shard is replicated as one Raft group. It does not affect the model, and `fathom reshard` changes it while the job runs.").in(1, ShardsMax).byDefault("one per server and at least 4; [more for large tables, and one for a small local job](scaling.md#shards)"),
 }
 
 var dataRules = map[string]rule{

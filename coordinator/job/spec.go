@@ -4,7 +4,9 @@
 package job
 
 import (
+	"cmp"
 	"strings"
+	"time"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/eval"
@@ -381,4 +383,11 @@ type Cluster struct {
 	PS       int `json:"ps"`       // parameter server processes, default 3
 	Replicas int `json:"replicas"` // of every shard, default 3 (1 when ps is 1)
 	Shards   int `json:"shards"`   // default: see ShardsFor
+	// OutageMinutes is 0 for the default; see OutageLimit.
+	OutageMinutes float64 `json:"outage_minutes,omitempty"`
+}
+
+// OutageLimit is how long the job may stand still because an object store or a volume is away.
+func (c Cluster) OutageLimit() time.Duration {
+	return time.Duration(cmp.Or(c.OutageMinutes, 360) * float64(time.Minute))
 }

@@ -83,7 +83,9 @@ func sameJob(launched []byte, j *job.Job) error {
 	if err != nil {
 		return &Failure{Input: true, Text: fmt.Sprintf("the job that %s was launched with cannot be read by this version of fathom: %v\n"+remedy, name, err, name)}
 	}
-	changed := slices.DeleteFunc(job.Differences(before, j), func(d job.Difference) bool { return slices.Contains(changeable, d.Path) })
+	changed := slices.DeleteFunc(job.Differences(before, j), func(d job.Difference) bool {
+		return slices.Contains(changeable, d.Path) || d.Path == "spec.cluster.outage_minutes"
+	})
 	if len(changed) == 0 {
 		return nil
 	}
@@ -138,7 +140,10 @@ func (c *Cluster) ReviveWorkers(ctx context.Context, job string, standing bool, 
 	trains := false
 	err = c.Reach(ctx, job, dial, func(control client.API) error {
 		s, err := control.Status(ctx, job)
-		trains = err == nil && !client.Ended(s.GetPhase()) || status.Code(err) == codes.NotFound
+		if client.Retryable(s) {
+			plan.failed = s
+		}
+		trains = plan.failed != nil || err == nil && !client.Ended(s.GetPhase()) || status.Code(err) == codes.NotFound
 		return err
 	})
 	if trains {
@@ -149,4 +154,23 @@ func (c *Cluster) ReviveWorkers(ctx context.Context, job string, standing bool, 
 		return nil, context.Cause(ctx)
 	}
 	return err, nil
+}
+
+// Retry submits a job again if ReviveWorkers has found that it failed through no fault of its input. It must come
+// before the plan is applied, because new workers would end with the failed job.
+func (c *Cluster) Retry(ctx context.Context, j *job.Job, plan *Plan, dial Dialer, tell func(failure string)) error {
+	if plan.failed == nil {
+		return nil
+	}
+	before, err := job.FromJSON(plan.failed.GetSpec())
+	if err != nil {
+		return fmt.Errorf("the job that has failed: %w", err)
+	}
+	tell(plan.failed.GetError())
+	again := *j
+	again.Spec.Checkpoint = before.Spec.Checkpoint // the coordinator has added what --publish needs
+	return c.Reach(ctx, j.Metadata.Name, dial, func(control client.API) error {
+		_, err := control.Submit(ctx, again.JSON())
+		return err
+	})
 }

@@ -18,8 +18,8 @@ const (
 	// workers have ended.
 	resultPatience = 2 * time.Minute
 	// submitPatience is how long the coordinator that was elected may take to submit
-	// the job.
-	submitPatience = time.Minute
+	// the job, or to find that its store does not answer.
+	submitPatience = 3 * time.Minute
 	// askAgain is after what time coordinators are asked again that did not answer for
 	// as long as a call looks for them.
 	askAgain = time.Second
@@ -44,7 +44,7 @@ func (c *Cluster) Follow(ctx context.Context, j *job.Job, timeout time.Duration,
 		}
 	}()
 	err := c.attend(there, name, dial, waits, func(control client.API) error {
-		if err := submitted(there, control, j); err != nil {
+		if err := submitted(there, control, j, waits); err != nil {
 			return err
 		}
 		return watch(there, control)
@@ -92,14 +92,13 @@ func passing(err error) bool {
 	return status.Code(err) == codes.Unavailable || errors.Is(err, ErrUnreachable) || errors.Is(err, ErrNoCoordinator)
 }
 
-// submitted waits until the coordinator knows the job, which must be this one.
-func submitted(ctx context.Context, c client.API, j *job.Job) error {
-	limit, cancel := context.WithTimeout(ctx, submitPatience)
-	defer cancel()
+// submitted waits until the coordinator knows the job, which must be this one. It tells waits of an outage that delays it.
+func submitted(ctx context.Context, c client.API, j *job.Job, waits func(why error)) error {
+	began, patience, told := time.Now(), submitPatience, false
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
-		s, err := c.Status(limit, j.Metadata.Name)
+		s, err := c.Status(ctx, j.Metadata.Name)
 		switch {
 		case err == nil && s.GetSpecDigest() != j.Digest():
 			// It was deleted, its volumes stayed, and so it goes on as the job it was.
@@ -107,12 +106,20 @@ func submitted(ctx context.Context, c client.API, j *job.Job) error {
 				j = j.AsSubmitted(stored)
 			}
 			return sameJob(s.GetSpec(), j)
+		case status.Code(err) == codes.Aborted:
+			if !told {
+				waits(err)
+			}
+			patience, told = j.Spec.Cluster.OutageLimit(), true
 		case status.Code(err) != codes.NotFound:
+			return err
+		}
+		if time.Since(began) > patience {
 			return err
 		}
 		select {
 		case <-tick.C:
-		case <-limit.Done():
+		case <-ctx.Done():
 			return err
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/proto"
 )
 
 // manager is in whose name fields are applied.
@@ -60,6 +61,7 @@ type Change struct {
 type Plan struct {
 	Changes []Change
 	force   bool
+	failed  *proto.JobStatus // see Retry
 }
 
 // Plan asks the cluster what applying the objects would do, without doing it,

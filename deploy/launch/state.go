@@ -308,7 +308,7 @@ func (s *State) addWorkers(job set) {
 		if f.Type == "" {
 			f = conditionOf(job, "FailureTarget")
 		}
-		s.Failed, s.Input = f.Message, f.Reason == "PodFailurePolicy"
+		s.Failed, s.Input = f.Message, f.Reason == "PodFailurePolicy" && !strings.Contains(f.Message, "exit code 75 ")
 		c.Text = "failed: " + f.Reason
 	case job.Spec.Suspend:
 		s.Suspended, c.Text = true, "suspended"

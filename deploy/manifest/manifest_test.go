@@ -651,7 +651,7 @@ func TestAStoppedWorkerComesBack(t *testing.T) {
 			actions = append(actions, fmt.Sprint(r.Action, r.OnExitCodes.Values))
 		}
 	}
-	if want := []string{"FailJob[64]", "Ignore[143]"}; !slices.Equal(actions, want) {
+	if want := []string{"FailJob[64 75]", "Ignore[143]"}; !slices.Equal(actions, want) {
 		t.Errorf("%v, want %v", actions, want)
 	}
 }

@@ -192,7 +192,7 @@ func (r render) workers() Object {
 		"maxFailedIndexes":     0,
 		"podReplacementPolicy": "Failed",
 		"podFailurePolicy": Object{"rules": []any{
-			Object{"action": "FailJob", "onExitCodes": Object{"containerName": "fathom", "operator": "In", "values": []any{exitInput}}},
+			Object{"action": "FailJob", "onExitCodes": Object{"containerName": "fathom", "operator": "In", "values": []any{exitInput, exitRetryable}}},
 			Object{"action": "Ignore", "onExitCodes": Object{"containerName": "fathom", "operator": "In", "values": []any{exitTerminated}}},
 			Object{"action": "Ignore", "onPodConditions": []any{Object{"type": "DisruptionTarget", "status": "True"}}},
 		}},
@@ -213,6 +213,9 @@ const volcano = "volcano"
 // exitInput is the exit status of a process that finds the job or the data at
 // fault.
 const exitInput = 64
+
+// exitRetryable is that of a worker whose job has failed for another reason. A new worker would only hear the same.
+const exitRetryable = 75
 
 // exitTerminated is that of a worker that was told to stop before its job was done:
 // no failure, and another one is to come.

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -48,6 +50,8 @@ type call struct {
 	last     string
 	// givenUp is why the call has ended its context; empty while it has not.
 	givenUp string
+	// down says that a request has met a store that is away, as opposed to a wrong host name or certificate.
+	down atomic.Bool
 }
 
 type callKey struct{}
@@ -150,7 +154,7 @@ func (c *call) retry(do func() error) error {
 			}
 			// The call's own count does not end this: an answer that came whole is a success to it, even if it is unreadable.
 			if n == attempts || n >= attemptsMin && time.Since(began) >= c.store.patience {
-				return &Error{What: c.what, Why: fmt.Sprintf("given up after %d attempts: %s", n, describe(err))}
+				return &Error{What: c.what, Why: fmt.Sprintf("given up after %d attempts: %s", n, describe(err)), outage: c.down.Load()}
 			}
 			if !errors.As(err, new(broken)) { // of those the call has heard
 				c.failed(describe(err))
@@ -173,18 +177,20 @@ func (c *call) explain(err error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := &Error{What: c.what}
+	away := c.down.Load() || c.store.reached.Load() || c.last == ""
 	switch a := c.store.answer(err); {
 	case c.caller.Err() != nil:
-		e.Why, e.kind = context.Cause(c.caller).Error(), c.caller.Err()
+		e.Why, e.kind, e.outage = context.Cause(c.caller).Error(), c.caller.Err(), away
 		if c.last != "" {
 			e.Why += "; the last attempt failed: " + c.last
 		}
 	case c.givenUp != "":
-		e.Why = c.givenUp
+		e.Why, e.outage = c.givenUp, away
 	case a.status != 0:
 		e.Why, e.kind = a.explain(c.ofObject)
+		e.outage = passing[a.status] || a.status == http.StatusInsufficientStorage
 	default:
-		e.Why = describe(err)
+		e.Why, e.outage = describe(err), c.down.Load()
 	}
 	return e
 }

@@ -26,6 +26,7 @@ var (
 type Error struct {
 	What, Why string
 	kind      error
+	outage    bool // see Passing
 }
 
 // Error says what failed, and why.

@@ -879,6 +879,7 @@ spec:
         operator: In
         values:
         - 64
+        - 75
     - action: Ignore
       onExitCodes:
         containerName: fathom

@@ -964,6 +964,7 @@ spec:
         operator: In
         values:
         - 64
+        - 75
     - action: Ignore
       onExitCodes:
         containerName: fathom

@@ -1394,6 +1394,7 @@ spec:
         operator: In
         values:
         - 64
+        - 75
     - action: Ignore
       onExitCodes:
         containerName: fathom

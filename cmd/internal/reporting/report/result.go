@@ -129,7 +129,7 @@ func New(s *proto.JobStatus) (*Result, error) {
 		TeacherAUC:   show.Finite(s.GetTeacherAuc()),
 		Steps:        s.GetStep(),
 		Stopped:      s.GetStopped(),
-		Cluster:      Cluster(j.Spec.Cluster),
+		Cluster:      Cluster{j.Spec.Cluster.Workers, j.Spec.Cluster.PS, j.Spec.Cluster.Replicas, j.Spec.Cluster.Shards},
 		Versions:     version.Read(),
 		Checkpoints:  checkpointsOf(s),
 	}

@@ -48,6 +48,8 @@ type Status struct {
 	// Checkpoints are there when some were made, or should have been.
 	Checkpoints *Checkpoints    `json:"checkpoints,omitempty"`
 	Spec        json.RawMessage `json:"spec,omitempty"`
+	// Outage is the fault of an object store or a volume that the job waits for, or has failed by.
+	Outage string `json:"outage,omitempty"`
 }
 
 // Publication is where a job's model goes: Model is empty until it is there, and Error is why the last attempt failed.
@@ -105,7 +107,7 @@ func StatusOf(s *proto.JobStatus) Status {
 		Created: unixNano(s.GetCreatedUnixNano()), Started: unixNano(s.GetStartedUnixNano()), Ended: unixNano(s.GetEndedUnixNano()),
 		IDs: idsOf(s), SpecDigest: s.GetSpecDigest(), ModelHash: s.GetModelHash(), Checkpoints: checkpointsOf(s),
 	}
-	j.RestoredFrom, j.Resharding = s.GetRestoredFrom(), ReshardingOf(s)
+	j.RestoredFrom, j.Resharding, j.Outage = s.GetRestoredFrom(), ReshardingOf(s), s.GetOutage()
 	if p := s.GetPublication(); p != nil {
 		j.Publication = &Publication{p.GetModels(), p.GetModel(), p.GetError(), p.GetHeldBack()}
 	}
