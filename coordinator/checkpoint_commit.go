@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -32,7 +33,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 		// Once begun it is finished, whoever leads then: the manifest is sound.
 		ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 		defer cancel()
-		err := withBucket(ctx, base, func(b checkpoint.Bucket) error {
+		err := stored.With(ctx, base, func(b checkpoint.Bucket) error {
 			if err := addBases(ctx, m, a, chainedTo); err != nil {
 				return err
 			}
@@ -75,7 +76,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 			return
 		}
 		run := m.Job + "-" + m.Run
-		if err := withBucket(ctx, base, func(b checkpoint.Bucket) error {
+		if err := stored.With(ctx, base, func(b checkpoint.Bucket) error {
 			err := checkpoint.Prune(ctx, b, run, kept)
 			for _, name := range outdated {
 				err = errors.Join(err, checkpoint.Delete(ctx, b, name))
@@ -88,14 +89,6 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 		defer l.mu.Unlock()
 		c.pruning--
 	})
-}
-
-func withBucket(ctx context.Context, location string, f func(checkpoint.Bucket) error) error {
-	b, err := checkpoint.Open(ctx, location)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f(b), b.Close())
 }
 
 // record is the write after the manifest's: the job's newest checkpoints, as many as are

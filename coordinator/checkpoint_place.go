@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -41,7 +42,7 @@ func (c *checkpoints) tryPlace(ctx context.Context) {
 	l.side.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, placeTimeout)
 		defer cancel()
-		err := withBucket(ctx, dir, func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
+		err := stored.With(ctx, dir, func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		c.place = placeTried

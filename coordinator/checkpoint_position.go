@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/internal/monitor"
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -107,13 +107,13 @@ type manifestSource struct {
 // readSource reads the manifest of the checkpoint at a location and refuses it
 // when the job has other tables, naming every difference.
 func readSource(ctx context.Context, j *job.Job, location string) (*manifestSource, error) {
-	if err := checkLocation(location); err != nil {
+	if err := stored.CheckLocation(location); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
 	var m *checkpoint.Manifest
-	err := withBucket(ctx, location, func(b checkpoint.Bucket) (err error) {
+	err := stored.With(ctx, location, func(b checkpoint.Bucket) (err error) {
 		m, err = checkpoint.ReadManifest(ctx, b, "")
 		return err
 	})
@@ -211,16 +211,8 @@ func checkPlace(j *job.Job) error {
 		}
 		return nil
 	}
-	if err := checkLocation(c.Dir); err != nil {
+	if err := stored.CheckLocation(c.Dir); err != nil {
 		return fmt.Errorf("spec.checkpoint.dir: %w", err)
 	}
 	return nil
-}
-
-// checkLocation wants a location that means the same in every process.
-func checkLocation(location string) error {
-	if !strings.Contains(location, "://") && !filepath.IsAbs(location) {
-		return fmt.Errorf("%s is a relative path, which means another place in every process", location)
-	}
-	return checkpoint.CheckLocation(location)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -92,7 +93,7 @@ func newestOwn(ctx context.Context, spec []byte, data string) (*manifestSource, 
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 5*manifestTimeout)
 	defer cancel()
 	all, err := checkpointsLike(ctx, j.Spec.Checkpoint.Dir, &checkpoint.Manifest{Job: j.Metadata.Name, SpecDigest: j.Digest(), DataDigest: data, Program: programVersion()})
 	if err != nil {
@@ -113,7 +114,7 @@ func newestOwn(ctx context.Context, spec []byte, data string) (*manifestSource, 
 // checkpointsLike lists the complete checkpoints in a folder that are of the same training as a manifest, the
 // highest step first.
 func checkpointsLike(ctx context.Context, dir string, like *checkpoint.Manifest) (found []*proto.CheckpointInfo, err error) {
-	err = withBucket(ctx, dir, func(b checkpoint.Bucket) error {
+	err = stored.With(ctx, dir, func(b checkpoint.Bucket) error {
 		all, err := checkpoint.List(ctx, b)
 		for _, e := range all {
 			m := e.Manifest
@@ -134,18 +135,6 @@ func checkpointsLike(ctx context.Context, dir string, like *checkpoint.Manifest)
 		return cmp.Or(cmp.Compare(b.GetStep(), a.GetStep()), cmp.Compare(b.GetCreatedUnixNano(), a.GetCreatedUnixNano()))
 	})
 	return found, err
-}
-
-// wholeCheckpoint fails unless the checkpoint at a location has all its files.
-func wholeCheckpoint(ctx context.Context, location string) error {
-	dir, name := checkpoint.Split(location, 2)
-	return withBucket(ctx, dir, func(b checkpoint.Bucket) error {
-		m, err := checkpoint.ReadManifest(ctx, b, name)
-		if err != nil {
-			return err
-		}
-		return checkpoint.Present(ctx, b, m)
-	})
 }
 
 // best is the step of the best validation before the checkpoint, if the job is to end with that model; else 0.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -15,16 +15,6 @@ import (
 // chainedRowsDefault is the number of rows from which that is worth it. A smaller model is read and written in a moment,
 // and each of its folders can then be copied by itself.
 const chainedRowsDefault = 50_000
-
-// chains reports whether the job that continues from the head of the chain may rely on its checkpoint.
-func (l *leader) chains(ctx context.Context, f *follower, head *chain.Link, before *predecessor) bool {
-	if head == nil || before.source.Rows < l.chainedRows || head.Checkpoint != checkpoint.Join(f.job.Spec.Checkpoint.Dir, before.source.Name) {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
-	defer cancel()
-	return wholeCheckpoint(ctx, head.Checkpoint) == nil // else the servers find out what is wrong
-}
 
 // chainedTo is the location of the checkpoint that the hosted groups rely on; "": there is none.
 func (l *leader) chainedTo() string {
@@ -43,7 +33,7 @@ func addBases(ctx context.Context, m *checkpoint.Manifest, a *attempt, location 
 		}
 		var err error
 		if before == nil {
-			err = withBucket(ctx, location, func(b checkpoint.Bucket) (err error) {
+			err = stored.With(ctx, location, func(b checkpoint.Bucket) (err error) {
 				before, err = checkpoint.ReadManifest(ctx, b, "")
 				return err
 			})

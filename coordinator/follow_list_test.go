@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -95,9 +96,11 @@ func TestAFollowerOutlivesItsStore(t *testing.T) {
 
 func TestAPlaceThatCannotBeContinuedIsRefused(t *testing.T) {
 	for want, spoil := range map[string]func(dir string, f *folder, r *proto.FollowJob) error{
-		"no list of the files": func(dir string, _ *folder, _ *proto.FollowJob) error { return os.Remove(filepath.Join(dir, listName)) },
+		"no list of the files": func(dir string, _ *folder, _ *proto.FollowJob) error {
+			return os.Remove(filepath.Join(dir, continuous.ListName))
+		},
 		"cannot be read": func(dir string, _ *folder, _ *proto.FollowJob) error {
-			return os.WriteFile(filepath.Join(dir, listName), []byte(`{"format": 1, "li`), 0o600)
+			return os.WriteFile(filepath.Join(dir, continuous.ListName), []byte(`{"format": 1, "li`), 0o600)
 		},
 		"is older than model 000003": func(_ string, f *folder, _ *proto.FollowJob) error { f.models["000003"] = "elsewhere"; return nil },
 		"checkpoint of model 000002 is gone": func(_ string, f *folder, _ *proto.FollowJob) error {
@@ -131,7 +134,7 @@ func TestAPlaceThatCannotBeContinuedIsRefused(t *testing.T) {
 func TestAPlaceWithoutAListIsContinuedFromItsNewestModel(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		dir, f := twoModels(t, c)
-		if err := os.Remove(filepath.Join(dir, listName)); err != nil {
+		if err := os.Remove(filepath.Join(dir, continuous.ListName)); err != nil {
 			t.Fatal(err)
 		}
 		f.place = dir
@@ -192,7 +195,7 @@ func TestTheChainOfAnEarlierVersionIsListed(t *testing.T) {
 		_, stop := c.coordinatorOf(Config{Node: "c0", Store: c.memory.Open(), Logger: c.log, Surroundings: &folder{}})
 		dir := ask(t, c.control("c0"), &proto.FollowRequest{}).GetModels()
 		eventually(t, "the list is written", func() bool {
-			_, err := os.Stat(filepath.Join(dir, listName))
+			_, err := os.Stat(filepath.Join(dir, continuous.ListName))
 			return err == nil
 		})
 		stop()

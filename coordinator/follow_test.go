@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -326,7 +327,7 @@ func TestACoordinatorBeginsToFollowOnce(t *testing.T) {
 		}
 		stop()
 		ctl, _ = begin("c1")
-		time.Sleep(3 * troublePause) // virtual
+		time.Sleep(3 * continuous.TroublePause) // virtual
 		if _, err := ctl.Following(t.Context()); status.Code(err) != codes.NotFound {
 			t.Errorf("the next leader follows again: %v", err)
 		}
@@ -340,7 +341,7 @@ func storeLinks(t *testing.T, s store.Store, links ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	record := encode(followRecord{File: "a.yaml", Text: followedJob, Sets: []string{"spec.checkpoint.dir=" + t.TempDir()}, Models: t.TempDir(), Keep: 7})
+	record := encode(map[string]any{"file": "a.yaml", "text": followedJob, "sets": []string{"spec.checkpoint.dir=" + t.TempDir()}, "models": t.TempDir(), "keep": 7})
 	err = rights.Write(t.Context(), store.Put("fathom/follow/job", record))
 	for i, link := range links {
 		err = errors.Join(err, rights.Write(t.Context(), store.Put(fmt.Sprintf("fathom/follow/links/%016d", i+1), []byte(link))))

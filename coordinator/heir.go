@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -28,7 +29,7 @@ type predecessor struct {
 
 // readModel reads what the model at a location is, and says where it lies: a place of models stands for its newest.
 func (l *leader) readModel(ctx context.Context, location string) (at string, of *checkpoint.Source, err error) {
-	if err := checkLocation(location); err != nil {
+	if err := stored.CheckLocation(location); err != nil {
 		return "", nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
@@ -39,7 +40,7 @@ func (l *leader) readModel(ctx context.Context, location string) (at string, of 
 		}
 	}
 	at = cmp.Or(at, location)
-	err = withBucket(ctx, at, func(b checkpoint.Bucket) (err error) {
+	err = stored.With(ctx, at, func(b checkpoint.Bucket) (err error) {
 		of, err = checkpoint.ReadSource(ctx, b)
 		return err
 	})

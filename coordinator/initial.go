@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
@@ -36,7 +36,7 @@ func (l *leader) insist(ctx context.Context, failure string, try func() error) {
 			l.log.Error(failure, "error", err)
 		}
 		select {
-		case <-time.After(troublePause):
+		case <-time.After(continuous.TroublePause):
 		case <-l.done:
 			return
 		}
@@ -47,8 +47,8 @@ func (l *leader) insist(ctx context.Context, failure string, try func() error) {
 // files before: what people have made of it since counts, also that they stopped it.
 func (s *Service) followInitial(ctx context.Context, l *leader) {
 	l.insist(ctx, "what the coordinator was started with is not followed", func() error {
-		_, err := s.store.Get(ctx, s.keys.followed())
-		if errors.Is(err, store.ErrNotFound) {
+		followed, err := l.follower.Followed(ctx, s.store)
+		if err == nil && !followed {
 			_, err = (&control{service: s}).Follow(ctx, &proto.FollowRequest{Begin: s.follows})
 			s.identity.Acted(proto.Followers_Follow_FullMethodName, "", "", "what the coordinator was started with", err)
 		}
@@ -82,7 +82,7 @@ func (s *Service) submitInitial(ctx context.Context, l *leader) {
 
 // submitInitial submits a job that this store does not know, and that an earlier store may have known.
 func (l *leader) submitInitial(ctx context.Context, j *job.Job) error {
-	if err := l.prepareToPublish(ctx, j); err != nil {
+	if err := l.publication.Prepare(ctx, j); err != nil {
 		return err
 	}
 	a, err := l.admit(ctx, j, "")

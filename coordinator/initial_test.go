@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -132,11 +133,11 @@ func TestAPlaceThatCannotTakeTheModelIsRefusedBeforeTheTraining(t *testing.T) {
 			_, err := ctl.Status(t.Context(), "first")
 			return status.Code(err) == codes.InvalidArgument && strings.Contains(err.Error(), "which follows files")
 		})
-		if err := os.Remove(filepath.Join(dir, listName)); err != nil {
+		if err := os.Remove(filepath.Join(dir, continuous.ListName)); err != nil {
 			t.Fatal(err)
 		}
 		awaitInitial(t, ctl, published)
-		if err := checkModels(t.Context(), f.models["first"]); err == nil || !strings.Contains(err.Error(), "is itself a model") {
+		if err := continuous.CheckModels(t.Context(), f.models["first"]); err == nil || !strings.Contains(err.Error(), "is itself a model") {
 			t.Errorf("the folder of one model: %v", err)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -52,20 +53,18 @@ type leader struct {
 	unfinished *entry
 	// metricsAddress is that of this process.
 	metricsAddress string
-	surroundings   Surroundings  // nil: no files are followed
-	chainedRows    uint64        // see Config
 	publisher      Publisher     // nil: no places of models are known
 	wake           chan struct{} // capacity 1: something was reported
 	done           chan struct{} // closed when the leadership ended
 	failed         chan error    // capacity 1: a write failed
 
-	// listing serialises what reads and writes the follower's list of files, and what begins or ends a
-	// follower. It is taken before writing.
-	listing sync.Mutex
+	// These have locks of their own.
+	follower    *continuous.Manager
+	publication continuous.Publication
+	errands     continuous.Errands
+
 	// writing serialises commits; it is taken before mu.
 	writing sync.Mutex
-	// errands serialises them.
-	errands sync.Mutex
 	// indexes has a lock of its own.
 	indexes indexes
 	// side are the goroutines that talk to the store of checkpoints.
@@ -75,18 +74,14 @@ type leader struct {
 	mu       sync.Mutex
 	moved    chan struct{} // closed, and made anew, when a job enters a phase
 	nodes    map[string]*node
-	attempts uint64   // at checkpoints and errands, for their names
+	attempts uint64   // at checkpoints, for their names
 	entries  []*entry // ascending numbers
 	run      *run     // the active job, or the one whose groups are still hosted
 	revision uint64   // of the newest order
 	encoded  []byte   // room for one
 	draining map[string]bool
-	follower *follower // nil: no files are followed
 	// refusal is why what the coordinator was started with has not begun; nil: nothing is in its way.
-	refusal    error
-	publishing publishing
-	errand     *errand // nil: none is under way
-	lastRunner string  // the node that has done the last one
+	refusal error
 	// identity is that of the store.
 	identity string
 }
@@ -109,8 +104,8 @@ func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leade
 	if err := l.identify(ctx, s.store); err != nil {
 		return nil, err
 	}
-	l.replaceAfter, l.metricsAddress, l.surroundings, l.draining = s.replaceAfter, s.metricsAddress, s.surroundings, make(map[string]bool)
-	l.publisher, l.publishing, l.chainedRows = s.publisher, s.publishing, s.chainedRows
+	l.replaceAfter, l.metricsAddress, l.draining = s.replaceAfter, s.metricsAddress, make(map[string]bool)
+	l.publisher = s.publisher
 	drained, err := s.store.Range(ctx, l.keys.drained(""))
 	if err != nil {
 		return nil, fmt.Errorf("load drained servers: %w", err)
@@ -131,8 +126,7 @@ func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leade
 		}
 	}
 	l.chooseRun()
-	l.follower, err = l.loadFollower(ctx, s.store)
-	return l, err
+	return l, host{l}.load(ctx, s)
 }
 
 // identify reads the identity of the store, which the first leader of all makes.
@@ -162,11 +156,11 @@ func (l *leader) lead(ctx context.Context) error {
 		cancel()
 		l.side.Wait()
 	}()
-	if l.surroundings != nil {
-		l.side.Go(func() { l.follow(ctx) })
+	if l.follower.Surroundings != nil {
+		l.side.Go(func() { l.follower.Run(ctx) })
 	}
-	if l.publishing.models != "" {
-		l.side.Go(func() { l.publishInitial(ctx) })
+	if l.publication.Models != "" {
+		l.side.Go(func() { l.publication.Run(ctx) })
 	}
 	look := time.NewTicker(tick)
 	defer look.Stop()
@@ -262,8 +256,9 @@ func (l *leader) commit(ctx context.Context, decide func(now time.Time) (*write,
 // storeError is a write that failed or may have failed.
 type storeError struct{ err error }
 
-func (e *storeError) Error() string { return "write job state: " + e.err.Error() }
-func (e *storeError) Unwrap() error { return e.err }
+func (e *storeError) Error() string        { return "write job state: " + e.err.Error() }
+func (e *storeError) Unwrap() error        { return e.err }
+func (e *storeError) Is(target error) bool { return target == continuous.ErrDeposed }
 
 func isStoreError(err error) bool {
 	var s *storeError
@@ -373,3 +368,11 @@ func phaseName(p proto.Phase) string {
 }
 
 func seconds(d time.Duration) float64 { return max(0, d.Seconds()) }
+
+// and is one write of two.
+func (w *write) and(more *write) *write {
+	if more == nil {
+		return w
+	}
+	return &write{of: w.of, ops: append(w.ops[:len(w.ops):len(w.ops)], more.ops...), apply: func() { w.apply(); more.apply() }}
+}

@@ -19,7 +19,7 @@ func (l *leader) makesDo(now time.Time) bool {
 			return false
 		}
 	}
-	return l.follower != nil && now.Sub(l.elected) > serverPatience
+	return l.follower.Name() != "" && now.Sub(l.elected) > serverPatience
 }
 
 // replicasOn returns how many replicas each shard begins with on some pools of servers: at least a majority of the job's.

@@ -81,9 +81,9 @@ func (l *leader) observe(now time.Time) {
 	for _, role := range []string{rolePS, roleWorker} {
 		l.metrics.nodes.WithLabelValues(role).Set(float64(len(l.live(role, now))))
 	}
-	if f := l.follower; f != nil {
-		l.metrics.filesWaiting.WithLabelValues().Set(float64(f.waiting))
-		l.metrics.filesHeldBack.WithLabelValues().Set(float64(f.heldBack))
+	if waiting, heldBack, ok := l.follower.Backlog(); ok {
+		l.metrics.filesWaiting.WithLabelValues().Set(float64(waiting))
+		l.metrics.filesHeldBack.WithLabelValues().Set(float64(heldBack))
 	} else {
 		l.metrics.filesWaiting.Reset()
 		l.metrics.filesHeldBack.Reset()

@@ -35,10 +35,10 @@ import (
 //
 //	drained/<node>        the server is to hold no replicas
 //	followed              files have been followed, so that no coordinator begins by itself
-//	follow/job            the job whose files are followed; see follow.go
+//	follow/job            the job whose files are followed; see package continuous
 //	follow/links/<number> what became of some of them, about 250 bytes a file. Versions that
 //	                      follow no files pass over both: they end the job under way and take no
-//	                      new file, and a newer one goes on. follow_list.go keeps a copy beside the models
+//	                      new file, and a newer one goes on. A copy lies beside the models
 //
 // A new leader goes on from these. Sessions, progress and the scores of an
 // evaluation under way are in memory only: they are reported again.

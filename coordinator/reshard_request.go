@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -38,7 +37,7 @@ func (c *control) Reshard(ctx context.Context, r *proto.ReshardRequest) (*proto.
 // toReshard finds a job by its name. That of a follower stands for its newest job.
 func (l *leader) toReshard(name string) (*entry, error) {
 	for _, e := range slices.Backward(l.entries) {
-		if l.follows(e) && name == l.follower.job.Metadata.Name {
+		if l.follows(e) && name == l.follower.Name() {
 			return e, nil
 		}
 	}
@@ -47,8 +46,8 @@ func (l *leader) toReshard(name string) (*entry, error) {
 
 // follows reports whether a job is one of those that the follower begins.
 func (l *leader) follows(e *entry) bool {
-	f := l.follower
-	return f != nil && f.aside == nil && strings.HasPrefix(e.name, f.job.Metadata.Name+"-")
+	name := l.follower.Name()
+	return name != "" && strings.HasPrefix(e.name, name+"-")
 }
 
 // requestShards is the write that wants so many shards, or with 0 those that suit the cluster.
@@ -101,12 +100,8 @@ func (l *leader) requestShards(e *entry, to int, now time.Time) (*write, error) 
 // want is the write that makes a resharding the job's newest. The later jobs of a follower have that many shards, too.
 func (l *leader) want(e *entry, s *proto.Resharding, now time.Time) *write {
 	w := l.setPosition(e, now, func(p *position) { p.status.Resharding = s })
-	if f := l.follower; l.follows(e) {
-		record := f.record
-		record.Shards = int(s.GetTo())
-		w = w.and(&write{ops: []store.Op{store.Put(l.keys.followJob(), encode(record))}, apply: func() {
-			f.record.Shards, f.version = record.Shards, f.version+1
-		}})
+	if l.follows(e) {
+		w = w.and(imported(l.follower.SetShards(int(s.GetTo()))))
 	}
 	return w.and(&write{apply: func() {
 		if r := l.active(); r != nil && r.entry == e {

@@ -85,9 +85,10 @@ type Service struct {
 	surroundings   Surroundings // see Config
 	chainedRows    uint64
 	publisher      Publisher // see Config
-	publishing     publishing
-	listener       net.Listener
-	server         *grpc.Server
+	// publishedJob is the name of the initial job if its model goes to the store at models.
+	publishedJob, models string
+	listener             net.Listener
+	server               *grpc.Server
 	// receivers are the goroutines that read Join streams.
 	receivers sync.WaitGroup
 	// led is the state while this coordinator leads, else nil.
@@ -115,7 +116,7 @@ func New(cfg Config) (*Service, error) {
 		if err != nil {
 			return nil, fmt.Errorf("configure coordinator: %w", err)
 		}
-		s.publishing = publishing{job: j.Metadata.Name, models: cfg.Publish}
+		s.publishedJob, s.models = j.Metadata.Name, cfg.Publish
 	}
 	var err error
 	if s.listener == nil {

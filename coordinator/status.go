@@ -45,7 +45,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 	if r := l.active(); r != nil && r.entry == e {
 		s.CheckpointError, s.Outage = r.checkpoints.failure, r.outage.why
 	}
-	s.Detail, s.Publication = l.detail(e, now), l.publication(e)
+	s.Detail, s.Publication = l.detail(e, now), l.publication.Of(e.number, e.position.status)
 	return s
 }
 

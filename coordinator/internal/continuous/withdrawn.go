@@ -1,4 +1,4 @@
-package coordinator
+package continuous
 
 import (
 	"context"
@@ -22,11 +22,11 @@ var ErrModelInUse = errors.New("the model is in use")
 
 // leaveWithdrawn goes back by one model if the published one has been withdrawn in the store. Otherwise the next model
 // would continue from it, and bring back what was rolled back.
-func (l *leader) leaveWithdrawn(ctx context.Context, f *follower) error {
-	store, ok := l.surroundings.(Withdrawals)
-	l.mu.Lock()
+func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
+	store, ok := m.Surroundings.(Withdrawals)
+	m.mu.Lock()
 	all, published, looked := f.chain, f.published, f.looked
-	l.mu.Unlock()
+	m.mu.Unlock()
 	head := all.Head()
 	// The store is asked as often as for new files, and before every new model is published.
 	if !ok || head == nil || head.Number == published && time.Now().Before(looked) {
@@ -50,7 +50,7 @@ func (l *leader) leaveWithdrawn(ctx context.Context, f *follower) error {
 		return fmt.Errorf("model %s is withdrawn, and the follower has no earlier model to continue from: "+
 			"leave out its bad files with fathom follow leave-out, or undo the rollback with fathom store restore", name)
 	}
-	l.log.Warn("a model was withdrawn in the store, so its files are set aside", "model", name, "continues_from", before.Name())
-	_, _, err := l.correctFollower(ctx, &proto.FollowRequest{BackTo: before.Number})
+	m.Log.Warn("a model was withdrawn in the store, so its files are set aside", "model", name, "continues_from", before.Name())
+	_, _, err := m.correctFollower(ctx, &proto.FollowRequest{BackTo: before.Number})
 	return err
 }

@@ -1,10 +1,9 @@
-package coordinator
+package continuous
 
 import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -14,73 +13,58 @@ import (
 	"github.com/fathom-train/fathom/proto"
 )
 
-// nothingFollowed says so, and why if the coordinator was started to follow files. The caller holds mu.
-func (l *leader) nothingFollowed() error {
-	if l.refusal != nil {
-		return status.Errorf(codes.NotFound, "the cluster follows no files: %v", l.refusal)
-	}
-	return status.Error(codes.NotFound, "the cluster follows no files: fathom run JOB --follow does")
-}
+// ErrNoFollower answers a request about a follower that the cluster does not have.
+var ErrNoFollower = status.Error(codes.NotFound, "the cluster follows no files: fathom run JOB --follow does")
 
 // Following reports what the cluster follows.
-func (c *control) Following(ctx context.Context, _ *proto.FollowingRequest) (*proto.Follower, error) {
-	var told *proto.Follower
-	_, err := c.look(ctx, func(l *leader) error {
-		if l.follower == nil {
-			return l.nothingFollowed()
-		}
-		told = l.follower.tell()
-		return nil
-	})
-	return told, err
+func (m *Manager) Following() (*proto.Follower, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.follower == nil {
+		return nil, ErrNoFollower
+	}
+	return m.follower.tell(), nil
 }
 
-// Follow begins to follow files, or corrects what became of some.
-func (c *control) Follow(ctx context.Context, r *proto.FollowRequest) (*proto.Follower, error) {
-	l, err := c.service.leading(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if l.surroundings == nil {
+// Follow begins to follow files, corrects what became of some, or stops.
+func (m *Manager) Follow(ctx context.Context, r *proto.FollowRequest) (told *proto.Follower, err error) {
+	if m.Surroundings == nil {
 		return nil, status.Error(codes.FailedPrecondition, "this coordinator cannot follow files")
 	}
 	if r.GetBegin() != nil {
-		err = l.beginFollowing(ctx, r.GetBegin())
-	}
-	var told *proto.Follower
-	switch {
-	case err != nil:
-	case r.GetStop():
-		told, err = l.stopFollowing(ctx)
-	default:
-		for more := true; more && err == nil; {
-			told, more, err = l.correctFollower(ctx, r)
-		}
-		if err == nil && (r.GetBackTo() > 0 || len(r.GetLeaveOut())+len(r.GetRetry()) > 0) {
-			if err = l.saveList(ctx); err != nil {
-				err = status.Errorf(codes.FailedPrecondition, "the cluster has noted the correction, and no model is published until it is also stored beside the models: %v", err)
-			}
+		if err := m.beginFollowing(ctx, r.GetBegin()); err != nil {
+			return nil, err
 		}
 	}
-	if err != nil {
-		return nil, c.service.failure(ctx, err)
+	if r.GetStop() {
+		return m.stopFollowing(ctx)
+	}
+	for more := true; more; {
+		if told, more, err = m.correctFollower(ctx, r); err != nil {
+			return nil, err
+		}
+	}
+	if r.GetBackTo() > 0 || len(r.GetLeaveOut())+len(r.GetRetry()) > 0 {
+		if err := m.saveList(ctx); err != nil {
+			return nil, status.Errorf(codes.FailedPrecondition, "the cluster has noted the correction, and no model is published until it is also stored beside the models: %v", err)
+		}
 	}
 	return told, nil
 }
 
 // stopFollowing lets the cluster forget its follower. The list beside the models stays, for whoever follows again.
-func (l *leader) stopFollowing(ctx context.Context) (told *proto.Follower, err error) {
-	if err := l.saveList(ctx); err != nil { // one that cannot publish must still be able to stop
-		l.log.Warn("the list of files beside the models is not up to date", "error", err)
+func (m *Manager) stopFollowing(ctx context.Context) (told *proto.Follower, err error) {
+	if err := m.saveList(ctx); err != nil { // one that cannot publish must still be able to stop
+		m.Log.Warn("the list of files beside the models is not up to date", "error", err)
 	}
-	l.listing.Lock()
-	defer l.listing.Unlock()
-	err = l.commit(ctx, func(time.Time) (*write, error) {
-		if l.follower == nil {
-			return nil, l.nothingFollowed()
+	m.listing.Lock()
+	defer m.listing.Unlock()
+	err = m.commit(ctx, func(Jobs) (*Write, error) {
+		if m.follower == nil {
+			return nil, ErrNoFollower
 		}
-		told = l.follower.tell()
-		return &write{ops: []store.Op{store.DeleteAll(l.keys.follow())}, apply: func() { l.follower = nil }}, nil
+		told = m.follower.tell()
+		return &Write{Ops: []store.Op{store.DeleteAll(m.keys.follow())}, Apply: func() { m.setFollower(nil) }}, nil
 	})
 	return told, err
 }
@@ -89,11 +73,11 @@ func (l *leader) stopFollowing(ctx context.Context) (told *proto.Follower, err e
 const linksAtOnce = 50
 
 // correctFollower does what a request says; more: not all of it yet.
-func (l *leader) correctFollower(ctx context.Context, r *proto.FollowRequest) (told *proto.Follower, more bool, err error) {
-	err = l.commit(ctx, func(now time.Time) (*write, error) {
-		f := l.follower
+func (m *Manager) correctFollower(ctx context.Context, r *proto.FollowRequest) (told *proto.Follower, more bool, err error) {
+	err = m.commit(ctx, func(jobs Jobs) (*Write, error) {
+		f := m.follower
 		if f == nil {
-			return nil, l.nothingFollowed()
+			return nil, ErrNoFollower
 		}
 		told = f.tell()
 		if f.aside != nil {
@@ -106,17 +90,17 @@ func (l *leader) correctFollower(ctx context.Context, r *proto.FollowRequest) (t
 		if more = len(changed) > linksAtOnce && r.GetBackTo() == 0 && len(r.GetLeaveOut()) == 0 && slices.Equal(r.GetRetry(), []string{"*"}); more {
 			changed = changed[:linksAtOnce]
 		}
-		w := l.setLinks(f, changed)
+		w := m.setLinks(f, changed)
 		if w == nil {
 			return nil, nil
 		}
 		// A job that began with what is corrected would come to nothing.
 		if was := f.chain.Active(); was != nil && f.chain.Apply(changed).Active() == nil {
-			if e := l.entryOf(was); e != nil && !e.ended() {
-				w = l.cancel(e, now).and(w)
+			if e := jobs.Numbered(was.JobNumber); e != nil && !e.ended() {
+				w = jobs.Cancel(e.Number).and(w)
 			}
 		}
-		return w.and(&write{apply: func() { told = f.tell() }}), nil
+		return w.and(&Write{Apply: func() { told = f.tell() }}), nil
 	})
 	return told, more, err
 }

@@ -1,10 +1,9 @@
-package coordinator
+package continuous
 
 import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/proto"
@@ -33,45 +32,46 @@ type judgement struct {
 }
 
 // judge asks the gate about the job of the link under way, once that is done.
-func (l *leader) judge(ctx context.Context, f *follower) error {
-	l.mu.Lock()
-	link := f.chain.Active()
+func (m *Manager) judge(ctx context.Context, f *follower) error {
+	var link *chain.Link
 	var s *proto.JobStatus
 	var checkpoint string
-	if link != nil && !link.Orphan() && f.judged.job != link.JobNumber {
-		if e := l.entryOf(link); e != nil && e.phase() == proto.Phase_PHASE_DONE && e.finalCheckpoint() != "" {
-			s, checkpoint = l.status(e, time.Now(), true), e.finalCheckpoint()
+	err := m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
+		if link = f.chain.Active(); link != nil && !link.Orphan() && f.judged.job != link.JobNumber {
+			if e := jobs.Numbered(link.JobNumber); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.Checkpoint != "" {
+				checkpoint = e.Checkpoint
+				s, err = jobs.Status(e.Number)
+			}
 		}
-	}
-	l.mu.Unlock()
-	if s == nil {
-		return nil
+		return nil, err
+	})
+	if err != nil || s == nil {
+		return err
 	}
 	var rejection *Rejection
-	if gate, ok := l.surroundings.(Gate); ok && f.job.Gated() {
-		ctx, cancel := context.WithTimeout(l.withErrands(ctx), publishTimeout)
+	if gate, ok := m.Surroundings.(Gate); ok && f.job.Gated() {
+		ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
 		defer cancel()
 		s.Publication = &proto.Publication{Models: f.record.Models}
-		var err error
 		if rejection, err = gate.Judge(ctx, s, checkpoint); err != nil { // released files, too: they are the next reference
 			return err
 		}
 		if link.Overruled() {
 			rejection = nil
-		} else if rejection, err = l.rejectChanged(ctx, f, link, rejection); err != nil {
+		} else if rejection, err = m.rejectChanged(ctx, f, link, rejection); err != nil {
 			return err
 		}
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	f.judged = judgement{link.JobNumber, rejection}
 	return nil
 }
 
 // rejectChanged replaces a verdict that is about other bytes than the model was trained on. A file that has changed
 // is then taken again like any other that changes while it is aside.
-func (l *leader) rejectChanged(ctx context.Context, f *follower, link *chain.Link, r *Rejection) (*Rejection, error) {
-	now, err := l.surroundings.Arrivals(ctx, f.job.Spec.Data)
+func (m *Manager) rejectChanged(ctx context.Context, f *follower, link *chain.Link, r *Rejection) (*Rejection, error) {
+	now, err := m.Surroundings.Arrivals(ctx, f.job.Spec.Data)
 	if err != nil {
 		return nil, err
 	}

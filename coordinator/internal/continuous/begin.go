@@ -1,40 +1,40 @@
-package coordinator
+package continuous
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 )
 
 // beginFollowing lets the cluster follow the files of a job, or continue with another job file.
-func (l *leader) beginFollowing(ctx context.Context, r *proto.FollowJob) error {
+func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error {
 	f, err := newFollower(r)
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
-	l.listing.Lock()
-	defer l.listing.Unlock()
-	l.mu.Lock()
-	old := l.follower
+	m.listing.Lock()
+	defer m.listing.Unlock()
+	m.mu.Lock()
+	old := m.follower
 	if old != nil {
 		f.chain = old.chain
 	}
-	l.mu.Unlock()
+	m.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
 	switch {
 	case old == nil:
-		err = l.adopt(ctx, f, r.GetSkipPresent())
+		err = m.adopt(ctx, f, r.GetSkipPresent())
 	case old.aside != nil:
 		return status.Errorf(codes.FailedPrecondition, "the cluster follows files already, and this coordinator cannot continue with it: %v", old.aside)
 	case old.job.Metadata.Name != f.job.Metadata.Name:
@@ -42,7 +42,7 @@ func (l *leader) beginFollowing(ctx context.Context, r *proto.FollowJob) error {
 	default:
 		f.record.Adopted = old.record.Adopted
 		if f.record.Models != old.record.Models {
-			err = l.checkMove(ctx, f.record.Models)
+			err = m.checkMove(ctx, f.record.Models)
 		}
 	}
 	if err == nil && f.job.Spec.From == nil && f.chain.Inherits() {
@@ -52,23 +52,23 @@ func (l *leader) beginFollowing(ctx context.Context, r *proto.FollowJob) error {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	if old == nil {
-		if err := l.storeChain(ctx, f.chain); err != nil {
+		if err := m.storeChain(ctx, f.chain); err != nil {
 			return err
 		}
 	}
-	return l.commit(ctx, func(time.Time) (*write, error) {
+	return m.commit(ctx, func(Jobs) (*Write, error) {
 		if old != nil && old.job.Spec.Cluster.Shards == f.job.Spec.Cluster.Shards {
 			f.record.Shards = old.record.Shards // the file says nothing new about them
 		}
-		ops := []store.Op{store.Put(l.keys.followJob(), encode(f.record)), store.Put(l.keys.followed(), nil)}
-		return &write{ops: ops, apply: func() {
+		ops := []store.Op{store.Put(m.keys.followJob(), encode(f.record)), store.Put(m.keys.followed(), nil)}
+		return &Write{Ops: ops, Apply: func() {
 			if old != nil {
 				f.chain = old.chain
 			}
-			l.follower, l.refusal = f, nil
-			l.log.Info("files are followed", "job", f.job.Metadata.Name, "models", f.record.Models)
+			m.setFollower(f)
+			m.Log.Info("files are followed", "job", f.job.Metadata.Name, "models", f.record.Models)
 			if head := f.chain.Head(); old == nil && head != nil {
-				l.log.Info("the follower continues from the list of files beside its models", "model", head.Name(), "hash", head.Hash)
+				m.Log.Info("the follower continues from the list of files beside its models", "model", head.Name(), "hash", head.Hash)
 			}
 		}}, nil
 	})
@@ -76,7 +76,7 @@ func (l *leader) beginFollowing(ctx context.Context, r *proto.FollowJob) error {
 
 // newFollower checks what is to be followed.
 func newFollower(r *proto.FollowJob) (*follower, error) {
-	f := &follower{record: followRecord{File: r.GetFile(), Text: string(r.GetText()), Sets: slices.Clone(r.GetSets()), Models: r.GetModels(), Keep: int(r.GetKeep())}}
+	f := &follower{record: record{File: r.GetFile(), Text: string(r.GetText()), Sets: slices.Clone(r.GetSets()), Models: r.GetModels(), Keep: int(r.GetKeep())}}
 	if f.record.Keep == 0 {
 		f.record.Keep = keepDefault
 	}
@@ -91,7 +91,7 @@ func newFollower(r *proto.FollowJob) (*follower, error) {
 	case f.record.Keep > ModelsMax:
 		return nil, fmt.Errorf("%d models are too many to keep, at most %d are", f.record.Keep, ModelsMax)
 	}
-	if err := checkLocation(f.record.Models); err != nil {
+	if err := stored.CheckLocation(f.record.Models); err != nil {
 		return nil, err
 	}
 	first := chain.Link{Number: 1, Files: []chain.File{{Name: f.job.Spec.Data.Train[0]}}}
@@ -100,12 +100,12 @@ func newFollower(r *proto.FollowJob) (*follower, error) {
 }
 
 // checkMove refuses to take a chain to a place that has the models of another one.
-func (l *leader) checkMove(ctx context.Context, models string) error {
+func (m *Manager) checkMove(ctx context.Context, models string) error {
 	list, err := readList(ctx, models)
-	if err != nil || list != nil && list.Cluster == l.identity {
+	if err != nil || list != nil && list.Cluster == m.Identity {
 		return err
 	}
-	last, err := l.surroundings.Last(ctx, models)
+	last, err := m.Surroundings.Last(ctx, models)
 	if err == nil && (list != nil || last > 0) {
 		return fmt.Errorf("%s has models that this cluster has not published: name an empty place, or run fathom follow stop first to continue from those", models)
 	}
@@ -114,20 +114,29 @@ func (l *leader) checkMove(ctx context.Context, models string) error {
 
 // storeChain writes the links of a follower that begins. They may need several writes, and count only
 // once the follower's job is stored, too.
-func (l *leader) storeChain(ctx context.Context, links chain.Chain) error {
-	writes := [][]store.Op{{store.DeleteAll(l.keys.followLink())}} // of an attempt that was interrupted
+func (m *Manager) storeChain(ctx context.Context, links chain.Chain) error {
+	writes := [][]store.Op{{store.DeleteAll(m.keys.followLink())}} // of an attempt that was interrupted
 	size := 0
 	for i, link := range links {
-		op := l.keys.link(link)
+		op := m.keys.link(link)
 		if size += op.Bytes(); i == 0 || len(writes[len(writes)-1]) == store.OpsMax || size > store.ValueBytesMax {
 			writes, size = append(writes, nil), op.Bytes()
 		}
 		writes[len(writes)-1] = append(writes[len(writes)-1], op)
 	}
 	for _, ops := range writes {
-		if err := l.commit(ctx, func(time.Time) (*write, error) { return &write{ops: ops, apply: func() {}}, nil }); err != nil {
+		if err := m.commit(ctx, func(Jobs) (*Write, error) { return &Write{Ops: ops, Apply: func() {}}, nil }); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// Followed reports whether the cluster has ever had a follower.
+func (m *Manager) Followed(ctx context.Context, s store.Store) (bool, error) {
+	_, err := s.Get(ctx, m.keys.followed())
+	if errors.Is(err, store.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
 }

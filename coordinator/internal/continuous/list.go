@@ -1,4 +1,4 @@
-package coordinator
+package continuous
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -20,8 +21,8 @@ import (
 // correction is confirmed. It may therefore be ahead of the models, but is never behind them.
 
 const (
-	// listName is the file of that copy; docs/formats/models.md describes it.
-	listName   = "files.json"
+	// ListName is the file of that copy; docs/formats/models.md describes it.
+	ListName   = "files.json"
 	listFormat = 1
 )
 
@@ -39,8 +40,8 @@ type fileList struct {
 // readList reads the list at a place of models; nil: there is none.
 func readList(ctx context.Context, models string) (*fileList, error) {
 	var text []byte
-	err := withBucket(ctx, models, func(b checkpoint.Bucket) error {
-		r, err := b.Open(ctx, listName)
+	err := stored.With(ctx, models, func(b checkpoint.Bucket) error {
+		r, err := b.Open(ctx, ListName)
 		if err != nil {
 			return err
 		}
@@ -55,7 +56,7 @@ func readList(ctx context.Context, models string) (*fileList, error) {
 	}
 	list := &fileList{digest: fmt.Sprintf("%x", sha256.Sum256(text))}
 	if err := list.decode(text, models); err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w. Put a sound copy back, or publish to another place", checkpoint.Join(models, listName), err)
+		return nil, fmt.Errorf("%s cannot be read: %w. Put a sound copy back, or publish to another place", checkpoint.Join(models, ListName), err)
 	}
 	return list, nil
 }
@@ -73,7 +74,7 @@ func (list *fileList) decode(text []byte, models string) error {
 			return err
 		}
 		link.JobNumber = 0 // it would name some other job in this cluster
-		if filepath.IsLocal(link.Checkpoint) && checkLocation(link.Checkpoint) != nil {
+		if filepath.IsLocal(link.Checkpoint) && stored.CheckLocation(link.Checkpoint) != nil {
 			link.Checkpoint = checkpoint.Join(models, link.Checkpoint)
 		}
 	}
@@ -83,8 +84,8 @@ func (list *fileList) decode(text []byte, models string) error {
 
 // listOf is the list of a follower. Checkpoints at the place of the models are named relative to it, so
 // that a copy of the place does not refer to the original.
-func (l *leader) listOf(f *follower) *fileList {
-	list := &fileList{Format: listFormat, Job: f.job.Metadata.Name, Cluster: l.identity, Links: append([]chain.Link{}, f.chain...)}
+func (m *Manager) listOf(f *follower) *fileList {
+	list := &fileList{Format: listFormat, Job: f.job.Metadata.Name, Cluster: m.Identity, Links: append([]chain.Link{}, f.chain...)}
 	for i := range list.Links {
 		link := &list.Links[i]
 		link.JobNumber = 0
@@ -96,35 +97,35 @@ func (l *leader) listOf(f *follower) *fileList {
 }
 
 // saveList brings the list at the place of the models up to date.
-func (l *leader) saveList(ctx context.Context) error {
-	l.listing.Lock()
-	defer l.listing.Unlock()
-	l.mu.Lock()
-	f := l.follower
+func (m *Manager) saveList(ctx context.Context) error {
+	m.listing.Lock()
+	defer m.listing.Unlock()
+	m.mu.Lock()
+	f := m.follower
 	if f == nil || f.aside != nil || f.listed {
-		l.mu.Unlock()
+		m.mu.Unlock()
 		return nil
 	}
-	list, version := l.listOf(f), f.version
-	l.mu.Unlock()
+	list, version := m.listOf(f), f.version
+	m.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
 	there, err := readList(ctx, f.record.Models)
 	if err != nil {
 		return err
 	}
-	if there != nil && there.Cluster != l.identity && there.digest != f.record.Adopted {
+	if there != nil && there.Cluster != m.Identity && there.digest != f.record.Adopted {
 		return fmt.Errorf("another cluster has published the models of %s to %s since this one did. Only one may: to continue here, stop the other one, "+
 			"run fathom follow stop on this one, and start it with --follow again", there.Job, f.record.Models)
 	}
-	err = withBucket(ctx, f.record.Models, func(b checkpoint.Bucket) error {
-		return b.Create(ctx, listName, func(w io.Writer) error { return json.NewEncoder(w).Encode(list) })
+	err = stored.With(ctx, f.record.Models, func(b checkpoint.Bucket) error {
+		return b.Create(ctx, ListName, func(w io.Writer) error { return json.NewEncoder(w).Encode(list) })
 	})
 	if err != nil {
 		return fmt.Errorf("store the list of files beside the models: %w", err)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	f.listed = f.version == version
 	return nil
 }
@@ -132,20 +133,20 @@ func (l *leader) saveList(ctx context.Context) error {
 // adopt gives a new follower the chain that the place of its models has. It refuses a place whose models
 // it would replace with one that has forgotten what they have learned. With newOnly, the files that are
 // there when a new chain begins are set aside.
-func (l *leader) adopt(ctx context.Context, f *follower, newOnly bool) error {
+func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
 	models := f.record.Models
 	list, err := readList(ctx, models)
 	if err != nil {
 		return err
 	}
-	last, err := l.surroundings.Last(ctx, models)
+	last, err := m.Surroundings.Last(ctx, models)
 	if err != nil {
 		return err
 	}
 	var obstacle error
 	switch {
 	case list == nil && last > 0:
-		obstacle = fmt.Errorf("it has models, but no list of the files that they were trained on (%s)", listName)
+		obstacle = fmt.Errorf("it has models, but no list of the files that they were trained on (%s)", ListName)
 	case list == nil:
 	case list.Job != f.job.Metadata.Name:
 		return fmt.Errorf("%s has the models of job %s, not of %s: publish to another place, or use that name (--set metadata.name=%[2]s)", models, list.Job, f.job.Metadata.Name)
@@ -162,7 +163,7 @@ func (l *leader) adopt(ctx context.Context, f *follower, newOnly bool) error {
 			last = max(last, list.Links[n-1].Number)
 		}
 	}
-	if obstacle != nil && !(newOnly && l.beginsWithNewest(ctx, f)) {
+	if obstacle != nil && !(newOnly && m.beginsWithNewest(ctx, f)) {
 		return fmt.Errorf("training cannot continue from %s: %w. To continue from its newest model with the files that arrive from now on, "+
 			"add --new-only and --from with that same place. To train from scratch, publish to another place", models, obstacle)
 	}
@@ -172,7 +173,7 @@ func (l *leader) adopt(ctx context.Context, f *follower, newOnly bool) error {
 	if !newOnly {
 		return nil
 	}
-	present, err := l.surroundings.Arrivals(ctx, f.job.Spec.Data)
+	present, err := m.Surroundings.Arrivals(ctx, f.job.Spec.Data)
 	for part := range slices.Chunk(present, chain.FilesMax) {
 		last++
 		f.chain = append(f.chain, chain.Link{Number: last, State: chain.Aside, Files: part, Why: "it was there before files were followed"})
@@ -184,7 +185,7 @@ func (l *leader) adopt(ctx context.Context, f *follower, newOnly bool) error {
 // number; nil: it can. err is why that is not known.
 func (list *fileList) obstacle(ctx context.Context, last uint64) (obstacle, err error) {
 	if last > 0 && !slices.ContainsFunc(list.Links, func(l chain.Link) bool { return l.Number >= last }) {
-		return fmt.Errorf("its list of files (%s) is older than model %06d", listName, last), nil
+		return fmt.Errorf("its list of files (%s) is older than model %06d", ListName, last), nil
 	}
 	head := chain.Chain(list.Links).Head()
 	if head == nil {
@@ -192,7 +193,7 @@ func (list *fileList) obstacle(ctx context.Context, last uint64) (obstacle, err 
 	}
 	err = checkpoint.ErrNone
 	if head.Checkpoint != "" {
-		err = wholeCheckpoint(ctx, head.Checkpoint)
+		err = stored.Present(ctx, head.Checkpoint)
 	}
 	if errors.Is(err, checkpoint.ErrNone) || errors.Is(err, checkpoint.ErrDamaged) {
 		return fmt.Errorf("the checkpoint of model %s is gone or damaged (%s: %w)", head.Name(), head.Checkpoint, err), nil
@@ -201,14 +202,14 @@ func (list *fileList) obstacle(ctx context.Context, last uint64) (obstacle, err 
 }
 
 // beginsWithNewest reports whether a follower's first job continues from the newest model at its place.
-func (l *leader) beginsWithNewest(ctx context.Context, f *follower) bool {
+func (m *Manager) beginsWithNewest(ctx context.Context, f *follower) bool {
 	if f.job.Spec.From == nil {
 		return false
 	}
-	_, from, err := l.readModel(ctx, f.job.Spec.From.Model)
+	from, err := m.Cluster.ReadModel(ctx, f.job.Spec.From.Model)
 	if err != nil {
 		return false // the refusal says what to name instead
 	}
-	_, newest, err := l.readModel(ctx, f.record.Models)
+	newest, err := m.Cluster.ReadModel(ctx, f.record.Models)
 	return err == nil && from.StateHash == newest.StateHash
 }

@@ -1,0 +1,138 @@
+package coordinator
+
+import (
+	"context"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// host is the leader as package continuous sees it: its Cluster and, under mu, its Jobs.
+type host struct{ l *leader }
+
+// load sets up continuous training for a new leader.
+func (h host) load(ctx context.Context, s *Service) (err error) {
+	l, term := h.l, uint64(h.l.rights.Term())
+	l.errands = continuous.Errands{Runners: h.runners, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
+	l.publication = continuous.Publication{Cluster: h, Publisher: s.publisher, Errands: &l.errands, Log: l.log, Job: s.publishedJob, Models: s.models, Term: term}
+	l.follower, err = continuous.Load(ctx, continuous.Config{Cluster: h, Surroundings: s.surroundings, Errands: &l.errands, Log: l.log,
+		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows}, s.store)
+	return err
+}
+
+func (w *write) exported() *continuous.Write { return &continuous.Write{Ops: w.ops, Apply: w.apply} }
+
+func imported(w *continuous.Write) *write {
+	if w == nil {
+		return nil
+	}
+	return &write{ops: w.Ops, apply: w.Apply}
+}
+
+func (h host) Commit(ctx context.Context, decide func(continuous.Jobs) (*continuous.Write, error)) error {
+	return h.l.commit(ctx, func(time.Time) (*write, error) {
+		w, err := decide(h)
+		return imported(w), err
+	})
+}
+
+func (h host) Admit(ctx context.Context, j *job.Job) (*continuous.Admission, error) {
+	a, err := h.l.admit(ctx, j, "")
+	if err != nil {
+		return nil, err
+	}
+	admitted := &continuous.Admission{Submit: func(chained, resumes bool) (uint64, *continuous.Write, error) {
+		if a.resumes = resumes; chained {
+			a.before.origin.Chained = true
+		}
+		w, err := h.l.submit(a, time.Now())
+		if err != nil {
+			return 0, nil, err
+		}
+		return w.of.number, w.exported(), nil
+	}}
+	if a.before != nil {
+		admitted.From, admitted.Location = a.before.source, a.before.origin.Location
+	}
+	return admitted, nil
+}
+
+func (h host) ReadModel(ctx context.Context, location string) (*checkpoint.Source, error) {
+	_, of, err := h.l.readModel(ctx, location)
+	return of, err
+}
+
+func (h host) Checkpoint(ctx context.Context, number uint64, dir string) (string, error) {
+	h.l.mu.Lock()
+	e := h.entry(number)
+	h.l.mu.Unlock()
+	return h.l.checkpointLate(ctx, e, dir)
+}
+
+func (h host) runners() (all []continuous.Runner) {
+	h.l.mu.Lock()
+	defer h.l.mu.Unlock()
+	now := time.Now()
+	for _, n := range slices.Concat(h.l.live(rolePS, now), h.l.live(roleWorker, now)) {
+		if r := n.report.GetErrand(); r != nil {
+			all = append(all, continuous.Runner{Name: n.name, Worker: n.role == roleWorker, Incarnation: n.incarnation, Done: r.GetId(), Error: r.GetError()})
+		}
+	}
+	return all
+}
+
+func (h host) entry(number uint64) *entry {
+	for _, e := range slices.Backward(h.l.entries) {
+		if e.number == number {
+			return e
+		}
+	}
+	return nil
+}
+
+func (e *entry) exported() *continuous.Job {
+	if e == nil {
+		return nil
+	}
+	return &continuous.Job{JobStatus: e.position.status, Number: e.number, Checkpoint: e.finalCheckpoint(), Runs: e.runs}
+}
+
+// runs are the folders of a job's checkpoints.
+func (e *entry) runs() []string {
+	all := []string{e.groupJob()}
+	for _, c := range e.position.status.GetCheckpoints() { // of an earlier generation, too
+		_, name := checkpoint.Split(c.GetLocation(), 2)
+		all = append(all, path.Dir(name))
+	}
+	return all
+}
+
+func (h host) Numbered(number uint64) *continuous.Job { return h.entry(number).exported() }
+func (h host) Named(name string) *continuous.Job      { return h.l.find(name).exported() }
+func (h host) ChainedTo() string                      { return h.l.chainedTo() }
+
+func (h host) Status(number uint64) (*proto.JobStatus, error) {
+	l, e := h.l, h.entry(number)
+	s := l.status(e, time.Now(), true)
+	if l.run == nil || l.run.entry != e { // the status has the search only of the job on the servers
+		r, err := newRun(l, e)
+		if err != nil {
+			return nil, err
+		}
+		s.Search = r.search.report()
+	}
+	return s, nil
+}
+
+func (h host) Cancel(number uint64) *continuous.Write {
+	return h.l.cancel(h.entry(number), time.Now()).exported()
+}
+
+func (h host) Published(number uint64, at *proto.Publication) *continuous.Write {
+	return h.l.setPosition(h.entry(number), time.Now(), func(p *position) { p.status.Publication = at }).exported()
+}

@@ -1,0 +1,103 @@
+package continuous
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"github.com/fathom-train/fathom/coordinator/store"
+)
+
+// Config is what a Manager works with.
+type Config struct {
+	Cluster      Cluster
+	Surroundings Surroundings
+	Errands      *Errands
+	Log          *slog.Logger
+	// Prefix is that of the cluster's keys, and Identity that of the store which has them.
+	Prefix, Identity string
+	// ChainedRows is the number of rows from which checkpoints are incremental.
+	ChainedRows uint64
+}
+
+// Manager runs the cluster's follower, if it has one.
+type Manager struct {
+	Config
+	keys keys
+	// name is that of the followed job. It needs no lock, so that Jobs may ask for it.
+	name atomic.Value
+	// listing serialises what reads and writes the list of files, and what begins or ends a follower.
+	// It is taken before a commit.
+	listing sync.Mutex
+
+	mu       sync.Mutex
+	follower *follower // nil: no files are followed
+}
+
+// Load reads what a cluster follows.
+func Load(ctx context.Context, cfg Config, s store.Store) (*Manager, error) {
+	m := &Manager{Config: cfg, keys: keys{cfg.Prefix}}
+	f, err := m.loadFollower(ctx, s)
+	m.setFollower(f)
+	return m, err
+}
+
+func (m *Manager) setFollower(f *follower) {
+	name := ""
+	if m.follower = f; f != nil && f.aside == nil {
+		name = f.job.Metadata.Name
+	}
+	m.name.Store(name)
+}
+
+// Name is that of the job whose files are followed, or empty.
+func (m *Manager) Name() string {
+	if m == nil {
+		return ""
+	}
+	return m.name.Load().(string)
+}
+
+// Backlog counts the files that wait and those that are held back. ok is false without a follower.
+func (m *Manager) Backlog() (waiting, heldBack int, ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if f := m.follower; f != nil {
+		return f.waiting, f.heldBack, true
+	}
+	return 0, 0, false
+}
+
+// SetShards is the write that gives the follower's later jobs so many shards. It is called while a commit is decided.
+func (m *Manager) SetShards(shards int) *Write {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f := m.follower
+	r := f.record
+	r.Shards = shards
+	return m.locked(&Write{Ops: []store.Op{store.Put(m.keys.followJob(), encode(r))}, Apply: func() {
+		f.record.Shards, f.version = shards, f.version+1
+	}})
+}
+
+// commit is Cluster.Commit with mu held while the write is decided, and while it is applied.
+func (m *Manager) commit(ctx context.Context, decide func(Jobs) (*Write, error)) error {
+	return m.Cluster.Commit(ctx, func(jobs Jobs) (*Write, error) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		w, err := decide(jobs)
+		return m.locked(w), err
+	})
+}
+
+func (m *Manager) locked(w *Write) *Write {
+	if w == nil {
+		return nil
+	}
+	return &Write{Ops: w.Ops, Apply: func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		w.Apply()
+	}}
+}

@@ -1,0 +1,184 @@
+package continuous
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// Publisher knows places of models: folders with numbered models and a pointer to the newest. Like
+// Surroundings, it keeps the writer of artifacts out of this package.
+type Publisher interface {
+	// Newest is the location of the newest model at a place, or better of its checkpoint; "" when the
+	// location is no such place.
+	Newest(ctx context.Context, location string) (string, error)
+	// PublishJob adds the model of a job that is done to a place, with its result and report, makes it the
+	// newest, and returns its location. It reads the model from the checkpoint. Called again
+	// after an interruption, it completes the same model. The error is a HeldBack if the model must not be published.
+	PublishJob(ctx context.Context, models string, s *proto.JobStatus, checkpoint string) (string, error)
+}
+
+// checkpointsFolder is where a place of models has the checkpoints of jobs that name no other folder.
+const checkpointsFolder = "checkpoints"
+
+// Publication publishes the model of the job that a coordinator was started with.
+type Publication struct {
+	Cluster   Cluster
+	Publisher Publisher
+	Errands   *Errands
+	Log       *slog.Logger
+	// Job is the job's name, and Models the model store. Without one nothing is published.
+	Job, Models string
+	// Term is that of the leadership.
+	Term uint64
+
+	mu      sync.Mutex
+	trouble string // why the last attempt failed
+	// heldBack is why the gate has stopped the model of the job with the number held. The Publisher keeps its verdict,
+	// and is asked again by the next leader, which may have been started to overrule it.
+	heldBack HeldBack
+	held     uint64
+}
+
+// Prepare lets a job end with a checkpoint to publish, and refuses a place that cannot take the
+// model before any time is spent on training.
+func (p *Publication) Prepare(ctx context.Context, j *job.Job) error {
+	models := p.Models
+	if models == "" {
+		return nil
+	}
+	if j.Spec.Checkpoint.Dir == "" {
+		j.Spec.Checkpoint.Dir = checkpoint.Join(models, checkpointsFolder)
+	}
+	j.Spec.Checkpoint.AtEnd = true
+	return CheckModels(ctx, models)
+}
+
+// CheckModels fails unless a single job can publish to a place.
+func CheckModels(ctx context.Context, models string) error {
+	if err := stored.CheckLocation(models); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
+	defer cancel()
+	err := stored.With(ctx, models, func(b checkpoint.Bucket) error {
+		if _, err := checkpoint.ReadSource(ctx, b); err == nil { // readers would take it, and not the newest
+			return fmt.Errorf("%s is itself a model: publish to a folder that is empty or has numbered models", models)
+		}
+		if err := checkpoint.Try(ctx, b); err != nil {
+			return fmt.Errorf("the place of the models cannot be written to: %w", err)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	list, err := readList(ctx, models)
+	if err == nil && list != nil {
+		return fmt.Errorf("%s has the models of job %s, which follows files: add --follow to continue that, or publish to another place", models, list.Job)
+	}
+	return err
+}
+
+// Run publishes the model of the job that the coordinator was started with once it is done.
+func (p *Publication) Run(ctx context.Context) {
+	for {
+		err := p.publishIfDone(ctx)
+		if errors.Is(err, ErrDeposed) || ctx.Err() != nil {
+			return // the leadership ends
+		}
+		pause := tick
+		if err != nil {
+			pause = TroublePause
+			p.mu.Lock()
+			if err.Error() != p.trouble {
+				p.Log.Error("the model cannot be published", "job", p.Job, "error", err)
+			}
+			p.trouble = err.Error()
+			p.mu.Unlock()
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}
+
+// publishIfDone makes one attempt. Success is stored, so that no later leader moves the pointer back to this model.
+func (p *Publication) publishIfDone(ctx context.Context) error {
+	models := p.Models
+	e, s, err := p.due(ctx)
+	if err != nil || s == nil {
+		return err
+	}
+	if err := CheckModels(ctx, models); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(p.Errands.offer(ctx), publishTimeout)
+	defer cancel()
+	from := e.Checkpoint
+	if from == "" { // it was trained before anybody asked for it to be published
+		if from, err = p.Cluster.Checkpoint(ctx, e.Number, checkpoint.Join(models, checkpointsFolder)); err != nil {
+			return err
+		}
+		if e, s, err = p.due(ctx); err != nil || s == nil {
+			return err
+		}
+	}
+	model, err := p.Publisher.PublishJob(ctx, models, s, from)
+	if reasons := HeldBack(nil); errors.As(err, &reasons) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.heldBack, p.held, p.trouble = reasons, e.Number, ""
+		p.Log.Error("the model is not published", "job", p.Job, "error", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return p.Cluster.Commit(ctx, func(jobs Jobs) (*Write, error) {
+		if now := jobs.Named(p.Job); now == nil || now.Number != e.Number {
+			return nil, nil // it was submitted again meanwhile
+		}
+		w := jobs.Published(e.Number, &proto.Publication{Models: models, Model: model})
+		return w.and(&Write{Apply: func() {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.trouble = ""
+			p.Log.Info("the model is published", "job", p.Job, "hash", s.GetModelHash(), "at", model)
+		}}), nil
+	})
+}
+
+// due returns the job and its status if its model is to be published now.
+func (p *Publication) due(ctx context.Context) (e *Job, s *proto.JobStatus, err error) {
+	err = p.Cluster.Commit(ctx, func(jobs Jobs) (_ *Write, err error) {
+		if e = jobs.Named(p.Job); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.GetPublication().GetModels() != p.Models && p.held != e.Number {
+			s, err = jobs.Status(e.Number)
+		}
+		return nil, err
+	})
+	return e, s, err
+}
+
+// Of is how far the publishing of a job is, given its stored status.
+func (p *Publication) Of(number uint64, s *proto.JobStatus) *proto.Publication {
+	if p.Models == "" || p.Job != s.GetJob() || s.GetPublication().GetModels() == p.Models {
+		return s.GetPublication()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	told := &proto.Publication{Models: p.Models, Error: p.trouble, Term: p.Term}
+	if p.held == number {
+		told.HeldBack = p.heldBack
+	}
+	return told
+}

@@ -1,0 +1,198 @@
+package continuous
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+const (
+	// lookPause is between two looks for new files, and at least lookShare times as long as a look
+	// takes: a folder may have many. A look may also be slow because a request hung, hence lookPauseMax.
+	lookPauseMax = time.Minute
+	lookPause    = time.Second
+	lookShare    = 20
+	// arrivalsTimeout bounds a look, publishTimeout the export of a model.
+	arrivalsTimeout = 5 * time.Minute
+	publishTimeout  = 2 * time.Hour
+	// TroublePause is between two tries to go on.
+	TroublePause = 10 * time.Second
+)
+
+// Run trains on new files while the leadership lasts.
+func (m *Manager) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		pause := tick
+		m.mu.Lock()
+		f := m.follower
+		m.mu.Unlock()
+		if f != nil && f.aside == nil {
+			err := m.tendFollower(ctx, f)
+			if errors.Is(err, ErrDeposed) || ctx.Err() != nil {
+				return // the leadership ends
+			}
+			if err != nil { // the metrics still count the files that arrive
+				_ = m.lookForFiles(ctx, f) // if this fails, too, it is the trouble once the other has gone
+			}
+			m.mu.Lock()
+			trouble := ""
+			if err != nil {
+				trouble, pause = err.Error(), TroublePause
+			}
+			if trouble != f.trouble && err != nil {
+				m.Log.Error("the next model cannot be trained or published", "error", err)
+			}
+			f.trouble = trouble
+			m.mu.Unlock()
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}
+
+// tendFollower does what is due: it takes in a job that has ended, publishes its model, looks for files
+// and begins the next job.
+func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
+	if err := m.judge(ctx, f); err != nil {
+		return err
+	}
+	if err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
+		if f != m.follower {
+			return nil, nil
+		}
+		return m.ended(f, jobs), nil
+	}); err != nil {
+		return err
+	}
+	if err := m.leaveWithdrawn(ctx, f); err != nil {
+		return err
+	}
+	if err := m.saveList(ctx); err != nil {
+		return err
+	}
+	if err := m.publish(ctx, f); err != nil {
+		return err
+	}
+	if err := m.lookForFiles(ctx, f); err != nil {
+		return err
+	}
+	if err := m.takeFiles(ctx, f); err != nil {
+		return err
+	}
+	return m.tidy(ctx, f) // last: who may not delete still trains
+}
+
+// publish makes the newest model known.
+func (m *Manager) publish(ctx context.Context, f *follower) error {
+	m.mu.Lock()
+	head, published, listed := f.chain.Head(), f.published, f.listed
+	m.mu.Unlock()
+	if head == nil || head.Number == published || !listed {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
+	defer cancel()
+	if err := m.Surroundings.Publish(ctx, f.record.Models, head.Name(), head.Checkpoint); err != nil {
+		return fmt.Errorf("publish model %s: %w", head.Name(), err)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now := f.chain.Head(); now != nil && now.Number == head.Number {
+		f.published = head.Number
+		m.Log.Info("a model is published", "model", head.Name(), "hash", head.Hash, "at", f.record.Models)
+	}
+	return nil
+}
+
+// lookForFiles notes which files are there, now and then.
+func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
+	begin := time.Now()
+	if begin.Before(f.looked) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
+	defer cancel()
+	found, err := m.Surroundings.Arrivals(ctx, f.job.Spec.Data)
+	if err != nil {
+		return fmt.Errorf("look for new files: %w", err)
+	}
+	now := time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f.looked = now.Add(max(lookPause, min(lookShare*now.Sub(begin), lookPauseMax)))
+	f.seen, f.fresh = f.settling.Still(found, now), true
+	changed := f.chain.Changed(f.seen)
+	for _, file := range changed {
+		if len(f.changed) < len(changed) {
+			m.Log.Warn("a file has changed since it was trained on; it is not trained on again", "file", file.Name)
+		}
+	}
+	f.changed = changed
+	f.count()
+	return nil
+}
+
+// takeFiles begins the next job: its record and which files it has are one write.
+func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
+	m.mu.Lock()
+	if !f.fresh || !f.listed || time.Now().Before(f.notBefore) {
+		m.mu.Unlock()
+		return nil
+	}
+	all, before, shards := f.chain, f.version, f.record.Shards
+	changed, head := all.Take(f.seen), all.Head()
+	f.fresh = changed != nil
+	m.mu.Unlock()
+	if changed == nil {
+		return nil
+	}
+	link := &changed[len(changed)-1]
+	j, err := f.jobOf(link, head)
+	if err != nil {
+		return fmt.Errorf("the job for new files: %w", err)
+	}
+	if shards > 0 {
+		j = j.WithShards(shards)
+	}
+	a, err := m.Cluster.Admit(ctx, j)
+	if err != nil {
+		return fmt.Errorf("the job for new files: %w", err)
+	}
+	if head == nil && a.From != nil && slices.ContainsFunc(all, func(l chain.Link) bool { return l.Hash == a.From.StateHash }) {
+		return fmt.Errorf("the first model is to be trained again, but --from now names one of the later models, %s: name the model that the training began with", a.Location)
+	}
+	chained := m.chains(ctx, f, head, a.From)
+	resumes := link.Job != "" // in the cluster that took these files
+	return m.commit(ctx, func(jobs Jobs) (*Write, error) {
+		if f != m.follower || f.version != before {
+			return nil, nil // somebody has corrected it meanwhile
+		}
+		number, w, err := a.Submit(chained, resumes)
+		if err != nil {
+			return nil, err
+		}
+		link.Job, link.JobNumber = j.Metadata.Name, number
+		for _, file := range link.Files {
+			m.Log.Info("a file is taken", "file", file.Name, "job", link.Job, "late", file.Late)
+		}
+		return w.and(m.setLinks(f, changed)), nil
+	})
+}
+
+// chains reports whether the job that continues from the head of the chain may rely on its checkpoint.
+func (m *Manager) chains(ctx context.Context, f *follower, head *chain.Link, before *checkpoint.Source) bool {
+	if head == nil || before.Rows < m.ChainedRows || head.Checkpoint != checkpoint.Join(f.job.Spec.Checkpoint.Dir, before.Name) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
+	defer cancel()
+	return stored.Present(ctx, head.Checkpoint) == nil // else the servers find out what is wrong
+}

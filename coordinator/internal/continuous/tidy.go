@@ -1,0 +1,116 @@
+package continuous
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// tidy deletes the models that are too many, and the checkpoints of jobs that came to no model.
+func (m *Manager) tidy(ctx context.Context, f *follower) error {
+	var head *chain.Link
+	var old []chain.Link
+	var left []scrap
+	err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
+		head = f.chain.Head()
+		if f.tidied || !f.listed || head != nil && head.Number != f.published {
+			return nil, nil // the list and the pointer move first
+		}
+		if head != nil { // else the pointer names one of them
+			old = slices.DeleteFunc(f.chain.Unkept(f.record.Keep), func(link chain.Link) bool {
+				return f.inUse[link.Number] == head.Number || link.Checkpoint == jobs.ChainedTo()
+			})
+		}
+		var rest bool
+		left, rest = f.scrap(jobs)
+		f.tidied = !rest && len(old)+len(left) == 0
+		return nil, nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, link := range old {
+		if err := m.removeModel(ctx, f, link); errors.Is(err, ErrModelInUse) {
+			f.inUse[link.Number] = head.Number
+		} else if err != nil {
+			return fmt.Errorf("delete model %s: %w", link.Name(), err)
+		}
+	}
+	for _, s := range left {
+		if err := m.removeScrap(ctx, f, s); err != nil {
+			return fmt.Errorf("delete the checkpoints of %s: %w", s.link.Job, err)
+		}
+	}
+	return nil
+}
+
+// removeModel deletes a model with its checkpoints, and notes it.
+func (m *Manager) removeModel(ctx context.Context, f *follower, link chain.Link) error {
+	folder, step := checkpoint.Split(link.Checkpoint, 2)
+	run, _, _ := strings.Cut(step, "/")
+	if err := m.Surroundings.Remove(ctx, f.record.Models, link.Name()); err != nil {
+		return err
+	}
+	if err := removeRuns(ctx, folder, run); err != nil {
+		return err
+	}
+	m.Log.Info("an old model is deleted", "name", link.Name())
+	return m.commit(ctx, func(Jobs) (*Write, error) {
+		for _, now := range f.chain.Unkept(f.record.Keep) {
+			if now.Number == link.Number && f == m.follower {
+				now.Checkpoint = ""
+				return m.setLinks(f, []chain.Link{now}), nil
+			}
+		}
+		return nil, nil
+	})
+}
+
+// scrap is what a job without a model has left: the folders of its runs.
+type scrap struct {
+	link chain.Link
+	runs []string
+}
+
+// scrap finds what may be deleted; rest: there will be more when a cancelled job has ended.
+func (f *follower) scrap(jobs Jobs) (all []scrap, rest bool) {
+	for _, link := range f.chain.Scrap() {
+		s := scrap{link: link}
+		if e := jobs.Numbered(link.JobNumber); e != nil {
+			if !e.ended() {
+				rest = true
+				continue
+			}
+			s.runs = e.Runs()
+		}
+		all = append(all, s)
+	}
+	return all, rest
+}
+
+// removeScrap deletes what a job has left, and notes it.
+func (m *Manager) removeScrap(ctx context.Context, f *follower, s scrap) error {
+	if err := removeRuns(ctx, f.job.Spec.Checkpoint.Dir, s.runs...); err != nil {
+		return err
+	}
+	return m.commit(ctx, func(Jobs) (*Write, error) {
+		for _, now := range f.chain.Scrap() {
+			if now.Number == s.link.Number && f == m.follower {
+				now.JobNumber = 0
+				return m.setLinks(f, []chain.Link{now}), nil
+			}
+		}
+		return nil, nil
+	})
+}
+
+// removeRuns deletes all checkpoints of runs, but for the files that others build on.
+func removeRuns(ctx context.Context, folder string, runs ...string) error {
+	return stored.With(ctx, folder, func(b checkpoint.Bucket) error { return checkpoint.Retire(ctx, b, runs...) })
+}
