@@ -70,6 +70,7 @@ var effects = map[string]string{
 	"spec.data.fields[].pooling":     otherValues,
 	"spec.data.fields[].forms":       "times and decimals that are spelled differently than before may not find their embeddings",
 	"spec.data.fields[].max_values":  "records with long lists get other scores",
+	"spec.data.fields[].padding":     "records with padded histories get other scores",
 	"spec.data.fields[].keep_values": "records with long lists get other scores",
 
 	"spec.model": otherNetwork, "spec.model.dropout": harmless, "spec.model.dropout2": harmless, "spec.model.fixed_batch_norm": harmless,

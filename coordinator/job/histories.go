@@ -30,7 +30,15 @@ var sequenceName = regexp.MustCompile(`^[A-Za-z_][\w-]{0,63}$`)
 
 func (c *checker) sequences(j *Job) {
 	d := &j.Spec.Data
-	if !d.HasSequences() || len(d.Fields) > fieldsMax {
+	if len(d.Fields) > fieldsMax {
+		return
+	}
+	for i, f := range d.Fields {
+		if f.Padding != "" && (f.Sequence == "" || f.Type == "numeric" || slices.ContainsFunc(d.Fields[:i], func(other Field) bool { return other.Sequence == f.Sequence })) {
+			c.fault(at("spec.data.fields", i)+".padding", "belongs on the first field of a sequence, which must be categorical: move or remove it")
+		}
+	}
+	if !d.HasSequences() {
 		return
 	}
 	c.needsColumns("spec.data.fields", d)
@@ -68,6 +76,7 @@ func (c *checker) plainSearch(j *Job, with string) {
 
 var historyRules = map[string]rule{
 	"spec.data.fields[].sequence": means("Makes the field an ordered list of events, oldest first. Fields with the same sequence lie side by side. See [histories](histories.md).").byDefault("none"),
+	"spec.data.fields[].padding":  means("The value with which the lists of a sequence are filled up, such as `\"0\"`. Set it on the sequence's first field. Events with this value are dropped.").byDefault("none"),
 	"spec.model.history": means("How the sequences are encoded.\n`pool`: a mean that is weighted by recency.\n`din`: attention to the candidate.\n`bst`: a transformer layer.\n" +
 		"`sim`: attention to the newest events, and to those of the candidate's category.\n`sasrec`: a causal transformer.").
 		of(append([]string{""}, model.HistoryEncoders()...)...).byDefault("their plain mean; `pool` for `two_tower`"),

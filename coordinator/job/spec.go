@@ -192,6 +192,8 @@ type Field struct {
 	KeepValues string `json:"keep_values,omitempty"`
 	// Sequence makes the values ordered events. Fields with the same one lie side by side.
 	Sequence string `json:"sequence,omitempty"`
+	// Padding is a value of a sequence's first field that stands for no event.
+	Padding string `json:"padding,omitempty"`
 	// Share makes this field use the rows of the named field.
 	Share string `json:"share,omitempty"`
 	// Forms says how the values were written in training; other spellings of them are rewritten. See WithForms.

@@ -9,6 +9,7 @@ import (
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
@@ -140,3 +141,9 @@ func (t *Table) read(ctx context.Context, s *Set, units []*source.Unit, want int
 	}
 	return nil
 }
+
+// NormalText returns the one spelling that training gives all those of a category, such as 1 for 1.0.
+func NormalText(text string) string { return string(spellings.Value(new([]byte), []byte(text))) }
+
+// spellings takes only the empty text for a missing value.
+var spellings = normal.New([]string{""}, job.RulesDefault)

@@ -16,9 +16,9 @@ import (
 func paddingNotices(s *schema.Schema, r *cells.Records) (all []Notice) {
 	for _, fields := range s.Sequences {
 		f := &s.Fields[fields[0]]
-		if id := paddingOf(r.Rec.Column(1+f.Col), f.Separator); len(s.Normal.Value(new([]byte), []byte(id))) > 0 && !f.Numeric {
+		if id := paddingOf(r.Rec.Column(1+f.Col), f.Separator); len(s.Normal.Value(new([]byte), []byte(id))) > 0 && !f.Numeric && f.Padding == f.Hash.Missing() {
 			all = append(all, Notice{Field: f.Name, Text: fmt.Sprintf("its histories look padded with %s, which is read as an ordinary event: remove the padding, "+
-				"or replace it with null", fault.Clip(id))})
+				"or name it in the field's setting padding", fault.Clip(id))})
 		}
 	}
 	return all

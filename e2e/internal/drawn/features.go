@@ -69,7 +69,7 @@ const customNetwork = `spec.model.blocks=[{name: all, type: embedding}, {name: u
 
 func histories() (all []choice) {
 	for _, c := range append(each("spec.model.history=%s", model.HistoryEncoders()), nil) {
-		all = append(all, append(c, "spec.data.fields[6]={name: seen, separator: '|', share: item, sequence: history}"))
+		all = append(all, append(c, "spec.data.fields[6]={name: seen, separator: '|', share: item, sequence: history, padding: i3}"))
 	}
 	return all
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // sequenceInput adds the input [n, length] of a sequence field, and returns its mean or sum if the network reads that.
@@ -21,6 +22,9 @@ func (b *builder) sequenceInput(i int, f job.Field) bag {
 	} else {
 		x := b.With("Pad", nil, b.category(f, length), end, b.int64(noKey))
 		b.events[i] = b.Do("Where", b.Do("Equal", x, b.int64(noKey)), missing, x)
+		if f.Padding != "" {
+			b.events[i] = b.Do("Where", b.Do("Equal", x, b.int64(int64(hasherOf(f).String(dataset.NormalText(f.Padding))))), missing, b.events[i])
+		}
 	}
 	if b.real[f.Sequence] == "" {
 		b.real[f.Sequence] = b.newest(b.present(b.events[i], f), f.MaxValues)

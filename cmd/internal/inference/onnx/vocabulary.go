@@ -40,6 +40,9 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 			return nil, err
 		}
 		v := &vocabulary{field: f, keys: map[string]shard.Key{}, reader: reader}
+		if err := v.addItem(f.Padding); err != nil {
+			return nil, err
+		}
 		all[f.Name], fields = v, append(fields, v)
 		if !slices.Contains(columns, f.Column) {
 			columns = append(columns, f.Column)

@@ -80,7 +80,7 @@ func (e *Encoder) AddEvents(row, i int, f *schema.Field, c *Column, text string)
 }
 
 // Align brings the columns of all sequences into the form that package embedding describes. An event whose first field is
-// missing is padding. A column with a single row has it for all rows.
+// missing or its Padding is dropped. A column with a single row has it for all rows.
 func (e *Encoder) Align() {
 	for _, fields := range e.Schema.Sequences {
 		rows := 0
@@ -114,7 +114,7 @@ func (e *Encoder) alignRow(to *Column, row, i, first int) {
 		own = slices.Repeat([]shard.Key{missing}, len(places))
 	}
 	for j, k := range places {
-		if k != padding {
+		if k != padding && k != lead.Padding {
 			to.Keys = append(to.Keys, own[j])
 		}
 	}

@@ -43,6 +43,7 @@ type Field struct {
 	Sequence     bool
 	KeepLast     bool        // of more than ValuesMax values
 	Absent       []shard.Key // of numbers that mean that a value is missing
+	Padding      shard.Key   // of the events that a sequence drops, beside missing ones
 	// Forms are those that the values had in training, where the job knows them. Speller rewrites values into them, or is nil.
 	Forms   spelling.Forms
 	Speller *spelling.Speller
@@ -157,7 +158,10 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 			}
 		}
 		f.Col = read(f.Column)
-		f.Absent = s.Normal.Keys(f.Hash)
+		f.Absent, f.Padding = s.Normal.Keys(f.Hash), f.Hash.Missing()
+		if v := s.Normal.Value(new([]byte), []byte(jf.Padding)); len(v) > 0 {
+			f.Padding = f.Hash.Bytes(v)
+		}
 		s.Fields = append(s.Fields, f)
 	}
 	s.addSequences(fields)
