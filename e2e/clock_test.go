@@ -21,7 +21,7 @@ var wallClock = map[string]string{
 	"cmd/internal/platform/process/expiry.go": "when a certificate ends, shown",
 	"cmd/internal/training/follow/days.go":    "when a model was trained, shown",
 	"cmd/internal/inference/serve/usage.go":   "when a model last answered, for Triton's statistics",
-	"cmd/internal/training/draft/sample.go":   "a time in the data, not the clock",
+	"cmd/internal/training/draft/column.go":   "a time in the data, not the clock",
 	"cmd/internal/reporting/history/":         "seconds since the job was created, shown",
 	"cmd/internal/reporting/tensorboard/":     "when something was told, for TensorBoard",
 

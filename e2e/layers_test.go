@@ -140,7 +140,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/licenses/collect": {"cmd/internal/platform/licenses"},
 
 	"deploy/jobs":                 {},
-	"cmd/internal/training/draft": {"compute/model", "compute/eval", "compute/kernel", "ps/bucket", "cmd/internal/platform/fault", "coordinator/job", "worker/dataset"},
+	"cmd/internal/training/draft": {"compute/model", "compute/random", "compute/eval", "compute/kernel", "ps/bucket", "cmd/internal/platform/fault", "coordinator/job", "worker/dataset"},
 	// show and fault are what the packages of commands share: numbers and tables for people, and whose fault an error is.
 	"cmd/internal/platform/show":  {"proto/text"},
 	"cmd/internal/platform/fault": {},

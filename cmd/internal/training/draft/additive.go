@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -8,144 +9,126 @@ import (
 	"github.com/fathom-train/fathom/compute/kernel"
 )
 
-// coded has a number below values for every record of the sample: its category, bin or combination.
-type coded struct {
-	codes  []int32
-	values int
-}
-
-func codedBy[T comparable](n int, value func(i int) T) coded {
-	c, known := coded{codes: make([]int32, n)}, map[T]int32{}
-	for i := range n {
-		v := value(i)
-		code, ok := known[v]
-		if !ok {
-			code = int32(len(known))
-			known[v] = code
-		}
-		c.codes[i] = code
-	}
-	c.values = len(known)
-	return c
-}
-
-func categories(texts []string) coded {
-	return codedBy(len(texts), func(i int) string { return texts[i] })
-}
-
-// binned cuts numbers into bins as a cross does that has so many: by merging those of the field.
-func binned(numbers []float64, edges []float32, bins int) coded {
-	return codedBy(len(numbers), func(i int) int {
-		if math.IsNaN(numbers[i]) {
-			return -1
-		}
-		at, found := slices.BinarySearch(edges, float32(numbers[i]))
-		if !found {
-			at = max(0, at-1)
-		}
-		return at * min(bins, len(edges)) / len(edges)
-	})
-}
-
-// with codes the combinations of two values.
-func (a coded) with(b coded) coded {
-	n := len(a.codes)
-	pair := func(i int) int { return int(a.codes[i])*b.values + int(b.codes[i]) }
-	if a.values*b.values > 16*n {
-		return codedBy(n, pair)
-	}
-	c, known := coded{codes: make([]int32, n)}, make([]int32, a.values*b.values) // much faster than a map
-	for i := range n {
-		code := &known[pair(i)]
-		if *code == 0 {
-			c.values++
-			*code = int32(c.values)
-		}
-		c.codes[i] = *code - 1
-	}
-	return c
-}
-
 // folds is the number of parts of the sample in the cross-validation.
 const folds = 4
 
 // perFold has one number for each fold: that of the model which does not train on the fold.
 type perFold [folds]float32
 
-// additive is a cross-validated logistic regression with one weight per value of each term, and an L2 penalty for each
+// additive is a cross-validated linear model with one weight per target and value of each term, and an L2 penalty for each
 // term. It is fitted one term at a time, so trying another term takes one pass over the sample.
 type additive struct {
-	labels []bool
-	fold   []uint8
-	terms  []*term
-	// constant is the summed log loss of the base rate.
+	fold    []uint8
+	outputs []*output
+	terms   []*term
+	// constant is the summed loss of a constant prediction, for the label where that is least.
 	constant float64
-	// By record: the logit, the label minus the prediction, and the curvature of the loss.
+}
+
+// output predicts one target: by logistic regression, or a number by least squares.
+type output struct {
+	*target
+	// By record: the logit, and the weighted slope and curvature of the log likelihood.
 	logit, residual, curvature []perFold
 }
 
 type term struct {
 	coded
 	penalty float32
-	weights []perFold
+	weights [][]perFold // by output and value
 }
 
 // penalties are tried for every term. Each is the inverse of the variance that its weights are believed to have.
 var penalties = [...]float32{1, 4, 16, 64}
 
-// newAdditive starts from the base rate. fold has that of each record.
-func newAdditive(labels []bool, fold []uint8) *additive {
-	n := len(labels)
-	m := &additive{labels: labels, fold: fold, logit: make([]perFold, n), residual: make([]perFold, n), curvature: make([]perFold, n)}
-	positives := 0.5
-	for _, positive := range labels {
-		if positive {
-			positives++
+// newAdditive starts from the mean of each target. fold has that of each record.
+func newAdditive(targets []*target, fold []uint8) *additive {
+	n, m, losses := len(fold), &additive{fold: fold}, map[*label]float64{}
+	for _, t := range targets {
+		o := &output{t, make([]perFold, n), make([]perFold, n), make([]perFold, n)}
+		base, loss := float32(0), 0.5
+		if rate := (float64(t.mean*t.mass) + 0.5) / (t.mass + 1); !t.number {
+			base, loss = float32(kernel.Ln(rate/(1-rate))), eval.BaseLogLoss(rate)
 		}
+		o.shift(make([]int32, n), []perFold{{base, base, base, base}})
+		m.outputs = append(m.outputs, o)
+		losses[t.of] += float64(t.mass * loss)
 	}
-	m.constant = float64(n) * eval.BaseLogLoss(positives/float64(n+1))
-	base := float32(kernel.Ln(positives / (float64(n+1) - positives)))
-	m.shift(func(int) perFold { return perFold{base, base, base, base} })
+	m.constant = slices.Min(slices.Collect(maps.Values(losses)))
 	return m
 }
 
-// shift adds to the logits of all records.
-func (m *additive) shift(by func(record int) perFold) {
-	for i, positive := range m.labels {
-		for k, step := range by(i) {
-			m.logit[i][k] += step
-			p := kernel.Sigmoid(m.logit[i][k])
-			if m.residual[i][k], m.curvature[i][k] = -p, p*(1-p); positive {
-				m.residual[i][k]++
+// shift adds the step of its value to the logits of each record.
+func (o *output) shift(codes []int32, steps []perFold) {
+	const chunk = 256
+	var p [chunk * folds]float32
+	// A number is scaled to the variance of a fair coin, and its prediction has the slope of the sigmoid at 0. The same
+	// penalties then suit both kinds.
+	mean, scale := float32(o.mean), float32(0.5/math.Sqrt(o.variance))
+	for from := 0; from < len(codes); from += chunk {
+		part := codes[from:min(from+chunk, len(codes))]
+		for j, v := range part {
+			logit := &o.logit[from+j]
+			for k, step := range &steps[v] {
+				logit[k] += step
+				p[j*folds+k] = logit[k]
+			}
+		}
+		if !o.number {
+			kernel.SigmoidSlice(p[:], p[:])
+		}
+		for j := range part {
+			y, w, residual, curvature := o.y[from+j], o.weight[from+j], &o.residual[from+j], &o.curvature[from+j]
+			for k, p := range p[j*folds:][:folds] {
+				if o.number {
+					residual[k], curvature[k] = w*(float32(scale*(y-mean))-float32(p/4)), w/4
+				} else {
+					residual[k], curvature[k] = w*(y-p), w*p*(1-p)
+				}
 			}
 		}
 	}
 }
 
+// trains has, for a record of each fold, a 1 for the models that train on it.
+var trains = [folds]perFold{{0, 1, 1, 1}, {1, 0, 1, 1}, {1, 1, 0, 1}, {1, 1, 1, 0}}
+
 // sums adds up the residuals and curvatures of each value, over the records that each model trains on.
-func (m *additive) sums(c coded) (residual, curvature []perFold) {
+func (m *additive) sums(o *output, c coded) (residual, curvature []perFold) {
 	residual, curvature = make([]perFold, c.values), make([]perFold, c.values)
 	for i, v := range c.codes {
-		for k := range uint8(folds) {
-			if k != m.fold[i] {
-				residual[v][k] += m.residual[i][k]
-				curvature[v][k] += m.curvature[i][k]
-			}
-		}
+		residual[v].add(&o.residual[i], &trains[m.fold[i]])
+		curvature[v].add(&o.curvature[i], &trains[m.fold[i]])
 	}
 	return residual, curvature
 }
 
-// gain estimates by how much a new term would lower the summed log loss of held-out records, with its best penalty.
+func (sum *perFold) add(x, times *perFold) {
+	sum[0] += float32(x[0] * times[0])
+	sum[1] += float32(x[1] * times[1])
+	sum[2] += float32(x[2] * times[2])
+	sum[3] += float32(x[3] * times[3])
+}
+
+// gain estimates by how much a new term would lower the summed loss of held-out records, with its best penalty.
 func (m *additive) gain(c coded) (gain float64, penalty float32) {
-	residual, curvature := m.sums(c)
 	var slope, bend [len(penalties)]float64 // of the loss along a Newton step
-	for i, v := range c.codes {
-		k := m.fold[i]
-		for j, l2 := range penalties {
-			step := residual[v][k] / (curvature[v][k] + l2)
-			slope[j] += float64(m.residual[i][k] * step)
-			bend[j] += float64(m.curvature[i][k] * step * step)
+	for _, o := range m.outputs {
+		residual, curvature := m.sums(o, c)
+		held := make([][folds]struct{ residual, curvature float32 }, c.values)
+		for i, v := range c.codes {
+			k := m.fold[i]
+			held[v][k].residual += o.residual[i][k]
+			held[v][k].curvature += o.curvature[i][k]
+		}
+		for v := range held {
+			for k, h := range &held[v] {
+				for j := 0; j < len(penalties) && h.residual != 0; j++ {
+					step := residual[v][k] / (curvature[v][k] + penalties[j])
+					slope[j] += float64(h.residual * step)
+					bend[j] += float64(h.curvature * step * step)
+				}
+			}
 		}
 	}
 	for j, l2 := range penalties {
@@ -157,24 +140,34 @@ func (m *additive) gain(c coded) (gain float64, penalty float32) {
 	return gain, penalty
 }
 
+// only returns the part of the model that predicts one label, to ask for gains.
+func (m *additive) only(l *label) *additive {
+	return &additive{fold: m.fold, outputs: slices.DeleteFunc(slices.Clone(m.outputs), func(o *output) bool { return o.of != l })}
+}
+
 // add makes a term part of the model; it has no effect until it is fitted.
 func (m *additive) add(c coded, penalty float32) *term {
-	t := &term{c, penalty, make([]perFold, c.values)}
+	t := &term{coded: c, penalty: penalty}
+	for range m.outputs {
+		t.weights = append(t.weights, make([]perFold, c.values))
+	}
 	m.terms = append(m.terms, t)
 	return t
 }
 
 // fit makes one bounded Newton step for the weights of a term.
 func (m *additive) fit(t *term) {
-	steps, curvature := m.sums(t.coded)
-	for v := range steps {
-		for k := range folds {
-			step := (steps[v][k] - float32(t.penalty*t.weights[v][k])) / (curvature[v][k] + t.penalty)
-			steps[v][k] = min(max(step, -1), 1)
-			t.weights[v][k] += steps[v][k]
+	for i, o := range m.outputs {
+		steps, curvature := m.sums(o, t.coded)
+		for v := range steps {
+			for k := range folds {
+				step := (steps[v][k] - float32(t.penalty*t.weights[i][v][k])) / (curvature[v][k] + t.penalty)
+				steps[v][k] = min(max(step, -1), 1)
+				t.weights[i][v][k] += steps[v][k]
+			}
 		}
+		o.shift(t.codes, steps)
 	}
-	m.shift(func(record int) perFold { return steps[t.codes[record]] })
 }
 
 // keep adds and fits a term.

@@ -39,6 +39,8 @@ type candidate struct {
 	coded
 	of   []int // in Draft.fields, ascending
 	gain float64
+	// rated marks one that would get a target statistic.
+	rated bool
 }
 
 // chooser lets the sample decide what the types alone do not.
@@ -53,15 +55,15 @@ type chooser struct {
 // choose settles the columns that could be numbers or categories, and adds the crosses and target statistics that a
 // cross-validated linear model gains from.
 func (d *Draft) choose(s *sample) {
-	if len(s.labels) == 0 {
+	if len(s.targets) == 0 {
 		return
 	}
-	c := &chooser{Draft: d, s: s, model: newAdditive(s.labels, s.folds(d.fields))}
+	c := &chooser{Draft: d, s: s, model: newAdditive(s.targets, s.folds(d.fields))}
 	c.gainMin = max(gainMin, gainShare*c.model.constant)
 	singles := c.settleNumbers(c.fitSingles())
 	var made []field
 	for _, one := range singles {
-		if f := d.fields[one.of[0]]; f.Type != typeNumeric && !f.several() && one.values > rateValues && one.gain > c.gainMin && c.rated(one.coded) {
+		if f := d.fields[one.of[0]]; f.Type != typeNumeric && !f.several() && one.values > rateValues && one.gain > c.gainMin && one.rated {
 			made = append(made, c.fieldOf(one))
 		}
 	}
@@ -86,15 +88,15 @@ func (c *chooser) fitSingles() (singles []candidate) {
 			edges := dataset.QuantileEdges(numbers, job.DefaultBins)
 			one, fine[i] = binned(numbers, edges, crossBins), binned(numbers, edges, len(edges))
 		} else {
-			one = categories(c.s.texts(f))
+			one = c.s.categories(f)
 		}
 		gain, penalty := c.model.gain(one)
 		if f.unsure {
-			exact, _ := c.model.gain(categories(c.s.texts(f)))
+			exact, _ := c.model.gain(c.s.categories(f))
 			bins, _ := c.model.gain(fine[i])
 			c.fields[i].beatsBins = exact > bins+gainMin
 		}
-		singles = append(singles, candidate{one, []int{i}, gain})
+		singles = append(singles, candidate{one, []int{i}, gain, c.rated(one)})
 		if gain > 0 {
 			c.model.add(one, max(penalty, 2))
 		}
@@ -104,8 +106,14 @@ func (c *chooser) fitSingles() (singles []candidate) {
 			c.model.fit(t)
 		}
 	}
+	price := 0.0 // of finer bins
+	for _, t := range c.s.targets {
+		if price += noiseMax; t.number { // steps also gain from the slope within a bin, which the network interpolates
+			price += gainMin
+		}
+	}
 	for i, bins := range fine {
-		if gain, penalty := c.model.gain(bins); gain > noiseMax {
+		if gain, penalty := c.model.gain(bins); gain > price {
 			c.model.keep(bins, penalty)
 		} else if f := &c.fields[i]; bins.values > 0 && len(f.of.counts) > job.DefaultBins && c.s.records < enoughRecords {
 			f.Bins = crossBins // more would only help to memorize records
@@ -123,15 +131,15 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 		if f.Type != typeNumeric || f.given || !f.of.numeric() {
 			continue
 		}
-		exact := categories(c.s.texts(f))
+		exact := c.s.categories(f)
 		levels := f.of.levels(c.s)
-		own, trend := levels.effects()
+		own, trend := levels.effects(c.s, f.of)
 		gain, penalty := c.model.gain(exact)
 		rare, binned := c.mostlyRare(exact), exact.values > job.DefaultBins
 		adds := gain > gainMin && !rare || gain > rareGainMin && f.unsure
 		// Values that say nothing alone may still matter in pairs, which only their own embeddings can learn.
 		silent := one.gain <= noiseMax && binned && !rare
-		category := candidate{exact, one.of, one.gain + gain}
+		category := candidate{exact, one.of, one.gain + gain, c.rated(exact)}
 		switch {
 		case f.unsure && !trend && f.of.hint() != amountHint && (adds && f.beatsBins || silent || own && !binned && !levels.counted()):
 			c.fields[i], singles[k] = f.asCategory(), category
@@ -180,7 +188,7 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 					continue
 				}
 				if gain, _ := c.model.gain(both); gain > c.gainMin {
-					open = append(open, candidate{both, of, gain})
+					open = append(open, candidate{both, of, gain, c.rated(both)})
 				}
 			}
 		}
@@ -206,13 +214,9 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 
 // rareShare estimates the share of the training records whose value occurs at most so many times.
 func (c *chooser) rareShare(of coded, times int64) float64 {
-	counts := make([]int64, of.values)
-	for _, v := range of.codes {
-		counts[v]++
-	}
 	sampled, rare := int64(len(of.codes)), int64(0)
-	for _, n := range counts {
-		if n == 1 || n*c.s.records <= times*sampled {
+	for _, size := range of.sizes() {
+		if n := int64(size); n == 1 || n*c.s.records <= times*sampled {
 			rare += n
 		}
 	}
@@ -223,7 +227,16 @@ func (c *chooser) mostlyRare(of coded) bool { return c.rareShare(of, rareCount) 
 
 // rated reports whether values are better known by their target statistic than by an embedding alone.
 func (c *chooser) rated(of coded) bool {
-	return c.s.records < enoughRecords || c.s.records < manyRecords && c.mostlyRare(of)
+	if len(c.labels) > 1 { // a statistic knows only the first label, while all tasks learn an embedding
+		if gain, _ := c.model.only(c.label).gain(of); gain <= c.gainMin {
+			return false
+		}
+	}
+	counters := int64(min(max(1, len(c.label.task.Classes)), 16)) // a statistic has a table for each class, up to so many
+	if counters*int64(of.values) > manyRecords/5 {
+		return false
+	}
+	return c.s.records < enoughRecords || counters*c.s.records < manyRecords && c.mostlyRare(of)
 }
 
 // fieldOf returns the field of a cross, or of the statistic of a single field.
@@ -234,12 +247,15 @@ func (c *chooser) fieldOf(x candidate) (f field) {
 		}
 	}
 	name := strings.Join(f.Cross, "_")
-	if c.rated(x.coded) {
+	if x.rated {
 		name, f.Statistic = name+"_rate", job.StatisticTarget
 	}
-	f.Name, f.why = c.freeName(name), "the rate of positives of each value"
+	f.Name, f.why = c.freeName(name), "the mean label of each value"
+	if !c.hasTasks() {
+		f.why = "the rate of positives of each value"
+	}
 	if len(x.of) > 1 {
-		f.why = fmt.Sprintf("lowers the log loss of a linear model by %.2g", x.gain/float64(len(x.codes)))
+		f.why = fmt.Sprintf("lowers the loss of a linear model by %.2g", x.gain/float64(len(x.codes)))
 	}
 	return f
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // column is what the records of a look say about one column.
@@ -15,6 +16,9 @@ type column struct {
 	name, stored string
 	texts        []string       // by record; "" is missing
 	counts       map[string]int // of the texts that are not missing
+	coded                       // by record, the place of its text in distinct
+	distinct     []string
+	marks        []string // by record, the text that was taken for a missing value; nil if there is none
 	present      int
 	numbers      int // texts that are numbers
 	whole        bool
@@ -22,10 +26,13 @@ type column struct {
 	min, max     float64
 	bytes        int // of all texts
 	odd          []string
-	json         bool   // of JSON Lines, whose lists and objects are texts here
-	records      int64  // about how many the files have
-	time         bool   // by --type
-	unusable     string // why no field can read it
+	json         bool     // of JSON Lines, whose lists and objects are texts here
+	records      int64    // about how many the files have
+	time         bool     // by --type
+	unusable     string   // why no field can read it
+	restates     bool     // it has a label in other words
+	late         bool     // a time that seems to be that of the outcome
+	strays       []string // those of odd that are no usual marks
 }
 
 // missing are the texts that are missing values by default.
@@ -35,23 +42,68 @@ var missing = append(job.MissingTexts(), "")
 var oddMissing = []string{"NA", "na", "?", "-", "--", ".", "none", "nil", "undefined", "unknown", "Unknown", "UNKNOWN", "missing", "Missing", "N.A.", "Null", "(null)", "#VALUE!", "#DIV/0!"}
 
 func newColumn(name, stored string, texts []string) *column {
-	c := &column{name: name, stored: stored, texts: texts, counts: map[string]int{}, whole: true, min: math.Inf(1), max: math.Inf(-1)}
+	c := &column{name: name, stored: stored, texts: texts}
 	for i, t := range texts {
-		t = strings.TrimSpace(t)
-		if slices.Contains(missing, t) {
-			t = ""
-		}
-		if texts[i] = t; t != "" {
-			c.counts[t]++
-			c.present++
-			c.bytes += len(t)
-		}
+		texts[i] = strings.TrimSpace(t)
 	}
-	for t, n := range c.counts {
-		c.number(t, n)
-	}
+	c.count()
+	c.markMissing(missing)
 	c.findOddMissing()
 	return c
+}
+
+// count derives all figures from the texts.
+func (c *column) count() {
+	c.counts, c.distinct, c.codes = map[string]int{}, nil, make([]int32, len(c.texts))
+	for r, t := range c.texts { // counts has the codes at first
+		code, ok := c.counts[t]
+		if !ok {
+			code = len(c.distinct)
+			c.counts[t], c.distinct = code, append(c.distinct, t)
+		}
+		c.codes[r] = int32(code)
+	}
+	delete(c.counts, "")
+	c.coded.values, c.present, c.bytes, c.numbers = len(c.distinct), 0, 0, 0
+	c.whole, c.zeros, c.min, c.max = true, false, math.Inf(1), math.Inf(-1)
+	for code, n := range c.sizes() {
+		if t := c.distinct[code]; t != "" {
+			c.counts[t], c.present, c.bytes = n, c.present+n, c.bytes+n*len(t)
+			c.number(t, n)
+		}
+	}
+}
+
+// markMissing takes some texts for missing values.
+func (c *column) markMissing(texts []string) {
+	if !slices.ContainsFunc(texts, func(t string) bool { return c.counts[t] > 0 }) {
+		return
+	}
+	if c.marks == nil {
+		c.marks = make([]string, len(c.texts))
+	}
+	for r, t := range c.texts {
+		if t != "" && slices.Contains(texts, t) {
+			c.texts[r], c.marks[r] = "", t
+		}
+	}
+	c.count()
+}
+
+// mapped applies a function to the texts of some records, or of all if rows is nil. It calls it once for each text.
+func mapped[T any](c *column, rows []int, f func(text string) T) []T {
+	if rows == nil {
+		rows = upTo(len(c.texts))
+	}
+	all, after := make([]T, len(rows)), make([]int32, len(c.distinct))
+	for i, r := range rows {
+		if first := &after[c.codes[r]]; *first > 0 {
+			all[i] = all[*first-1]
+		} else {
+			all[i], *first = f(c.texts[r]), int32(i+1)
+		}
+	}
+	return all
 }
 
 // number takes in a text that occurs n times.
@@ -66,31 +118,34 @@ func (c *column) number(t string, n int) {
 	c.min, c.max = min(c.min, v), max(c.max, v)
 }
 
-// findOddMissing looks for texts that stand for missing numbers.
+// straysMax is how many different texts a column of numbers may have by accident.
+const straysMax = 10
+
+// findOddMissing looks for texts that stand for missing numbers. Infinity and a few stray texts among many numbers count as
+// such, because the column is of no use as categories.
 func (c *column) findOddMissing() {
-	if c.numbers == c.present || 2*c.numbers < c.present && len(c.counts) <= fewValues {
+	if c.numbers == c.present || c.numbers == 0 || 2*c.numbers < c.present && len(c.counts) <= fewValues {
 		return
 	}
-	odd := 0
-	for _, t := range oddMissing {
-		if n := c.counts[t]; n > 0 {
-			odd += n
-			c.odd = append(c.odd, t)
+	var odd, strays []string
+	spare := max(1, c.present/50)
+	for _, t := range c.distinct {
+		switch v := number(t); {
+		case t == "" || !math.IsNaN(v) && !math.IsInf(v, 0):
+		case slices.Contains(oddMissing, t):
+			odd = append(odd, t)
+		case math.IsInf(v, 0):
+			strays = append(strays, t)
+		case strings.Contains(t, ",") && strings.Trim(t, "+-.,0123456789") == "": // findDecimal decides
+			return
+		case c.counts[t] > spare || len(strays) >= straysMax || len(c.counts) <= gradesMax || c.whole && (c.zeros || c.hint() == idHint):
+			return
+		default:
+			strays, spare = append(strays, t), spare-c.counts[t]
 		}
 	}
-	if c.numbers+odd != c.present {
-		c.odd = nil
-		return
-	}
-	c.present = c.numbers
-	for _, t := range c.odd {
-		delete(c.counts, t)
-	}
-	for i, t := range c.texts {
-		if slices.Contains(c.odd, t) {
-			c.texts[i] = ""
-		}
-	}
+	c.odd, c.strays = append(odd, strays...), strays
+	c.markMissing(c.odd)
 }
 
 // numeric reports whether all values are numbers.
@@ -130,6 +185,16 @@ func number(text string) float64 {
 		return math.NaN()
 	}
 	return v
+}
+
+// amount returns what a numeric field reads of a text, or NaN.
+func (c *column) amount(text string) float64 {
+	if !c.numeric() {
+		if at, ok := dataset.ParseTime(text, "", ""); ok {
+			return float64(at.Unix())
+		}
+	}
+	return number(text)
 }
 
 // order compares two values as the holdout does.

@@ -18,7 +18,7 @@ func (d *Draft) dropCopies(s *sample) {
 				continue
 			}
 			var pattern uint64
-			codes := categories(s.texts(f)).codes // numbered as they first occur, whatever their names
+			codes := s.categories(f).codes // numbered as they first occur, whatever their names
 			for _, code := range codes {
 				pattern = maphash.Comparable(seed, pattern+uint64(code))
 			}
@@ -26,7 +26,7 @@ func (d *Draft) dropCopies(s *sample) {
 				if f.Type == typeNumeric {
 					return other.Type == f.Type && slices.Equal(f.of.texts, other.of.texts)
 				}
-				return other.Type == f.Type && slices.Equal(codes, categories(s.texts(other)).codes)
+				return other.Type == f.Type && slices.Equal(codes, s.categories(other).codes)
 			})
 			if at >= 0 && !f.given && (f.Type == typeNumeric || !f.of.unique()) {
 				d.fields[i] = f.leave("it is a copy of %s", originals[pattern][at].Name)

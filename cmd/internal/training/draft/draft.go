@@ -4,6 +4,7 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -33,7 +34,7 @@ type Tables struct{ Train, Valid, Test *dataset.Table }
 type Draft struct {
 	data    job.Data
 	root    string // of the data, as the job has it
-	label   *label // the first of labels, by which the fields are chosen
+	label   *label // the first of labels
 	labels  []*label
 	fields  []field
 	taken   map[string]bool // the names of columns and fields
@@ -60,25 +61,38 @@ func New(tables Tables, o Options) (*Draft, error) {
 	columns := columnsOf(t, o.Data.Format)
 	d := &Draft{data: o.Data, taken: map[string]bool{}}
 	findDecimal(columns, &d.data)
+	if err := checkRoles(columns, o); err != nil {
+		return nil, err
+	}
+	d.skipTotals(columns)
+	if err := d.skipWeightless(columns); err != nil {
+		return nil, err
+	}
 	if remark := findDates(columns, &d.data); remark != "" {
-		d.remarks = append(d.remarks, remark)
+		d.warn("%s", remark)
 	}
 	for _, c := range columns {
 		c.time = o.Types[c.name] == typeTime
 	}
-	if err := checkRoles(columns, o); err != nil {
-		return nil, err
-	}
 	if err := d.findLabel(columns, tables, o); err != nil {
 		return nil, fmt.Errorf("%w%s", err, cause(t, o))
 	}
+	d.suggestWeight(columns, o.Types)
+	d.skipDuplicates(columns, o.Types)
+	d.findLeaks(columns, o.Types)
 	s, later := d.divide(columns, tables)
+	for _, l := range d.labels {
+		d.checkLater(l, later[l.name])
+	}
 	if err := d.findFields(columns, t, o, s); err != nil {
 		return nil, err
 	}
 	d.nameTasks()
 	d.dropUnknown(s, later)
-	if !slices.ContainsFunc(d.fields, func(f field) bool { return !f.left }) {
+	if err := d.accompanyVectors(); err != nil {
+		return nil, err
+	}
+	if d.used() == 0 {
 		var why []string
 		for _, f := range d.fields {
 			why = append(why, fmt.Sprintf("%q: %s", f.Name, f.why))
@@ -91,6 +105,16 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.findSequences()
 	d.findMissing(later)
 	return d, nil
+}
+
+// warn notes something that the user should check.
+func (d *Draft) warn(format string, a ...any) {
+	d.remarks = append(d.remarks, "warning: "+fmt.Sprintf(format, a...))
+}
+
+// used counts the fields that are not left out.
+func (d *Draft) used() int {
+	return len(slices.DeleteFunc(slices.Clone(d.fields), func(f field) bool { return f.left }))
 }
 
 // findLabel sets the label, and remarks on the records and files that lack it.
@@ -109,14 +133,13 @@ func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err erro
 	d.data.Label, d.data.PositiveLabel = d.label.name, d.label.positive
 	t := tables.Train
 	if t.Broken != nil {
-		d.remarks = append(d.remarks, fmt.Sprintf("%v; correct such records, or set max_bad_records", t.Broken))
+		d.warn("%v; correct such records, or set max_bad_records", t.Broken)
 	}
-	if lack := len(t.Rows) - d.label.present; lack > 0 && !d.hasTasks() {
-		d.remarks = append(d.remarks, fmt.Sprintf("%d of the %d records looked at have no label; remove them, or set max_bad_records", lack, len(t.Rows)))
-	}
-	if test := tables.Test; test != nil && !slices.Contains(test.Columns, d.label.name) {
-		d.remarks = append(d.remarks, fmt.Sprintf("%s has no label, so it is not the test split; score it with fathom predict", d.data.Test[0]))
-		d.data.Test = nil
+	for _, l := range d.labels {
+		if d.checkLabel(l); len(d.data.Test) > 0 && tables.Test != nil && !slices.Contains(tables.Test.Columns, l.name) {
+			d.warn("%s has no label, so it is not the test split; score it with fathom predict", d.data.Test[0])
+			d.data.Test = nil
+		}
 	}
 	return nil
 }
@@ -153,28 +176,34 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 // divide decides the holdout. It returns the records that training will see and, by column, the values of those that
 // validate. There are none of the latter if they are held out at random.
 func (d *Draft) divide(columns []*column, tables Tables) (s *sample, later map[string]*column) {
-	s, later = &sample{records: tables.Train.Estimated}, map[string]*column{}
+	s, later = &sample{rows: []int{}, records: d.label.records}, map[string]*column{}
 	clock, h := d.holdOut(columns), d.data.Holdout
 	var valid []int
-	for r, t := range d.label.texts {
+	for r := range d.label.texts {
 		switch {
-		case t == "":
+		case !slices.ContainsFunc(d.labels, func(l *label) bool { return l.texts[r] != "" }):
 		case clock == nil || clock.order(clock.texts[r], h.ValidFrom) < 0:
-			s.rows, s.labels = append(s.rows, r), append(s.labels, d.label.is[r])
+			s.rows = append(s.rows, r)
 		case h.TestFrom == "" || clock.order(clock.texts[r], h.TestFrom) < 0:
 			valid = append(valid, r)
 		}
 	}
+	for _, l := range d.labels {
+		s.targets = append(s.targets, l.targets(s.rows, d.weights(columns))...)
+	}
+	if h != nil {
+		s.group = columnNamed(columns, h.Group)
+	}
 	if s.byTime = clock != nil; s.byTime {
 		for _, c := range columns {
-			texts := make([]string, len(valid))
-			for i, r := range valid {
-				texts[i] = c.texts[r]
-			}
-			later[c.name] = newColumn(c.name, c.stored, texts)
+			later[c.name] = newColumn(c.name, c.stored, pick(c.texts, valid))
 		}
 	} else if tables.Valid != nil {
-		for _, c := range columnsOf(tables.Valid, d.data.Format) {
+		others := columnsOf(tables.Valid, d.data.Format)
+		if w := columnNamed(others, d.data.Weight); w != nil {
+			keepRecords(others, func(r int) bool { return weightOf(w.texts[r]) != 0 })
+		}
+		for _, c := range others {
 			later[c.name] = c
 		}
 		s.byTime = slices.ContainsFunc(columns, func(c *column) bool {
@@ -224,17 +253,24 @@ func (d *Draft) limit() {
 
 // findMissing lists the texts that stand for missing numbers in the job.
 func (d *Draft) findMissing(later map[string]*column) {
-	var odd []string
+	var read []*column
 	for i := 0; i < len(d.labels) && d.hasTasks(); i++ {
-		odd = append(odd, d.labels[i].odd...)
+		read = append(read, d.labels[i].column)
 	}
 	for _, f := range d.fields {
-		if f.left || f.of == nil || !f.of.numeric() {
+		if !f.left && f.of != nil && !slices.Contains(read, f.of) && (f.Type == typeNumeric || f.Part != "" || f.of.strays == nil) {
+			read = append(read, f.of)
+		}
+	}
+	var odd []string
+	for _, c := range read {
+		if !c.numeric() {
 			continue
 		}
-		odd = append(odd, f.of.odd...)
-		if c := later[f.of.name]; c != nil {
-			odd = append(odd, c.odd...)
+		other := cmp.Or(later[c.name], c)
+		odd = slices.Concat(odd, c.odd, other.odd)
+		if strays := slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.strays, other.strays)))); len(strays) > 0 {
+			d.warn("%s has numbers, but also %.24q; the job reads these as missing values, so correct them if they are amounts", quote(c.name), strays)
 		}
 	}
 	if slices.Sort(odd); len(odd) > 0 {

@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 
-	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -115,9 +115,6 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 	case c.name == "" || len(c.name) > nameMax || strings.ContainsFunc(c.name, func(r rune) bool { return !unicode.IsPrint(r) }):
 		f = f.leave("its name is not 1 to %d bytes of printable text", nameMax)
 	case f.given:
-		if slices.ContainsFunc(d.labels, func(l *label) bool { return l.task.Type == model.Binary && l.toldBy(c) }) {
-			d.remarks = append(d.remarks, quote(c.name)+" gives the label away, and is kept by --type; check that it is known at the time of prediction")
-		}
 		return d.givenFields(f, kind, s)
 	case strings.HasPrefix(c.name, dataset.AnsweredPrefix):
 		f = f.leave("written by fathom serve --log-requests")
@@ -127,10 +124,9 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		f = f.leave("it has no values")
 	case different == 1 && c.present == len(c.texts):
 		f = f.leave("it is always %s", c.values()[0])
-	case c.vectorSize() > 0:
-		d.data.Dense = append(d.data.Dense, job.DenseInput{Name: c.name, Size: c.vectorSize()})
-		return nil, nil
-	case slices.ContainsFunc(d.labels, func(l *label) bool { return l.task.Type == model.Binary && l.toldBy(c) }):
+	case c.vectorSize(false) > 0:
+		return d.addVector(c), nil
+	case c.restates:
 		f = f.leave("it gives the label away, so it is probably known only afterwards")
 	case c.lists():
 		f = c.listField(f)
@@ -138,6 +134,10 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		return d.timeFields(f, s), nil
 	case !c.numeric():
 		f = c.textField(f)
+		d.checkText(c)
+	case c.dayNumbers() && c.named("date", "datetime", "timestamp", "dt", "day", "at") && c.hint() == noHint:
+		f = f.asNumber()
+		d.warn("%s seems to have a spreadsheet's day numbers, such as %.8g, and is read as plain numbers; write dates such as 2026-04-08 to get weekdays and a holdout by time", quote(c.name), c.max)
 	case different <= 2:
 		f = f.asCategory()
 	case c.whole:
@@ -152,17 +152,21 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 func (d *Draft) givenFields(f field, kind string, s *sample) ([]field, error) {
 	c := f.of
 	switch {
+	case kind == typeNumeric && c.vectorSize(true) > 0:
+		return d.addVector(c), nil
 	case kind == typeCategorical && c.lists():
 		return []field{c.listField(f)}, nil
 	case kind == typeCategorical:
 		f.why = "by --type"
 		return []field{f}, nil
+	case kind == typeTime && c.dayNumbers():
+		return nil, fmt.Errorf("--type: column %q seems to have a spreadsheet's day numbers, such as %.8g, which would be read as seconds of 1970: write dates such as 2026-04-08, or make it numeric", c.name, c.max)
 	case kind == typeTime:
 		if t := c.failing(func(t string) bool { _, ok := dataset.ParseTime(t, "", ""); return ok }); t != "" || c.present == 0 {
 			return nil, fmt.Errorf("--type: column %q has the value %.40q, which is no date or time", c.name, t)
 		}
 		return d.timeFields(f, s), nil
-	case !c.numeric() && !c.isTime():
+	case !c.numeric() && !c.isTime() && c.present > 0:
 		return nil, fmt.Errorf("--type: column %q has the value %.40q, which is no number: correct it, or make the column categorical", c.name, c.notNumber())
 	}
 	f = f.asNumber()
@@ -189,19 +193,46 @@ func (c *column) notNumber() string {
 // textField decides what becomes of a column that has other texts than numbers.
 func (c *column) textField(f field) field {
 	switch {
+	case (!c.unique() || historyName.MatchString(c.name)) && c.separator() != "":
+		f.Separator, f.why = c.separator(), "several values in a record"
 	case c.unique():
 		f = f.leave("a different value in nearly every record")
-	case c.separator() != "":
-		f.Separator, f.why = c.separator(), "several values in a record"
 	case c.bytes > 40*c.present && 2*len(c.counts) > c.present && c.failing(func(t string) bool { return !strings.Contains(t, " ") }) != "":
 		f = f.leave("free text")
 	default:
 		f = f.asCategory()
 	}
-	if 100*c.numbers > 98*c.present && len(c.counts) > manyValues {
-		f.why += fmt.Sprintf("; most are numbers, but not %.24q", c.notNumber())
-	}
 	return f
+}
+
+// decorated matches numbers with a currency or a percent sign.
+var decorated = regexp.MustCompile(`^[-+(]?(([A-Z]{0,2}\p{Sc}|USD|EUR|GBP|CHF)\pZ*-?\d[\d.,]*|\d[\d.,\pZ]*(\p{Sc}|%|USD|EUR|GBP|CHF))\)?$`)
+
+// checkText remarks on a column that is read as text, although most of its values are numbers or dates.
+func (d *Draft) checkText(c *column) {
+	if len(c.counts) <= fewValues || c.hint() == idHint {
+		return
+	}
+	var numbers, dates int
+	first := c.distinct[:min(len(c.distinct), enough)]
+	for _, t := range first {
+		if dateLike(t) {
+			dates++
+		} else if !math.IsNaN(number(t)) || decorated.MatchString(t) {
+			numbers++
+		}
+	}
+	switch {
+	case 10*(numbers+dates) < 9*len(first):
+	case dates == 0:
+		d.warn("%s is read as text, not as numbers, because of values such as %.24q; if it has amounts, write them as plain numbers", quote(c.name), c.notNumber())
+	case !c.every(dateLike):
+		d.warn("%s is read as text, not as dates, because of values such as %.24q; write all as dates, also a spreadsheet's day numbers", quote(c.name), c.failing(dateLike))
+	}
+}
+
+func dateLike(text string) bool {
+	return math.IsNaN(number(text)) && slices.ContainsFunc([]string{job.DayFirst, job.MonthFirst}, func(order string) bool { _, ok := dataset.ISODate(text, order); return ok })
 }
 
 // separator finds what cuts texts into values that recur more than the texts do.

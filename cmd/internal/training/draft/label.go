@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ type label struct {
 	positive string // job.Data.PositiveLabel
 	guessed  bool   // other values could be meant as well
 	why      string
-	is       []bool // by record
+	share    float64 // of the positive records
 	task     job.Task
 }
 
@@ -161,6 +162,9 @@ func (c *column) examples() string {
 // newLabel finds out what is positive, unless the user has said it.
 func newLabel(c *column, why, positive, kind string) (_ *label, err error) {
 	l := &label{column: c, why: why, positive: positive}
+	if positive == "" && kind != typeNumeric {
+		c.spellClasses(kind)
+	}
 	values := c.values()
 	switch l.task.Type, err = c.typeOf(kind, positive); {
 	case len(values) < 2:
@@ -183,11 +187,13 @@ func newLabel(c *column, why, positive, kind string) (_ *label, err error) {
 	if dataset.Condition(l.positive) != nil && c.counts[l.positive] > 0 {
 		l.positive = "= " + l.positive
 	}
-	isPositive := l.test()
-	for _, t := range c.texts {
-		l.is = append(l.is, t != "" && isPositive(t))
+	n, isPositive := 0, l.test()
+	for t, count := range c.counts {
+		if isPositive(t) {
+			n += count
+		}
 	}
-	if n := l.positives(); n == 0 || n == c.present {
+	if l.share = float64(n) / float64(c.present); n == 0 || n == c.present {
 		return nil, fmt.Errorf("--positive-label %q fits %d of the %d labels looked at; column %q has the values %s", l.positive, n, c.present, c.name, c.examples())
 	}
 	return l, nil
@@ -205,15 +211,6 @@ func (l *label) test() func(string) bool {
 		return func(t string) bool { return number(t) == 1 || strings.EqualFold(t, "true") }
 	}
 	return func(t string) bool { return t == text || t == text+".0" && l.numeric() }
-}
-
-func (l *label) positives() (n int) {
-	for _, is := range l.is {
-		if is {
-			n++
-		}
-	}
-	return n
 }
 
 // bound is from which number on a label is positive: above 0 for counts, else what comes
@@ -234,31 +231,6 @@ func (c *column) bound() string {
 	return ">= " + from
 }
 
-// toldBy reports whether a column gives the label away: its values, each of which occurs
-// often, have one label each.
-func (l *label) toldBy(c *column) bool {
-	const often = 20
-	rarer := min(l.positives(), len(l.is)-l.positives())
-	if rarer < often || len(c.texts) < often*len(c.counts) {
-		return false
-	}
-	of := map[string][2]int{}
-	for i, t := range c.texts {
-		n := of[t]
-		if l.is[i] {
-			n[1]++
-		} else {
-			n[0]++
-		}
-		of[t] = n
-	}
-	wrong := 0
-	for _, n := range of {
-		wrong += min(n[0], n[1])
-	}
-	return 1000*wrong < len(c.texts) && often*wrong < rarer && len(of) < rarer
-}
-
 func names(columns []*column) string {
 	var all []string
 	for _, c := range columns {
@@ -273,4 +245,36 @@ func some(all []string, most int) string {
 		all = append(all[:most:most], fmt.Sprintf("and %d more", len(all)-most))
 	}
 	return strings.Join(all, ", ")
+}
+
+// checkLabel remarks on the records that lack a label, and on values that would spoil the task.
+func (d *Draft) checkLabel(l *label) {
+	if lack := len(l.texts) - l.present; lack > 0 {
+		what, advice := "", "remove them, or set max_bad_records"
+		if d.hasTasks() {
+			advice = "its task skips them"
+		}
+		if mark := cmp.Or(l.marks...); mark != "" {
+			if what = fmt.Sprintf(", as %.24q counts as missing", mark); !l.numeric() {
+				what += fmt.Sprintf(" (--type %s=categorical makes it a class)", quote(l.name))
+			}
+		}
+		d.warn("%d of the %d records looked at have no label in %s%s; %s", lack, len(l.texts), quote(l.name), what, advice)
+	}
+	if d.checkClasses(l); l.regression() {
+		d.checkAmounts(l)
+	}
+}
+
+// checkLater looks for labels in validation that the task does not expect. later may be nil.
+func (d *Draft) checkLater(l *label, later *column) {
+	switch {
+	case later == nil:
+	case l.regression() && later.min < 0:
+		l.task.Loss = "" // only the squared loss takes negative labels
+	case l.task.Type == model.Binary && len(l.counts) == 2 && !l.numeric() && l.positive != "":
+		if t := later.failing(func(t string) bool { return l.counts[t] > 0 }); t != "" {
+			d.warn("the label %.40q occurs only in validation, and counts as negative; --type %s=categorical makes it a class", t, quote(l.name))
+		}
+	}
 }

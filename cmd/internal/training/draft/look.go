@@ -48,6 +48,14 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 	if err != nil {
 		return nil, fault.Input(err)
 	}
+	for _, l := range made.labels {
+		if !l.multiclass() {
+			continue
+		}
+		if err := made.completeClasses(ctx, l, o.Types[l.name]); err != nil {
+			return nil, err
+		}
+	}
 	return made, nil
 }
 

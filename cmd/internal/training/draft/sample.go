@@ -1,11 +1,8 @@
 package draft
 
 import (
-	"maps"
 	"math"
 	"slices"
-
-	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // sampleRecords is the most training records that are looked at.
@@ -15,76 +12,54 @@ const sampleRecords = 200_000
 // held out by time. A random holdout is drawn only later, so it overlaps with that.
 type sample struct {
 	rows    []int // in the columns
-	labels  []bool
-	records int64 // about how many the training files have
-	byTime  bool  // the validation records are newer than these
+	targets []*target
+	group   *column // whose values the holdout keeps whole, or nil
+	records int64   // about how many the training files have
+	byTime  bool    // the validation records are newer than these
 }
 
 // texts returns the values of a field that reads a column; "" is missing.
-func (s *sample) texts(f field) []string {
-	all := make([]string, len(s.rows))
-	for i, r := range s.rows {
-		all[i] = f.text(f.of.texts[r])
-	}
-	return all
+func (s *sample) texts(f field) []string { return mapped(f.of, s.rows, f.text) }
+
+// categories codes the values of a field that reads a column.
+func (s *sample) categories(f field) coded {
+	c := f.of
+	values := codedBy(len(c.distinct), func(i int) string { return f.text(c.distinct[i]) })
+	return renumbered(len(s.rows), values.values, func(i int) int { return int(values.codes[c.codes[s.rows[i]]]) })
 }
 
 // numbers returns the values of a numeric field; NaN is missing.
-func (s *sample) numbers(f field) []float64 {
-	all := make([]float64, len(s.rows))
-	for i, r := range s.rows {
-		t := f.of.texts[r]
-		if all[i] = number(t); !f.of.numeric() {
-			if at, ok := dataset.ParseTime(t, "", ""); ok {
-				all[i] = float64(at.Unix())
-			}
-		}
-	}
-	return all
-}
+func (s *sample) numbers(f field) []float64 { return mapped(f.of, s.rows, f.of.amount) }
+
+// naturalRepeats is how often a record must occur on average to show that there are simply few combinations.
+const naturalRepeats = 20
 
 // folds deals out the records for cross-validation. With byTime the folds are periods, so that it gains nothing to memorize
-// a day. Otherwise a record that was logged twice stays in one fold, unless equal records are so common that they are natural.
+// a day. Otherwise groups stay in one fold, and so do equal records unless there are few different ones.
 func (s *sample) folds(fields []field) []uint8 {
 	n := len(s.rows)
-	whole := coded{codes: make([]int32, n), values: 1}
-	for _, f := range fields {
-		if !f.left && !s.byTime && whole.values < n {
-			whole = whole.with(categories(s.texts(f)))
+	fold := func(i int) int { return i % folds }
+	switch {
+	case s.byTime:
+		fold = func(i int) int { return i * folds / n }
+	case s.group != nil:
+		fold = func(i int) int { return int(s.group.codes[s.rows[i]] % folds) }
+	default:
+		var parts []coded
+		for _, f := range fields {
+			if !f.left {
+				parts = append(parts, s.categories(f))
+			}
+		}
+		if whole := combined(n, parts); n <= naturalRepeats*whole.values {
+			fold = func(i int) int { return int(whole.codes[i] % folds) }
 		}
 	}
 	all := make([]uint8, n)
 	for i := range all {
-		switch {
-		case s.byTime:
-			all[i] = uint8(i * folds / n)
-		case 10*whole.values > 9*n:
-			all[i] = uint8(whole.codes[i] % folds)
-		default:
-			all[i] = uint8(i % folds)
-		}
+		all[i] = uint8(fold(i))
 	}
 	return all
-}
-
-// dependsOn reports whether the rate of positives differs between a few groups, more than chance has it once in about a thousand times.
-func (s *sample) dependsOn(groups []string) bool {
-	var all level
-	of := map[string]level{}
-	for i, g := range groups {
-		l := of[g]
-		if l.n, all.n = l.n+1, all.n+1; s.labels[i] {
-			l.positives, all.positives = l.positives+1, all.positives+1
-		}
-		of[g] = l
-	}
-	p, chiSquare, free := float64(all.positives)/float64(all.n), 0.0, float64(len(of)-1)
-	for _, g := range slices.Sorted(maps.Keys(of)) {
-		expected := float64(p * float64(of[g].n))
-		off := float64(of[g].positives) - expected
-		chiSquare += off * off / (expected * (1 - p))
-	}
-	return chiSquare > free+float64(3*math.Sqrt(2*free))+6
 }
 
 // unknownMax is the share of unknown values in validation from which on a field is of no use.

@@ -2,7 +2,6 @@ package draft
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 
@@ -25,7 +24,7 @@ func (c *column) typeOf(kind, positive string) (string, error) {
 	case different > model.ClassesMax || c.unique():
 		return "", fmt.Errorf("the label %q has %d different texts (%s), which are too many classes: name the positive one with --positive-label, or another column with --label",
 			c.name, different, c.examples())
-	case kind == typeCategorical || different > 2 && (!c.numeric() || c.classCodes()):
+	case kind == typeCategorical || c.counts["None"] > 0 || different > 2 && (!c.numeric() || c.classCodes()):
 		return model.Multiclass, nil
 	}
 	return model.Binary, nil
@@ -40,24 +39,16 @@ func (c *column) classCodes() bool {
 
 var classWords = []string{"class", "species", "variety", "kind", "digit", "cluster", "segment", "genre", "topic"}
 
-// asTask completes a label that is not binary. Fields are chosen by whether it is above its mean, as model.Task.Binarized has it.
+func (l *label) regression() bool { return l.task.Type == model.Regression }
+
+func (l *label) multiclass() bool { return l.task.Type == model.Multiclass }
+
+// asTask completes a label that is not binary.
 func (l *label) asTask() *label {
-	value := number
-	if l.task.Type == model.Multiclass {
-		l.task.Classes = slices.SortedFunc(maps.Keys(l.counts), l.order)
-		value = func(t string) float64 {
-			at, _ := slices.BinarySearchFunc(l.task.Classes, t, l.order)
-			return float64(at)
-		}
+	if l.multiclass() {
+		l.task.Classes = slices.SortedStableFunc(slices.Values(l.values()), l.order)
 	} else if l.min == 0 && 10*(l.counts["0"]+l.counts["0.0"]) > l.present {
 		l.task.Loss = model.Tweedie
-	}
-	var mean float64
-	for _, t := range l.values() {
-		mean += float64(value(t)*float64(l.counts[t])) / float64(l.present)
-	}
-	for _, t := range l.texts {
-		l.is = append(l.is, t != "" && value(t) > mean)
 	}
 	return l
 }
@@ -111,6 +102,10 @@ func (d *Draft) modelName() string {
 	if len(d.labels) > 1 || d.hasTasks() && d.label.task.Type == model.Multiclass {
 		return model.SharedBottom
 	}
+	histories := len(slices.DeleteFunc(slices.Clone(d.fields), func(f field) bool { return f.Sequence == "" }))
+	if histories > 0 && d.used()-histories < 2 {
+		return "wide_deep" // DeepFM without its factorization machine, which has no pair here
+	}
 	return "deepfm"
 }
 
@@ -121,12 +116,12 @@ func (l *label) summary() []string {
 	case model.Regression:
 		return []string{fmt.Sprintf("%s: a regression from %.6g to %.6g; --positive-label makes it binary", what, l.min, l.max)}
 	case model.Multiclass:
-		return []string{fmt.Sprintf("%s: %d classes (%s); --positive-label makes it binary", what, len(l.counts), l.examples())}
+		return []string{fmt.Sprintf("%s: %d classes (%s); --positive-label makes it binary", what, len(l.task.Classes), l.examples())}
 	}
 	if l.positive != "" {
 		what += "; positive is " + quote(l.positive)
 	}
-	lines := []string{fmt.Sprintf("%s (%.3g%% of the records)", what, 100*float64(l.positives())/float64(l.present))}
+	lines := []string{fmt.Sprintf("%s (%.3g%% of the records)", what, 100*l.share)}
 	if l.guessed {
 		lines = append(lines, "which labels are positive is a guess; --positive-label names others")
 	}

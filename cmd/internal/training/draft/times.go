@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -39,6 +38,9 @@ func (c *column) isTime() bool {
 	return false
 }
 
+// dayNumbers reports whether the values could be a spreadsheet's dates, from 1927 to 2064.
+func (c *column) dayNumbers() bool { return c.numeric() && c.min >= 10_000 && c.max < 60_000 }
+
 // timeFormat returns the job.Field.TimeFormat that all values have, such as 20260408 or 26040813, or "".
 func (c *column) timeFormat() string {
 	for _, format := range job.TimeFormats() {
@@ -71,7 +73,7 @@ func (d *Draft) timeFields(f field, s *sample) (all []field) {
 			first := dataset.TimePart(p.part, times[0])
 			if days >= p.days && slices.ContainsFunc(times, func(t time.Time) bool { return dataset.TimePart(p.part, t) != first }) {
 				part := field{Field: job.Field{Column: f.Name, Part: p.part, TimeFormat: format}, of: f.of, why: fmt.Sprintf("it recurs in the %.0f days of the data", days)}
-				if f.given || s.dependsOn(s.texts(part)) {
+				if f.given || s.dependsOn(s.categories(part)) {
 					part.Name = d.freeName(f.Name + "_" + p.part)
 					all = append(all, part)
 				}
@@ -90,13 +92,11 @@ func (d *Draft) timeFields(f field, s *sample) (all []field) {
 }
 
 // periods divides times into a few periods of equally many.
-func periods(times []float64) []string {
+func periods(times []float64) coded {
 	edges := dataset.QuantileEdges(times, 16)
-	all := make([]string, len(times))
-	for i, t := range times {
-		all[i] = strconv.Itoa(slices.IndexFunc(edges, func(e float32) bool { return float32(t) <= e }))
-	}
-	return all
+	return codedBy(len(times), func(i int) int {
+		return slices.IndexFunc(edges, func(e float32) bool { return float32(times[i]) <= e })
+	})
 }
 
 // holdOut takes the splits that have no files out of the training files: the newest
@@ -109,7 +109,7 @@ func (d *Draft) holdOut(columns []*column) *column {
 	h := &job.Holdout{}
 	d.data.Holdout = h
 	for _, c := range columns {
-		if d.isLabel(c) || c.unusable != "" || c.named("birth", "birthday", "birthdate", "dob", "born", "expiry", "expires", "expiration") {
+		if d.isLabel(c) || c.unusable != "" || c.late && !c.time || c.named("birth", "birthday", "birthdate", "dob", "born", "expiry", "expires", "expiration") {
 			continue
 		}
 		if valid, last, ok := c.newest(test); ok {
@@ -124,6 +124,9 @@ func (d *Draft) holdOut(columns []*column) *column {
 	}
 	if h.Group = d.data.Group; h.Group != "" {
 		d.holdout = "at random, in whole groups of " + quote(h.Group)
+		if n := len(columnNamed(columns, h.Group).counts); n < 50 {
+			d.warn("%s has only %d groups, so a held-out split may be empty or unreliable; raise the shares of holdout, or pass --valid and --test", quote(h.Group), n)
+		}
 	}
 	return nil
 }

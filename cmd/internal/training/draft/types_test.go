@@ -20,6 +20,7 @@ func typed(t *testing.T, tables Tables, o Options) map[string]string {
 	if err := d.findLabel(columns, tables, o); err != nil {
 		t.Fatal(err)
 	}
+	d.findLeaks(columns, o.Types)
 	s, later := d.divide(columns, tables)
 	if err := d.findFields(columns, tables.Train, o, s); err != nil {
 		t.Fatal(err)

@@ -1,8 +1,11 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 )
 
 // checkRoles checks the columns that --weight and --group name.
@@ -28,4 +31,52 @@ func checkRoles(columns []*column, o Options) error {
 // hasRole reports whether a column has the weights or the groups.
 func (d *Draft) hasRole(c *column) bool {
 	return c.name != "" && (c.name == d.data.Weight || c.name == d.data.Group)
+}
+
+// skipWeightless removes the records that training learns nothing from.
+func (d *Draft) skipWeightless(columns []*column) error {
+	c := columnNamed(columns, d.data.Weight)
+	if c == nil {
+		return nil
+	}
+	if t := cmp.Or(c.failing(func(t string) bool { return weightOf(t) >= 0 }), cmp.Or(c.strays...)); t != "" {
+		return fmt.Errorf("--weight: column %q has the value %.40q, but a weight is a finite number of at least 0", c.name, t)
+	}
+	if c.failing(func(t string) bool { return weightOf(t) == 0 }) == "" {
+		return fmt.Errorf("--weight: column %q has no weight above 0 in the records looked at", c.name)
+	}
+	if lack := len(c.texts) - c.present; lack > 0 {
+		d.warn("%d of the %d records looked at have no weight; give them one, or set max_bad_records", lack, len(c.texts))
+	}
+	keepRecords(columns, func(r int) bool { return weightOf(c.texts[r]) > 0 })
+	return nil
+}
+
+func weightOf(text string) float64 {
+	if is := strings.EqualFold(text, "true"); is || strings.EqualFold(text, "false") {
+		return indicator(is)
+	}
+	return number(text)
+}
+
+// weights returns that of each record, relative to the largest.
+func (d *Draft) weights(columns []*column) []float64 {
+	if c := columnNamed(columns, d.data.Weight); c != nil && c.numeric() {
+		return mapped(c, nil, func(t string) float64 { return number(t) / c.max })
+	}
+	return slices.Repeat([]float64{1}, len(columns[0].texts))
+}
+
+var weightName = regexp.MustCompile(`^((sample|sampling|row|record|instance|example|case|class|importance|survey|obs|ips|loss|train|label) ?)?(w|wt|wgt|weights?)$|^ipw$`)
+
+// suggestWeight points out a column that looks like sample weights. Beside a height or a size, a plain weight is a measurement.
+func (d *Draft) suggestWeight(columns []*column, types map[string]string) {
+	measured := slices.ContainsFunc(columns, func(c *column) bool { return c.named("height", "h", "width", "length", "bmi") })
+	for _, c := range columns {
+		words := wordsOf(c.name)
+		if d.data.Weight == "" && types[c.name] == "" && !d.isLabel(c) && c.numeric() && c.min >= 0 && len(c.counts) > 1 &&
+			weightName.MatchString(strings.Join(words, " ")) && !strings.ContainsAny(c.name, "0123456789") && (len(words) > 1 || !measured) {
+			d.warn("%[1]s looks like sample weights; if so, pass --weight %[1]s, so that it weighs the records and is no feature", quote(c.name))
+		}
+	}
 }

@@ -8,27 +8,19 @@ import (
 
 // level is one value of a column of numbers, with the records that have it.
 type level struct {
-	value        float64
-	n, positives int
+	value float64
+	n     int
+	code  int // in the column
 }
 
 // levels are in ascending order.
 type levels []level
 
 func (c *column) levels(s *sample) levels {
-	at := make(map[string]int, len(c.counts))
 	var all levels
-	for k, r := range s.rows {
-		t := c.texts[r]
-		if t == "" {
-			continue
-		}
-		i, ok := at[t]
-		if !ok {
-			i, at[t], all = len(all), len(all), append(all, level{value: number(t)})
-		}
-		if all[i].n++; s.labels[k] {
-			all[i].positives++
+	for code, n := range (coded{pick(c.codes, s.rows), len(c.distinct)}).sizes() {
+		if t := c.distinct[code]; t != "" && n > 0 {
+			all = append(all, level{number(t), n, code})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b level) int { return cmp.Compare(a.value, b.value) })
@@ -97,29 +89,33 @@ func (ls levels) counted() bool {
 	return fell && rises == 0 && math.Abs(ls[0].value) <= 1
 }
 
-// effects says how the label depends on the numbers. own: a value has a rate of positives that its neighbors do
+// effects says how any label depends on the numbers of a column. own: a value has a mean label that its neighbors do
 // not share, as an id has. trend: whole ranges of values differ by more than that explains, as those of an amount do.
-func (ls levels) effects() (own, trend bool) {
-	n, positives := 0, 0
-	for _, l := range ls {
-		n, positives = n+l.n, positives+l.positives
+func (ls levels) effects(s *sample, c *column) (own, trend bool) {
+	for _, t := range s.targets {
+		var ordered []tally
+		all := t.tallies(coded{pick(c.codes, s.rows), len(c.distinct)})
+		for _, l := range ls {
+			if all[l.code].n > 0 {
+				ordered = append(ordered, all[l.code])
+			}
+		}
+		o, tr := t.effects(ordered)
+		own, trend = own || o, trend || tr
 	}
-	p := float64(positives) / float64(n)
-	if positives == 0 || positives == n {
-		return false, false
-	}
-	rate := func(l level) float64 { return float64(l.positives) / float64(l.n) }
+	return own, trend
+}
 
-	// What neighbors differ by beyond chance estimates the variance of the values' own rates.
+func (t *target) effects(ls []tally) (own, trend bool) {
+	// What neighbors differ by beyond chance estimates the variance of the values' own means.
 	var excess, weight, squares float64
 	for i := 1; i < len(ls); i++ {
 		a, b := ls[i-1], ls[i]
 		if min(a.n, b.n) < 2 {
 			continue
 		}
-		w := min(float64(a.n*b.n)/float64(a.n+b.n), 20/p) // no pair decides alone
-		chance := func(l level) float64 { return rate(l) * (1 - rate(l)) / float64(l.n-1) }
-		e := float64((rate(a)-rate(b))*(rate(a)-rate(b))) - chance(a) - chance(b)
+		w := min(a.mass*b.mass/(a.mass+b.mass), 20/t.mean) // no pair decides alone
+		e := float64((a.mean()-b.mean())*(a.mean()-b.mean())) - a.noise() - b.noise()
 		excess, weight, squares = excess+float64(w*e), weight+w, squares+float64(w*e*w*e)
 	}
 	variance := 0.0
@@ -131,8 +127,8 @@ func (ls levels) effects() (own, trend bool) {
 	var sums, weights [bins]float64
 	var sum, all float64
 	for i, l := range ls {
-		w, b := 1/(variance+p*(1-p)/float64(l.n)), i*bins/len(ls)
-		sums[b], weights[b], sum, all = sums[b]+float64(w*rate(l)), weights[b]+w, sum+float64(w*rate(l)), all+w
+		w, b := 1/(variance+t.variance/l.mass), i*bins/len(ls)
+		sums[b], weights[b], sum, all = sums[b]+float64(w*l.mean()), weights[b]+w, sum+float64(w*l.mean()), all+w
 	}
 	chiSquare := 0.0
 	for b, w := range weights {
@@ -148,7 +144,7 @@ func (ls levels) effects() (own, trend bool) {
 // depends on them, and by the column's name.
 func (c *column) wholeField(f field, s *sample) field {
 	ls, hint := c.levels(s), c.hint()
-	own, trend := ls.effects()
+	own, trend := ls.effects(s, c)
 	unsure := f.asNumber()
 	unsure.unsure = true
 	switch {

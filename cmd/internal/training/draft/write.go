@@ -15,6 +15,9 @@ func (d *Draft) YAML(name string) []byte {
 	w := &writer{}
 	w.line(0, "# A first job, made by fathom init. Change what is wrong; \"fathom job explain\" shows all")
 	w.line(0, "# settings, \"fathom data inspect\" the data, and \"fathom run\" trains.")
+	for _, remark := range d.remarks {
+		w.line(0, "# "+comment(remark))
+	}
 	w.line(0, "apiVersion: "+job.APIVersion)
 	w.line(0, "kind: "+job.Kind)
 	w.line(0, "metadata:")
@@ -126,7 +129,7 @@ func settings(f job.Field) string {
 		parts = append(parts, "cross: "+list(f.Cross))
 	}
 	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"type", f.Type}, {"transform", f.Transform}, {"part", f.Part}, {"time_format", f.TimeFormat},
-		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}, {"sequence", f.Sequence}, {"share", f.Share}} {
+		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}, {"sequence", f.Sequence}, {"padding", f.Padding}, {"share", f.Share}} {
 		if s.value != "" {
 			parts = append(parts, s.name+": "+quote(s.value))
 		}

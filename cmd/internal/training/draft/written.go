@@ -25,12 +25,12 @@ func (c *column) every(test func(string) bool) bool {
 
 // rewritten returns the column with other texts for its values.
 func (c *column) rewritten(rewrite func(string) string) *column {
-	texts := slices.Clone(c.texts)
-	for i, t := range texts {
-		if t != "" {
-			texts[i] = rewrite(t)
+	texts := mapped(c, nil, func(t string) string {
+		if t == "" {
+			return ""
 		}
-	}
+		return rewrite(t)
+	})
 	other := newColumn(c.name, c.stored, texts)
 	other.json, other.records = c.json, c.records
 	return other
@@ -179,9 +179,9 @@ func (c *column) listField(f field) field {
 		return f.leave("a map whose numbers, up to %.3g, are too large to be weights", heaviest)
 	case pairs:
 		f.why = fmt.Sprintf("lists of values with weights of up to %.4g", heaviest)
-	case all.numeric() && !all.whole:
+	case all.numeric() && !all.whole && !f.given:
 		return f.leave("lists of fractions whose lengths differ, so they are neither ids nor vectors")
-	case all.isTime():
+	case all.isTime() && !f.given:
 		return f.leave("lists of times")
 	case !typed && !c.json:
 		f.Forms, f.why = "list", "lists written as text in brackets"

@@ -1,0 +1,77 @@
+package draft
+
+import (
+	"math"
+	"slices"
+)
+
+// coded has a number below values for every record of the sample: its category, bin or combination.
+type coded struct {
+	codes  []int32
+	values int
+}
+
+func codedBy[T comparable](n int, value func(i int) T) coded {
+	c, known := coded{codes: make([]int32, n)}, map[T]int32{}
+	for i := range n {
+		v := value(i)
+		code, ok := known[v]
+		if !ok {
+			code = int32(len(known))
+			known[v] = code
+		}
+		c.codes[i] = code
+	}
+	c.values = len(known)
+	return c
+}
+
+// renumbered is codedBy for values below a bound. A slice is much faster than a map.
+func renumbered(n, bound int, value func(i int) int) coded {
+	if bound > 16*n {
+		return codedBy(n, value)
+	}
+	c, known := coded{codes: make([]int32, n)}, make([]int32, bound)
+	for i := range n {
+		code := &known[value(i)]
+		if *code == 0 {
+			c.values++
+			*code = int32(c.values)
+		}
+		c.codes[i] = *code - 1
+	}
+	return c
+}
+
+// binned cuts numbers into bins as a cross does that has so many: by merging those of the field.
+func binned(numbers []float64, edges []float32, bins int) coded {
+	return renumbered(len(numbers), bins+1, func(i int) int {
+		if math.IsNaN(numbers[i]) {
+			return bins
+		}
+		at, found := slices.BinarySearch(edges, float32(numbers[i]))
+		if !found {
+			at = max(0, at-1)
+		}
+		return at * min(bins, len(edges)) / len(edges)
+	})
+}
+
+// with codes the combinations of two values.
+func (a coded) with(b coded) coded {
+	return renumbered(len(a.codes), a.values*b.values, func(i int) int { return int(a.codes[i])*b.values + int(b.codes[i]) })
+}
+
+// at codes some of the records.
+func (a coded) at(rows []int) coded {
+	return renumbered(len(rows), a.values, func(i int) int { return int(a.codes[rows[i]]) })
+}
+
+// sizes counts the records of each value.
+func (a coded) sizes() []int {
+	all := make([]int, a.values)
+	for _, v := range a.codes {
+		all[v]++
+	}
+	return all
+}

@@ -1,0 +1,123 @@
+package draft
+
+import (
+	"fmt"
+	"math"
+	"slices"
+)
+
+const (
+	// often is how many records show that something is no accident.
+	often = 20
+	// The search for leaks uses up to probedMax records, and pairs of up to pairedMax columns.
+	probedMax, pairedMax = 8000, 40
+	// A leak leaves less than these shares of a label's variation unexplained. Honest columns explain much of a number. The
+	// time of a later event shows only roughly against another column, such as the week that was booked.
+	classLeak, numberLeak, timeLeak = 0.1, 0.01, 0.3
+)
+
+// findLeaks finds the columns that give a label away. It marks those that merely restate the label, to be left out. The
+// others could be honest features that are very strong, so it only names them.
+func (d *Draft) findLeaks(columns []*column, types map[string]string) {
+	for _, l := range d.labels {
+		outcome := l.outcomes()
+		p := newProbe(l, outcome)
+		var rest []clue
+		for _, c := range columns {
+			kind := types[c.name]
+			if d.isLabel(c) || d.hasRole(c) && kind == "" || kind == typeDrop && !c.isTime() { // a dropped time may still order the holdout
+				continue
+			}
+			one, marked := p.clueOf(c), l.markedBy(c, outcome)
+			restates := l.restatedBy(c, outcome) || marked >= 0 && !l.regression() && !l.multiclass()
+			switch c.restates = c.restates || restates; {
+			case restates && kind == "":
+			case kind == typeDrop:
+				rest = append(rest, one)
+			case restates || one.unexplained < p.limit:
+				d.warnOfLeak(c, "predicts %s almost perfectly", quote(l.name))
+			case marked >= 0:
+				d.warnOfLeak(c, "tells exactly when %s is %.40q", quote(l.name), l.distinct[marked])
+			case len(c.counts) > 1:
+				rest = append(rest, one)
+			}
+		}
+		for _, pair := range p.pairs(rest) {
+			if pair.a.late = pair.a.time; types[pair.a.name] != typeDrop && types[pair.b.name] != typeDrop {
+				d.warnOfLeak(pair.a.column, "and %s together explain %.0f%% of %s, far more than each alone", quote(pair.b.name), math.Floor(100*(1-pair.unexplained)), quote(l.name))
+			}
+		}
+	}
+}
+
+func (d *Draft) warnOfLeak(c *column, how string, a ...any) {
+	d.warn("%[1]s may give the label away: it %s; if it is known only afterwards, remove this leak with --type %[1]s=drop", quote(c.name), fmt.Sprintf(how, a...))
+}
+
+// outcomes codes what a task tells apart. A record without a label has -1.
+func (l *label) outcomes() coded {
+	all, positive := coded{slices.Clone(l.codes), len(l.distinct)}, l.test()
+	if !l.regression() && !l.multiclass() {
+		all = coded{mapped(l.column, nil, func(t string) int32 { return int32(indicator(positive(t))) }), 2}
+	}
+	for r, t := range l.texts {
+		if t == "" {
+			all.codes[r] = -1
+		}
+	}
+	return all
+}
+
+// exact reports whether a rule is wrong in hardly any records, even compared with the rarer of the two sides that it tells apart.
+func (l *label) exact(wrong, side int) bool {
+	rarer := min(side, l.present-side)
+	return rarer >= often && 1000*wrong < l.present && often*wrong < rarer
+}
+
+// restatedBy reports whether a column has frequent categories, with one label each. Of classes it must have no more than the label.
+func (l *label) restatedBy(c *column, outcome coded) bool {
+	values := len(c.distinct)
+	if l.regression() || l.present < often*len(c.counts) || l.multiclass() && values > len(l.distinct) ||
+		!l.multiclass() && c.numeric() && values > fewValues && c.hint() != idHint {
+		return false
+	}
+	counts, sizes := make([]int, values*outcome.values), make([]int, outcome.values)
+	for r, y := range outcome.codes {
+		if y >= 0 {
+			counts[int(c.codes[r])*outcome.values+int(y)]++
+			sizes[y]++
+		}
+	}
+	wrong := l.present
+	for of := range slices.Chunk(counts, outcome.values) {
+		wrong -= slices.Max(of)
+	}
+	return l.exact(wrong, slices.Max(sizes)) && values < l.present-slices.Max(sizes)
+}
+
+// markedBy returns an outcome that records have exactly when a column is blank, or exactly when it is not; otherwise -1.
+// Blank is a missing value or the most frequent one, such as an amount of 0.
+func (l *label) markedBy(c *column, outcome coded) int {
+	sizes := c.sizes()
+	for _, blank := range []int{slices.Index(c.distinct, ""), slices.Index(sizes, slices.Max(sizes))} {
+		if blank < 0 || sizes[blank] < often {
+			continue
+		}
+		counts, blanks := make([]struct{ all, blank int }, outcome.values), 0
+		for r, y := range outcome.codes {
+			if y < 0 {
+				continue
+			}
+			if counts[y].all++; int(c.codes[r]) == blank {
+				counts[y].blank++
+				blanks++
+			}
+		}
+		for y, n := range counts {
+			if wrong := n.all + blanks - 2*n.blank; l.exact(min(wrong, l.present-wrong), n.all) {
+				return y
+			}
+		}
+	}
+	return -1
+}
