@@ -440,6 +440,7 @@ func simHash(shard uint32, version uint64) []byte {
 type simWorker struct {
 	digest  string
 	fail    *proto.Failure // reported with the data
+	outage  string         // likewise
 	stepMs  int            // virtual milliseconds of one step
 	stuck   bool           // never does anything after inspecting
 	stopAt  uint64         // trains no step from this one on; 0: all
@@ -491,7 +492,7 @@ func (c *cluster) worker(name string, w simWorker, coordinators ...string) *simN
 		case w.noTest:
 			r.Worker.Data.Splits = r.Worker.Data.Splits[:2]
 		}
-		r.Worker.Failure = w.fail
+		r.Worker.Failure, r.Worker.Outage = w.fail, w.outage
 		mu.Lock()
 		defer mu.Unlock()
 		for _, l := range losses {

@@ -32,3 +32,30 @@ func TestDataOfAJobThatHasBegunAreWaitedFor(t *testing.T) {
 		t.Errorf("still waits: %s", w)
 	}
 }
+
+func TestAVolumeThatHadTheLastJobsDataIsWaitedFor(t *testing.T) {
+	dir, volume := t.TempDir(), filepath.Join(t.TempDir(), "volume")
+	must := func(err error) {
+		if t.Helper(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(os.WriteFile(filepath.Join(dir, "train.csv"), []byte("label,c1\n1,a\n0,b\n"), 0o600))
+	must(os.Symlink(dir, volume))
+	c := startAgent(t)
+	inspect := func(n uint64, name string) {
+		j := &job.Job{APIVersion: job.APIVersion, Kind: job.Kind, Metadata: job.Metadata{Name: name}}
+		j.Spec.Data = job.Data{Format: "csv", Root: volume, Train: []string{"train.csv"}, Label: "label", Fields: []job.Field{{Name: "c1"}}}
+		j.Spec.Model.Name = "lr"
+		filled := j.WithDefaults()
+		c.orders <- &proto.NodeOrder{Revision: n, Worker: &proto.WorkerOrder{Job: name, Run: n, Spec: filled.JSON(), Task: proto.Task_TASK_INSPECT}}
+	}
+	opened := func(r *proto.NodeReport) bool {
+		return r.GetWorker().GetData() != nil && r.GetWorker().GetOutage() == ""
+	}
+	inspect(1, "first")
+	c.until(t, "the data", opened)
+	must(os.Remove(volume))
+	inspect(2, "next")
+	c.until(t, "the outage", func(r *proto.NodeReport) bool { return r.GetWorker().GetOutage() != "" })
+}

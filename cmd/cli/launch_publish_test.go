@@ -95,3 +95,13 @@ func TestCoordinatorsThatPublishHaveMoreMemory(t *testing.T) {
 		t.Errorf("no coordinator has a limit of 1 GiB:\n%s", out)
 	}
 }
+
+func TestLaunchWaitsForTheModelStoreUntilTheJobsDeadline(t *testing.T) {
+	w := publishWatch{models: modelsURL, timeout: 15 * time.Minute, outage: time.Hour, terms: map[uint64]bool{}}
+	for minute := range time.Duration(61) {
+		_, err := w.look(&proto.Publication{Models: modelsURL, Error: "503", Outage: true}, time.Time{}.Add(minute*time.Minute))
+		if (err != nil) != (minute == 60) {
+			t.Fatalf("minute %d: %v", minute, err)
+		}
+	}
+}

@@ -214,6 +214,9 @@ another size.`,
 // run trains the job on a cluster in dir, from the checkpoint at a location
 // unless that is empty.
 func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFlags) (err error) {
+	if err := train.CheckEndpoint(ctx, j.Spec.Data); err != nil {
+		return err
+	}
 	profileDir, err := profile.MakeDir(f.profile)
 	if err != nil {
 		return err

@@ -25,6 +25,7 @@ func TestAWorkerThatIsStoppedIsNotDone(t *testing.T) {
 	}{
 		"the job is done":                     {true, t.Context(), nil, exitDone},
 		"the job failed":                      {true, t.Context(), worker.ErrJobFailed, exitInput},
+		"the job failed, not by its input":    {true, t.Context(), worker.ErrRetryable, exitTempFail},
 		"stopped in a Job":                    {true, stopped, nil, exitTerminated},
 		"stopped in a Job, with an error":     {true, stopped, context.Canceled, exitTerminated},
 		"stopped in a Job, when it failed":    {true, stopped, worker.ErrJobFailed, exitInput},

@@ -13,10 +13,12 @@ spec:
     spec:
       # The training goes on if this pod is lost, and the next one attaches to it.
       backoffLimit: 3
+      # A night that stalls ends after 23 hours, so that the next one can start.
+      activeDeadlineSeconds: 82800
       podFailurePolicy:
         rules:
-        # The job or its data are at fault, so trying again does not help.
-        - {action: FailJob, onExitCodes: {operator: In, values: [64]}}
+        # The job or its data are at fault, or the gate holds the model back, so trying again does not help.
+        - {action: FailJob, onExitCodes: {operator: In, values: [64, 65]}}
       template:
         spec:
           serviceAccountName: fathom

@@ -56,6 +56,12 @@ groups:
         annotations:
           summary: Shards of {{ $labels.instance }} changed their leaders {{ $value | humanize }} times in half an hour.
           action: Give servers processors of their own, and look at disks and network.
+      - alert: FathomWaitsForStorage
+        expr: max by (cluster, namespace, fathom_cluster) (max_over_time(fathom_coordinator_storage_wait_seconds[5m])) > 180
+        labels: {severity: warning}
+        annotations:
+          summary: Training or publishing waits for an object store or a volume.
+          action: fathom status names it. The job continues by itself if it is back within spec.cluster.outage_minutes.
       - alert: FathomCheckpointsFail
         expr: sum by (cluster, namespace, fathom_cluster, outcome) (increase(fathom_coordinator_checkpoints_total{outcome="failed"}[1h])) > 2
         labels: {severity: critical}

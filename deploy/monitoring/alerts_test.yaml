@@ -268,3 +268,16 @@ tests:
             exp_annotations:
               summary: The mean prediction of model m is far from what it was a day ago.
               action: If it changed with a new version, consider fathom store back. Otherwise look at the missing and unknown values.
+  - interval: 1m
+    input_series:
+      - {series: fathom_coordinator_storage_wait_seconds, values: '0+60x10 0x10'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: FathomWaitsForStorage, exp_alerts: []}
+      - eval_time: 5m
+        alertname: FathomWaitsForStorage
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: Training or publishing waits for an object store or a volume.
+              action: fathom status names it. The job continues by itself if it is back within spec.cluster.outage_minutes.
+      - {eval_time: 18m, alertname: FathomWaitsForStorage, exp_alerts: []}

@@ -59,7 +59,7 @@ func (c Candidate) withModel(ctx context.Context, location string, do func(*mode
 		return err
 	})
 	switch {
-	case errors.As(err, new(*bucket.Error)) || ctx.Err() != nil:
+	case errors.As(err, new(*bucket.Error)) || bucket.Passing(err, false) || ctx.Err() != nil:
 		return cmp.Or(err, ctx.Err())
 	case err != nil: // it is gone or damaged
 		return fault.Input(fmt.Errorf("%s: %w", Name(location), err))

@@ -94,7 +94,11 @@ func (s *Session) Seeds(ctx context.Context, j *job.Job) (results []*report.Resu
 			if b := one.Spec.Budget; b.Serves() && s.Begin.Tell != nil {
 				s.Begin.Tell("%s: fits the model into its budget of %s", r.Job, b.Serving)
 			}
-			m, err := s.export(ctx, last, to)
+			var m *export.Manifest
+			err := s.persist(ctx, one, func() (err error) {
+				m, err = s.export(ctx, last, to)
+				return err
+			})
 			if err != nil {
 				return nil, nil, fmt.Errorf("export the trained model: %w\nthe servers' data are kept: fathom run --resume --workdir %s tries again", err, filepath.Dir(s.ExportDir))
 			}
@@ -103,7 +107,7 @@ func (s *Session) Seeds(ctx context.Context, j *job.Job) (results []*report.Resu
 			}
 		}
 		if s.Judge != nil {
-			if err := s.Judge(ctx, last, r); err != nil {
+			if err := s.persist(ctx, one, func() error { return s.Judge(ctx, last, r) }); err != nil {
 				return nil, nil, err
 			}
 		}
