@@ -65,8 +65,8 @@ func (l *leader) tendOutage(now time.Time) {
 
 // ownOutage is what keeps the leader from submitting a job or publishing a model.
 func (l *leader) ownOutage() string {
-	if bucket.Passing(l.refusal, false) {
-		return l.refusal.Error()
+	if bucket.Passing(l.refusal, false) || l.publication.Outage.Load() || l.follower.Outage.Load() {
+		return "a store is away"
 	}
 	return ""
 }

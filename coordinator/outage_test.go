@@ -1,7 +1,9 @@
 package coordinator
 
 import (
+	"cmp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,7 +19,7 @@ func TestAnOutageEndsAtItsDeadlineAndTheJobContinues(t *testing.T) {
 			}))}
 			_, stop := c.coordinatorOf(cfg)
 			c.servers("c0", "c1")
-			w := c.worker("worker-0", simWorker{digest: "d", stopAt: 16, outage: "503"}, "c0")
+			w := c.worker("worker-0", simWorker{digest: "d", stepMs: 500, stopAt: 16, outage: "503"}, "c0")
 			ctl := c.control("c0")
 			awaitInitial(t, ctl, func(s *proto.JobStatus) bool {
 				return s.GetOutage() == "worker-0: 503" && strings.HasPrefix(s.GetDetail(), "has waited 10s of at most 30s")
@@ -59,4 +61,25 @@ func TestAnOutageCountsWhileTheJobStandsStill(t *testing.T) {
 			t.Errorf("minute %d: waited %s", c.minute, got)
 		}
 	}
+}
+
+func TestAJobWaitsForTheCheckpointOfItsBestModel(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		c.coordinator("c0")
+		var first string
+		var back atomic.Bool
+		c.server("ps-0", func(g *proto.GroupReport) {
+			if first = cmp.Or(first, g.GetJob()); g.GetJob() != first && !back.Load() {
+				g.Error, g.Unusable, g.Outage = "no such file", true, true
+			}
+		}, "c0")
+		c.server("ps-1", nil, "c0")
+		c.server("ps-2", nil, "c0")
+		c.worker("worker-0", simWorker{digest: "d"}, "c0")
+		ctl := c.control("c0")
+		name := submit(t, ctl, spec(t, "best", into(t.TempDir(), func(j *job.Job) { j.Spec.Train.RestoreBest = true })))
+		await(t, ctl, name, func(s *proto.JobStatus) bool { return s.GetOutage() == "ps-0: no such file" })
+		back.Store(true)
+		await(t, ctl, name, inPhase(proto.Phase_PHASE_DONE))
+	})
 }

@@ -157,3 +157,18 @@ func TestTheScriptForSecretsRunsNothingElse(t *testing.T) {
 	code, out, errs := command(t, nil, "manifest", "../../deploy/jobs/quickstart.yaml", "--image", "registry.example/fathom:v1", "--secrets", "-n", "$(touch x)", "--secret", "ps=a\nrm b")
 	want(t, code, exitDone, out+errs, " -n '$(touch x)' ", `# secret a\nrm b exists`, " --host '*.quickstart-coordinator.$(touch x).svc'")
 }
+
+func TestLaunchSubmitsAFailedJobAgainUnlessItsInputIsAtFault(t *testing.T) {
+	k := newKube(t)
+	code, out, _ := k.launch("--wait", "false")
+	want(t, code, exitDone, out, "created")
+	k.server.FinishJob("quickstart-worker", "PodFailurePolicy")
+	for _, input := range []bool{true, false} {
+		k.control.jobs = []*proto.JobStatus{quickstartStatus(t, proto.Phase_PHASE_FAILED)}
+		k.control.jobs[0].ErrorIsInput = input
+		code, out, errs := k.launch("--wait", "false")
+		if code != exitDone || strings.Contains(errs, "is submitted again") == input || strings.Contains(out, "quickstart-worker replaced") == input {
+			t.Errorf("input at fault %t: exit %d\n%s%s", input, code, out, errs)
+		}
+	}
+}

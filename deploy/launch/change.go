@@ -131,7 +131,7 @@ func (c *Cluster) ReviveWorkers(ctx context.Context, job string, standing bool, 
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case !s.Over():
+	case !s.Over() && (standing || !s.Ready && !slices.ContainsFunc(s.pods, func(p pod) bool { return p.Status.Phase == "Failed" })):
 		return nil, nil
 	case standing:
 		plan.ReplaceWorkers("its pods have ended, and the cluster takes further jobs")
@@ -143,10 +143,14 @@ func (c *Cluster) ReviveWorkers(ctx context.Context, job string, standing bool, 
 		if client.Retryable(s) {
 			plan.failed = s
 		}
-		trains = plan.failed != nil || err == nil && !client.Ended(s.GetPhase()) || status.Code(err) == codes.NotFound
+		trains = err == nil && !client.Ended(s.GetPhase()) || status.Code(err) == codes.NotFound
 		return err
 	})
-	if trains {
+	// A job that has just failed still has its workers, or Kubernetes has yet to notice their end.
+	if plan.failed == nil && !s.Over() {
+		return nil, nil
+	}
+	if trains || plan.failed != nil {
 		plan.ReplaceWorkers("its pods have ended, and the training has not")
 		return nil, nil
 	}

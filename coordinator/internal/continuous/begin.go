@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // beginFollowing lets the cluster follow the files of a job, or continue with another job file.
@@ -47,6 +48,9 @@ func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error 
 	}
 	if err == nil && f.job.Spec.From == nil && f.chain.Inherits() {
 		err = fmt.Errorf("the next model at %s is to continue from one that was there before: add --from with that same place", f.record.Models)
+	}
+	if bucket.Passing(err, false) {
+		return err
 	}
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())

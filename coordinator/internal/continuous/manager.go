@@ -27,6 +27,8 @@ type Manager struct {
 	keys keys
 	// name is that of the followed job. It needs no lock, so that Jobs may ask for it.
 	name atomic.Value
+	// Outage says that the last try to go on has found a store away.
+	Outage atomic.Bool
 	// listing serialises what reads and writes the list of files, and what begins or ends a follower.
 	// It is taken before a commit.
 	listing sync.Mutex

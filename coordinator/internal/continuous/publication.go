@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -39,6 +41,8 @@ type Publication struct {
 	Job, Models string
 	// Term is that of the leadership.
 	Term uint64
+	// Outage says that the last attempt has found the store away.
+	Outage atomic.Bool
 
 	mu      sync.Mutex
 	trouble string // why the last attempt failed
@@ -95,6 +99,7 @@ func (p *Publication) Run(ctx context.Context) {
 		if errors.Is(err, ErrDeposed) || ctx.Err() != nil {
 			return // the leadership ends
 		}
+		p.Outage.Store(bucket.Passing(err, false))
 		pause := tick
 		if err != nil {
 			pause = TroublePause
@@ -176,7 +181,7 @@ func (p *Publication) Of(number uint64, s *proto.JobStatus) *proto.Publication {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	told := &proto.Publication{Models: p.Models, Error: p.trouble, Term: p.Term}
+	told := &proto.Publication{Models: p.Models, Error: p.trouble, Term: p.Term, Outage: p.Outage.Load()}
 	if p.held == number {
 		told.HeldBack = p.heldBack
 	}

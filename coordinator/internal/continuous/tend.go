@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -32,6 +33,7 @@ func (m *Manager) Run(ctx context.Context) {
 		m.mu.Lock()
 		f := m.follower
 		m.mu.Unlock()
+		outage := false
 		if f != nil && f.aside == nil {
 			err := m.tendFollower(ctx, f)
 			if errors.Is(err, ErrDeposed) || ctx.Err() != nil {
@@ -48,9 +50,10 @@ func (m *Manager) Run(ctx context.Context) {
 			if trouble != f.trouble && err != nil {
 				m.Log.Error("the next model cannot be trained or published", "error", err)
 			}
-			f.trouble = trouble
+			f.trouble, outage = trouble, bucket.Passing(err, false)
 			m.mu.Unlock()
 		}
+		m.Outage.Store(outage)
 		select {
 		case <-ctx.Done():
 		case <-time.After(pause):
