@@ -24,6 +24,8 @@ type (
 	Rejection = continuous.Rejection
 	// Withdrawals is implemented by Surroundings whose model stores record rollbacks.
 	Withdrawals = continuous.Withdrawals
+	// Repairs is implemented by Surroundings that can verify published models.
+	Repairs = continuous.Repairs
 	// Publisher adds the model of a single job to a model store.
 	Publisher = continuous.Publisher
 	// HeldBack is the error of a Publisher whose gate has stopped the model, with the reasons.

@@ -240,7 +240,7 @@ var layers = map[string][]string{
 	"e2e/internal/drawn": {"compute/embedding", "compute/model", "compute/optim", "coordinator/job"},
 	"e2e/invariants":     {"compute/graph", "compute/graph/graphtest", "proto", "e2e/internal/drawn", "e2e/process", "compute/embedding", "coordinator/job"},
 
-	"e2e/sim": {"ps", "worker", "coordinator"},
+	"e2e/sim": {"cmd/cli", "ps", "worker", "coordinator"},
 }
 
 // owners lists the packages that may import a third-party module; a module

@@ -32,7 +32,7 @@ spec:
     fields: [{name: user}, {name: item}]
     dense: [{name: look, size: 2}]
   model: {name: ple, embedding_dim: 4, hidden: [12], task_hidden: [8], dropout: 0.05}
-  train: {epochs: 3, batch_size: 256, optimizer: {name: adam, learning_rate: 0.01}}
+  train: {seed: 2, epochs: 3, batch_size: 256, optimizer: {name: adam, learning_rate: 0.01}}
   calibration: {method: platt}
   cluster: {workers: 1, ps: 1, shards: 1}
   checkpoint: {at_end: true}

@@ -23,8 +23,8 @@ func TestWarmStartKeepsEveryScore(t *testing.T) {
 	drawn.Each(t, func(t *testing.T, j *drawn.Job) {
 		// Even an idle day is counted, which changes statistics: TestStatisticsCountEveryDayOnce is about those.
 		j.Sets = slices.DeleteFunc(j.Sets, func(set string) bool { return strings.Contains(set, ".statistic=") })
-		// Under a training budget, only rows that decay at every step stay float32. A warm start drops the default decay.
-		if sets := strings.Join(j.Sets, " "); strings.Contains(sets, "budget.training=") && !strings.Contains(sets, "train.optimizer=") {
+		// Under a training budget, only rows that decay at every step stay float32. A warm start may drop that decay.
+		if sets := strings.Join(j.Sets, " "); strings.Contains(sets, "budget.training=") && (!strings.Contains(sets, "train.optimizer=") || strings.Contains(sets, "every_row")) {
 			j.Sets = append(j.Sets, "spec.train.state_precision=f32")
 		}
 		first, _ := train(t, j)

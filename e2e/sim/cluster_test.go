@@ -65,6 +65,7 @@ type cluster struct {
 	// surroundings and chainedRows are those of the coordinators.
 	surroundings coordinator.Surroundings
 	chainedRows  uint64
+	errands      func(context.Context, *proto.Errand) error // of the workers
 
 	nodes []*node
 	// ghosts are stopped processes on their way out.
@@ -112,7 +113,7 @@ type process struct {
 // newCluster starts every node; stop must be called before the bubble ends.
 func newCluster(wrong *verdict, rng *rand.Rand, scratch string, log *slog.Logger, known *truth, s schedule, before ...func(*cluster)) *cluster {
 	c := &cluster{wrong: wrong, rng: rng, net: newNetwork(rng), memory: store.NewMemory(), log: log, scratch: scratch,
-		applied: newApplied(wrong), size: cmp.Or(s.size, usual)}
+		applied: newApplied(wrong), errands: runErrand, size: cmp.Or(s.size, usual)}
 	c.calls = &calls{rng: rng, truth: known, wrong: wrong, twice: s.twice, late: s.late, lost: s.lost}
 	if s.has("replace") {
 		c.replaceAfter = replaceAfter
@@ -222,7 +223,7 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 		return s.Run, nil
 	case roleWorker:
 		options = append(options, grpc.WithUnaryInterceptor(c.calls.unary(n.name)))
-		a, err := worker.New(worker.Config{Node: n.name, Coordinators: c.coordinators(), Logger: log, DialOptions: options, Errands: runErrand})
+		a, err := worker.New(worker.Config{Node: n.name, Coordinators: c.coordinators(), Logger: log, DialOptions: options, Errands: c.errands})
 		if err != nil {
 			return nil, err
 		}

@@ -28,6 +28,8 @@ type truth struct {
 	states map[stateKey]string
 	pulls  map[uint64]uint64 // digest of the question -> digest of the answer
 	model  string            // hash of the trained model
+	// branches says that a step may be trained again on other files, so that none of this holds.
+	branches bool
 }
 
 type stateKey struct {
@@ -44,7 +46,7 @@ func (k *truth) state(key stateKey, hash string) error {
 	want, known := k.states[key]
 	if !known {
 		k.states[key] = hash
-	} else if want != hash {
+	} else if want != hash && !k.branches {
 		return fmt.Errorf("the shard of the keys %x at version %d has the state %s, want %s", key.keys, key.version, hash, want)
 	}
 	return nil
@@ -84,7 +86,7 @@ func (k *truth) pull(request, reply []byte) error {
 	want, known := k.pulls[key]
 	if !known {
 		k.pulls[key] = answer.Sum64()
-	} else if want != answer.Sum64() {
+	} else if want != answer.Sum64() && !k.branches {
 		return fmt.Errorf("a pull of version %d of shard %d was answered with other values than before", q.Version, q.Shard)
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	azblob "github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/azureblob"
@@ -25,6 +26,14 @@ import (
 
 func init() {
 	clouds["azblob"] = &cloud{open: openAzure, answer: answerOfAzure, details: detailsOfAzure,
+		ifVersion: func(as func(any) bool, version string) error {
+			var options *blockblob.UploadStreamOptions
+			if !as(&options) {
+				return errors.ErrUnsupported
+			}
+			options.AccessConditions = &azblob.AccessConditions{ModifiedAccessConditions: &azblob.ModifiedAccessConditions{IfMatch: new(azcore.ETag(`"` + version + `"`))}}
+			return nil
+		},
 		beforeList: func(as func(any) bool) error {
 			var options *container.ListBlobsHierarchyOptions
 			if as(&options) {

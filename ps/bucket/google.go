@@ -38,6 +38,15 @@ func init() {
 			}
 			return nil
 		},
+		ifVersion: func(as func(any) bool, version string) error {
+			var object **storage.ObjectHandle
+			generation, err := strconv.ParseInt(version, 10, 64)
+			if err != nil || !as(&object) {
+				return cmp.Or(err, errors.ErrUnsupported)
+			}
+			*object = (*object).If(storage.Conditions{GenerationMatch: generation})
+			return nil
+		},
 		beforeWrite: func(as func(any) bool) error {
 			var w *storage.Writer
 			if as(&w) {

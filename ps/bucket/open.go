@@ -22,6 +22,8 @@ type cloud struct {
 	details func(from source) (details, bool)
 	// beforeList, beforeRead and beforeWrite adjust a request. They may be nil.
 	beforeList, beforeRead, beforeWrite func(as func(any) bool) error
+	// ifVersion makes a write depend on the version of the object.
+	ifVersion func(as func(any) bool, version string) error
 }
 
 // clouds are by scheme. Each file of a vendor adds its own.

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/feature/s3/transfermanager"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
@@ -21,7 +22,17 @@ import (
 	"gocloud.dev/blob/s3blob"
 )
 
-func init() { clouds["s3"] = &cloud{open: openS3, answer: answerOfS3, details: detailsOfS3} }
+func init() {
+	clouds["s3"] = &cloud{open: openS3, answer: answerOfS3, details: detailsOfS3,
+		ifVersion: func(as func(any) bool, version string) error {
+			var upload *transfermanager.UploadObjectInput
+			if !as(&upload) {
+				return errors.ErrUnsupported
+			}
+			upload.IfMatch = new(`"` + version + `"`)
+			return nil
+		}}
+}
 
 func openS3(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
 	if err := setRegion(ctx, u); err != nil {

@@ -28,6 +28,9 @@ func (d directory) path(name string) (string, error) {
 	return filepath.Join(string(d), filepath.FromSlash(name)), nil
 }
 
+// Intercept makes each call to a directory. A simulation replaces it, before any call, to delay calls or to let them fail.
+var Intercept = func(path string, writes bool, do func() error) error { return do() }
+
 // temporary marks files that are being written.
 const temporary = ".tmp-"
 
@@ -63,7 +66,7 @@ func (d directory) Create(ctx context.Context, name string, write func(io.Writer
 	if err := f.Close(); err != nil {
 		return err
 	}
-	if err := os.Rename(f.Name(), path); err != nil {
+	if err := Intercept(path, true, func() error { return os.Rename(f.Name(), path) }); err != nil {
 		return err
 	}
 	return syncDir(filepath.Dir(path))
@@ -104,7 +107,11 @@ func (d directory) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return os.Open(path)
+	var f io.ReadCloser
+	if err := Intercept(path, false, func() (err error) { f, err = os.Open(path); return err }); err != nil {
+		return nil, err
+	}
+	return f, nil
 }
 
 // List follows links to folders elsewhere, such as another volume.
@@ -159,7 +166,7 @@ func (d directory) list(ctx context.Context, folder string, follow bool) (names 
 			return nil
 		})
 	}
-	if err := walk(root, folder); err != nil {
+	if err := Intercept(root, false, func() error { return walk(root, folder) }); err != nil {
 		return nil, fmt.Errorf("list %s: %w", root, err)
 	}
 	slices.Sort(names)
@@ -180,7 +187,7 @@ func (d directory) Delete(_ context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := Intercept(path, true, func() error { return os.Remove(path) }); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("delete: %w", err)
 	}
 	// Folders that are empty now go as well; Rmdir fails on the others, and on links to folders.

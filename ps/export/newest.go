@@ -37,22 +37,40 @@ const nameBytesMax = 255
 // SetNewest makes the pointer of a store name one of its artifacts, in one step. A withdrawn model stays withdrawn:
 // the pointer then names its replacement.
 func SetNewest(ctx context.Context, place, name string) error {
-	err := checkName(name)
-	if err == nil {
-		name, err = InUse(ctx, place, name)
-	}
-	if err == nil {
-		err = wantArtifact(ctx, checkpoint.Join(place, name))
-	}
-	if err != nil {
+	if err := checkName(name); err != nil {
 		return fmt.Errorf("name the newest model in %s: %w", place, err)
 	}
-	if dir := localPath(place); dir != "" {
-		if err := link(dir, name); !errors.Is(err, errNoLinks) {
+	return MoveNewest(ctx, place, func(string) (string, error) { return name, nil })
+}
+
+// MoveNewest is SetNewest for the model that choose returns, given the current one or "". No other move comes between the
+// two. choose may be called several times.
+func MoveNewest(ctx context.Context, place string, choose func(current string) (string, error)) error {
+	return checkpoint.Update(ctx, place, NewestName, func(write func([]byte) error) error {
+		named, err := Newest(ctx, place)
+		if err != nil && !absent(place, err) && !errors.Is(err, errName) {
 			return err
 		}
-	}
-	return writeSmall(ctx, place, NewestName, name+"\n")
+		name, err := InUse(ctx, place, named)
+		if err == nil {
+			name, err = choose(name)
+		}
+		if err == nil {
+			name, err = InUse(ctx, place, name)
+		}
+		if err != nil || name == named {
+			return err
+		}
+		if err := wantArtifact(ctx, checkpoint.Join(place, name)); err != nil {
+			return fmt.Errorf("name the newest model in %s: %w", place, err)
+		}
+		if dir := localPath(place); dir != "" {
+			if err := link(dir, name); !errors.Is(err, errNoLinks) {
+				return err
+			}
+		}
+		return write([]byte(name + "\n"))
+	})
 }
 
 // errNoLinks says that a volume refuses symbolic links, as SMB shares and mounted buckets do, each with another error.
@@ -61,7 +79,7 @@ var errNoLinks = errors.New("no symbolic link can be made")
 // symlink is replaced by tests.
 var symlink = os.Symlink
 
-// link replaces the symbolic link in a directory. A publisher and a rollback may do so at the same time.
+// link replaces the symbolic link in a directory.
 func link(dir, name string) error {
 	temporary := filepath.Join(dir, "."+NewestName+".tmp-"+rand.Text())
 	if symlink(name, temporary) != nil {
@@ -228,11 +246,13 @@ func wantArtifact(ctx context.Context, location string) error {
 	return errors.Join(err, r.Close())
 }
 
+var errName = errors.New("is not the name of a model")
+
 // checkName refuses what is not one element of a path, or hidden.
 func checkName(name string) error {
 	hidden := name == "" || name[0] == '.' || name == NewestName
 	if hidden || len(name) > nameBytesMax || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == '/' || r == '\\' }) {
-		return fmt.Errorf("%.40q is not the name of a model", name)
+		return fmt.Errorf("%.40q %w", name, errName)
 	}
 	return nil
 }

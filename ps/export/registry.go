@@ -74,7 +74,8 @@ func InUse(ctx context.Context, place, name string) (string, error) {
 	}
 }
 
-// Withdraw takes a model out of use until it is restored. Pointers and labels that name it then stand for instead.
+// Withdraw takes a model out of use until it is restored, and those that continue from it. Pointers and labels that name
+// one of them then stand for instead.
 func Withdraw(ctx context.Context, place, name, instead string) error {
 	if err := errors.Join(checkName(name), checkName(instead)); err != nil {
 		return err
@@ -82,15 +83,14 @@ func Withdraw(ctx context.Context, place, name, instead string) error {
 	if err := writeSmall(ctx, place, WithdrawnDir+"/"+name, instead+"\n"); err != nil {
 		return err
 	}
-	// The pointer moves too, for programs that read nothing else.
-	newest, err := Newest(ctx, place)
-	if err != nil || newest != name {
+	if err := withdrawDescendants(ctx, place, name, instead); err != nil {
 		return err
 	}
-	return SetNewest(ctx, place, instead)
+	// The pointer moves too, for programs that read nothing else.
+	return MoveNewest(ctx, place, func(current string) (string, error) { return current, nil })
 }
 
-// Restore undoes Withdraw. The model becomes the newest unless a later one is.
+// Restore undoes Withdraw, also for the ancestors of the model, whose data it has. The model becomes the newest unless a later one is.
 func Restore(ctx context.Context, place, name string) error {
 	if _, err := ModelAt(ctx, place, name); err != nil {
 		return err
@@ -99,14 +99,21 @@ func Restore(ctx context.Context, place, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(b.Delete(ctx, WithdrawnDir+"/"+name), b.Close()); err != nil {
+	all, err := ReadLineage(ctx, place)
+	for _, e := range all {
+		if err == nil && e.Instead != "" && all.Named(name).Descends(e.Name) {
+			err = b.Delete(ctx, WithdrawnDir+"/"+e.Name)
+		}
+	}
+	if err := errors.Join(err, b.Close()); err != nil {
 		return err
 	}
-	newest, err := Newest(ctx, place)
-	if err != nil || CompareModels(place, name, newest) <= 0 {
-		return err
-	}
-	return SetNewest(ctx, place, name)
+	return MoveNewest(ctx, place, func(current string) (string, error) {
+		if current != "" && CompareModels(place, name, current) <= 0 {
+			return current, nil
+		}
+		return name, nil
+	})
 }
 
 // Labels returns the name of the model that each label of a store is on.
@@ -148,24 +155,26 @@ func SetLabel(ctx context.Context, place, label, name string) error {
 	if err := CheckLabel(label); err != nil {
 		return err
 	}
-	labels, err := Labels(ctx, place)
-	if err != nil {
-		return err
-	}
-	if labels[label] = name; name == "" {
-		delete(labels, label)
-	}
-	if len(labels) > labelsMax {
-		return fmt.Errorf("%s has %d labels already: remove one", place, labelsMax)
-	}
-	text, err := json.MarshalIndent(labels, "", "  ")
-	if err != nil {
-		return err
-	}
-	return writeSmall(ctx, place, LabelsName, string(text)+"\n")
+	return checkpoint.Update(ctx, place, LabelsName, func(write func([]byte) error) error {
+		labels, err := Labels(ctx, place)
+		if err != nil {
+			return err
+		}
+		if labels[label] = name; name == "" {
+			delete(labels, label)
+		}
+		if len(labels) > labelsMax {
+			return fmt.Errorf("%s has %d labels already: remove one", place, labelsMax)
+		}
+		text, err := json.MarshalIndent(labels, "", "  ")
+		if err != nil {
+			return err
+		}
+		return write(append(text, '\n'))
+	})
 }
 
-// Pinned returns the models that must not be deleted: those that the pointer and the labels stand for.
+// Pinned returns the models that must not be deleted: those that the labels stand for, and last that of the pointer.
 func Pinned(ctx context.Context, place string) ([]string, error) {
 	labels, err := Labels(ctx, place)
 	if err != nil {

@@ -25,6 +25,8 @@ const (
 	errandTries = 3
 	// runnerWait is how long an errand waits while no node can take it: they may be restarting, or looking for this leader.
 	runnerWait = 10 * time.Second
+	// An errand is late after errandPatience, and rowPatience for each row of the model.
+	errandPatience, rowPatience = 30 * time.Second, 20 * time.Microsecond
 	// reportTime is how long nodes take to report to a new leader.
 	reportTime = time.Second
 )
@@ -55,7 +57,8 @@ type Errands struct {
 	// mu is held during an errand.
 	mu    sync.Mutex
 	count uint64
-	last  string // the node that has done the last one
+	last  string        // the node that has done the last one
+	took  time.Duration // there
 }
 
 type errandsKey struct{}
@@ -92,21 +95,10 @@ func (e *Errands) delegate(ctx context.Context, order *proto.Errand) error {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	var failed []Runner
-	for range errandTries {
-		n := e.runner(ctx, failed)
-		if n.Name == "" {
-			return cmp.Or(err, errors.New("no worker or server can do it"))
-		}
-		if err = e.run(ctx, n, order); err == nil {
-			return nil
-		}
-		failed, err = append(failed, n), fmt.Errorf("%s: %w", n.Name, err)
-	}
-	return err
+	return e.run(ctx, order, max(errandPatience+time.Duration(m.Rows())*rowPatience, 4*e.took))
 }
 
-// runner picks a node: rather one that has not failed at this errand, rather the last one, which has the current model
+// runner picks an idle node: rather one that has not failed at this errand, rather the last one, which has the current model
 // open, and rather a worker, whose memory holds no shards. It has no name if there is none.
 func (e *Errands) runner(ctx context.Context, failed []Runner) (found Runner) {
 	rank := func(n Runner) int {
@@ -122,7 +114,7 @@ func (e *Errands) runner(ctx context.Context, failed []Runner) (found Runner) {
 	}
 	begin := time.Now()
 	await(ctx, func() bool {
-		if all := e.Runners(); len(all) > 0 {
+		if all := slices.DeleteFunc(e.Runners(), func(n Runner) bool { return e.Of(n.Name) != nil }); len(all) > 0 {
 			found = slices.MinFunc(all, func(a, b Runner) int { return rank(a) - rank(b) })
 		}
 		return found.Name != "" && time.Since(e.Elected) > reportTime || time.Since(begin) > runnerWait
@@ -130,27 +122,59 @@ func (e *Errands) runner(ctx context.Context, failed []Runner) (found Runner) {
 	return found
 }
 
-// run orders a node to do an errand, and waits for its end.
-func (e *Errands) run(ctx context.Context, n Runner, order *proto.Errand) (err error) {
-	e.count++
-	id := fmt.Sprintf("%x-%d", e.Term, e.count)
-	e.orders.Store(n.Name, &proto.Errand{Id: id, Checkpoint: order.GetCheckpoint(), Models: order.GetModels(), Name: order.GetName(), Job: order.GetJob(), Once: order.GetOnce()})
-	defer e.orders.Delete(n.Name)
-	await(ctx, func() bool {
-		all := e.Runners()
-		switch at := slices.IndexFunc(all, func(r Runner) bool { return r.Name == n.Name && r.Incarnation == n.Incarnation }); {
-		case at < 0:
-			err = errors.New("it was lost meanwhile")
-		case all[at].Done != id:
-			return false
-		case all[at].Error != "":
-			err = errors.New(all[at].Error)
-		default:
-			e.last = n.Name
+// run orders a node to do an errand, and another one whenever it fails or is late. It returns when one of them has done it.
+func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Duration) (err error) {
+	defer e.orders.Clear()
+	var asked []Runner
+	working := map[Runner]time.Time{} // since when
+	for ; len(asked) < errandTries && ctx.Err() == nil; patience *= 2 {
+		n := e.runner(ctx, asked)
+		if n.Name == "" && len(working) == 0 {
+			break
 		}
-		return true
-	})
-	return cmp.Or(ctx.Err(), err)
+		if asked = append(asked, n); n.Name != "" {
+			e.count++
+			working[n] = time.Now()
+			e.orders.Store(n.Name, &proto.Errand{Id: fmt.Sprintf("%x-%d", e.Term, e.count),
+				Checkpoint: order.GetCheckpoint(), Models: order.GetModels(), Name: order.GetName(), Job: order.GetJob(), Once: order.GetOnce()})
+		}
+		done, late := false, time.Now().Add(patience)
+		await(ctx, func() bool {
+			for n, since := range working {
+				ended, failure := e.outcome(n)
+				if failure != nil {
+					err = fmt.Errorf("%s: %w", n.Name, failure)
+					delete(working, n)
+					e.orders.Delete(n.Name)
+				} else if ended {
+					done, e.last, e.took = true, n.Name, time.Since(since)
+				}
+			}
+			return done || len(working) == 0 || time.Now().After(late)
+		})
+		if done {
+			return nil
+		}
+		if len(working) > 0 && ctx.Err() == nil {
+			err = errors.New("the nodes that were asked are late")
+			e.Log.Warn("an errand is late and goes to another node as well", "checkpoint", order.GetCheckpoint(), "after", patience)
+		}
+	}
+	return cmp.Or(ctx.Err(), err, errors.New("no worker or server can do it"))
+}
+
+// outcome says what has become of a node's errand.
+func (e *Errands) outcome(n Runner) (ended bool, failure error) {
+	all := e.Runners()
+	switch at := slices.IndexFunc(all, func(r Runner) bool { return r.Name == n.Name && r.Incarnation == n.Incarnation }); {
+	case at < 0:
+		return true, errors.New("it was lost meanwhile")
+	case all[at].Done != e.Of(n.Name).GetId():
+		return false, nil
+	case all[at].Error != "":
+		return true, errors.New(all[at].Error)
+	}
+	return true, nil
 }
 
 // await returns when a condition holds, or when ctx ends.

@@ -80,6 +80,8 @@ type follower struct {
 	// waiting and heldBack count files, as of the last look.
 	waiting, heldBack int
 	judged            judgement
+	// repaired is when the published models were last checked.
+	repaired time.Time
 	// published is the number of the model that the pointer is known to name.
 	published uint64
 	// trouble is what the last try to go on ended with; notBefore is when a job may begin.

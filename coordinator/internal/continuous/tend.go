@@ -90,7 +90,7 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 	if err := m.takeFiles(ctx, f); err != nil {
 		return err
 	}
-	return m.tidy(ctx, f) // last: who may not delete still trains
+	return errors.Join(m.repair(ctx, f), m.tidy(ctx, f)) // last: who may not delete still trains
 }
 
 // publish makes the newest model known.

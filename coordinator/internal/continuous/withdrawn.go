@@ -20,7 +20,7 @@ type Withdrawals interface {
 // ErrModelInUse is returned by Surroundings.Remove for a model that has to stay, such as one with a label.
 var ErrModelInUse = errors.New("the model is in use")
 
-// leaveWithdrawn goes back by one model if the published one has been withdrawn in the store. Otherwise the next model
+// leaveWithdrawn goes back to before the oldest model that has been withdrawn in the store. Otherwise the next model
 // would continue from it, and bring back what was rolled back.
 func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
 	store, ok := m.Surroundings.(Withdrawals)
@@ -32,21 +32,29 @@ func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
 	if !ok || head == nil || head.Number == published && time.Now().Before(looked) {
 		return nil
 	}
-	if published == 0 { // this leader has not published yet
-		published = head.Number
-	}
-	at := slices.IndexFunc(all, func(link chain.Link) bool { return link.Number == published && link.State == chain.Trained })
-	if at < 0 {
-		return nil // the follower has gone back already
-	}
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
-	name := all[at].Name()
-	if withdrawn, err := store.Withdrawn(ctx, f.record.Models, name); err != nil || !withdrawn {
-		return err
+	at := -1
+	for i, link := range slices.Backward(all) {
+		if link.State != chain.Trained || link.Checkpoint == "" {
+			continue
+		}
+		withdrawn, err := store.Withdrawn(ctx, f.record.Models, link.Name())
+		if err != nil {
+			return err
+		}
+		if withdrawn {
+			at = i
+		} else if head.Number == published { // a rollback withdraws all descendants, too
+			break
+		}
 	}
-	before := all[:at].Head()
-	if before == nil || before.Checkpoint == "" {
+	if at < 0 {
+		return nil
+	}
+	name := all[at].Name()
+	before := slices.DeleteFunc(slices.Clone(all[:at]), func(link chain.Link) bool { return link.Checkpoint == "" }).Head()
+	if before == nil {
 		return fmt.Errorf("model %s is withdrawn, and the follower has no earlier model to continue from: "+
 			"leave out its bad files with fathom follow leave-out, or undo the rollback with fathom store restore", name)
 	}

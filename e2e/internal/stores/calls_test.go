@@ -218,3 +218,21 @@ func TestOldNamesInAzureStillOpen(t *testing.T) {
 		t.Errorf("listed %q, %v", names, err)
 	}
 }
+
+func TestAnUpdateNoticesAnotherWriter(t *testing.T) {
+	everyStore(t, func(t *testing.T, s *store) {
+		b := s.open("models")
+		for _, before := range []string{"no file", "a file"} {
+			attempts := 0
+			err := checkpoint.Update(t.Context(), s.url("models"), "newest", func(write func([]byte) error) error {
+				if attempts++; attempts == 1 {
+					s.must(nil, s.create(b, "newest", []byte("overtaken after "+before)))
+				}
+				return write(small)
+			})
+			if err := errors.Join(err, s.has(b, "newest", small)); err != nil || attempts != 2 {
+				t.Errorf("with %s: %d attempts, %v", before, attempts, err)
+			}
+		}
+	})
+}

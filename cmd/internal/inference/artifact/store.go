@@ -125,8 +125,10 @@ func (s Store) Back(ctx context.Context, version string) (err error) {
 	if err != nil {
 		return err
 	}
-	if instead, err := export.Replacement(ctx, s.place, name); err != nil || instead != "" {
+	if instead, err := export.Replacement(ctx, s.place, name); err != nil {
 		return err
+	} else if instead != "" { // the first attempt may have been interrupted
+		return export.Withdraw(ctx, s.place, name, instead)
 	}
 	earlier, err := export.Earlier(ctx, s.place, name)
 	if err != nil {

@@ -26,7 +26,7 @@ func Errands(dataRoot string) func(context.Context, *proto.Errand) error {
 			if err := sameStore(ctx, e); err != nil {
 				return err
 			}
-			return add(ctx, e.GetModels(), e.GetName(), e.GetCheckpoint(), dataRoot, e.GetOnce())
+			return add(ctx, e.GetModels(), e.GetName(), e.GetCheckpoint(), adding{dataRoot, e.GetOnce(), true})
 		}
 		c, err := gate.CandidateOf(e.GetJob(), "")
 		if err != nil {

@@ -1,6 +1,8 @@
 package follow
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +10,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
@@ -23,7 +26,7 @@ import (
 type Publisher struct {
 	// Keep is how many of the newest models stay; 0: all.
 	Keep int
-	// Force publishes a model even if it fails the publishing gate.
+	// Force publishes a model even if it fails the publishing gate, or has been overtaken.
 	Force bool
 	// Course adds to a result how the training went, for the report.
 	Course func(s *proto.JobStatus, r *report.Result) *report.Run
@@ -46,9 +49,16 @@ func (p Publisher) PublishJob(ctx context.Context, models string, s *proto.JobSt
 	if err != nil {
 		return "", err
 	}
-	if start := c.Job.Spec.From; start != nil && !p.Force {
-		if err := notWithdrawn(ctx, models, start.StateHash); err != nil {
-			return "", err
+	next := successor{hash: result.ModelHash, began: time.Unix(0, s.GetCreatedUnixNano())}
+	if start := c.Job.Spec.From; start != nil {
+		next.from = start.StateHash
+	}
+	// This spares the export of a model that comes too late. What counts is the same check when the pointer moves.
+	if current, err := (&export.Pointer{Store: models, Label: export.NewestName}).Model(ctx); err == nil && !p.Force {
+		if was, err := next.check(ctx, models, current); err != nil {
+			return "", cmp.Or(next.discard(ctx, models, err), err)
+		} else if was != "" {
+			return checkpoint.Join(models, was), nil
 		}
 	}
 	if c.Checkpoint = from; c.Job.Gated() {
@@ -62,8 +72,7 @@ func (p Publisher) PublishJob(ctx context.Context, models string, s *proto.JobSt
 	case result.Gate != nil && !result.Gate.Passed && !p.Force:
 		return "", coordinator.HeldBack(result.Gate.Reasons())
 	}
-	// The number is chosen late and taken at once, by the result, because other jobs may publish here, too.
-	name, err := nameFor(ctx, models, result)
+	name, err := claim(ctx, models, result, p.Force)
 	if err != nil {
 		return "", err
 	}
@@ -73,8 +82,16 @@ func (p Publisher) PublishJob(ctx context.Context, models string, s *proto.JobSt
 	if err := gate.Copy(ctx, from, checkpoint.Join(models, name)); err != nil {
 		return "", err
 	}
-	if err := export.SetNewest(ctx, models, name); err != nil {
-		return "", err
+	if err := export.MoveNewest(ctx, models, func(current string) (string, error) {
+		if p.Force {
+			return name, nil
+		}
+		if was, err := next.check(ctx, models, current); err != nil || was != "" {
+			return current, err
+		}
+		return name, nil
+	}); err != nil {
+		return "", cmp.Or(next.discard(ctx, models, err), err)
 	}
 	if err := p.prune(ctx, models); err != nil { // who may not delete still publishes
 		slog.Warn("old models are not deleted", "place", models, "error", err)
@@ -88,21 +105,13 @@ func (p Publisher) addWithResult(ctx context.Context, models, name, from string,
 	write := func(file string, text func(io.Writer) error) error {
 		return checkpoints.WithBucket(ctx, to, func(b checkpoint.Bucket) error { return b.Create(ctx, file, text) })
 	}
-	writeResult := func() error {
-		return write(report.ResultFile, func(w io.Writer) error { return report.Write(w, result) })
-	}
-	if there, err := report.Read(ctx, checkpoint.Join(to, report.ResultFile)); errors.Is(err, fs.ErrNotExist) {
-		err = writeResult()
-		if err != nil {
-			return err
-		}
-	} else if err != nil {
+	if there, err := report.Read(ctx, checkpoint.Join(to, report.ResultFile)); err != nil {
 		return err
 	} else if hash, err := hashAt(ctx, to); err != nil || there.Artifact != nil && hash == result.ModelHash {
 		return err // it is complete
 	}
 	coordinator.Delegate(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Once: true})
-	if err := add(ctx, models, name, from, "", true); err != nil {
+	if err := add(ctx, models, name, from, adding{once: true}); err != nil {
 		return err
 	}
 	m, err := export.ManifestAt(ctx, to)
@@ -116,11 +125,34 @@ func (p Publisher) addWithResult(ctx context.Context, models, name, from string,
 	if err := write(report.PageFile, page.Write); err != nil {
 		return err
 	}
-	return writeResult()
+	return write(report.ResultFile, func(w io.Writer) error { return report.Write(w, result) })
+}
+
+// claim takes the next number of a store by writing a result there, because other jobs may publish at the same time.
+func claim(ctx context.Context, models string, r *report.Result, force bool) (name string, err error) {
+	var text bytes.Buffer
+	if err := report.Write(&text, r); err != nil {
+		return "", err
+	}
+	for taken := true; taken && err == nil; { // each further turn follows another job's success
+		if name, err = nameFor(ctx, models, r, force); err != nil {
+			break
+		}
+		file := name + "/" + report.ResultFile
+		err = checkpoint.Update(ctx, models, file, func(write func([]byte) error) error {
+			there, err := report.Read(ctx, checkpoint.Join(models, file))
+			if taken = err == nil && (there.Job != r.Job || there.ModelHash != r.ModelHash); errors.Is(err, fs.ErrNotExist) {
+				return write(text.Bytes())
+			}
+			return err
+		})
+	}
+	return name, err
 }
 
 // nameFor is the name that a model gets at a place: the next one, or the last one if that is of the same model.
-func nameFor(ctx context.Context, models string, r *report.Result) (string, error) {
+// With force, a withdrawn model gets a new name.
+func nameFor(ctx context.Context, models string, r *report.Result, force bool) (string, error) {
 	last, err := Surroundings{}.Last(ctx, models)
 	if err != nil {
 		return "", err
@@ -128,7 +160,10 @@ func nameFor(ctx context.Context, models string, r *report.Result) (string, erro
 	there, err := report.Read(ctx, checkpoint.Join(models, modelName(last)+"/"+report.ResultFile))
 	switch {
 	case err == nil && there.Job == r.Job && there.ModelHash == r.ModelHash:
-		return modelName(last), nil
+		if instead, err := export.Replacement(ctx, models, modelName(last)); err != nil || instead == "" || !force {
+			return modelName(last), err
+		}
+		return modelName(last + 1), nil
 	case err == nil || errors.Is(err, fs.ErrNotExist):
 		return modelName(last + 1), nil
 	}

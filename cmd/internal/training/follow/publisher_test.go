@@ -1,9 +1,7 @@
 package follow
 
 import (
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,7 +45,7 @@ func result(hash string) *report.Result { return &report.Result{Job: "clicks", M
 func TestOnlyTheLastModelKeepsItsNumber(t *testing.T) {
 	place := placeWith(t, result("a"), result("b"))
 	for hash, want := range map[string]string{"a": "000003", "b": "000002", "c": "000003"} {
-		if got, err := nameFor(t.Context(), place, result(hash)); err != nil || got != want {
+		if got, err := nameFor(t.Context(), place, result(hash), false); err != nil || got != want {
 			t.Errorf("model %s is to be %s, %v, want %s", hash, got, err, want)
 		}
 	}
@@ -93,24 +91,7 @@ func TestPruningSparesModelsInUse(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(place, "000006")); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := nameFor(ctx, place, result("g")); got != "000007" || err != nil {
+	if got, err := nameFor(ctx, place, result("g"), false); got != "000007" || err != nil {
 		t.Errorf("the next model is to be %s, %v: it would count as withdrawn", got, err)
-	}
-}
-
-func TestModelThatContinuesFromAWithdrawnOneIsHeldBack(t *testing.T) {
-	ctx, place := t.Context(), placeWith(t, result("a"), result("b"), result("damaged"))
-	for name, hash := range map[string]string{"000001": "a", "000002": "b"} {
-		manifest := `{"key_function":"k","state_hash":"` + hash + `"}`
-		text := fmt.Appendf(nil, `{"sha256": "%x", "manifest": %s}`, sha256.Sum256([]byte(manifest)), manifest)
-		if err := os.WriteFile(filepath.Join(place, name, export.ManifestName), text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := errors.Join(export.SetNewest(ctx, place, "000003"), withdrawLater(ctx, place, "000001"), notWithdrawn(ctx, place, "a")); err != nil {
-		t.Fatal(err)
-	}
-	if err := notWithdrawn(ctx, place, "b"); !errors.As(err, new(coordinator.HeldBack)) {
-		t.Errorf("the model is published: %v", err)
 	}
 }

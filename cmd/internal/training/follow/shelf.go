@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/budget"
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
@@ -31,9 +32,22 @@ var shelf struct {
 	staged    *staged
 }
 
+// lockShelf gives up with its context, because an export that hangs may hold the shelf.
+func lockShelf(ctx context.Context) error {
+	for !shelf.TryLock() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+	return nil
+}
+
 // staged is an export in a temporary directory.
 type staged struct {
 	models, checkpoint string
+	incremental        bool
 	dir                string
 	model              *export.Artifact // nil until it is needed
 	remove             func() error
@@ -65,15 +79,17 @@ func newest(ctx context.Context, models string) (string, *export.Manifest, error
 	if err == nil {
 		m, err = export.ManifestAt(ctx, checkpoint.Join(models, name))
 	}
-	present := false
-	if err == nil {
-		present, err = export.Present(ctx, models, name, m)
-	}
 	if errors.As(err, new(*bucket.Error)) && !errors.Is(err, os.ErrNotExist) {
 		return "", nil, err
-	}
-	if !present {
+	} else if err != nil {
 		return "", nil, ctx.Err()
+	}
+	found, err := damage(ctx, models, &export.Entry{Name: name, Manifest: m})
+	if found[name] != nil {
+		slog.Warn("the published model is damaged, and the next one is exported whole", "model", name, "error", found[name])
+	}
+	if err != nil || len(found) > 0 {
+		return "", nil, err
 	}
 	return name, m, nil
 }
@@ -101,7 +117,12 @@ func current(ctx context.Context, models, hash string) (*export.Artifact, error)
 // stage exports a checkpoint for a store, incrementally where that is possible, unless that has been done.
 func stage(ctx context.Context, models, from string) (*staged, error) {
 	if s := shelf.staged; s != nil && s.models == models && s.checkpoint == from {
-		return s, nil
+		if !s.incremental {
+			return s, nil
+		}
+		if _, base, err := newest(ctx, models); err != nil || base != nil { // the gate may have taken long
+			return s, err
+		}
 	}
 	if err := unstage(); err != nil {
 		return nil, err
@@ -127,7 +148,10 @@ func stage(ctx context.Context, models, from string) (*staged, error) {
 			}
 		}
 	}
-	s := &staged{models: models, checkpoint: from}
+	if name == modelName(1) { // which so remains for a rollback, whatever happens to the files of the others
+		since = nil
+	}
+	s := &staged{models: models, checkpoint: from, incremental: since != nil}
 	if s.dir, s.remove, err = artifact.Scratch(); err != nil {
 		return nil, err
 	}
@@ -148,7 +172,9 @@ func (s *staged) open(ctx context.Context) (_ *export.Artifact, err error) {
 
 // judge runs the publishing gate with the models on the shelf.
 func judge(ctx context.Context, c gate.Candidate, models string, once bool) (v *report.Verdict, err error) {
-	shelf.Lock()
+	if err := lockShelf(ctx); err != nil {
+		return nil, err
+	}
 	defer shelf.Unlock()
 	c.Open = func(ctx context.Context, location string) (*export.Artifact, error) {
 		if location != c.Checkpoint {
@@ -171,10 +197,20 @@ func judge(ctx context.Context, c gate.Candidate, models string, once bool) (v *
 	return v, err
 }
 
-// add exports a checkpoint as a store's model of a name, unless that is there. once says that no job is likely to follow.
-// dataRoot is as in Errands.
-func add(ctx context.Context, models, name, from, dataRoot string, once bool) (err error) {
-	shelf.Lock()
+// adding has the options of add.
+type adding struct {
+	// dataRoot is as in Errands.
+	dataRoot string
+	// once says that no job is likely to follow. repair replaces a damaged model.
+	once, repair bool
+}
+
+// add exports a checkpoint as a store's model of a name, unless that is there.
+func add(ctx context.Context, models, name, from string, how adding) (err error) {
+	once := how.once
+	if err := lockShelf(ctx); err != nil {
+		return err
+	}
 	defer shelf.Unlock()
 	defer func() {
 		if err = errors.Join(err, unstage()); once {
@@ -183,6 +219,11 @@ func add(ctx context.Context, models, name, from, dataRoot string, once bool) (e
 	}()
 	to := checkpoint.Join(models, name)
 	there, err := hashAt(ctx, to)
+	if how.repair && (err != nil || there != "") {
+		if is, unknown := broken(ctx, models, name); is || unknown != nil {
+			there, err = "", unknown
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -197,7 +238,7 @@ func add(ctx context.Context, models, name, from, dataRoot string, once bool) (e
 		return err
 	} else if j.Spec.Budget.Serves() {
 		return artifact.InScratch(func(dir string) error {
-			if _, err := budget.Export(ctx, from, dir, budget.Options{Root: dataRoot}); err != nil {
+			if _, err := budget.Export(ctx, from, dir, budget.Options{Root: how.dataRoot}); err != nil {
 				return err
 			}
 			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), shelve(nil))
@@ -232,7 +273,7 @@ func (s *staged) store(ctx context.Context, to string, once bool) error {
 	if err != nil {
 		return err
 	}
-	if l.Scheme == "file" && !once { // else the folder has the job's result already
+	if _, err := os.Stat(l.Path); l.Scheme == "file" && !once && err != nil { // else the folder has the job's result, or a damaged model
 		if err := sweep(l.Path); err != nil {
 			return err
 		}
@@ -247,7 +288,7 @@ func (s *staged) store(ctx context.Context, to string, once bool) error {
 	}
 	// Servers that have the newest model so far copy only what changes now.
 	before, err := export.Locate(ctx, s.models)
-	if errors.Is(err, export.ErrNone) {
+	if errors.Is(err, export.ErrNone) || !once && (before >= to || l.Scheme == "file") { // the latter in a repair
 		return nil
 	}
 	if err == nil {

@@ -93,22 +93,28 @@ func modelName(number uint64) string { return fmt.Sprintf("%06d", number) }
 // the newest name it.
 func (Surroundings) Publish(ctx context.Context, models, name, from string) error {
 	to := checkpoint.Join(models, name)
-	if there, err := hashAt(ctx, to); err != nil {
+	lacking, err := broken(ctx, models, name) // a follower that goes back publishes an old model again
+	if err != nil {
 		return err
-	} else if there == "" {
+	}
+	there, unreadable := hashAt(ctx, to)
+	if lacking {
 		coordinator.Delegate(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name})
 	}
-	if err := add(ctx, models, name, from, "", false); err != nil {
+	if err := add(ctx, models, name, from, adding{repair: lacking && (there != "" || unreadable != nil)}); err != nil {
 		return err
 	}
 	if err := gate.Copy(ctx, from, to); err != nil {
 		return err
 	}
-	newest, err := export.Newest(ctx, models)
-	if err == nil && newest == name {
-		return nil
+	all, err := export.ReadLineage(ctx, models)
+	if err != nil {
+		return err
 	}
-	if err == nil && export.CompareModels(models, name, newest) < 0 {
+	if gone := all.Named(name).Withdrawn(); gone != nil { // during the export. The follower goes back when it sees that.
+		return export.Withdraw(ctx, models, gone.Name, gone.Instead)
+	}
+	if newest, err := export.Newest(ctx, models); err == nil && export.CompareModels(models, name, newest) < 0 {
 		if err := withdrawLater(ctx, models, name); err != nil {
 			return err
 		}
@@ -134,13 +140,17 @@ func hashAt(ctx context.Context, location string) (hash string, err error) {
 	return hash, err
 }
 
-// Remove deletes a model, unless it is in use.
+// Remove deletes a model, unless it is in use, or is the one that a rollback needs if the files of the current one are damaged.
 func (Surroundings) Remove(ctx context.Context, models, name string) error {
 	pinned, err := export.Pinned(ctx, models)
 	if err != nil {
 		return err
 	}
-	if slices.Contains(pinned, name) {
+	all, err := export.ReadLineage(ctx, models)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(pinned, name) || len(pinned) > 0 && fallback(all, pinned[len(pinned)-1]) == name {
 		return coordinator.ErrModelInUse
 	}
 	return export.Remove(ctx, models, name)
