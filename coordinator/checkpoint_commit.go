@@ -57,6 +57,9 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 					before := r.position.status.GetCheckpoints()
 					install()
 					c.pruning++
+					if c.late {
+						return // nothing is pruned: the folder may have the gate's records by now
+					}
 					outdated = r.outdated(before)
 					for _, c := range r.position.status.GetCheckpoints() {
 						if strings.Contains(c.GetLocation(), m.Job+"-"+m.Run) { // of this generation

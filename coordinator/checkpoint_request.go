@@ -3,7 +3,6 @@ package coordinator
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -86,26 +86,27 @@ func (l *leader) requestCheckpoint(e *entry) (<-chan checkpointResult, error) {
 	return result, nil
 }
 
-// checkpointLate makes a checkpoint of a job that is done without one, from the servers that still hold its
+// checkpointLate makes a full checkpoint of a job that is done, from the servers that still hold its
 // model, and returns its location. dir is where it goes if the job names no folder.
 func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (string, error) {
 	result := make(chan checkpointResult, 1)
-	ordered := false
+	ordered, hash := false, ""
 	look := func(now time.Time) error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		r := l.run
 		if r == nil || r.entry != e {
-			return errors.New("the job has made no checkpoint of its model, and the servers hold another job by now: train it again under another name")
+			return fmt.Errorf("%w, but another job's or none", continuous.ErrNotHeld)
 		}
+		hash = e.position.status.GetModelHash()
 		c := r.checkpoints
 		if !ordered && now.Sub(l.elected) > nodeTTL { // by then the servers have reported to a new leader
 			r.job.Spec.Checkpoint.Dir = cmp.Or(r.job.Spec.Checkpoint.Dir, dir)
 			c.setAttempt(r.position.lastStep, 0, []chan checkpointResult{result}, now)
 			c.late, c.attempt.reached, ordered = true, now, true
 		}
-		if a := c.attempt; ordered && a != nil && !a.committing && slices.Contains(a.writers, "") {
-			c.giveUp(a, now, fmt.Errorf("no server that holds shard %d is in service", slices.Index(a.writers, "")))
+		if a := c.attempt; ordered && a != nil && !a.committing && slices.Contains(a.writers, "") && now.Sub(a.begun) > serverPatience {
+			c.giveUp(a, now, fmt.Errorf("%w: no server that holds shard %d is in service", continuous.ErrNotHeld, slices.Index(a.writers, "")))
 		}
 		return nil
 	}
@@ -115,6 +116,9 @@ func (l *leader) checkpointLate(ctx context.Context, e *entry, dir string) (stri
 		}
 		select {
 		case a := <-result:
+			if a.err == nil && a.info.GetStateHash() != hash {
+				return "", fmt.Errorf("%w: their state has the hash %s, not %s", continuous.ErrNotHeld, a.info.GetStateHash(), hash)
+			}
 			return a.info.GetLocation(), a.err
 		case <-time.After(tick):
 		case <-ctx.Done():

@@ -52,7 +52,7 @@ func (c *checkpoints) orderOf(i int, node string) *proto.CheckpointOrder {
 	if a == nil || a.writers[i] != node {
 		return nil
 	}
-	return &proto.CheckpointOrder{Id: a.id, Step: a.step, Location: a.location, Full: c.failure != ""} // its bases may have been the reason
+	return &proto.CheckpointOrder{Id: a.id, Step: a.step, Location: a.location, Full: c.late || c.failure != ""} // its bases may have been the reason
 }
 
 // writes says how far the checkpoint is that is being written, once its writers tell.

@@ -49,7 +49,15 @@ func (c *control) Following(ctx context.Context, _ *proto.FollowingRequest) (*pr
 
 // Follow begins to follow files, or corrects what became of some.
 func (c *control) Follow(ctx context.Context, r *proto.FollowRequest) (*proto.Follower, error) {
-	return c.askFollower(ctx, func(l *leader) (*proto.Follower, error) { return l.follower.Follow(ctx, r) })
+	return c.askFollower(ctx, func(l *leader) (*proto.Follower, error) {
+		told, err := l.follower.Follow(ctx, r)
+		if err == nil && r.GetBegin() != nil {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.refusal = nil
+		}
+		return told, err
+	})
 }
 
 // askFollower adds to an answer why the job file that the coordinator was started with is refused.
@@ -64,6 +72,9 @@ func (c *control) askFollower(ctx context.Context, ask func(*leader) (*proto.Fol
 	l.mu.Unlock()
 	if errors.Is(err, continuous.ErrNoFollower) && refusal != nil {
 		return nil, status.Errorf(codes.NotFound, "the cluster follows no files: %v", refusal)
+	}
+	if told != nil && refusal != nil && c.service.follows != nil && told.Trouble == "" {
+		told.Trouble = "the coordinator's job file is not applied: " + refusal.Error()
 	}
 	return told, c.service.failure(ctx, err)
 }

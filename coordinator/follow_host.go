@@ -21,7 +21,7 @@ func (h host) load(ctx context.Context, s *Service) (err error) {
 	l.errands = continuous.Errands{Runners: h.runners, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
 	l.publication = continuous.Publication{Cluster: h, Publisher: s.publisher, Errands: &l.errands, Log: l.log, Job: s.publishedJob, Models: s.models, Term: term}
 	l.follower, err = continuous.Load(ctx, continuous.Config{Cluster: h, Surroundings: s.surroundings, Errands: &l.errands, Log: l.log,
-		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows}, s.store)
+		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows, AwaitsFile: s.follows != nil}, s.store)
 	return err
 }
 
@@ -103,9 +103,11 @@ func (e *entry) exported() *continuous.Job {
 }
 
 // runs are the folders of a job's checkpoints.
-func (e *entry) runs() []string {
-	all := []string{e.groupJob()}
-	for _, c := range e.position.status.GetCheckpoints() { // of an earlier generation, too
+func (e *entry) runs() (all []string) {
+	for generation := range e.position.generation + 1 {
+		all = append(all, (&entry{name: e.name, run: e.run, position: &position{generation: generation}}).groupJob())
+	}
+	for _, c := range e.position.status.GetCheckpoints() { // of the run that it has resumed, too
 		_, name := checkpoint.Split(c.GetLocation(), 2)
 		all = append(all, path.Dir(name))
 	}
@@ -135,4 +137,23 @@ func (h host) Cancel(number uint64) *continuous.Write {
 
 func (h host) Published(number uint64, at *proto.Publication) *continuous.Write {
 	return h.l.setPosition(h.entry(number), time.Now(), func(p *position) { p.status.Publication = at }).exported()
+}
+
+func (h host) Stranded(number uint64) bool {
+	r := h.l.active()
+	if r == nil || r.number != number || r.place == nil {
+		return false
+	}
+	for _, s := range r.place.Shards {
+		failing := 0
+		for _, m := range s.Members {
+			if n := h.l.nodes[m.Node]; n != nil && n.group(r.groupJob(), uint32(s.ID)).GetError() != "" {
+				failing++
+			}
+		}
+		if 2*failing >= len(s.Members) {
+			return true
+		}
+	}
+	return false
 }

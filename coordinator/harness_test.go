@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"log/slog"
@@ -419,11 +420,13 @@ func (s simCheckpoints) checkpoint(g *proto.GroupOrder, version uint64) *proto.C
 		for range schemaIn(g).Tables {
 			parts = append(parts, make([]byte, hashBytes))
 		}
+		content := make([]byte, 10)
+		sum := sha256.Sum256(content)
 		s[key] = &proto.CheckpointReport{Id: o.GetId(), File: &proto.CheckpointFile{Name: fmt.Sprintf("shard-%d-%s", g.GetShard(), o.GetId()),
-			Bytes: 10, Sha256: make([]byte, 32), Rows: 1, Parts: parts}}
-		// An empty file shows that the checkpoint is whole. Where it cannot be written, neither can the manifest.
+			Bytes: 10, Sha256: sum[:], Rows: 1, Parts: parts}}
+		// Where the file cannot be written, neither can the manifest.
 		if filepath.IsAbs(o.GetLocation()) && os.MkdirAll(o.GetLocation(), 0o755) == nil {
-			_ = os.WriteFile(filepath.Join(o.GetLocation(), s[key].GetFile().GetName()), nil, 0o600)
+			_ = os.WriteFile(filepath.Join(o.GetLocation(), s[key].GetFile().GetName()), content, 0o600)
 		}
 	}
 	return s[key]

@@ -1,7 +1,9 @@
 package coordinator
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"time"
 
@@ -9,9 +11,24 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
+
+// fileRefused is logged, and is a notice of the job.
+const fileRefused = "the job the coordinator was started with differs from the submitted job of the same name, which is kept: give it another name to train it"
+
+// submitted is the key of the fileDigest that a job was submitted with at startup.
+func (k keys) submitted(name string) string { return k.cluster + "/submitted-file/" + name }
+
+// fileDigest covers all settings, also those that do not change the model, except the number of processes.
+func fileDigest(j *job.Job) []byte {
+	spec := j.Spec
+	spec.Cluster.Workers, spec.Cluster.PS = 0, 0
+	sum := sha256.Sum256(encode(spec))
+	return sum[:]
+}
 
 // insist begins what the coordinator was started with, and tries again while it leads: a bucket may
 // answer later. Until then, whoever asks for the job or the follower is told the reason.
@@ -43,13 +60,11 @@ func (l *leader) insist(ctx context.Context, failure string, try func() error) {
 	}
 }
 
-// followInitial begins to follow what the coordinator was started with, unless the cluster has followed
-// files before: what people have made of it since counts, also that they stopped it.
+// followInitial follows the job file that the coordinator was started with.
 func (s *Service) followInitial(ctx context.Context, l *leader) {
 	l.insist(ctx, "what the coordinator was started with is not followed", func() error {
-		followed, err := l.follower.Followed(ctx, s.store)
-		if err == nil && !followed {
-			_, err = (&control{service: s}).Follow(ctx, &proto.FollowRequest{Begin: s.follows})
+		tried, err := l.follower.ApplyFile(ctx, s.store, s.follows)
+		if tried {
 			s.identity.Acted(proto.Followers_Follow_FullMethodName, "", "", "what the coordinator was started with", err)
 		}
 		return err
@@ -69,8 +84,15 @@ func (s *Service) submitInitial(ctx context.Context, l *leader) {
 			return err
 		}
 		if known != nil {
-			if !job.SameModel(known, j.AsSubmitted(known)) {
-				s.log.Warn("the job the coordinator was started with differs from the submitted job of the same name, which is kept: give it another name to train it", "job", j.Metadata.Name)
+			last, err := s.store.Get(ctx, s.keys.submitted(j.Metadata.Name))
+			if err != nil && !errors.Is(err, store.ErrNotFound) {
+				return err
+			}
+			if !job.SameModel(known, j.AsSubmitted(known)) || err == nil && !bytes.Equal(last.Value, fileDigest(j)) {
+				l.mu.Lock()
+				l.outdated = l.find(j.Metadata.Name)
+				l.mu.Unlock()
+				s.log.Warn(fileRefused, "job", j.Metadata.Name)
 			}
 			return nil
 		}
@@ -82,6 +104,7 @@ func (s *Service) submitInitial(ctx context.Context, l *leader) {
 
 // submitInitial submits a job that this store does not know, and that an earlier store may have known.
 func (l *leader) submitInitial(ctx context.Context, j *job.Job) error {
+	digest := store.Put(l.keys.submitted(j.Metadata.Name), fileDigest(j))
 	if err := l.publication.Prepare(ctx, j); err != nil {
 		return err
 	}
@@ -94,7 +117,11 @@ func (l *leader) submitInitial(ctx context.Context, j *job.Job) error {
 		if e := l.find(j.Metadata.Name); e != nil && e != l.unfinished {
 			return nil, nil // somebody has submitted it meanwhile
 		}
-		return l.submit(a, now)
+		w, err := l.submit(a, now)
+		if err == nil {
+			w.ops = append(w.ops, digest)
+		}
+		return w, err
 	})
 }
 

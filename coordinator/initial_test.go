@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -139,6 +140,21 @@ func TestAPlaceThatCannotTakeTheModelIsRefusedBeforeTheTraining(t *testing.T) {
 		awaitInitial(t, ctl, published)
 		if err := continuous.CheckModels(t.Context(), f.models["first"]); err == nil || !strings.Contains(err.Error(), "is itself a model") {
 			t.Errorf("the folder of one model: %v", err)
+		}
+	})
+}
+
+func TestAChangedFileOfASubmittedJobIsReported(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		for i, keep := range []int{3, 3, 4} { // it does not change the model
+			node := fmt.Sprint("c", i)
+			_, stop := c.coordinatorOf(Config{Node: node, Store: c.memory.Open(), Logger: c.log, Submit: spec(t, "first", func(j *job.Job) { j.Spec.Checkpoint.Keep = keep })})
+			time.Sleep(time.Minute) // virtual
+			s := awaitInitial(t, c.control(node), func(*proto.JobStatus) bool { return true })
+			if reported := len(s.GetNotices()) > 0; reported != (keep == 4) {
+				t.Errorf("start %d has the notices %v", i, s.GetNotices())
+			}
+			stop()
 		}
 	})
 }

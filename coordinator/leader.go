@@ -82,6 +82,8 @@ type leader struct {
 	draining map[string]bool
 	// refusal is why what the coordinator was started with has not begun; nil: nothing is in its way.
 	refusal error
+	// outdated is the job that is kept although its file has changed; nil: none.
+	outdated *entry
 	// identity is that of the store.
 	identity string
 }

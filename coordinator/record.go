@@ -35,6 +35,8 @@ import (
 //
 //	drained/<node>        the server is to hold no replicas
 //	followed              files have been followed, so that no coordinator begins by itself
+//	followed-file         the digest of the job file that --follow has last applied
+//	submitted-file/<job>  the digest of the job file that --submit has submitted
 //	follow/job            the job whose files are followed; see package continuous
 //	follow/links/<number> what became of some of them, about 250 bytes a file. Versions that
 //	                      follow no files pass over both: they end the job under way and take no

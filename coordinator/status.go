@@ -46,6 +46,9 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 		s.CheckpointError, s.Outage = r.checkpoints.failure, r.outage.why
 	}
 	s.Detail, s.Publication = l.detail(e, now), l.publication.Of(e.number, e.position.status)
+	if e == l.outdated {
+		s.Notices = append(slices.Clip(s.Notices), &proto.Notice{Text: fileRefused})
+	}
 	return s
 }
 

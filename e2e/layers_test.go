@@ -206,7 +206,7 @@ var layers = map[string][]string{
 	"cmd/internal/training/gate": {"compute/eval", "compute/model", "worker/trainer", "compute/kernel", "cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/reporting/report", "cmd/internal/training/checkpoints",
 		"compute/eval", "compute/model", "compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
-	"cmd/internal/training/follow": {"cmd/internal/analysis/budget", "compute/gemm", "cmd/internal/training/gate", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",
+	"cmd/internal/training/follow": {"cmd/internal/platform/fault", "cmd/internal/analysis/budget", "compute/gemm", "cmd/internal/training/gate", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/dataset"},
 	// logs are those of one process, embedded is an etcd server within a coordinator's.
 	"cmd/internal/reporting/logs":    {"cmd/internal/platform/fault", "coordinator/client", "deploy/local", "proto", "proto/identity"},

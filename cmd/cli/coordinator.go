@@ -53,6 +53,9 @@ func (a *app) newCoordinator() *cobra.Command {
 				if (followed != "") != (models.publish != "") && submit == "" {
 					return nil, nil, fault.Input(errors.New("--follow needs --publish, and --publish needs --follow or --submit"))
 				}
+				if len(sets) > 0 && submit == "" && followed == "" {
+					return nil, nil, fault.Input(errors.New("--set changes a job file: name one with --submit or --follow"))
+				}
 				board := live.NewBoard(a.now)
 				cfg.Publisher = follow.Publisher{Keep: int(models.keep), Force: models.force, Course: func(s *proto.JobStatus, r *report.Result) *report.Run {
 					board.Status(s)
@@ -60,7 +63,7 @@ func (a *app) newCoordinator() *cobra.Command {
 				}}
 				if submit != "" {
 					cfg.Publish = models.publish
-					j, err := a.loadJob(submit, nil)
+					j, err := a.loadJob(submit, sets)
 					if err != nil {
 						return nil, nil, err
 					}
@@ -115,7 +118,7 @@ func (a *app) newCoordinator() *cobra.Command {
 	cmd.Flags().StringSliceVar(&cfg.Etcd, "etcd", nil, "client URLs of etcd")
 	cmd.Flags().StringVar(&cfg.Cluster, "cluster", "", `prefix of all keys in etcd (default "fathom")`)
 	cmd.Flags().StringVar(&submit, "submit", "", "job file to submit at startup, unless a job of that name exists; it resumes from its newest checkpoint with the same settings and data")
-	cmd.Flags().StringVar(&followed, "follow", "", "job file to train incrementally on every new data file, unless the cluster has a follower already")
+	cmd.Flags().StringVar(&followed, "follow", "", "job file to train incrementally on every new data file; a changed file applies after a restart")
 	models.addModels(cmd, publishesJobs)
 	models.addForce(cmd)
 	addSets(cmd, &sets)

@@ -150,6 +150,10 @@ func (a *app) printFollower(ctx context.Context, c client.API, o output, f *prot
 	}
 	for _, l := range f.GetLinks() {
 		switch l.GetState() {
+		case "trained":
+			if l.GetWhy() != "" {
+				fmt.Fprintln(a.out, "damage: "+text.Line(l.GetWhy()))
+			}
 		case "training":
 			fmt.Fprintf(a.out, "trains on: %s (fathom watch %s)\n", filesOf(l), l.GetJob())
 		case follow.Again, follow.Aside:

@@ -131,7 +131,7 @@ another size.`,
 					return err
 				}
 				if !whole {
-					a.tellRun(&f, "%s has no checkpoint of its trained model: the weights are kept, the optimizers start afresh. With spec.checkpoint.at_end: true a run keeps one", f.from)
+					a.tellRun(&f, "%s has no checkpoint of its trained model, or a damaged one: the weights are kept, the optimizers start afresh. With spec.checkpoint.at_end: true a run keeps one", f.from)
 				}
 				sets = append(sets, "spec.from.model="+strconv.Quote(model))
 			}

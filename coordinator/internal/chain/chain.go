@@ -45,7 +45,7 @@ const (
 	Trained = "trained"
 	// Again: its job failed, and parts of its files are tried one after the other.
 	Again = "again"
-	// Aside: its files are not trained until somebody says so, or they change.
+	// Aside: its files are not trained until somebody says so, they change, or they are Due.
 	Aside = "aside"
 )
 
@@ -59,6 +59,8 @@ type Link struct {
 	Why string `json:"why,omitempty"`
 	// Once: a job of these files failed for a reason that need not be theirs.
 	Once bool `json:"failed_once,omitempty"`
+	// Failures is how often its file was set aside for reasons other than its content. If not 0, it is tried again.
+	Failures int `json:"failures,omitempty"`
 	// Job and JobNumber are those of its job, empty when it had none.
 	Job       string `json:"job,omitempty"`
 	JobNumber uint64 `json:"job_number,omitempty"`
@@ -167,7 +169,7 @@ func (c Chain) Take(seen []File) []Link {
 	if again := c.last(Again); again != nil {
 		part := (len(again.Files) + 1) / 2
 		if again.Once {
-			part, next.Once = len(again.Files), true
+			part, next.Once, next.Failures = len(again.Files), true, again.Failures
 		}
 		next.Files, again.Files = again.Files[:part], again.Files[part:]
 		if len(again.Files) == 0 {
@@ -277,7 +279,7 @@ func same(a, b File) bool { return a.Size == b.Size && a.Version == b.Version }
 // Done is the link under way with its model.
 func (c Chain) Done(hash, checkpoint string) []Link {
 	l := c.Active()
-	l.State, l.Hash, l.Checkpoint = Trained, hash, checkpoint
+	l.State, l.Hash, l.Checkpoint, l.Failures = Trained, hash, checkpoint, 0
 	return []Link{*l}
 }
 
@@ -285,7 +287,7 @@ func (c Chain) Done(hash, checkpoint string) []Link {
 // they are tried once more as they are. Else one of several may be: halves find it.
 func (c Chain) Failed(why string, files bool) []Link {
 	l := c.Active()
-	l.State, l.Why = Aside, why
+	l.State, l.Why, l.Failures = Aside, why, 0
 	if !files && !l.Once {
 		l.State, l.Once = Again, true
 	} else if l.Once = false; len(l.Files) > 1 {
@@ -311,7 +313,7 @@ func (l Link) released() Link {
 // Cancelled is the link under way after somebody ended its job.
 func (c Chain) Cancelled() []Link {
 	l := c.Active()
-	l.State, l.Why = Aside, "its job was cancelled"
+	l.State, l.Why, l.Failures = Aside, "its job was cancelled", 0
 	return []Link{*l}
 }
 

@@ -32,7 +32,7 @@ func (c Chain) Rejected(r Rejection) []Link {
 		held = slices.Clone(l.Files)
 		held[0].HeldBack = r.Model
 	}
-	l.State, l.Why, l.Files, l.Once = Aside, heldBack, held, false
+	l.State, l.Why, l.Files, l.Once, l.Failures = Aside, heldBack, held, false, 0
 	return []Link{*l}
 }
 

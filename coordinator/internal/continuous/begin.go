@@ -1,7 +1,9 @@
 package continuous
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,6 +21,9 @@ import (
 
 // beginFollowing lets the cluster follow the files of a job, or continue with another job file.
 func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error {
+	if m.Surroundings == nil {
+		return status.Error(codes.FailedPrecondition, "this coordinator cannot follow files")
+	}
 	f, err := newFollower(r)
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
@@ -70,6 +75,7 @@ func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error 
 				f.chain = old.chain
 			}
 			m.setFollower(f)
+			m.begun.Store(true)
 			m.Log.Info("files are followed", "job", f.job.Metadata.Name, "models", f.record.Models)
 			if head := f.chain.Head(); old == nil && head != nil {
 				m.Log.Info("the follower continues from the list of files beside its models", "model", head.Name(), "hash", head.Hash)
@@ -99,7 +105,7 @@ func newFollower(r *proto.FollowJob) (*follower, error) {
 		return nil, err
 	}
 	first := chain.Link{Number: 1, Files: []chain.File{{Name: f.job.Spec.Data.Train[0]}}}
-	_, err := f.jobOf(&first, nil) // its name is longer
+	_, err := f.jobOf(&first, nil, "") // its name is longer
 	return f, err
 }
 
@@ -136,11 +142,36 @@ func (m *Manager) storeChain(ctx context.Context, links chain.Chain) error {
 	return nil
 }
 
-// Followed reports whether the cluster has ever had a follower.
-func (m *Manager) Followed(ctx context.Context, s store.Store) (bool, error) {
-	_, err := s.Get(ctx, m.keys.followed())
-	if errors.Is(err, store.ErrNotFound) {
-		return false, nil
+// ApplyFile follows the job file that the coordinator was started with, if that is new or has changed, and reports
+// whether it has tried to. An unchanged file does not undo what people have made of the follower since.
+func (m *Manager) ApplyFile(ctx context.Context, s store.Store, r *proto.FollowJob) (tried bool, err error) {
+	defer func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.AwaitsFile = false
+	}()
+	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d", r.GetText(), r.GetSets(), r.GetModels(), r.GetKeep()))
+	last, err := s.Get(ctx, m.keys.jobFile())
+	if err != nil && !errors.Is(err, store.ErrNotFound) || bytes.Equal(last.Value, digest[:]) {
+		return false, err
 	}
-	return err == nil, err
+	_, err = s.Get(ctx, m.keys.followed())
+	first := errors.Is(err, store.ErrNotFound)
+	if err != nil && !first {
+		return false, err
+	}
+	if tried = !m.begun.Load(); tried { // else a request has brought a newer file
+		if _, _, follows := m.Backlog(); !follows && !first {
+			return false, errors.New("the follower was stopped, and a job file does not start it again: use fathom submit --follow or fathom launch --follow")
+		}
+		if err := m.beginFollowing(ctx, r); err != nil {
+			return true, err
+		}
+		if last.Value != nil {
+			m.Log.Info("the job file has changed, and applies from the next job on", "file", r.GetFile())
+		}
+	}
+	return tried, m.commit(ctx, func(Jobs) (*Write, error) {
+		return &Write{Ops: []store.Op{store.Put(m.keys.jobFile(), digest[:])}, Apply: func() {}}, nil
+	})
 }

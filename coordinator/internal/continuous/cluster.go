@@ -38,7 +38,7 @@ type Cluster interface {
 	Admit(ctx context.Context, j *job.Job) (*Admission, error)
 	// ReadModel describes the model at a location. A model store stands for its current model.
 	ReadModel(ctx context.Context, location string) (*checkpoint.Source, error)
-	// Checkpoint writes a checkpoint of a finished job from the servers' memory, and returns its location.
+	// Checkpoint writes a full checkpoint of a finished job from the servers' memory, and returns its location.
 	// It goes below dir if the job names no folder.
 	Checkpoint(ctx context.Context, number uint64, dir string) (string, error)
 }
@@ -55,6 +55,8 @@ type Jobs interface {
 	Published(number uint64, p *proto.Publication) *Write
 	// ChainedTo is the checkpoint that the servers' shards rely on, if any.
 	ChainedTo() string
+	// Stranded reports whether a job is under way with a shard that most of its replicas fail to load.
+	Stranded(number uint64) bool
 }
 
 // Job is the stored state of a job.

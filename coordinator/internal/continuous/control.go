@@ -28,9 +28,6 @@ func (m *Manager) Following() (*proto.Follower, error) {
 
 // Follow begins to follow files, corrects what became of some, or stops.
 func (m *Manager) Follow(ctx context.Context, r *proto.FollowRequest) (told *proto.Follower, err error) {
-	if m.Surroundings == nil {
-		return nil, status.Error(codes.FailedPrecondition, "this coordinator cannot follow files")
-	}
 	if r.GetBegin() != nil {
 		if err := m.beginFollowing(ctx, r.GetBegin()); err != nil {
 			return nil, err
@@ -173,6 +170,9 @@ func (f *follower) tell() *proto.Follower {
 			Count: uint64(len(link.Files)), Files: tellFiles(link.Files)}
 		if link.Hash != "" && (link.State != chain.Trained || link.Number <= f.published) {
 			one.Model = link.Name()
+		}
+		if link.Number == f.noticed && link.State == chain.Trained {
+			one.Why = f.notice
 		}
 		told.Links = append(told.Links, one)
 	}

@@ -87,6 +87,13 @@ type follower struct {
 	// trouble is what the last try to go on ended with; notBefore is when a job may begin.
 	trouble   string
 	notBefore time.Time
+	// failed is when a job last came to no model, or when this leader took over.
+	failed time.Time
+
+	integrity integrity
+	// notice is the last damage that was found, in the link with the number noticed.
+	notice  string
+	noticed uint64
 }
 
 const (
@@ -100,6 +107,7 @@ const (
 type keys struct{ cluster string }
 
 func (k keys) followed() string   { return k.cluster + "/followed" }
+func (k keys) jobFile() string    { return k.cluster + "/followed-file" }
 func (k keys) follow() string     { return k.cluster + "/follow/" }
 func (k keys) followJob() string  { return k.follow() + "job" }
 func (k keys) followLink() string { return k.follow() + "links/" }
@@ -146,7 +154,7 @@ func (f *follower) decode(value []byte) (err error) {
 	if err := json.Unmarshal(value, &f.record); err != nil {
 		return err
 	}
-	f.settling.Time, f.inUse = settlingTime, map[uint64]uint64{}
+	f.settling.Time, f.inUse, f.failed = settlingTime, map[uint64]uint64{}, time.Now()
 	f.job, err = f.record.parse()
 	return err
 }
@@ -156,15 +164,15 @@ func (r *record) parse(sets ...string) (*job.Job, error) {
 	return job.Parse(r.File, []byte(r.Text), append(r.Sets[:len(r.Sets):len(r.Sets)], sets...))
 }
 
-// jobOf is the job of a link: the one that is followed, on its files, from the model before.
-func (f *follower) jobOf(l *chain.Link, head *chain.Link) (*job.Job, error) {
+// jobOf is the job of a link: the one that is followed, on its files, from the model before, which lies at from.
+func (f *follower) jobOf(l, head *chain.Link, from string) (*job.Job, error) {
 	var names []string
 	for _, file := range l.Files {
 		names = append(names, file.Name)
 	}
 	sets := []string{"metadata.name=" + f.jobName(l), "spec.data.train=" + string(encode(names)), "spec.checkpoint.at_end=true"}
 	if head != nil {
-		sets = append(sets, "spec.from.model="+string(encode(head.Checkpoint)))
+		sets = append(sets, "spec.from.model="+string(encode(from)))
 	}
 	j, err := f.record.parse(sets...)
 	if err == nil && head != nil {
@@ -204,15 +212,19 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 	var changed []chain.Link
 	switch {
 	case e == nil:
-		changed = f.chain.Failed("its job is gone", false)
+		changed = f.chain.Interrupted("its job is gone", false)
 	case e.GetPhase() == proto.Phase_PHASE_CANCELLED:
 		changed = f.chain.Cancelled()
+	case e.GetPhase() == proto.Phase_PHASE_FAILED && faultsContent(e, link.Files):
+		changed = f.chain.Failed(e.GetError(), true)
 	case e.GetPhase() == proto.Phase_PHASE_FAILED:
-		changed = f.chain.Failed(e.GetError(), e.GetErrorIsInput())
+		changed = f.chain.Interrupted(e.GetError(), e.GetErrorIsInput())
 	case e.Checkpoint == "":
-		changed = f.chain.Failed("its job has made no checkpoint of the model", false)
+		changed = f.chain.Interrupted("its job has made no checkpoint of the model", false)
 	case f.judged.job != link.JobNumber:
 		return nil // the gate comes first
+	case f.judged.damage != nil:
+		changed = f.chain.Interrupted(f.judged.damage.Error(), false)
 	case f.judged.rejection != nil:
 		changed = f.chain.Rejected(*f.judged.rejection)
 		for _, file := range changed[0].Files {
@@ -224,7 +236,7 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 		changed = f.chain.Done(e.GetModelHash(), e.Checkpoint)
 	}
 	if to := changed[0]; to.State != chain.Trained {
-		if to.Once {
+		if f.failed = time.Now(); to.Once {
 			f.notBefore = time.Now().Add(TroublePause) // what was missing may come back
 		}
 		m.Log.Error("files are not trained on", "job", link.Job, "files", len(link.Files), "now", to.State, "error", to.Why)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
 // Rejection is why the publishing gate has stopped a follower's job.
@@ -29,17 +30,19 @@ func (h HeldBack) Error() string { return "held back by the publishing gate: " +
 type judgement struct {
 	job       uint64
 	rejection *Rejection
+	// damage is why the job's checkpoint or the one before is lost, so that no verdict counts.
+	damage error
 }
 
 // judge asks the gate about the job of the link under way, once that is done.
 func (m *Manager) judge(ctx context.Context, f *follower) error {
 	var link *chain.Link
 	var s *proto.JobStatus
-	var checkpoint string
+	var location string
 	err := m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
 		if link = f.chain.Active(); link != nil && !link.Orphan() && f.judged.job != link.JobNumber {
 			if e := jobs.Numbered(link.JobNumber); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.Checkpoint != "" {
-				checkpoint = e.Checkpoint
+				location = e.Checkpoint
 				s, err = jobs.Status(e.Number)
 			}
 		}
@@ -48,12 +51,20 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 	if err != nil || s == nil {
 		return err
 	}
+	location, damage := m.secure(ctx, f, link, location)
+	if damage != nil && !checkpoint.Lost(damage) {
+		return damage
+	}
 	var rejection *Rejection
-	if gate, ok := m.Surroundings.(Gate); ok && f.job.Gated() {
+	if gate, ok := m.Surroundings.(Gate); ok && f.job.Gated() && damage == nil {
 		ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
 		defer cancel()
 		s.Publication = &proto.Publication{Models: f.record.Models}
-		if rejection, err = gate.Judge(ctx, s, checkpoint); err != nil { // released files, too: they are the next reference
+		rejection, err = gate.Judge(ctx, s, location) // released files, too: they are the next reference
+		if err != nil || rejection != nil {
+			damage = m.lostOrigin(ctx, f, s)
+		}
+		if err != nil && damage == nil {
 			return err
 		}
 		if link.Overruled() {
@@ -64,7 +75,7 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	f.judged = judgement{link.JobNumber, rejection}
+	f.judged = judgement{link.JobNumber, rejection, damage}
 	return nil
 }
 

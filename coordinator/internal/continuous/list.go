@@ -110,15 +110,10 @@ func (m *Manager) saveList(ctx context.Context) error {
 	m.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	there, err := readList(ctx, f.record.Models)
-	if err != nil {
+	if _, err := m.ownList(ctx, f); err != nil {
 		return err
 	}
-	if there != nil && there.Cluster != m.Identity && there.digest != f.record.Adopted {
-		return fmt.Errorf("another cluster has published the models of %s to %s since this one did. Only one may: to continue here, stop the other one, "+
-			"run fathom follow stop on this one, and start it with --follow again", there.Job, f.record.Models)
-	}
-	err = stored.With(ctx, f.record.Models, func(b checkpoint.Bucket) error {
+	err := stored.With(ctx, f.record.Models, func(b checkpoint.Bucket) error {
 		return b.Create(ctx, ListName, func(w io.Writer) error { return json.NewEncoder(w).Encode(list) })
 	})
 	if err != nil {
@@ -128,6 +123,19 @@ func (m *Manager) saveList(ctx context.Context) error {
 	defer m.mu.Unlock()
 	f.listed = f.version == version
 	return nil
+}
+
+// ownList reads the list beside the models, and fails if another cluster has taken them over.
+func (m *Manager) ownList(ctx context.Context, f *follower) (*fileList, error) {
+	there, err := readList(ctx, f.record.Models)
+	if err != nil {
+		return nil, err
+	}
+	if there != nil && there.Cluster != m.Identity && there.digest != f.record.Adopted {
+		return nil, fmt.Errorf("another cluster has published the models of %s to %s since this one did. Only one may: to continue here, stop the other one, "+
+			"run fathom follow stop on this one, and start it with --follow again", there.Job, f.record.Models)
+	}
+	return there, nil
 }
 
 // adopt gives a new follower the chain that the place of its models has. It refuses a place whose models
@@ -193,9 +201,13 @@ func (list *fileList) obstacle(ctx context.Context, last uint64) (obstacle, err 
 	}
 	err = checkpoint.ErrNone
 	if head.Checkpoint != "" {
-		err = stored.Present(ctx, head.Checkpoint)
+		// Damaged files are no obstacle: see origin.
+		err = stored.With(ctx, head.Checkpoint, func(b checkpoint.Bucket) error {
+			_, err := checkpoint.ReadManifest(ctx, b, "")
+			return err
+		})
 	}
-	if errors.Is(err, checkpoint.ErrNone) || errors.Is(err, checkpoint.ErrDamaged) {
+	if checkpoint.Lost(err) {
 		return fmt.Errorf("the checkpoint of model %s is gone or damaged (%s: %w)", head.Name(), head.Checkpoint, err), nil
 	}
 	return nil, err

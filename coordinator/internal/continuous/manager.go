@@ -19,6 +19,8 @@ type Config struct {
 	Prefix, Identity string
 	// ChainedRows is the number of rows from which checkpoints are incremental.
 	ChainedRows uint64
+	// AwaitsFile holds jobs back until ApplyFile has been tried, so that none begins with outdated settings.
+	AwaitsFile bool
 }
 
 // Manager runs the cluster's follower, if it has one.
@@ -32,6 +34,8 @@ type Manager struct {
 	// listing serialises what reads and writes the list of files, and what begins or ends a follower.
 	// It is taken before a commit.
 	listing sync.Mutex
+	// begun says that this leader has accepted a job file.
+	begun atomic.Bool
 
 	mu       sync.Mutex
 	follower *follower // nil: no files are followed

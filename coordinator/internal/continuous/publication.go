@@ -131,7 +131,9 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 	defer cancel()
 	from := e.Checkpoint
 	if from == "" { // it was trained before anybody asked for it to be published
-		if from, err = p.Cluster.Checkpoint(ctx, e.Number, checkpoint.Join(models, checkpointsFolder)); err != nil {
+		if from, err = p.Cluster.Checkpoint(ctx, e.Number, checkpoint.Join(models, checkpointsFolder)); errors.Is(err, ErrNotHeld) {
+			return fmt.Errorf("the job has made no checkpoint of its model, and %w; unless that changes, train it again under another name", err)
+		} else if err != nil {
 			return err
 		}
 		if e, s, err = p.due(ctx); err != nil || s == nil {

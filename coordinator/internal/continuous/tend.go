@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
-	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -78,6 +77,9 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 	if err := m.leaveWithdrawn(ctx, f); err != nil {
 		return err
 	}
+	if err := m.verify(ctx, f); err != nil {
+		return err
+	}
 	if err := m.saveList(ctx); err != nil {
 		return err
 	}
@@ -85,6 +87,9 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 		return err
 	}
 	if err := m.lookForFiles(ctx, f); err != nil {
+		return err
+	}
+	if err := m.retry(ctx, f); err != nil {
 		return err
 	}
 	if err := m.takeFiles(ctx, f); err != nil {
@@ -146,7 +151,7 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 // takeFiles begins the next job: its record and which files it has are one write.
 func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	m.mu.Lock()
-	if !f.fresh || !f.listed || time.Now().Before(f.notBefore) {
+	if !f.fresh || m.AwaitsFile || !f.listed || time.Now().Before(f.notBefore) {
 		m.mu.Unlock()
 		return nil
 	}
@@ -158,7 +163,11 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		return nil
 	}
 	link := &changed[len(changed)-1]
-	j, err := f.jobOf(link, head)
+	from, err := m.origin(ctx, f, head)
+	if err != nil {
+		return err
+	}
+	j, err := f.jobOf(link, head, from)
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)
 	}
@@ -172,7 +181,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	if head == nil && a.From != nil && slices.ContainsFunc(all, func(l chain.Link) bool { return l.Hash == a.From.StateHash }) {
 		return fmt.Errorf("the first model is to be trained again, but --from now names one of the later models, %s: name the model that the training began with", a.Location)
 	}
-	chained := m.chains(ctx, f, head, a.From)
+	chained := head != nil && a.From.Rows >= m.ChainedRows && from == checkpoint.Join(f.job.Spec.Checkpoint.Dir, a.From.Name)
 	resumes := link.Job != "" // in the cluster that took these files
 	return m.commit(ctx, func(jobs Jobs) (*Write, error) {
 		if f != m.follower || f.version != before {
@@ -188,14 +197,4 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		}
 		return w.and(m.setLinks(f, changed)), nil
 	})
-}
-
-// chains reports whether the job that continues from the head of the chain may rely on its checkpoint.
-func (m *Manager) chains(ctx context.Context, f *follower, head *chain.Link, before *checkpoint.Source) bool {
-	if head == nil || before.Rows < m.ChainedRows || head.Checkpoint != checkpoint.Join(f.job.Spec.Checkpoint.Dir, before.Name) {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
-	defer cancel()
-	return stored.Present(ctx, head.Checkpoint) == nil // else the servers find out what is wrong
 }

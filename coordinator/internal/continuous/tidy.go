@@ -57,7 +57,16 @@ func (m *Manager) removeModel(ctx context.Context, f *follower, link chain.Link)
 	if err := m.Surroundings.Remove(ctx, f.record.Models, link.Name()); err != nil {
 		return err
 	}
-	if err := removeRuns(ctx, folder, run); err != nil {
+	runs := []string{run}
+	if err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
+		if e := jobs.Numbered(link.JobNumber); e != nil {
+			runs = append(runs, e.Runs()...)
+		}
+		return nil, nil
+	}); err != nil {
+		return err
+	}
+	if err := f.removeRuns(ctx, folder, link, runs); err != nil {
 		return err
 	}
 	m.Log.Info("an old model is deleted", "name", link.Name())
@@ -96,7 +105,7 @@ func (f *follower) scrap(jobs Jobs) (all []scrap, rest bool) {
 
 // removeScrap deletes what a job has left, and notes it.
 func (m *Manager) removeScrap(ctx context.Context, f *follower, s scrap) error {
-	if err := removeRuns(ctx, f.job.Spec.Checkpoint.Dir, s.runs...); err != nil {
+	if err := f.removeRuns(ctx, f.job.Spec.Checkpoint.Dir, s.link, s.runs); err != nil {
 		return err
 	}
 	return m.commit(ctx, func(Jobs) (*Write, error) {
@@ -110,7 +119,22 @@ func (m *Manager) removeScrap(ctx context.Context, f *follower, s scrap) error {
 	})
 }
 
-// removeRuns deletes all checkpoints of runs, but for the files that others build on.
-func removeRuns(ctx context.Context, folder string, runs ...string) error {
-	return stored.With(ctx, folder, func(b checkpoint.Bucket) error { return checkpoint.Retire(ctx, b, runs...) })
+// removeRuns deletes all checkpoints of a link's runs, but for the files that others build on. In the model store,
+// which no other follower shares, it also finds the runs of an earlier cluster by their job's name.
+func (f *follower) removeRuns(ctx context.Context, folder string, link chain.Link, runs []string) error {
+	return stored.With(ctx, folder, func(b checkpoint.Bucket) error {
+		if folder == checkpoint.Join(f.record.Models, checkpointsFolder) {
+			names, err := b.List(ctx, "")
+			if err != nil {
+				return err
+			}
+			for _, name := range names {
+				if run, _, _ := strings.Cut(name, "/"); strings.TrimRight(run, "0123456789abcdef") == link.Job+"-" {
+					runs = append(runs, run)
+				}
+			}
+		}
+		slices.Sort(runs)
+		return checkpoint.Retire(ctx, b, slices.Compact(runs)...)
+	})
 }

@@ -21,6 +21,7 @@ const (
 	Model   = "model"   // a model is published
 	Aside   = "aside"   // a file is not trained on
 	Again   = "again"   // a job failed, and its files are tried again
+	Damage  = "damage"  // a checkpoint was damaged, and the chain continues
 	Trouble = "trouble" // the chain waits
 )
 
@@ -77,6 +78,8 @@ func (e Event) what() string {
 			before += fmt.Sprintf("%s: %s\n", e.Job, e.Budget)
 		}
 		return fmt.Sprintf("%s%s: model %s in %s", before, e.Job, e.StateHash, text.Line(e.Model))
+	case Damage:
+		return e.Job + ": " + text.Line(e.Why)
 	case Again:
 		return fmt.Sprintf("%s failed, and its files are tried again: %s", e.Job, text.Line(e.Why))
 	case Aside:
@@ -94,6 +97,7 @@ type Events struct {
 	earlier map[uint64]bool   // links that were trained at the first look
 	newest  string
 	trouble string
+	damage  string
 	// noticed is how many notices of the job noticing have been told.
 	noticing string
 	noticed  int
@@ -137,6 +141,9 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 	for _, l := range f.GetLinks() {
 		before := s.known[l.GetNumber()]
 		s.known[l.GetNumber()] = l.GetState()
+		if why := l.GetWhy(); l.GetState() == "trained" && why != "" && why != s.damage {
+			s.damage, all = why, append(all, Event{Kind: Damage, Job: l.GetJob(), Why: why})
+		}
 		if first && l.GetState() == "trained" {
 			s.earlier[l.GetNumber()] = true
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/budget"
 	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
+	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/cmd/internal/training/gate"
@@ -228,6 +229,9 @@ func add(ctx context.Context, models, name, from string, how adding) (err error)
 		return err
 	}
 	m, _, err := checkpoints.Newest(ctx, from)
+	if there != "" && (fault.IsInput(err) || checkpoint.Lost(err)) {
+		return nil // the model has outlived its checkpoint
+	}
 	if err != nil || there == m.StateHash {
 		return err
 	}

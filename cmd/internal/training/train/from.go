@@ -18,6 +18,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 )
 
@@ -28,8 +29,8 @@ const TuningFile = "tuning.json"
 // is the checkpoint of the trained model, which has the optimizers' state, else the exported model,
 // which is not whole. In that of a tuning it is the model of the best trial.
 func FindModel(ctx context.Context, from string) (location string, whole bool, err error) {
-	if location, err := newestIn(ctx, from); location != "" || err != nil {
-		return location, true, err
+	if location, whole, err := newestIn(ctx, from); location != "" || err != nil {
+		return location, whole, err
 	}
 	if strings.Contains(from, "://") {
 		return from, true, nil
@@ -62,7 +63,7 @@ func FindModel(ctx context.Context, from string) (location string, whole bool, e
 	if err != nil {
 		return "", false, err
 	}
-	if of != "" {
+	if of != "" && (missing != nil || !damaged(ctx, of)) {
 		return of, true, nil
 	}
 	if missing != nil {
@@ -72,16 +73,27 @@ func FindModel(ctx context.Context, from string) (location string, whole bool, e
 }
 
 // newestIn is the newest model at a place that run --follow hands models out to, or in its working
-// directory: the checkpoint, if it lies there, too. "" when the location is no such place.
-func newestIn(ctx context.Context, place string) (string, error) {
+// directory: the checkpoint, if it lies there intact. "" when the location is no such place.
+func newestIn(ctx context.Context, place string) (location string, whole bool, err error) {
 	if followed, err := Followed(place); err == nil && followed != nil {
 		place = filepath.Join(place, ModelsDir)
 	}
-	place, err := bucket.Absolute(place)
-	if err != nil {
-		return "", err
+	if place, err = bucket.Absolute(place); err != nil {
+		return "", false, err
 	}
-	return artifact.Newest(ctx, place)
+	if location, err = artifact.Newest(ctx, place); location == "" || err != nil {
+		return "", false, err
+	}
+	model, err := export.Locate(ctx, place)
+	if err == nil && location != model && damaged(ctx, location) {
+		return model, false, nil
+	}
+	return location, true, err
+}
+
+// damaged reports whether a checkpoint fails its checksums. Other errors show when it is read.
+func damaged(ctx context.Context, location string) bool {
+	return checkpoint.Lost(new(checkpoint.Verifier).Verify(ctx, location))
 }
 
 // trainedHash is that of the model a run has exported, or after run --no-export of the one in its

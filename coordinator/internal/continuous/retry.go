@@ -1,0 +1,34 @@
+package continuous
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/internal/chain"
+)
+
+// unreachable are the words in which workers report a file that they cannot get at.
+var unreachable = []string{"no such file", "no such bucket", "the store refuses", "the store answers", "no file", "does not exist", "not found", "not a directory", "denied", "has no room"}
+
+// faultsContent reports whether a job has failed because of what is in one of its files. Bad input may also be a
+// setting, a validation file or the earlier model, and a worker without its volume finds no file at all.
+// Only the text of the error is stored.
+func faultsContent(e *Job, files []chain.File) bool {
+	says := func(words string) bool {
+		return strings.Contains(strings.ToLower(e.GetError()), strings.ToLower(words))
+	}
+	return e.GetErrorIsInput() && !slices.ContainsFunc(unreachable, says) &&
+		slices.ContainsFunc(files, func(f chain.File) bool { return says(f.Base()) })
+}
+
+// retry brings back a file that was set aside through no fault of its own, when that is due.
+func (m *Manager) retry(ctx context.Context, f *follower) error {
+	return m.commit(ctx, func(Jobs) (*Write, error) {
+		if f != m.follower || !f.fresh {
+			return nil, nil
+		}
+		return m.setLinks(f, f.chain.Due(f.seen, time.Since(f.failed))), nil
+	})
+}
