@@ -196,7 +196,7 @@ var layers = map[string][]string{
 	"cmd/internal/inference/serve/triton": {},
 	"cmd/internal/inference/serve":        {"compute/model", "cmd/internal/inference/artifact", "cmd/internal/inference/serve/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
-	"cmd/internal/training/train": {"cmd/internal/analysis/budget", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/platform/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator/client", "coordinator/job",
+	"cmd/internal/training/train": {"proto/text", "cmd/internal/analysis/budget", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/platform/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},
 	// tune runs trials as jobs of a cluster, and makes an ensemble of the best.
 	"cmd/internal/training/tune": {"cmd/internal/inference/artifact", "cmd/internal/inference/predict", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version",

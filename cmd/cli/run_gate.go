@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/training/gate"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 // checkGated refuses --fail-on-gate for a job that gets no verdict.
@@ -38,6 +39,9 @@ func (a *app) judge(ctx context.Context, s *proto.JobStatus, r *report.Result, f
 	}
 	if r.Gate, err = gate.JudgeOnce(ctx, c); err == nil || ctx.Err() != nil {
 		return context.Cause(ctx)
+	}
+	if bucket.Passing(err, false) {
+		return err // the run waits, and asks again
 	}
 	// The model is trained, so the run goes on. A model that could not be checked has not passed.
 	fmt.Fprintf(a.err, "%s: %s\n", r.Job, errorText(err))
