@@ -195,6 +195,7 @@ func (t *Trainer) Train(ctx context.Context, lanes []int, lastStep uint64, progr
 		if err != nil {
 			return err
 		}
+		version = max(version, t.cfg.Start) // a replica that has just failed to load its checkpoint answers 0
 		if version >= lastStep || len(lanes) == 0 {
 			return nil
 		}
