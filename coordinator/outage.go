@@ -117,7 +117,7 @@ func (l *leader) interruptedAs(spec []byte) *entry {
 // refusalCode tells clients whether a job that was not admitted is at fault itself.
 func refusalCode(err error) codes.Code {
 	if bucket.Passing(err, false) {
-		return codes.Aborted
+		return codes.FailedPrecondition
 	}
 	return codes.InvalidArgument
 }

@@ -52,7 +52,7 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	var done *report.Result
 	var restored string
 	err = c.Follow(ctx, j, f.timeout, a.dial, func(why error) {
-		if rpcStatus(why).Code() == codes.Aborted {
+		if rpcStatus(why).Code() == codes.FailedPrecondition {
 			fmt.Fprintf(a.err, "%s: waits for its storage: %s\n", name, errorText(why))
 			return
 		}

@@ -106,7 +106,7 @@ func submitted(ctx context.Context, c client.API, j *job.Job, waits func(why err
 				j = j.AsSubmitted(stored)
 			}
 			return sameJob(s.GetSpec(), j)
-		case status.Code(err) == codes.Aborted:
+		case status.Code(err) == codes.FailedPrecondition:
 			if !told {
 				waits(err)
 			}
