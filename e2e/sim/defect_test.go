@@ -24,7 +24,7 @@ type defect struct {
 // defectVariable names the defect that acts.
 const defectVariable = "FATHOM_SIM_DEFECT"
 
-var defects = []defect{
+var defects = append([]defect{
 	{"a copy of a push is applied once more", "ps/fsm/apply.go",
 		"\tif status != Accepted {\n\t\ts.recycle(c)\n",
 		`	if status == Duplicate && c.push.ID.Step == s.model.version && defect("a copy of a push is applied once more") {
@@ -110,6 +110,24 @@ var defects = []defect{
 	{"a deposed leader goes on sending in its old term", "ps/replica/term.go",
 		"return term < t.term()",
 		`return term < t.term() && !defect("a deposed leader goes on sending in its old term")`},
+}, skipped()...)
+
+// skips are defects in which a function returns at once. Each has a test that must find it.
+var skips = []struct{ name, file, head, result, test string }{
+	{"a late block stays with its worker", "coordinator/task/evaluation.go", "now time.Time) (late []int) {", "nil", "WorkerReachesNoServer"},
+	{"a follower waits for all servers", "coordinator/majority.go", "makesDo(now time.Time) bool {", "false", "OnAMajority"},
+	{"a rollback spares the descendants", "ps/export/lineage.go", "place, name, instead string) error {", "nil", "OutlivesItsStore"},
+	{"published models are not verified", "cmd/internal/training/follow/repair.go", "(found map[string]error, err error) {", "nil, nil", "OutlivesItsStore"},
+	{"checkpoints are not verified", "ps/checkpoint/verify.go", "location string) (err error) {", "nil", "OutlivesItsStore"},
+	{"an outage is bad input", "ps/bucket/passing.go", "seen bool) bool {", "false", "WaitsForItsVolume"},
+	{"a job replaces the one that overtook it", "cmd/internal/training/follow/withdrawn.go", "(was string, err error) {", `"", nil`, "OverlappingPublishers"},
+}
+
+func skipped() (all []defect) {
+	for _, s := range skips {
+		all = append(all, defect{s.name, s.file, s.head, fmt.Sprintf("%s\nif defect(%q) { return %s }", s.head, s.name, s.result)})
+	}
+	return all
 }
 
 // shownBy has the kind of fault that brings a rare defect to light: only schedules with it are tried.
@@ -206,6 +224,11 @@ func TestDefectsAreFound(t *testing.T) {
 			}
 			if strings.Contains(d.name, "leaves") {
 				tests = "TestSimulationOfDriftingIds$"
+			}
+			for _, s := range skips {
+				if s.name == d.name {
+					tests = s.test
+				}
 			}
 			if fails, out := run(t, d.name, tests, schedules); fails {
 				t.Logf("found: %s", firstFailure(out))

@@ -107,3 +107,11 @@ func TestNamedFaults(t *testing.T) {
 		}
 	})
 }
+
+func TestAJobEndsThoughAWorkerReachesNoServer(t *testing.T) {
+	known := baseline(t, nil)
+	o := simulate(t, "cut-", 0, schedule{}, known.copy(), func(c *cluster) { c.cutOff(workers[:1], servers, true) })
+	if got := o.status.GetModelHash(); got != known.model {
+		t.Errorf("the model is %q, want %s", got, known.model)
+	}
+}

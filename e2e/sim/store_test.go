@@ -223,6 +223,13 @@ func (v *volume) spoil(pattern string) {
 	}
 }
 
+func (v *volume) restart(names []string) {
+	for _, name := range names {
+		v.kill(v.node(name), false)
+		v.start(v.node(name))
+	}
+}
+
 // storeFaults each begin when a file has arrived.
 var storeFaults = []struct {
 	name string
@@ -240,7 +247,14 @@ var storeFaults = []struct {
 		v.lossy.Store(false)
 	}},
 	{"a damaged model", func(_ context.Context, v *volume) { v.spoil(filepath.Join(v.models, "000002", "*.arrow")) }},
-	{"a damaged checkpoint", func(_ context.Context, v *volume) { v.spoil(filepath.Join(v.checkpoints(), "*", "*", "shard*")) }},
+	{"a damaged checkpoint", func(_ context.Context, v *volume) {
+		runs, _ := filepath.Glob(filepath.Join(v.checkpoints(), "*"))
+		for _, run := range runs {
+			v.spoil(filepath.Join(run, "*", "shard*"))
+		}
+		v.watch(3*time.Second, nil) // the follower may or may not notice before the servers lose their memory
+		v.restart(servers)
+	}},
 	{"a rollback during an export", func(ctx context.Context, v *volume) {
 		names := v.ancestry()
 		trained := func() int {
@@ -258,10 +272,7 @@ var storeFaults = []struct {
 	}},
 	{"a lost coordinator", func(_ context.Context, v *volume) {
 		v.watch(time.Duration(5000+v.rng.IntN(3000))*time.Millisecond, nil)
-		for _, name := range v.names(roleCoordinator) {
-			v.kill(v.node(name), false)
-			v.start(v.node(name))
-		}
+		v.restart(coordinators)
 	}},
 }
 
@@ -311,22 +322,55 @@ func TestAFollowerOutlivesItsStore(t *testing.T) {
 	}
 }
 
+// TestAJobWaitsForItsVolume: it goes away for two minutes as a warm start begins, or before its last checkpoint.
+func TestAJobWaitsForItsVolume(t *testing.T) {
+	days := writeFollowed(t)
+	onVolume(t, *first, func(string) []string { return days[:1] }, func(ctx context.Context, v *volume) {
+		first := v.trainJob(ctx, "first", nil, func() {})
+		want := v.trainJob(ctx, "calm", first, func() {}).GetModelHash()
+		for _, phase := range []proto.Phase{proto.Phase_PHASE_STARTING, proto.Phase_PHASE_TRAINING} {
+			name := fmt.Sprint("phase", int(phase))
+			s := v.trainJob(ctx, name, first, func() {
+				until(time.Minute, func() bool { s, err := v.ctl.Status(ctx, name); return err == nil && s.GetPhase() >= phase })
+				v.down.Store(true)
+				<-time.After(2 * time.Minute)
+				v.down.Store(false)
+			})
+			if s.GetModelHash() != want || len(s.GetCheckpoints()) == 0 {
+				v.wrong.Errorf("%v: the model is %q, want %s with a checkpoint: %s", phase, s.GetModelHash(), want, s.GetError())
+			}
+		}
+	})
+}
+
+func checkpointOf(s *proto.JobStatus) string {
+	return s.GetCheckpoints()[len(s.GetCheckpoints())-1].GetLocation()
+}
+
+// trainJob returns the last status of a job, which continues from another unless that is nil.
+func (v *volume) trainJob(ctx context.Context, name string, from *proto.JobStatus, meanwhile func()) *proto.JobStatus {
+	ctx, cancel := context.WithTimeout(ctx, 2*progressLimit)
+	defer cancel()
+	j, err := job.FromJSON(v.small(1))
+	v.must(err)
+	if j.Metadata.Name = name; from != nil {
+		j.Spec.From = &job.From{Model: checkpointOf(from)}
+	}
+	_, err = v.ctl.Submit(ctx, j.JSON())
+	meanwhile()
+	v.must(errors.Join(err, v.ctl.Watch(ctx, name, func(*proto.JobStatus) error { return nil })))
+	s, err := v.ctl.Status(ctx, name)
+	v.must(err)
+	return s
+}
+
 // TestOverlappingPublishers: of two jobs that continue from the current model, one is published and the other is told why not.
 func TestOverlappingPublishers(t *testing.T) {
 	days, day := writeFollowed(t), 0
 	onVolume(t, *first, func(string) []string { return days[day+1 : day+2] }, func(ctx context.Context, v *volume) {
-		var jobs []*proto.JobStatus
-		checkpointOf := func(s *proto.JobStatus) string { return s.GetCheckpoints()[len(s.GetCheckpoints())-1].GetLocation() }
-		for day = range 4 {
-			j, err := job.FromJSON(v.small(1))
-			if j.Metadata.Name = fmt.Sprint("day", day); day > 0 {
-				j.Spec.From = &job.From{Model: checkpointOf(jobs[min(day-1, 1)])}
-			}
-			_, refused := v.ctl.Submit(ctx, j.JSON())
-			v.must(errors.Join(err, refused, v.ctl.Watch(ctx, j.Metadata.Name, func(*proto.JobStatus) error { return nil })))
-			s, err := v.ctl.Status(ctx, j.Metadata.Name)
-			v.must(err)
-			jobs = append(jobs, s)
+		var jobs [4]*proto.JobStatus
+		for day = range jobs {
+			jobs[day] = v.trainJob(ctx, fmt.Sprint("day", day), jobs[day/2], func() {})
 		}
 		_, publisher, _ := cli.Publishing()
 		publish := func(s *proto.JobStatus) bool {
