@@ -7,8 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 
@@ -69,27 +67,4 @@ func lock(ctx context.Context, path string) (*os.File, error) {
 		}
 	}
 	return dir, nil
-}
-
-// Stamps returns, for all files of a bucket of Open, a text that changes when the file is written.
-func Stamps(ctx context.Context, b Bucket) (map[string]string, error) {
-	stamps := map[string]string{}
-	if o, ok := b.(object); ok {
-		for found, err := range o.store.List(ctx, o.prefix) {
-			if err != nil {
-				return nil, err
-			}
-			stamps[strings.TrimPrefix(found.Key, o.prefix)] = fmt.Sprint(found.Size, " ", found.Version)
-		}
-		return stamps, nil
-	}
-	names, err := b.List(ctx, "")
-	for _, name := range names {
-		if info, err := os.Stat(filepath.Join(string(b.(directory)), name)); err == nil {
-			stamps[name] = fmt.Sprint(info.Size(), info.ModTime().UnixNano())
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			stamps[name] = err.Error()
-		}
-	}
-	return stamps, err
 }

@@ -1,26 +1,32 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
 	"time"
 )
 
-// An unchanged checkpoint is read again after a time that grows with its size, which bounds the traffic.
+// Disks decay, so unchanged files are read again, after a time that grows with their size. A bucket has checksums of its own,
+// and reading it may cost money, so its files get the longest time.
 const (
 	rereadBytesPerSecond = 100 << 10
 	rereadPauseMax       = 24 * time.Hour
 )
 
-// Verifier compares checkpoints and their bases with their checksums. It remembers the files of the last one,
-// so that checking the next one of a chain reads only what is new or was modified. The zero value is ready.
+// Verifier compares files with their checksums. It remembers the sound ones, so that checking the next checkpoint or model
+// of a chain reads only what is new, modified or due. The zero value is ready, and it is safe for concurrent use.
 type Verifier struct {
-	sound map[Base]verified
+	// trusted has a time for the location, the stamp and the checksum of a file.
+	trusted sync.Map
 }
-
-type verified struct{ modified, read time.Time }
 
 // Lost reports whether an error says that a checkpoint is damaged or gone, and not merely out of reach.
 func Lost(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrNone) }
@@ -38,30 +44,54 @@ func (v *Verifier) Verify(ctx context.Context, location string) (err error) {
 		return err
 	}
 	var files []Base
-	var size int64
 	for _, f := range m.Files {
-		for _, file := range f.chain(name) {
-			files, size = append(files, file), size+file.Bytes
+		files = append(files, f.chain(name)...)
+	}
+	bad, err := v.Damaged(ctx, dir, files)
+	for _, f := range files {
+		err = cmp.Or(err, bad[f])
+	}
+	return err
+}
+
+// Damaged returns what is wrong with some files below a location. The error is about reaching them.
+func (v *Verifier) Damaged(ctx context.Context, location string, files []Base) (map[Base]error, error) {
+	b, err := Open(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	defer b.Close() // read only
+	stamps, err := stampsOf(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	for key, until := range v.trusted.Range {
+		if !time.Now().Before(until.(time.Time)) {
+			v.trusted.Delete(key)
 		}
 	}
-	trusted := min(time.Duration(size/rereadBytesPerSecond)*time.Second, rereadPauseMax)
-	sound := map[Base]verified{}
-	for _, file := range files {
-		last := v.sound[file]
-		modified, err := Modified(ctx, dir, file.Name)
-		if err == nil && (!modified.Equal(last.modified) || time.Since(last.read) >= trusted) {
-			last, err = verified{modified, time.Now()}, file.verify(ctx, b)
+	bad := map[Base]error{}
+	for _, f := range files {
+		key := [...]string{location, f.Name, stamps[f.Name], f.SHA256}
+		if _, sound := v.trusted.Load(key); sound || bad[f] != nil {
+			continue
 		}
-		if errors.Is(err, fs.ErrNotExist) {
-			return damaged(file.Name, "it is gone")
+		period := rereadPauseMax
+		if _, local := b.(directory); local {
+			period = min(period, time.Duration(f.Bytes/rereadBytesPerSecond)*time.Second)
 		}
-		if err != nil {
-			return err
+		switch err := f.verify(ctx, b); {
+		case err == nil:
+			v.trusted.Store(key, time.Now().Add(period))
+		case errors.Is(err, fs.ErrNotExist):
+			bad[f] = damaged(f.Name, "it is gone")
+		case errors.Is(err, ErrDamaged):
+			bad[f] = err
+		default:
+			return nil, err
 		}
-		sound[file] = last
 	}
-	v.sound = sound
-	return nil
+	return bad, nil
 }
 
 func (f Base) verify(ctx context.Context, b Bucket) error {
@@ -71,4 +101,27 @@ func (f Base) verify(ctx context.Context, b Bucket) error {
 	}
 	_, err = io.Copy(io.Discard, r)
 	return errors.Join(err, r.Close())
+}
+
+// stampsOf returns, for all files of a bucket of Open, a text that changes when the file is written.
+func stampsOf(ctx context.Context, b Bucket) (map[string]string, error) {
+	stamps := map[string]string{}
+	if o, ok := b.(object); ok {
+		for found, err := range o.store.List(ctx, o.prefix) {
+			if err != nil {
+				return nil, err
+			}
+			stamps[strings.TrimPrefix(found.Key, o.prefix)] = fmt.Sprint(found.Size, " ", found.Version)
+		}
+		return stamps, nil
+	}
+	names, err := b.List(ctx, "")
+	for _, name := range names {
+		if info, err := os.Stat(filepath.Join(string(b.(directory)), name)); err == nil {
+			stamps[name] = fmt.Sprint(info.Size(), info.ModTime().UnixNano())
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			stamps[name] = err.Error()
+		}
+	}
+	return stamps, err
 }

@@ -95,13 +95,13 @@ func (e *Entry) Descends(from string) bool {
 }
 
 // Files returns all that the model needs besides its manifest, by their paths below the store.
-func (e *Entry) Files() (all []checkpoint.File) {
+func (e *Entry) Files() (all []checkpoint.Base) {
 	if e.Manifest == nil {
 		return nil
 	}
 	add := func(model string, files []File) {
 		for _, f := range files {
-			all = append(all, checkpoint.File{Name: model + "/" + f.Name, Bytes: f.Bytes, SHA256: f.SHA256})
+			all = append(all, checkpoint.Base{Name: model + "/" + f.Name, Bytes: f.Bytes, SHA256: f.SHA256})
 		}
 	}
 	add(e.Name, e.Manifest.files())

@@ -5,91 +5,40 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"path"
 	"slices"
-	"sync"
-	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/cmd/internal/training/gate"
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 )
 
-// A file is read again when it has been written. Disks also decay without that, so it is trusted for only a second for every
-// trustedBytes, and for a day at most. A bucket has checksums of its own, and reading it may cost money.
-const trustedBytes, trustedMax = 100 << 10, 24 * time.Hour
-
-// trusted has the files that this process has found intact, by their location, stamp and checksum, and until when.
-var trusted = struct {
-	sync.Mutex
-	until map[[3]string]time.Time
-}{until: map[[3]string]time.Time{}}
+// verifier remembers the files of models that this process has found intact.
+var verifier checkpoint.Verifier
 
 // damage returns what is wrong with each of some models of a store, by name. The error is about reaching the store.
 func damage(ctx context.Context, models string, of ...*export.Entry) (found map[string]error, err error) {
-	trusted.Lock()
-	maps.DeleteFunc(trusted.until, func(_ [3]string, until time.Time) bool { return time.Now().After(until) })
-	trusted.Unlock()
+	var files []checkpoint.Base
+	for _, e := range of {
+		files = append(files, e.Files()...)
+	}
+	bad, err := verifier.Damaged(ctx, models, files)
 	found = map[string]error{}
-	return found, checkpoints.WithBucket(ctx, models, func(b checkpoint.Bucket) error {
-		stamps, err := checkpoint.Stamps(ctx, b)
-		if err != nil {
-			return err
+	for _, e := range of {
+		if e.Manifest == nil {
+			found[e.Name] = errors.New("its manifest is damaged or missing")
 		}
-		verdicts := map[[2]string]error{} // models share files
-		for _, e := range of {
-			if e.Manifest == nil {
-				found[e.Name] = errors.New("its manifest is damaged or missing")
-			}
-			for _, f := range e.Files() {
-				key := [2]string{f.Name, f.SHA256}
-				if _, known := verdicts[key]; !known {
-					verdicts[key] = verify(ctx, b, models, stamps[f.Name], f)
-				}
-				if err := verdicts[key]; errors.Is(err, checkpoint.ErrDamaged) || errors.Is(err, fs.ErrNotExist) {
-					found[e.Name] = err
-				} else if err != nil {
-					return err
-				}
+		for _, f := range e.Files() {
+			if bad[f] != nil {
+				found[e.Name] = fmt.Errorf("%s has changed or is missing", f.Name)
 			}
 		}
-		return nil
-	})
-}
-
-// verify compares a file with its checksum, unless it is trusted.
-func verify(ctx context.Context, b checkpoint.Bucket, models, stamp string, f checkpoint.File) error {
-	key := [3]string{checkpoint.Join(models, f.Name), stamp, f.SHA256}
-	trusted.Lock()
-	_, known := trusted.until[key]
-	trusted.Unlock()
-	if known {
-		return nil
 	}
-	r, err := checkpoint.OpenFile(ctx, b, "", f)
-	if err != nil {
-		return err
-	}
-	defer r.Close() // read only
-	if _, err := io.Copy(io.Discard, r); err != nil {
-		return err
-	}
-	period := trustedMax
-	if !bucket.IsURL(models) {
-		period = min(period, time.Duration(f.Bytes/trustedBytes)*time.Second)
-	}
-	trusted.Lock()
-	defer trusted.Unlock()
-	trusted.until[key] = time.Now().Add(period)
-	return nil
+	return found, err
 }
 
 var _ coordinator.Repairs = Surroundings{}
@@ -166,7 +115,7 @@ func fallback(all export.Lineage, name string) string {
 		folders[path.Dir(f.Name)] = true
 	}
 	for _, other := range slices.Backward(all[:slices.Index(all, e)]) {
-		if other.Manifest != nil && other.Withdrawn() == nil && !slices.ContainsFunc(other.Files(), func(f checkpoint.File) bool { return folders[path.Dir(f.Name)] }) {
+		if other.Manifest != nil && other.Withdrawn() == nil && !slices.ContainsFunc(other.Files(), func(f checkpoint.Base) bool { return folders[path.Dir(f.Name)] }) {
 			return other.Name
 		}
 	}
