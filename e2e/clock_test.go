@@ -16,10 +16,10 @@ import (
 // that ends in a slash stands for a folder.
 var wallClock = map[string]string{
 	"cmd/cli/":                                "shown to people",
-	"cmd/internal/reporting/report/":          "shown to people",
-	"cmd/internal/reporting/jobtest/":         "a moment that tests have fixed",
+	"coordinator/report/":                     "shown to people",
+	"coordinator/report/jobtest/":             "a moment that tests have fixed",
 	"cmd/internal/platform/process/expiry.go": "when a certificate ends, shown",
-	"cmd/internal/training/follow/days.go":    "when a model was trained, shown",
+	"coordinator/follow/days.go":              "when a model was trained, shown",
 	"cmd/internal/inference/serve/usage.go":   "when a model last answered, for Triton's statistics",
 	"cmd/internal/training/draft/column.go":   "a time in the data, not the clock",
 	"cmd/internal/reporting/history/":         "seconds since the job was created, shown",

@@ -140,83 +140,83 @@ var layers = map[string][]string{
 	"cmd/internal/platform/licenses/collect": {"cmd/internal/platform/licenses"},
 
 	"deploy/jobs":                 {},
-	"cmd/internal/training/draft": {"compute/model", "compute/random", "compute/eval", "compute/kernel", "ps/bucket", "cmd/internal/platform/fault", "coordinator/job", "worker/dataset"},
+	"cmd/internal/training/draft": {"compute/model", "compute/random", "compute/eval", "compute/kernel", "ps/bucket", "proto/fault", "coordinator/job", "worker/dataset"},
 	// show and fault are what the packages of commands share: numbers and tables for people, and whose fault an error is.
-	"cmd/internal/platform/show":  {"proto/text"},
-	"cmd/internal/platform/fault": {},
+	"proto/text/show": {"proto/text"},
+	"proto/fault":     {},
 	// profile has where a run's time goes: pprof files, and what the processes export.
-	"cmd/internal/reporting/profile": {"cmd/internal/platform/show", "cmd/internal/platform/fault", "proto/identity"},
+	"cmd/internal/reporting/profile": {"proto/text/show", "proto/fault", "proto/identity"},
 	// scheduling is for processes that answer requests, and those that measure them.
 	"cmd/internal/inference/scheduling": {},
 	// process is the shell around every long-running process.
-	"cmd/internal/platform/process": {"ps/tracing", "cmd/internal/platform/fault", "cmd/internal/reporting/profile", "proto/identity"},
+	"cmd/internal/platform/process": {"ps/tracing", "proto/fault", "cmd/internal/reporting/profile", "proto/identity"},
 	// version is the build that runs, checkpoints are found where people say they are, hashes are those
 	// of a run's steps, and artifact joins a model's tables and its job.
-	"cmd/internal/platform/version":     {"compute/kernel"},
-	"cmd/internal/training/checkpoints": {"proto", "cmd/internal/platform/fault", "coordinator/job", "ps/bucket", "ps/checkpoint", "ps/fsm"},
-	"cmd/internal/training/hashes":      {"cmd/internal/platform/fault", "coordinator/client", "proto", "proto/identity", "ps/fsm"},
-	"cmd/internal/inference/artifact": {"ps/bucket", "cmd/internal/training/checkpoints", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version", "compute/embedding", "compute/model", "coordinator/client", "coordinator/job",
+	"proto/version":                     {"compute/kernel"},
+	"cmd/internal/training/checkpoints": {"proto", "proto/fault", "coordinator/job", "ps/bucket", "ps/checkpoint", "ps/fsm"},
+	"cmd/internal/training/hashes":      {"proto/fault", "coordinator/client", "proto", "proto/identity", "ps/fsm"},
+	"worker/artifact": {"ps/bucket", "cmd/internal/training/checkpoints", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "compute/model", "coordinator/client", "coordinator/job",
 		"proto", "proto/identity", "ps/checkpoint", "ps/client", "ps/export", "ps/fsm", "ps/table", "shard"},
 	// onnx writes an exported model for other people's runtimes; artifact, graphtest and trainer are for its tests.
-	"cmd/internal/inference/onnx": {"cmd/internal/inference/artifact", "compute/embedding", "compute/graph", "compute/graph/graphtest", "compute/model", "compute/random", "compute/supernet", "coordinator/job", "ps/table",
+	"cmd/internal/inference/onnx": {"worker/artifact", "compute/embedding", "compute/graph", "compute/graph/graphtest", "compute/model", "compute/random", "compute/supernet", "coordinator/job", "ps/table",
 		"ps/client", "ps/export", "ps/newfile", "shard", "worker/dataset", "worker/trainer"},
 	// bench measures each of the lower layers by itself.
-	"cmd/internal/analysis/bench": {"cmd/internal/inference/artifact", "cmd/internal/platform/fault", "cmd/internal/inference/scheduling", "cmd/internal/inference/serve/engine", "cmd/internal/platform/show", "cmd/internal/reporting/profile", "cmd/internal/inference/untrained", "cmd/internal/platform/version", "shard", "compute/random", "compute/kernel", "compute/gemm", "compute/optim", "compute/model",
+	"cmd/internal/analysis/bench": {"worker/artifact", "proto/fault", "cmd/internal/inference/scheduling", "worker/scoring/engine", "proto/text/show", "cmd/internal/reporting/profile", "worker/artifact/untrained", "proto/version", "shard", "compute/random", "compute/kernel", "compute/gemm", "compute/optim", "compute/model",
 		"ps/wire", "ps/table", "ps/fsm", "ps/client", "proto", "coordinator/client", "coordinator/job", "worker/dataset", "worker/trainer"},
-	"cmd/internal/training/chaos": {"cmd/internal/platform/show", "proto", "proto/identity", "coordinator/job", "deploy/plan"},
+	"cmd/internal/training/chaos": {"proto/text/show", "proto", "proto/identity", "coordinator/job", "deploy/plan"},
 	// report is what is told of a job, progress how it is shown while the job goes on, predict what an
 	// exported model says of records; jobtest is a coordinator's words for their tests.
-	"cmd/internal/reporting/jobtest": {"proto"},
+	"coordinator/report/jobtest": {"proto"},
 	// history is the course of a training, which pages draw and runs keep; live serves the page of a cluster.
-	"cmd/internal/reporting/history":     {"cmd/internal/platform/show", "proto"},
-	"cmd/internal/reporting/runs":        {"cmd/internal/reporting/history", "cmd/internal/reporting/report", "ps/newfile"},
-	"cmd/internal/reporting/tensorboard": {"cmd/internal/reporting/jobtest", "cmd/internal/platform/show", "proto"},
-	"cmd/internal/reporting/live":        {"cmd/internal/reporting/history", "cmd/internal/reporting/jobtest", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/reporting/runs", "cmd/internal/platform/show", "coordinator/client", "proto"},
-	"cmd/internal/reporting/report": {"cmd/internal/training/checkpoints", "ps/bucket", "ps/checkpoint", "cmd/internal/reporting/history", "cmd/internal/reporting/jobtest", "cmd/internal/inference/artifact", "cmd/internal/reporting/profile", "cmd/internal/platform/show", "cmd/internal/platform/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
+	"cmd/internal/reporting/history":     {"proto/text/show", "proto"},
+	"cmd/internal/reporting/runs":        {"cmd/internal/reporting/history", "coordinator/report", "ps/newfile"},
+	"cmd/internal/reporting/tensorboard": {"coordinator/report/jobtest", "proto/text/show", "proto"},
+	"cmd/internal/reporting/live":        {"cmd/internal/reporting/history", "coordinator/report/jobtest", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/reporting/runs", "proto/text/show", "coordinator/client", "proto"},
+	"coordinator/report": {"cmd/internal/training/checkpoints", "ps/bucket", "ps/checkpoint", "cmd/internal/reporting/history", "coordinator/report/jobtest", "worker/artifact", "cmd/internal/reporting/profile", "proto/text/show", "proto/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
 		"proto", "proto/text", "ps/export", "ps/newfile", "shard", "worker/dataset"},
-	"cmd/internal/reporting/progress": {"cmd/internal/reporting/report", "cmd/internal/platform/show", "proto", "worker/dataset"},
+	"cmd/internal/reporting/progress": {"coordinator/report", "proto/text/show", "proto", "worker/dataset"},
 	// matrix is the algebra of looking into models, diagnose what is found there.
-	"cmd/internal/analysis/matrix": {},
+	"worker/analysis/matrix": {},
 	// probe scores records with changed models, for diagnose and for quantize, which stores embeddings in fewer bits.
-	"cmd/internal/analysis/probe": {"compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"worker/analysis/probe": {"compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
-	"cmd/internal/analysis/explain": {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/reporting/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
-	"cmd/internal/analysis/budget": {"cmd/internal/analysis/matrix", "cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/reporting/report",
+	"worker/analysis/explain": {"worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
+	"worker/analysis/budget": {"worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"cmd/internal/training/checkpoints", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
-	"cmd/internal/analysis/quantize": {"cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/platform/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
-	"cmd/internal/analysis/diagnose": {"cmd/internal/reporting/report", "cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/analysis/matrix", "cmd/internal/platform/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
+	"cmd/internal/analysis/quantize": {"worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
+	"cmd/internal/analysis/diagnose": {"coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
-	"cmd/internal/inference/predict": {"cmd/internal/inference/serve/engine", "cmd/internal/platform/fault", "ps/newfile", "cmd/internal/inference/artifact", "cmd/internal/reporting/report", "cmd/internal/platform/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
+	"cmd/internal/inference/predict": {"worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
 		"worker/dataset", "worker/trainer"},
 	// untrained writes models with random weights, for tests and measurements.
-	"cmd/internal/inference/untrained": {"cmd/internal/inference/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},
+	"worker/artifact/untrained": {"worker/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},
 	// serve reads requests and writes answers; its engine scores between.
-	"cmd/internal/inference/nearest":      {"compute/kernel"},
-	"cmd/internal/inference/serve/engine": {"cmd/internal/inference/nearest", "cmd/internal/inference/artifact", "cmd/internal/inference/untrained", "cmd/internal/platform/fault", "cmd/internal/platform/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"worker/scoring/internal/nearest":     {"compute/kernel"},
+	"worker/scoring/engine":               {"worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/inference/serve/triton": {},
-	"cmd/internal/inference/serve":        {"compute/model", "cmd/internal/inference/artifact", "cmd/internal/inference/serve/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
+	"cmd/internal/inference/serve":        {"compute/model", "worker/artifact", "worker/scoring/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
-	"cmd/internal/training/train": {"proto/text", "cmd/internal/analysis/budget", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/platform/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator/client", "coordinator/job",
+	"cmd/internal/training/train": {"proto/text", "worker/analysis/budget", "worker/artifact", "cmd/internal/training/checkpoints", "proto/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "proto/text/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},
 	// tune runs trials as jobs of a cluster, and makes an ensemble of the best.
-	"cmd/internal/training/tune": {"cmd/internal/inference/artifact", "cmd/internal/inference/predict", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/platform/version",
-		"cmd/internal/reporting/live", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/training/train", "compute/eval", "compute/gemm", "compute/model",
+	"cmd/internal/training/tune": {"worker/artifact", "cmd/internal/inference/predict", "proto/fault", "proto/text/show", "proto/version",
+		"cmd/internal/reporting/live", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/training/train", "compute/eval", "compute/gemm", "compute/model",
 		"coordinator/client", "coordinator/job", "proto", "proto/text", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "worker/trainer"},
 	// gate decides whether the model of a job may be published.
-	"cmd/internal/training/gate": {"compute/eval", "compute/model", "worker/trainer", "compute/kernel", "cmd/internal/analysis/probe", "cmd/internal/inference/artifact", "cmd/internal/platform/fault", "cmd/internal/platform/show", "cmd/internal/reporting/report", "cmd/internal/training/checkpoints",
+	"worker/analysis/gate": {"compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report", "cmd/internal/training/checkpoints",
 		"compute/eval", "compute/model", "compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
-	"cmd/internal/training/follow": {"cmd/internal/platform/fault", "cmd/internal/analysis/budget", "compute/gemm", "cmd/internal/training/gate", "cmd/internal/inference/artifact", "cmd/internal/training/checkpoints", "cmd/internal/reporting/report", "cmd/internal/platform/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",
+	"coordinator/follow": {"proto/fault", "worker/analysis/budget", "compute/gemm", "worker/analysis/gate", "worker/artifact", "cmd/internal/training/checkpoints", "coordinator/report", "proto/text/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/dataset"},
 	// logs are those of one process, embedded is an etcd server within a coordinator's.
-	"cmd/internal/reporting/logs":    {"cmd/internal/platform/fault", "coordinator/client", "deploy/local", "proto", "proto/identity"},
+	"cmd/internal/reporting/logs":    {"proto/fault", "coordinator/client", "deploy/local", "proto", "proto/identity"},
 	"cmd/internal/platform/embedded": {"coordinator", "coordinator/store", "deploy/certs", "proto/identity"},
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
-	"cmd/cli": {"cmd/internal/inference/serve/engine",
-		"cmd/internal/inference/artifact", "cmd/internal/analysis/bench", "cmd/internal/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/training/checkpoints", "cmd/internal/analysis/diagnose", "cmd/internal/analysis/explain", "cmd/internal/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "cmd/internal/platform/fault", "cmd/internal/training/follow", "cmd/internal/training/gate", "cmd/internal/training/hashes",
-		"cmd/internal/reporting/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "cmd/internal/reporting/report", "cmd/internal/inference/scheduling",
-		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "cmd/internal/platform/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/inference/untrained", "cmd/internal/platform/version",
+	"cmd/cli": {"worker/scoring/engine",
+		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/training/checkpoints", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/follow", "worker/analysis/gate", "cmd/internal/training/hashes",
+		"coordinator/report/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/inference/scheduling",
+		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",
 		"compute/kernel", "compute/model", "coordinator", "coordinator/client", "coordinator/job", "coordinator/placement", "coordinator/store",
 		"deploy/certs", "deploy/jobs", "deploy/launch", "deploy/launch/launchtest", "deploy/local", "deploy/manifest", "deploy/scale",
 		"proto", "proto/identity", "proto/text", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker", "worker/dataset"},
@@ -262,7 +262,7 @@ var owners = map[string][]string{
 	"github.com/spf13/cobra":                 {"cmd/cli"},
 	"github.com/mattn/go-isatty":             {"cmd/internal/reporting/progress"},
 	"github.com/prometheus/client_golang":    {"ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
-	"google.golang.org/grpc":                 {"proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "cmd/internal/inference/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process", "cmd/internal/training/follow"},
+	"google.golang.org/grpc":                 {"proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process", "coordinator/follow"},
 	"go.opentelemetry.io/otel":               {"ps/tracing"},
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"},                                                     // of its test
 	"github.com/go-json-experiment/json":     {"cmd/internal/inference/serve", "worker/dataset/internal/source"}, // until it is encoding/json/v2

@@ -14,13 +14,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/jobtest"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/supernet"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/client"
@@ -29,6 +28,7 @@ import (
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/bench"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/jobtest"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/profile"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/proto"
 )
 

@@ -8,14 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/budget"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/budget"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // addBudgets adds the flags that stand for a --set of spec.budget.
@@ -45,7 +45,7 @@ func (a *app) exportDone(ctx context.Context, c client.API, self *identity.Sourc
 	if m, err := export.ReadManifest(dir); err == nil && m.StateHash == s.GetModelHash() && m.Compact() && o.Serving == "" {
 		return m, nil // the run was killed behind this point and resumed
 	}
-	location := checkpoints.OfModel(s)
+	location := artifact.FinalCheckpoint(s)
 	if location == "" {
 		return nil, fault.Input(fmt.Errorf("job %s has no checkpoint of its trained model, which a budget needs: train it with --budget", s.GetJob()))
 	}

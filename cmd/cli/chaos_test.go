@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/jobtest"
 	"github.com/fathom-train/fathom/cmd/internal/training/chaos"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/proto"
 )
 

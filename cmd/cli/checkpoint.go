@@ -8,14 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
-	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 func (a *app) newCheckpoint() *cobra.Command {
@@ -83,7 +83,7 @@ func (a *app) newCheckpointList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return checkpoints.WithBucket(cmd.Context(), location, func(b checkpoint.Bucket) error {
+			return artifact.WithBucket(cmd.Context(), location, func(b checkpoint.Bucket) error {
 				all, err := checkpoint.List(cmd.Context(), b)
 				if err != nil {
 					return err
@@ -128,8 +128,8 @@ func (a *app) newCheckpointVerify() *cobra.Command {
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			return checkpoints.With(ctx, args[0], func(location string, b checkpoint.Bucket, m *checkpoint.Manifest) error {
-				if err := checkpoints.Verify(ctx, location, b, m); err != nil {
+			return artifact.WithCheckpoint(ctx, args[0], func(location string, b checkpoint.Bucket, m *checkpoint.Manifest) error {
+				if err := artifact.VerifyCheckpoint(ctx, location, b, m); err != nil {
 					return err
 				}
 				fmt.Fprintf(a.out, "%s is sound: step %d, %d shards, %d rows, %s, state hash %s\n", location, m.Step, len(m.Files), m.Rows(), show.Bytes(m.Bytes()), m.StateHash)
@@ -155,9 +155,9 @@ with --set spec.cluster.shards=8, and still trains a bit-identical model.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var location string
 			var j *job.Job
-			err := checkpoints.With(cmd.Context(), args[0], func(at string, _ checkpoint.Bucket, m *checkpoint.Manifest) (err error) {
+			err := artifact.WithCheckpoint(cmd.Context(), args[0], func(at string, _ checkpoint.Bucket, m *checkpoint.Manifest) (err error) {
 				location = at
-				j, err = checkpoints.Job(m, sets)
+				j, err = artifact.CheckpointJob(m, sets)
 				return err
 			})
 			if err != nil {
@@ -199,7 +199,7 @@ those is deleted.`,
 				return err
 			}
 			above, name := checkpoint.Split(location, 2)
-			return checkpoints.WithBucket(ctx, above, func(b checkpoint.Bucket) error {
+			return artifact.WithBucket(ctx, above, func(b checkpoint.Bucket) error {
 				// Named exactly: the newest is never meant by chance.
 				_, err := checkpoint.ReadManifest(ctx, b, name)
 				if errors.Is(err, checkpoint.ErrNone) {

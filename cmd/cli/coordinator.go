@@ -13,16 +13,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/embedded"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
-	"github.com/fathom-train/fathom/cmd/internal/training/follow"
 	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follow"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/deploy/scale"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 

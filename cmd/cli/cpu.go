@@ -3,8 +3,8 @@ package cli
 import (
 	"fmt"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // checkCPU refuses an unknown FATHOM_CPU instead of computing on another path than the one asked for.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

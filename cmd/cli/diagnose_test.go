@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/diagnose"
-	"github.com/fathom-train/fathom/cmd/internal/inference/untrained"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/artifact/untrained"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

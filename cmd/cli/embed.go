@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/diagnose"
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 func (a *app) newEmbed() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/jobtest"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/deploy/certs"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // kubeFlags say which Kubernetes cluster and namespace is meant, as kubectl's do.

@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/deploy/manifest"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 )
 

@@ -17,8 +17,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/jobtest"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/deploy/launch/launchtest"
 	"github.com/fathom-train/fathom/deploy/manifest"
 	"github.com/fathom-train/fathom/proto"

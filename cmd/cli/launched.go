@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // clusterFlags let a command that talks to a coordinator find it in a Kubernetes

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/runs"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/client"
@@ -19,6 +18,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // Main runs the command line and exits.

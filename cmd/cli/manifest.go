@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 const gib = 1 << 30

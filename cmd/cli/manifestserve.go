@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 )
 

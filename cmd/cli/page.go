@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // noPage is the value of --page for none.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // siteFlags fit the objects, of training or of serving, to a company's cluster.

@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/placement"
 	"github.com/fathom-train/fathom/deploy/manifest"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // poolUsage is the form of --pool.

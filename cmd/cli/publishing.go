@@ -3,9 +3,9 @@ package cli
 import (
 	"context"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
-	"github.com/fathom-train/fathom/cmd/internal/training/follow"
 	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/follow"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // recommendFlags are the flags of fathom recommend.

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // newResident is for the Python package, which scores small tables without starting a process or loading the model again.

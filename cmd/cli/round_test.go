@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/cmd/internal/analysis/quantize"
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // TestATrainedModelIsRounded: to fewer bits, of all fields or of one, without data. It is another model,

@@ -12,27 +12,27 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/budget"
-	"github.com/fathom-train/fathom/cmd/internal/analysis/explain"
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/profile"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/tensorboard"
-	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/cmd/internal/training/hashes"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/budget"
+	"github.com/fathom-train/fathom/worker/analysis/explain"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // runFlags are the flags of fathom run.
@@ -162,7 +162,7 @@ another size.`,
 					return fault.Input(errors.New("--restore begins with one model: give one seed"))
 				}
 				var m *checkpoint.Manifest
-				if m, f.restore, err = checkpoints.Newest(cmd.Context(), f.restore); err != nil {
+				if m, f.restore, err = artifact.NewestCheckpoint(cmd.Context(), f.restore); err != nil {
 					return err
 				}
 				if err := train.KeepRules(j, given, m); err != nil {
@@ -268,7 +268,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	}
 	training.Judge = func(ctx context.Context, s *proto.JobStatus, r *report.Result) error { return a.judge(ctx, s, r, f) }
 	var results []*report.Result
-	var times *profile.Report
+	var times *report.Profile
 	err = a.withCluster(c, func(control client.API) (err error) {
 		training.Control = control
 		watched, stop := context.WithCancel(ctx)

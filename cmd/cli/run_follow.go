@@ -11,14 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/training/follow"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/follow"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/bucket"

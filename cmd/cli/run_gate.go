@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
-	"github.com/fathom-train/fathom/cmd/internal/training/gate"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/analysis/gate"
 )
 
 // checkGated refuses --fail-on-gate for a job that gets no verdict.

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // resumeOrFollow goes on with the run in the working directory, which may be one that follows files.

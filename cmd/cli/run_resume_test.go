@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/jobtest"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )

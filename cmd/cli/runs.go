@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/runs"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 func (a *app) newRuns() *cobra.Command {

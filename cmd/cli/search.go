@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"

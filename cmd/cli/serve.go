@@ -12,8 +12,8 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/scheduling"
 	"github.com/fathom-train/fathom/cmd/internal/inference/serve"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 )
 

@@ -16,10 +16,10 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/serve"
-	"github.com/fathom-train/fathom/cmd/internal/inference/untrained"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/worker/artifact/untrained"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/deploy/manifest"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 const (

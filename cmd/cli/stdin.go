@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // spool replaces "-" (the standard input) and pipes among some files by temporary copies, because data are read more than

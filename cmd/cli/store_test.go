@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 func TestStoreIsRolledBackAndLabelled(t *testing.T) {

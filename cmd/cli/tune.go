@@ -14,15 +14,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/cmd/internal/training/tune"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps"

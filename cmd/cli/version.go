@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/licenses"
-	"github.com/fathom-train/fathom/cmd/internal/platform/version"
+	"github.com/fathom-train/fathom/proto/version"
 )
 
 func (a *app) newVersion() *cobra.Command {

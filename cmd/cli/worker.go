@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
-	"github.com/fathom-train/fathom/cmd/internal/training/follow"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/coordinator/follow"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/worker"
 )

@@ -37,7 +37,7 @@ func (m *Manager) repair(ctx context.Context, f *follower) error {
 	defer cancel()
 	repaired, err := store.Repair(ctx, f.record.Models, kept)
 	for _, what := range repaired {
-		m.notify(f, "%s", what)
+		m.Log.Warn(what)
 	}
 	if err == nil {
 		f.repaired = time.Now()

@@ -95,7 +95,7 @@ def output(*command: str) -> str:
 
 
 def search_rates(index: Any, queries: int) -> tuple[float, float]:
-    text = output("go", "test", "./cmd/internal/inference/nearest", "-run=^$", f"-bench=/queries={queries}$", "-benchtime=0.5s")
+    text = output("go", "test", "./worker/scoring/internal/nearest", "-run=^$", f"-bench=/queries={queries}$", "-benchtime=0.5s")
     batch, began, done = torch.randn(queries, 64).numpy(), time.perf_counter(), 0
     while time.perf_counter() < began + 0.5:
         index.search(batch, 10)

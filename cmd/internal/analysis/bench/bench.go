@@ -9,8 +9,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/version"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/version"
 )
 
 // Kind is one thing to measure.

@@ -15,10 +15,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	"github.com/fathom-train/fathom/cmd/internal/platform/version"
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/proto/version"
 )
 
 // measurement is one line of a benchmark's output.

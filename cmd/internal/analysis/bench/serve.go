@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/scheduling"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/profile"
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 // ServeOptions say what load a server of fathom serve is measured with.

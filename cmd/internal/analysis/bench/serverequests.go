@@ -12,13 +12,13 @@ import (
 
 	pb "google.golang.org/protobuf/proto"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	"github.com/fathom-train/fathom/cmd/internal/inference/untrained"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/artifact/untrained"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // requestsMade is how many different requests are sent in turn, so that making them takes no time

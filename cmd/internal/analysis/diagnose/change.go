@@ -3,8 +3,8 @@ package diagnose
 import (
 	"math"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 )
 
 // Change is what became of a score.

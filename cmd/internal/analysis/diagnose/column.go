@@ -3,9 +3,9 @@ package diagnose
 import (
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 )
 
 // bins is how many ranges the values of a numeric field are put into, equally many records in each.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 )
 
 const (

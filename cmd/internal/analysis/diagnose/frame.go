@@ -6,14 +6,14 @@ import (
 	"math"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/matrix"
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/matrix"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // turnable are the models whose embeddings can be rotated: they use them only in dot products and in a first dense layer,

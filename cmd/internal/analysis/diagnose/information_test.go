@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

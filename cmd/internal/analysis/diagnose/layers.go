@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 )
 
 // without says how a network is to be changed so that a layer does nothing.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/matrix"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/matrix"
 )
 
 // unitsMax is the width up to which hidden units are paired: it takes its third power of steps.

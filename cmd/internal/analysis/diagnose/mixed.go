@@ -5,13 +5,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/matrix"
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/matrix"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // mixed is a model between two: (1-share) times the first and share times the second.

@@ -6,12 +6,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // Model is a trained model to look into.

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/matrix"
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
-	"github.com/fathom-train/fathom/cmd/internal/inference/untrained"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/analysis/matrix"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/artifact/untrained"
 )
 
 const modelJob = `{"apiVersion":"fathom.dev/v1alpha1","kind":"TrainingJob","metadata":{"name":"looked-into"},"spec":{

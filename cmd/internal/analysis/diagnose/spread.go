@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/matrix"
+	"github.com/fathom-train/fathom/worker/analysis/matrix"
 )
 
 // enough is the share of the variance of a field's vectors that the dimensions it uses must have.

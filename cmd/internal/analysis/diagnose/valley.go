@@ -8,12 +8,12 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

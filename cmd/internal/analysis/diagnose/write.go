@@ -5,10 +5,10 @@ import (
 	"io"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 // lineWidth is that of a terminal.

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // Group is the tables that have one Form: those of a field, or all where fields share them. Heads are in none: they keep

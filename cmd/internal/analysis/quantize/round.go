@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // Form is how the embeddings of a field are stored after rounding.

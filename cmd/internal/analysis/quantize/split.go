@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // split is an export.Source: a model in the tables of its rounded job, which may have heads and lack embeddings.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/probe"
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // graphOf describes a single model, or the mean of an ensemble's members. The unreachable rows are those of the first.

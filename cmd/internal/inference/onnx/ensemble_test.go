@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 func TestEnsembleGivesTheMeanOfItsMembers(t *testing.T) {

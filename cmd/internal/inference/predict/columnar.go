@@ -9,8 +9,8 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/dataset"
 )

@@ -7,9 +7,9 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // Retrieval runs a two-tower model on the records of files. It goes through the engine of fathom serve, and so has its results.

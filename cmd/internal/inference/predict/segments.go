@@ -11,11 +11,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

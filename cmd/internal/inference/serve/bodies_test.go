@@ -17,8 +17,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // TestBodiesAreBounded: who announces more than there is room for is told to come again.

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // exchange has the reusable buffers of one HTTP request and its response.

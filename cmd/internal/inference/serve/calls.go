@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // codec is the protobuf codec, except that inference requests stay undecoded and their responses are already encoded.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // failure is an error with an HTTP status.

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/export"
 )
 

@@ -21,13 +21,13 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // constant is a model whose rows are zero, and whose tensors have one value everywhere.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // FuzzRecords: no body takes the server down, and an accepted one has the scores that predict gives for the

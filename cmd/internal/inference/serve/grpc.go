@@ -8,9 +8,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	program "github.com/fathom-train/fathom/cmd/internal/platform/version"
 	"github.com/fathom-train/fathom/proto"
+	program "github.com/fathom-train/fathom/proto/version"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // Fixed flow-control windows, in bytes, for a call and for a connection. With dynamic windows, gRPC would send a

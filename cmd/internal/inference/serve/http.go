@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // The response headers that identify the model.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 // localOnly refuses the requests that a web page makes a browser on this machine send. Such a request names the page

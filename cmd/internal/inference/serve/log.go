@@ -15,10 +15,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 const (

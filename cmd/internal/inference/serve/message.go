@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	pb "google.golang.org/protobuf/proto"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // fields iterates over the fields of an encoded protobuf message. Inference requests are parsed in place, because the

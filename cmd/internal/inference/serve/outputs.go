@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // The engine returns the predictions record by record. Every protocol wants them by output.

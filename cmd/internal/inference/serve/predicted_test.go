@@ -11,9 +11,9 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )

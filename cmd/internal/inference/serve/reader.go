@@ -10,9 +10,9 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // reader reads the body of POST /v1/predict:

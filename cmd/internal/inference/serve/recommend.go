@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // wish is the body of POST /v1/recommend.

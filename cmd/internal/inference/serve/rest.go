@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	program "github.com/fathom-train/fathom/cmd/internal/platform/version"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/proto/text/show"
+	program "github.com/fathom-train/fathom/proto/version"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // platform is the kind of model that the metadata report.

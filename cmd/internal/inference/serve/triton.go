@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
 	"github.com/fathom-train/fathom/cmd/internal/inference/serve/triton"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // extensions are those of Triton that the server has in full.

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
 	"github.com/fathom-train/fathom/cmd/internal/inference/serve/triton"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // usage adds up the requests to one version, for Triton's statistics.

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
-	"github.com/fathom-train/fathom/cmd/internal/inference/serve/engine"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // ref identifies an artifact: its location, and its name in its store, which is empty if there is no store.

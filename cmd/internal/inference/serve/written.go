@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

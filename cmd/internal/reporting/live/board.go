@@ -6,9 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/history"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -36,8 +35,8 @@ type Board struct {
 type followed struct {
 	name    string
 	status  *proto.JobStatus
-	moments []history.Moment
-	fields  []history.Fields
+	moments []report.Moment
+	fields  []report.FieldNorms
 }
 
 // NewBoard returns a board on which nothing is told yet.
@@ -51,7 +50,7 @@ func NewBoard(now func() time.Time) *Board {
 func (b *Board) Status(s *proto.JobStatus) {
 	b.mu.Lock()
 	f, now := b.job(s.GetJob()), b.now()
-	f.status, f.moments, f.fields = s, history.Add(f.moments, s, now), history.AddFields(f.fields, s)
+	f.status, f.moments, f.fields = s, report.AddMoment(f.moments, s, now), report.AddFieldNorms(f.fields, s)
 	pause := b.cluster.pause(s, now)
 	b.change()
 	b.mu.Unlock()

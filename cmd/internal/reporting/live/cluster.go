@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 // clusterEvery is how often the cluster is looked at.

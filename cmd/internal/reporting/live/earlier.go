@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/runs"
+	"github.com/fathom-train/fathom/coordinator/report"
 )
 
 // earlierMax is how many earlier runs, and groups of them, have a link.

@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/jobtest"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/proto"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 // What the page shows of processes and shards.

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 )
 

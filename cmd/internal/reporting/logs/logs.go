@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/deploy/local"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 
 	"github.com/fathom-train/fathom/coordinator/client"

@@ -11,7 +11,7 @@ import (
 	"runtime/pprof"
 	"strconv"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 const (

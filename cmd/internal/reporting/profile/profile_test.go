@@ -11,7 +11,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/proto/fault"
+
+	"github.com/fathom-train/fathom/coordinator/report"
 )
 
 // TestProcessWritesItsProfiles is not parallel: a process has one CPU profile.
@@ -88,12 +90,12 @@ func TestReportSumsUpWhatTheProcessesCount(t *testing.T) {
 		"ps-1": strings.TrimPrefix(silent.URL, "http://"), "etcd": serve("a 1\n"),
 	}}
 	got := New(t.Context(), "profiles", e, 10)
-	want := &Report{Dir: "profiles", Missing: []string{"ps-1"},
-		Stages: []Stage{
+	want := &report.Profile{Dir: "profiles", Missing: []string{"ps-1"},
+		Stages: []report.StageTime{
 			{Stage: "pull", Count: 30, Seconds: 3, Share: 0.375, Underway: 0.15},
 			{Stage: "compute", Count: 30, Seconds: 5, Share: 0.625, Underway: 0.25},
 		},
-		Server: []Stage{
+		Server: []report.StageTime{
 			{Stage: "ps_push", Count: 6, Seconds: 3, Underway: 0.3},
 			{Stage: "replica_apply", Seconds: 0.5, Underway: 0.05},
 		}}

@@ -2,50 +2,22 @@ package profile
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
+	"github.com/fathom-train/fathom/coordinator/report"
 )
-
-// Report says where the time of a run went.
-type Report struct {
-	// Dir holds the processes' pprof files.
-	Dir string `json:"dir"`
-	// Stages are those of a lane's way through a worker, waiting included. They
-	// overlap: while one lane is computed, others are loaded, pulled and pushed.
-	Stages []Stage `json:"stages"`
-	// Server lists whatever the parameter servers time, summed over them. These
-	// overlap, and some contain others.
-	Server []Stage `json:"server"`
-	// Missing names the processes whose metrics could not be read.
-	Missing []string `json:"missing,omitempty"`
-}
-
-// Stage is the time spent in one stage, summed over the processes of a role.
-type Stage struct {
-	Stage string `json:"stage"`
-	// Count is how many times it was passed; 0 when it is not counted.
-	Count   uint64  `json:"count"`
-	Seconds float64 `json:"seconds"`
-	// Share is of the time of all stages of a lane (only for workers).
-	Share float64 `json:"share,omitempty"`
-	// Underway is how many lanes a worker had in the stage on average over the
-	// training: Seconds per process and second of training.
-	Underway float64 `json:"underway"`
-}
 
 // stageOrder is the way of a lane; a stage not named here comes behind.
 var stageOrder = []string{"load", "pull", "compute", "push"}
 
 // New reads the metrics of all processes and sums them up. The profiles are in
 // dir, the job has trained for so many seconds.
-func New(ctx context.Context, dir string, e Endpoints, trainSeconds float64) *Report {
+func New(ctx context.Context, dir string, e Endpoints, trainSeconds float64) *report.Profile {
 	all, missing := e.Scrape(ctx)
-	r := &Report{Dir: dir, Missing: missing}
+	r := &report.Profile{Dir: dir, Missing: missing}
 	r.Stages = stageTimes(all, "worker", trainSeconds, stagesOf("fathom_trainer_stage_seconds"))
 	total := 0.0
 	for _, s := range r.Stages {
@@ -95,8 +67,8 @@ func timersOf(prefixes ...string) timer {
 }
 
 // stageTimes sums what t finds over the processes of a role.
-func stageTimes(all []Process, role string, trainSeconds float64, t timer) []Stage {
-	stages, processes := map[string]*Stage{}, 0
+func stageTimes(all []Process, role string, trainSeconds float64, t timer) []report.StageTime {
+	stages, processes := map[string]*report.StageTime{}, 0
 	for _, s := range all {
 		if s.Role() != role {
 			continue
@@ -108,7 +80,7 @@ func stageTimes(all []Process, role string, trainSeconds float64, t timer) []Sta
 				continue
 			}
 			if stages[name] == nil {
-				stages[name] = &Stage{Stage: name}
+				stages[name] = &report.StageTime{Stage: name}
 			}
 			if count {
 				stages[name].Count += uint64(v)
@@ -129,7 +101,7 @@ func stageTimes(all []Process, role string, trainSeconds float64, t timer) []Sta
 		}
 		return strings.Compare(a, b)
 	})
-	sorted := []Stage{}
+	sorted := []report.StageTime{}
 	for _, n := range names {
 		s := *stages[n]
 		if trainSeconds > 0 && processes > 0 {
@@ -138,36 +110,4 @@ func stageTimes(all []Process, role string, trainSeconds float64, t timer) []Sta
 		sorted = append(sorted, s)
 	}
 	return sorted
-}
-
-// Lines shows the report to people; a nil one has none.
-func (r *Report) Lines() []string {
-	if r == nil {
-		return nil
-	}
-	rows := [][]string{{"stage of a lane", "lanes", "mean ms", "share", "under way"}}
-	for _, s := range r.Stages {
-		rows = append(rows, []string{s.Stage, show.Grouped(s.Count), s.mean(), fmt.Sprintf("%.0f%%", 100*s.Share), fmt.Sprintf("%.2f", s.Underway)})
-	}
-	lines := append([]string{""}, show.Columns("lrrrr", rows)...)
-	rows = [][]string{{"on the servers", "times", "mean ms", "seconds", "under way"}}
-	for _, s := range r.Server {
-		count := "-"
-		if s.Count > 0 {
-			count = show.Grouped(s.Count)
-		}
-		rows = append(rows, []string{s.Stage, count, s.mean(), fmt.Sprintf("%.1f", s.Seconds), fmt.Sprintf("%.2f", s.Underway)})
-	}
-	lines = append(append(lines, ""), show.Columns("lrrrr", rows)...)
-	if len(r.Missing) > 0 {
-		lines = append(lines, "without those of "+strings.Join(r.Missing, ", ")+", which did not answer")
-	}
-	return append(lines, "pprof files are in "+r.Dir)
-}
-
-func (s Stage) mean() string {
-	if s.Count == 0 {
-		return "-"
-	}
-	return fmt.Sprintf("%.2f", 1000*s.Seconds/float64(s.Count))
 }

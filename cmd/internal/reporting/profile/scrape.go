@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 const (

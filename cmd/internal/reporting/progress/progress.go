@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/worker/dataset"
 )

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/newfile"
 )
 

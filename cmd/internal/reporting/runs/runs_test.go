@@ -11,8 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/history"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
+	"github.com/fathom-train/fathom/coordinator/report"
 )
 
 func TestRunsThatEndAtOnceAreAllKept(t *testing.T) {
@@ -25,7 +24,7 @@ func TestRunsThatEndAtOnceAreAllKept(t *testing.T) {
 	keep := func(name string, ended time.Time) {
 		k := &Kept{Ended: ended, Dir: "/d", Data: "/data", Run: &report.Run{
 			Result:  &report.Result{Job: name, Metrics: map[string]report.Quality{"valid": {AUC: 0.75}, "test": {AUC: report.Undefined}}},
-			Moments: []history.Moment{{Step: 3, Seconds: 1.5, Loss: 0.5}}}}
+			Moments: []report.Moment{{Step: 3, Seconds: 1.5, Loss: 0.5}}}}
 		if err := Keep(dir, k); err != nil {
 			t.Error(err)
 		}
@@ -47,7 +46,7 @@ func TestRunsThatEndAtOnceAreAllKept(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff([]history.Moment{{Step: 3, Seconds: 1.5, Loss: 0.5}}, k.Moments); diff != "" || k.Data != "/data" || k.ID != ids[0] {
+	if diff := cmp.Diff([]report.Moment{{Step: 3, Seconds: 1.5, Loss: 0.5}}, k.Moments); diff != "" || k.Data != "/data" || k.ID != ids[0] {
 		t.Errorf("read %+v: %s", k, diff)
 	}
 	if q := k.Result.Metrics; q["valid"].AUC != 0.75 || q["test"].AUC.Defined() {

@@ -15,8 +15,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 // Writer writes a run of TensorBoard for every job that it is told of, in a folder named like the job. It is

@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/jobtest"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/proto"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
+	"github.com/fathom-train/fathom/proto/fault"
 )
 
 // Compare reports where two runs part.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/budget"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
-	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/analysis/budget"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // CheckCompare says why the model of a job cannot be compared, before it is trained.
@@ -58,7 +58,7 @@ func (s *Session) Compare(ctx context.Context, j *job.Job, r *report.Result, dir
 		for _, u := range last.GetUsage() {
 			result.CPUSeconds += u.GetCpuSeconds()
 		}
-		if err := b.Compare(ctx, checkpoints.OfModel(last), j.Spec.Data.Root, r.Artifact.Dir, &result); err != nil {
+		if err := b.Compare(ctx, artifact.FinalCheckpoint(last), j.Spec.Data.Root, r.Artifact.Dir, &result); err != nil {
 			return fmt.Errorf("score the model to compare with, %s: %w", b.Name, err)
 		}
 		r.Baselines = append(r.Baselines, result)

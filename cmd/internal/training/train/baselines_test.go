@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/cmd/internal/analysis/budget"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/analysis/budget"
 )
 
 // TestCompareIsRefusedBeforeTheSearch where it would fail after it.

@@ -7,12 +7,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
-	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // Beginning is how a job comes to its cluster.
@@ -41,7 +41,7 @@ func (b Beginning) begin(ctx context.Context, c client.API, j *job.Job) (string,
 		case err == nil:
 			return b.again(ctx, c, j, s)
 		}
-		if exist, err := checkpoints.Exist(ctx, j); err != nil {
+		if exist, err := artifact.HasCheckpoints(ctx, j); err != nil {
 			return "", err
 		} else if exist {
 			return "", fault.Input(fmt.Errorf("etcd no longer has job %s: its data were lost. Go on from the newest checkpoint in %s: add --from-checkpoint",

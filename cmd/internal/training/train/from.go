@@ -9,17 +9,16 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
-	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // TuningFile has the state of fathom tune, in its working directory.
@@ -52,7 +51,7 @@ func FindModel(ctx context.Context, from string) (location string, whole bool, e
 		if _, err := os.Stat(filepath.Join(dir, TuningFile)); err == nil {
 			return "", false, fault.Input(fmt.Errorf("--from %s: the tuning there has no best model yet: finish it with fathom tune --resume", from))
 		}
-		_, location, err := checkpoints.Newest(ctx, dir)
+		_, location, err := artifact.NewestCheckpoint(ctx, dir)
 		return location, true, err
 	}
 	hash, missing := trainedHash(dir, model)

@@ -3,9 +3,9 @@ package train
 import (
 	"fmt"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/plan"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 // keyBytes is what a value takes in the decoded data.

@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
-	"github.com/fathom-train/fathom/cmd/internal/training/checkpoints"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -89,7 +89,7 @@ func resumeCheckpoint(ctx context.Context, dir string, text []byte, sets []strin
 	if j.Spec.Checkpoint.Dir == "" {
 		return nil, fault.Input(fmt.Errorf("%s has neither the servers' logs nor checkpoints", dir))
 	}
-	m, location, err := checkpoints.Newest(ctx, j.Spec.Checkpoint.Dir)
+	m, location, err := artifact.NewestCheckpoint(ctx, j.Spec.Checkpoint.Dir)
 	if err != nil {
 		return nil, err
 	}

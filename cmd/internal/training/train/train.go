@@ -11,12 +11,12 @@ import (
 
 	protobuf "google.golang.org/protobuf/proto"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/fault"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/profile"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps/export"
 
@@ -75,7 +75,7 @@ func WhileUp(ctx context.Context, c Cluster) (up context.Context, stop func()) {
 
 // Seeds trains the job, or one after the other the jobs of its seeds, and returns their
 // results. The profile is of all of it.
-func (s *Session) Seeds(ctx context.Context, j *job.Job) (results []*report.Result, times *profile.Report, err error) {
+func (s *Session) Seeds(ctx context.Context, j *job.Job) (results []*report.Result, times *report.Profile, err error) {
 	var trainSeconds float64
 	for _, one := range j.PerSeed() {
 		last, err := s.Train(ctx, one)
@@ -179,7 +179,7 @@ func Ended(s *proto.JobStatus) error {
 
 // Outcome is what a run tells: the result of its job, or the sweep of its seeds. What
 // the processes used in their whole lives belongs to all of it.
-func Outcome(j *job.Job, results []*report.Result, cpu map[string]float64, restarts map[string]int, times *profile.Report) report.Outcome {
+func Outcome(j *job.Job, results []*report.Result, cpu map[string]float64, restarts map[string]int, times *report.Profile) report.Outcome {
 	if len(j.Spec.Train.Seeds) > 0 {
 		s := report.NewSweep(j, results)
 		s.CPUSeconds, s.Restarts, s.Profile = cpu, restarts, times

@@ -8,11 +8,11 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )

@@ -9,16 +9,16 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/artifact"
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
-	"github.com/fathom-train/fathom/cmd/internal/platform/version"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/proto/version"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/newfile"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // Result is what a tuning has found.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 )
 

@@ -9,14 +9,14 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/platform/show"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/report"
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 // View shows a tuning while it runs: a line for every trial that has ended, on a terminal the one that runs, and the page.

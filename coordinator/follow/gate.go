@@ -1,0 +1,46 @@
+package follow
+
+import (
+	"context"
+	"strings"
+
+	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/analysis/gate"
+)
+
+var _ coordinator.Gate = Surroundings{}
+
+// reasonMax bounds the reasons of a file, so that those of a job's files fit into one write of the coordinator.
+const reasonMax = 400
+
+// Judge implements coordinator.Gate.
+func (Surroundings) Judge(ctx context.Context, s *proto.JobStatus, checkpoint string) (*coordinator.Rejection, error) {
+	c, err := gate.CandidateOf(s, "")
+	if err != nil {
+		return nil, err
+	}
+	c.Checkpoint = checkpoint
+	models := s.GetPublication().GetModels()
+	coordinator.Delegate(ctx, &proto.Errand{Checkpoint: checkpoint, Models: models, Job: s})
+	v, err := judge(ctx, c, models, false)
+	if err != nil || v == nil || v.Passed {
+		return nil, err
+	}
+	reasons := map[string][]string{} // by file, and those of the model by ""
+	for _, f := range v.Failures {
+		reasons[f.File] = append(reasons[f.File], f.Reason)
+	}
+	of := func(file string) string { return show.Clip(strings.Join(reasons[file], "; "), reasonMax) }
+	r := &coordinator.Rejection{Files: map[string]string{}, Model: of("")}
+	for _, name := range c.Job.Spec.Data.Train {
+		if why := of(gate.Name(name)); why != "" {
+			r.Files[name] = why
+		}
+	}
+	if len(r.Files) == 0 && r.Model == "" { // the failures name a file in another way than the job
+		r.Model = show.Clip(v.Failures[0].String(), reasonMax)
+	}
+	return r, nil
+}

@@ -1,0 +1,157 @@
+// Package follow has the parts of continuous training that the coordinator does not link itself: listing
+// new files, exporting and publishing models, and reporting events to the user.
+package follow
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/gate"
+	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// Surroundings let a coordinator follow files.
+type Surroundings struct{}
+
+var _ coordinator.Surroundings = Surroundings{}
+
+// Arrivals returns the files that the training split names now.
+func (Surroundings) Arrivals(ctx context.Context, d job.Data) (files []coordinator.FollowedFile, err error) {
+	found, err := dataset.Arrivals(ctx, d)
+	for _, f := range found {
+		if f.Rewritten != "" {
+			return nil, &dataset.InputError{File: f.Rewritten, Msg: "this Delta Lake table cannot be followed, because it was updated, deleted from or compacted, " +
+				"and rows in its new files would be trained on twice: follow a table that is only appended to, or train on this one without --follow"}
+		}
+		files = append(files, coordinator.FollowedFile{Name: f.Name, Size: f.Size, Version: f.Version, Whole: f.Whole})
+	}
+	if err == nil && len(files) == 0 {
+		err = missing(d)
+	}
+	return files, err
+}
+
+// missing is an error when a directory of this machine is not there in which files are to arrive.
+func missing(d job.Data) error {
+	for _, p := range d.Train {
+		if bucket.IsURL(d.Root) || bucket.IsURL(p) {
+			continue
+		}
+		if !filepath.IsAbs(p) {
+			p = filepath.Join(d.Root, p)
+		}
+		dir := filepath.Dir(p)
+		for strings.ContainsAny(dir, `*?[\`) {
+			dir = filepath.Dir(dir)
+		}
+		if _, err := os.Stat(dir); err != nil {
+			return fmt.Errorf("spec.data.train: %w", err)
+		}
+	}
+	return nil
+}
+
+// Last is the largest number that a model at a location has for its name.
+func (Surroundings) Last(ctx context.Context, models string) (uint64, error) {
+	all, err := numbers(ctx, models)
+	return slices.Max(append(all, 0)), err
+}
+
+// numbers are those of the models at a location, ascending.
+func numbers(ctx context.Context, models string) (all []uint64, err error) {
+	err = artifact.WithBucket(ctx, models, func(b checkpoint.Bucket) error {
+		names, err := b.List(ctx, "")
+		for _, name := range names {
+			// The number of a withdrawn model is not used again, even if somebody deletes the model.
+			folder, _, _ := strings.Cut(strings.TrimPrefix(name, export.WithdrawnDir+"/"), "/")
+			if n, err := strconv.ParseUint(folder, 10, 64); err == nil {
+				all = append(all, n)
+			}
+		}
+		return err
+	})
+	slices.Sort(all)
+	return slices.Compact(all), err
+}
+
+// modelName is the folder of the model with a number.
+func modelName(number uint64) string { return fmt.Sprintf("%06d", number) }
+
+// Publish exports a checkpoint as the model of a name, unless it is there already, and lets the pointer to
+// the newest name it.
+func (Surroundings) Publish(ctx context.Context, models, name, from string) error {
+	to := checkpoint.Join(models, name)
+	lacking, err := broken(ctx, models, name) // a follower that goes back publishes an old model again
+	if err != nil {
+		return err
+	}
+	there, unreadable := hashAt(ctx, to)
+	if lacking {
+		coordinator.Delegate(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name})
+	}
+	if err := add(ctx, models, name, from, adding{repair: lacking && (there != "" || unreadable != nil)}); err != nil {
+		return err
+	}
+	if err := gate.Copy(ctx, from, to); err != nil {
+		return err
+	}
+	all, err := export.ReadLineage(ctx, models)
+	if err != nil {
+		return err
+	}
+	if gone := all.Named(name).Withdrawn(); gone != nil { // during the export. The follower goes back when it sees that.
+		return export.Withdraw(ctx, models, gone.Name, gone.Instead)
+	}
+	if newest, err := export.Newest(ctx, models); err == nil && export.CompareModels(models, name, newest) < 0 {
+		if err := withdrawLater(ctx, models, name); err != nil {
+			return err
+		}
+	}
+	return export.SetNewest(ctx, models, name)
+}
+
+// hashAt is the hash of the artifact at a location; "" when there is none.
+func hashAt(ctx context.Context, location string) (hash string, err error) {
+	err = artifact.WithBucket(ctx, location, func(b checkpoint.Bucket) error {
+		names, err := b.List(ctx, "")
+		for _, name := range names {
+			if name == export.ManifestName {
+				m, err := checkpoint.ReadSource(ctx, b)
+				if err != nil {
+					return err
+				}
+				hash = m.StateHash
+			}
+		}
+		return err
+	})
+	return hash, err
+}
+
+// Remove deletes a model, unless it is in use, or is the one that a rollback needs if the files of the current one are damaged.
+func (Surroundings) Remove(ctx context.Context, models, name string) error {
+	pinned, err := export.Pinned(ctx, models)
+	if err != nil {
+		return err
+	}
+	all, err := export.ReadLineage(ctx, models)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(pinned, name) || len(pinned) > 0 && fallback(all, pinned[len(pinned)-1]) == name {
+		return coordinator.ErrModelInUse
+	}
+	return export.Remove(ctx, models, name)
+}

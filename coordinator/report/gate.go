@@ -1,0 +1,171 @@
+package report
+
+import (
+	"fmt"
+
+	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/proto/text/show"
+)
+
+// Verdict is what the publishing gate found about a job's files and its model.
+type Verdict struct {
+	Passed   bool          `json:"passed"`
+	Failures []GateFailure `json:"failures,omitempty"`
+	// Notes say what could not be compared, and why.
+	Notes []string    `json:"notes,omitempty"`
+	Files []FileStats `json:"files,omitempty"`
+	// Models is there when the new model was compared with the current one.
+	Models *ModelComparison `json:"models,omitempty"`
+}
+
+// GateFailure is a check that failed. File is empty if it is about the model.
+type GateFailure struct {
+	Check  string `json:"check"`
+	File   string `json:"file,omitempty"`
+	Field  string `json:"field,omitempty"`
+	Task   string `json:"task,omitempty"`
+	Reason string `json:"reason"`
+}
+
+// String is the failure with the file that it is about.
+func (f GateFailure) String() string {
+	if f.File == "" {
+		return text.Line(f.Reason)
+	}
+	return text.Line(f.File + ": " + f.Reason)
+}
+
+// FileStats are the measurements of one training file.
+type FileStats struct {
+	Name      string  `json:"name"`
+	Records   int64   `json:"records"`
+	LabelRate float64 `json:"label_rate"`
+	// Weight is the sum of the sample weights, Size the effective sample size, and LabelRateSize that of the label rate. All shares
+	// but Duplicates are weighted. Older records lack the three, and are not weighted.
+	Weight        float64 `json:"weight,omitempty"`
+	Size          float64 `json:"size,omitempty"`
+	LabelRateSize float64 `json:"label_rate_size,omitempty"`
+	// Duplicates is the share of the records that repeat another one of the file.
+	Duplicates float64 `json:"duplicates"`
+	// Digest identifies the records, whatever their order and format.
+	Digest string `json:"digest"`
+	// Missing and Unknown are shares by field. Unknown lacks the fields for which it cannot be measured.
+	Missing map[string]float64 `json:"missing"`
+	Unknown map[string]float64 `json:"unknown,omitempty"`
+	// Cardinality is, by field, the number of equally frequent values at which two records would have the same
+	// value as often as they do. It lacks the fields whose values hardly ever repeat.
+	Cardinality map[string]float64 `json:"cardinality,omitempty"`
+	// AUC is that of the model before it was trained on the file.
+	AUC *float64 `json:"auc,omitempty"`
+	// First marks the first file of a model that was trained from scratch. It often holds a long history.
+	First bool `json:"first,omitempty"`
+	// Failed marks a file that failed a check. If a later model continues from it, somebody has accepted that.
+	Failed bool `json:"failed,omitempty"`
+	// Tasks has the labels of a job with tasks.
+	Tasks []TaskStats `json:"tasks,omitempty"`
+}
+
+// Task returns the measurements of a task, which are empty if the file has none.
+func (f FileStats) Task(name string) TaskStats {
+	for _, t := range f.Tasks {
+		if t.Task == name {
+			return t
+		}
+	}
+	return TaskStats{}
+}
+
+// TaskStats are the measurements of one task in a file.
+type TaskStats struct {
+	Task   string `json:"task"`
+	Labels int64  `json:"labels"`
+	// LabelRate is the share of the labels that are 1, or above the mean of the first training.
+	LabelRate     float64 `json:"label_rate"`
+	LabelRateSize float64 `json:"label_rate_size,omitempty"`
+	// AUC is that of FileStats, on so many Scored records.
+	AUC    *float64 `json:"auc,omitempty"`
+	Scored int64    `json:"scored,omitempty"`
+	// Classes has the share of each class, and Numbers describes the labels of a regression.
+	Classes map[string]Estimate `json:"classes,omitempty"`
+	Numbers *NumberStats        `json:"numbers,omitempty"`
+	// Metrics has the concordance of a regression, or the AUC of each class against the others.
+	Metrics map[string]float64 `json:"metrics,omitempty"`
+}
+
+// Estimate is a weighted mean or share. It is as certain as that of Size records without weights.
+type Estimate struct {
+	Mean      float64 `json:"mean"`
+	Deviation float64 `json:"deviation"`
+	Size      float64 `json:"size"`
+}
+
+// NumberStats describe the labels of a regression.
+type NumberStats struct {
+	Estimate
+	Min          float64 `json:"min"`
+	Max          float64 `json:"max"`
+	MeanAbsolute float64 `json:"mean_absolute"`
+	// Logarithm is that of the absolute values other than 0.
+	Logarithm Estimate `json:"logarithm"`
+	// These are shares. Outliers are far outside the range of the files before.
+	Zeros     Estimate `json:"zeros"`
+	Negatives Estimate `json:"negatives"`
+	Outliers  Estimate `json:"outliers"`
+}
+
+// TaskComparison has the main metric of a task for the current and the new model.
+type TaskComparison struct {
+	Task    string  `json:"task"`
+	Metric  string  `json:"metric"`
+	Current Measure `json:"current"`
+	New     Measure `json:"new"`
+}
+
+// ModelComparison has the metrics of the current and the new model on the same records.
+type ModelComparison struct {
+	Split          string  `json:"split"`
+	Records        int64   `json:"records"`
+	CurrentAUC     Measure `json:"current_auc"`
+	NewAUC         Measure `json:"new_auc"`
+	CurrentLogLoss float64 `json:"current_logloss"`
+	NewLogLoss     float64 `json:"new_logloss"`
+	// Tasks has those that both models predict. The metrics above are then their weighted means.
+	Tasks []TaskComparison `json:"tasks,omitempty"`
+}
+
+// failuresShown is how many failures are listed for people.
+const failuresShown = 10
+
+// Reasons lists the first failures.
+func (v *Verdict) Reasons() (all []string) {
+	for _, f := range v.Failures[:min(len(v.Failures), failuresShown)] {
+		all = append(all, f.String())
+	}
+	if n := len(v.Failures) - failuresShown; n > 0 {
+		all = append(all, fmt.Sprintf("and %d more failed checks", n))
+	}
+	return all
+}
+
+// Lines is the verdict for people, without line breaks; nil has none.
+func (v *Verdict) Lines() []string {
+	if v == nil {
+		return nil
+	}
+	lines := []string{"publishing gate: passed"}
+	if !v.Passed {
+		lines = append([]string{"publishing gate: FAILED"}, v.Reasons()...)
+	}
+	if m := v.Models; m != nil && len(m.Tasks) > 0 {
+		for _, t := range m.Tasks {
+			lines = append(lines, fmt.Sprintf("on %s %s records, the %s of task %s went from %s to %s", show.Grouped(m.Records), m.Split, t.Metric, t.Task, t.Current, t.New))
+		}
+	} else if m != nil {
+		lines = append(lines, fmt.Sprintf("on %s %s records, AUC went from %s to %s and log loss from %.4f to %.4f",
+			show.Grouped(m.Records), m.Split, m.CurrentAUC, m.NewAUC, m.CurrentLogLoss, m.NewLogLoss))
+	}
+	for _, n := range v.Notes {
+		lines = append(lines, text.Line(n))
+	}
+	return lines
+}

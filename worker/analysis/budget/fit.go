@@ -1,0 +1,181 @@
+package budget
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// table is one of a model's tables after the probes.
+type table struct {
+	coder
+	*sensitivity
+	// leftOut says why it gets no rows, if that is so.
+	leftOut string
+}
+
+const (
+	// probedRecords is how many records measure the sensitivity, and ablatedPieces how many pieces of them are scored without each table.
+	probedRecords, ablatedPieces = 50_000, 6
+	// smallTable is the number of rows up to which a table is not worth leaving out, and is not hashed in a baseline.
+	smallTable = 256
+	// leastKnown is the share of known values below which a field is nearly always unknown.
+	leastKnown = 0.05
+)
+
+// probe measures all tables, and returns the log loss of the model.
+func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err error) {
+	embeddings, counts := make([]*vectors, len(m.Plan.Tables)), make([]*counters, len(m.Plan.Counters))
+	for i := range embeddings {
+		if embeddings[i], err = m.newVectors(ctx, i); err != nil {
+			return nil, 0, err
+		}
+		tables = append(tables, &table{coder: embeddings[i], sensitivity: embeddings[i].sensitivity})
+	}
+	for i := range counts {
+		if counts[i], err = m.newCounters(ctx, i); err != nil {
+			return nil, 0, err
+		}
+		tables = append(tables, &table{coder: counts[i], sensitivity: counts[i].sensitivity})
+	}
+	records, split, err := m.records(ctx, probedRecords, "valid")
+	if err == nil {
+		err = m.measure(ctx, records, embeddings, counts)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, t := range tables {
+		t.settle(records.N, split == "valid")
+		t.prepare()
+	}
+	var pieces []*dataset.Batch
+	for i, n := 0, min(ablatedPieces, len(records.Pieces)); i < n; i++ {
+		pieces = append(pieces, records.Pieces[i*len(records.Pieces)/n])
+	}
+	score, err := probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, pieces)
+	if err != nil {
+		return nil, 0, err
+	}
+	if split == "valid" {
+		err = m.leaveOut(ctx, tables, pieces, score)
+	}
+	return tables, score.LogLoss, err
+}
+
+// leaveOut scores the model without each large table. A table stays out if it does harm, or if its values are nearly all
+// unknown and it does no clear good. The next one is tried without it, so that two which say the same are not both lost.
+func (m *full) leaveOut(ctx context.Context, tables []*table, pieces []*dataset.Batch, with *probe.Score) error {
+	weights := replaced{m.Rows, make([]*export.CompactTable, len(tables))}
+	for i, t := range tables {
+		if m.Artifact.Manifest.Tables[i].Rows <= smallTable {
+			continue
+		}
+		empty, err := m.store(ctx, i, emptyPlan(t.absent))
+		if err != nil {
+			return err
+		}
+		weights.tables[i] = empty.CompactTable
+		without, err := probe.ScoreOf(ctx, m.Job, weights, m.Dense, pieces)
+		if err != nil {
+			return err
+		}
+		switch gain, chance := with.LogLoss-without.LogLoss, 2*with.LogLossError(without); {
+		case t.known < leastKnown*t.reads && gain >= -chance:
+			t.leftOut, with = report.LeftUnknown, without
+		case gain > chance && without.AUC >= with.AUC: // else it may only have corrected the level of the scores
+			t.leftOut, with = report.LeftHarmful, without
+		default:
+			weights.tables[i] = nil
+		}
+	}
+	return nil
+}
+
+// choice has the plans of all tables at one price.
+type choice struct {
+	price       float64
+	plans       []*plan
+	bytes, loss float64
+}
+
+func choose(tables []*table, price float64) choice {
+	c := choice{price: price}
+	for _, t := range tables {
+		p := emptyPlan(t.absent)
+		if t.leftOut == "" {
+			p = t.plan(price)
+		}
+		c.plans, c.bytes, c.loss = append(c.plans, p), c.bytes+float64(p.bits/8), c.loss+p.loss
+	}
+	return c
+}
+
+const (
+	// The price of a bit is between these, in log loss. At the highest no table keeps a row.
+	lowestPrice, highestPrice = 1e-18, 1
+	// negligibleLoss is the share of the log loss that more bytes need not go below: a budget is a ceiling.
+	negligibleLoss = 1e-4
+	// filled is the share of the budget at which the search ends.
+	filled = 0.98
+	// attempts is how often the tables are encoded to get there, once they have fitted.
+	attempts = 4
+)
+
+// within returns the lowest price's choice whose estimate fits some bytes, or a smaller one that loses next to nothing.
+// tried has the choices so far, which it adds to.
+func within(ctx context.Context, tables []*table, tried *[]choice, bytes, negligible float64) choice {
+	for {
+		best, low := (*tried)[0], float64(lowestPrice)
+		for _, c := range *tried {
+			if c.bytes <= bytes && c.loss >= negligible && c.price < best.price {
+				best = c
+			}
+		}
+		for _, c := range *tried {
+			if c.price < best.price {
+				low = max(low, c.price)
+			}
+		}
+		if best.bytes > bytes*(1+filled)/2 || best.price < 1.01*low || best.loss < 1.2*negligible || ctx.Err() != nil {
+			return best
+		}
+		*tried = append(*tried, choose(tables, math.Sqrt(low*best.price)))
+	}
+}
+
+// fit returns the tables in at most so many bytes. The sizes of plans are estimates, so it encodes them and corrects its aim.
+func (m *full) fit(ctx context.Context, tables []*table, limit int64, logLoss float64) (best []stored, err error) {
+	tried, aim, most := []choice{choose(tables, highestPrice)}, float64(limit)*(3+filled)/4, int64(0)
+	for attempt, last := 1, 0.0; ; attempt++ {
+		c := within(ctx, tables, &tried, aim, negligibleLoss*logLoss)
+		if c.price == last {
+			break
+		}
+		all, bytes := make([]stored, len(tables)), int64(0)
+		for i, p := range c.plans {
+			if all[i], err = m.store(ctx, i, p); err != nil {
+				return nil, err
+			}
+			bytes += all[i].Bytes()
+		}
+		switch {
+		case bytes <= limit && bytes > most:
+			best, most = all, bytes
+		case bytes > limit && c.price == highestPrice:
+			return nil, fault.Input(fmt.Errorf("the budget leaves %s bytes for the tables, which take %s without any row: raise it", show.Grouped(max(0, limit)), show.Grouped(bytes)))
+		}
+		if best != nil && (float64(most) >= filled*float64(limit) || attempt >= attempts) {
+			break
+		}
+		aim, last = c.bytes*float64(limit)/float64(bytes)*(1-float64(attempt)/300), c.price
+	}
+	return best, ctx.Err()
+}

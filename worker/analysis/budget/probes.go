@@ -1,0 +1,239 @@
+package budget
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/ps/client"
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/matrix"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trainer"
+)
+
+// sensitivity says what errors in the rows of a table cost. An error e in a row with the weight w raises the mean log
+// loss by about w × e'He, where H is the curvature (the Gauss-Newton approximation, scaled to a trace of 1).
+//
+// Few rows are read often enough to measure their own weight. So rows are put into classes of about the same frequency in
+// training, and the probes measure how much each class is read. That also shows which classes hardly come again.
+type sensitivity struct {
+	// curvature is left empty for rows wider than rotatedWidthMax, which only have its diagonal.
+	curvature matrix.Square
+	diagonal  []float64
+	classes   map[int]*class
+	// unknown is the weight of all values without a row, and absent is what they read.
+	unknown float64
+	absent  []float32
+	// reads counts the values in the probes, and known those of them with a row.
+	reads, known float64
+}
+
+// class is the rows of about one frequency.
+type class struct {
+	rows, frequency float64 // sums over its rows
+	reads, squares  float64 // how often the probes have read them, and the sum of the squared gradients
+	weight          float64 // of one row
+}
+
+// rotatedWidthMax bounds the rows whose principal components are found, which takes a time of width³.
+const rotatedWidthMax = 130
+
+func newSensitivity(width int) *sensitivity {
+	s := &sensitivity{diagonal: make([]float64, width), classes: map[int]*class{}}
+	if width <= rotatedWidthMax {
+		s.curvature = matrix.NewSquare(width)
+	}
+	return s
+}
+
+// count adds a row to its class.
+func (s *sensitivity) count(number int, frequency float32) *class {
+	c := s.classes[number]
+	if c == nil {
+		c = &class{}
+		s.classes[number] = c
+	}
+	c.rows, c.frequency = c.rows+1, c.frequency+float64(frequency)
+	return c
+}
+
+// read adds the gradient of a row of a class, which is 0 for a value without a row.
+func (s *sensitivity) read(number int, gradient []float32) {
+	var squares float64
+	for i, g := range gradient {
+		s.diagonal[i] += square(float64(g))
+		squares += square(float64(g))
+	}
+	if s.reads++; s.curvature.N > 0 {
+		s.curvature.AddOuter(1, gradient, gradient)
+	}
+	if c := s.classes[number]; c != nil && number != 0 {
+		c.reads, c.squares, s.known = c.reads+1, c.squares+squares, s.known+1
+	} else {
+		s.unknown += squares
+	}
+}
+
+const (
+	// priorReads is how many reads the frequencies of training count for in each class.
+	priorReads = 20
+	// trustedShare is the part of a weight that comes from held-out records. Tomorrow's records differ from them.
+	trustedShare = 0.9
+	// damping keeps the directions that the probes happen not to show from being free.
+	damping = 1e-4
+)
+
+// settle turns the sums over some records into weights. Training records tell nothing about which classes come again.
+func (s *sensitivity) settle(records int64, heldOut bool) {
+	trace, frequency := 1e-30, 1e-30
+	for _, d := range s.diagonal {
+		trace += d
+	}
+	for i := range s.curvature.V {
+		s.curvature.V[i] /= trace
+	}
+	for i := range s.diagonal {
+		if s.diagonal[i] = s.diagonal[i]/trace + damping/float64(len(s.diagonal)); s.curvature.N > 0 {
+			s.curvature.Row(i)[i] = s.diagonal[i]
+		}
+	}
+	for _, number := range slices.Sorted(maps.Keys(s.classes)) {
+		frequency += s.classes[number].frequency
+	}
+	perRead, perRecord := trace/max(1, s.reads), 0.5/float64(records)
+	for _, c := range s.classes {
+		expected := (s.known + 1) * c.frequency / frequency
+		squares := float64(expected * perRead)
+		if heldOut {
+			measured := (c.squares + float64(priorReads*perRead)) * expected / (expected + priorReads)
+			squares = float64(trustedShare*measured) + float64((1-trustedShare)*squares)
+		}
+		c.weight = squares * perRecord / c.rows
+	}
+	s.unknown *= perRecord
+}
+
+// loss is e'He.
+func (s *sensitivity) loss(e []float32) (sum float64) {
+	for i, x := range e {
+		for j, h := range s.curvature.Row(i) {
+			sum += float64(h * float64(x) * float64(e[j]))
+		}
+	}
+	return sum
+}
+
+// curvature replaces the logits of a piece of the records by the root of the loss's second derivative.
+func (m *full) curvature(logits []float32, b *dataset.Batch, piece uint64) {
+	head := m.Job.Head()
+	switch {
+	case head.Retrieval != nil: // the gradient stands in for it (the empirical Fisher information)
+		unweighted := *b
+		unweighted.Samples = nil
+		new(trainer.InBatch).Loss(&m.Job.Spec.Data, logits, slices.Clone(logits), &unweighted, 1)
+	case !head.Plain:
+		head.Curvature(logits, head.Predict(nil, logits), piece)
+	default:
+		slope, offset := float64(cmp.Or(m.Job.Spec.Calibration.Slope, 1)), float64(m.Job.Spec.Calibration.Offset)+kernel.Ln(m.Job.Spec.Data.NegativeRate)
+		for i, z := range logits {
+			odds := kernel.Exp64(-math.Abs(float64(slope*float64(z)) + offset))
+			logits[i] = float32(slope * math.Sqrt(odds) / (1 + odds))
+		}
+	}
+	for i, w := range b.Samples {
+		kernel.Scale(float32(math.Sqrt(float64(w))), logits[i*head.Logits:][:head.Logits])
+	}
+}
+
+// measure runs the network backward on records, and adds the gradients of all rows that they read to their tables.
+func (m *full) measure(ctx context.Context, records *probe.Records, embeddings []*vectors, counts []*counters) error {
+	scored := *m.Job // only a pass for training can go backward
+	scored.Spec.Model = scored.Spec.Model.AsScored()
+	net, err := scored.Network()
+	if err != nil {
+		return err
+	}
+	for piece, b := range records.Pieces {
+		samples := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
+		seen, keys, tables, err := probe.Occurrences(ctx, m.Plan, m.Rows, samples)
+		if err != nil {
+			return err
+		}
+		columns := probe.Columns(m.Plan, seen, tables)
+		logits := slices.Clone(net.Forward(m.Dense, model.Input{N: b.N, Columns: columns, Events: seen.Spans, Dense: b.Dense, Train: true, Share: 1}))
+		m.curvature(logits, b, uint64(piece))
+		gradients := zerosLike(columns)
+		net.Backward(m.Dense, logits, zerosLike(m.Dense), gradients)
+		for t := range tables {
+			tables[t].Grads = make([]float32, len(tables[t].Values))
+		}
+		m.Plan.Scatter(tables, seen, gradients)
+		for t, v := range embeddings {
+			width := m.Plan.Tables[t].Width
+			frequencies, err := m.frequenciesOf(ctx, t, keys[t][:len(keys[t])-len(m.Plan.Tables[t].Common)])
+			if err != nil {
+				return err
+			}
+			for i, f := range frequencies {
+				v.read(octave(f), tables[t].Grads[i*width:(i+1)*width])
+			}
+		}
+		for _, c := range counts {
+			if err := c.measure(ctx, m, b, gradients); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// measure adds the gradients of the numbers that the fields compute from a value's counts.
+func (c *counters) measure(ctx context.Context, m *full, b *dataset.Batch, gradients [][]float32) error {
+	width := len(c.diagonal)
+	byRecord, at := make([]float32, b.N*width), 0
+	for _, s := range c.statistics {
+		alone := m.Plan.Only(s.Field)
+		alone.Counters = nil
+		for _, k := range s.Rows {
+			row, err := probe.Input(ctx, alone, m.Rows, embedding.Samples{N: 1, Keys: []shard.Key{k}, Weights: []float32{1}, Offsets: []int32{0, 1}})
+			if err != nil {
+				return err
+			}
+			for column, v := range row {
+				for i := range b.N {
+					byRecord[i*width+at] += kernel.Dot(v, gradients[column][(i*b.Fields+s.Field)*len(v):][:len(v)])
+				}
+			}
+			at++
+		}
+	}
+	gradient := make([]float32, width)
+	wanted := []client.Rows{{Table: uint16(c.table), Width: embedding.CounterWidth, Values: make([]float32, embedding.CounterWidth)}}
+	for i := range b.N {
+		entry := i*b.Fields + c.statistics[0].Field
+		for o := b.Offsets[entry]; o < b.Offsets[entry+1]; o++ {
+			wanted[0].Keys = b.Keys[o : o+1]
+			if err := m.Rows.Pull(ctx, 0, wanted, nil); err != nil {
+				return err
+			}
+			copy(gradient, byRecord[i*width:])
+			kernel.Scale(b.Weights[o], gradient)
+			c.read(tallyOf(wanted[0].Values).class(), gradient)
+		}
+	}
+	return nil
+}
+
+func zerosLike(all [][]float32) (zeros [][]float32) {
+	for _, v := range all {
+		zeros = append(zeros, make([]float32, len(v)))
+	}
+	return zeros
+}

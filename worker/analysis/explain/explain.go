@@ -1,0 +1,140 @@
+// Package explain adds to the result of a run what tells whether its model is any good, and why: the scores of a logistic
+// regression on the same fields, and the importance of every column. Both take a bounded sample of the data, and read only
+// the model's rows that the sample needs.
+package explain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+const (
+	// The linear baseline is trained on between so many records, if there are as many. It takes fewer after a short training,
+	// which it is not to prolong.
+	trainMin, trainMax = 30_000, 500_000
+	// scoredRecords is the most records of a split on which the models are compared.
+	scoredRecords = 200_000
+)
+
+// Add explains the result of a job whose model was exported to this machine. It needs a validation or a test split.
+func Add(ctx context.Context, r *report.Result, j *job.Job) (err error) {
+	splits := slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Metrics[split]; return !ok || !q.Informative() })
+	if r.Artifact == nil || len(splits) == 0 || j.Spec.Data.Retrieval() != nil { // whose baseline is popularity
+		return nil
+	}
+	a, trained, err := artifact.Open(r.Artifact.Dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, a.Close()) }()
+	m, err := probe.Open(a, trained)
+	if err != nil {
+		return err
+	}
+	d := trained.Spec.Data
+	d.Root = j.Spec.Data.Root
+	data, err := dataset.NewSampler(d)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, data.Close()) }()
+
+	held := map[string]*dataset.Sample{}
+	for _, split := range splits {
+		if held[split], err = data.Sample(ctx, split, int64(r.Splits[split]), scoredRecords); err != nil {
+			return err
+		}
+	}
+	work := int64(math.Round(r.SamplesPerSecond * r.TrainSeconds)) // the samples that were trained on
+	if j.Spec.From != nil {
+		work = int64(r.Splits["train"])
+	}
+	// The baseline uses one core, so the two go side by side.
+	measured := make(chan error)
+	defer func() { err = cmp.Or(<-measured, err) }()
+	go func() {
+		var err error
+		r.Importance, err = importance(ctx, m, splits[0], held[splits[0]], work)
+		measured <- err
+	}()
+	if j.Spec.From != nil || len(d.Tasks)+len(d.Dense) > 0 { // the baseline would see less than the model, or predict something else
+		return nil
+	}
+	rows := int64(float64(r.Splits["train"]) / max(d.NegativeRate, 1e-9))
+	train, err := data.Sample(ctx, "train", rows, min(max(work/2, trainMin), trainMax))
+	if err != nil {
+		return err
+	}
+	return addLinear(ctx, r, m, train, held)
+}
+
+// addLinear trains the linear baseline and compares the model with it.
+func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dataset.Sample, held map[string]*dataset.Sample) error {
+	if !bothLabels(train.Labels()) {
+		return nil
+	}
+	l := newLinear(train.Batch(first(len(train.Labels()))))
+	encoded := map[string]*records{}
+	for split, s := range held {
+		if bothLabels(s.Labels()) {
+			encoded[split] = l.encode(s.Batch(first(len(s.Labels()))))
+		}
+	}
+	penalty, err := l.fit(ctx, encoded["valid"])
+	if err != nil {
+		return err
+	}
+	compared := map[string]report.Comparison{}
+	for split, of := range encoded {
+		q := r.Metrics[split]
+		c := report.Comparison{Samples: uint64(len(of.labels)), Model: report.Scores{AUC: float64(q.AUC), LogLoss: q.LogLoss}}
+		if s := held[split]; !s.Whole {
+			score, err := scoreOf(ctx, m, s, first(len(of.labels)), nil, "")
+			if err != nil {
+				return err
+			}
+			c.Model = report.Scores{AUC: score.AUC, LogLoss: score.LogLoss}
+		}
+		linear := l.score(of)
+		c.Linear, c.Constant = &report.Scores{AUC: linear.AUC, LogLoss: linear.LogLoss}, report.ConstantScores(linear.MeanLabel)
+		compared[split] = c
+	}
+	r.AddLinear(report.Linear{Samples: uint64(len(train.Labels())), Sampled: !train.Whole, L2: penalty}, compared, m.Job.Spec.Model.Name)
+	return nil
+}
+
+// scoreOf scores some records with the model; see dataset.Sample.Mixed. Several goroutines may call it.
+func scoreOf(ctx context.Context, m *probe.Model, s *dataset.Sample, rows, donors []int, column string) (*probe.Score, error) {
+	var pieces []*dataset.Batch
+	for lo := 0; lo < len(rows); lo += probe.PieceRows {
+		hi := min(lo+probe.PieceRows, len(rows))
+		if donors == nil {
+			pieces = append(pieces, s.Batch(rows[lo:hi]))
+		} else {
+			pieces = append(pieces, s.Mixed(rows[lo:hi], donors[lo:hi], column))
+		}
+	}
+	return probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, pieces)
+}
+
+func bothLabels(labels []float32) bool {
+	return slices.Contains(labels, 0) && slices.Contains(labels, 1)
+}
+
+// first returns the numbers from 0 to n-1.
+func first(n int) []int {
+	all := make([]int, n)
+	for i := range all {
+		all[i] = i
+	}
+	return all
+}

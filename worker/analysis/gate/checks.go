@@ -1,0 +1,263 @@
+package gate
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/text/show"
+)
+
+// A check fails only if a difference is both beyond its threshold and too large to be chance. Most checks compare
+// with the whole range of the recent files. What has been accepted once, such as a weekend or a click rate that has
+// halved, is therefore accepted again, and so are the ordinary days after a holiday.
+
+const (
+	// window is how many recent files are the reference: two weeks of daily files.
+	window = 14
+	// sigmas is how many standard errors a difference must exceed. Chance does that once in 30,000 checks.
+	sigmas = 4
+	// leastDrop is the least change of a share that counts, so that fields which are nearly always missing or
+	// unknown raise no alarm.
+	leastDrop = 0.05
+	// leastAUCDrop does the same for a model that is only slightly better than guessing.
+	leastAUCDrop = 0.07
+	// leastLabels is how many equal labels are suspicious when there is nothing to compare with.
+	leastLabels = 1000
+	// guessing is the highest AUC that may count as no better than guessing.
+	guessing = 0.55
+)
+
+// history is what a new file is compared with.
+type history struct {
+	files []report.FileStats
+	// modelAUC is what the current model reached on the records of its own job; 0: unknown.
+	modelAUC float64
+	// heldOut is the same for the metrics of each task.
+	heldOut byTask
+}
+
+func (h *history) add(f report.FileStats) {
+	h.files = append(h.files, f)
+	h.files = h.files[max(0, len(h.files)-window):]
+}
+
+// extremes returns the recent files with the lowest and the highest value, among those that have one.
+func (h history) extremes(value func(report.FileStats) (float64, bool)) (lowest, highest report.FileStats, ok bool) {
+	var lo, hi float64
+	for _, f := range h.files {
+		v, has := value(f)
+		if !has || f.Records == 0 {
+			continue
+		}
+		if !ok || v < lo {
+			lo, lowest = v, f
+		}
+		if !ok || v > hi {
+			hi, highest = v, f
+		}
+		ok = true
+	}
+	return lowest, highest, ok
+}
+
+// checks applies thresholds, and collects what fails.
+type checks struct {
+	job.Gate
+	verdict *report.Verdict
+	// task is the one that is being checked, if any.
+	task string
+	// retrieval says that only positives are read.
+	retrieval bool
+	// otherClasses are the tasks whose list of classes is not the current model's.
+	otherClasses []string
+}
+
+func (c checks) fail(f report.GateFailure, format string, args ...any) {
+	if !c.Skips(f.Check) {
+		if f.Task, f.Reason = c.task, fmt.Sprintf(format, args...); c.task != "" {
+			f.Reason = "for task " + c.task + ", " + f.Reason
+		}
+		c.verdict.Failures = append(c.verdict.Failures, f)
+	}
+}
+
+func (c checks) note(format string, args ...any) {
+	if n := fmt.Sprintf(format, args...); !slices.Contains(c.verdict.Notes, n) {
+		c.verdict.Notes = append(c.verdict.Notes, n)
+	}
+}
+
+// file reports whether a file passes all checks.
+func (c checks) file(m *measured, h history) bool {
+	before := len(c.verdict.Failures)
+	c.records(m, h)
+	if m.Records > 0 {
+		c.labels(m, h)
+		c.duplicates(m, h)
+		for _, field := range slices.Sorted(maps.Keys(m.Missing)) {
+			c.missing(m, h, field)
+		}
+		for _, field := range slices.Sorted(maps.Keys(m.Unknown)) {
+			c.unknown(m, h, field)
+		}
+		for _, field := range slices.Sorted(maps.Keys(m.Cardinality)) {
+			c.cardinality(m, h, field)
+		}
+		c.quality(m, h)
+	}
+	return len(c.verdict.Failures) == before
+}
+
+// size, rateSize and weight stand in for what older records lack.
+func size(f report.FileStats) float64     { return cmp.Or(f.Size, float64(f.Records)) }
+func rateSize(f report.FileStats) float64 { return cmp.Or(f.LabelRateSize, float64(f.Records)) }
+func weight(f report.FileStats) float64   { return cmp.Or(f.Weight, float64(f.Records)) }
+
+// sameRecords reports whether two files have the same records and, but for their scale, the same weights. Files of merged
+// rows may differ in nothing else.
+func sameRecords(a, b report.FileStats) bool {
+	return a.Digest == b.Digest && (a.Size == 0 || b.Size == 0 || math.Abs(a.Size/b.Size-1)+math.Abs(a.LabelRate-b.LabelRate) < 1e-6)
+}
+
+func (c checks) records(m *measured, h history) {
+	// Sampling and merging change the number of records and keep their weight. Scaling the weights does the opposite.
+	least, most, _ := h.extremes(func(f report.FileStats) (float64, bool) { return weight(f), !f.First })
+	if w := weight(m.FileStats); w*c.RecordsRatio >= weight(least) && w <= weight(most)*c.RecordsRatio {
+		return
+	}
+	least, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return float64(f.Records), !f.First })
+	n, lo, hi := float64(m.Records), float64(least.Records), float64(most.Records)
+	if ok && (n*c.RecordsRatio < lo && lo-n > sigmas*math.Sqrt(lo+n) || n > hi*c.RecordsRatio && n-hi > sigmas*math.Sqrt(hi+n)) {
+		c.fail(report.GateFailure{Check: job.CheckRecords, File: m.Name}, "it has %s records, and recent files had %s",
+			show.Grouped(m.Records), span(show.Grouped(least.Records), show.Grouped(most.Records)))
+	}
+}
+
+func (c checks) labelRate(m *measured, h history) {
+	failure := report.GateFailure{Check: job.CheckLabelRate, File: m.Name}
+	least, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return f.LabelRate, true })
+	if !ok {
+		if m.Records >= leastLabels && (m.LabelRate == 0 || m.LabelRate == 1) && !c.retrieval {
+			c.fail(failure, "all of its %s records have the label %.0f", show.Grouped(m.Records), m.LabelRate)
+		}
+		return
+	}
+	nearest := least
+	if m.LabelRate > most.LabelRate {
+		nearest = most
+	} else if m.LabelRate >= least.LabelRate {
+		return
+	}
+	lo, hi := min(m.LabelRate, nearest.LabelRate), max(m.LabelRate, nearest.LabelRate)
+	beside := func(f, other report.FileStats) float64 {
+		return sizeBeside(f.LabelRate, rateSize(f), f.Records, rateSize(other)/float64(other.Records))
+	}
+	if (hi > lo*c.LabelRateRatio || 1-lo > (1-hi)*c.LabelRateRatio) && differ(m.LabelRate, beside(m.FileStats, nearest), nearest.LabelRate, beside(nearest, m.FileStats)) {
+		c.fail(failure, "its label rate is %s, and that of recent files was %s", percent(m.LabelRate), span(percent(least.LabelRate), percent(most.LabelRate)))
+	}
+}
+
+func (c checks) duplicates(m *measured, h history) {
+	failure := report.GateFailure{Check: job.CheckDuplicates, File: m.Name}
+	for _, f := range h.files {
+		if sameRecords(f, m.FileStats) {
+			c.fail(failure, "it has the same records as the earlier file %s", f.Name)
+			return
+		}
+	}
+	_, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return f.Duplicates, true })
+	if ok && m.Duplicates > most.Duplicates+c.DuplicatesRise && differ(m.Duplicates, float64(m.Records), most.Duplicates, float64(most.Records)) {
+		c.fail(failure, "%s of its records are duplicates, and at most %s were in recent files", percent(m.Duplicates), percent(most.Duplicates))
+	}
+}
+
+func (c checks) missing(m *measured, h history, field string) {
+	_, most, ok := h.extremes(func(f report.FileStats) (v float64, ok bool) { v, ok = f.Missing[field]; return })
+	now, was := m.Missing[field], most.Missing[field]
+	if ok && dropped(1-now, 1-was, c.PresentDrop) && differ(now, size(m.FileStats), was, size(most)) {
+		c.fail(report.GateFailure{Check: job.CheckMissing, File: m.Name, Field: field},
+			"field %s is missing in %s of its records, and was in at most %s of recent files", field, percent(now), percent(was))
+	}
+}
+
+func (c checks) unknown(m *measured, h history, field string) {
+	_, most, ok := h.extremes(func(f report.FileStats) (float64, bool) {
+		share, ok := f.Unknown[field]
+		return share, ok && (!f.First || len(h.files) == 1) // the first file has only an estimate
+	})
+	now, was := m.Unknown[field], most.Unknown[field]
+	// A value is known or not in all of its records, so the sample is as large as the number of values.
+	if ok && dropped(1-now, 1-was, c.KnownDrop) && now-was > sigmas*math.Sqrt(was*(1-was)/m.independent[field]) {
+		c.fail(report.GateFailure{Check: job.CheckUnknown, File: m.Name, Field: field},
+			"%s of its values of field %s are unknown to the model, and at most %s were in recent files", percent(now), field, percent(was))
+	}
+}
+
+// cardinality finds a column that has become constant, or that was swapped with one whose ids look alike.
+func (c checks) cardinality(m *measured, h history, field string) {
+	least, most, ok := h.extremes(func(f report.FileStats) (v float64, ok bool) { v, ok = f.Cardinality[field]; return })
+	now, lo, hi := m.Cardinality[field], least.Cardinality[field], most.Cardinality[field]
+	// A number that was constant, or that older records counted as its last edge, may begin to vary.
+	rises := cmp.Or(m.leastCardinality[field], now) > hi*c.CardinalityRatio && (hi >= 2 || !m.fitted[field])
+	// A day may well have fewer values than a long history.
+	if ok && (rises || now*c.CardinalityRatio < lo && !(least.First && len(h.files) == 1)) {
+		c.fail(report.GateFailure{Check: job.CheckCardinality, File: m.Name, Field: field}, "the effective number of values of field %s is %s, and was %s in recent files",
+			field, whole(now), span(whole(lo), whole(hi)))
+	}
+}
+
+func (c checks) auc(m *measured, h history, metric string) {
+	if m.AUC == nil {
+		return
+	}
+	auc, failure := *m.AUC, report.GateFailure{Check: job.CheckFileAUC, File: m.Name}
+	chance := float64(sigmas * m.aucError)
+	switch usual, ok := h.usualAUC(); {
+	case ok && auc < usual-max(chance, leastAUCDrop, c.FileAUCDrop*(usual-0.5)):
+		c.fail(failure, "the model's %s on it is %.4f, and was %.4f on recent files", metric, auc, usual)
+	case !ok && auc < 0.5-max(chance, leastAUCDrop):
+		c.fail(failure, "the model's %s on it is %.4f, which is worse than guessing", metric, auc)
+	case !ok && auc < min(guessing, 0.5+chance) && auc < h.modelAUC-max(chance, leastAUCDrop, c.FileAUCDrop*(h.modelAUC-0.5)):
+		// A model's AUC on the records of its own job is higher than on later ones, so only a collapse counts.
+		c.fail(failure, "the model's %s on it is %.4f, which is no better than guessing, and was %.4f on its own data", metric, auc, h.modelAUC)
+	}
+}
+
+// usualAUC is the median of the recent files, or the AUC of an accepted exception if that is lower. The lowest of all
+// would be too lenient: a model that starts from scratch is guessing on its first files.
+func (h history) usualAUC() (usual float64, ok bool) {
+	var all []float64
+	usual = 1
+	for _, f := range h.files {
+		if f.AUC != nil {
+			all = append(all, *f.AUC)
+			if f.Failed {
+				usual = min(usual, *f.AUC)
+			}
+		}
+	}
+	if len(all) == 0 {
+		return 0, false
+	}
+	slices.Sort(all)
+	return min(usual, all[(len(all)-1)/2]), true
+}
+
+// dropped reports whether a share has fallen by more than a fraction of what it was.
+func dropped(now, was, fraction float64) bool { return was-now > max(leastDrop, fraction*was) }
+
+func percent(share float64) string { return fmt.Sprintf("%.3g %%", 100*share) }
+
+func whole(v float64) string { return show.Grouped(int64(math.Round(v))) }
+
+func span(lo, hi string) string {
+	if lo == hi {
+		return lo
+	}
+	return lo + " to " + hi
+}

@@ -1,0 +1,286 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// sampleRecords bounds the records of a file or split that are scored and looked up in the model.
+const sampleRecords = 1 << 15
+
+// measured is a file's statistics, with what the checks need to tell them from chance.
+type measured struct {
+	report.FileStats
+	aucError float64
+	// errors are the standard errors of the tasks' metrics.
+	errors byTask
+	// leastCardinality is Cardinality if weights are counts of equal records. It is empty if all weights are equal.
+	leastCardinality map[string]float64
+	// fitted marks the fields whose numbers are binned or standardized.
+	fitted map[string]bool
+	// independent is, by field, the number of equally frequent values that would vary as much as the sample's.
+	independent map[string]float64
+	// values are the keys of the sample, ascending.
+	values []shard.Key
+}
+
+// setAUC notes the AUC on so many of the file's records, with its standard error for a model that guesses.
+func (m *measured) setAUC(auc float64, records int64) {
+	n := float64(records) * rateSize(m.FileStats) / float64(m.Records)
+	if rate := m.LabelRate; !math.IsNaN(auc) && rate > 0 && rate < 1 {
+		m.AUC, m.aucError = &auc, math.Sqrt(1/(12*n*rate*(1-rate)))
+	} else if !math.IsNaN(auc) && rate == 1 { // of retrieval, where each record has its own
+		m.AUC, m.aucError = &auc, math.Sqrt(1/(12*n))
+	}
+}
+
+// setQuality notes how a model has done on so many records of the file.
+func (m *measured) setQuality(q report.Quality, records int64) {
+	m.setAUC(float64(q.AUC), records)
+	for k := range m.Tasks {
+		if t, of := &m.Tasks[k], q.Of(m.Tasks[k].Task); of.Task != "" && of.AUC.Defined() {
+			t.AUC, t.Scored = new(float64(of.AUC)), int64(of.Samples)
+		}
+	}
+}
+
+// setScores is setQuality with the metrics that only the predictions themselves give.
+func (m *measured) setScores(s *scored) {
+	m.setQuality(report.Measured(s.Result), int64(len(s.Losses)))
+	var metrics byTask
+	metrics, m.errors = s.rankings()
+	for k := range m.Tasks {
+		if t := &m.Tasks[k]; t.Classes != nil || t.Numbers != nil {
+			t.Metrics = metrics[t.Task]
+		}
+	}
+}
+
+func (m *measured) forgetAUC() {
+	m.AUC, m.Tasks = nil, slices.Clone(m.Tasks)
+	for k := range m.Tasks {
+		m.Tasks[k].AUC, m.Tasks[k].Metrics = nil, nil
+	}
+}
+
+// measure reads a training file of some data, and if score is set, scores a sample of it.
+func (e *examination) measure(ctx context.Context, of job.Data, name string, score bool) (*measured, error) {
+	m := &measured{FileStats: report.FileStats{Name: Name(name)}}
+	d, by := asTest(of, name), cmp.Or(e.current, e.trained)
+	all := newCounts(d, e.history)
+	data, err := dataset.VisitTest(ctx, d, unlogged, all.add)
+	if empty := new(dataset.InputError); errors.As(err, &empty) && strings.HasPrefix(empty.Msg, dataset.NoRecords) {
+		return m, nil // a header alone, which training accepts beside other files
+	}
+	if err != nil {
+		return nil, err
+	}
+	all.report(&m.FileStats)
+	split, _ := data.Split("test")
+	raw, err := split.RawSample(ctx, sampleRecords/probe.PieceRows, probe.PieceRows)
+	if err != nil || m.Records == 0 {
+		return m, errors.Join(err, data.Close())
+	}
+	sample, err := sampleAndClose(ctx, data, "test")
+	if err != nil {
+		return nil, err
+	}
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	beside.Go(func() { m.setCardinalities(raw, d.ResolvedFields()) })
+	if sample, err = e.readFor(ctx, by, d, "test", sample); sample == nil {
+		e.note(unfit)
+		return m, err
+	}
+	if err := e.countUnknown(m, by, sample); err != nil || !score || len(e.shared) == 0 {
+		return m, err
+	}
+	scores, err := e.score(ctx, by, sample)
+	if err == nil {
+		m.setScores(scores)
+	}
+	return m, err
+}
+
+// asTest describes all records of training files as a test split, which is neither shuffled nor sampled.
+func asTest(d job.Data, files ...string) job.Data {
+	d.Train, d.Valid, d.Test, d.Holdout, d.Order = nil, nil, files, nil, ""
+	return d
+}
+
+// unlogged is for reading data of which training has logged everything.
+var unlogged = slog.New(slog.DiscardHandler)
+
+func readSample(ctx context.Context, d job.Data, split string) (*probe.Records, error) {
+	data, err := dataset.OpenScoring(ctx, d, split, unlogged)
+	if err != nil {
+		return nil, err
+	}
+	return sampleAndClose(ctx, data, split)
+}
+
+func sampleAndClose(ctx context.Context, data *dataset.Set, split string) (*probe.Records, error) {
+	sample, err := probe.Read(ctx, data, split, sampleRecords)
+	return sample, errors.Join(err, data.Close())
+}
+
+// readFor returns the records of a sample as a model reads them, whose fields may be others than the job's. It
+// returns nil if the files do not have these fields any more, or if they give other records.
+func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split string, sample *probe.Records) (*probe.Records, error) {
+	was := m.Job.Spec.Data
+	if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Retrieval(), d.WithoutFits().Retrieval()) {
+		return sample, nil
+	}
+	if d.Holdout.Random() {
+		d.Identity.Columns = d.IdentityColumns() // today's columns draw the holdout
+	}
+	if d.Fields, d.Dense = was.Fields, was.Dense; was.Retrieval() != nil || d.Retrieval() != nil { // such a task names fields
+		d.Tasks, d.Label, d.PositiveLabel = was.Tasks, was.Label, was.PositiveLabel
+	}
+	if len(d.Catalog) == 0 {
+		d.Catalog = was.Catalog
+	}
+	own, err := readSample(ctx, d, split)
+	if isInput(err) || err == nil && !sameLabels(own, sample) {
+		return nil, nil
+	}
+	return own, err
+}
+
+const unfit = "the checks that need the current model are skipped, because the new records do not fit its fields"
+
+func sameLabels(a, b *probe.Records) bool {
+	return slices.EqualFunc(a.Pieces, b.Pieces, func(a, b *dataset.Batch) bool {
+		return slices.Compare(a.Truth(0, a.N), b.Truth(0, b.N)) == 0 // for which missing ones are equal
+	})
+}
+
+// leastPairs is how many pairs of equal values, and how many values, it takes to estimate a cardinality.
+const leastPairs = 100
+
+// setCardinalities measures the inverse of Simpson's index for each field. Unlike a count of the different values, it
+// does not grow with the sample. The numbers are raw, because all that are beyond the last edge would look alike.
+func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
+	type value struct {
+		key    shard.Key
+		number float32
+	}
+	type tally struct{ records, weight float64 }
+	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
+	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
+	for f, absent := range missingKeys(fields) {
+		field := &fields[f]
+		if field.ExpectsNewValues() { // a file has one month or two
+			continue
+		}
+		seen := map[value]tally{}
+		var equalPairs tally
+		var all, pairs, squares float64
+		for _, b := range raw {
+			for r := range b.N {
+				w := float64(b.Weight(r))
+				for i := b.Offsets[r*b.Fields+f]; i < b.Offsets[r*b.Fields+f+1] && b.Keys[i] != absent && w > 0; i++ {
+					v := value{key: b.Keys[i]}
+					if field.Type == "numeric" {
+						v.number = b.Weights[i]
+					}
+					same := seen[v]
+					pairs, equalPairs = pairs+float64(w*all), tally{equalPairs.records + same.records, equalPairs.weight + float64(w*same.weight)}
+					all, seen[v], squares = all+w, tally{same.records + 1, same.weight + w}, squares+float64(w*w)
+				}
+			}
+		}
+		if equalPairs.records < leastPairs || all*all < leastPairs*squares {
+			continue
+		}
+		m.Cardinality[field.Name], m.fitted[field.Name] = pairs/equalPairs.weight, len(field.Edges) > 0 || field.Deviation != 0
+		if m.Size < 0.99*float64(m.Records) {
+			m.leastCardinality[field.Name] = all * all / (float64(2*equalPairs.weight) + squares)
+		}
+	}
+}
+
+func missingKeys(fields []job.Field) (keys []shard.Key) {
+	for _, f := range fields {
+		keys = append(keys, shard.NewHasher(cmp.Or(f.Share, f.Name)).Missing())
+	}
+	return keys
+}
+
+// recentValues has the values of the last files of a job. They count as known, as if the files had come one by one.
+type recentValues [][]shard.Key
+
+func (r *recentValues) add(values []shard.Key) {
+	*r = append(*r, values)
+	*r = slices.Delete(*r, 0, max(0, len(*r)-window))
+}
+
+func (r recentValues) has(k shard.Key) bool {
+	return slices.ContainsFunc(r, func(values []shard.Key) bool {
+		_, found := slices.BinarySearch(values, k)
+		return found
+	})
+}
+
+// countUnknown measures the share of each field's values that neither the current model nor a recent file has. In the
+// first file of all, the first half of the records stands in for those.
+func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records) error {
+	m.Unknown, m.independent = map[string]float64{}, map[string]float64{}
+	fields, half := by.Job.Spec.Data.ResolvedFields(), int64(0)
+	if e.current == nil && len(e.recent) == 0 {
+		half = sample.N / 2
+	}
+	for f, absent := range missingKeys(fields) {
+		if !by.Plan.Tells(by.Job.Spec.Embedding, f) || fields[f].ExpectsNewValues() {
+			continue
+		}
+		early, times := map[shard.Key]bool{}, map[shard.Key]float64{}
+		var record int64
+		for _, b := range sample.Pieces {
+			for r := range b.N {
+				for _, k := range b.Keys[b.Offsets[r*b.Fields+f]:b.Offsets[r*b.Fields+f+1]] {
+					if record < half {
+						early[k] = true
+					} else if k != absent {
+						times[k] += float64(b.Weight(r))
+					}
+				}
+				record++
+			}
+		}
+		keys := slices.Sorted(maps.Keys(times))
+		m.values = slices.AppendSeq(append(m.values, keys...), maps.Keys(early))
+		if len(keys) < 2 { // a number, or something like the date that is new in every file
+			continue
+		}
+		known, err := e.current.knows(f, keys)
+		if err != nil {
+			return err
+		}
+		var all, unknown, squares float64
+		for i, k := range keys {
+			all, squares = all+times[k], squares+float64(times[k]*times[k])
+			if !known[i] && !early[k] && !e.recent.has(k) {
+				unknown += times[k]
+			}
+		}
+		m.Unknown[fields[f].Name] = unknown / all
+		m.independent[fields[f].Name] = all * all / squares
+	}
+	slices.Sort(m.values)
+	return nil
+}

@@ -1,0 +1,239 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/fathom-train/fathom/compute/eval"
+	network "github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/artifact"
+)
+
+// model is an exported model, which scores records as a server would.
+type model struct{ *probe.Model }
+
+// locate returns the checkpoint or artifact that a job has continued from. The job may name a model store, whose
+// newest model may be another one by now.
+func locate(ctx context.Context, from *job.From) (string, error) {
+	newest, err := artifact.Newest(ctx, from.Model)
+	if newest == "" || err != nil {
+		return from.Model, err
+	}
+	same, err := artifact.CheckpointOf(ctx, from.Model, from.StateHash)
+	return cmp.Or(same, newest), err
+}
+
+// withModel opens the artifact or checkpoint at a location. do gets nil for "".
+func (c Candidate) withModel(ctx context.Context, location string, do func(*model) error) error {
+	if location == "" {
+		return do(nil)
+	}
+	with := func(a *export.Artifact, j *job.Job) error {
+		m, err := probe.Open(a, j)
+		if err != nil {
+			return err
+		}
+		return do(&model{m})
+	}
+	open := func(location string) error {
+		a, j, err := artifact.OpenAt(ctx, location)
+		if err != nil {
+			return err
+		}
+		return errors.Join(with(a, j), a.Close())
+	}
+	var source *checkpoint.Source
+	err := artifact.WithBucket(ctx, location, func(b checkpoint.Bucket) (err error) {
+		source, err = checkpoint.ReadSource(ctx, b)
+		return err
+	})
+	switch {
+	case errors.As(err, new(*bucket.Error)) || bucket.Passing(err, false) || ctx.Err() != nil:
+		return cmp.Or(err, ctx.Err())
+	case err != nil: // it is gone or damaged
+		return fault.Input(fmt.Errorf("%s: %w", Name(location), err))
+	case source.Artifact:
+		return open(location)
+	}
+	if c.Open != nil {
+		a, err := c.Open(ctx, location)
+		if err != nil {
+			return err
+		}
+		if a != nil {
+			j, err := artifact.JobOf(a)
+			if err != nil {
+				return fault.Input(err)
+			}
+			return with(a, j)
+		}
+	}
+	return artifact.InScratch(func(dir string) error {
+		if _, err := artifact.FromCheckpoint(ctx, location, dir); err != nil {
+			return err
+		}
+		return open(dir)
+	})
+}
+
+// heldOutAUC is the AUC that the model's own job has reported; 0: none.
+func (m *model) heldOutAUC() float64 {
+	test, _ := m.Artifact.Manifest.Score("test")
+	valid, _ := m.Artifact.Manifest.Score("valid")
+	return cmp.Or(test.AUC, valid.AUC)
+}
+
+// knows reports which of a field's keys, in ascending order, have a row. A nil model knows none.
+func (m *model) knows(field int, keys []shard.Key) ([]bool, error) {
+	known := make([]bool, len(keys))
+	if m == nil {
+		return known, nil
+	}
+	tables, _ := m.Plan.Holders(field)
+	for _, table := range tables {
+		has, err := m.Artifact.Has(table, keys)
+		if err != nil {
+			return nil, err
+		}
+		for i := range known {
+			known[i] = known[i] || has[i]
+		}
+	}
+	return known, nil
+}
+
+// heldOutSplit returns the split on which models are compared, or "" if the data hold out no records.
+func heldOutSplit(d job.Data) string {
+	switch {
+	case len(d.Test) > 0 || d.Holdout.Tests():
+		return "test"
+	case len(d.Valid) > 0 || d.Holdout.Validates():
+		return "valid"
+	}
+	return ""
+}
+
+// measureHeldOut notes what a model from scratch surely reaches for each task and class. The next file has no other reference.
+func (e *examination) measureHeldOut(ctx context.Context) error {
+	d := e.Job.Spec.Data
+	if len(d.Tasks) == 0 || e.retrieval || heldOutSplit(d) == "" {
+		return nil
+	}
+	sample, err := readSample(ctx, d, heldOutSplit(d))
+	if isInput(err) {
+		e.note("the held-out records are no reference for the next file: %v", err)
+		return nil
+	} else if err != nil {
+		return err
+	}
+	s, err := e.score(ctx, e.trained, sample)
+	if err == nil {
+		e.history.heldOut = s.lowerBounds()
+	}
+	return err
+}
+
+// compareModels scores the same records with the current and the new model.
+func (e *examination) compareModels(ctx context.Context) error {
+	if e.trained == nil {
+		e.note("the new model is not compared with the current one, because the run kept neither an artifact nor a checkpoint")
+		return nil
+	}
+	d := e.Job.Spec.Data
+	if len(e.shared) < len(d.LabelTasks()) {
+		e.note("tasks that are new or changed are not compared with the current model")
+	}
+	if len(e.shared) == 0 {
+		return nil
+	}
+	why := "the job holds out no records"
+	if split := heldOutSplit(d); split != "" {
+		if err := e.compareOn(ctx, d, split, split); err != nil || e.verdict.Models != nil {
+			return err
+		}
+		why = "the current model's fields give other held-out records"
+	}
+	if err := e.compareOn(ctx, asTest(d, d.Train...), "test", "train"); err != nil {
+		return err
+	}
+	if e.verdict.Models == nil {
+		e.note(unfit)
+	} else {
+		e.note("%s, so the models are compared on training records, which cannot reveal overfitting", why)
+	}
+	return nil
+}
+
+// compareOn compares the models on a split, if both can read it. name is what the verdict calls it.
+func (e *examination) compareOn(ctx context.Context, d job.Data, split, name string) error {
+	sample, err := readSample(ctx, d, split)
+	if err != nil {
+		return err
+	}
+	now, err := e.score(ctx, e.trained, sample)
+	if err != nil {
+		return err
+	}
+	if sample, err = e.readFor(ctx, e.current, d, split, sample); sample == nil {
+		return err
+	}
+	was, err := e.score(ctx, e.current, sample)
+	if err == nil {
+		e.models(was, now, name, e.history)
+	}
+	return err
+}
+
+// models checks the new model's metrics against the current model's, on the same records.
+func (c checks) models(was, now *scored, split string, h history) {
+	c.verdict.Models = &report.ModelComparison{Split: split, Records: int64(len(now.Losses)),
+		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
+	ranking := func(metric string, was, now, noise float64) {
+		// With too few records of a label the standard error is NaN, and the comparison false.
+		if was-now > max(c.ModelAUCDrop, sigmas*noise) {
+			c.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has %s of %.4f on the %s split, and the current one %.4f", metric, now, split, was)
+		}
+	}
+	for k, t := range now.head.Tasks() {
+		a, b, loss, rise := was.Score, now.Score, "log loss", c.ModelLogLossRise
+		if !now.head.Plain {
+			c.task, a, b = t.Name, was.Tasks[k], now.Tasks[k]
+		}
+		if b.Result.Samples == 0 {
+			continue
+		}
+		main := report.TaskComparison{Task: t.Name, Metric: metricAUC, Current: report.Measured(a.Result).AUC, New: report.Measured(b.Result).AUC}
+		own := func(metric, ranked string, x, y perRecord) {
+			main.Metric, main.Current, main.New = metric, report.Measure(a.Result.Values[metric]), report.Measure(b.Result.Values[metric])
+			ranking(ranked, x.mean(), y.mean(), x.pairedError(y))
+		}
+		switch t.Type {
+		case network.Regression:
+			x, _ := was.concordance(k, 0)
+			y, _ := now.concordance(k, 0)
+			own(eval.RMSE, "a concordance", x, y)
+			loss, rise = "loss", rise*now.missingTail(k, h.numbers(t.Name))
+		case network.Multiclass:
+			own(eval.Accuracy, "an accuracy", was.accuracy(k), now.accuracy(k))
+			fallthrough // a dominant class blinds the accuracy
+		default:
+			ranking("an AUC", a.AUC, b.AUC, a.AUCError(b))
+		}
+		if b.LogLoss-a.LogLoss > max(rise*a.LogLoss, sigmas*a.LogLossError(b)) {
+			c.fail(report.GateFailure{Check: job.CheckModelLogLoss}, "the new model has a %s of %.4f on the %s split, and the current one %.4f", loss, b.LogLoss, split, a.LogLoss)
+		}
+		if !now.head.Plain {
+			c.verdict.Models.Tasks = append(c.verdict.Models.Tasks, main)
+		}
+	}
+}

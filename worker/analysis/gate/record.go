@@ -1,0 +1,88 @@
+package gate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"log/slog"
+
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/artifact"
+)
+
+const (
+	// recordName is the file beside the manifest of a checkpoint or an artifact; docs/publishing-gate.md describes it.
+	recordName   = "gate.json"
+	recordFormat = 1
+)
+
+// record is the content of that file.
+type record struct {
+	Format  int             `json:"format"`
+	Verdict *report.Verdict `json:"verdict,omitempty"`
+	// Files are the last files that the model and its ancestors were trained on, oldest first.
+	Files []report.FileStats `json:"files"`
+	// AUC is what the model is known to reach, for as long as no file has an AUC; 0: unknown.
+	AUC float64 `json:"auc,omitempty"`
+	// HeldOut is the same for the metrics of each task.
+	HeldOut byTask `json:"held_out,omitempty"`
+}
+
+// load reads the record of the model at a location; nil: it has none that this version can use.
+func load(ctx context.Context, model string) (*record, error) {
+	if model == "" {
+		return nil, nil
+	}
+	var text []byte
+	err := artifact.WithBucket(ctx, model, func(b checkpoint.Bucket) error {
+		r, err := b.Open(ctx, recordName)
+		if err != nil {
+			return err
+		}
+		text, err = io.ReadAll(r)
+		return errors.Join(err, r.Close())
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	r := new(record)
+	if err := json.Unmarshal(text, r); err != nil || r.Format != recordFormat {
+		slog.Warn("the gate's statistics cannot be read, and are collected anew", "model", model, "format", r.Format, "error", err)
+		return nil, nil
+	}
+	return r, nil
+}
+
+// store writes the record beside the models at the locations that are not empty.
+func (r *record) store(ctx context.Context, models ...string) error {
+	for _, model := range models {
+		if model == "" {
+			continue
+		}
+		err := artifact.WithBucket(ctx, model, func(b checkpoint.Bucket) error {
+			return b.Create(ctx, recordName, func(w io.Writer) error { return json.NewEncoder(w).Encode(r) })
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Copy gives a copy of a model the verdict and statistics of the original, unless it has them.
+func Copy(ctx context.Context, from, to string) error {
+	r, err := load(ctx, to)
+	if r != nil || err != nil {
+		return err
+	}
+	if r, err = load(ctx, from); r == nil {
+		return err
+	}
+	return r.store(ctx, to)
+}
