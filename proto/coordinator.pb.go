@@ -3334,11 +3334,14 @@ type Errand struct {
 	Checkpoint string                 `protobuf:"bytes,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // of the model
 	Models     string                 `protobuf:"bytes,3,opt,name=models,proto3" json:"models,omitempty"`         // the model store
 	// Either the model is exported to the store as name, or the publishing gate judges the job.
-	Name          string     `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
-	Job           *JobStatus `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
-	Once          bool       `protobuf:"varint,6,opt,name=once,proto3" json:"once,omitempty"` // the job is not a follower's
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Name string     `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	Job  *JobStatus `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
+	Once bool       `protobuf:"varint,6,opt,name=once,proto3" json:"once,omitempty"` // the job is not a follower's
+	// An errand with these two fields, and no others, fails unless the files below the location match their checksums.
+	VerifyLocation string        `protobuf:"bytes,7,opt,name=verify_location,json=verifyLocation,proto3" json:"verify_location,omitempty"`
+	VerifyFiles    []*StoredFile `protobuf:"bytes,8,rep,name=verify_files,json=verifyFiles,proto3" json:"verify_files,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Errand) Reset() {
@@ -3413,6 +3416,80 @@ func (x *Errand) GetOnce() bool {
 	return false
 }
 
+func (x *Errand) GetVerifyLocation() string {
+	if x != nil {
+		return x.VerifyLocation
+	}
+	return ""
+}
+
+func (x *Errand) GetVerifyFiles() []*StoredFile {
+	if x != nil {
+		return x.VerifyFiles
+	}
+	return nil
+}
+
+type StoredFile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Bytes         int64                  `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Sha256        string                 `protobuf:"bytes,3,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredFile) Reset() {
+	*x = StoredFile{}
+	mi := &file_proto_coordinator_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredFile) ProtoMessage() {}
+
+func (x *StoredFile) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_coordinator_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredFile.ProtoReflect.Descriptor instead.
+func (*StoredFile) Descriptor() ([]byte, []int) {
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *StoredFile) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *StoredFile) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *StoredFile) GetSha256() string {
+	if x != nil {
+		return x.Sha256
+	}
+	return ""
+}
+
 type ErrandReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // of the errand that has ended; empty: none has
@@ -3423,7 +3500,7 @@ type ErrandReport struct {
 
 func (x *ErrandReport) Reset() {
 	*x = ErrandReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[37]
+	mi := &file_proto_coordinator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3435,7 +3512,7 @@ func (x *ErrandReport) String() string {
 func (*ErrandReport) ProtoMessage() {}
 
 func (x *ErrandReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[37]
+	mi := &file_proto_coordinator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3448,7 +3525,7 @@ func (x *ErrandReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrandReport.ProtoReflect.Descriptor instead.
 func (*ErrandReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{37}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ErrandReport) GetId() string {
@@ -3503,7 +3580,7 @@ type GroupReport struct {
 
 func (x *GroupReport) Reset() {
 	*x = GroupReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[38]
+	mi := &file_proto_coordinator_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3515,7 +3592,7 @@ func (x *GroupReport) String() string {
 func (*GroupReport) ProtoMessage() {}
 
 func (x *GroupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[38]
+	mi := &file_proto_coordinator_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3528,7 +3605,7 @@ func (x *GroupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupReport.ProtoReflect.Descriptor instead.
 func (*GroupReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *GroupReport) GetJob() string {
@@ -3692,7 +3769,7 @@ type CheckpointReport struct {
 
 func (x *CheckpointReport) Reset() {
 	*x = CheckpointReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[39]
+	mi := &file_proto_coordinator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3704,7 +3781,7 @@ func (x *CheckpointReport) String() string {
 func (*CheckpointReport) ProtoMessage() {}
 
 func (x *CheckpointReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[39]
+	mi := &file_proto_coordinator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3717,7 +3794,7 @@ func (x *CheckpointReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointReport.ProtoReflect.Descriptor instead.
 func (*CheckpointReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{39}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *CheckpointReport) GetId() string {
@@ -3777,7 +3854,7 @@ type CheckpointFile struct {
 
 func (x *CheckpointFile) Reset() {
 	*x = CheckpointFile{}
-	mi := &file_proto_coordinator_proto_msgTypes[40]
+	mi := &file_proto_coordinator_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3789,7 +3866,7 @@ func (x *CheckpointFile) String() string {
 func (*CheckpointFile) ProtoMessage() {}
 
 func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[40]
+	mi := &file_proto_coordinator_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3802,7 +3879,7 @@ func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointFile.ProtoReflect.Descriptor instead.
 func (*CheckpointFile) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{40}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CheckpointFile) GetName() string {
@@ -3857,7 +3934,7 @@ type HashMark struct {
 
 func (x *HashMark) Reset() {
 	*x = HashMark{}
-	mi := &file_proto_coordinator_proto_msgTypes[41]
+	mi := &file_proto_coordinator_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3869,7 +3946,7 @@ func (x *HashMark) String() string {
 func (*HashMark) ProtoMessage() {}
 
 func (x *HashMark) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[41]
+	mi := &file_proto_coordinator_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3882,7 +3959,7 @@ func (x *HashMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashMark.ProtoReflect.Descriptor instead.
 func (*HashMark) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{41}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HashMark) GetVersion() uint64 {
@@ -3916,7 +3993,7 @@ type WorkerReport struct {
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[42]
+	mi := &file_proto_coordinator_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3928,7 +4005,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[42]
+	mi := &file_proto_coordinator_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3941,7 +4018,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{42}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *WorkerReport) GetJob() string {
@@ -4019,7 +4096,7 @@ type FieldMeasures struct {
 
 func (x *FieldMeasures) Reset() {
 	*x = FieldMeasures{}
-	mi := &file_proto_coordinator_proto_msgTypes[43]
+	mi := &file_proto_coordinator_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4031,7 +4108,7 @@ func (x *FieldMeasures) String() string {
 func (*FieldMeasures) ProtoMessage() {}
 
 func (x *FieldMeasures) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[43]
+	mi := &file_proto_coordinator_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4044,7 +4121,7 @@ func (x *FieldMeasures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldMeasures.ProtoReflect.Descriptor instead.
 func (*FieldMeasures) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{43}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FieldMeasures) GetStep() uint64 {
@@ -4085,7 +4162,7 @@ type DataReport struct {
 
 func (x *DataReport) Reset() {
 	*x = DataReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[44]
+	mi := &file_proto_coordinator_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4097,7 +4174,7 @@ func (x *DataReport) String() string {
 func (*DataReport) ProtoMessage() {}
 
 func (x *DataReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[44]
+	mi := &file_proto_coordinator_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4110,7 +4187,7 @@ func (x *DataReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataReport.ProtoReflect.Descriptor instead.
 func (*DataReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{44}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DataReport) GetDigest() string {
@@ -4184,7 +4261,7 @@ type FieldFit struct {
 
 func (x *FieldFit) Reset() {
 	*x = FieldFit{}
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4196,7 +4273,7 @@ func (x *FieldFit) String() string {
 func (*FieldFit) ProtoMessage() {}
 
 func (x *FieldFit) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4209,7 +4286,7 @@ func (x *FieldFit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldFit.ProtoReflect.Descriptor instead.
 func (*FieldFit) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FieldFit) GetField() string {
@@ -4266,7 +4343,7 @@ type FieldVectors struct {
 
 func (x *FieldVectors) Reset() {
 	*x = FieldVectors{}
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4278,7 +4355,7 @@ func (x *FieldVectors) String() string {
 func (*FieldVectors) ProtoMessage() {}
 
 func (x *FieldVectors) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4291,7 +4368,7 @@ func (x *FieldVectors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldVectors.ProtoReflect.Descriptor instead.
 func (*FieldVectors) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *FieldVectors) GetField() string {
@@ -4327,7 +4404,7 @@ type LaneReport struct {
 
 func (x *LaneReport) Reset() {
 	*x = LaneReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4339,7 +4416,7 @@ func (x *LaneReport) String() string {
 func (*LaneReport) ProtoMessage() {}
 
 func (x *LaneReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4352,7 +4429,7 @@ func (x *LaneReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneReport.ProtoReflect.Descriptor instead.
 func (*LaneReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LaneReport) GetLane() uint32 {
@@ -4393,7 +4470,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +4482,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4418,7 +4495,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Failure) GetMessage() string {
@@ -4453,7 +4530,7 @@ type NodeOrder struct {
 
 func (x *NodeOrder) Reset() {
 	*x = NodeOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4542,7 @@ func (x *NodeOrder) String() string {
 func (*NodeOrder) ProtoMessage() {}
 
 func (x *NodeOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4555,7 @@ func (x *NodeOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeOrder.ProtoReflect.Descriptor instead.
 func (*NodeOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *NodeOrder) GetRevision() uint64 {
@@ -4535,7 +4612,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4547,7 +4624,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4560,7 +4637,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Member) GetNode() string {
@@ -4617,7 +4694,7 @@ type GroupOrder struct {
 
 func (x *GroupOrder) Reset() {
 	*x = GroupOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4629,7 +4706,7 @@ func (x *GroupOrder) String() string {
 func (*GroupOrder) ProtoMessage() {}
 
 func (x *GroupOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4642,7 +4719,7 @@ func (x *GroupOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupOrder.ProtoReflect.Descriptor instead.
 func (*GroupOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *GroupOrder) GetJob() string {
@@ -4759,7 +4836,7 @@ type RestoreSource struct {
 
 func (x *RestoreSource) Reset() {
 	*x = RestoreSource{}
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4771,7 +4848,7 @@ func (x *RestoreSource) String() string {
 func (*RestoreSource) ProtoMessage() {}
 
 func (x *RestoreSource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4784,7 +4861,7 @@ func (x *RestoreSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreSource.ProtoReflect.Descriptor instead.
 func (*RestoreSource) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RestoreSource) GetLocation() string {
@@ -4856,7 +4933,7 @@ type CheckpointOrder struct {
 
 func (x *CheckpointOrder) Reset() {
 	*x = CheckpointOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4868,7 +4945,7 @@ func (x *CheckpointOrder) String() string {
 func (*CheckpointOrder) ProtoMessage() {}
 
 func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4881,7 +4958,7 @@ func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointOrder.ProtoReflect.Descriptor instead.
 func (*CheckpointOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *CheckpointOrder) GetId() string {
@@ -4954,7 +5031,7 @@ type Schema struct {
 
 func (x *Schema) Reset() {
 	*x = Schema{}
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4966,7 +5043,7 @@ func (x *Schema) String() string {
 func (*Schema) ProtoMessage() {}
 
 func (x *Schema) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4979,7 +5056,7 @@ func (x *Schema) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schema.ProtoReflect.Descriptor instead.
 func (*Schema) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Schema) GetRun() uint64 {
@@ -5129,7 +5206,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5141,7 +5218,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5154,7 +5231,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Freeze) GetLayers() uint32 {
@@ -5192,7 +5269,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5204,7 +5281,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5217,7 +5294,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Table) GetId() uint32 {
@@ -5280,7 +5357,7 @@ type Carry struct {
 
 func (x *Carry) Reset() {
 	*x = Carry{}
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5292,7 +5369,7 @@ func (x *Carry) String() string {
 func (*Carry) ProtoMessage() {}
 
 func (x *Carry) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5305,7 +5382,7 @@ func (x *Carry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carry.ProtoReflect.Descriptor instead.
 func (*Carry) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Carry) GetColumn() string {
@@ -5405,7 +5482,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_proto_coordinator_proto_msgTypes[58]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5417,7 +5494,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[58]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5430,7 +5507,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Column) GetName() string {
@@ -5472,7 +5549,7 @@ type Init struct {
 
 func (x *Init) Reset() {
 	*x = Init{}
-	mi := &file_proto_coordinator_proto_msgTypes[59]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5484,7 +5561,7 @@ func (x *Init) String() string {
 func (*Init) ProtoMessage() {}
 
 func (x *Init) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[59]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5497,7 +5574,7 @@ func (x *Init) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Init.ProtoReflect.Descriptor instead.
 func (*Init) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Init) GetKind() string {
@@ -5531,7 +5608,7 @@ type DenseTensor struct {
 
 func (x *DenseTensor) Reset() {
 	*x = DenseTensor{}
-	mi := &file_proto_coordinator_proto_msgTypes[60]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5543,7 +5620,7 @@ func (x *DenseTensor) String() string {
 func (*DenseTensor) ProtoMessage() {}
 
 func (x *DenseTensor) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[60]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5556,7 +5633,7 @@ func (x *DenseTensor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenseTensor.ProtoReflect.Descriptor instead.
 func (*DenseTensor) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *DenseTensor) GetId() uint32 {
@@ -5629,7 +5706,7 @@ type ShardRoute struct {
 
 func (x *ShardRoute) Reset() {
 	*x = ShardRoute{}
-	mi := &file_proto_coordinator_proto_msgTypes[61]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5641,7 +5718,7 @@ func (x *ShardRoute) String() string {
 func (*ShardRoute) ProtoMessage() {}
 
 func (x *ShardRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[61]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5654,7 +5731,7 @@ func (x *ShardRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardRoute.ProtoReflect.Descriptor instead.
 func (*ShardRoute) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ShardRoute) GetShard() uint32 {
@@ -5734,7 +5811,7 @@ type WorkerOrder struct {
 
 func (x *WorkerOrder) Reset() {
 	*x = WorkerOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[62]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5746,7 +5823,7 @@ func (x *WorkerOrder) String() string {
 func (*WorkerOrder) ProtoMessage() {}
 
 func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[62]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5759,7 +5836,7 @@ func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerOrder.ProtoReflect.Descriptor instead.
 func (*WorkerOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WorkerOrder) GetJob() string {
@@ -5928,7 +6005,7 @@ type EndedJob struct {
 
 func (x *EndedJob) Reset() {
 	*x = EndedJob{}
-	mi := &file_proto_coordinator_proto_msgTypes[63]
+	mi := &file_proto_coordinator_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5940,7 +6017,7 @@ func (x *EndedJob) String() string {
 func (*EndedJob) ProtoMessage() {}
 
 func (x *EndedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[63]
+	mi := &file_proto_coordinator_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5953,7 +6030,7 @@ func (x *EndedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedJob.ProtoReflect.Descriptor instead.
 func (*EndedJob) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *EndedJob) GetJob() string {
@@ -6005,7 +6082,7 @@ type EvaluationBlock struct {
 
 func (x *EvaluationBlock) Reset() {
 	*x = EvaluationBlock{}
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6017,7 +6094,7 @@ func (x *EvaluationBlock) String() string {
 func (*EvaluationBlock) ProtoMessage() {}
 
 func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6030,7 +6107,7 @@ func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationBlock.ProtoReflect.Descriptor instead.
 func (*EvaluationBlock) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{64}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *EvaluationBlock) GetJob() string {
@@ -6118,7 +6195,7 @@ type EvaluationAck struct {
 
 func (x *EvaluationAck) Reset() {
 	*x = EvaluationAck{}
-	mi := &file_proto_coordinator_proto_msgTypes[65]
+	mi := &file_proto_coordinator_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6130,7 +6207,7 @@ func (x *EvaluationAck) String() string {
 func (*EvaluationAck) ProtoMessage() {}
 
 func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[65]
+	mi := &file_proto_coordinator_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6143,7 +6220,7 @@ func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationAck.ProtoReflect.Descriptor instead.
 func (*EvaluationAck) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{65}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{66}
 }
 
 var File_proto_coordinator_proto protoreflect.FileDescriptor
@@ -6441,7 +6518,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05build\x18\x18 \x01(\tR\x05build\x12\x12\n" +
 	"\x04host\x18\x19 \x01(\tR\x04host\x12\x12\n" +
 	"\x04zone\x18\x1a \x01(\tR\x04zone\x12/\n" +
-	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\xa0\x01\n" +
+	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\x83\x02\n" +
 	"\x06Errand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -6450,7 +6527,14 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06models\x18\x03 \x01(\tR\x06models\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12&\n" +
 	"\x03job\x18\x05 \x01(\v2\x14.fathom.v1.JobStatusR\x03job\x12\x12\n" +
-	"\x04once\x18\x06 \x01(\bR\x04once\"4\n" +
+	"\x04once\x18\x06 \x01(\bR\x04once\x12'\n" +
+	"\x0fverify_location\x18\a \x01(\tR\x0everifyLocation\x128\n" +
+	"\fverify_files\x18\b \x03(\v2\x15.fathom.v1.StoredFileR\vverifyFiles\"N\n" +
+	"\n" +
+	"StoredFile\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12\x16\n" +
+	"\x06sha256\x18\x03 \x01(\tR\x06sha256\"4\n" +
 	"\fErrandReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\"\xf2\x04\n" +
@@ -6768,7 +6852,7 @@ func file_proto_coordinator_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
+var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_proto_coordinator_proto_goTypes = []any{
 	(Phase)(0),                // 0: fathom.v1.Phase
 	(Role)(0),                 // 1: fathom.v1.Role
@@ -6811,36 +6895,37 @@ var file_proto_coordinator_proto_goTypes = []any{
 	(*SplitInfo)(nil),         // 38: fathom.v1.SplitInfo
 	(*NodeReport)(nil),        // 39: fathom.v1.NodeReport
 	(*Errand)(nil),            // 40: fathom.v1.Errand
-	(*ErrandReport)(nil),      // 41: fathom.v1.ErrandReport
-	(*GroupReport)(nil),       // 42: fathom.v1.GroupReport
-	(*CheckpointReport)(nil),  // 43: fathom.v1.CheckpointReport
-	(*CheckpointFile)(nil),    // 44: fathom.v1.CheckpointFile
-	(*HashMark)(nil),          // 45: fathom.v1.HashMark
-	(*WorkerReport)(nil),      // 46: fathom.v1.WorkerReport
-	(*FieldMeasures)(nil),     // 47: fathom.v1.FieldMeasures
-	(*DataReport)(nil),        // 48: fathom.v1.DataReport
-	(*FieldFit)(nil),          // 49: fathom.v1.FieldFit
-	(*FieldVectors)(nil),      // 50: fathom.v1.FieldVectors
-	(*LaneReport)(nil),        // 51: fathom.v1.LaneReport
-	(*Failure)(nil),           // 52: fathom.v1.Failure
-	(*NodeOrder)(nil),         // 53: fathom.v1.NodeOrder
-	(*Member)(nil),            // 54: fathom.v1.Member
-	(*GroupOrder)(nil),        // 55: fathom.v1.GroupOrder
-	(*RestoreSource)(nil),     // 56: fathom.v1.RestoreSource
-	(*CheckpointOrder)(nil),   // 57: fathom.v1.CheckpointOrder
-	(*Schema)(nil),            // 58: fathom.v1.Schema
-	(*Freeze)(nil),            // 59: fathom.v1.Freeze
-	(*Table)(nil),             // 60: fathom.v1.Table
-	(*Carry)(nil),             // 61: fathom.v1.Carry
-	(*Column)(nil),            // 62: fathom.v1.Column
-	(*Init)(nil),              // 63: fathom.v1.Init
-	(*DenseTensor)(nil),       // 64: fathom.v1.DenseTensor
-	(*ShardRoute)(nil),        // 65: fathom.v1.ShardRoute
-	(*WorkerOrder)(nil),       // 66: fathom.v1.WorkerOrder
-	(*EndedJob)(nil),          // 67: fathom.v1.EndedJob
-	(*EvaluationBlock)(nil),   // 68: fathom.v1.EvaluationBlock
-	(*EvaluationAck)(nil),     // 69: fathom.v1.EvaluationAck
-	nil,                       // 70: fathom.v1.Score.ValuesEntry
+	(*StoredFile)(nil),        // 41: fathom.v1.StoredFile
+	(*ErrandReport)(nil),      // 42: fathom.v1.ErrandReport
+	(*GroupReport)(nil),       // 43: fathom.v1.GroupReport
+	(*CheckpointReport)(nil),  // 44: fathom.v1.CheckpointReport
+	(*CheckpointFile)(nil),    // 45: fathom.v1.CheckpointFile
+	(*HashMark)(nil),          // 46: fathom.v1.HashMark
+	(*WorkerReport)(nil),      // 47: fathom.v1.WorkerReport
+	(*FieldMeasures)(nil),     // 48: fathom.v1.FieldMeasures
+	(*DataReport)(nil),        // 49: fathom.v1.DataReport
+	(*FieldFit)(nil),          // 50: fathom.v1.FieldFit
+	(*FieldVectors)(nil),      // 51: fathom.v1.FieldVectors
+	(*LaneReport)(nil),        // 52: fathom.v1.LaneReport
+	(*Failure)(nil),           // 53: fathom.v1.Failure
+	(*NodeOrder)(nil),         // 54: fathom.v1.NodeOrder
+	(*Member)(nil),            // 55: fathom.v1.Member
+	(*GroupOrder)(nil),        // 56: fathom.v1.GroupOrder
+	(*RestoreSource)(nil),     // 57: fathom.v1.RestoreSource
+	(*CheckpointOrder)(nil),   // 58: fathom.v1.CheckpointOrder
+	(*Schema)(nil),            // 59: fathom.v1.Schema
+	(*Freeze)(nil),            // 60: fathom.v1.Freeze
+	(*Table)(nil),             // 61: fathom.v1.Table
+	(*Carry)(nil),             // 62: fathom.v1.Carry
+	(*Column)(nil),            // 63: fathom.v1.Column
+	(*Init)(nil),              // 64: fathom.v1.Init
+	(*DenseTensor)(nil),       // 65: fathom.v1.DenseTensor
+	(*ShardRoute)(nil),        // 66: fathom.v1.ShardRoute
+	(*WorkerOrder)(nil),       // 67: fathom.v1.WorkerOrder
+	(*EndedJob)(nil),          // 68: fathom.v1.EndedJob
+	(*EvaluationBlock)(nil),   // 69: fathom.v1.EvaluationBlock
+	(*EvaluationAck)(nil),     // 70: fathom.v1.EvaluationAck
+	nil,                       // 71: fathom.v1.Score.ValuesEntry
 }
 var file_proto_coordinator_proto_depIdxs = []int32{
 	26, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
@@ -6849,7 +6934,7 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	15, // 3: fathom.v1.Follower.links:type_name -> fathom.v1.FollowLink
 	14, // 4: fathom.v1.FollowLink.files:type_name -> fathom.v1.FollowedFile
 	3,  // 5: fathom.v1.Resharding.state:type_name -> fathom.v1.Resharding.State
-	65, // 6: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
+	66, // 6: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
 	21, // 7: fathom.v1.GroupsReply.replicas:type_name -> fathom.v1.ReplicaStatus
 	25, // 8: fathom.v1.NodesReply.nodes:type_name -> fathom.v1.NodeStatus
 	0,  // 9: fathom.v1.JobStatus.phase:type_name -> fathom.v1.Phase
@@ -6864,85 +6949,86 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	28, // 18: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
 	27, // 19: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
 	17, // 20: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
-	70, // 21: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	71, // 21: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
 	34, // 22: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
 	33, // 23: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
 	32, // 24: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
 	34, // 25: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
 	36, // 26: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
-	42, // 27: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
-	46, // 28: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
-	41, // 29: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
+	43, // 27: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
+	47, // 28: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
+	42, // 29: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
 	26, // 30: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
-	35, // 31: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
-	43, // 32: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
-	45, // 33: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
-	44, // 34: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
-	48, // 35: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	51, // 36: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	52, // 37: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
-	47, // 38: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
-	31, // 39: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
-	38, // 40: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
-	31, // 41: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
-	29, // 42: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	50, // 43: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
-	28, // 44: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	49, // 45: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
-	55, // 46: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	66, // 47: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	40, // 48: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
-	1,  // 49: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	54, // 50: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	58, // 51: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	56, // 52: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	57, // 53: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	60, // 54: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
-	64, // 55: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
-	59, // 56: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
-	62, // 57: fathom.v1.Table.columns:type_name -> fathom.v1.Column
-	61, // 58: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
-	63, // 59: fathom.v1.Column.init:type_name -> fathom.v1.Init
-	63, // 60: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
-	54, // 61: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 62: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	65, // 63: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	67, // 64: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	34, // 65: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	0,  // 66: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	4,  // 67: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	6,  // 68: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	8,  // 69: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	8,  // 70: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	9,  // 71: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	22, // 72: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	23, // 73: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	18, // 74: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	8,  // 75: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	10, // 76: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	12, // 77: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	16, // 78: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	39, // 79: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	68, // 80: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	5,  // 81: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	7,  // 82: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	26, // 83: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	26, // 84: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	26, // 85: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	24, // 86: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	25, // 87: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	19, // 88: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	20, // 89: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	13, // 90: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	13, // 91: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	26, // 92: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	53, // 93: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	69, // 94: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	81, // [81:95] is the sub-list for method output_type
-	67, // [67:81] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	41, // 31: fathom.v1.Errand.verify_files:type_name -> fathom.v1.StoredFile
+	35, // 32: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
+	44, // 33: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
+	46, // 34: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
+	45, // 35: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
+	49, // 36: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
+	52, // 37: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	53, // 38: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	48, // 39: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
+	31, // 40: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
+	38, // 41: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
+	31, // 42: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
+	29, // 43: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
+	51, // 44: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	28, // 45: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
+	50, // 46: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
+	56, // 47: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	67, // 48: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	40, // 49: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
+	1,  // 50: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	55, // 51: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	59, // 52: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	57, // 53: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	58, // 54: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	61, // 55: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
+	65, // 56: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
+	60, // 57: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
+	63, // 58: fathom.v1.Table.columns:type_name -> fathom.v1.Column
+	62, // 59: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
+	64, // 60: fathom.v1.Column.init:type_name -> fathom.v1.Init
+	64, // 61: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
+	55, // 62: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 63: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	66, // 64: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	68, // 65: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	34, // 66: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	0,  // 67: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	4,  // 68: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	6,  // 69: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	8,  // 70: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	8,  // 71: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	9,  // 72: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	22, // 73: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	23, // 74: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	18, // 75: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	8,  // 76: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	10, // 77: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	12, // 78: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	16, // 79: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	39, // 80: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	69, // 81: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	5,  // 82: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	7,  // 83: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	26, // 84: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	26, // 85: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	26, // 86: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	24, // 87: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	25, // 88: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	19, // 89: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	20, // 90: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	13, // 91: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	13, // 92: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	26, // 93: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	54, // 94: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	70, // 95: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	82, // [82:96] is the sub-list for method output_type
+	68, // [68:82] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }
@@ -6957,7 +7043,7 @@ func file_proto_coordinator_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_coordinator_proto_rawDesc), len(file_proto_coordinator_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   67,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

@@ -16,6 +16,9 @@ import (
 // Errands returns what runs a coordinator's errands on a node. dataRoot is where the node has the job's data; empty: where the job says.
 func Errands(dataRoot string) func(context.Context, *proto.Errand) error {
 	return func(ctx context.Context, e *proto.Errand) error {
+		if e.GetVerifyLocation() != "" {
+			return verifier.Errand(ctx, e)
+		}
 		// The node's role may not allow it to write.
 		err := artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
@@ -18,7 +19,7 @@ import (
 )
 
 // verifier remembers the files of models that this process has found intact.
-var verifier checkpoint.Verifier
+var verifier = checkpoint.Verifier{Elsewhere: continuous.VerifyElsewhere}
 
 // damage returns what is wrong with each of some models of a store, by name. The error is about reaching the store.
 func damage(ctx context.Context, models string, of ...*export.Entry) (found map[string]error, err error) {

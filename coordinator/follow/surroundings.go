@@ -3,6 +3,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -103,6 +104,9 @@ func (Surroundings) Publish(ctx context.Context, models, name, from string) erro
 	}
 	if err := add(ctx, models, name, from, adding{repair: lacking && (there != "" || unreadable != nil)}); err != nil {
 		return err
+	}
+	if is, err := broken(ctx, models, name); is || err != nil {
+		return cmp.Or(err, fmt.Errorf("%s was damaged while it was stored", to))
 	}
 	if err := gate.Copy(ctx, from, to); err != nil {
 		return err

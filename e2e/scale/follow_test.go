@@ -123,7 +123,7 @@ func newFile(t *testing.T, b *bucket, embedding string) {
 	if u := f.coordinator.usage(); u.read+u.written > 2*model {
 		t.Errorf("for a model of %.0f MB the coordinator has %v", mb(model), u)
 	}
-	const last = 4
+	const last = 5
 	for day := 2; day <= last; day++ {
 		if day == last { // the server reads the chain, and the worker the published model
 			for _, n := range []*node{f.servers[0], f.workers[0]} {
@@ -132,11 +132,11 @@ func newFile(t *testing.T, b *bucket, embedding string) {
 			}
 		}
 		before := f.usages()
-		f.arrive(day, ids-records*(4-day)/2, records)
+		f.arrive(day, ids-records*(last-day)/2, records)
 		f.logged("a file is taken", day)
 		taken := time.Now()
 		f.served(day)
-		cheap := day < last && embedding == ""
+		cheap := day > 2 && day < last && embedding == "" // the second model is whole, so that the first is an independent fallback
 		took, after, moved := time.Since(taken), f.usages(), int64(0)
 		for _, name := range slices.Sorted(maps.Keys(after)) {
 			u := after[name].since(before[name])
@@ -151,7 +151,7 @@ func newFile(t *testing.T, b *bucket, embedding string) {
 			t.Errorf("file %d: more than 5 %% of the model's bytes were read or written", day)
 		}
 	}
-	f.logged("an old model is deleted", last-2)
+	f.logged("an old model is deleted", last-3) // the fallback stays
 	f.checkNewest(ids - records)
 }
 
@@ -163,12 +163,12 @@ func (f *follower) checkNewest(id int) {
 		Incremental bool
 	}
 	must(t, json.Unmarshal([]byte(f.run("checkpoint", "list", f.at("checkpoints"), "-o", "json")), &all))
-	if len(all) != 2 || !all[1].Incremental {
-		t.Fatalf("the checkpoints are %+v, want two, and an incremental one last", all)
+	if len(all) != 3 || !all[2].Incremental {
+		t.Fatalf("the checkpoints are %+v, want the fallback's and two more, with an incremental one last", all)
 	}
-	f.run("checkpoint", "verify", all[1].Location)
+	f.run("checkpoint", "verify", all[2].Location)
 	fromCheckpoint, fromStore := filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "b")
-	f.run("export", "--checkpoint", all[1].Location, "--out", fromCheckpoint)
+	f.run("export", "--checkpoint", all[2].Location, "--out", fromCheckpoint)
 	f.run("export", "--model", f.store, "--out", fromStore)
 	manifest := func(dir string) string { // it has the checksums of all files
 		text, err := fs.ReadFile(os.DirFS(dir), "manifest.json")

@@ -9,9 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/fathom-train/fathom/proto"
 )
 
 // Disks decay, so unchanged files are read again, after a time that grows with their size. A bucket has checksums of its own,
@@ -21,9 +24,14 @@ const (
 	rereadPauseMax       = 24 * time.Hour
 )
 
+// errandBytes is the least that is worth reading on another node.
+const errandBytes = 4 << 20
+
 // Verifier compares files with their checksums. It remembers the sound ones, so that checking the next checkpoint or model
 // of a chain reads only what is new, modified or due. The zero value is ready, and it is safe for concurrent use.
 type Verifier struct {
+	// Elsewhere, if set, may have another node do the reading with Verifier.Errand, and reports whether that has succeeded.
+	Elsewhere func(context.Context, *proto.Errand) bool
 	// trusted has a time for the location, the stamp and the checksum of a file.
 	trusted sync.Map
 }
@@ -47,7 +55,20 @@ func (v *Verifier) Verify(ctx context.Context, location string) (err error) {
 	for _, f := range m.Files {
 		files = append(files, f.chain(name)...)
 	}
-	bad, err := v.Damaged(ctx, dir, files)
+	return v.firstDamage(ctx, dir, files)
+}
+
+// Errand verifies the files that an errand names.
+func (v *Verifier) Errand(ctx context.Context, e *proto.Errand) error {
+	var files []Base
+	for _, f := range e.GetVerifyFiles() {
+		files = append(files, Base{Name: f.GetName(), Bytes: f.GetBytes(), SHA256: f.GetSha256()})
+	}
+	return v.firstDamage(ctx, e.GetVerifyLocation(), files)
+}
+
+func (v *Verifier) firstDamage(ctx context.Context, location string, files []Base) error {
+	bad, err := v.Damaged(ctx, location, files)
 	for _, f := range files {
 		err = cmp.Or(err, bad[f])
 	}
@@ -70,19 +91,29 @@ func (v *Verifier) Damaged(ctx context.Context, location string, files []Base) (
 			v.trusted.Delete(key)
 		}
 	}
-	bad := map[Base]error{}
+	key := func(f Base) any { return [...]string{location, f.Name, stamps[f.Name], f.SHA256} }
+	var due []Base
+	errand, size := &proto.Errand{VerifyLocation: location}, int64(0)
 	for _, f := range files {
-		key := [...]string{location, f.Name, stamps[f.Name], f.SHA256}
-		if _, sound := v.trusted.Load(key); sound || bad[f] != nil {
-			continue
+		if _, sound := v.trusted.Load(key(f)); !sound && !slices.Contains(due, f) {
+			due, size = append(due, f), size+f.Bytes
+			errand.VerifyFiles = append(errand.VerifyFiles, &proto.StoredFile{Name: f.Name, Bytes: f.Bytes, Sha256: f.SHA256})
 		}
-		period := rereadPauseMax
-		if _, local := b.(directory); local {
-			period = min(period, time.Duration(f.Bytes/rereadBytesPerSecond)*time.Second)
+	}
+	period := rereadPauseMax
+	if _, local := b.(directory); local {
+		period = min(period, time.Duration(size/rereadBytesPerSecond)*time.Second)
+	}
+	// Another node's failure is no verdict, since it may lack the volume.
+	sound := size >= errandBytes && v.Elsewhere != nil && v.Elsewhere(ctx, errand)
+	bad := map[Base]error{}
+	for _, f := range due {
+		if !sound {
+			err = f.verify(ctx, b)
 		}
-		switch err := f.verify(ctx, b); {
+		switch {
 		case err == nil:
-			v.trusted.Store(key, time.Now().Add(period))
+			v.trusted.Store(key(f), time.Now().Add(period))
 		case errors.Is(err, fs.ErrNotExist):
 			bad[f] = damaged(f.Name, "it is gone")
 		case errors.Is(err, ErrDamaged):

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	protobuf "google.golang.org/protobuf/proto"
+
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -25,8 +27,8 @@ const (
 	errandTries = 3
 	// runnerWait is how long an errand waits while no node can take it: they may be restarting, or looking for this leader.
 	runnerWait = 10 * time.Second
-	// An errand is late after errandPatience, and rowPatience for each row of the model.
-	errandPatience, rowPatience = 30 * time.Second, 20 * time.Microsecond
+	// An errand is late after errandPatience, and rowPatience for each row of the model or bytePatience for each byte to verify.
+	errandPatience, rowPatience, bytePatience = 30 * time.Second, 20 * time.Microsecond, 100 * time.Nanosecond
 	// reportTime is how long nodes take to report to a new leader.
 	reportTime = time.Second
 )
@@ -75,6 +77,26 @@ func Delegate(ctx context.Context, order *proto.Errand) {
 			e.Log.Warn("the coordinator works on the model itself, which takes its memory and scratch space", "checkpoint", order.GetCheckpoint(), "error", err)
 		}
 	}
+}
+
+// VerifyElsewhere is the Elsewhere of a checkpoint.Verifier. It uses the errands that a context offers.
+func VerifyElsewhere(ctx context.Context, order *proto.Errand) bool {
+	e, _ := ctx.Value(errandsKey{}).(*Errands)
+	if e == nil {
+		return false
+	}
+	patience := errandPatience
+	for _, f := range order.GetVerifyFiles() {
+		patience += time.Duration(f.GetBytes()) * bytePatience
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	defer func(took time.Duration) { e.took = took }(e.took) // which is about exports
+	err := e.run(ctx, order, patience)
+	if err != nil && ctx.Err() == nil {
+		e.Log.Warn("the coordinator verifies files itself", "location", order.GetVerifyLocation(), "error", err)
+	}
+	return err == nil
 }
 
 // Of is what a node is ordered to do, or nil.
@@ -135,8 +157,9 @@ func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Du
 		if asked = append(asked, n); n.Name != "" {
 			e.count++
 			working[n] = time.Now()
-			e.orders.Store(n.Name, &proto.Errand{Id: fmt.Sprintf("%x-%d", e.Term, e.count),
-				Checkpoint: order.GetCheckpoint(), Models: order.GetModels(), Name: order.GetName(), Job: order.GetJob(), Once: order.GetOnce()})
+			own := protobuf.CloneOf(order)
+			own.Id = fmt.Sprintf("%x-%d", e.Term, e.count)
+			e.orders.Store(n.Name, own)
 		}
 		done, late := false, time.Now().Add(patience)
 		await(ctx, func() bool {

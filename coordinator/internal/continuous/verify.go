@@ -33,12 +33,18 @@ type integrity struct {
 	lost string
 }
 
+// check verifies a checkpoint, on another node if there is much to read.
+func (m *Manager) check(ctx context.Context, f *follower, location string) error {
+	f.integrity.Elsewhere = VerifyElsewhere
+	return f.integrity.Verify(m.Errands.offer(ctx), location)
+}
+
 // secure verifies the checkpoint of a link's model, and writes it again from the servers' memory if it is damaged.
 // It returns where the sound one is. The error is checkpoint.Lost if there is none.
 func (m *Manager) secure(ctx context.Context, f *follower, link *chain.Link, location string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
-	damage := f.integrity.Verify(ctx, location)
+	damage := m.check(ctx, f, location)
 	if !checkpoint.Lost(damage) {
 		return location, damage
 	}
@@ -55,7 +61,7 @@ func (m *Manager) secure(ctx context.Context, f *follower, link *chain.Link, loc
 		return location, damage
 	}
 	if err == nil {
-		err = f.integrity.Verify(ctx, written)
+		err = m.check(ctx, f, written)
 	}
 	if err != nil { // not Lost: the servers keep the model, and it is tried again
 		return "", fmt.Errorf("the checkpoint of model %s has to be written again (%v), which failed: %v", link.Name(), damage, err)
@@ -84,7 +90,7 @@ func (m *Manager) lostOrigin(ctx context.Context, f *follower, s *proto.JobStatu
 	if err != nil || head == nil || j.Spec.From == nil || j.Spec.From.Model != head.Checkpoint {
 		return nil
 	}
-	if err := f.integrity.Verify(ctx, head.Checkpoint); checkpoint.Lost(err) {
+	if err := m.check(ctx, f, head.Checkpoint); checkpoint.Lost(err) {
 		return err
 	}
 	return nil
