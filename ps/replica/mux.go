@@ -113,6 +113,7 @@ func (m *Mux) Group(name, advertise string, onHungUp func()) (*layer, error) {
 		mux: m, name: name, onHungUp: onHungUp,
 		conns: map[*tracked]struct{}{},
 	}
+	l.dials, l.endDials = context.WithCancel(context.Background())
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
