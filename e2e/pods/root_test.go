@@ -96,6 +96,7 @@ func becomePod(text string) error {
 	if err := errors.Join(syscall.Setgroups(nil), syscall.Setgid(v.User), syscall.Setuid(v.User)); err != nil {
 		return fmt.Errorf("become user %d: %w", v.User, err)
 	}
+	v.Env = append(v.Env, process.MarkVariable+"="+os.Getenv(process.MarkVariable))
 	return fmt.Errorf("start %s: %w", v.Args[0], syscall.Exec(v.Args[0], v.Args, v.Env))
 }
 

@@ -27,7 +27,7 @@ func Start(t *testing.T, cmd *exec.Cmd) *Process {
 	p := &Process{Cmd: cmd, Done: make(chan struct{}), t: t}
 	cmd.Stdout, cmd.Stderr = &p.Stdout, &p.Stderr
 	// What tests train is nothing that the user of this machine wants in a list.
-	cmd.Env = append(cmd.Environ(), "FATHOM_RUNS="+t.TempDir())
+	cmd.Env = append(cmd.Environ(), mark, "FATHOM_RUNS="+t.TempDir())
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

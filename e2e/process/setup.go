@@ -22,7 +22,11 @@ import (
 // nothing is built or linked twice.
 func Main(m *testing.M) int {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-test.") {
-		if os.Args[1] == "worker" {
+		switch os.Args[1] {
+		case reaperCommand:
+			reap(os.Args[2])
+			return 0
+		case "worker":
 			waitAtGate()
 		}
 		cli.Main()
@@ -31,6 +35,11 @@ func Main(m *testing.M) int {
 	if err := flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))); err != nil {
 		panic(err)
 	}
+	reaper, err := startReaper()
+	if err != nil {
+		panic(err)
+	}
+	defer reaper.Close()
 	return m.Run()
 }
 

@@ -18,6 +18,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/fathom-train/fathom/cmd/cli"
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -327,6 +330,14 @@ func TestAJobWaitsForItsVolume(t *testing.T) {
 	days := writeFollowed(t)
 	onVolume(t, *first, func(string) []string { return days[:1] }, func(ctx context.Context, v *volume) {
 		first := v.trainJob(ctx, "first", nil, func() {})
+		j, err := job.FromJSON(v.small(1))
+		v.must(err)
+		j.Spec.From = &job.From{Model: checkpointOf(first)}
+		v.down.Store(true)
+		if _, err := v.ctl.Submit(ctx, j.JSON()); status.Code(err) != codes.FailedPrecondition {
+			v.wrong.Errorf("a warm start during an outage is refused with %v, which does not say that it may be tried again", err)
+		}
+		v.down.Store(false)
 		want := v.trainJob(ctx, "calm", first, func() {}).GetModelHash()
 		for _, phase := range []proto.Phase{proto.Phase_PHASE_STARTING, proto.Phase_PHASE_TRAINING} {
 			name := fmt.Sprint("phase", int(phase))
