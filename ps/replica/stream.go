@@ -27,6 +27,9 @@ type layer struct {
 	mux       *Mux
 	name      string
 	onHungUp  func()
+	// dials ends at Close. Raft does not stop while it dials, which takes its whole timeout if the machine is gone.
+	dials    context.Context
+	endDials context.CancelFunc
 
 	// mu guards conns and shut.
 	mu    sync.Mutex
@@ -69,7 +72,7 @@ func (l *layer) connect(to raft.ServerAddress, first byte, timeout time.Duration
 	if number != "" {
 		name += string(replicaMark) + number
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(l.dials, timeout)
 	defer cancel()
 	conn, err := l.dial(ctx, host)
 	if err != nil {
@@ -134,6 +137,7 @@ func (l *layer) Close() error {
 		delete(l.mux.groups, l.name)
 	}
 	l.mux.mu.Unlock()
+	l.endDials()
 	l.acceptor.Close()
 	l.entries.Close()
 	l.mu.Lock()
