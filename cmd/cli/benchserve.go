@@ -50,7 +50,7 @@ throughput.`,
 	}
 	out.add(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&o.Model, "model", "", "directory or URL of an artifact (default an untrained DeepFM: 39 fields, width 16, layers 400, 400, 400)")
+	flags.StringVar(&o.Model, "model", "", modelHelp+" (default an untrained DeepFM: 39 fields, width 16, layers 400, 400, 400)")
 	flags.IntVar(&o.Rows, "rows", 1_000_000, "embedding rows of the untrained model, divided evenly among its 39 fields")
 	flags.StringArrayVar(&o.Data, "data", nil, "file or URL with the records to send; may be given several times")
 	flags.StringVar(&o.Protocol, "protocol", "grpc", "grpc, http, or engine, which scores in this process without a network")

@@ -24,8 +24,8 @@ import (
 type changesFlags struct{ since, model, apply string }
 
 func (f *changesFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.since, "since", "", "artifact of an earlier model: write only the changes since that model")
-	cmd.Flags().StringVar(&f.model, "model", "", "existing artifact to copy whole, quantize, convert to ONNX or compare with --since, instead of a job")
+	cmd.Flags().StringVar(&f.since, "since", "", "an earlier model: write only the changes since that model")
+	cmd.Flags().StringVar(&f.model, "model", "", "existing model to copy whole, quantize, convert to ONNX or compare with --since, instead of a job")
 	cmd.Flags().StringVar(&f.apply, "apply", "", "directory or URL of a delta export: apply it to the artifact --since and write the result")
 }
 
@@ -54,7 +54,7 @@ func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, 
 	case !none && f.model+f.apply != "", f.model != "" && f.apply != "":
 		return fault.Input(errors.New("give one of a job, --checkpoint, --model and --apply"))
 	}
-	since, _, err := artifact.OpenAt(ctx, f.since)
+	since, _, err := a.openSingle(ctx, f.since)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, 
 		}
 		return a.tellArtifact(output, out.Name, m)
 	}
-	return withModel(ctx, f.model, out.Dir, whole, func(to *export.Artifact, _ *job.Job) error {
+	return a.withModel(ctx, f.model, out.Dir, whole, func(to *export.Artifact, _ *job.Job) error {
 		c, err := export.WriteChanges(ctx, out.Dir, since, to)
 		if errors.Is(err, export.ErrExists) {
 			return fault.Input(err)
@@ -98,7 +98,7 @@ func (a *app) exportWhole(ctx context.Context, model string, output output, out 
 	} else if e != nil {
 		return a.tellEnsemble(output, out.Name, e, members)
 	}
-	return withModel(ctx, model, out.Dir, nil, func(from *export.Artifact, _ *job.Job) error {
+	return a.withModel(ctx, model, out.Dir, nil, func(from *export.Artifact, _ *job.Job) error {
 		m, err := from.Copy(ctx, out.Dir)
 		if errors.Is(err, export.ErrExists) {
 			return fault.Input(err)
@@ -115,8 +115,15 @@ func (a *app) exportWhole(ctx context.Context, model string, output output, out 
 
 // withModel calls f with the artifact in a directory. Without one, whole writes it to a temporary
 // one beside dir.
-func withModel(ctx context.Context, model, dir string, whole func(dir string) (*export.Manifest, error), f func(*export.Artifact, *job.Job) error) error {
-	return withModels(ctx, model, dir, whole, artifact.OpenSingle, func(m *artifact.Models) error { return f(m.Members[0].Artifact, m.Members[0].Job) })
+func (a *app) withModel(ctx context.Context, model, dir string, whole func(dir string) (*export.Manifest, error), f func(*export.Artifact, *job.Job) error) error {
+	open := func(ctx context.Context, location string) (*artifact.Models, error) {
+		m, j, err := a.openSingle(ctx, location)
+		if err != nil {
+			return nil, err
+		}
+		return artifact.Single(m, j), nil
+	}
+	return withModels(ctx, model, dir, whole, open, func(m *artifact.Models) error { return f(m.Members[0].Artifact, m.Members[0].Job) })
 }
 
 // withModels is withModel for those who may take an ensemble, as open does.

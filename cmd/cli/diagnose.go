@@ -20,7 +20,6 @@ import (
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -59,7 +58,7 @@ averaging their weights gives a better model. --average writes that model.`,
 			return a.diagnoseModels(ctx, &f)
 		},
 	}
-	cmd.Flags().StringArrayVar(&f.models, "model", nil, "directory or URL of an artifact; give two to test averaging them (experimental)")
+	cmd.Flags().StringArrayVar(&f.models, "model", nil, modelHelp+"; give two to test averaging them (experimental)")
 	cmd.Flags().StringArrayVar(&f.records.files, "data", nil, "file, glob, folder or URL with labelled records to evaluate models on; more files may follow as arguments")
 	cmd.Flags().StringVar(&f.records.split, "split", "", "evaluate models on a split of their job instead: train, valid or test")
 	cmd.Flags().StringVar(&f.records.root, "root", "", "directory or URL that file names are relative to (default the current directory)")
@@ -177,7 +176,7 @@ func (a *app) diagnoseModels(ctx context.Context, f *diagnoseFlags) (err error) 
 	var models []*diagnose.Model
 	var first *job.Job
 	for _, place := range f.models {
-		opened, j, err := artifact.OpenAt(ctx, place)
+		opened, j, err := a.openSingle(ctx, place)
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
-	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 func (a *app) newEmbed() *cobra.Command {
@@ -55,7 +54,7 @@ preserves dot products and distances. Align every field that is used in the same
 			return a.embed(cmd.Context(), &f, field, tower, since, align)
 		},
 	}
-	cmd.Flags().StringVar(&f.model, "model", "", "directory or URL of the artifact")
+	cmd.Flags().StringVar(&f.model, "model", "", modelHelp)
 	cmd.Flags().StringVar(&field, "field", "", "field whose embeddings to export")
 	cmd.Flags().StringVar(&tower, "tower", "", "user or item: export the vectors of this tower of a retrieval model")
 	cmd.Flags().StringSliceVar(&f.keep, "keep", nil, "with --tower: the column that identifies a vector (default the item's id, or the number of the user's record)")
@@ -141,7 +140,7 @@ func (a *app) embed(ctx context.Context, f *predictFlags, field, tower, since, a
 
 // openVectors opens the model at a place and the files with values of a field.
 func (a *app) openVectors(ctx context.Context, f *predictFlags, place, field string) (v *predict.Vectors, done func() error, err error) {
-	model, j, err := artifact.OpenAt(ctx, place)
+	model, j, err := a.openSingle(ctx, place)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -163,12 +162,12 @@ const agreeing = 0.8
 
 // align rotates the embeddings of a model to match those of an earlier one, and reports how similar they then are.
 func (a *app) align(ctx context.Context, v *predict.Vectors, place, to string) error {
-	now, _, err := artifact.OpenAt(ctx, place)
+	now, _, err := a.openSingle(ctx, place)
 	if err != nil {
 		return err
 	}
 	defer now.Close() // read only
-	earlier, _, err := artifact.OpenAt(ctx, to)
+	earlier, _, err := a.openSingle(ctx, to)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func TestExportRefusesWeightsThatDoNotFit(t *testing.T) {
 		rows[i] = append(rows[i], []string{"0", "1"}[i%2])
 	}
 	small, data := untrainedModel(t, append(names, "label"), rows)
-	from, _, err := artifact.Open(small)
+	from, _, err := artifact.OpenSingle(t.Context(), small)
 	if err != nil {
 		t.Fatal(err)
 	}

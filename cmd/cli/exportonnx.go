@@ -73,7 +73,7 @@ func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model
 	if model != "" && !none {
 		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
 	}
-	return withModels(ctx, model, to.Dir, whole, artifact.OpenModels, func(from *artifact.Models) error {
+	return withModels(ctx, model, to.Dir, whole, artifact.Open, func(from *artifact.Models) error {
 		o := onnx.Options{Lists: f.lists}
 		if len(f.values) > 0 {
 			d, err := valuesOf(ctx, from.Members[0].Job.Spec.Data, f.values)
@@ -82,7 +82,7 @@ func (a *app) exportONNX(ctx context.Context, f *onnxFlags, output output, model
 			}
 			o.Values = &d
 		}
-		r, err := onnx.WriteModels(ctx, to.Dir, from, o)
+		r, err := onnx.Write(ctx, to.Dir, from, o)
 		if errors.Is(err, export.ErrExists) || errors.Is(err, onnx.ErrOptions) {
 			return fault.Input(err)
 		}

@@ -39,7 +39,8 @@ func (a *app) newPredict() *cobra.Command {
 		Short: "Score records with an exported model",
 		Long: `Score records with an exported model (batch inference).
 
-DIR is an artifact that fathom run, tune or export wrote. Its checksums are verified
+DIR is an artifact, a model store, or the working directory of fathom run or tune. A
+tuning stands for its ensemble, if it has one. The model's checksums are verified
 first. FILE needs the columns that the model's fields read; labels are optional.
 --split scores a split of the model's job instead, and checks that the metrics are
 bit-identical to those reported in training.
@@ -63,7 +64,7 @@ see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their or
 			return a.predict(cmd.Context(), &f)
 		},
 	}
-	cmd.Flags().StringVar(&f.model, "model", "", "directory or URL of the artifact")
+	cmd.Flags().StringVar(&f.model, "model", "", modelHelp)
 	cmd.Flags().StringArrayVar(&f.files, "data", nil, "file, glob, folder or URL to score, or - for the standard input; repeatable, and more files may follow as arguments")
 	cmd.Flags().StringVar(&f.split, "split", "", "score a split of the job instead: train, valid or test")
 	cmd.Flags().StringVar(&f.root, "root", "", "directory or URL that file names are relative to (default the current directory)")
@@ -138,7 +139,7 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err := a.beginComputing(); err != nil {
 		return err
 	}
-	model, release, err := openKept(ctx, a.resident, artifact.OpenModels, f.model)
+	model, release, err := openKept(ctx, a.resident, artifact.Open, f.model)
 	if err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ docs/retrieval.md.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.model, "model", "", "directory or URL of the two-tower model")
+	flags.StringVar(&f.model, "model", "", "the two-tower model: "+modelHelp)
 	flags.StringArrayVar(&f.catalog, "catalog", nil, "file, glob, folder or URL with the items (repeatable)")
 	flags.StringArrayVar(&f.files, "data", nil, "file, glob, folder or URL with the users, or - for the standard input; repeatable, and more files may follow as arguments")
 	flags.IntVarP(&f.query.K, "top", "k", 10, "how many items each user gets")

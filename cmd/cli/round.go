@@ -59,7 +59,7 @@ func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, m
 	if model != "" && !none {
 		return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
 	}
-	return withModel(ctx, model, to.Dir, whole, func(from *export.Artifact, j *job.Job) error {
+	return a.withModel(ctx, model, to.Dir, whole, func(from *export.Artifact, j *job.Job) error {
 		forms, bits, err := a.forms(ctx, f, from, j)
 		if err != nil {
 			return err

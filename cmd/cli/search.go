@@ -8,9 +8,9 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 func (a *app) newSearch() *cobra.Command {
@@ -21,8 +21,8 @@ func (a *app) newSearch() *cobra.Command {
 		Short: "Explain the embedding dimension that a search chose for each field",
 		Long: `Explain the embedding dimension (width) that a search chose for each field.
 
-RESULT.json is the file that fathom run wrote, or the URL that fathom launch
-published to. For each field, the output shows:
+RESULT.json is the file that fathom run wrote, its working directory, or the URL that
+fathom launch published to. For each field, the output shows:
 
   - the chosen width, share of rows and precision;
   - its effective rank in the supernet, which estimates how many dimensions the
@@ -44,10 +44,13 @@ cluster of records and the dimensions that the cluster uses.`,
 }
 
 func (a *app) explainSearch(ctx context.Context, path string) error {
-	if bucket.IsURL(path) {
-		if model, err := export.Locate(ctx, path); err == nil { // else it names the file, or reading it says what is wrong
-			path = checkpoint.Join(model, report.ResultFile)
+	if w, err := artifact.Resolve(ctx, path); w.Pointer == nil && w.Home != "" {
+		path = checkpoint.Join(w.Home, report.ResultFile)
+	} else if err == nil { // else it names the file, or reading it says what is wrong
+		if path, err = export.Locate(ctx, w.Single); err != nil {
+			return fault.Input(err)
 		}
+		path = checkpoint.Join(path, report.ResultFile)
 	}
 	r, err := report.Read(ctx, path)
 	if err != nil {

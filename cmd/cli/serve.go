@@ -94,7 +94,7 @@ Without --credentials or --plain, only localhost can connect. See docs/serving.m
 		},
 	}
 	f.addNamed(cmd, "server", "serve")
-	cmd.Flags().StringArrayVar(&models, "model", nil, "directory or URL of an artifact or model store; NAME=DIR sets the name that requests use (repeatable)")
+	cmd.Flags().StringArrayVar(&models, "model", nil, modelHelp+"; NAME=DIR sets the name that requests use (repeatable)")
 	cmd.Flags().StringVar(&cfg.Decimal, "decimal", "", "decimal separator of a csv or tsv catalog: . or ,")
 	cmd.Flags().StringArrayVar(&cfg.Catalog, "catalog", nil, "file, glob, folder or URL with the items that POST /v1/recommend chooses from; it is read again with each new model (repeatable)")
 	cmd.Flags().StringVar(&cfg.Listen, "listen", "127.0.0.1:8080", "address to listen on for HTTP")

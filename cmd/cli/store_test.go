@@ -64,7 +64,7 @@ func TestStoreIsRolledBackAndLabelled(t *testing.T) {
 			if _, got, errs := command(t, nil, "predict", "--model", location, "--data", data); got != scores[want] || got == "" {
 				t.Errorf("%s: predict does not use version %s for %s: %s", c.args, want, location, errs)
 			}
-			if from, err := artifact.Newest(t.Context(), location); artifact.VersionOf(filepath.Base(from)) != want || err != nil {
+			if from, err := artifact.ResolveWarmStart(t.Context(), location); artifact.VersionOf(filepath.Base(from.Artifact)) != want || err != nil {
 				t.Errorf("%s: --from %s is %s, %v", c.args, location, from, err)
 			}
 		}

@@ -35,7 +35,11 @@ var _ coordinator.Publisher = Publisher{}
 
 // Newest implements coordinator.Publisher.
 func (Publisher) Newest(ctx context.Context, location string) (string, error) {
-	return artifact.Newest(ctx, location)
+	w, err := artifact.ResolveWarmStart(ctx, location)
+	if w.Home == "" && (err != nil || w.Artifact == location) {
+		return "", nil // what is wrong shows when the coordinator reads it
+	}
+	return cmp.Or(w.Checkpoint, w.Artifact), err
 }
 
 // PublishJob implements coordinator.Publisher.

@@ -59,7 +59,7 @@ func (r *Result) CountKept(ctx context.Context, j *job.Job) (err error) {
 // keptByFrequency counts how often the values of a job's training split occur and
 // which of them have a row in the exported model.
 func keptByFrequency(ctx context.Context, j *job.Job, dir string) (all []KeptRows, err error) {
-	m, trained, err := artifact.Open(dir)
+	m, trained, err := artifact.OpenSingle(ctx, dir)
 	if err != nil {
 		return nil, err
 	}

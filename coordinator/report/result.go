@@ -202,7 +202,7 @@ type Outcome interface {
 }
 
 // ResultFile has the outcome, in a working directory and beside a published model.
-const ResultFile = "result.json"
+const ResultFile = artifact.ResultFile
 
 // WriteFile writes the outcome to path.
 func WriteFile(path string, r Outcome) error {

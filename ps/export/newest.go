@@ -28,9 +28,6 @@ import (
 // symbolic links gets.
 const NewestName = "newest"
 
-// runDir is where fathom run puts the artifact in its working directory.
-const runDir = "artifact"
-
 // nameBytesMax bounds the name of a model.
 const nameBytesMax = 255
 
@@ -158,9 +155,6 @@ func PointerAt(ctx context.Context, location string) (*Pointer, error) {
 	}
 	if errors.Is(newestErr, fs.ErrPermission) {
 		return nil, newestErr
-	}
-	if inside := checkpoint.Join(location, runDir); wantArtifact(ctx, inside) == nil {
-		return nil, fmt.Errorf("%s: %w, but there is one in %s", location, ErrNone, inside)
 	}
 	return nil, fmt.Errorf("%s: %w, and no pointer to the %s", location, ErrNone, NewestName)
 }

@@ -3,13 +3,13 @@ package artifact
 import (
 	"context"
 	"errors"
-	"fmt"
 	"reflect"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // Member is a single model with the job in it.
@@ -25,6 +25,8 @@ type Models struct {
 	// Scores are those that were reported of the whole.
 	Scores  []checkpoint.Score
 	Members []Member
+
+	notSingle error // why an ensemble is refused where a single model is needed
 }
 
 // Single returns the Models of one that is open.
@@ -32,52 +34,25 @@ func Single(a *export.Artifact, j *job.Job) *Models {
 	return &Models{Name: a.Manifest.Name, Hash: a.Manifest.StateHash, Scores: a.Manifest.Scores, Members: []Member{{a, j}}}
 }
 
-// OpenSingle is OpenModels, except that it refuses an ensemble.
-func OpenSingle(ctx context.Context, location string) (*Models, error) {
-	a, j, err := OpenAt(ctx, location)
-	if err != nil {
-		return nil, err
+// AllDense returns the dense tensors.
+func (m Member) AllDense() [][]float32 {
+	all := make([][]float32, len(m.Manifest.Tensors))
+	for i := range all {
+		all[i] = m.Dense(i)
 	}
-	return Single(a, j), nil
+	return all
 }
 
-// OpenModels is OpenAt for those who can score with an ensemble, too.
-func OpenModels(ctx context.Context, location string) (*Models, error) {
-	if newest, err := export.Locate(ctx, location); err == nil { // else OpenAt says what is wrong
-		location = newest
-	}
-	single, err := OpenSingle(ctx, location)
-	if !errors.Is(err, export.ErrEnsemble) {
-		return single, err
-	}
-	e, readErr := export.EnsembleAt(ctx, location)
-	if e == nil {
-		return nil, errors.Join(readErr, err)
-	}
-	m := &Models{Name: e.Name, Hash: e.StateHash, Scores: e.Scores}
-	for i := range e.Members {
-		err := m.Add(ctx, checkpoint.Join(location, export.MemberDir(i)))
-		if err == nil {
-			err = e.Check(i, m.Members[i].Manifest)
-		}
+// Scorer returns a scorer for large batches, which reads the tables from their mapped files.
+func (m *Models) Scorer() (all *trainer.Scorer, err error) {
+	for _, member := range m.Members {
+		s, err := trainer.NewScorer(member.Job, member.Artifact, member.AllDense(), nil)
 		if err != nil {
-			return nil, errors.Join(fmt.Errorf("ensemble %s: %w", location, err), m.Close())
+			return nil, err
 		}
+		all = all.Join(s)
 	}
-	return m, nil
-}
-
-// Add opens another member, which must read records as the first one does.
-func (m *Models) Add(ctx context.Context, location string) error {
-	a, j, err := OpenAt(ctx, location)
-	if err != nil {
-		return err
-	}
-	if len(m.Members) > 0 && !ReadAlike(m.Members[0].Job, j) {
-		return errors.Join(fault.Input(fmt.Errorf("%s reads other data or fields than the first member", location)), a.Close())
-	}
-	m.Members = append(m.Members, Member{a, j})
-	return nil
+	return all, nil
 }
 
 // ReadAlike reports whether the records that were read for one model can be scored by another.
@@ -99,14 +74,18 @@ func (m *Models) Close() (err error) {
 // CopyEnsemble checks the ensemble at a location and copies it. It returns its manifest and those of its members, or nil
 // if there is no ensemble.
 func CopyEnsemble(ctx context.Context, location string, to Destination) (e *export.Ensemble, members []*export.Manifest, err error) {
-	if location, err = export.Locate(ctx, location); err != nil {
+	r, err := Resolve(ctx, location)
+	if err != nil {
+		return nil, nil, err
+	}
+	if location, err = export.Locate(ctx, r.Model); err != nil {
 		return nil, nil, nil // what is wrong shows when it is taken for a single model
 	}
 	if e, _ = export.EnsembleAt(ctx, location); e == nil {
 		return nil, nil, nil // likewise
 	}
 	err = Local(ctx, location, func(dir string) error {
-		m, err := OpenModels(ctx, dir)
+		m, err := Open(ctx, dir)
 		if err != nil {
 			return err
 		}
@@ -123,37 +102,4 @@ func CopyEnsemble(ctx context.Context, location string, to Destination) (e *expo
 		return nil, nil, err
 	}
 	return e, members, to.Deliver(ctx, export.ManifestName)
-}
-
-// Mean averages the probabilities that members give to the same records. Batch and online inference both use it,
-// and add the members in their order, so that they get the same bits.
-type Mean struct {
-	sums    []float64
-	members int
-	mean    []float32
-}
-
-// Begin forgets what was added, and adds the first member's probabilities.
-func (m *Mean) Begin(probabilities []float32) {
-	m.sums, m.members = m.sums[:0], 1
-	for _, p := range probabilities {
-		m.sums = append(m.sums, float64(p))
-	}
-}
-
-// Add adds those of the next member.
-func (m *Mean) Add(probabilities []float32) {
-	m.members++
-	for i, p := range probabilities {
-		m.sums[i] += float64(p)
-	}
-}
-
-// Result is valid until it is called again.
-func (m *Mean) Result() []float32 {
-	m.mean = m.mean[:0]
-	for _, sum := range m.sums {
-		m.mean = append(m.mean, float32(sum/float64(m.members)))
-	}
-	return m.mean
 }

@@ -104,7 +104,7 @@ func winnerOf(j *job.Job, tables []table.Schema) (*job.Job, error) {
 	widths, dims := make([]int, len(fields)), make([][]int, len(fields))
 	for i, f := range fields {
 		if at := embeddingTable(f.Name, tables); at >= 0 {
-			widths[i] = embeddingWidth(tables[at])
+			_, widths[i] = VectorIn(tables[at])
 			dims[i], _ = embedding.DimsOf(f.Name, tables[at].Name)
 		}
 	}
@@ -115,19 +115,10 @@ func winnerOf(j *job.Job, tables []table.Schema) (*job.Job, error) {
 // -1 if they have the width 0.
 func embeddingTable(field string, tables []table.Schema) int {
 	return slices.IndexFunc(tables, func(t table.Schema) bool {
-		w := embeddingWidth(t)
+		_, w := VectorIn(t)
 		_, single := embedding.DimsOf(field, t.Name)
 		return w > 0 && (single || t.Name == field || t.Name == fmt.Sprintf("%s.%d", field, w))
 	})
-}
-
-func embeddingWidth(t table.Schema) int {
-	for _, c := range t.Columns {
-		if c.Name == model.Embedding {
-			return c.Width
-		}
-	}
-	return 0
 }
 
 // sameTables wants the tables of a job to be the given ones.

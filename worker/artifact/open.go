@@ -12,42 +12,73 @@ import (
 	"github.com/fathom-train/fathom/ps/table"
 )
 
-// Open opens the artifact in a directory, and the job in it.
-func Open(dir string) (*export.Artifact, *job.Job, error) {
-	model, err := export.Open(dir)
-	return withJob(dir, model, err)
+// Open opens the model that a location stands for (see Resolve), and verifies its checksums.
+func Open(ctx context.Context, location string) (*Models, error) {
+	r, err := Resolve(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	if location, err = export.Locate(ctx, r.Model); err != nil {
+		return nil, asInput(err)
+	}
+	m := new(Models)
+	if err = m.Add(ctx, location); err == nil {
+		return Single(m.Members[0].Artifact, m.Members[0].Job), nil
+	} else if !errors.Is(err, export.ErrEnsemble) {
+		return nil, err
+	}
+	e, readErr := export.EnsembleAt(ctx, location)
+	if e == nil {
+		return nil, errors.Join(readErr, err)
+	}
+	m = &Models{Name: e.Name, Hash: e.StateHash, Scores: e.Scores, notSingle: err}
+	for i := range e.Members {
+		err := m.Add(ctx, checkpoint.Join(location, export.MemberDir(i)))
+		if err == nil {
+			err = e.Check(i, m.Members[i].Manifest)
+		}
+		if err != nil {
+			return nil, errors.Join(fmt.Errorf("ensemble %s: %w", location, err), m.Close())
+		}
+	}
+	return m, nil
 }
 
-// OpenAt is Open for a directory or a URL, and for a place of models, of which it opens the newest.
-func OpenAt(ctx context.Context, location string) (*export.Artifact, *job.Job, error) {
-	if newest, err := export.Locate(ctx, location); err == nil {
-		location = newest
-	} else if !errors.Is(err, export.ErrNone) {
+// OpenSingle returns the only member that Open finds, and refuses an ensemble.
+func OpenSingle(ctx context.Context, location string) (*export.Artifact, *job.Job, error) {
+	m, err := Open(ctx, location)
+	if err != nil {
 		return nil, nil, err
 	}
-	model, err := export.OpenAt(ctx, location)
-	return withJob(location, model, err)
+	if m.notSingle != nil {
+		return nil, nil, errors.Join(m.notSingle, m.Close())
+	}
+	return m.Members[0].Artifact, m.Members[0].Job, nil
 }
 
-// OpenNext is OpenAt for a URL and who has an earlier model: see export.OpenNext.
-func OpenNext(ctx context.Context, location string, since *export.Artifact) (*export.Artifact, *job.Job, error) {
-	model, err := export.OpenNext(ctx, location, since)
-	return withJob(location, model, err)
+// Add opens an artifact as another member, which must read records as the first one does.
+func (m *Models) Add(ctx context.Context, location string) error {
+	a, err := export.OpenAt(ctx, location)
+	if err != nil {
+		return asInput(err)
+	}
+	j, err := JobOf(a)
+	if err == nil && len(m.Members) > 0 && !ReadAlike(m.Members[0].Job, j) {
+		err = errors.New("it reads other data or fields than the first member")
+	}
+	if err != nil {
+		return errors.Join(fault.Input(fmt.Errorf("artifact %s: %w", location, err)), a.Close())
+	}
+	m.Members = append(m.Members, Member{a, j})
+	return nil
 }
 
-// withJob adds the job to an artifact that was opened, or not.
-func withJob(location string, model *export.Artifact, err error) (*export.Artifact, *job.Job, error) {
+// asInput marks the errors that trying again cannot cure.
+func asInput(err error) error {
 	if errors.Is(err, export.ErrNone) || errors.Is(err, export.ErrFormat) {
-		return nil, nil, fault.Input(err)
+		return fault.Input(err)
 	}
-	if err != nil {
-		return nil, nil, err
-	}
-	j, err := JobOf(model)
-	if err != nil {
-		return nil, nil, errors.Join(fault.Input(fmt.Errorf("artifact %s: %w", location, err)), model.Close())
-	}
-	return model, j, nil
+	return err
 }
 
 // JobOf returns the job in an artifact, which must fit its tables and tensors.

@@ -18,10 +18,10 @@ import (
 // Store is a model store, as fathom store shows and changes it.
 type Store struct{ place string }
 
-// OpenStore checks that a location is a model store.
+// OpenStore checks that a location is a model store, or the working directory of a follower.
 func OpenStore(ctx context.Context, location string) (Store, error) {
-	p, err := export.PointerAt(ctx, location)
-	switch {
+	r, err := Resolve(ctx, location)
+	switch p := r.Pointer; {
 	case errors.Is(err, export.ErrNone):
 		return Store{}, fault.Input(fmt.Errorf("%s is not a model store: it has no pointer %q", location, export.NewestName))
 	case err != nil:
@@ -29,7 +29,7 @@ func OpenStore(ctx context.Context, location string) (Store, error) {
 	case p == nil || p.Label != export.NewestName:
 		return Store{}, fault.Input(fmt.Errorf("%s is a single model: name the store that contains it", location))
 	}
-	return Store{p.Store}, nil
+	return Store{r.Pointer.Store}, nil
 }
 
 // Version describes one model of a store.
@@ -147,7 +147,7 @@ func (s Store) Back(ctx context.Context, version string) (err error) {
 
 // check reads a model and verifies its checksums.
 func (s Store) check(ctx context.Context, name string) error {
-	a, err := OpenModels(ctx, checkpoint.Join(s.place, name))
+	a, err := Open(ctx, checkpoint.Join(s.place, name))
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/fathom-train/fathom/compute/embedding"
@@ -12,23 +13,46 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// Scorer scores samples that are in no data set, with the bits of Predict. It is for one goroutine.
+// Scorer scores samples with an exported model or an ensemble, with the bits of Predict. It is for one goroutine.
 type Scorer struct {
 	t *Trainer
 	s slot
+	// others are the further members of an ensemble.
+	others []*Scorer
+	sums   []float64
+	read   dataset.Records // by Scan
 }
 
 // NewScorer returns a Scorer of a model with the given dense tensors. Weights answers it with rows
-// of keys in any order. All Scorers of a model share packed.
+// of keys in any order. All Scorers of a model share packed. If that is nil, the weights are not packed, and
+// the threads of package gemm share each product, which suits large batches.
 func NewScorer(j *job.Job, w Weights, dense [][]float32, packed model.Weights) (*Scorer, error) {
 	t, err := build(Config{Job: j, Weights: w}, nil)
 	if err != nil {
 		return nil, err
 	}
-	model.OnlyScores(t.net, dense, packed)
+	if packed != nil {
+		model.OnlyScores(t.net, dense, packed)
+	}
 	s := &Scorer{t: t, s: slot{dense: &denseSet{values: dense}}}
 	t.makeRoom(&s.s)
 	return s, nil
+}
+
+// Join adds a member to an ensemble, and returns the ensemble. A nil Scorer has no members yet.
+func (s *Scorer) Join(member *Scorer) *Scorer {
+	if s == nil {
+		return member
+	}
+	s.others = append(s.others, member)
+	return s
+}
+
+// notFinite is the number of a record without a usable score.
+type notFinite int
+
+func (n notFinite) Error() string {
+	return fmt.Sprintf("the score of record %d is not a number: check its numeric fields for extreme values", int(n))
 }
 
 // Score returns the predictions for the samples, [n, Width of the job's Head], valid until the next call.
@@ -39,10 +63,57 @@ func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, erro
 	scores := s.t.score(&s.s, s.t.negativeRate())
 	for i, p := range scores {
 		if p-p != 0 {
-			return nil, fmt.Errorf("the score of record %d is not a number: check its numeric fields for extreme values", i/s.t.head.Width)
+			return nil, notFinite(i / s.t.head.Width)
 		}
 	}
-	return scores, nil
+	if len(s.others) == 0 {
+		return scores, nil
+	}
+	return scores, s.average(ctx, r, scores)
+}
+
+// average replaces the first member's scores by the mean of all members, which are added in their order.
+func (s *Scorer) average(ctx context.Context, r *dataset.Records, scores []float32) error {
+	s.sums = grow(s.sums, len(scores))
+	for i, p := range scores {
+		s.sums[i] = float64(p)
+	}
+	for _, member := range s.others {
+		more, err := member.Score(ctx, r)
+		if err != nil {
+			return err
+		}
+		for i, p := range more {
+			s.sums[i] += float64(p)
+		}
+	}
+	for i, sum := range s.sums {
+		scores[i] = float32(sum / float64(1+len(s.others)))
+	}
+	return nil
+}
+
+// Scan scores rows [lo, hi) of a split, and calls f as Trainer.Predict does.
+func (s *Scorer) Scan(ctx context.Context, data *dataset.Split, lo, hi int64, f func(first int64, predictions []float32, b *dataset.Batch) error) error {
+	for lo, end := range pieces(lo, hi) {
+		if err := data.Read(ctx, &s.read.Batch, lo, end); err != nil {
+			return fmt.Errorf("read rows %d to %d: %w", lo, end, err)
+		}
+		scores, err := s.Score(ctx, &s.read)
+		if n := notFinite(0); errors.As(err, &n) {
+			err = notFinite(lo) + n
+			if where, unknown := data.LocateRow(ctx, lo+int64(n)); unknown == nil {
+				err = fmt.Errorf("the score of %s is not a number: check the numeric fields for extreme values", where)
+			}
+		}
+		if err == nil {
+			err = f(lo, scores, &s.read.Batch)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // gather fills the model's input.

@@ -2,6 +2,7 @@ package budget
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math"
 	"slices"
@@ -77,8 +78,8 @@ func (t terms) size(width int, most int64) (bits int64) {
 }
 
 // Baselines returns those for the exported model of a result, which has a serving budget or is the winner of a search.
-func Baselines(r *report.Result) (all []Baseline, err error) {
-	err = withModel(r.Artifact.Dir, func(m *probe.Model) error {
+func Baselines(ctx context.Context, r *report.Result) (all []Baseline, err error) {
+	err = withModel(ctx, r.Artifact.Dir, func(m *probe.Model) error {
 		t, missing := termsOf(m, r)
 		if r.Budget == nil { // else the report has the full model already
 			own := m.Job.Spec.Embedding.Precision

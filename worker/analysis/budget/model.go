@@ -56,13 +56,13 @@ func withFull(ctx context.Context, location, root string, do func(*full) error) 
 			if m.frequencies, err = export.Open(dir + "-frequencies"); err != nil {
 				return err
 			}
-			return errors.Join(withModel(dir, func(opened *probe.Model) error { m.Model = opened; return do(m) }), m.frequencies.Close())
+			return errors.Join(withModel(ctx, dir, func(opened *probe.Model) error { m.Model = opened; return do(m) }), m.frequencies.Close())
 		})
 	})
 }
 
-func withModel(dir string, do func(*probe.Model) error) error {
-	a, j, err := artifact.Open(dir)
+func withModel(ctx context.Context, dir string, do func(*probe.Model) error) error {
+	a, j, err := artifact.OpenSingle(ctx, dir)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func Add(ctx context.Context, r *report.Result, j *job.Job) (err error) {
 	if r.Artifact == nil || len(splits) == 0 || j.Spec.Data.Retrieval() != nil { // whose baseline is popularity
 		return nil
 	}
-	a, trained, err := artifact.Open(r.Artifact.Dir)
+	a, trained, err := artifact.OpenSingle(ctx, r.Artifact.Dir)
 	if err != nil {
 		return err
 	}

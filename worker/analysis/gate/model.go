@@ -25,12 +25,14 @@ type model struct{ *probe.Model }
 // locate returns the checkpoint or artifact that a job has continued from. The job may name a model store, whose
 // newest model may be another one by now.
 func locate(ctx context.Context, from *job.From) (string, error) {
-	newest, err := artifact.Newest(ctx, from.Model)
-	if newest == "" || err != nil {
-		return from.Model, err
+	w, err := artifact.ResolveWarmStart(ctx, from.Model)
+	if w.Home == "" {
+		return cmp.Or(w.Artifact, from.Model), nil // what is wrong shows when it is read
+	} else if err != nil {
+		return "", err
 	}
-	same, err := artifact.CheckpointOf(ctx, from.Model, from.StateHash)
-	return cmp.Or(same, newest), err
+	same, err := artifact.CheckpointOf(ctx, w.Home, from.StateHash)
+	return cmp.Or(same, w.Checkpoint, w.Artifact), err
 }
 
 // withModel opens the artifact or checkpoint at a location. do gets nil for "".
@@ -46,7 +48,7 @@ func (c Candidate) withModel(ctx context.Context, location string, do func(*mode
 		return do(&model{m})
 	}
 	open := func(location string) error {
-		a, j, err := artifact.OpenAt(ctx, location)
+		a, j, err := artifact.OpenSingle(ctx, location)
 		if err != nil {
 			return err
 		}

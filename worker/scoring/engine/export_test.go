@@ -1,8 +1,10 @@
 package engine
 
+import "github.com/fathom-train/fathom/worker/trainer"
+
 // Busy takes all processors of the model until free is called.
 func (m *Model) Busy() (free func()) {
-	var taken []*scorer
+	var taken []*trainer.Scorer
 	for range cap(m.scorers) {
 		taken = append(taken, <-m.scorers)
 	}

@@ -52,7 +52,7 @@ func fieldsOf(j *job.Job, m *export.Manifest) (all []field, err error) {
 // knows reports whether a value has a row, or whether that does not matter for its field.
 func (m *Model) knows(f *field, k shard.Key) bool {
 	for _, i := range f.tables {
-		if m.tables.has(i, k) {
+		if m.tables[0].has(i, k) {
 			return true
 		}
 	}

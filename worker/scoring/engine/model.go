@@ -1,12 +1,6 @@
 // Package engine keeps an exported model in memory and scores requests with it. The scores are bit-identical to those
 // of fathom predict, whatever else is scored at the same time.
-//
-//	m, err := engine.Open(ctx, "run/artifact")
-//	r := m.Request()
-//	defer r.Close()
-//	err = r.Add(column, dataset.Text(value)) // value by value
-//	r.N = 1
-//	scores, err := r.Score(ctx)
+// It is shared by fathom serve and package scoring, which is the one for other programs to use.
 package engine
 
 import (
@@ -19,7 +13,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -42,34 +35,27 @@ type Model struct {
 	// Done, if set, is called when a request is closed that was read completely, whether it got scores or not.
 	Done func(*Request)
 
-	artifact *export.Artifact
-	tables   *tables
-	others   []*Model // of an ensemble: its members behind the first, of which only the tables are used
+	members  *artifact.Models
+	artifact *export.Artifact // of the first member, by which requests are read and counted
+	tables   []*tables        // by member
 	fields   []field
 	values   *dataset.Values // the pattern of those of requests
 	census   census
 	requests sync.Pool
-	scorers  chan *scorer
+	scorers  chan *trainer.Scorer
 	waiting  atomic.Int64
 	small    together
 	// users is a reference count: one for the opener, and one for each open request.
 	users atomic.Int64
 }
 
-// Open loads and checks the model at a location, which export.Locate resolves.
+// Open loads and checks the model that a location stands for (see artifact.Resolve).
 func Open(ctx context.Context, location string) (*Model, error) {
-	location, err := export.Locate(ctx, location)
-	if errors.Is(err, export.ErrNone) {
-		return nil, fault.Input(err)
-	}
+	all, err := artifact.Open(ctx, location)
 	if err != nil {
 		return nil, err
 	}
-	all, err := artifact.OpenModels(ctx, location)
-	if err != nil {
-		return nil, err
-	}
-	return newModels(ctx, location, all)
+	return newModel(ctx, location, all, nil)
 }
 
 // Next loads the model at a location by applying its delta to this model. See export.OpenNext.
@@ -77,17 +63,27 @@ func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
 	if next, err := export.ReadManifest(location); err == nil && !next.Incremental() || errors.Is(err, export.ErrEnsemble) {
 		return nil, export.ErrNoChanges // a whole model on this machine needs no copy
 	}
-	a, j, err := artifact.OpenNext(ctx, location, m.artifact)
+	a, err := export.OpenNext(ctx, location, m.artifact)
 	if err != nil {
 		return nil, err
 	}
-	return newModel(ctx, location, a, j, m.tables)
+	j, err := artifact.JobOf(a)
+	if err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
+	return newModel(ctx, location, artifact.Single(a, j), m.tables[0])
 }
 
-func newModel(ctx context.Context, location string, a *export.Artifact, j *job.Job, before *tables) (*Model, error) {
-	m := &Model{Hash: a.Manifest.StateHash, Step: a.Manifest.Step, Name: a.Manifest.Name, Head: j.Head(), Data: j.Spec.Data, artifact: a}
+// newModel loads a single model or an ensemble, and takes over its artifacts.
+func newModel(ctx context.Context, location string, all *artifact.Models, before *tables) (*Model, error) {
+	a, j := all.Members[0].Artifact, all.Members[0].Job
+	m := &Model{Hash: all.Hash, Step: a.Manifest.Step, Name: all.Name, Head: j.Head(), Data: j.Spec.Data, members: all, artifact: a}
 	m.users.Store(1)
-	if err := m.load(ctx, j, before); err != nil {
+	err := m.load(ctx, before)
+	if err == nil {
+		err = m.prepareRequests(j)
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("model %s: %w", location, err), m.Close())
 	}
 	return m, nil
@@ -97,30 +93,39 @@ func newModel(ctx context.Context, location string, a *export.Artifact, j *job.J
 var processors = runtime.GOMAXPROCS(0)
 
 // load reads the tables and creates the scorers.
-func (m *Model) load(ctx context.Context, j *job.Job, before *tables) (err error) {
-	if err := checkRoom(m.artifact.Manifest); err != nil {
-		return err
+func (m *Model) load(ctx context.Context, before *tables) error {
+	scorers := make([]*trainer.Scorer, processors)
+	for _, member := range m.members.Members {
+		if err := checkRoom(member.Manifest); err != nil {
+			return err
+		}
+		t, err := load(ctx, member.Artifact, before)
+		if err != nil {
+			return err
+		}
+		m.tables = append(m.tables, t)
+		dense, packed := member.AllDense(), model.Weights{}
+		for i := range scorers {
+			s, err := trainer.NewScorer(member.Job, t, dense, packed)
+			if err != nil {
+				return err
+			}
+			scorers[i] = scorers[i].Join(s)
+		}
 	}
-	if m.tables, err = load(ctx, m.artifact, before); err != nil {
-		return err
+	m.scorers = make(chan *trainer.Scorer, len(scorers))
+	for _, s := range scorers {
+		m.scorers <- s
 	}
+	return nil
+}
+
+// prepareRequests sets up how requests are read and counted.
+func (m *Model) prepareRequests(j *job.Job) (err error) {
 	if m.fields, err = fieldsOf(j, m.artifact.Manifest); err != nil {
 		return err
 	}
 	m.census.fields, m.census.sums = make([]FieldCounts, len(m.fields)), make([]float64, m.Head.Width)
-	dense := make([][]float32, len(m.artifact.Manifest.Tensors))
-	for i := range dense {
-		dense[i] = m.artifact.Dense(i)
-	}
-	packed := model.Weights{}
-	m.scorers = make(chan *scorer, processors)
-	for range cap(m.scorers) {
-		s, err := trainer.NewScorer(j, m.tables, dense, packed)
-		if err != nil {
-			return err
-		}
-		m.scorers <- &scorer{first: s}
-	}
 	values, err := dataset.NewValues(j.Spec.Data)
 	if err != nil {
 		return err
@@ -150,14 +155,10 @@ func (m *Model) Close() error {
 	if m.users.Add(-1) > 0 {
 		return nil
 	}
-	if m.tables != nil {
-		m.tables.close()
+	for _, t := range m.tables {
+		t.close()
 	}
-	err := m.artifact.Close()
-	for _, other := range m.others {
-		err = errors.Join(err, other.Close())
-	}
-	return err
+	return m.members.Close()
 }
 
 // take adds a reference, unless the model is already freed.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 const (
@@ -22,7 +24,7 @@ type Stages struct {
 }
 
 // scorer waits for a free scorer. Each model has its own, so a busy model does not fill the queue of another.
-func (m *Model) scorer(ctx context.Context) (*scorer, error) {
+func (m *Model) scorer(ctx context.Context) (*trainer.Scorer, error) {
 	select {
 	case s := <-m.scorers:
 		return s, nil

@@ -6,12 +6,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // TestTooManyRequests: who would wait too long is told, and who has left waits no more.
 func TestTooManyRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &Model{scorers: make(chan *scorer, 1)}
+		m := &Model{scorers: make(chan *trainer.Scorer, 1)}
 		begun := time.Now()
 		if _, err := m.scorer(t.Context()); !errors.Is(err, ErrBusy) || time.Since(begun) != waitMost {
 			t.Errorf("after %v: %v", time.Since(begun), err)

@@ -60,7 +60,7 @@ func (m *Model) LoadCatalog(ctx context.Context, root string, files []string, te
 	}
 	s := <-m.scorers
 	defer func() { m.scorers <- s }()
-	vectors, err := s.first.ItemVectors(ctx, &c.Items)
+	vectors, err := s.ItemVectors(ctx, &c.Items)
 	if err == nil {
 		c.Pieces, m.Catalog = nil, &Catalog{c, nearest.New(vectors, m.Head.Logits/2)}
 	}
@@ -79,7 +79,7 @@ func (r *Request) Towers(ctx context.Context, use func(vectors []float32) error)
 	}
 	defer func() { r.model.scorers <- s }()
 	r.Stages.Taken, r.scores = time.Now(), r.scores[:0]
-	vectors, err := guard(func() ([]float32, error) { return s.first.Towers(ctx, &r.records) })
+	vectors, err := guard(func() ([]float32, error) { return s.Towers(ctx, &r.records) })
 	if errors.As(err, &r.Fault); err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ data: {format: csv, train: [train.csv], fields: [{name: id}]}, model: {name: fm,
 		if err != nil {
 			t.Fatal(err)
 		}
-		takes := uint64(m.tables.bytes())
+		takes := uint64(m.tables[0].bytes())
 		if need := uint64(m.artifact.Manifest.Tables[0].ServedBytes()); takes > need || need > 2*takes {
 			t.Errorf("%s: said to need %d bytes, takes %d", set, need, takes)
 		}
@@ -50,7 +50,7 @@ data: {format: csv, train: [train.csv], fields: [{name: id}]}, model: {name: fm,
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again.tables.all[0].packed != m.tables.all[0].packed {
+		if again.tables[0].all[0].packed != m.tables[0].all[0].packed {
 			t.Errorf("%s: two models with the same table have it twice", set)
 		}
 		for _, m := range []*Model{m, again} {

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // TestWhoIsBeingScoredLeavesFreeProcessorsAlone: it would try them in a loop otherwise, and synctest.Wait not return.
 func TestWhoIsBeingScoredLeavesFreeProcessorsAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &Model{scorers: make(chan *scorer, 1)}
+		m := &Model{scorers: make(chan *trainer.Scorer, 1)}
 		r := &Request{model: m, N: 1, scored: make(chan error, 1)}
 		done := make(chan error, 1)
 		go func() { done <- r.scoreTogether(t.Context()) }()
@@ -30,7 +32,7 @@ func TestWhoIsBeingScoredLeavesFreeProcessorsAlone(t *testing.T) {
 // scores the next ones.
 func TestAFaultLeavesNobodyWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &Model{scorers: make(chan *scorer, 1)}
+		m := &Model{scorers: make(chan *trainer.Scorer, 1)}
 		done := make(chan error, 3)
 		for range cap(done) {
 			r := &Request{model: m, N: 1, scored: make(chan error, 1)}

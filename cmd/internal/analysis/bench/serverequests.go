@@ -85,7 +85,7 @@ type serveRecords struct {
 
 // records reads those of the files.
 func (o *ServeOptions) records(ctx context.Context) (*serveRecords, error) {
-	model, err := artifact.OpenModels(ctx, o.Model)
+	model, err := artifact.Open(ctx, o.Model)
 	if err != nil {
 		return nil, err
 	}

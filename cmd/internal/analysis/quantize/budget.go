@@ -147,7 +147,7 @@ func (m *Model) headBytes() (n int64) {
 
 // Check scores the model that was written in the forms.
 func (b *Bits) Check(ctx context.Context, dir string) error {
-	a, j, err := artifact.Open(dir)
+	a, j, err := artifact.OpenSingle(ctx, dir)
 	if err != nil {
 		return err
 	}

@@ -109,7 +109,7 @@ func made(t *testing.T, sets ...string) (Model, *probe.Records) {
 
 func opened(t *testing.T, dir string) Model {
 	t.Helper()
-	a, j, err := artifact.Open(dir)
+	a, j, err := artifact.OpenSingle(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ func TestEnsembleGivesTheMeanOfItsMembers(t *testing.T) {
 		models.Members = append(models.Members, artifact.Member{Artifact: other.from, Job: other.job})
 	}
 	dir := filepath.Join(m.dir, "onnx")
-	if _, err := WriteModels(t.Context(), dir, models, Options{}); err != nil {
+	if _, err := Write(t.Context(), dir, models, Options{}); err != nil {
 		t.Fatal(err)
 	}
 	m.compare(t, dir, "ensemble")

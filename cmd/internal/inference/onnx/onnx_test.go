@@ -26,7 +26,6 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // known is a model that has rows for some keys, with weights that follow from the key.
@@ -183,7 +182,7 @@ func newMadeOf(t *testing.T, records string, settings ...string) *made {
 	if _, err := export.Write(t.Context(), filepath.Join(dir, "artifact"), about, src); err != nil {
 		t.Fatal(err)
 	}
-	if m.from, m.job, err = artifact.Open(filepath.Join(dir, "artifact")); err != nil {
+	if m.from, m.job, err = artifact.OpenSingle(t.Context(), filepath.Join(dir, "artifact")); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { m.from.Close() })
@@ -195,24 +194,21 @@ func (m *made) samples(n int) embedding.Samples {
 }
 
 // scores are those of fathom predict.
-func (m *made) scores(t *testing.T) (all []float32) {
+func (m *made) scores(t *testing.T) []float32 {
 	t.Helper()
-	scorer, err := trainer.New(trainer.Config{Job: m.job, Data: m.data, Weights: m.from})
+	models := artifact.Single(m.from, m.job)
+	for _, other := range m.others {
+		models.Members = append(models.Members, artifact.Member{Artifact: other.from, Job: other.job})
+	}
+	scorer, err := models.Scorer()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := scorer.Predict(t.Context(), "test", 0, 0, int64(m.batch.N), func(_ int64, p []float32, _ *dataset.Batch) error {
-		all = append(all, p...)
-		return nil
-	}); err != nil {
+	scores, err := scorer.Measured(t.Context(), &m.batch)
+	if err != nil {
 		t.Fatal(err)
 	}
-	var mean artifact.Mean
-	mean.Begin(all)
-	for _, other := range m.others {
-		mean.Add(other.scores(t))
-	}
-	return mean.Result()
+	return scores
 }
 
 // inputs are the records as the graph takes them.
@@ -311,7 +307,7 @@ func TestScoresAreThoseOfPredict(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := newMade(t, settings...)
 			dir := filepath.Join(t.TempDir(), "onnx")
-			if _, err := Write(t.Context(), dir, m.from, m.job, Options{}); err != nil {
+			if _, err := Write(t.Context(), dir, artifact.Single(m.from, m.job), Options{}); err != nil {
 				t.Fatal(err)
 			}
 			m.compare(t, dir, name)
@@ -349,7 +345,7 @@ func TestWeightsOfValues(t *testing.T) {
 	m := newMadeOf(t, "1 0:3:0.5 0:4:2 1:7:1\n0 0:4:-1 1:8:3 1:9:0.25\n1 1:7:1\n0 0:3:1\n",
 		"spec.data={format: libffm, train: [train.txt], fields: [{name: a, column: 0, pooling: sum}, {name: b, column: 1}]}")
 	dir := filepath.Join(m.dir, "onnx")
-	if _, err := Write(t.Context(), dir, m.from, m.job, Options{}); err != nil {
+	if _, err := Write(t.Context(), dir, artifact.Single(m.from, m.job), Options{}); err != nil {
 		t.Fatal(err)
 	}
 	key := func(field string, of ...int64) (x graphtest.Tensor) {
@@ -399,12 +395,12 @@ func TestRefusedByName(t *testing.T) {
 		`same name: ["prediction"]`: {},
 	} {
 		dir := filepath.Join(m.dir, "onnx")
-		_, err := Write(t.Context(), dir, m.from, m.job, o)
+		_, err := Write(t.Context(), dir, artifact.Single(m.from, m.job), o)
 		if _, there := os.Stat(dir); !errors.Is(err, ErrOptions) || there == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: error %v, want %q", o, err, want)
 		}
 	}
-	if _, err := Write(t.Context(), m.dir, m.from, m.job, Options{}); !errors.Is(err, export.ErrExists) {
+	if _, err := Write(t.Context(), m.dir, artifact.Single(m.from, m.job), Options{}); !errors.Is(err, export.ErrExists) {
 		t.Errorf("into a directory with files: %v", err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 func TestTransformsAndCrosses(t *testing.T) {
@@ -29,7 +30,7 @@ func TestTransformsAndCrosses(t *testing.T) {
 			d.Train, d.Test = nil, []string{filepath.Join(m.dir, "test.csv")}
 			for inputs, o := range map[string]Options{"_keys": {}, "_texts": {Values: &d}} {
 				dir := filepath.Join(m.dir, inputs)
-				r, err := Write(t.Context(), dir, m.from, m.job, o)
+				r, err := Write(t.Context(), dir, artifact.Single(m.from, m.job), o)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -59,7 +60,7 @@ func TestPartsOfTimes(t *testing.T) {
 	}
 	m := newMadeOf(t, records, "spec.data.fields=["+strings.Join(fields, ",")+"]", "spec.model={name: lr}", `spec.data.missing=["-1"]`)
 	dir := filepath.Join(m.dir, "onnx")
-	if _, err := Write(t.Context(), dir, m.from, m.job, Options{}); err != nil {
+	if _, err := Write(t.Context(), dir, artifact.Single(m.from, m.job), Options{}); err != nil {
 		t.Fatal(err)
 	}
 	m.compare(t, dir, "parts")

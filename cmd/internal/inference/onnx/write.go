@@ -54,12 +54,7 @@ type Result struct {
 }
 
 // Write writes the model to a directory, which must not exist and is there whole or not at all.
-func Write(ctx context.Context, dir string, from *export.Artifact, j *job.Job, o Options) (*Result, error) {
-	return WriteModels(ctx, dir, artifact.Single(from, j), o)
-}
-
-// WriteModels is Write for a single model or an ensemble.
-func WriteModels(ctx context.Context, dir string, models *artifact.Models, o Options) (*Result, error) {
+func Write(ctx context.Context, dir string, models *artifact.Models, o Options) (*Result, error) {
 	return write(ctx, dir, models, o, places)
 }
 

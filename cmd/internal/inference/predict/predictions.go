@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"log/slog"
 	"maps"
@@ -50,12 +51,12 @@ type Options struct {
 // Predictions scores the records of a split with a model, and computes their metrics.
 type Predictions struct {
 	Options
-	models   *artifact.Models
-	head     *model.Head
-	source   job.Data
-	split    string
-	data     *dataset.Set
-	trainers []*trainer.Trainer // one for each member
+	models *artifact.Models
+	head   *model.Head
+	source job.Data
+	split  string
+	data   *dataset.Set
+	scorer *trainer.Scorer
 
 	to *bufio.Writer
 	// labelled says that records have labels; kept returns the values of the columns
@@ -93,23 +94,25 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 	}
 	p := &Predictions{Options: o, models: models, head: models.Members[0].Job.Head(), source: d, split: split, data: data, labelled: data.Labelled()}
 	if p.Before = nil; o.Before != nil && o.Before.models == models {
-		p.trainers = o.Before.trainers
-		for _, t := range p.trainers {
-			t.SetData(data)
-		}
-	}
-	for _, m := range models.Members[len(p.trainers):] {
-		t, err := trainer.New(trainer.Config{Job: m.Job, Data: data, Weights: m.Artifact})
-		if err != nil {
-			return nil, errors.Join(err, data.Close())
-		}
-		p.trainers = append(p.trainers, t)
+		p.scorer = o.Before.scorer
+	} else if p.scorer, err = models.Scorer(); err != nil {
+		return nil, errors.Join(err, data.Close())
 	}
 	first := models.Members[0]
 	if p.met, err = trainer.NewUnknown(first.Job, scored, first.Has); err != nil {
 		return nil, errors.Join(err, data.Close())
 	}
 	return p, nil
+}
+
+// Evaluate returns the metrics that fathom predict finds on a split of the data d.
+func Evaluate(ctx context.Context, models *artifact.Models, d job.Data, split string) (eval.Result, error) {
+	p, err := New(ctx, models, d, split, Options{Log: slog.New(slog.DiscardHandler), metricsOnly: true})
+	if err != nil {
+		return eval.Result{}, err
+	}
+	err = p.Write(ctx, bufio.NewWriter(io.Discard))
+	return p.result, errors.Join(err, p.Close())
 }
 
 // Close closes the data.
@@ -165,7 +168,7 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 	for lo, block := first, 0; lo < end; lo, block = lo+job.EvaluationBlockRows, block+1 {
 		acc := &eval.Accumulator{}
 		hi := min(lo+job.EvaluationBlockRows, end)
-		err := p.predict(ctx, lo, hi, func(_ int64, probabilities []float32, b *dataset.Batch) error {
+		err := p.scorer.Scan(ctx, records, lo, hi, func(_ int64, probabilities []float32, b *dataset.Batch) error {
 			for i := range b.N {
 				if err := p.add(probabilities[i*p.head.Width:][:p.head.Width], b.Truth(i, i+1)); err != nil {
 					return err
@@ -184,7 +187,7 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 			return nil
 		})
 		if err == nil && p.head.Retrieval != nil && p.labelled {
-			acc, err = p.trainers[0].Evaluate(ctx, p.split, 0, lo, hi)
+			err = p.measureRanks(ctx, acc, records, lo, hi)
 		}
 		if err != nil {
 			return err
@@ -196,6 +199,20 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 	}
 	p.worst, err = p.worstSegments(ctx)
 	return err
+}
+
+// measureRanks measures a retrieval model on the records of a block that Trainer.Evaluate takes.
+func (p *Predictions) measureRanks(ctx context.Context, acc *eval.Accumulator, records *dataset.Split, lo, hi int64) error {
+	if p.split == "train" {
+		hi = lo + min(hi-lo, p.data.Rankable(1<<26))
+	}
+	return p.scorer.Scan(ctx, records, lo, hi, func(_ int64, _ []float32, b *dataset.Batch) error {
+		ranks, err := p.scorer.Measured(ctx, b)
+		if err == nil {
+			p.head.MeasureWeighted(acc, ranks, b.Truth(0, b.N), b.Samples, nil)
+		}
+		return err
+	})
 }
 
 func (p *Predictions) typed() bool { return p.Format == "parquet" || p.Format == "arrow" }

@@ -154,7 +154,7 @@ func AddSegments(ctx context.Context, r *report.Result, j *job.Job) (err error) 
 	if reread > rereadMax {
 		return nil // the report names the command
 	}
-	model, trained, err := artifact.Open(r.Artifact.Dir)
+	model, trained, err := artifact.OpenSingle(ctx, r.Artifact.Dir)
 	if err != nil {
 		return err
 	}

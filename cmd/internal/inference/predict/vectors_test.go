@@ -99,7 +99,7 @@ spec:
 		if _, err := export.Write(t.Context(), filepath.Join(dir, name), about, m); err != nil {
 			t.Fatal(err)
 		}
-		model, of, err := artifact.Open(filepath.Join(dir, name))
+		model, of, err := artifact.OpenSingle(t.Context(), filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,8 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 const (
@@ -42,14 +41,11 @@ type followed struct {
 
 // open loads the first versions of a model.
 func (s *Server) open(ctx context.Context, from Source) (*followed, error) {
-	pointer, err := export.PointerAt(ctx, from.Location)
-	if errors.Is(err, export.ErrNone) {
-		return nil, fault.Input(err)
-	}
+	r, err := artifact.Resolve(ctx, from.Location)
 	if err != nil {
 		return nil, err
 	}
-	f := &followed{name: from.Name, store: &store{location: from.Location, pointer: pointer, versions: s.Versions}, keep: s.LogKeep, catalog: s.Catalog, decimal: s.Decimal, log: s.Log, metrics: s.metrics}
+	f := &followed{name: from.Name, store: &store{location: r.Model, pointer: r.Pointer, versions: s.Versions}, keep: s.LogKeep, catalog: s.Catalog, decimal: s.Decimal, log: s.Log, metrics: s.metrics}
 	f.standing.Store(&standing{labels: map[string]*version{}, local: map[string]ref{}, refused: map[string]refusal{}})
 	w, err := f.store.read(ctx, f.standing.Load())
 	if err != nil {

@@ -29,7 +29,7 @@ func newPredicted(tb testing.TB, s *Server) *predicted {
 	tb.Helper()
 	p := &predicted{file: filepath.Join(tb.TempDir(), "records.csv")}
 	var err error
-	if p.model, p.job, err = artifact.OpenAt(tb.Context(), s.Models[0].Location); err != nil {
+	if p.model, p.job, err = artifact.OpenSingle(tb.Context(), s.Models[0].Location); err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { p.model.Close() })

@@ -32,7 +32,7 @@ func CheckCompare(j *job.Job) error {
 // Compare trains the baselines of an exported model, with their checkpoints below dir, and adds them to its result.
 // After a resume, those that the cluster has finished are only scored.
 func (s *Session) Compare(ctx context.Context, j *job.Job, r *report.Result, dir string) error {
-	all, err := budget.Baselines(r)
+	all, err := budget.Baselines(ctx, r)
 	if err != nil {
 		return err
 	}

@@ -9,14 +9,15 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 const (
 	// followedFile is, in the working directory of a run that follows files, their job as the cluster
 	// was started with it.
-	followedFile = "followed.json"
+	followedFile = artifact.FollowedFile
 	// ModelsDir is where its models go unless it is told otherwise.
-	ModelsDir = "models"
+	ModelsDir = artifact.StoreDir
 )
 
 // Followed is the job of a working directory in which files are followed; nil: it is none.

@@ -19,11 +19,11 @@ import (
 // Names in the working directory of a run.
 const (
 	// JobFile is the resolved job, so that the run can be resumed.
-	JobFile = "job.json"
+	JobFile = artifact.JobFile
 	// DataDir is where a local cluster keeps etcd's and the servers' data.
 	DataDir = "data"
 	// ArtifactDir is the trained model.
-	ArtifactDir = "artifact"
+	ArtifactDir = artifact.ModelDir
 	// ResultFile is the result of a run that is done.
 	ResultFile = report.ResultFile
 	// CheckpointsDir is where checkpoints go unless the job says otherwise.

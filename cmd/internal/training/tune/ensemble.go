@@ -14,7 +14,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // choosingRecords bounds the validation records by which members are chosen. Of a larger split, every k-th is taken.
@@ -55,19 +54,19 @@ func (t *Tuner) scoreCandidates(ctx context.Context) error {
 		if _, ok := t.scoring.of[trial.Number]; ok {
 			continue
 		}
-		a, j, err := artifact.Open(t.artifactOf(trial))
+		m, err := artifact.Open(ctx, t.artifactOf(trial))
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(t.score(ctx, trial.Number, artifact.Member{Artifact: a, Job: j}), a.Close()); err != nil {
+		if err := errors.Join(t.score(ctx, trial.Number, m), m.Close()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *Tuner) score(ctx context.Context, trial int, m artifact.Member) (err error) {
-	s, began := t.scoring, t.spent()
+func (t *Tuner) score(ctx context.Context, trial int, models *artifact.Models) (err error) {
+	s, m, began := t.scoring, models.Members[0], t.spent()
 	if s.data == nil {
 		gemm.SetThreads(runtime.GOMAXPROCS(0))
 		if s.data, err = dataset.OpenScoring(ctx, t.dataOf(m.Job), "valid", slog.New(slog.DiscardHandler)); err != nil {
@@ -78,14 +77,14 @@ func (t *Tuner) score(ctx context.Context, trial int, m artifact.Member) (err er
 	if s.of[trial] = nil; !artifact.ReadAlike(s.job, m.Job) {
 		return nil
 	}
-	scorer, err := trainer.New(trainer.Config{Job: m.Job, Data: s.data, Weights: m.Artifact})
+	scorer, err := models.Scorer()
 	if err != nil {
 		return err
 	}
 	split, _ := s.data.Split("valid") // OpenScoring has opened it
 	stride := (split.Rows() + choosingRecords - 1) / choosingRecords
 	s.labels, s.weights, s.groups = s.labels[:0], s.weights[:0], s.groups[:0]
-	err = scorer.Predict(ctx, "valid", 0, 0, split.Rows(), func(first int64, probabilities []float32, b *dataset.Batch) error {
+	err = scorer.Scan(ctx, split, 0, split.Rows(), func(first int64, probabilities []float32, b *dataset.Batch) error {
 		width := len(probabilities) / b.N
 		for i := range b.N {
 			if (first+int64(i))%stride != 0 {

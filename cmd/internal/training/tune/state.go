@@ -16,18 +16,18 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/newfile"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // Names in the working directory, beside those of package train.
 const (
 	// BestJobFile is the job of the best trial.
 	BestJobFile = "best.yaml"
-	ensembleDir = "ensemble"
-	stateFile   = train.TuningFile
+	ensembleDir = artifact.EnsembleDir
+	stateFile   = artifact.TuningFile
 	trialsDir   = "trials"
 )
 
