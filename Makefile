@@ -56,10 +56,6 @@ models: ## train the Frappe jobs MODELS (default all) on the files in DATA, once
 	    --set 'spec.train.seeds=$(or $(SEEDS),$(three-seeds))' $(or $(CLUSTER),--workers 2 --ps 3 --replicas 3) || exit 1; \
 	done
 
-search-table: ## the table of docs/search.md, on the Frappe files in DATA: every strategy and budget (what to set: e2e/measure/experiments/search-table)
-	@test -n "$(DATA)" || { echo 'make search-table DATA=DIR: say where train.csv, valid.csv and test.csv of Frappe are'; exit 2; }
-	e2e/measure/experiments/search-table $(DATA) $(or $(OUT),bin/search-table)
-
 quality: build ## the quality suite on the data sets in the folders DATA, or without them its quick part; FLAGS=--help (needs micromamba)
 	"$$(.ci/tools python)/bin/python" -B e2e/measure/quality.py $(if $(DATA),--data $(DATA),--sets quick) $(FLAGS)
 
@@ -70,4 +66,4 @@ proto: ## regenerate the *.pb.go files (needs protoc, protoc-gen-go, protoc-gen-
 	protoc --go_out=. --go_opt=module=github.com/fathom-train/fathom \
 	  --go-grpc_out=. --go-grpc_opt=module=github.com/fathom-train/fathom proto/*.proto cmd/internal/inference/serve/triton/*.proto
 
-.PHONY: quality check stress help build image release models search-table test race lint quickstart ci proto sim defects faults
+.PHONY: quality check stress help build image release models test race lint quickstart ci proto sim defects faults

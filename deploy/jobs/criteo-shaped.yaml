@@ -1,5 +1,5 @@
 # One epoch on generated data that are shaped like the Criteo data set: 13 numeric and 26 categorical
-# fields, with many rare ids. docs/accuracy.md uses it to measure dimension search and quantization.
+# fields, with many rare ids.
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: criteo-shaped}

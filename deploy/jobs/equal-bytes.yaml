@@ -1,5 +1,5 @@
 # Compares embedding methods at about the same size, on generated data. As written, the job gives
-# every value its own row. docs/accuracy.md has the --set flags and results of the other methods.
+# every value its own row. Compare it with --set 'spec.embedding={method: hash, buckets: 1500}' (docs/embeddings.md).
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: equal-bytes}

@@ -8,7 +8,7 @@
 #   --set spec.search=null --set 'spec.embedding={tables: per_field, fields: [
 #     {name: user, method: hash, buckets: 138, own_linear: true},
 #     {name: item, method: hash, buckets: 594, own_linear: true}]}'
-# e2e/measure/experiments/search-table runs the search and both baselines for several budgets.
+# fathom run --compare trains such baselines after the search.
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata:

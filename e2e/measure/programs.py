@@ -33,20 +33,22 @@ def spike(losses: list[float]) -> float:
     return max((loss / best - 1 for loss, best in zip(losses, accumulate(losses, min), strict=True)), default=0)
 
 
-def fathom(t: Trial) -> Result:
-    def call(*args: str) -> None:
-        env = os.environ | {"FATHOM_RUNS": str(t.work / "runs")}
-        done = subprocess.run([t.places.fathom, *args], cwd=t.work, env=env, capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            raise SystemExit(f"{t.data.name}: fathom {args[0]} failed:\n{done.stderr}")
+def call(places: Places, work: Path, *args: str) -> str:
+    env = os.environ | {"FATHOM_RUNS": str(work / "runs")}
+    done = subprocess.run([places.fathom, *args], cwd=work, env=env, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise SystemExit(f"fathom {' '.join(args)} failed:\n{done.stderr}")
+    return done.stdout
 
+
+def fathom(t: Trial) -> Result:
     d, began = t.data, sum(os.times()[2:4])
     task = f"--positive-label={d.positive}" if d.task == BINARY else f"--type={d.label}={'categorical' if d.task == CLASSES else 'numeric'}"
-    call("init", *map(str, t.files.values()), f"--label={d.label}", task)
+    call(t.places, t.work, "init", *map(str, t.files.values()), f"--label={d.label}", task)
     settings = [f"spec.train.seed={t.seed}", *["spec.train.epochs=1"] * d.one_pass, *t.settings]
-    call("run", "job.yaml", "--workdir=run", "--page=off", *(f"--set={one}" for one in settings))
+    call(t.places, t.work, "run", "job.yaml", "--workdir=run", "--page=off", *(f"--set={one}" for one in settings))
     seconds = sum(os.times()[2:4]) - began
-    call("predict", "--model=run/artifact", f"--data={t.files['test']}", "--out=scores.csv")
+    call(t.places, t.work, "predict", "--model=run/artifact", f"--data={t.files['test']}", "--out=scores.csv")
     scores = pd.read_csv(t.work / "scores.csv")
     p = np.asarray(scores.filter(like="=") if d.task == CLASSES else scores.iloc[:, 0])
     told = json.loads((t.work / "run/result.json").read_bytes())

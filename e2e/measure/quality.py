@@ -1,4 +1,4 @@
-"""The quality suite: runs unedited jobs of fathom init, and prints their scores beside the stored ones of other programs."""
+"""Runs the quality suite (docs/quality.md) or the other measurements (docs/benchmarks.md), and writes the tables of the manual."""
 
 import argparse
 import json
@@ -11,12 +11,12 @@ import tempfile
 from pathlib import Path
 
 import tables
+from figures import FIGURES, TIMED, Shell, require_idle_cores
 from programs import PROGRAMS, Result, Trial
-from suite import ALL, BINARY, GROUPS, Places
+from suite import ALL, BINARY, GROUPS, ROOT, Places
 
-HERE = Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
-RESULTS, MANUAL = HERE / "results.jsonl", ROOT / "docs/quality.md"
+RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measure/figures.jsonl"
+PAGES = [ROOT / page for page in ("README.md", "docs/quality.md", "docs/benchmarks.md")]
 SPIKE_MAX = 0.1
 
 
@@ -26,13 +26,17 @@ def arguments() -> argparse.Namespace:
     p.add_argument("--data", type=Path, nargs="*", default=[], metavar="DIR", help="the folders with the real data sets")
     p.add_argument("--cache", type=Path, default=ROOT / "bin/quality", metavar="DIR", help="where the prepared splits are kept")
     p.add_argument("--sets", nargs="*", choices=[*GROUPS, *ALL], default=["all"], help="data sets, or groups of them")
+    p.add_argument("--figures", nargs="+", choices=FIGURES, help="measure these tables of docs/benchmarks.md instead of the suite")
     p.add_argument("--programs", nargs="+", choices=PROGRAMS, default=["fathom"])
     p.add_argument("--seeds", type=int, nargs="+", default=[1])
     p.add_argument("--check", action="store_true", help="fail if a score is beyond its floor, a loss jumps, or the manual is outdated")
     one = p.add_mutually_exclusive_group()
     one.add_argument("--set", action="append", default=[], metavar="PATH=VALUE", help="try a setting in every job")
     one.add_argument("--store", action="store_true", help="replace the stored results of these runs, and rewrite the manual's tables")
-    return p.parse_args()
+    args = p.parse_args()
+    if args.figures and args.set:
+        p.error("--set applies to the suite, and not to --figures")
+    return args
 
 
 def origin() -> Result:
@@ -42,13 +46,18 @@ def origin() -> Result:
     return {"commit": commit.strip() or "unknown", "processor": named[1] if named else platform.machine()}
 
 
-def stored() -> list[Result]:
-    return [json.loads(line) for line in RESULTS.read_text().splitlines()]
+def stored(file: Path = RESULTS) -> list[Result]:
+    return [json.loads(line) for line in file.read_text().splitlines()]
 
 
-def store(result: Result) -> None:
-    by_run = {(r["program"], r["set"], r["seed"]): r for r in [*stored(), result]}
-    RESULTS.write_text("".join(json.dumps(by_run[run]) + "\n" for run in sorted(by_run)))
+def store(file: Path, result: Result, *key: str) -> None:
+    """Add a result, in place of one that is equal in the members `key`."""
+    by_run = {tuple(r[member] for member in key): r for r in [*stored(file), result]}
+    file.write_text("".join(json.dumps(by_run[run]) + "\n" for run in sorted(by_run)))
+
+
+def current(page: Path) -> str:
+    return tables.manual(page.read_text(), stored(), stored(FIGURE_RESULTS))
 
 
 def faults(results: list[Result]) -> list[str]:
@@ -59,15 +68,28 @@ def faults(results: list[Result]) -> list[str]:
             found.append(f"{d.name}: the {d.metric} is {r['score']:.4f}, and its floor is {d.floor}")
         if r.get("spike", 0) > SPIKE_MAX:
             found.append(f"{d.name}: the validation loss rose by {r['spike']:.0%}: {r['curve']}")
-    if tables.manual(MANUAL.read_text(), stored()) != MANUAL.read_text():
-        found.append(f"the tables of {MANUAL} are outdated: --store --sets rewrites them")
-    return found
+    return found + [
+        f"the tables of {page} are outdated: --store --sets rewrites them" for page in PAGES if current(page) != page.read_text()
+    ]
 
 
-def main() -> None:
-    args = arguments()
+def run_figure(name: str, places: Places, keep: bool) -> None:
+    guarded = keep and FIGURES[name] in TIMED
+    if guarded:
+        require_idle_cores()
+    with tempfile.TemporaryDirectory() as work:
+        shell = Shell(places, Path(work))
+        machine = origin() | {"cores": len(os.sched_getaffinity(0)), "simd": json.loads(shell("fathom version -o json"))["cpu"]}
+        result = {"table": name, "rows": list(FIGURES[name](shell))} | machine
+    print(tables.figure(result), flush=True)
+    if guarded:
+        require_idle_cores()
+    if keep:
+        store(FIGURE_RESULTS, result, "table")
+
+
+def run_suite(args: argparse.Namespace, places: Places) -> list[Result]:
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})  # every program gets one core
-    places = Places(str(args.fathom.resolve()), args.data, args.cache.resolve())
     sets = [one for name in args.sets for one in GROUPS.get(name) or [ALL[name]]]
     files, where = {one.name: one.prepare(places) for one in sets}, origin()
     results = []
@@ -79,10 +101,20 @@ def main() -> None:
             results.append({"program": program, "set": one.name, "seed": seed} | rounded | where)
             print(json.dumps(results[-1]), file=sys.stderr, flush=True)
             if args.store:
-                store(results[-1])
+                store(RESULTS, results[-1], "program", "set", "seed")
     print(tables.terminal(sets, [r for r in stored() if r["program"] not in args.programs] + results))
+    return results
+
+
+def main() -> None:
+    args = arguments()
+    places = Places(str(args.fathom.resolve()), args.data, args.cache.resolve())
+    for name in args.figures or []:
+        run_figure(name, places, args.store)
+    results = [] if args.figures else run_suite(args, places)
     if args.store:
-        MANUAL.write_text(tables.manual(MANUAL.read_text(), stored()))
+        for page in PAGES:
+            page.write_text(current(page))
     if args.check and (found := faults(results)):
         raise SystemExit("\n".join(found))
 

@@ -11,6 +11,7 @@ import numpy as np
 import pandas as pd
 from sklearn import datasets, metrics
 
+ROOT = Path(__file__).resolve().parents[2]
 SPLITS = ("train", "valid", "test")
 BINARY, CLASSES, REGRESSION = "binary", "classes", "regression"
 Splits = dict[str, pd.DataFrame]

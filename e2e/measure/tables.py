@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable
 from statistics import mean
 
+from figures import FIGURES
 from programs import Result
 from suite import HELD_OUT, TUNING, DataSet
 
@@ -49,7 +50,31 @@ def _markdown(rows: list[list[str]], texts: int) -> str:
     return lines[0] + "|---" * texts + "|---:" * (len(rows[0]) - texts) + "|\n" + "".join(lines[1:])
 
 
-def manual(page: str, results: list[Result]) -> str:
+def figure(stored: Result) -> str:
+    def cell(column: str, value: str | float) -> str:
+        if isinstance(value, str):
+            return f"`{value}`" if column == "command" else value
+        return format(value, "," if isinstance(value, int) else ".4f" if "AUC" in column else ".2f")
+
+    first, *numbers = (column for column in stored["rows"][0] if column != "command")
+    columns = [first, "command", *numbers]
+    table = _markdown([columns, *([cell(column, row[column]) for column in columns] for row in stored["rows"])], 2)
+    return table + "\nMeasured at commit {commit}, on {cores} cores ({processor}, {simd}).\n".format_map(stored)
+
+
+def _wins(results: list[Result]) -> str:
+    rows = [["data sets on which fathom's defaults score better", "than LightGBM", "than CatBoost", "than VW"]]
+    for title, sets in ("set aside while the defaults were chosen", HELD_OUT), ("used to choose the defaults", TUNING):
+        header, *lines = _rows(sets, SCORES, results)
+        scores = [dict(zip(header, line, strict=True)) for line in lines]
+        rows.append([title])
+        for peer in "LightGBM", "CatBoost", "VW":
+            leads = [(float(s["fathom"]) - float(s[peer])) * (1 if s["metric"] == "AUC" else -1) for s in scores if s["fathom"] and s[peer]]
+            rows[-1].append(f"{sum(lead > 0 for lead in leads)} of {len(leads)}")
+    return _markdown(rows, 1)
+
+
+def manual(page: str, results: list[Result], figures: list[Result]) -> str:
     """Replace what the page has between the marks of each table."""
     origins = {(r["program"], r.get("version", r["commit"]), r["processor"]) for r in results if r["program"] != "truth"}
     made = {
@@ -57,5 +82,7 @@ def manual(page: str, results: list[Result]) -> str:
         "tuning": _markdown(_rows(TUNING, SCORES, results), 2),
         "costs": _markdown([[row[0], *row[2:]] for row in _rows(HELD_OUT + TUNING, COSTS | PEER_COSTS, results)], 1),
         "origins": _markdown([["program", "version or commit", "processor"], *map(list, sorted(origins))], 3),
+        "wins": _wins(results),
     }
+    made |= dict.fromkeys(FIGURES, "No measurement is stored.\n") | {one["table"]: figure(one) for one in figures}
     return re.sub(r"(<!-- table: (.*?) -->\n).*?(<!-- end -->)", lambda m: m[1] + made[m[2]] + m[3], page, flags=re.DOTALL)

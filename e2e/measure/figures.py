@@ -1,0 +1,124 @@
+"""The measurements of docs/benchmarks.md. Each yields the rows of one table, with the command that is behind each row."""
+
+import json
+import os
+import shlex
+import subprocess
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from statistics import median
+
+import pandas as pd
+from programs import Result, call
+from suite import ALL, ROOT, Places, read
+
+PAIRS = 3
+
+
+@dataclass
+class Shell:
+    """Runs fathom in an empty directory, so that its commands can be printed as they were run."""
+
+    places: Places
+    work: Path
+
+    def __call__(self, command: str) -> str:
+        return call(self.places, self.work, *shlex.split(command)[1:])
+
+    def link(self, data: str) -> None:
+        for file in ALL[data].prepare(self.places).values():
+            (self.work / file.name).symlink_to(file)
+
+    def auc(self, data: str, model: str) -> float:
+        self(f"fathom predict --model {model} --data test.csv --out {model}.csv")
+        scores = pd.read_csv(self.work / f"{model}.csv")["prediction"].to_numpy()
+        return ALL[data].score(ALL[data].labels(read(self.work / "test.csv")), scores)["score"]
+
+
+def sizes(sh: Shell) -> Iterator[Result]:
+    sh.link("anime")
+    sh("fathom init train.csv")
+    search = "spec.search={strategy: ladder, budget: {fraction: 0.1}, rows: [0.25, 0.5, 1], precisions: [int8, int4, int2]}"
+    for method, command in {
+        "full model": "run job.yaml --workdir full",
+        "serving budget of 20 %": "run job.yaml --budget 20% --workdir fifth",
+        "serving budget of 5 %": "export --checkpoint fifth/checkpoints --serving-budget 5% --out small",
+        "serving budget of 2 %": "export --checkpoint fifth/checkpoints --serving-budget 2% --out tiny",
+        "4 bits per weight": "export --model full/artifact --precision int4 --out int4",
+        "2 bits per weight": "export --model full/artifact --precision int2 --out int2",
+        "dimension search": f"run job.yaml --set '{search}' --workdir searched",
+    }.items():
+        sh(f"fathom {command}")
+        model = command.split()[-1] + "/artifact" * command.startswith("run")
+        size = sum(file.stat().st_size for file in (sh.work / model).glob("table-*"))
+        yield {"method": method, "tables, KB": round(size / 1000), "AUC": sh.auc("anime", model), "command": f"fathom {command}"}
+
+
+def published(sh: Shell) -> Iterator[Result]:
+    sh.link("frappe")
+    for model, bars in {"lr": 0.9356, "fm": 0.9671, "deepfm": 0.9842}.items():
+        sh(f"fathom init --example frappe-{model}")
+        sh(command := f"fathom run frappe-{model}.yaml --workdir {model}")
+        yield {"model": model, "AUC": sh.auc("frappe", f"{model}/artifact"), "AUC in BARS": bars, "command": command}
+
+
+def training(sh: Shell) -> Iterator[Result]:
+    python = subprocess.check_output([ROOT / ".ci/tools", "torch"], text=True).strip() + "/bin/python"
+    # PyTorch is much faster if malloc keeps what was freed.
+    env = os.environ | {"MALLOC_MMAP_THRESHOLD_": str(32 << 20), "MALLOC_TRIM_THRESHOLD_": str(8 << 30), "MALLOC_TOP_PAD_": str(256 << 20)}
+    step, cluster = "step --threads 1 --reps 3", "cluster --epoch-batches 40 --reps 1"
+    with subprocess.Popen(
+        [python, ROOT / "e2e/measure/pytorch.py"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env
+    ) as peer:
+        assert peer.stdout
+        for name, model, benchmark in (
+            ("FM in one process", "fm", step),
+            ("DeepFM in one process", "deepfm", step),
+            ("DeepFM on a cluster", "deepfm", cluster),
+            ("DeepFM with three replicas", "deepfm", f"{cluster} --replicas 3"),
+        ):
+            command, ours, theirs = f"fathom bench {benchmark} --model {model}", [], []
+            for _ in range(PAIRS):
+                print(model, file=peer.stdin, flush=True)
+                version, rate = peer.stdout.readline().split()
+                theirs.append(float(rate))
+                ours.append(json.loads(sh(command))["per_cpu"])
+            ratios = [a / b for a, b in zip(ours, theirs, strict=True)]
+            rates = {"fathom": round(median(ours)), f"PyTorch {version}": round(median(theirs))}
+            yield {"training": name, **rates, "ratio": median(ratios), "lowest": min(ratios), "highest": max(ratios), "command": command}
+
+
+def serving(sh: Shell) -> Iterator[Result]:
+    for load, flags in {
+        "100 records per request, at full load": "--candidates 100",
+        "100 records per request": "--candidates 100 --rate 200",
+        "1 record per request": "--candidates 1 --rate 2000",
+    }.items():
+        command = f"fathom bench serve {flags}"
+        r = json.loads(sh(f"{command} -o json"))
+        latency = {"median, ms": float(r["p50_ms"]), "p99, ms": float(r["p99_ms"])}
+        yield {"load": load, "requests per second": round(r["requests_per_s"]), **latency, "failed": r["failed"], "command": command}
+
+
+def failures(sh: Shell) -> Iterator[Result]:
+    sh("fathom init --example quickstart")
+    command = "fathom chaos quickstart.yaml --leaders --faults 6 --set spec.data.synthetic.train_rows=500000"
+    r = json.loads(sh(f"{command} --workdir chaos -o json"))
+    pauses = {"median pause, s": float(r["recovery_seconds"]["median"]), "longest pause, s": float(r["recovery_seconds"]["max"])}
+    yield {"killed": "the leader of a shard", "kills": r["made"], **pauses, "command": command}
+
+
+def require_idle_cores() -> None:
+    def idle_seconds() -> float:
+        return sum(map(int, Path("/proc/stat").read_text().split()[4:6])) / os.sysconf("SC_CLK_TCK")
+
+    before = idle_seconds()
+    time.sleep(2)
+    if (busy := os.sysconf("SC_NPROCESSORS_ONLN") - (idle_seconds() - before) / 2) > 0.3:
+        raise SystemExit(f"other processes use {busy:.1f} cores, so this timing is not stored: stop them, or leave out --store")
+
+
+TIMED = (training, serving, failures)
+FIGURES = {measure.__name__: measure for measure in (sizes, published, *TIMED)}
