@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -23,7 +24,10 @@ func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
 var notRun = map[string]string{
 	"kubernetes.md":    "e2e/kubernetes runs its commands on a cluster",
 	"object-stores.md": "e2e/internal/stores runs its commands against emulators",
-	"accuracy.md":      "its commands are long measurements on downloaded data",
+	"accuracy.md":      "it has moved",
+	"quantization.md":  "it has moved",
+	"README.md":        "it is the index",
+	"upgrading.md":     "e2e/kubernetes upgrades a cluster",
 	"quality.md":       "the step quality of .ci/run runs its quick part",
 	"datasets.md":      "its commands download data",
 	"recommender.md":   "it needs DuckDB and downloaded data",
@@ -31,7 +35,6 @@ var notRun = map[string]string{
 	"python.md":        "deploy/python/tests runs its examples",
 	"architecture.md":  "it is no guide",
 	"cli.md":           "it is a reference",
-	"job.md":           "it is a reference",
 	"glossary.md":      "it is a reference",
 	"faq.md":           "it is a reference",
 	"adding.md":        "it has moved",
@@ -44,14 +47,18 @@ var notRun = map[string]string{
 // every guide, in the directory that the tutorial leaves.
 func TestExamplesOfTheManualRun(t *testing.T) {
 	tutorial := t.TempDir()
-	run(t, tutorial, examples(t, "docs/tutorial.md")...)
+	steps := examples(t, "docs/tutorial.md")
+	// Only the tutorial's first training gets all records. Every fifth is enough for the many later ones, and keeps all days.
+	const thin = `awk 'NR % 5 == 1' clicks.csv > fifth.csv && mv fifth.csv clicks.csv`
+	run(t, tutorial, slices.Insert(steps, len(steps)-1, thin)...)
 
 	t.Run("README.md", func(t *testing.T) {
 		t.Parallel()
 		dir := t.TempDir()
 		copyInto(t, dir, filepath.Join(tutorial, "clicks.csv"), filepath.Join(tutorial, "new.csv"), filepath.Join(root, "deploy"))
-		// With all of its records, the quickstart would take as long as the other examples together.
-		run(t, dir, strings.Replace(strings.Join(examples(t, "README.md"), "\n"), "quickstart.yaml", "quickstart.yaml --set spec.data.synthetic.train_rows=50000", 1))
+		// With all of their records, the quickstarts would take longer than the other examples together.
+		const fewer = " --set spec.data.synthetic.train_rows=30000 --set spec.data.synthetic.valid_rows=3000 --set spec.data.synthetic.test_rows=3000"
+		run(t, dir, strings.ReplaceAll(strings.Join(examples(t, "README.md"), "\n"), "quickstart.yaml", "quickstart.yaml"+fewer))
 	})
 	pages, err := filepath.Glob(filepath.Join(root, "docs/*.md"))
 	if err != nil || len(pages) <= len(notRun) {
