@@ -55,7 +55,7 @@ Budgets (docs/budgets.md): a job or checkpoint that was trained with --budget is
 exported within that budget, which reads a sample of its data. --serving-budget
 tries another size without training again.
 
-Quantization (docs/quantization.md): --precision int4 stores all embeddings with 4
+Quantization (docs/budgets.md): --precision int4 stores all embeddings with 4
 bits per weight. --precision FIELD=int8 applies to one field, if that field has its
 own table. With int4/dimension or int4/table, all rows share their scales, which
 saves a byte per row. --budget 10% --data train.csv chooses the precisions itself.

@@ -68,7 +68,7 @@ def training(sh: Shell) -> Iterator[Result]:
     python = subprocess.check_output([ROOT / ".ci/tools", "torch"], text=True).strip() + "/bin/python"
     # PyTorch is much faster if malloc keeps what was freed.
     env = os.environ | {"MALLOC_MMAP_THRESHOLD_": str(32 << 20), "MALLOC_TRIM_THRESHOLD_": str(8 << 30), "MALLOC_TOP_PAD_": str(256 << 20)}
-    step, cluster = "step --threads 1 --reps 3", "cluster --epoch-batches 40 --reps 1"
+    step, cluster = "step --threads 1 --reps 3", "cluster --epoch-batches 24 --reps 1"
     with subprocess.Popen(
         [python, ROOT / "e2e/measure/pytorch.py"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env
     ) as peer:

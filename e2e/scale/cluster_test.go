@@ -20,7 +20,7 @@ import (
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
-var full = flag.Bool("scale.full", false, "measure at the sizes of docs/scaling.md")
+var full = flag.Bool("scale.full", false, "measure at large sizes")
 
 func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
 

@@ -14,7 +14,7 @@ import (
 
 var plantedSeeds = flag.Int("planted", 0, "TestPlantedWidths: number of seeds, each some minutes")
 
-// TestPlantedWidths prints what docs/search.md says of the strategies on
+// TestPlantedWidths compares the strategies on
 // generated data: the rank correlation of planted and found widths within 35 % of the
 // full-width weights. -run TestPlantedWidths/pep makes the lines of supernets of pep only.
 func TestPlantedWidths(t *testing.T) {

@@ -33,8 +33,7 @@ func (p product) run(v *vectors) {
 
 // ctrProducts are the products of the layers of click models: Y = X W, its
 // gradients dX = dY W^T and dW = X^T dY, for batches and widths as they are
-// usual. The same shapes and transposes are what other libraries are compared
-// on (docs/benchmarks.md). The last layer is never in bf16.
+// usual. The last layer is never in bf16.
 func ctrProducts(quick bool) []product {
 	if quick {
 		return []product{
