@@ -35,7 +35,7 @@ func TestOneRecordOneScore(t *testing.T) {
 	drawn.Each(t, func(t *testing.T, j *drawn.Job) {
 		budget := [][]string{nil, {"spec.budget.serving=8%"}}[j.Number%2]
 		workdir, _ := train(t, j, budget...)
-		model, file := filepath.Join(workdir, "artifact"), filepath.Join(j.Dir, drawn.TestFile)
+		model, file := workdir, filepath.Join(j.Dir, drawn.TestFile)
 		if sizes := [][]string{nil, nil, {"--precision", "int4"}, {"--precision", "f16"}}; j.Parsed.Spec.Search == nil && budget == nil {
 			if flags := sizes[drawn.Pick(j.Number, 600, len(sizes))]; flags != nil {
 				small := filepath.Join(workdir, "small")
@@ -45,6 +45,7 @@ func TestOneRecordOneScore(t *testing.T) {
 		}
 		want, records, s := predict(t, model, file), typedRecords(t, file), serve(t, model)
 		width := len(want) / len(records)
+		sameScores(t, "Go", goScores(t, model, records), want, 0)
 		sameScores(t, "Parquet", predict(t, model, writeParquet(t, records)), want, 0)
 		sameScores(t, "JSON", s.scores(t, "/v1/predict", marshal(t, map[string]any{"records": records})), want, 0)
 		sameScores(t, "a context", s.scores(t, "/v1/predict", marshal(t, map[string]any{"context": records[0], "candidates": []struct{}{{}, {}}})), slices.Repeat(want[:width], 2), 0)

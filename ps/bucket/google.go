@@ -1,4 +1,4 @@
-//go:build !s3only
+//go:build !s3only && !nocloud
 
 // The libraries of Google's and Azure's stores are a third of what a test binary is linked from. The tag s3only leaves
 // them out where many are linked.

@@ -32,6 +32,8 @@ type Model struct {
 	Catalog *Catalog
 	// Version is how its server names it. The engine does not use it.
 	Version string
+	// Patient lets any number of requests wait for a scorer until their contexts end, so that none gets ErrBusy.
+	Patient bool
 	// Done, if set, is called when a request is closed that was read completely, whether it got scores or not.
 	Done func(*Request)
 

@@ -31,10 +31,10 @@ func (m *Model) scorer(ctx context.Context) (*trainer.Scorer, error) {
 	default:
 	}
 	defer m.waiting.Add(-1)
-	if m.waiting.Add(1) > waitingMax {
+	if m.waiting.Add(1) > waitingMax && !m.Patient {
 		return nil, ErrBusy
 	}
-	late := time.NewTimer(waitMost)
+	late := m.lateTimer()
 	defer late.Stop()
 	select {
 	case s := <-m.scorers:
@@ -44,4 +44,13 @@ func (m *Model) scorer(ctx context.Context) (*trainer.Scorer, error) {
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+}
+
+// lateTimer fires when a request has waited too long.
+func (m *Model) lateTimer() *time.Timer {
+	late := time.NewTimer(waitMost)
+	if m.Patient {
+		late.Stop()
+	}
+	return late
 }

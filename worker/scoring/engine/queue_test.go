@@ -37,3 +37,21 @@ func TestTooManyRequests(t *testing.T) {
 		}
 	})
 }
+
+func TestPatientRequestsWaitUntilTheirContextsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &Model{Patient: true}
+		m.waiting.Store(waitingMax)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		for _, n := range []int{1, smallMax + 1} {
+			go func() {
+				if err := (&Request{model: m, N: n}).score(ctx); !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("%d records: %v", n, err)
+				}
+			}()
+		}
+		<-ctx.Done()
+		synctest.Wait()
+	})
+}

@@ -70,7 +70,7 @@ func (t *together) next(dst []*Request) []*Request {
 func (r *Request) scoreTogether(ctx context.Context) error {
 	m := r.model
 	defer m.waiting.Add(-1)
-	if m.waiting.Add(1) > waitingMax {
+	if m.waiting.Add(1) > waitingMax && !m.Patient {
 		return ErrBusy
 	}
 	m.small.add(r)
@@ -85,7 +85,7 @@ func (r *Request) scoreTogether(ctx context.Context) error {
 		}
 	default:
 	}
-	late := time.NewTimer(waitMost)
+	late := m.lateTimer()
 	defer late.Stop()
 	for {
 		var left error
