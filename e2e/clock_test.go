@@ -22,7 +22,6 @@ var wallClock = map[string]string{
 	"coordinator/follow/days.go":              "when a model was trained, shown",
 	"cmd/internal/inference/serve/usage.go":   "when a model last answered, for Triton's statistics",
 	"cmd/internal/training/draft/column.go":   "a time in the data, not the clock",
-	"cmd/internal/reporting/history/":         "seconds since the job was created, shown",
 	"cmd/internal/reporting/tensorboard/":     "when something was told, for TensorBoard",
 
 	"coordinator/checkpoint.go":          "the age of the last checkpoint, when one is made every few minutes; a time to come does not count",
@@ -37,6 +36,8 @@ var wallClock = map[string]string{
 	"coordinator/run.go":                 "when the phase began under another leader: since when a worker that is to be replaced stands still",
 	"coordinator/status.go":              "seconds of the phase, shown",
 
+	"ps/checkpoint/verify.go":                   "when a file was written, which is only compared for equality",
+	"coordinator/follow/publisher.go":           "when a job began, to tell whether another was published meanwhile; a wrong clock can misjudge that, but alters no model",
 	"ps/replica/entry.go":                       "raft's note of when an entry was appended, for metrics; unchanged in the log",
 	"ps/replica/entrywire.go":                   "likewise, on its way",
 	"ps/server.go":                              "a number that tells processes of a server apart; a smaller one waits until the other has fallen silent",

@@ -123,6 +123,7 @@ var layers = map[string][]string{
 	"worker": {"ps/bucket", "ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
 		"ps/wire", "ps/client", "coordinator/job", "coordinator/search", "coordinator/client", "worker/dataset", "worker/trainer"},
 
+	"worker/scoring":  {"worker/scoring/engine", "worker/dataset"},
 	"deploy/plan":     {"coordinator/job"},
 	"deploy/certs":    {"proto/identity"},
 	"deploy/image":    {},
@@ -145,17 +146,16 @@ var layers = map[string][]string{
 	"proto/text/show": {"proto/text"},
 	"proto/fault":     {},
 	// profile has where a run's time goes: pprof files, and what the processes export.
-	"cmd/internal/reporting/profile": {"proto/text/show", "proto/fault", "proto/identity"},
+	"cmd/internal/reporting/profile": {"coordinator/report", "proto/text/show", "proto/fault", "proto/identity"},
 	// scheduling is for processes that answer requests, and those that measure them.
 	"cmd/internal/inference/scheduling": {},
 	// process is the shell around every long-running process.
 	"cmd/internal/platform/process": {"ps/tracing", "proto/fault", "cmd/internal/reporting/profile", "proto/identity"},
-	// version is the build that runs, checkpoints are found where people say they are, hashes are those
+	// version is the build that runs, hashes are those
 	// of a run's steps, and artifact joins a model's tables and its job.
-	"proto/version":                     {"compute/kernel"},
-	"cmd/internal/training/checkpoints": {"proto", "proto/fault", "coordinator/job", "ps/bucket", "ps/checkpoint", "ps/fsm"},
-	"cmd/internal/training/hashes":      {"proto/fault", "coordinator/client", "proto", "proto/identity", "ps/fsm"},
-	"worker/artifact": {"ps/bucket", "cmd/internal/training/checkpoints", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "compute/model", "coordinator/client", "coordinator/job",
+	"proto/version":                {"compute/kernel"},
+	"cmd/internal/training/hashes": {"proto/fault", "coordinator/client", "proto", "proto/identity", "ps/fsm"},
+	"worker/artifact": {"worker/trainer", "ps/bucket", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "compute/model", "coordinator/client", "coordinator/job",
 		"proto", "proto/identity", "ps/checkpoint", "ps/client", "ps/export", "ps/fsm", "ps/table", "shard"},
 	// onnx writes an exported model for other people's runtimes; artifact, graphtest and trainer are for its tests.
 	"cmd/internal/inference/onnx": {"worker/artifact", "compute/embedding", "compute/graph", "compute/graph/graphtest", "compute/model", "compute/random", "compute/supernet", "coordinator/job", "ps/table",
@@ -167,12 +167,11 @@ var layers = map[string][]string{
 	// report is what is told of a job, progress how it is shown while the job goes on, predict what an
 	// exported model says of records; jobtest is a coordinator's words for their tests.
 	"coordinator/report/jobtest": {"proto"},
-	// history is the course of a training, which pages draw and runs keep; live serves the page of a cluster.
-	"cmd/internal/reporting/history":     {"proto/text/show", "proto"},
-	"cmd/internal/reporting/runs":        {"cmd/internal/reporting/history", "coordinator/report", "ps/newfile"},
+	// live serves the page of a cluster.
+	"cmd/internal/reporting/runs":        {"coordinator/report", "ps/newfile"},
 	"cmd/internal/reporting/tensorboard": {"coordinator/report/jobtest", "proto/text/show", "proto"},
-	"cmd/internal/reporting/live":        {"cmd/internal/reporting/history", "coordinator/report/jobtest", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/reporting/runs", "proto/text/show", "coordinator/client", "proto"},
-	"coordinator/report": {"cmd/internal/training/checkpoints", "ps/bucket", "ps/checkpoint", "cmd/internal/reporting/history", "coordinator/report/jobtest", "worker/artifact", "cmd/internal/reporting/profile", "proto/text/show", "proto/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
+	"cmd/internal/reporting/live":        {"coordinator/report/jobtest", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/reporting/runs", "proto/text/show", "coordinator/client", "proto"},
+	"coordinator/report": {"ps/bucket", "ps/checkpoint", "coordinator/report/jobtest", "worker/artifact", "proto/text/show", "proto/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
 		"proto", "proto/text", "ps/export", "ps/newfile", "shard", "worker/dataset"},
 	"cmd/internal/reporting/progress": {"coordinator/report", "proto/text/show", "proto", "worker/dataset"},
 	// matrix is the algebra of looking into models, diagnose what is found there.
@@ -182,7 +181,7 @@ var layers = map[string][]string{
 	// explain adds the linear baseline and the feature importance to the result of a run.
 	"worker/analysis/explain": {"worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
 	"worker/analysis/budget": {"worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
-		"cmd/internal/training/checkpoints", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+		"compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/analysis/quantize": {"worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
@@ -196,17 +195,17 @@ var layers = map[string][]string{
 	"cmd/internal/inference/serve/triton": {},
 	"cmd/internal/inference/serve":        {"compute/model", "worker/artifact", "worker/scoring/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
-	"cmd/internal/training/train": {"proto/text", "worker/analysis/budget", "worker/artifact", "cmd/internal/training/checkpoints", "proto/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "proto/text/show", "coordinator/client", "coordinator/job",
+	"cmd/internal/training/train": {"proto/text", "worker/analysis/budget", "worker/artifact", "proto/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "proto/text/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},
 	// tune runs trials as jobs of a cluster, and makes an ensemble of the best.
 	"cmd/internal/training/tune": {"worker/artifact", "cmd/internal/inference/predict", "proto/fault", "proto/text/show", "proto/version",
 		"cmd/internal/reporting/live", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/training/train", "compute/eval", "compute/gemm", "compute/model",
 		"coordinator/client", "coordinator/job", "proto", "proto/text", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "worker/trainer"},
 	// gate decides whether the model of a job may be published.
-	"worker/analysis/gate": {"compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report", "cmd/internal/training/checkpoints",
+	"worker/analysis/gate": {"compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/eval", "compute/model", "compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
-	"coordinator/follow": {"proto/fault", "worker/analysis/budget", "compute/gemm", "worker/analysis/gate", "worker/artifact", "cmd/internal/training/checkpoints", "coordinator/report", "proto/text/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",
+	"coordinator/follow": {"coordinator/internal/continuous", "proto/fault", "worker/analysis/budget", "compute/gemm", "worker/analysis/gate", "worker/artifact", "coordinator/report", "proto/text/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/dataset"},
 	// logs are those of one process, embedded is an etcd server within a coordinator's.
 	"cmd/internal/reporting/logs":    {"proto/fault", "coordinator/client", "deploy/local", "proto", "proto/identity"},
@@ -214,7 +213,7 @@ var layers = map[string][]string{
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
 	"cmd/cli": {"worker/scoring/engine",
-		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/training/checkpoints", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/follow", "worker/analysis/gate", "cmd/internal/training/hashes",
+		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/follow", "worker/analysis/gate", "cmd/internal/training/hashes",
 		"coordinator/report/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",
 		"compute/kernel", "compute/model", "coordinator", "coordinator/client", "coordinator/job", "coordinator/placement", "coordinator/store",
@@ -238,7 +237,7 @@ var layers = map[string][]string{
 	// sim runs everything in one process, on simulated time, network and disks.
 	// drawn combines features at random; invariants checks what must hold for all such jobs.
 	"e2e/internal/drawn": {"compute/embedding", "compute/model", "compute/optim", "coordinator/job"},
-	"e2e/invariants":     {"compute/graph", "compute/graph/graphtest", "proto", "e2e/internal/drawn", "e2e/process", "compute/embedding", "coordinator/job"},
+	"e2e/invariants":     {"worker/scoring", "compute/graph", "compute/graph/graphtest", "proto", "e2e/internal/drawn", "e2e/process", "compute/embedding", "coordinator/job"},
 
 	"e2e/sim": {"cmd/cli", "ps", "worker", "coordinator"},
 }
@@ -262,14 +261,14 @@ var owners = map[string][]string{
 	"github.com/spf13/cobra":                 {"cmd/cli"},
 	"github.com/mattn/go-isatty":             {"cmd/internal/reporting/progress"},
 	"github.com/prometheus/client_golang":    {"ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
-	"google.golang.org/grpc":                 {"proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process", "coordinator/follow"},
+	"google.golang.org/grpc":                 {"coordinator/internal/continuous", "proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process", "coordinator/follow"},
 	"go.opentelemetry.io/otel":               {"ps/tracing"},
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"},                                                     // of its test
 	"github.com/go-json-experiment/json":     {"cmd/internal/inference/serve", "worker/dataset/internal/source"}, // until it is encoding/json/v2
 	"golang.org/x/text":                      {"worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/place"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},
 	"golang.org/x/net":                       {"cmd/internal/analysis/bench"}, // frames of HTTP/2
-	"google.golang.org/protobuf":             {"cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
+	"google.golang.org/protobuf":             {"coordinator/internal/continuous", "cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
 	"github.com/google/go-containerregistry": {"deploy/image"},
 	"sigs.k8s.io/yaml":                       {"deploy/manifest", "deploy/launch"},
 	"k8s.io/apimachinery":                    {"deploy/scale", "deploy/manifest", "deploy/launch", "deploy/launch/launchtest"},
@@ -534,6 +533,9 @@ func TestOnlyMainExits(t *testing.T) {
 			for _, use := range selectors(t, filepath.Join(p.Dir, name), wanted) {
 				if p.name() == "compute/kernel" && (use.name == "os.Getenv" || use.name == "os.LookupEnv") {
 					continue // FATHOM_CPU
+				}
+				if p.name() == "e2e/process" && use.name == "os.Setenv" {
+					continue // the mark that a test's processes inherit
 				}
 				if p.name() == "ps/bucket" && use.name == "os.Getenv" {
 					continue // the clouds' own variables
