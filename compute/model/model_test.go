@@ -157,8 +157,8 @@ func TestParamsAreUniqueAndValid(t *testing.T) {
 	})
 }
 
-// TestGradientsMatchLossDifferences compares a directional derivative of the whole model
-// with the difference of its losses, dropout and all.
+// TestGradientsMatchLossDifferences compares derivatives of the whole model
+// with differences of its losses, dropout and all.
 func TestGradientsMatchLossDifferences(t *testing.T) {
 	forEachSpec(t, func(t *testing.T, s Spec) { newBatch(t, s, 4, 40).checkGradients(t) })
 }
@@ -176,32 +176,48 @@ func (b *batch) checkGradients(t *testing.T) {
 	}
 }
 
-// compare moves x along its gradient, so that the change of the loss is the
-// gradient's squared norm times the step.
+// compare checks the derivative along the whole gradient, and along single coordinates. Only those show a gradient that is missing.
 func (b *batch) compare(t *testing.T, what string, x, gradient []float32) {
 	t.Helper()
-	var norm2 float64
-	for _, g := range gradient {
-		norm2 += float64(g) * float64(g)
+	b.compareAlong(t, what, x, gradient, gradient)
+	const coordinates = 4
+	for k := range min(coordinates, len(x)) {
+		i := k * (len(x) - 1) / max(1, min(coordinates, len(x))-1)
+		b.compareAlong(t, fmt.Sprintf("%s[%d]", what, i), x[i:i+1], gradient[i:i+1], []float32{1})
 	}
-	if norm2 < 1e-10 { // a bias in front of BatchNorm has no effect
+}
+
+// compareAlong compares the derivative in one direction with a difference of losses.
+func (b *batch) compareAlong(t *testing.T, what string, x, gradient, direction []float32) {
+	t.Helper()
+	var norm, want, got float64
+	for i, d := range direction {
+		norm, want = math.Hypot(norm, float64(d)), want+float64(d)*float64(gradient[i])
+	}
+	if norm < 1e-5 { // a bias in front of BatchNorm has no effect
 		return
 	}
-	h := 4e-4 / math.Sqrt(norm2) // small enough to cross few kinks of ReLU
+	want /= norm
 	saved := slices.Clone(x)
-	loss := func(direction float64) float64 {
+	defer copy(x, saved)
+	loss := func(step float64) float64 {
 		for i := range x {
-			x[i] = saved[i] + float32(direction*h*float64(gradient[i]))
+			x[i] = saved[i] + float32(step*float64(direction[i])/norm)
 		}
 		logits := b.model.Forward(b.params, b.input(0, len(b.labels), true))
 		return layer.BCEWithLogits(logits, b.labels, nil, 0) / float64(len(b.labels))
 	}
-	got := (loss(1) - loss(-1)) / (2 * h)
-	copy(x, saved)
-	const rounding = 2e-8 // of a loss from float32 logits
-	if math.Abs(got-norm2) > 0.02*norm2+rounding/h {
-		t.Errorf("%s: loss falls by %v per step, gradient says %v", what, got, norm2)
+	// A long step may cross a kink of ReLU, and a short one drowns in the rounding of float32 logits. If the kink is
+	// very near, only the difference on its other side is right.
+	const rounding = 5e-5
+	agrees := func(slope float64) bool { return math.Abs(slope-want) <= 0.02*math.Abs(want)+rounding }
+	for _, h := range []float64{4e-3, 1e-4, 4e-4, 1e-3} {
+		up, down := loss(h), loss(-h)
+		if got = (up - down) / (2 * h); agrees(got) || agrees((up-loss(0))/h) || agrees((loss(0)-down)/h) {
+			return
+		}
 	}
+	t.Errorf("%s: the loss has a slope of %v, and the gradient says %v", what, got, want)
 }
 
 func TestStepOverwritesWhatWasThere(t *testing.T) {

@@ -113,8 +113,8 @@ func eachRandomNetwork(t *testing.T, perType int, test func(t *testing.T, s Spec
 func TestRandomNetworks(t *testing.T) {
 	eachRandomNetwork(t, 4, func(t *testing.T, s Spec) {
 		newBatchOf(t, s, rich(), 0).step()
-		b := newBatchOf(t, s, rich(), 12) // more samples would put some on a kink of ReLU
-		b.step()                          // nothing of it may be left in the next pass
+		b := newBatchOf(t, s, rich(), 24)
+		b.step() // nothing of it may be left in the next pass
 		b.checkGradients(t)
 		b.checkContext(t)
 	})
