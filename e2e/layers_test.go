@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -203,7 +204,7 @@ var layers = map[string][]string{
 		"coordinator/client", "coordinator/job", "proto", "proto/text", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "worker/trainer"},
 	// gate decides whether the model of a job may be published.
 	"worker/analysis/gate": {"compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
-		"compute/eval", "compute/model", "compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+		"compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
 	"coordinator/follow": {"coordinator/internal/continuous", "proto/fault", "worker/analysis/budget", "compute/gemm", "worker/analysis/gate", "worker/artifact", "coordinator/report", "proto/text/show", "coordinator", "coordinator/job", "proto", "proto/text", "coordinator/client",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/dataset"},
@@ -239,7 +240,7 @@ var layers = map[string][]string{
 	"e2e/internal/drawn": {"compute/embedding", "compute/model", "compute/optim", "coordinator/job"},
 	"e2e/invariants":     {"worker/scoring", "compute/graph", "compute/graph/graphtest", "proto", "e2e/internal/drawn", "e2e/process", "compute/embedding", "coordinator/job"},
 
-	"e2e/sim": {"cmd/cli", "ps", "worker", "coordinator"},
+	"e2e/sim": {"coordinator/follow", "ps", "worker", "coordinator"},
 }
 
 // owners lists the packages that may import a third-party module; a module
@@ -425,6 +426,36 @@ func TestPackagesImportOnlyTheirLayers(t *testing.T) {
 		allowed = below(p.name()) // a test may build what its package is only handed
 		check(" (test)", p.TestImports, allowed)
 		check(" (test)", p.XTestImports, allowed)
+	}
+}
+
+// A row of the table of folders begins with a path, and may name folders below it.
+func TestTheArchitecturePageMatchesTheTree(t *testing.T) {
+	page, err := os.ReadFile("../docs/architecture.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	described := map[string]bool{}
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z0-9/]+)` \\|(.*)").FindAllStringSubmatch(string(page), -1) {
+		described[row[1]] = true
+		for _, name := range regexp.MustCompile("`([a-z]+)`").FindAllStringSubmatch(row[2], -1) {
+			described[row[1]+"/"+name[1]] = true
+		}
+	}
+	for folder := range described {
+		if _, err := os.Stat("../" + folder); err != nil {
+			t.Errorf("the page describes %s: %v", folder, err)
+		}
+	}
+	for _, p := range listPackages(t) {
+		part := regexp.MustCompile(`^(cmd/internal/|worker/)?\w+`).FindString(p.name())
+		if !described[part] {
+			t.Errorf("the page does not describe %s", part)
+		}
+		inCmd := func(name string) bool { return strings.HasPrefix(name, "cmd/") }
+		if !inCmd(p.name()) && part != "e2e" && slices.ContainsFunc(layers[p.name()], inCmd) {
+			t.Errorf("%s may import from cmd, which the page rules out", p.name())
+		}
 	}
 }
 
