@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -17,20 +18,25 @@ type (
 	// FollowedFile is a file that a coordinator follows.
 	FollowedFile = continuous.FollowedFile
 	// Surroundings give a follower access to data files and the model store.
-	Surroundings = continuous.Surroundings
+	Surroundings continuous.Surroundings
 	// Gate is implemented by Surroundings that check a job before its model is published.
-	Gate = continuous.Gate
+	Gate continuous.Gate
 	// Rejection is why the publishing gate has stopped a follower's job.
 	Rejection = continuous.Rejection
 	// Withdrawals is implemented by Surroundings whose model stores record rollbacks.
-	Withdrawals = continuous.Withdrawals
+	Withdrawals continuous.Withdrawals
 	// Repairs is implemented by Surroundings that can verify published models.
 	Repairs = continuous.Repairs
 	// Publisher adds the model of a single job to a model store.
-	Publisher = continuous.Publisher
+	Publisher continuous.Publisher
 	// HeldBack is the error of a Publisher whose gate has stopped the model, with the reasons.
-	HeldBack = continuous.HeldBack
+	HeldBack []string
 )
+
+func (h HeldBack) Error() string { return "held back by the publishing gate: " + strings.Join(h, "; ") }
+
+// Reasons returns why the model is held back.
+func (h HeldBack) Reasons() []string { return h }
 
 // ModelsMax is how many models a follower keeps at most.
 const ModelsMax = continuous.ModelsMax

@@ -3,7 +3,6 @@ package continuous
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/proto"
@@ -19,11 +18,6 @@ type Gate interface {
 	// The status names the model store as its publication.
 	Judge(ctx context.Context, s *proto.JobStatus, checkpoint string) (*Rejection, error)
 }
-
-// HeldBack is the error of a Publisher whose gate has stopped the model, with the reasons.
-type HeldBack []string
-
-func (h HeldBack) Error() string { return "held back by the publishing gate: " + strings.Join(h, "; ") }
 
 // judgement is the gate's answer about one job. It is stored with the link that follows from it; a leader that dies
 // before then is followed by one that asks again.

@@ -24,7 +24,7 @@ type Publisher interface {
 	Newest(ctx context.Context, location string) (string, error)
 	// PublishJob adds the model of a job that is done to a place, with its result and report, makes it the
 	// newest, and returns its location. It reads the model from the checkpoint. Called again
-	// after an interruption, it completes the same model. The error is a HeldBack if the model must not be published.
+	// after an interruption, it completes the same model. The error is a coordinator.HeldBack if the model must not be published.
 	PublishJob(ctx context.Context, models string, s *proto.JobStatus, checkpoint string) (string, error)
 }
 
@@ -48,7 +48,7 @@ type Publication struct {
 	trouble string // why the last attempt failed
 	// heldBack is why the gate has stopped the model of the job with the number held. The Publisher keeps its verdict,
 	// and is asked again by the next leader, which may have been started to overrule it.
-	heldBack HeldBack
+	heldBack []string
 	held     uint64
 }
 
@@ -141,7 +141,9 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 		}
 	}
 	model, err := p.Publisher.PublishJob(ctx, models, s, from)
-	if reasons := HeldBack(nil); errors.As(err, &reasons) {
+	var held interface{ Reasons() []string }
+	if errors.As(err, &held) {
+		reasons := held.Reasons()
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.heldBack, p.held, p.trouble = reasons, e.Number, ""
