@@ -46,7 +46,7 @@ func (c *Collector) Platt(was float64) (slope, offset float64, ok bool) {
 	slope = root(min(1, SlopeMin/was), SlopeMax/was, func(slope float64) float64 { return sums(bins, slope, offsetFor(slope, positives)).gradient })
 	slope = 1 + Shrink(slope-1, c.unit/sums(bins, slope, offsetFor(slope, positives)).information)
 	raw := sums(bins, 1, 0)
-	wanted := raw.predicted + Shrink(positives-raw.predicted, c.unit*raw.variance)
+	wanted := raw.predicted + Shrink(positives-raw.predicted, float64(c.unit*raw.variance))
 	if slope == 1 && wanted == raw.predicted {
 		return 1, 0, true
 	}

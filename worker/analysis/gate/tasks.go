@@ -147,7 +147,7 @@ func (c checks) numbers(file string, now *report.NumberStats, recent []*report.N
 	// Under heavy tails the mean is too noisy to reveal another unit, and the mean logarithm is not.
 	logs := each(recent, func(n *report.NumberStats) report.Estimate { return n.Logarithm })
 	logs = slices.DeleteFunc(logs, func(e report.Estimate) bool { return min(e.Size, now.Logarithm.Size) < leastNumbers })
-	if c.outside(file, "the typical size of the labels other than 0", func(x float64) string { return number(math.Exp(x)) }, now.Logarithm, logs, func(i int) bool {
+	if c.outside(file, "the typical size of the labels other than 0", func(x float64) string { return number(kernel.Exp64(x)) }, now.Logarithm, logs, func(i int) bool {
 		return math.Abs(now.Logarithm.Mean-logs[i].Mean) > kernel.Ln(c.LabelRateRatio) && meansDiffer(now.Logarithm, logs[i])
 	}) {
 		return
