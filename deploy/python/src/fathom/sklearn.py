@@ -253,7 +253,10 @@ class FathomClassifier(ClassifierMixin, _Estimator):
         if len(self.classes_) < 2:
             raise InputError("y has only one class, and a classifier needs at least two")
         types = {} if len(self.classes_) == 2 else {LABEL: "categorical"}
-        by_class = self._class_weights(np.bincount(codes, _weights(sample_weight, codes)))
+        totals = np.bincount(codes, _weights(sample_weight, codes))
+        if np.count_nonzero(totals) == 1:
+            raise InputError("only one class has a sample_weight above 0, and a classifier needs at least two")
+        by_class = self._class_weights(totals)
         return self._fit(table, y, sample_weight, _validation(X, eval_set, eval_sample_weight), types, by_class)
 
     def _class_weights(self, totals: NDArray[Any]) -> NDArray[Any] | None:
