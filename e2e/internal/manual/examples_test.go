@@ -33,6 +33,7 @@ var notRun = map[string]string{
 	"recommender.md":   "it needs DuckDB and downloaded data",
 	"event-logs.md":    "e2e/internal/interop runs its SQL in DuckDB",
 	"python.md":        "deploy/python/tests runs its examples",
+	"go.md":            "worker/scoring has its example as a test",
 	"architecture.md":  "it is no guide",
 	"cli.md":           "it is a reference",
 	"glossary.md":      "it is a reference",
