@@ -22,6 +22,8 @@ type FieldName struct {
 	Labels *Labels
 	// Sequence says that its values are events.
 	Sequence bool
+	// Unused says that it has no rows and no counts.
+	Unused bool
 }
 
 // builder makes a Plan.
@@ -37,7 +39,7 @@ func New(s Spec, columns []model.Column, fields []FieldName) (*Plan, error) {
 	b := &builder{spec: s, plan: &Plan{Columns: columns, Fields: make([][]Part, len(fields))}, named: map[string]int{}}
 	owner := map[string]int{}
 	for i, f := range fields {
-		if f.Share != "" {
+		if f.Share != "" || f.Unused {
 			continue
 		}
 		owner[f.Name] = i
@@ -51,6 +53,9 @@ func New(s Spec, columns []model.Column, fields []FieldName) (*Plan, error) {
 		}
 	}
 	for i, f := range fields {
+		if f.Unused {
+			continue
+		}
 		if f.Share != "" {
 			b.plan.Fields[i] = b.plan.Fields[owner[f.Share]]
 		}

@@ -93,6 +93,14 @@ func (m *MLP) Forward(p [][]float32, y, x []float32, n int, train bool, stream u
 	m.linear[last].Forward(y, x, q[0], q[1], n)
 }
 
+// Inputs returns what each Linear has read in the last Forward.
+func (m *MLP) Inputs() (all [][]float32) {
+	for _, l := range m.linear {
+		all = append(all, l.x)
+	}
+	return all
+}
+
 // chunk is how many elements the passes over a layer's values take at a time,
 // in whole rows: all that is to be done to them is done while they are in the
 // nearest cache.

@@ -39,6 +39,9 @@ func (t *Tower) Graph(g *graph.Graph, p []graph.Value, x graph.Value) graph.Valu
 	return t.mlp.Graph(g, p, x)
 }
 
+// Inputs is that of MLP.
+func (t *Tower) Inputs() [][]float32 { return t.mlp.Inputs() }
+
 // Width is that of the last hidden layer.
 func (t *Tower) Width() int { return t.mlp.linear[len(t.mlp.linear)-1].Out }
 

@@ -135,6 +135,10 @@ type op struct {
 	// graph describes forward for ONNX. A block without inputs is given some matrix with a row for each sample.
 	graph func(g *graph.Graph, p, x []graph.Value) graph.Value
 
+	// zero marks the numbers of the result that are 0 in every sample. It may be nil.
+	zero []bool
+	// layerInputs adds to what LayerInputs returns.
+	layerInputs func(c *call, to map[string][]float32)
 	// reduces says that the result has a row for each sample, although the first input has one for each event.
 	reduces bool
 	// adds says that backward obeys c.add, which saves a pass over the gradient of its only input.

@@ -23,6 +23,9 @@ func concat(in []*value) op {
 	if dim := in[0].dim; !slices.ContainsFunc(in, func(v *value) bool { return v.dim != dim }) {
 		o.shape = shape{o.width() / dim, dim}
 	}
+	for _, v := range in {
+		o.zero = append(append(o.zero, v.zero...), make([]bool, v.width()-len(v.zero))...)
+	}
 	o.same = func(c *call) (n int) {
 		for i, v := range in {
 			if n += c.same[i]; c.same[i] < v.width() {

@@ -35,6 +35,8 @@ func buildLinear(b *site) (op, error) {
 	}
 	if b.NoBias {
 		o.params = o.params[:1]
+	} else {
+		o.layerInputs = b.joinedInput
 	}
 	if l.Out > 1 { // a matrix product, which wants many samples at a time
 		o.scorer = l
@@ -58,7 +60,7 @@ func joinedLinear(b *site) op {
 	for _, v := range b.in {
 		l.Widths = append(l.Widths, v.width())
 	}
-	return op{shape: flat(1), params: layer.LinearParams(b.Name, l.In(), 1),
+	return op{shape: flat(1), params: layer.LinearParams(b.Name, l.In(), 1), layerInputs: b.joinedInput,
 		forward:  func(c *call) []float32 { l.Forward(c.result(), c.x, c.p[0], c.p[1]); return c.y },
 		backward: func(c *call) { l.Backward(c.dx, c.dp[0], c.dp[1], c.dy, c.p[0]) },
 		graph:    func(g *graph.Graph, p, x []graph.Value) graph.Value { return l.Graph(g, x, p[0], p[1]) },

@@ -56,6 +56,13 @@ func buildMLP(b *site) (op, error) {
 	if l, ok := l.(interface{ OnlyInputs([]bool) }); ok {
 		o.onlyInputs = l.OnlyInputs
 	}
+	if l, ok := l.(interface{ Inputs() [][]float32 }); ok {
+		o.layerInputs = func(_ *call, to map[string][]float32) {
+			for i, x := range l.Inputs() {
+				to[fmt.Sprint(b.Name, ".", i)] = x
+			}
+		}
+	}
 	return o, nil
 }
 

@@ -67,8 +67,12 @@ func (b *site) chosen(ports []Port, where string) (places []int, err error) {
 	for at := 0; at < len(ports) && len(b.Fields) == 0; at++ {
 		places = append(places, at)
 	}
+	if places = slices.DeleteFunc(places, func(at int) bool { return ports[at].Unused }); len(places) == 0 {
+		return nil, errors.New("all its fields are unused")
+	}
 	for _, at := range places {
 		b.reads(ports[at])
+		b.names = append(b.names, ports[at].Name)
 	}
 	return places, nil
 }
@@ -81,14 +85,21 @@ func (b *site) readColumn(column string, dim int) (op, error) {
 	for _, f := range fields {
 		b.net.pooled[f] = true
 	}
-	if len(b.Fields) == 0 {
-		return op{shape: b.in[0].shape}, err
-	}
 	var spans []span
+	var zero []bool
 	for _, f := range fields {
 		spans = append(spans, span{port: f, first: f * dim, n: dim})
+		for d := 0; d < dim && column == Embedding && b.sig.Used != nil; d++ {
+			zero = append(zero, !b.sig.Used[f*dim+d])
+		}
 	}
-	return pick(shape{len(fields), dim}, b.in[0].width(), spans), err
+	if len(b.Fields) == 0 && len(fields) == len(b.sig.Fields) {
+		b.in[0].zero = zero
+		return op{shape: b.in[0].shape}, err
+	}
+	o := pick(shape{len(fields), dim}, b.in[0].width(), spans)
+	o.zero = zero
+	return o, err
 }
 
 func buildDense(b *site) (op, error) {

@@ -83,6 +83,7 @@ func (c *connector) block(b Block) error {
 		return err
 	}
 	params, flops := len(c.net.params), c.flops
+	skipped := at.narrow()
 	o, err := kind.build(at)
 	if err == nil {
 		err = c.checkSize(o)
@@ -91,7 +92,7 @@ func (c *connector) block(b Block) error {
 		return fmt.Errorf("%s: %w", c.named(b), err)
 	}
 	c.results[b.Name] = c.add(o, at.in)
-	c.net.blocks = append(c.net.blocks, placed{b, c.results[b.Name].width(), c.net.params[params:]})
+	c.net.blocks = append(c.net.blocks, placed{b, c.results[b.Name].width(), c.net.params[params:], at.names, skipped})
 	c.net.described = append(c.net.described, BlockInfo{b, c.results[b.Name].String(), weightsOf(c.net.params[params:]), c.flops - flops})
 	return nil
 }
@@ -158,7 +159,7 @@ func (c *connector) add(o op, in []*value) *value {
 	}
 	n := len(in)
 	b := &node{op: o, inputs: in, firstParam: len(c.net.params), parts: make([][]float32, n),
-		out:  &value{shape: o.shape, given: len(o.params) == 0 && !slices.ContainsFunc(in, func(v *value) bool { return !v.given })},
+		out:  &value{shape: o.shape, zero: o.zero, given: len(o.params) == 0 && !slices.ContainsFunc(in, func(v *value) bool { return !v.given })},
 		call: call{in: &c.net.in, x: make([][]float32, n), dx: make([][]float32, n), same: make([]int, n), width: o.width()}}
 	rows := 1
 	if n > 0 && !o.reduces && in[0].history != nil {
@@ -207,7 +208,7 @@ func (c *connector) checkAllUsed() error {
 		}
 	}
 	for _, p := range slices.Concat(c.sig.Fields, c.sig.Dense) {
-		if !c.ports[p.Name] && !p.Optional {
+		if !c.ports[p.Name] && !p.Optional && !p.Unused {
 			return c.at(-1, fmt.Errorf("no block reads %q; add it to the fields of a block, or remove it from spec.data", p.Name))
 		}
 	}

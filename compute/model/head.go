@@ -240,6 +240,26 @@ func (h *Head) productGradient(dz, p []float32, task int, y, scale float32) {
 	}
 }
 
+// Divergence is Loss with a teacher's logits in the place of labels. It returns the mean of the two Kullback-Leibler divergences
+// between the predictions, summed over the records and weighted tasks.
+func (h *Head) Divergence(dLogits, logits, teacher, weights []float32) (sum float64) {
+	own, taught := h.Predict(nil, logits), h.Predict(nil, teacher)
+	for i := range len(logits) / h.Logits {
+		for k := range h.tasks {
+			t, o, at := &h.tasks[k], &h.Outputs[h.tasks[k].own], i*h.Logits+h.Outputs[k].At
+			p, q, dz := o.Of(row(own, i, h.Width)), o.Of(row(taught, i, h.Width)), dLogits[at:at+o.Size]
+			for c := range dz {
+				if dz[c] = p[c] - q[c]; t.Type == Regression {
+					t.gradient(dz, p, q[0])
+				}
+				dz[c] *= t.slope * t.Weight * weightAt(weights, i)
+				sum += float64(dz[c] * (logits[at+c] - teacher[at+c]))
+			}
+		}
+	}
+	return sum / 2
+}
+
 // Curvature overwrites dLogits with vectors whose outer products are, on average over a random stream, the Hessians of the
 // records' losses.
 func (h *Head) Curvature(dLogits, predictions []float32, stream uint64) {

@@ -24,10 +24,15 @@ type placed struct {
 	Block
 	width  int
 	params []Param
+	// fields are those that it reads, and skipped marks the inputs that it has no weights for.
+	fields  []string
+	skipped []bool
 }
 
 // AxesOf returns those of a model that was built for these dense inputs and tasks.
-func AxesOf(m Model, dense []Port, tasks []Task) Axes {
+func AxesOf(m Model, dense []Port, tasks []Task) Axes { return axesOf(m, dense, tasks, false) }
+
+func axesOf(m Model, dense []Port, tasks []Task, nested bool) Axes {
 	net := networkOf(m)
 	a := Axes{tensors: map[string][]axis{}, params: net.params}
 	for _, p := range net.params {
@@ -41,10 +46,11 @@ func AxesOf(m Model, dense []Port, tasks []Task) Axes {
 		for _, name := range b.Inputs {
 			in = append(in, results[name])
 		}
-		if b.Type == denseBlock.name {
+		results[b.Name] = a.nameInputs(b, in)
+		if nested {
+			copy(results[b.Name], a.nameParts(net.blocks, b, in))
+		} else if b.Type == denseBlock.name {
 			results[b.Name] = denseAxis(b.Fields, dense)
-		} else {
-			results[b.Name] = a.nameInputs(b, in)
 		}
 	}
 	for _, t := range tasks {
@@ -75,7 +81,12 @@ func denseAxis(chosen []string, all []Port) (names axis) {
 
 // nameInputs passes the names of a block's inputs on to its tensors, and returns those of its result.
 func (a Axes) nameInputs(b placed, in []axis) axis {
-	joined := slices.Concat(in...)
+	var joined axis
+	for i, name := range slices.Concat(in...) {
+		if b.skipped == nil || !b.skipped[i] {
+			joined = append(joined, name)
+		}
+	}
 	name := func(param, dimension int, names axis) { a.tensors[b.params[param].Name][dimension] = names }
 	switch b.Type {
 	case concatBlock.name, dropoutBlock.name:
@@ -181,6 +192,9 @@ func (x axis) within(old axis) (from []int, ok bool) {
 
 // Size is the number of weights after the move.
 func (m Move) Size() int { return m.to.Size() }
+
+// From returns the earlier position of each one along a dimension, or -1.
+func (m Move) From(dimension int) []int { return m.from[dimension] }
 
 // Adds reports whether some of the weights are new.
 func (m Move) Adds() bool { return slices.Contains(slices.Concat(m.from...), -1) }

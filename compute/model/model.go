@@ -100,6 +100,8 @@ type Signature struct {
 	Fields, Dense []Port
 	// Tasks are the outputs. Without any, there is one logit.
 	Tasks []Port
+	// Used says which dimensions of the embeddings the fields have, [fields*width]. Only Spec.NarrowInputs needs it.
+	Used []bool
 }
 
 // Port is a named input or output of a network.
@@ -109,6 +111,8 @@ type Port struct {
 	Size int
 	// Optional marks a field that the network may ignore, because other fields are made from it.
 	Optional bool
+	// Unused marks a field that no block reads, even if it lists the field.
+	Unused bool
 	// Sequence and Share are those of a field in the job.
 	Sequence, Share string
 	// Item marks a retrieval task, and the inputs that describe its item.

@@ -33,6 +33,8 @@ type value struct {
 	history *history
 	// given says that it depends on nothing that is trained, so that its gradient is of no use.
 	given bool
+	// zero is that of op.
+	zero []bool
 
 	data, gradient []float32
 	// same is how many of its first numbers are known to be equal in all samples.

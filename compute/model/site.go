@@ -11,6 +11,8 @@ type site struct {
 	Block
 	*connector
 	in []*value
+	// names are those of the fields that it reads.
+	names []string
 	// err is the first error of a step.
 	err error
 }

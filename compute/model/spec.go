@@ -115,6 +115,8 @@ type Spec struct {
 	HistoryLength int    `json:"history_length,omitempty"`
 	// TowerHidden lists the hidden layers of each tower (two_tower).
 	TowerHidden []int `json:"tower_hidden,omitempty"`
+	// NarrowInputs gives fully connected layers no weights for the dimensions that a field lacks.
+	NarrowInputs bool `json:"narrow_inputs,omitempty"`
 	// Blocks are the network of model Custom.
 	Blocks []Block `json:"blocks,omitempty"`
 }

@@ -16,24 +16,35 @@ import (
 
 // Budget bounds the memory of a model. An empty member means no bound, or in a warm start that of the earlier model.
 type Budget struct {
-	// Serving is the size of the exported model, or a percentage of the size of its tables without a budget.
+	// Serving is the size of the exported model, a percentage of the size of its tables without a budget, or AutoBudget.
 	Serving string `json:"serving,omitempty"`
 	// Training is the size of one replica of all tables on the parameter servers.
 	Training string `json:"training,omitempty"`
+	// Cost is a percentage of what a prediction of the full model costs.
+	Cost string `json:"cost,omitempty"`
 }
 
 // NoBudget lifts a bound that a warm start would take over.
 const NoBudget = "none"
 
+// AutoBudget asks for the smallest model that is as good as the full one.
+const AutoBudget = "auto"
+
+// servingBytesMin is what the manifest of a model takes at least.
+const servingBytesMin = 2000
+
 // regionRowsMin is how many rows a training budget must allow in each region of the keys.
 const regionRowsMin = 8
 
 var budgetRules = map[string]rule{
-	"spec.budget":            means("Memory budgets for serving and for training. A warm start keeps those of the earlier model, unless it names others or `none`. See [memory budgets](budgets.md)."),
-	"spec.budget.serving":    means("The largest size of the exported model, such as `200MB`, or the largest size of its tables as a percentage of their size without a budget, such as `5%`. Keys, indexes, first-order weights and counts are included. The flag `--budget` sets it. It turns on `spec.checkpoint.at_end`."),
-	"spec.budget.training":   means("The most memory that one replica of all tables takes on the parameter servers, such as `4GB`, with optimizer state, keys and indexes. When it is used up, the rarest values lose their rows. The flag `--training-budget` sets it."),
-	"spec.from.search_rows":  means("Filled in by fathom for a job with a budget. It is the number of rows of the model whose dimension search this job keeps, and tells when a new search is due."),
-	"spec.from.search_steps": means("Filled in like `search_rows`. It is the number of steps that the searched model was trained for."),
+	"spec.budget":               means("Memory budgets for serving and for training. A warm start keeps those of the earlier model, unless it names others or `none`. See [memory budgets](budgets.md)."),
+	"spec.budget.serving":       means("The largest size of the exported model, such as `200MB`, or the largest size of its tables as a percentage of their size without a budget, such as `5%`. Keys, indexes, first-order weights and counts are included. `auto` asks for the smallest model that is as good as the full one. The flag `--budget` sets it. It turns on `spec.checkpoint.at_end`."),
+	"spec.budget.cost":          means("The most that a prediction of the exported model may cost, as a percentage of the full model's [estimated CPU time](budgets.md#the-frontier), such as `50%`. Without `serving`, that becomes `auto`."),
+	"spec.model.narrow_inputs":  means("Gives fully connected layers no weights for the dimensions that a field lacks. A [search](budgets.md) sets it."),
+	"spec.data.fields[].unused": means("Keeps the field out of the model, while crosses and the identity of a record can still use it. A [search](budgets.md) sets it."),
+	"spec.budget.training":      means("The most memory that one replica of all tables takes on the parameter servers, such as `4GB`, with optimizer state, keys and indexes. When it is used up, the rarest values lose their rows. The flag `--training-budget` sets it."),
+	"spec.from.search_rows":     means("Filled in by fathom for a job with a budget. It is the number of rows of the model whose dimension search this job keeps, and tells when a new search is due."),
+	"spec.from.search_steps":    means("Filled in like `search_rows`. It is the number of steps that the searched model was trained for."),
 	"spec.train.state_precision": means("The format in which the parameter servers store embeddings and their optimizer state, with deterministic stochastic rounding. `bf16` and `int8` rule out `optimizer.every_row`.").
 		of("", embedding.F32, model.BF16, embedding.Int8).byDefault("`f32`; `int8` with `spec.budget.training`, unless the optimizer has `every_row`"),
 }
@@ -57,6 +68,14 @@ func ParseBytes(s string, whole uint64) (_ uint64, ok bool) {
 
 // Serves reports whether the exported model has a budget.
 func (b Budget) Serves() bool { return b.Serving != "" && b.Serving != NoBudget }
+
+// CostShare is the bound of a prediction's cost as a share of the full model's, or 0 without a valid one.
+func (b Budget) CostShare() float64 {
+	if n, _ := ParseBytes(b.Cost, 1e6); strings.HasSuffix(b.Cost, "%") {
+		return float64(n) / 1e6
+	}
+	return 0
+}
 
 // TrainingBytes is the budget of the parameter servers, or 0 without one.
 func (b Budget) TrainingBytes() int64 {
@@ -101,6 +120,9 @@ func (t *Train) roundsState() bool { return cmp.Or(t.StatePrecision, embedding.F
 
 // budgetDefaults fills in what a serving budget needs: the checkpoint that is exported, and tables that tell the fields apart.
 func (j *Job) budgetDefaults() {
+	if j.Spec.Budget.CostShare() > 0 && j.Spec.From == nil {
+		setDefault(&j.Spec.Budget.Serving, AutoBudget)
+	}
 	if !j.Spec.Budget.Serves() {
 		return
 	}
@@ -122,7 +144,10 @@ func (o opener) openBudget() {
 // keepBudgets takes over the budgets of the earlier model that the job leaves out, with what belongs to them.
 func (j *Job) keepBudgets(before *Job) {
 	s, was := &j.Spec, &before.Spec
-	s.Budget = Budget{cmp.Or(s.Budget.Serving, was.Budget.Serving), cmp.Or(s.Budget.Training, was.Budget.Training)}
+	s.Budget = Budget{cmp.Or(s.Budget.Serving, was.Budget.Serving), cmp.Or(s.Budget.Training, was.Budget.Training), cmp.Or(s.Budget.Cost, was.Budget.Cost)}
+	if s.Budget.CostShare() > 0 {
+		setDefault(&s.Budget.Serving, AutoBudget)
+	}
 	if was.Budget.Training != "" {
 		setDefault(&s.Embedding.MinCount, was.Embedding.MinCount)
 	}
@@ -150,10 +175,13 @@ func (c *checker) budget(j *Job) {
 	if t := &j.Spec.Train; t.roundsState() && t.Optimizer.EveryRow {
 		c.fault("spec.train.state_precision", "%s does not go with spec.train.optimizer.every_row, whose late updates must be exact: leave one of them out", t.StatePrecision)
 	}
-	if bytes, ok := ParseBytes(b.Serving, math.MaxInt64/4); b.Serves() && !ok {
-		c.fault("spec.budget.serving", "%q is neither a size such as 200MB or 1GiB, nor a percentage such as 5%%", short(b.Serving))
-	} else if weights, err := j.DenseParameters(); ok && err == nil && bytes <= 4*uint64(weights) {
-		c.fault("spec.budget.serving", "%s leaves no room for tables, because the network takes %s bytes: raise it, or give a percentage, which bounds only the tables", short(b.Serving), group(4*weights))
+	if bytes, ok := ParseBytes(b.Serving, math.MaxInt64/4); b.Serves() && !ok && b.Serving != AutoBudget {
+		c.fault("spec.budget.serving", "%q is neither a size such as 200MB or 1GiB, nor a percentage such as 5%%, nor auto", short(b.Serving))
+	} else if ok && bytes < servingBytesMin {
+		c.fault("spec.budget.serving", "%s leaves no room for tables, because no model fits into less than %s bytes: raise it, or give a percentage, which bounds only the tables", short(b.Serving), group(servingBytesMin))
+	}
+	if b.Cost != "" && b.Cost != NoBudget && b.CostShare() == 0 {
+		c.fault("spec.budget.cost", "%q is not a percentage such as 50%%", short(b.Cost))
 	}
 	const path = "spec.budget.training"
 	if b.Training == "" || b.Training == NoBudget {

@@ -8,7 +8,18 @@ import (
 
 // Network builds the job's model for its fields, dense inputs and tasks.
 func (j *Job) Network() (model.Graphed, error) {
-	var sig model.Signature
+	if !j.Spec.Model.NarrowInputs {
+		return j.network(nil)
+	}
+	plan, err := j.Embedding()
+	if err != nil {
+		return nil, err
+	}
+	return j.network(plan.Used())
+}
+
+func (j *Job) network(used []bool) (model.Graphed, error) {
+	sig := model.Signature{Used: used}
 	fields, crossed := j.Spec.Data.ResolvedFields(), map[string]bool{}
 	for _, f := range fields {
 		for _, name := range f.Cross {
@@ -16,7 +27,7 @@ func (j *Job) Network() (model.Graphed, error) {
 		}
 	}
 	for _, f := range fields {
-		sig.Fields = append(sig.Fields, model.Port{Name: f.Name, Optional: crossed[f.Name], Sequence: f.Sequence, Share: f.Share, Item: j.Spec.Data.ofItem(f.Name)})
+		sig.Fields = append(sig.Fields, model.Port{Name: f.Name, Optional: crossed[f.Name], Unused: f.Unused, Sequence: f.Sequence, Share: f.Share, Item: j.Spec.Data.ofItem(f.Name)})
 	}
 	for _, in := range j.Spec.Data.Dense {
 		sig.Dense = append(sig.Dense, model.Port{Name: in.Name, Size: in.Size, Item: j.Spec.Data.ofItem(in.Name)})

@@ -62,7 +62,7 @@ const runningMomentum = 0.1
 
 // Embedding returns which rows of which tables make up the fields' values.
 func (j *Job) Embedding() (*embedding.Plan, error) {
-	m, err := j.Network()
+	m, err := j.network(nil)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (j *Job) Embedding() (*embedding.Plan, error) {
 	labels := j.Spec.Data.countedLabels()
 	for _, f := range j.Spec.Data.ResolvedFields() {
 		fields = append(fields, embedding.FieldName{Name: f.Name, Share: f.Share, MinCount: f.MinCount, ExpireSteps: f.ExpireSteps,
-			Statistic: f.Statistic, Counter: f.counter(), Labels: labels, Sequence: f.Sequence != ""})
+			Statistic: f.Statistic, Counter: f.counter(), Labels: labels, Sequence: f.Sequence != "", Unused: f.Unused})
 	}
 	plan, err := embedding.New(j.embeddingSpec(), m.Columns(), fields)
 	if err == nil {

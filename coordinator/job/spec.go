@@ -201,6 +201,8 @@ type Field struct {
 	// MinCount and ExpireSteps are those of the field's rows; 0: those of Spec.Embedding.
 	MinCount    int64 `json:"min_count,omitempty"`
 	ExpireSteps int64 `json:"expire_steps,omitempty"`
+	// Unused keeps the field out of the model. It can still be part of crosses and of a record's identity.
+	Unused bool `json:"unused,omitempty"`
 	// Vectors are pretrained embeddings; nil means that all rows are initialized at random.
 	Vectors *Vectors `json:"vectors,omitempty"`
 }

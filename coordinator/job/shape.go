@@ -1,0 +1,87 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/model"
+)
+
+// The shape of a model is which fields it uses, their dimensions and the widths of its layers.
+
+// WithoutUnused returns the job of the same tables and tensors without the unused fields that nothing needs.
+func (j *Job) WithoutUnused() *Job {
+	s := j.apart()
+	d, m, e := &s.Spec.Data, &s.Spec.Model, &s.Spec.Embedding
+	hashed := func(method string) bool { return method != "" && method != embedding.Rows && method != embedding.None }
+	if len(m.Context1)+len(m.Context2) > 0 || hashed(e.Method) || slices.ContainsFunc(e.Fields, func(f embedding.Field) bool { return hashed(f.Method) }) {
+		return s // these go by the positions of the fields
+	}
+	needed := map[string]bool{}
+	if d.Holdout.Random() && d.IdentifiedBy() != ByPosition {
+		for _, f := range d.IdentityFields() {
+			needed[f.Name] = true
+		}
+	}
+	for _, f := range d.Fields {
+		for _, name := range append([]string{f.Name}, f.Cross...) {
+			needed[name] = needed[name] || !f.Unused
+		}
+	}
+	gone := func(name string) bool { is, field := needed[name]; return field && !is }
+	without := func(names []string) []string { return slices.DeleteFunc(slices.Clone(names), gone) }
+	d.Fields = slices.DeleteFunc(d.Fields, func(f Field) bool { return gone(f.Name) })
+	e.Fields = slices.DeleteFunc(slices.Clone(e.Fields), func(f embedding.Field) bool { return gone(f.Name) })
+	m.FMFields, m.Blocks = without(m.FMFields), slices.Clone(m.Blocks)
+	for i := range m.Blocks {
+		m.Blocks[i].Fields = without(m.Blocks[i].Fields)
+	}
+	for i := range d.Tasks {
+		d.Tasks[i].Item = without(d.Tasks[i].Item)
+	}
+	return s
+}
+
+// The costs of scoring a record, in nanoseconds on one core of a server with AVX-512. They are constants, because a search
+// that measured time would give another model on every machine.
+const (
+	recordCost, columnCost, crossCost = 60, 25, 10
+	lookupCost, weightCost            = 15, 1
+	statisticCost                     = 40
+	flopsPerNanosecond                = 50
+)
+
+// PredictionCost estimates the nanoseconds of CPU time that one record takes in a large batch. Lists count as one value.
+func (j *Job) PredictionCost() (int64, error) {
+	plan, err := j.Embedding()
+	if err != nil {
+		return 0, err
+	}
+	net, err := j.Network()
+	if err != nil {
+		return 0, err
+	}
+	cost, flops, fields, read := recordCost, 0, j.Spec.Data.ResolvedFields(), map[string]bool{}
+	for i, f := range fields {
+		if f.Unused {
+			continue
+		}
+		if cost += crossCost * len(f.Cross); !f.Crossed() {
+			read[f.Name] = true
+		}
+		for _, name := range f.Cross {
+			read[name] = true
+		}
+		rows := 0
+		for s := range plan.StatisticsOf(i) {
+			cost, rows = cost+statisticCost, rows+len(s.Rows)
+		}
+		for _, part := range plan.Fields[i] {
+			cost += max(1, rows) * (lookupCost + weightCost*plan.Tables[part.Table].Width)
+		}
+	}
+	for _, b := range model.Describe(net) {
+		flops += b.FLOPs
+	}
+	return int64(cost + columnCost*(len(read)+len(j.Spec.Data.Dense)) + flops/flopsPerNanosecond), nil
+}
