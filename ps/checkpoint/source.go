@@ -40,7 +40,7 @@ type artifact struct {
 	Step        uint64          `json:"step"`
 	Spec        json.RawMessage `json:"spec"`
 	Fields      []Field         `json:"fields"`
-	Budget      json.RawMessage `json:"budget"`
+	Format      int             `json:"format"`
 	Tables      []struct {
 		Schema Table `json:"schema"`
 	} `json:"tables"`
@@ -92,7 +92,7 @@ func ReadSource(ctx context.Context, b Bucket) (*Source, error) {
 	if err := json.Compact(&compact, outer.Manifest); err != nil || fmt.Sprintf("%x", sha256.Sum256(compact.Bytes())) != outer.SHA256 {
 		return nil, damaged(ManifestName, "the SHA-256 of its text is another")
 	}
-	s := &Source{Artifact: true, Compact: a.Budget != nil, Step: a.Step, StateHash: a.StateHash, Spec: a.Spec, Fields: a.Fields}
+	s := &Source{Artifact: true, Compact: a.Format >= 4, Step: a.Step, StateHash: a.StateHash, Spec: a.Spec, Fields: a.Fields}
 	for _, t := range a.Tables {
 		s.Schema.Tables = append(s.Schema.Tables, t.Schema)
 	}

@@ -1,14 +1,22 @@
 package export
 
 import (
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
+	"reflect"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -95,6 +103,98 @@ func FuzzCompactTable(f *testing.F) {
 		})
 		if err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// compactModel has three tables, the last of counters, and a matrix that is large enough for int8.
+func compactModel(t testing.TB) CompactModel {
+	_, about := madeModel(0, 1)
+	about.Tensors = []Tensor{{Name: "weight", Shape: []int{9, 31}}, {Name: "bias", Shape: []int{2}}}
+	c := CompactModel{Manifest: Manifest{About: about, KeyFunction: KeyFunction}, Dense: [][]float32{make([]float32, 9*31), {0.1, 0.3}}}
+	for i := range 8 * 31 {
+		c.Dense[0][i] = float32(math.Sin(float64(i))) * float32(i)
+	}
+	for i, optimizer := range []string{optim.Adam, optim.Adam, optim.Sum} {
+		file, _ := compactExample(20, 50*i, 50)
+		opened, err := OpenCompact(file, 2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := table.Schema{Name: fmt.Sprint(i), Columns: []table.Column{{Name: "c", Width: 2, Optimizer: optim.Config{Name: optimizer}}}}
+		c.Tables, c.Manifest.Tables = append(c.Tables, opened), append(c.Manifest.Tables, Table{Schema: s})
+	}
+	return c
+}
+
+func TestCompactModelIsReadAndWrittenAgain(t *testing.T) {
+	for _, inInt8 := range []bool{false, true} {
+		c, dir := compactModel(t), filepath.Join(t.TempDir(), "a")
+		want := c.Dense
+		if c.Int8 = inInt8; inInt8 {
+			want = RoundDense(c.Manifest.Tensors, c.Dense)
+		}
+		written, err := c.Write(dir)
+		if err := errors.Join(err, Link(dir, dir+"-linked")); err != nil {
+			t.Fatal(err)
+		}
+		a, err := Open(dir + "-linked")
+		if err != nil {
+			t.Fatal(err)
+		}
+		read := a.CompactModel()
+		if !slices.EqualFunc(read.Dense, want, sameBits) || !sameBits(want[1], c.Dense[1]) || inInt8 != (written.Dense.Bytes < 2*9*31) {
+			t.Errorf("int8 %t: the network has %d bytes and is %v, want %v", inInt8, written.Dense.Bytes, read.Dense, want)
+		}
+		for i, got := range read.Tables {
+			if !slices.Equal(got.file, c.Tables[i].file) || read.Manifest.Tables[i].Schema.Sums() != (i == 2) {
+				t.Errorf("table %d has changed: %v", i, read.Manifest.Tables[i])
+			}
+		}
+		again, err := read.Write(dir + "-again")
+		if err := errors.Join(err, a.Close()); err != nil || !reflect.DeepEqual(again, written) {
+			t.Errorf("written again: %v, want %v: %v", again, written, err)
+		}
+	}
+}
+
+func TestRoundDenseIsCloseAndIdempotent(t *testing.T) {
+	tensors := []Tensor{{Shape: []int{64, 4}}}
+	rapid.Check(t, func(t *rapid.T) {
+		values := rapid.SliceOfN(rapid.Float32Range(-1e30, 1e30), 256, 256).Draw(t, "weights")
+		once := RoundDense(tensors, [][]float32{values})
+		if !sameBits(RoundDense(tensors, once)[0], once[0]) {
+			t.Fatal("rounding again changes the weights")
+		}
+		for i, x := range values {
+			if row := values[i&^3:][:4]; max(x-once[0][i], once[0][i]-x) > max(slices.Max(row), -slices.Min(row), 1e-27)/252 {
+				t.Fatalf("%v of the row %v became %v", x, row, once[0][i])
+			}
+		}
+	})
+}
+
+func FuzzCompactModel(f *testing.F) {
+	c, dir := compactModel(f), filepath.Join(f.TempDir(), "a")
+	c.Int8 = true
+	m, err := c.Write(dir)
+	if err != nil {
+		f.Fatal(err)
+	}
+	text, err := json.Marshal(m.brief())
+	dense, readErr := readText(dir, m.Dense.Name)
+	if err := errors.Join(err, readErr); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(text, dense)
+	f.Fuzz(func(t *testing.T, text, dense []byte) {
+		m, err := parseManifest(fmt.Appendf(nil, `{"sha256":"%x","manifest":%s}`, sha256.Sum256(text), text))
+		if err != nil {
+			return
+		}
+		values, err := parseTensors(dense, m.Tensors)
+		if err == nil && !slices.EqualFunc(m.Tensors, values, func(t Tensor, v []float32) bool { return t.Size() == len(v) }) {
+			t.Errorf("the tensors %v are read as %v", m.Tensors, values)
 		}
 	})
 }

@@ -119,6 +119,8 @@ type Manifest struct {
 	Tables  []Table  `json:"tables"`
 	// Dense is the file of the dense tensors.
 	Dense File `json:"dense"`
+	// DenseInt8 says that it has the larger matrices in 8 bits.
+	DenseInt8 bool `json:"dense_int8,omitempty"`
 	// Budget is the report on how a compact artifact was fitted into its budget.
 	Budget json.RawMessage `json:"budget,omitempty"`
 }
@@ -138,7 +140,8 @@ type Table struct {
 	// Parameters are its weights, rows times widths; Bytes is what they take.
 	Parameters int64 `json:"parameters"`
 	Bytes      int64 `json:"bytes"`
-	File       File  `json:"file"`
+	// File is shared by the tables of a compact artifact. Its Bytes are then only those of this table.
+	File File `json:"file"`
 	// Layers are those of an incremental artifact, newest first: then File is that of the first.
 	Layers []Layer `json:"layers,omitempty"`
 }
@@ -172,6 +175,9 @@ type File struct {
 // files are all in its own folder but the manifest.
 func (m *Manifest) files() []File {
 	all := []File{m.Dense}
+	if m.Format == formatCompact && len(m.Tables) > 0 {
+		return append(all, m.brief().TablesFile)
+	}
 	for _, t := range m.Tables {
 		all = append(all, t.layers()[0].Files()...)
 	}
@@ -192,7 +198,12 @@ type sealed struct {
 }
 
 // encode returns the content of manifest.json.
-func (m *Manifest) encode() ([]byte, error) { return seal(m) }
+func (m *Manifest) encode() ([]byte, error) {
+	if m.Format == formatCompact {
+		return m.brief().encode()
+	}
+	return seal(m)
+}
 
 // seal returns the text of v with its checksum.
 func seal(v any) ([]byte, error) {
@@ -246,6 +257,14 @@ func parseManifest(text []byte) (*Manifest, error) {
 		return nil, err
 	} else if e != nil {
 		return nil, e.refusal()
+	}
+	var version struct{ Manifest struct{ Format int } }
+	if json.Unmarshal(text, &version) == nil && version.Manifest.Format == formatCompact {
+		var b briefManifest
+		if err := unseal(ManifestName, text, formatCompact, &b); err != nil {
+			return nil, err
+		}
+		return b.expand()
 	}
 	m := new(Manifest)
 	if err := unseal(ManifestName, text, formatCompact, m); err != nil {
@@ -338,6 +357,9 @@ func (m *Manifest) check() error {
 		}
 		if t.Rows < 0 || t.Rows > math.MaxInt64/(4*width) || t.Parameters != t.Rows*width || t.Bytes != bytes {
 			return damaged("table %q of width %d has %d rows, %d parameters, %d bytes", t.Schema.Name, width, t.Rows, t.Parameters, t.Bytes)
+		}
+		if i > 0 && m.Format == formatCompact { // it has the file of the first
+			continue
 		}
 		if err := cmp.Or(file(t.File), t.checkLayers()); err != nil {
 			return err

@@ -64,9 +64,6 @@ func open(dir string, other *Artifact) (a *Artifact, err error) {
 		t := &tableFile{schema: d.Schema, precision: m.PrecisionOf(i), updates: m.Updates}
 		a.tables = append(a.tables, t)
 		if m.Compact() {
-			if err := t.openCompact(dir, d); err != nil {
-				return a, err
-			}
 			continue
 		}
 		if t.absent, err = table.New(d.Schema, m.Seed); err != nil {
@@ -74,6 +71,11 @@ func open(dir string, other *Artifact) (a *Artifact, err error) {
 		}
 		t.absent.SetNow(m.Updates, factors)
 		if err := t.openLayers(dir, d, other); err != nil {
+			return a, err
+		}
+	}
+	if m.Compact() {
+		if err := a.openCompact(); err != nil {
 			return a, err
 		}
 	}
@@ -175,7 +177,7 @@ type tableFile struct {
 	formats   []columnFormat
 	file      *os.File
 	updates   uint64
-	// compact is the table, if it is one. It lies in mapped, and nothing else below is set.
+	// compact is the table, if it is one. It lies in mapped, or in that of the first table, and nothing else below is set.
 	compact *CompactTable
 	// absent has no rows: it knows what a key without one reads as.
 	absent *table.Table

@@ -17,11 +17,7 @@ func (a *Artifact) Copy(ctx context.Context, dir string) (*Manifest, error) {
 	if !a.Manifest.Compact() {
 		return Write(ctx, dir, a.Manifest.About, FromArtifact(a))
 	}
-	var tables []*CompactTable
-	for _, t := range a.tables {
-		tables = append(tables, t.compact)
-	}
-	return WriteCompact(dir, a, a.Manifest.About, tables, a.Manifest.Budget)
+	return a.CompactModel().Write(dir)
 }
 
 // whole writes and opens a temporary copy that needs no other artifact.

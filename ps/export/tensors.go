@@ -28,23 +28,41 @@ type tensorHeader struct {
 	Offsets [2]int64 `json:"data_offsets"`
 }
 
-// writeTensors writes the tensors with their values.
-func writeTensors(w io.Writer, tensors []Tensor, values [][]float32) error {
+// elementBytes has the types that a tensor can have.
+var elementBytes = map[string]int64{"F32": 4, "BF16": 2, "I8": 1}
+
+// writeTensors writes the tensors with their values. Wider types come first, so that all elements are aligned.
+func writeTensors(w io.Writer, tensors []Tensor, values [][]float32, inInt8 bool) error {
+	byType := map[string][]Tensor{}
+	var floats [][]float32
+	var codes, scales []byte
+	for i, t := range tensors {
+		if inInt8 {
+			if c, s := quantize(t, values[i]); c != nil {
+				byType["I8"], codes, scales = append(byType["I8"], t), append(codes, c...), append(scales, s...)
+				byType["BF16"] = []Tensor{{Name: scalesName, Shape: []int{len(scales) / 2}}}
+				continue
+			}
+		}
+		byType["F32"], floats = append(byType["F32"], t), append(floats, values[i])
+	}
 	var h bytes.Buffer
 	fmt.Fprintf(&h, `{%q:{"format":"fathom"}`, metadataKey)
 	at := int64(0)
-	for _, t := range tensors {
-		end := at + 4*int64(t.Size())
-		name, err := json.Marshal(t.Name)
-		if err != nil {
-			return err
+	for _, dtype := range []string{"F32", "BF16", "I8"} {
+		for _, t := range byType[dtype] {
+			end := at + elementBytes[dtype]*int64(t.Size())
+			name, err := json.Marshal(t.Name)
+			if err != nil {
+				return err
+			}
+			text, err := json.Marshal(tensorHeader{dtype, append([]int{}, t.Shape...), [2]int64{at, end}})
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(&h, ",%s:%s", name, text)
+			at = end
 		}
-		text, err := json.Marshal(tensorHeader{"F32", append([]int{}, t.Shape...), [2]int64{at, end}})
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(&h, ",%s:%s", name, text)
-		at = end
 	}
 	h.WriteByte('}')
 	for h.Len()%8 != 0 { // so that the elements are aligned
@@ -57,7 +75,7 @@ func writeTensors(w io.Writer, tensors []Tensor, values [][]float32) error {
 		return err
 	}
 	var b []byte
-	for _, v := range values {
+	for _, v := range floats {
 		for ; len(v) > 0; v = v[min(len(v), 1<<14):] {
 			b = b[:0]
 			for _, x := range v[:min(len(v), 1<<14)] {
@@ -68,7 +86,8 @@ func writeTensors(w io.Writer, tensors []Tensor, values [][]float32) error {
 			}
 		}
 	}
-	return nil
+	_, err := w.Write(append(scales, codes...))
+	return err
 }
 
 // parseTensors reads a safetensors file whose tensors must be the given ones, in
@@ -89,6 +108,11 @@ func parseTensors(b []byte, tensors []Tensor) ([][]float32, error) {
 	if err := checkOffsets(headers, int64(len(data))); err != nil {
 		return nil, damaged("header of the dense tensors: %w", err)
 	}
+	var scales []byte
+	if h := headers[scalesName]; h.DType == "BF16" {
+		scales = data[h.Offsets[0]:h.Offsets[1]]
+		delete(headers, scalesName)
+	}
 	if len(headers) != len(tensors) {
 		return nil, damaged("%d dense tensors, the manifest names %d", len(headers), len(tensors))
 	}
@@ -99,6 +123,13 @@ func parseTensors(b []byte, tensors []Tensor) ([][]float32, error) {
 			return nil, damaged("dense tensor %q has shape %v, the manifest says %v", t.Name, h.Shape, t.Shape)
 		}
 		part := data[h.Offsets[0]:h.Offsets[1]]
+		if h.DType != "F32" {
+			if h.DType != "I8" || len(t.Shape) == 0 || len(scales) < 2*t.Shape[0] {
+				return nil, damaged("dense tensor %q is %s, want F32, or I8 with a scale for each row", t.Name, h.DType)
+			}
+			values[i], scales = dequantize(part, scales[:2*t.Shape[0]]), scales[2*t.Shape[0]:]
+			continue
+		}
 		values[i] = make([]float32, len(part)/4)
 		for j := range values[i] {
 			values[i][j] = math.Float32frombits(binary.LittleEndian.Uint32(part[4*j:]))
@@ -146,19 +177,19 @@ func parseTensorHeader(b []byte) (map[string]tensorHeader, error) {
 	return headers, nil
 }
 
-// checkOffsets wants float32 tensors that fill the data without gap or overlap.
+// checkOffsets wants tensors that fill the data without gap or overlap.
 func checkOffsets(headers map[string]tensorHeader, size int64) error {
 	var spans [][2]int64
 	for name, h := range headers {
 		n := int64(1)
 		for _, s := range h.Shape {
-			if s < 1 || int64(s) > size/4/n {
+			if s < 1 || int64(s) > size/n {
 				return fmt.Errorf("tensor %q has shape %v in %d bytes", name, h.Shape, size)
 			}
 			n *= int64(s)
 		}
-		if h.DType != "F32" || h.Offsets[0] < 0 || h.Offsets[1] > size || h.Offsets[1]-h.Offsets[0] != 4*n {
-			return fmt.Errorf("tensor %q is %s at %v, want F32 of shape %v", name, h.DType, h.Offsets, h.Shape)
+		if each := elementBytes[h.DType]; each == 0 || h.Offsets[0] < 0 || h.Offsets[1] > size || h.Offsets[1]-h.Offsets[0] != each*n {
+			return fmt.Errorf("tensor %q is %s at %v, which does not fit the shape %v", name, h.DType, h.Offsets, h.Shape)
 		}
 		spans = append(spans, h.Offsets)
 	}

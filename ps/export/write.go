@@ -137,6 +137,7 @@ type writer struct {
 	about  About
 	tables []*tableWriter
 	dense  [][]float32
+	int8   bool    // for dense
 	sorter *sorter // of the table that is read
 	at     int     // its number; -1: none
 	// other has the rows that were read before, which writing puts into their file meanwhile.
@@ -250,7 +251,7 @@ func (w *writer) tensors() (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	if err := writeTensors(f, w.about.Tensors, w.dense); err != nil {
+	if err := writeTensors(f, w.about.Tensors, w.dense, w.int8); err != nil {
 		return File{}, errors.Join(err, f.Close())
 	}
 	return f.finish()
@@ -267,13 +268,15 @@ func (w *writer) manifest(m *Manifest) error {
 }
 
 // writeFile writes a whole file.
-func writeFile(dir, name string, text []byte) (File, error) {
+func writeFile(dir, name string, parts ...[]byte) (File, error) {
 	f, err := createSummed(dir, name)
 	if err != nil {
 		return File{}, err
 	}
-	if _, err := f.Write(text); err != nil {
-		return File{}, errors.Join(err, f.Close())
+	for _, part := range parts {
+		if _, err := f.Write(part); err != nil {
+			return File{}, errors.Join(err, f.Close())
+		}
 	}
 	return f.finish()
 }

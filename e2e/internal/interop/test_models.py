@@ -179,7 +179,7 @@ def test_a_compact_table_is_as_its_format_says(fathom, train, tmp_path):
     train("fm", *BUDGET)
     guide = {}
     exec((pathlib.Path(__file__).parents[3] / "docs/formats/artifact.md").read_text().split("```python")[1].split("```")[0], guide)  # noqa: S102
-    read = read_compact(tmp_path / "run/artifact/table-0000.bits", 11)
+    read = read_compact(tmp_path / "run/artifact/tables.bits", 11)
     embed = ["embed", "--model", tmp_path / "run/artifact", "--field", "user", "--data", tmp_path / "train.csv", "--out", tmp_path / "users.csv"]
     subprocess.run([os.environ["FATHOM"], *embed], check=True)
     want = pd.read_csv(tmp_path / "users.csv", index_col=0).astype(np.float32)
