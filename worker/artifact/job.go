@@ -32,7 +32,7 @@ func About(j *job.Job, trained []byte, tables []table.Schema, phase uint32) (exp
 	if about.Precision, err = PrecisionOf(j); err != nil {
 		return about, err
 	}
-	about.Tensors, err = tensorsOf(j)
+	about.Tensors, err = TensorsOf(j)
 	return about, err
 }
 
@@ -55,8 +55,8 @@ func PrecisionOf(j *job.Job) (string, error) {
 	return each[0], nil
 }
 
-// tensorsOf lists the dense tensors of a job's model.
-func tensorsOf(j *job.Job) ([]export.Tensor, error) {
+// TensorsOf lists the dense tensors of a job's model.
+func TensorsOf(j *job.Job) ([]export.Tensor, error) {
 	net, err := j.Network()
 	if err != nil {
 		return nil, err
@@ -144,7 +144,7 @@ func sameTables(j *job.Job, tables []table.Schema) error {
 
 // sameTensors wants the dense tensors of a job's model to be the given ones.
 func sameTensors(j *job.Job, tensors []export.Tensor) error {
-	want, err := tensorsOf(j)
+	want, err := TensorsOf(j)
 	if err != nil {
 		return err
 	}

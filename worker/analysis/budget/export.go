@@ -1,156 +1,124 @@
 package budget
 
 import (
+	"archive/zip"
+	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
+	"os"
 	"slices"
-	"strings"
 
-	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // Options replace what the job of a checkpoint says, unless they are empty.
 type Options struct {
-	// Serving is spec.budget.serving, and Root is spec.data.root.
-	Serving, Root string
+	// Serving and Cost are those of spec.budget, and Root is spec.data.root.
+	Serving, Cost, Root string
+	// Point is the number of a point of the frontier, to export instead of the chosen one.
+	Point int
+	// Found is told the frontier.
+	Found func(*frontier.Frontier)
 }
 
 // Export writes the model of the checkpoint at a location to dir: within its serving budget if it has one, and else in full.
+// It computes what the job's search has not left beside the checkpoint.
 func Export(ctx context.Context, location, dir string, o Options) (written *export.Manifest, err error) {
-	from, location, err := artifact.NewestCheckpoint(ctx, location)
-	if err != nil {
-		return nil, err
-	}
-	j, err := artifact.CheckpointJob(from, nil)
-	if err != nil {
-		return nil, err
-	}
-	size := cmp.Or(o.Serving, j.Spec.Budget.Serving)
-	if !(job.Budget{Serving: size}).Serves() {
-		return artifact.FromCheckpoint(ctx, location, dir)
-	}
-	err = withFull(ctx, location, o.Root, func(m *full) error {
-		written, err = m.export(ctx, dir, size)
+	err = artifact.WithCheckpoint(ctx, location, func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
+		j, err := artifact.CheckpointJob(from, nil)
+		if err != nil {
+			return err
+		}
+		c := &candidates{store: frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: from.StateHash},
+			open: func(ctx context.Context) (*full, error) { return openFull(ctx, location, o.Root) }}
+		if written, err = c.export(ctx, j, dir, o); err == nil && written == nil {
+			written, err = artifact.FromCheckpoint(ctx, location, dir)
+		}
 		return err
 	})
 	return written, err
 }
 
-// judgedRecords is on how many records two models are compared at most.
-const judgedRecords = 250_000
-
-// manifestGrowth bounds what the report of a budget adds to a manifest: once, and for each table beside its name.
-const manifestGrowth, manifestGrowthPerTable = 1500, 300
-
-func (m *full) export(ctx context.Context, dir, size string) (*export.Manifest, error) {
-	served := servedJob(m.Job, size)
-	if err := served.Validate(); err != nil {
+// export returns nil if it is the full model that is to be written.
+func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Options) (written *export.Manifest, err error) {
+	b := &j.Spec.Budget
+	if b.Serving, b.Cost = cmp.Or(o.Serving, b.Serving), cmp.Or(o.Cost, b.Cost); o.Point > 0 || o.Cost != "" {
+		b.Serving = cmp.Or(b.Serving, job.AutoBudget)
+	}
+	if !b.Serves() {
+		return nil, nil
+	}
+	if err := j.Validate(); err != nil {
 		return nil, err
 	}
-	from := m.Artifact.Manifest
-	r := &report.Budget{Size: size, Full: report.SizesOf(from)}
-	bytes, _ := job.ParseBytes(size, uint64(r.Full.TableBytes)) // it is valid
-	if r.Limit = int64(bytes); !strings.HasSuffix(size, "%") {
-		whole, err := from.Bytes()
+	err = artifact.InScratch(func(scratch string) error {
+		return artifact.WithBucket(ctx, scratch, func(own checkpoint.Bucket) error {
+			c.store.Buckets = slices.Insert(c.store.Buckets, 0, own)
+			f, err := frontier.Search(*b, c.store.Scorer(ctx, func(all []frontier.Candidate) error { return c.score(ctx, all) }))
+			if err != nil {
+				return err
+			}
+			if f.Chosen = cmp.Or(o.Point, f.Chosen); f.Chosen < 1 || f.Chosen > len(f.Points) {
+				return fault.Input(noPoint(f, *b))
+			}
+			if o.Found != nil {
+				o.Found(f)
+			}
+			if p := f.Points[f.Chosen-1]; p.Method != frontier.Full {
+				written, err = c.unpack(ctx, p.Candidate, dir)
+			}
+			return err
+		})
+	})
+	return written, errors.Join(err, c.close())
+}
+
+func noPoint(f *frontier.Frontier, b job.Budget) error {
+	full, least := f.Points[0], f.Points[len(f.Points)-1]
+	switch share := float64(least.Cost) / float64(full.Cost); {
+	case f.Chosen != 0:
+		return fmt.Errorf("the frontier has no point %d: name one from 1 to %d", f.Chosen, len(f.Points))
+	case b.CostShare() > 0 && share > b.CostShare():
+		return fmt.Errorf("no model keeps the budget's cost of %s, because the smallest one costs %.0f%%: raise it", b.Cost, math.Ceil(100*share))
+	}
+	return fmt.Errorf("no model fits the budget of %s, not even without any row: raise it; the frontier ends at %s bytes, with %s in the tables",
+		b.Serving, show.Grouped(least.Bytes), show.Grouped(least.TableBytes))
+}
+
+// unpack writes the stored artifact of a candidate.
+func (c *candidates) unpack(ctx context.Context, of frontier.Candidate, dir string) (written *export.Manifest, err error) {
+	file, err := c.store.Get(ctx, of, frontier.ArtifactFile)
+	if err == nil && file == nil {
+		if err = c.score(ctx, []frontier.Candidate{of}); err == nil {
+			file, err = c.store.Get(ctx, of, frontier.ArtifactFile)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	files, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
+	if err != nil {
+		return nil, err
+	}
+	err = artifact.InScratch(func(scratch string) error {
+		if err := os.CopyFS(scratch, files); err != nil {
+			return err
+		}
+		a, _, err := artifact.OpenSingle(ctx, scratch)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		r.Limit -= whole - r.Full.TableBytes + manifestGrowth
-		for _, t := range from.Tables {
-			r.Limit -= manifestGrowthPerTable + int64(len(t.Schema.Name))
-		}
-	}
-	tables, logLoss, err := m.probe(ctx)
-	if err != nil {
-		return nil, err
-	}
-	all, err := m.fit(ctx, tables, r.Limit, logLoss)
-	if err != nil {
-		return nil, err
-	}
-	var compact replaced
-	for i, s := range all {
-		compact.tables, r.Tables = append(compact.tables, s.CompactTable), append(r.Tables, s.describe(from.Tables[i], tables[i].leftOut))
-		r.Compact.TableBytes += s.Bytes()
-	}
-	r.Compact.FileBytes = r.Compact.TableBytes + from.Dense.Bytes
-	r.Compact.ServeBytes = r.Compact.FileBytes
-
-	records, split, err := m.records(ctx, judgedRecords, "test", "valid")
-	if err != nil {
-		return nil, err
-	}
-	before, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, records.Pieces)
-	if err != nil {
-		return nil, err
-	}
-	after, err := probe.ScoreOf(ctx, served, compact, m.Dense, records.Pieces)
-	if err != nil {
-		return nil, fault.Input(fmt.Errorf("with the budget %s: %w", size, err))
-	}
-	r.Full.Quality, r.Compact.Quality, r.Difference = qualityOf(before), qualityOf(after), differenceOf(after, before, split)
-	about := from.About
-	about.Job, about.Precision, about.Scores = served.JSON(), "", []checkpoint.Score{}
-	// predict would also compare the AUC within groups, which is not measured here.
-	if split != "train" && records.N == records.Total && m.Job.Spec.Data.Group == "" {
-		about.Scores = append(about.Scores, checkpoint.Score{Split: split, Samples: uint64(records.N), AUC: after.AUC, LogLoss: after.LogLoss, Values: after.Result.Values})
-	}
-	text, err := json.Marshal(r)
-	if err != nil {
-		return nil, err
-	}
-	return export.WriteCompact(dir, m.Artifact, about, compact.tables, text)
-}
-
-// servedJob returns the job of a compact model. It takes rows as they are decoded, and the fallback stands in for missing ones.
-func servedJob(j *job.Job, size string) *job.Job {
-	exact := func(h *embedding.Head) *embedding.Head {
-		if h == nil {
-			return nil
-		}
-		return &embedding.Head{MinCount: h.MinCount, Width: h.Width}
-	}
-	served := *j
-	served.Spec.Budget.Serving = size
-	e := &served.Spec.Embedding
-	e.Precision, e.Scales, e.Head, e.Fields = embedding.F32, nil, exact(e.Head), slices.Clone(e.Fields)
-	for i := range e.Fields {
-		f := &e.Fields[i]
-		f.Precision, f.Scales, f.Head, f.OOV = "", nil, exact(f.Head), false
-	}
-	return &served
-}
-
-func (s stored) describe(of export.Table, leftOut string) report.BudgetTable {
-	t := report.BudgetTable{Name: of.Schema.Name, Rows: of.Rows, Kept: s.Rows, Bytes: s.Bytes(), LeftOut: leftOut,
-		Bits: float32(s.codeBits) / float32(max(1, s.Rows)), FalseMatches: float32(math.Ldexp(float64(s.Rows), -s.KeyBits))}
-	for _, form := range s.Forms {
-		t.Width = max(t.Width, len(form))
-	}
-	return t
-}
-
-func qualityOf(s *probe.Score) report.Quality {
-	q := report.Quality{AUC: report.Measure(s.AUC), LogLoss: s.LogLoss, Samples: uint64(len(s.Losses)), Tasks: report.Measured(s.Result).Tasks}
-	if s.OneLabel() {
-		q.AUC = report.Undefined
-	}
-	return q
-}
-
-// differenceOf compares two scores of the same records.
-func differenceOf(a, b *probe.Score, split string) report.Difference {
-	const sigmas = 1.96
-	return report.Difference{Split: split, AUC: qualityOf(a).AUC - qualityOf(b).AUC, AUCMargin: report.Measure(sigmas * a.AUCError(b)),
-		LogLoss: a.LogLoss - b.LogLoss, LogLossMargin: report.Measure(sigmas * a.LogLossError(b))}
+		written, err = a.Copy(ctx, dir)
+		return errors.Join(err, a.Close())
+	})
+	return written, err
 }

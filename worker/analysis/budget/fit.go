@@ -2,12 +2,10 @@ package budget
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"math"
 
 	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -64,7 +62,7 @@ func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err
 	if err != nil {
 		return nil, 0, err
 	}
-	if split == "valid" {
+	if split == "valid" && m.net.Uncut() {
 		err = m.leaveOut(ctx, tables, pieces, score)
 	}
 	return tables, score.LogLoss, err
@@ -75,7 +73,7 @@ func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err
 func (m *full) leaveOut(ctx context.Context, tables []*table, pieces []*dataset.Batch, with *probe.Score) error {
 	weights := replaced{m.Rows, make([]*export.CompactTable, len(tables))}
 	for i, t := range tables {
-		if m.Artifact.Manifest.Tables[i].Rows <= smallTable {
+		if m.table(i).Rows <= smallTable {
 			continue
 		}
 		empty, err := m.store(ctx, i, emptyPlan(t.absent))
@@ -151,11 +149,16 @@ func within(ctx context.Context, tables []*table, tried *[]choice, bytes, neglig
 	}
 }
 
-// fit returns the tables in at most so many bytes. The sizes of plans are estimates, so it encodes them and corrects its aim.
-func (m *full) fit(ctx context.Context, tables []*table, limit int64, logLoss float64) (best []stored, err error) {
+// errTooSmall is the error of a limit that not even empty tables keep.
+var errTooSmall = errors.New("the budget is too small")
+
+// fit returns the tables in at most so many bytes, or in fewer that raise the loss by a share. The sizes of plans are estimates, so it
+// encodes them and corrects its aim.
+func (m *probed) fit(ctx context.Context, limit int64, share float64) (best []stored, err error) {
+	tables := m.tables
 	tried, aim, most := []choice{choose(tables, highestPrice)}, float64(limit)*(3+filled)/4, int64(0)
 	for attempt, last := 1, 0.0; ; attempt++ {
-		c := within(ctx, tables, &tried, aim, negligibleLoss*logLoss)
+		c := within(ctx, tables, &tried, aim, share*m.logLoss)
 		if c.price == last {
 			break
 		}
@@ -170,7 +173,7 @@ func (m *full) fit(ctx context.Context, tables []*table, limit int64, logLoss fl
 		case bytes <= limit && bytes > most:
 			best, most = all, bytes
 		case bytes > limit && c.price == highestPrice:
-			return nil, fault.Input(fmt.Errorf("the budget leaves %s bytes for the tables, which take %s without any row: raise it", show.Grouped(max(0, limit)), show.Grouped(bytes)))
+			return nil, errTooSmall
 		}
 		if best != nil && (float64(most) >= filled*float64(limit) || attempt >= attempts) {
 			break

@@ -1,5 +1,6 @@
 // Package budget fits a trained model into a size (spec.budget.serving), and compares it with other ways to get there.
 //
+// It scores the candidates that package frontier proposes (candidates.go), whose shapes come from package distill.
 // Probes on held-out records measure how much an error in a row would raise the loss (probes.go). All tables then get one
 // price for a bit. At that price each decides which rows it keeps and how many bits their keys and numbers get (vectors.go,
 // counters.go), and the price is moved until the files fit (fit.go). docs/budgets.md is the user's guide.
@@ -10,34 +11,34 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
-	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
+	pstable "github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/internal/distill"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
-	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
-// full is a model as it was trained.
+// full is a model with all its rows: as it was trained, or in a smaller shape.
 type full struct {
 	*probe.Model
-	// frequencies has the same keys, each with the occurrences of its value per step.
+	// net says how its tables follow from those of the artifact.
+	net *distill.Net
+	// frequencies has the artifact's keys, each with the occurrences of its value per step.
 	frequencies *export.Artifact
-	// root is where the job's data are.
-	root string
+	*samples
 }
 
-// withFull opens the model of a checkpoint. root is where its data are, unless it is empty.
-func withFull(ctx context.Context, location, root string, do func(*full) error) error {
-	return artifact.WithCheckpoint(ctx, location, func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
+// openFull opens the model of a checkpoint. root is where its data are, unless it is empty.
+func openFull(ctx context.Context, location, root string) (m *full, err error) {
+	err = artifact.WithCheckpoint(ctx, location, func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
 		trained, err := job.FromJSON(from.Spec)
 		if err != nil {
 			return err
@@ -52,13 +53,80 @@ func withFull(ctx context.Context, location, root string, do func(*full) error) 
 			if _, err := export.Write(ctx, dir+"-frequencies", export.About{}, export.Frequencies(b, from)); err != nil {
 				return err
 			}
-			m := &full{root: cmp.Or(root, trained.Spec.Data.Root)}
-			if m.frequencies, err = export.Open(dir + "-frequencies"); err != nil {
-				return err
-			}
-			return errors.Join(withModel(ctx, dir, func(opened *probe.Model) error { m.Model = opened; return do(m) }), m.frequencies.Close())
+			m, err = openCounted(ctx, dir, dir+"-frequencies", cmp.Or(root, trained.Spec.Data.Root))
+			return err
 		})
 	})
+	return m, err
+}
+
+// openCounted opens a model and its frequencies. Their files may then be deleted.
+func openCounted(ctx context.Context, dir, frequencies, root string) (*full, error) {
+	a, j, err := artifact.OpenSingle(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	m := &full{samples: samplesOf(j, root)}
+	if m.Model, err = probe.Open(a, j); err == nil {
+		m.net, err = distill.Whole(j, m.Dense)
+	}
+	if err == nil {
+		m.frequencies, err = export.Open(frequencies)
+	}
+	if err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
+	return m, nil
+}
+
+func (m *full) close() error { return errors.Join(m.Artifact.Close(), m.frequencies.Close()) }
+
+func withFull(ctx context.Context, location, root string, do func(*full) error) error {
+	m, err := openFull(ctx, location, root)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(m), m.close())
+}
+
+// shaped returns the trained model in another shape.
+func (m *full) shaped(n *distill.Net) *full {
+	rows := probe.NewRows(projected{m, n}, len(n.Sources))
+	return &full{&probe.Model{Artifact: m.Artifact, Job: n.Job, Plan: n.Plan, Rows: rows, Dense: n.Dense}, n, m.frequencies, m.samples}
+}
+
+// projected are the rows of a shape.
+type projected struct {
+	from *full
+	net  *distill.Net
+}
+
+// Pull implements trainer.Weights for rows.
+func (p projected) Pull(ctx context.Context, version uint64, wanted []client.Rows, _ [][]float32) error {
+	for _, w := range wanted {
+		source := p.from.table(p.net.Sources[w.Table]).Schema
+		read := client.Rows{Table: source.ID, Width: source.Width(), Keys: w.Keys, Values: make([]float32, len(w.Keys)*source.Width())}
+		if err := p.from.Rows.Pull(ctx, version, []client.Rows{read}, nil); err != nil {
+			return err
+		}
+		copy(w.Values, p.net.Project(w.Values, int(w.Table), read.Values))
+	}
+	return nil
+}
+
+// table describes one in the model's shape.
+func (m *full) table(id int) export.Table {
+	t := m.Artifact.Manifest.Tables[m.net.Sources[id]]
+	if t.Schema.ID = uint16(id); id >= len(m.Plan.Tables) {
+		return t
+	}
+	t.Schema.Name, t.Schema.Columns = m.Plan.Tables[id].Name, nil
+	for _, c := range m.Plan.Tables[id].Columns {
+		if c.Width > 0 {
+			t.Schema.Columns = append(t.Schema.Columns, pstable.Column{Name: c.Name, Width: c.Width})
+		}
+	}
+	return t
 }
 
 func withModel(ctx context.Context, dir string, do func(*probe.Model) error) error {
@@ -76,13 +144,14 @@ func withModel(ctx context.Context, dir string, do func(*probe.Model) error) err
 // frequenciesOf returns those of keys in a table, and 0 for keys without a row.
 func (m *full) frequenciesOf(ctx context.Context, table int, keys []shard.Key) ([]float32, error) {
 	values := make([]float32, len(keys))
-	return values, m.frequencies.Pull(ctx, 0, []client.Rows{{Table: uint16(table), Width: 1, Keys: keys, Values: values}}, nil)
+	return values, m.frequencies.Pull(ctx, 0, []client.Rows{{Table: uint16(m.net.Sources[table]), Width: 1, Keys: keys, Values: values}}, nil)
 }
 
 // scan calls f for every row of a table, by ascending key.
 func (m *full) scan(ctx context.Context, table int, f func(k shard.Key, row []float32, frequency float32)) error {
-	width := m.Artifact.Manifest.Tables[table].Schema.Width()
-	return m.Artifact.Scan(ctx, table, func(keys []shard.Key, weights []float32) error {
+	width := m.table(table).Schema.Width()
+	return m.Artifact.Scan(ctx, m.net.Sources[table], func(keys []shard.Key, weights []float32) error {
+		weights = m.net.Project(nil, table, weights)
 		frequencies, err := m.frequenciesOf(ctx, table, keys)
 		if err = cmp.Or(err, artifact.CheckFinite(weights)); err != nil {
 			return err
@@ -92,19 +161,6 @@ func (m *full) scan(ctx context.Context, table int, f func(k shard.Key, row []fl
 		}
 		return nil
 	})
-}
-
-// records reads a sample of the first of some splits that the job has, or else of its training records, and names that split.
-func (m *full) records(ctx context.Context, most int64, splits ...string) (*probe.Records, string, error) {
-	d := m.Job.Spec.Data
-	d.Root = m.root
-	split := append(slices.DeleteFunc(splits, func(s string) bool { return !d.Has(s) }), "train")[0]
-	data, err := dataset.OpenScoring(ctx, d, split, slog.New(slog.DiscardHandler)) // training has logged it all
-	if err != nil {
-		return nil, "", fmt.Errorf("a budget is measured on the %s split: %w", split, err)
-	}
-	r, err := probe.Read(ctx, data, split, most)
-	return r, split, errors.Join(err, data.Close())
 }
 
 // replaced are weights in which some tables are compact. The others are nil.

@@ -98,7 +98,7 @@ type stored struct {
 
 // store encodes a table. Of rows with the same short key, the one that gains most is kept.
 func (m *full) store(ctx context.Context, table int, p *plan) (s stored, err error) {
-	width := m.Artifact.Manifest.Tables[table].Schema.Width()
+	width := m.table(table).Schema.Width()
 	w := export.NewCompactWriter(p.Codebook, int64(p.rows))
 	type encoded struct {
 		key   shard.Key

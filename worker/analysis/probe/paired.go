@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
 )
 
@@ -39,6 +40,45 @@ func (s *Score) AUCError(other *Score) (bound float64) {
 // LogLossError is AUCError for the log loss.
 func (s *Score) LogLossError(other *Score) float64 {
 	return math.Sqrt(pairedVariance(s.Losses, other.Losses, s.Weights))
+}
+
+// EachTask returns the score of every task, or that of the only label.
+func (s *Score) EachTask() []*Score {
+	if len(s.Tasks) == 0 {
+		return []*Score{s}
+	}
+	return s.Tasks
+}
+
+// comparedParts is how many parts of the records tell the standard error of a metric that has no formula for it.
+const comparedParts = 64
+
+// Compare returns a metric of one task, its difference to that of another model on the same records, and the standard error of
+// the difference. What the task or the records do not define is 0.
+func (s *Score) Compare(other *Score, task int, metric string) (value, difference, chance float64) {
+	a, b := s.EachTask()[task], other.EachTask()[task]
+	value, has := a.Result.Values[metric]
+	switch {
+	case metric == eval.AUC:
+		value, difference, chance = a.AUC, a.AUC-b.AUC, a.AUCError(b)
+	case metric == eval.LogLoss:
+		value, difference, chance = a.LogLoss, a.LogLoss-b.LogLoss, a.LogLossError(b)
+	case has:
+		var own, others, weights []float64
+		for i, parts := 0, min(comparedParts, len(s.Losses)); i < parts; i++ {
+			if part := s.part(i, parts).Parts[task]; part.Samples > 0 {
+				own, others, weights = append(own, part.Values[metric]), append(others, other.part(i, parts).Parts[task].Values[metric]), append(weights, part.Weight)
+			}
+		}
+		difference, chance = value-b.Result.Values[metric], math.Sqrt(pairedVariance(own, others, weights))
+	}
+	defined := func(x float64) float64 {
+		if x-x != 0 {
+			return 0
+		}
+		return x
+	}
+	return defined(value), defined(difference), defined(chance)
 }
 
 // ownAUCs returns those of records that each have one. All classes get the same weight.

@@ -26,6 +26,8 @@ type Score struct {
 	Tasks []*Score `json:"-"`
 	// share is the part that a task has in these means.
 	share float64
+	// part measures one of so many equal parts of the records.
+	part func(i, parts int) eval.Result
 }
 
 // ScoreOf scores records with the rows of a model and dense tensors.
@@ -49,13 +51,17 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 func NewScore(head *model.Head, predictions, labels []float32, weights ...float32) *Score {
 	n, tasks := len(labels)/len(head.Tasks()), head.Tasks()
 	width := len(predictions) / max(1, n)
+	measure := func(lo, hi int) *eval.Accumulator {
+		block := &eval.Accumulator{}
+		head.MeasureWeighted(block, predictions[lo*width:hi*width], labels[lo*len(tasks):hi*len(tasks)], weights[min(lo, len(weights)):], nil)
+		return block
+	}
 	var blocks []*eval.Accumulator // those of workers and of predict, so that the log loss has the same bits
 	for lo := 0; lo < n; lo += job.EvaluationBlockRows {
-		block, hi := &eval.Accumulator{}, min(lo+job.EvaluationBlockRows, n)
-		head.MeasureWeighted(block, predictions[lo*width:hi*width], labels[lo*len(tasks):hi*len(tasks)], weights[min(lo, len(weights)):], nil)
-		blocks = append(blocks, block)
+		blocks = append(blocks, measure(lo, min(lo+job.EvaluationBlockRows, n)))
 	}
 	s := scoreOf(head.Merge(blocks...))
+	s.part = func(i, parts int) eval.Result { return head.Merge(measure(i*n/parts, (i+1)*n/parts)) }
 	if head.Plain || n == 0 {
 		for _, r := range head.WeightedRecords(0, predictions, labels, weights) {
 			s.add(r)

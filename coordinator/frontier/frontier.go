@@ -1,0 +1,88 @@
+// Package frontier is the coordinator's side of the search that a serving budget runs. It proposes candidates, has them scored,
+// and chooses the model to export. It sees no weights and no data, and its proposals depend only on the scores, so a search
+// can be repeated or taken over at any time.
+package frontier
+
+// The kinds of cuts, which each make a smaller model out of a larger one.
+const (
+	// Layers halves the hidden layers.
+	Layers = 'l'
+	// Fields and Dimensions remove those that matter least for what they cost.
+	Fields, Dimensions = 'f', 'd'
+	// Uniform halves the dimensions of all fields.
+	Uniform = 'u'
+	// Polish removes nothing, and trains for longer.
+	Polish = 'p'
+)
+
+// The values of Candidate.Method.
+const (
+	Full       = "full model"
+	TablesOnly = "rows and bits"
+	OneWidth   = "one dimension"
+	Supernet   = "supernet"
+)
+
+// Candidate names a model that a worker can derive from the full one.
+type Candidate struct {
+	// Cuts lead from the supernet to its shape.
+	Cuts string `json:"cuts,omitempty"`
+	// Method is empty if only the shape is to be scored.
+	Method string `json:"method,omitempty"`
+	// Budget is spec.budget.serving. Rows and bits are given up until the loss is expected to rise by the share TableLoss, or
+	// without that, until the model fits the budget.
+	Budget    string  `json:"budget,omitempty"`
+	TableLoss float64 `json:"table_loss,omitempty"`
+}
+
+// Point is a candidate with its scores.
+type Point struct {
+	Candidate
+	// Refused says why there is no such model.
+	Refused string `json:"refused,omitempty"`
+	// ShapeLoss is the share by which the cuts have raised the loss.
+	ShapeLoss float64 `json:"shape_loss"`
+	// Bytes is the size of the whole artifact. For a shape, it is an estimate without the tables.
+	Bytes      int64 `json:"artifact_bytes"`
+	TableBytes int64 `json:"table_bytes"`
+	// ServerBytes estimates one replica on the parameter servers, if training continued in this shape.
+	ServerBytes int64 `json:"server_bytes"`
+	// Cost is that of job.PredictionCost.
+	Cost   int64   `json:"prediction_nanoseconds"`
+	Hidden []int   `json:"hidden,omitempty"`
+	Fields []Field `json:"fields,omitempty"`
+	// Shortfall is what the model loses on validation records, plus one standard error, in the metric that suffers most.
+	// The unit is that metric's tolerance, so up to 1 the model is as good as the full one.
+	Shortfall float64 `json:"shortfall"`
+	// Score is only reported, and decides nothing.
+	Score Score `json:"score,omitzero"`
+}
+
+// Field is what a field of a model has kept. Fields that share a table each show all of it.
+type Field struct {
+	Name      string `json:"name"`
+	Dimension int    `json:"dimension"`
+	Rows      int64  `json:"rows"`
+	Bytes     int64  `json:"bytes"`
+}
+
+// Score is the job's main metric, and its difference to that of the full model on the same records.
+type Score struct {
+	Split      string  `json:"split"`
+	Task       string  `json:"task,omitempty"`
+	Metric     string  `json:"metric"`
+	Value      float64 `json:"value"`
+	Difference float64 `json:"difference"`
+	// Margin is half the width of the difference's 95 % interval.
+	Margin float64 `json:"margin"`
+}
+
+// Frontier is the result of a search.
+type Frontier struct {
+	// Points are the full model, and then others by descending size. Users count them from 1.
+	Points []Point `json:"points"`
+	// Chosen is the number of the point that the budget asks for, or 0 if none fits it.
+	Chosen int `json:"chosen"`
+	// Candidates is how many were scored.
+	Candidates int `json:"candidates"`
+}

@@ -1,0 +1,196 @@
+package budget
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/internal/distill"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// candidates computes those of one trained model. Each is a pure function of the model, its data and the candidate, so
+// all that is kept here and in the store only saves time.
+type candidates struct {
+	store frontier.Store
+	open  func(context.Context) (*full, error)
+
+	// The rest is filled in when it is first needed.
+	full    *full
+	teacher *distill.Teacher
+	judge   *judge
+	probed  map[string]*probed // by cuts
+}
+
+func (c *candidates) close() error {
+	if c.full == nil {
+		return nil
+	}
+	return c.full.close()
+}
+
+// score adds the files of some candidates to the store.
+func (c *candidates) score(ctx context.Context, all []frontier.Candidate) (err error) {
+	if c.full == nil {
+		if c.full, err = c.open(ctx); err != nil {
+			return err
+		}
+		c.probed = map[string]*probed{}
+	}
+	for _, one := range all {
+		began := time.Now() // DEBUG
+		p, err := c.point(ctx, one)
+		if err = cmp.Or(ctx.Err(), err); errors.Is(err, errTooSmall) || errors.Is(err, errNoShape) {
+			p = frontier.Point{Refused: err.Error()}
+		} else if err != nil {
+			return err
+		}
+		p.Candidate = one
+		debugPoint(p, began) // DEBUG
+		text, err := json.Marshal(p)
+		if err == nil {
+			err = c.store.Put(ctx, one, frontier.PointFile, text)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var errNoShape = errors.New("the model cannot be cut in this way")
+
+// shape returns the model that some cuts lead to. Without any, that is the supernet.
+func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, err error) {
+	// A warm start in a found shape would lose a little more every day. The winners of the older strategies have their own ways to read rows.
+	if j := c.full.Job.Spec; j.From != nil && j.Model.NarrowInputs || j.Embedding.Selector != nil ||
+		slices.ContainsFunc(c.full.Plan.Tables, func(t embedding.Table) bool { return t.OOV || t.Head }) {
+		return nil, errNoShape
+	}
+	if stored, err := c.store.Shape(ctx, cuts); err != nil {
+		return nil, err
+	} else if stored != nil {
+		return distill.Open(*stored)
+	}
+	if err := c.teach(ctx); err != nil {
+		return nil, err
+	}
+	if last := len(cuts) - 1; last < 0 {
+		n, err = c.teacher.Supernet()
+	} else if n, err = c.shape(ctx, cuts[:last]); err == nil {
+		n, err = c.teacher.Cut(ctx, n, cuts[last], uint64(len(cuts)))
+	}
+	if err != nil || n == nil {
+		return nil, cmp.Or(err, errNoShape)
+	}
+	return n, c.store.PutShape(ctx, cuts, n.Shape)
+}
+
+func (c *candidates) teach(ctx context.Context) error {
+	if c.teacher != nil {
+		return nil
+	}
+	data, err := dataset.Open(ctx, c.full.data, quiet)
+	if err != nil {
+		return fmt.Errorf("the search of a budget reads the job's data: %w", err)
+	}
+	c.teacher, err = distill.NewTeacher(ctx, c.full.Model, data)
+	return errors.Join(err, data.Close())
+}
+
+func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p frontier.Point, err error) {
+	m := c.full
+	if one.Cuts != "" {
+		n, err := c.shape(ctx, one.Cuts)
+		if err != nil {
+			return p, err
+		}
+		m = m.shaped(n)
+	}
+	if p, err = m.estimate(); err != nil || one == (frontier.Candidate{}) {
+		return p, err
+	}
+	if one.Method == "" {
+		if err := c.teach(ctx); err != nil {
+			return p, err
+		}
+		if p.ShapeLoss = c.teacher.Loss(m.net); p.ShapeLoss-p.ShapeLoss != 0 {
+			return p, errNoShape
+		}
+		return p, nil
+	}
+	if c.judge == nil {
+		if c.judge, err = newJudge(ctx, c.full); err != nil {
+			return p, err
+		}
+	}
+	if one.Method == frontier.Full {
+		p.Score = c.judge.reported(c.judge.test.full)
+		return p, m.describe(&p, m.Artifact.Manifest)
+	}
+	if c.probed[one.Cuts] == nil {
+		tables, logLoss, err := m.probe(ctx)
+		if err != nil {
+			return p, err
+		}
+		c.probed[one.Cuts] = &probed{m, tables, logLoss}
+	}
+	p.Candidate = one
+	file, err := c.probed[one.Cuts].compact(ctx, &p, c.judge)
+	if err != nil {
+		return p, err
+	}
+	return p, c.store.Put(ctx, one, frontier.ArtifactFile, file)
+}
+
+// An artifact takes about so many bytes beside its weights: once, and for each table.
+const manifestBytes, tableBytes = 3500, 450
+
+// estimate returns the sizes and the cost of the model's shape.
+func (m *full) estimate() (p frontier.Point, err error) {
+	var rows []int64
+	for id := range m.net.Sources {
+		rows = append(rows, m.table(id).Rows)
+	}
+	p.Hidden, p.Bytes = m.Job.Spec.Model.Hidden, int64(manifestBytes+tableBytes*len(rows))
+	for _, tensor := range m.Dense {
+		p.Bytes += int64(len(tensor))
+	}
+	alone := *m.Job
+	alone.Spec.Cluster.Shards, alone.Spec.Cluster.Replicas, alone.Spec.Budget.Training = 1, 1, ""
+	memory, err := alone.MemoryOfServers(rows, 1, 1)
+	if err != nil {
+		return p, err
+	}
+	p.ServerBytes = max(1, memory.Rows+memory.Dense)
+	p.Cost, err = m.Job.PredictionCost()
+	return p, err
+}
+
+// describe adds what the model's artifact has to its point.
+func (m *full) describe(p *frontier.Point, written *export.Manifest) (err error) {
+	for i, f := range m.Job.Spec.Data.ResolvedFields() {
+		kept := frontier.Field{Name: f.Name}
+		for _, part := range m.Plan.Fields[i] {
+			kept.Dimension = max(kept.Dimension, m.Plan.Tables[part.Table].EmbeddingWidth())
+		}
+		tables, _ := m.Plan.Holders(i)
+		for _, t := range tables {
+			kept.Rows, kept.Bytes = max(kept.Rows, written.Tables[t].Rows), kept.Bytes+written.Tables[t].File.Bytes
+		}
+		if !f.Unused {
+			p.Fields = append(p.Fields, kept)
+		}
+	}
+	p.TableBytes = report.SizesOf(written).TableBytes
+	p.Bytes, err = written.Bytes()
+	return err
+}

@@ -1,0 +1,161 @@
+package budget
+
+import (
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/artifact"
+)
+
+// probed is a model whose tables have been measured.
+type probed struct {
+	*full
+	tables  []*table
+	logLoss float64
+}
+
+// manifestGrowth bounds what the numbers in a manifest add when its tables get rows: once, and for each table and task.
+const manifestGrowth, manifestGrowthEach = 200, 50
+
+// compact chooses the rows and bits of a point, fills in its scores, and returns its artifact as a zip file.
+func (m *probed) compact(ctx context.Context, p *frontier.Point, j *judge) ([]byte, error) {
+	c, err := m.header(p.Candidate)
+	if err != nil {
+		return nil, err
+	}
+	r := &report.Budget{Size: p.Budget, Full: report.SizesOf(m.Artifact.Manifest)}
+	ceiling, sized := job.ParseBytes(p.Budget, uint64(r.Full.TableBytes))
+	if r.Limit = int64(ceiling); sized && !strings.HasSuffix(p.Budget, "%") {
+		empty, err := m.fit(ctx, math.MaxInt64, math.Inf(1))
+		if err == nil {
+			_, err = m.pack(p, c, *r, empty, j, j.test.full)
+		}
+		if err != nil {
+			return nil, err
+		}
+		r.Limit -= p.Bytes - p.TableBytes + int64(manifestGrowth+manifestGrowthEach*(len(empty)+len(m.Job.Spec.Data.Tasks)))
+	}
+	limit := r.Limit
+	if p.TableLoss > 0 {
+		limit = math.MaxInt64
+	}
+	all, err := m.fit(ctx, limit, cmp.Or(p.TableLoss, negligibleLoss))
+	if err != nil {
+		return nil, err
+	}
+	var rows replaced
+	for _, s := range all {
+		rows.tables = append(rows.tables, s.CompactTable)
+	}
+	tested, err := j.judge(ctx, p, servedJob(m.Job, p.Budget), rows, c.Dense)
+	if err != nil {
+		return nil, fault.Input(fmt.Errorf("with the budget %s: %w", p.Budget, err))
+	}
+	return m.pack(p, c, *r, all, j, tested)
+}
+
+// header returns the artifact of a candidate without its rows and scores.
+func (m *probed) header(of frontier.Candidate) (c export.CompactModel, err error) {
+	c = export.CompactModel{Manifest: *m.Artifact.Manifest, Dense: m.Dense, Int8: of.Method != frontier.TablesOnly}
+	served, to := servedJob(m.Job, of.Budget).WithoutUnused(), &c.Manifest
+	to.Job, to.Precision, to.Scores, to.Tables = served.JSON(), "", []checkpoint.Score{}, nil
+	to.Fields = slices.DeleteFunc(slices.Clone(to.Fields), func(f checkpoint.Field) bool {
+		return !slices.ContainsFunc(served.Spec.Data.ResolvedFields(), func(kept job.Field) bool { return kept.Name == f.Name })
+	})
+	for id := range m.tables {
+		to.Tables = append(to.Tables, m.table(id))
+	}
+	if to.Tensors, err = artifact.TensorsOf(served); c.Int8 && err == nil {
+		c.Dense = export.RoundDense(to.Tensors, m.Dense)
+	}
+	return c, err
+}
+
+// pack completes an artifact and the report in it, and describes it in its point.
+func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget, all []stored, j *judge, tested *probe.Score) ([]byte, error) {
+	for i, s := range all {
+		c.Tables, r.Tables = append(c.Tables, s.CompactTable), append(r.Tables, s.describe(m.table(i), m.tables[i].leftOut))
+	}
+	// predict would also compare the AUC within groups, which is not measured here.
+	if t := j.test; t.split != "train" && t.N == t.Total && m.Job.Spec.Data.Group == "" {
+		c.Manifest.Scores = []checkpoint.Score{{Split: t.split, Samples: uint64(t.N), AUC: tested.AUC, LogLoss: tested.LogLoss, Values: tested.Result.Values}}
+	}
+	var file bytes.Buffer
+	err := artifact.InScratch(func(dir string) error {
+		written, err := c.Write(dir + "-sizes")
+		if err != nil {
+			return err
+		}
+		r.Compact = report.SizesOf(written)
+		r.Full.Quality, r.Compact.Quality, r.Difference = qualityOf(j.test.full), qualityOf(tested), differenceOf(tested, j.test.full, j.test.split)
+		if c.Manifest.Budget, err = json.Marshal(r); err != nil {
+			return err
+		}
+		if written, err = c.Write(dir); err != nil {
+			return err
+		}
+		w := zip.NewWriter(&file)
+		p.Fields = nil
+		return errors.Join(m.describe(p, written), w.AddFS(os.DirFS(dir)), w.Close())
+	})
+	return file.Bytes(), err
+}
+
+// servedJob returns the job of a compact model. It takes rows as they are decoded, and the fallback stands in for missing ones.
+func servedJob(j *job.Job, size string) *job.Job {
+	exact := func(h *embedding.Head) *embedding.Head {
+		if h == nil {
+			return nil
+		}
+		return &embedding.Head{MinCount: h.MinCount, Width: h.Width}
+	}
+	served := *j
+	served.Spec.Budget.Serving = size
+	e := &served.Spec.Embedding
+	e.Precision, e.Scales, e.Head, e.Fields = embedding.F32, nil, exact(e.Head), slices.Clone(e.Fields)
+	for i := range e.Fields {
+		f := &e.Fields[i]
+		f.Precision, f.Scales, f.Head, f.OOV = "", nil, exact(f.Head), false
+	}
+	return &served
+}
+
+func (s stored) describe(of export.Table, leftOut string) report.BudgetTable {
+	t := report.BudgetTable{Name: of.Schema.Name, Rows: of.Rows, Kept: s.Rows, Bytes: s.Bytes(), LeftOut: leftOut,
+		Bits: float32(s.codeBits) / float32(max(1, s.Rows)), FalseMatches: float32(math.Ldexp(float64(s.Rows), -s.KeyBits))}
+	for _, form := range s.Forms {
+		t.Width = max(t.Width, len(form))
+	}
+	return t
+}
+
+func qualityOf(s *probe.Score) report.Quality {
+	q := report.Quality{AUC: report.Measure(s.AUC), LogLoss: s.LogLoss, Samples: uint64(len(s.Losses)), Tasks: report.Measured(s.Result).Tasks}
+	if s.OneLabel() {
+		q.AUC = report.Undefined
+	}
+	return q
+}
+
+// differenceOf compares two scores of the same records.
+func differenceOf(a, b *probe.Score, split string) report.Difference {
+	return report.Difference{Split: split, AUC: qualityOf(a).AUC - qualityOf(b).AUC, AUCMargin: report.Measure(sigmas * a.AUCError(b)),
+		LogLoss: a.LogLoss - b.LogLoss, LogLossMargin: report.Measure(sigmas * a.LogLossError(b))}
+}

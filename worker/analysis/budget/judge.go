@@ -1,0 +1,109 @@
+package budget
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/trainer"
+)
+
+// judgedRecords is on how many records two models are compared at most.
+const judgedRecords = 100_000
+
+// judge compares the predictions of candidates with those of the full model. The validation records decide, and the others only report.
+type judge struct {
+	monitor     job.Monitor
+	valid, test scored
+}
+
+// scored are records with the full model's score.
+type scored struct {
+	*probe.Records
+	split string
+	full  *probe.Score
+}
+
+func newJudge(ctx context.Context, m *full) (j *judge, err error) {
+	read := func(most int64, splits ...string) (s scored, err error) {
+		if s.Records, s.split, err = m.records(ctx, most, splits...); err == nil {
+			s.full, err = probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, s.Pieces)
+		}
+		return s, err
+	}
+	j = &judge{monitor: m.Job.Spec.Train.Monitor}
+	if j.valid, err = read(probedRecords, "valid"); err != nil {
+		return nil, err
+	}
+	if j.test = j.valid; m.data.Has("test") {
+		if j.test, err = read(judgedRecords, "test"); err != nil {
+			return nil, err
+		}
+	}
+	return j, nil
+}
+
+// tolerances say how much worse a model may be that counts as equally good, as a share of the full model's score. That of
+// the AUC is a difference.
+var tolerances = map[string]float64{eval.AUC: 0.0015, eval.LogLoss: 0.01, eval.RMSE: 0.005, eval.MAE: 0.005, eval.Accuracy: 0.005, eval.Recall: 0.02, eval.NDCG: 0.02}
+
+// mainMetric is that of a task. The accuracy of classes would hide all that does not change the likeliest one.
+func mainMetric(s *probe.Score) string {
+	switch kind := s.Result.Type; {
+	case kind == model.Regression:
+		return eval.RMSE
+	case kind == model.Retrieval:
+		return eval.Recall
+	case kind == model.Multiclass || s.OneLabel():
+		return eval.LogLoss
+	}
+	return eval.AUC
+}
+
+// judge fills in the scores of a point, and returns those that it reports. Every task counts, with its main metric and the monitored one.
+func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows trainer.Weights, dense [][]float32) (*probe.Score, error) {
+	s, err := probe.ScoreOf(ctx, of, rows, dense, j.valid.Pieces)
+	if err != nil {
+		return nil, err
+	}
+	for k, full := range j.valid.full.EachTask() {
+		for _, name := range []string{mainMetric(full), j.monitor.Metric} {
+			value, difference, chance := s.Compare(j.valid.full, k, name)
+			tolerance := tolerances[name]
+			if name != eval.AUC {
+				tolerance *= math.Abs(value - difference)
+			}
+			if metric, _ := eval.MetricNamed(name); !metric.Less {
+				difference = -difference
+			}
+			if tolerance > 0 {
+				p.Shortfall = max(p.Shortfall, (difference+chance)/tolerance)
+			}
+		}
+	}
+	if j.test != j.valid {
+		if s, err = probe.ScoreOf(ctx, of, rows, dense, j.test.Pieces); err != nil {
+			return nil, err
+		}
+	}
+	p.Score = j.reported(s)
+	return s, nil
+}
+
+// sigmas is how many standard errors a 95 % interval reaches to either side.
+const sigmas = 1.96
+
+// reported returns the main metric of the monitored task, or else of the first.
+func (j *judge) reported(s *probe.Score) frontier.Score {
+	tasks := s.EachTask()
+	k := max(0, slices.IndexFunc(tasks, func(t *probe.Score) bool { return t.Result.Task == j.monitor.Task }))
+	r := frontier.Score{Split: j.test.split, Task: tasks[k].Result.Task, Metric: mainMetric(tasks[k])}
+	r.Value, r.Difference, r.Margin = s.Compare(j.test.full, k, r.Metric)
+	r.Margin *= sigmas
+	return r
+}
