@@ -5,14 +5,12 @@ package frontier
 
 // The kinds of cuts, which each make a smaller model out of a larger one.
 const (
-	// Layers halves the hidden layers.
+	// Layers narrows the hidden layers.
 	Layers = 'l'
 	// Fields and Dimensions remove those that matter least for what they cost.
 	Fields, Dimensions = 'f', 'd'
 	// Uniform halves the dimensions of all fields.
 	Uniform = 'u'
-	// Polish removes nothing, and trains for longer.
-	Polish = 'p'
 )
 
 // The values of Candidate.Method.
@@ -40,8 +38,8 @@ type Point struct {
 	Candidate
 	// Refused says why there is no such model.
 	Refused string `json:"refused,omitempty"`
-	// ShapeLoss is the share by which the cuts have raised the loss.
-	ShapeLoss float64 `json:"shape_loss"`
+	// ShapeLoss is the share by which the cuts have raised the loss. Only a shape has it.
+	ShapeLoss float64 `json:"shape_loss,omitempty"`
 	// Bytes is the size of the whole artifact. For a shape, it is an estimate without the tables.
 	Bytes      int64 `json:"artifact_bytes"`
 	TableBytes int64 `json:"table_bytes"`
@@ -51,7 +49,7 @@ type Point struct {
 	Cost   int64   `json:"prediction_nanoseconds"`
 	Hidden []int   `json:"hidden,omitempty"`
 	Fields []Field `json:"fields,omitempty"`
-	// Shortfall is what the model loses on validation records, plus one standard error, in the metric that suffers most.
+	// Shortfall is the 95 % bound of what the model loses on validation records, in the metric that suffers most.
 	// The unit is that metric's tolerance, so up to 1 the model is as good as the full one.
 	Shortfall float64 `json:"shortfall"`
 	// Score is only reported, and decides nothing.

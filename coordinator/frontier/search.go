@@ -17,8 +17,12 @@ type Scorer func([]Candidate) ([]Point, error)
 var levels = []float64{0.0004, 0.002, 0.007, 0.025}
 
 const (
-	// shapeShare is the part of a level that cuts may use. The rest is for rows and bits.
-	shapeShare = 0.4
+	// shapeShare is the largest part of a level that cuts may use. The rest is for rows and bits.
+	shapeShare = 0.9
+	// The tables are expected to shrink with this power of the loss that they may cause.
+	tablePower = 0.35
+	// sideWeight is how much the cost of a prediction and the servers' memory each count beside the bytes of a point.
+	sideWeight = 0.3
 	// cutsMax bounds the cuts of a search.
 	cutsMax = 40
 	// refinements is how often a budget of auto halves the gap between a good point and the next level.
@@ -35,6 +39,8 @@ type search struct {
 	scored map[Candidate]Point
 	// shapes are each cut from the one before. points are the complete models, the full one first.
 	shapes, points []Point
+	// plain is the full network with fewer rows and bits. It tells how large the tables are.
+	plain Point
 }
 
 // Search finds the frontier of a model, and its best point for a budget.
@@ -44,6 +50,7 @@ func Search(budget job.Budget, scorer Scorer) (*Frontier, error) {
 		return nil, s.err
 	}
 	s.shrink()
+	s.plain = s.score(Candidate{Method: TablesOnly, Budget: budget.Serving, TableLoss: levels[1]})[0]
 	var planned []Candidate
 	for _, level := range levels {
 		planned = append(planned, s.at(level))
@@ -56,7 +63,7 @@ func Search(budget job.Budget, scorer Scorer) (*Frontier, error) {
 		s.fill(shown)
 	}
 	plain, uniform := like, like
-	plain.Method, uniform.Method, uniform.Cuts = TablesOnly, OneWidth, string([]byte{Uniform, Polish})
+	plain.Method, uniform.Method, uniform.Cuts = TablesOnly, OneWidth, string(Uniform)
 	shown = append(shown, s.score(plain, uniform)...)
 	if s.err != nil {
 		return nil, s.err
@@ -102,7 +109,7 @@ func (s *search) shrink() {
 	limit, sized := job.ParseBytes(s.budget.Serving, math.MaxInt64/4)
 	for len(s.shapes) <= cutsMax && !math.IsInf(prices[cheapest()], 1) {
 		last, kind := s.shapes[len(s.shapes)-1], cheapest()
-		if last.ShapeLoss > shapeShare*slices.Max(levels) && s.quick(last) && (!sized || 2*uint64(last.Bytes) < limit) {
+		if last.ShapeLoss > slices.Max(levels)/2 && s.quick(last) && (!sized || 2*uint64(last.Bytes) < limit) {
 			return
 		}
 		next := s.score(Candidate{Cuts: last.Cuts + string(kind)})[0]
@@ -133,23 +140,21 @@ func (s *search) fits(p Point) bool {
 
 // at proposes the smallest model that is expected to lose a share.
 func (s *search) at(level float64) Candidate {
+	left := func(p Point) float64 { return level - min(max(0, p.ShapeLoss), shapeShare*level) }
+	size := func(p Point) float64 {
+		tables := float64(float64(s.plain.TableBytes) * kernel.Pow(levels[1]/left(p), tablePower))
+		return (float64(p.Bytes) + tables) * kernel.Pow(float64(p.Cost)*float64(p.ServerBytes), sideWeight)
+	}
 	shape := s.shapes[0]
 	for _, next := range s.shapes {
-		if next.ShapeLoss <= shapeShare*level || !s.quick(shape) {
+		if next.ShapeLoss <= shapeShare*level && size(next) < size(shape) || !s.quick(shape) {
 			shape = next
 		}
 	}
-	return Candidate{Method: Supernet, Cuts: polished(shape), Budget: s.budget.Serving, TableLoss: (1 - shapeShare) * level}
+	return Candidate{Method: Supernet, Cuts: shape.Cuts, Budget: s.budget.Serving, TableLoss: left(shape)}
 }
 
-func polished(shape Point) string {
-	if shape.Cuts == "" {
-		return ""
-	}
-	return shape.Cuts + string(Polish)
-}
-
-// refine looks between the levels for a smaller model that is still good, and returns its TableLoss.
+// refine looks between the levels for a smaller model that is still good, and returns its level.
 func (s *search) refine(planned []Point) float64 {
 	bounds, good := slices.Concat([]float64{levels[0] / 16}, levels, []float64{4 * slices.Max(levels)}), 0
 	for good < len(planned) && planned[good].Shortfall <= 1 {
@@ -163,7 +168,7 @@ func (s *search) refine(planned []Point) float64 {
 			high = level
 		}
 	}
-	return s.at(low).TableLoss
+	return low
 }
 
 // fill gives the whole budget to the shapes of the levels around it, or else to smaller ones.
@@ -173,7 +178,7 @@ func (s *search) fill(planned []Point) {
 	first := slices.IndexFunc(planned, s.fits)
 	if first < 0 {
 		first = len(planned) - 1
-		add(polished(s.shapes[len(s.shapes)-1]))
+		add(s.shapes[len(s.shapes)-1].Cuts)
 	}
 	for _, p := range planned[max(0, first-2) : first+1] {
 		add(p.Cuts)
@@ -188,7 +193,7 @@ func (s *search) choose() (chosen Point, ok bool) {
 	if len(within) == 0 {
 		return chosen, false
 	}
-	bound := negligible + max(0, slices.MinFunc(within, func(a, b Point) int { return cmp.Compare(a.Shortfall, b.Shortfall) }).Shortfall)
+	bound := negligible + slices.MinFunc(within, func(a, b Point) int { return cmp.Compare(a.Shortfall, b.Shortfall) }).Shortfall
 	if auto {
 		bound = max(bound, 1)
 	}

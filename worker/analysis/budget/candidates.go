@@ -141,7 +141,7 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 		if err != nil {
 			return p, err
 		}
-		c.probed[one.Cuts] = &probed{m, tables, logLoss}
+		c.probed[one.Cuts] = &probed{m, tables, logLoss, map[float64]choice{}}
 	}
 	p.Candidate = one
 	file, err := c.probed[one.Cuts].compact(ctx, &p, c.judge)

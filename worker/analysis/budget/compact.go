@@ -29,6 +29,8 @@ type probed struct {
 	*full
 	tables  []*table
 	logLoss float64
+	// choices has those so far, by their price.
+	choices map[float64]choice
 }
 
 // manifestGrowth bounds what the numbers in a manifest add when its tables get rows: once, and for each table and task.

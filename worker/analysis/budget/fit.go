@@ -104,15 +104,19 @@ type choice struct {
 	bytes, loss float64
 }
 
-func choose(tables []*table, price float64) choice {
+func (m *probed) choose(price float64) choice {
+	if c, known := m.choices[price]; known {
+		return c
+	}
 	c := choice{price: price}
-	for _, t := range tables {
+	for _, t := range m.tables {
 		p := emptyPlan(t.absent)
 		if t.leftOut == "" {
 			p = t.plan(price)
 		}
 		c.plans, c.bytes, c.loss = append(c.plans, p), c.bytes+float64(p.bits/8), c.loss+p.loss
 	}
+	m.choices[price] = c
 	return c
 }
 
@@ -129,7 +133,7 @@ const (
 
 // within returns the lowest price's choice whose estimate fits some bytes, or a smaller one that loses next to nothing.
 // tried has the choices so far, which it adds to.
-func within(ctx context.Context, tables []*table, tried *[]choice, bytes, negligible float64) choice {
+func (m *probed) within(ctx context.Context, tried *[]choice, bytes, negligible float64) choice {
 	for {
 		best, low := (*tried)[0], float64(lowestPrice)
 		for _, c := range *tried {
@@ -145,7 +149,7 @@ func within(ctx context.Context, tables []*table, tried *[]choice, bytes, neglig
 		if best.bytes > bytes*(1+filled)/2 || best.price < 1.01*low || best.loss < 1.2*negligible || ctx.Err() != nil {
 			return best
 		}
-		*tried = append(*tried, choose(tables, math.Sqrt(low*best.price)))
+		*tried = append(*tried, m.choose(math.Sqrt(low*best.price)))
 	}
 }
 
@@ -155,14 +159,13 @@ var errTooSmall = errors.New("the budget is too small")
 // fit returns the tables in at most so many bytes, or in fewer that raise the loss by a share. The sizes of plans are estimates, so it
 // encodes them and corrects its aim.
 func (m *probed) fit(ctx context.Context, limit int64, share float64) (best []stored, err error) {
-	tables := m.tables
-	tried, aim, most := []choice{choose(tables, highestPrice)}, float64(limit)*(3+filled)/4, int64(0)
+	tried, aim, most := []choice{m.choose(highestPrice)}, float64(limit)*(3+filled)/4, int64(0)
 	for attempt, last := 1, 0.0; ; attempt++ {
-		c := within(ctx, tables, &tried, aim, share*m.logLoss)
+		c := m.within(ctx, &tried, aim, share*m.logLoss)
 		if c.price == last {
 			break
 		}
-		all, bytes := make([]stored, len(tables)), int64(0)
+		all, bytes := make([]stored, len(m.tables)), int64(0)
 		for i, p := range c.plans {
 			if all[i], err = m.store(ctx, i, p); err != nil {
 				return nil, err

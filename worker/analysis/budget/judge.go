@@ -71,6 +71,7 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 	if err != nil {
 		return nil, err
 	}
+	var shortfalls []float64
 	for k, full := range j.valid.full.EachTask() {
 		for _, name := range []string{mainMetric(full), j.monitor.Metric} {
 			value, difference, chance := s.Compare(j.valid.full, k, name)
@@ -82,9 +83,12 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 				difference = -difference
 			}
 			if tolerance > 0 {
-				p.Shortfall = max(p.Shortfall, (difference+chance)/tolerance)
+				shortfalls = append(shortfalls, (difference+float64(oneSided*chance))/tolerance)
 			}
 		}
+	}
+	if len(shortfalls) > 0 {
+		p.Shortfall = slices.Max(shortfalls)
 	}
 	if j.test != j.valid {
 		if s, err = probe.ScoreOf(ctx, of, rows, dense, j.test.Pieces); err != nil {
@@ -95,8 +99,8 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 	return s, nil
 }
 
-// sigmas is how many standard errors a 95 % interval reaches to either side.
-const sigmas = 1.96
+// sigmas is how many standard errors a 95 % interval reaches to either side, and oneSided is the same for a 95 % bound.
+const sigmas, oneSided = 1.96, 1.645
 
 // reported returns the main metric of the monitored task, or else of the first.
 func (j *judge) reported(s *probe.Score) frontier.Score {

@@ -95,6 +95,10 @@ func (s *Score) ownAUCs() (aucs, weights []float64) {
 
 // placements has, for each record with a label, the share of the other label's records that score lower.
 func (s *Score) placements(label float32) (shares, weights []float64) {
+	known := &s.placed[int(label)]
+	if known.shares != nil {
+		return known.shares, known.weights
+	}
 	others := slices.DeleteFunc(slices.Clone(s.records), func(r model.Record) bool { return r.Label == label })
 	slices.SortFunc(others, func(a, b model.Record) int { return cmp.Compare(a.Score, b.Score) })
 	before := make([]float64, len(others)+1)
@@ -108,6 +112,7 @@ func (s *Score) placements(label float32) (shares, weights []float64) {
 			shares, weights = append(shares, (before[below]+before[upTo])/(2*before[len(others)])), append(weights, float64(r.Weight))
 		}
 	}
+	known.shares, known.weights = shares, weights
 	return shares, weights
 }
 

@@ -26,6 +26,8 @@ type Score struct {
 	Tasks []*Score `json:"-"`
 	// share is the part that a task has in these means.
 	share float64
+	// placed has the results of placements.
+	placed [2]struct{ shares, weights []float64 }
 	// part measures one of so many equal parts of the records.
 	part func(i, parts int) eval.Result
 }

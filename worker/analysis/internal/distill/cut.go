@@ -17,10 +17,12 @@ type edit func(*job.Spec)
 // Cut returns a smaller model of one of the kinds of package frontier, or nil if there is none. The seed draws its lessons.
 func (t *Teacher) Cut(ctx context.Context, from *Net, kind byte, seed uint64) (*Net, error) {
 	var edits []edit
-	steps := t.steps
 	switch kind {
 	case frontier.Layers:
-		edits = narrowerLayers(from.Job)
+		if n := t.cut(from, narrowerLayers(from.Job, 2)); n != nil && t.distance(n) < t.distance(from)+cutLoss {
+			return n, t.tune(ctx, n, seed)
+		}
+		edits = narrowerLayers(from.Job, 3)
 	case frontier.Fields, frontier.Dimensions:
 		edits = t.cheapest(from, kind)
 	case frontier.Uniform:
@@ -29,17 +31,24 @@ func (t *Teacher) Cut(ctx context.Context, from *Net, kind byte, seed uint64) (*
 				edits = append(edits, withWidth(of.Fields, (width+1)/2))
 			}
 		}
-	case frontier.Polish:
-		edits, steps = []edit{func(*job.Spec) {}}, int(knob("POLISH", 3))*steps
 	}
+	n := t.cut(from, edits)
+	if n == nil {
+		return nil, nil
+	}
+	return n, t.tune(ctx, n, seed)
+}
+
+// cut returns the model with those edits that its network allows, or nil if there are none.
+func (t *Teacher) cut(from *Net, edits []edit) *Net {
 	n := t.edited(from, edits...)
-	if n == nil { // the network rules some of them out
+	if n == nil {
 		for _, e := range edits {
 			n = cmp.Or(t.edited(cmp.Or(n, from), e), n)
 		}
 	}
 	if n == nil {
-		return nil, nil
+		return nil
 	}
 	widest := 1
 	for _, of := range n.Plan.Tables {
@@ -50,10 +59,7 @@ func (t *Teacher) Cut(ctx context.Context, from *Net, kind byte, seed uint64) (*
 	}
 	t.inherit(n, from)
 	t.level(n)
-	if knob("V", 0) > 1 {
-		t.Loss(n)
-	}
-	return n, t.tune(ctx, n, steps, seed)
+	return n
 }
 
 // edited returns a model with its maps but without dense tensors. It is nil unless the result is a valid job whose weights
@@ -106,8 +112,8 @@ func (t *Teacher) edited(from *Net, edits ...edit) *Net {
 // leastUnits is the width below which a layer costs next to nothing.
 const leastUnits = 4
 
-// narrowerLayers has an edit for each hidden layer.
-func narrowerLayers(j *job.Job) (edits []edit) {
+// narrowerLayers has an edit for each hidden layer, which keeps so many quarters of it.
+func narrowerLayers(j *job.Job, quarters int) (edits []edit) {
 	lists := func(m *model.Spec) [][]int {
 		all := [][]int{m.Hidden, m.Hidden2, m.TaskHidden, m.TowerHidden, m.BottomHidden}
 		for _, b := range m.Blocks {
@@ -118,7 +124,7 @@ func narrowerLayers(j *job.Job) (edits []edit) {
 	for l, widths := range lists(&j.Spec.Model) {
 		for i, width := range widths {
 			if width > leastUnits {
-				edits = append(edits, func(s *job.Spec) { lists(&s.Model)[l][i] = max(leastUnits, width/2) })
+				edits = append(edits, func(s *job.Spec) { lists(&s.Model)[l][i] = max(leastUnits, width*quarters/4) })
 			}
 		}
 	}
@@ -148,25 +154,29 @@ func withWidth(fields []int, width int) edit {
 // of the model's burden that it saves.
 type removal struct {
 	edit
-	price float64
+	loss, price float64
 }
 
 const (
 	// A cut removes between these shares of the fields or dimensions. Those that stay are measured again, so that two which
 	// stand in for each other are seldom both lost.
-	leastShare, mostShare = 0.12, 0.5
+	leastShare, mostShare = 0.08, 0.5
 	// Between them, it takes those whose price is below freePrice, or at most priceSpread times that at leastShare.
 	freePrice, priceSpread = 1e-3, 3
+	// It also ends once it is expected to raise the loss by this share.
+	cutLoss = 0.006
 )
 
 // cheapest returns the fields or the dimensions to remove next.
 func (t *Teacher) cheapest(n *Net, kind byte) (edits []edit) {
 	all := t.removals(n, kind)
 	slices.SortStableFunc(all, func(a, b removal) int { return cmp.Compare(a.price, b.price) })
+	least, loss := int(leastShare*float64(len(all))), 0.0
 	for i, r := range all {
-		if r.price <= max(freePrice, priceSpread*all[int(leastShare*float64(len(all)))].price) && float64(i) < mostShare*float64(len(all)) {
-			edits = append(edits, r.edit)
+		if loss += r.loss; i > least && (loss > cutLoss || r.price > max(freePrice, priceSpread*all[least].price) || float64(i) >= mostShare*float64(len(all))) {
+			break
 		}
+		edits = append(edits, r.edit)
 	}
 	return edits
 }
@@ -200,15 +210,16 @@ func (t *Teacher) removals(n *Net, kind byte) (all []removal) {
 			}
 			for width := of.EmbeddingWidth() - 1; width >= least; width-- {
 				m := tables[i][n.embeddingColumn()]
-				price = max(price, (m.loss(width, t.trust)-m.loss(width+1, t.trust))/total/saved) // the later ones go first
-				all = append(all, removal{withWidth(of.Fields, width), price})
+				loss := (m.loss(width, t.trust) - m.loss(width+1, t.trust)) / total
+				price = max(price, loss/saved) // the later ones go first
+				all = append(all, removal{withWidth(of.Fields, width), loss, price})
 			}
 		case !needed:
 			loss, saved := 0.0, (1/float64(len(tables))+float64(of.Width)/allDims+memory[i]/allMemory)/3
 			for _, m := range tables[i] {
 				loss += m.loss(0, t.trust)
 			}
-			all = append(all, removal{func(s *job.Spec) { s.Data.Fields[f].Unused = true }, loss / total / saved})
+			all = append(all, removal{func(s *job.Spec) { s.Data.Fields[f].Unused = true }, loss / total, loss / total / saved})
 		}
 	}
 	return all

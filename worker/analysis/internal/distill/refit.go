@@ -137,7 +137,7 @@ func (t *Teacher) inherit(n, from *Net) {
 	n.Dense = cloned(from.Dense)
 	moves := now.Moves(old)
 	for i, p := range params {
-		if in := measured[p.Name]; in != nil && knob("REFIT", 1) > 0 {
+		if in := measured[p.Name]; in != nil {
 			in.refit(n.Dense[i], n.Dense[i+1], moves[p.Name].From(1))
 		}
 		if m, moved := moves[p.Name]; moved {

@@ -38,14 +38,14 @@ func (t *Teacher) Supernet() (*Net, error) {
 	}
 	all, _ := t.importance(n)
 	axes := model.NestedAxes(n.network)
-	try := func(tables ...int) bool {
+	try := func(tolerance float64, tables ...int) bool {
 		var of []*moments
 		for _, i := range tables {
 			of = append(of, all[i][c])
 		}
 		before := n.Shape
 		n.rotate(axes, tables, principal(of))
-		if _, divergence := t.examine(n, t.lessons[:1]); divergence < 1e-6*t.loss {
+		if _, divergence := t.examine(n, t.lessons[:1]); divergence < tolerance*t.loss {
 			return true
 		}
 		n.Shape = before
@@ -53,12 +53,12 @@ func (t *Teacher) Supernet() (*Net, error) {
 	}
 	var together []int
 	for i := range all {
-		if all[i] != nil && all[i][c].dim == n.Plan.Columns[c].Width && !try(i) {
+		if all[i] != nil && all[i][c].dim == n.Plan.Columns[c].Width && !try(1e-10, i) {
 			together = append(together, i)
 		}
 	}
 	if len(together) > 1 {
-		debug("together %d of %d: %v", len(together), len(all), try(together...))
+		try(1e-6, together...)
 	}
 	return n, nil
 }
@@ -74,7 +74,7 @@ func principal(of []*moments) []float32 {
 		}
 		gemm.Gemm(false, false, d, d, d, covariance, d, m.gg, d, product, d, true)
 	}
-	kernel.Scale(1/max(sqrt(kernel.SumSquares(product)), tiny), product)
+	kernel.Scale(1/max(slices.Max(product), -slices.Min(product), tiny), product)
 	kernel.Axpy(1e-3, identity(d), product) // so that it has full rank
 	q, next := identity(d), make([]float32, d*d)
 	for range 40 {

@@ -69,7 +69,7 @@ func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set) (t *Teac
 		held := min(examsMax, len(t.lessons)/8)
 		t.exams, t.lessons = t.lessons[:max(1, held)], t.lessons[held:]
 	}
-	t.steps = int(min(max(train.Rows()/batchRecords, stepsMin), int64(knob("STEPS", stepsMax))))
+	t.steps = int(min(max(2*train.Rows()/batchRecords, stepsMin), stepsMax))
 	t.loss, _ = t.examine(t.whole, t.exams)
 	return t, nil
 }
@@ -110,7 +110,7 @@ func (t *Teacher) readExams(ctx context.Context, valid *dataset.Split) error {
 		}
 		t.exams, records = append(t.exams, b), records+float64(b.N)
 	}
-	t.trust = knob("TRUST", 0.5) * records / (records + halfTrusted)
+	t.trust = records / (2 * (records + halfTrusted))
 	return nil
 }
 
@@ -244,6 +244,5 @@ const tiny = 1e-20
 // show that what is missing was overfitted.
 func (t *Teacher) Loss(n *Net) float64 {
 	loss, divergence := t.examine(n, t.exams)
-	debug("   kl %.5f real %.5f", divergence/t.loss, loss/t.loss-1)
 	return (float64(t.trust*(loss-t.loss)) + float64((1-t.trust)*divergence)) / t.loss
 }

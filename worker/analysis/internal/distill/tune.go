@@ -13,18 +13,39 @@ import (
 )
 
 const (
-	// A cut is followed by one pass over the training records, within these numbers of steps.
+	// A cut is followed by two passes over the training records, within these numbers of steps.
 	stepsMin, stepsMax = 24, 128
-	// learningRate is Adam's, relative to the size of the weights.
-	learningRate = 0.02
+	// learningRate is Adam's, relative to the size of the weights and to the root of the distance from the teacher.
+	learningRate = 0.2
+	// closeEnough is the distance below which a model is not trained.
+	closeEnough = 1e-4
 )
 
 // trained is a tensor or a map while it is trained. rates has a factor for each weight.
 type trained struct{ weights, gradient, rates, slots []float32 }
 
-// tune trains a model on the teacher's outputs. The seed draws the lessons.
-func (t *Teacher) tune(ctx context.Context, n *Net, steps int, seed uint64) error {
-	adam, err := optim.New(optim.Config{Name: optim.Adam, LearningRate: float32(knob("LR", learningRate))}.WithDefaults())
+// distance is the divergence on a few held-out records, as a share of the loss.
+func (t *Teacher) distance(n *Net) float64 {
+	_, divergence := t.examine(n, t.exams[:min(12, len(t.exams))])
+	return divergence / t.loss
+}
+
+// tune trains a model on the teacher's outputs, unless that does not bring it closer. The seed draws the lessons.
+func (t *Teacher) tune(ctx context.Context, n *Net, seed uint64) error {
+	distance, before := t.distance(n), n.Shape
+	if !(distance > closeEnough) {
+		return nil
+	}
+	n.Dense, n.Maps = cloned(n.Dense), cloned(n.Maps)
+	err := t.train(ctx, n, float32(learningRate*math.Sqrt(min(distance, 0.03))), seed)
+	if !(t.distance(n) < distance) {
+		n.Shape = before
+	}
+	return err
+}
+
+func (t *Teacher) train(ctx context.Context, n *Net, rate float32, seed uint64) error {
+	adam, err := optim.New(optim.Config{Name: optim.Adam, LearningRate: rate}.WithDefaults())
 	if err != nil {
 		return err
 	}
@@ -41,13 +62,13 @@ func (t *Teacher) tune(ctx context.Context, n *Net, steps int, seed uint64) erro
 		}
 	}
 	var change []float32
-	for step := 0; step < steps && ctx.Err() == nil; step++ {
+	for step := 0; step < t.steps && ctx.Err() == nil; step++ {
 		b := t.lessons[random.Permute(seed, uint64(len(t.lessons)), uint64(step%len(t.lessons)))]
 		_, gradient := t.divergence(b, n.forward(b))
 		n.backward(b, gradient)
 		n.mapGradients(b, dMaps)
 		// The rate rises for an eighth of the steps, and then falls to 0.
-		at := optim.Step{T: uint64(step + 1), Rate: float32(min(7*(step+1), steps-step)) / float32(steps)}
+		at := optim.Step{T: uint64(step + 1), Rate: float32(min(7*(step+1), t.steps-step)) / float32(t.steps)}
 		for _, p := range all {
 			change = resized(change, len(p.weights))
 			clear(change)
@@ -89,7 +110,7 @@ func (t *Teacher) mapRates(n *Net, table int) (rates []float32) {
 	for c, from := range source.Columns {
 		for range from.Width {
 			for k, to := range n.Plan.Tables[table].Columns {
-				rates = append(rates, slices.Repeat([]float32{float32(knob("MAP", 1)) * sizes[k] / sizes[c] / sqrt(float32(source.Width))}, to.Width)...)
+				rates = append(rates, slices.Repeat([]float32{sizes[k] / sizes[c] / sqrt(float32(source.Width))}, to.Width)...)
 			}
 		}
 	}
