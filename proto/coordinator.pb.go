@@ -2116,13 +2116,15 @@ func (x *JobStatus) GetOutage() string {
 
 // Publication tells whether the model of a job has reached its place of models.
 type Publication struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Models        string                 `protobuf:"bytes,1,opt,name=models,proto3" json:"models,omitempty"`                     // location of the place
-	Model         string                 `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"`                       // location of the model; empty until it is published
-	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`                       // why the last attempt failed; the coordinator tries again
-	Term          uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`                        // of the coordinator that is to publish it; the next leader starts over
-	HeldBack      []string               `protobuf:"bytes,5,rep,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"` // why the publishing gate holds the model back
-	Outage        bool                   `protobuf:"varint,20,opt,name=outage,proto3" json:"outage,omitempty"`                   // the error is an outage of the store
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Models   string                 `protobuf:"bytes,1,opt,name=models,proto3" json:"models,omitempty"`                     // location of the place
+	Model    string                 `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"`                       // location of the model; empty until it is published
+	Error    string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`                       // why the last attempt failed; the coordinator tries again
+	Term     uint64                 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`                        // of the coordinator that is to publish it; the next leader starts over
+	HeldBack []string               `protobuf:"bytes,5,rep,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"` // why the publishing gate holds the model back
+	Outage   bool                   `protobuf:"varint,20,opt,name=outage,proto3" json:"outage,omitempty"`                   // the error is an outage of the store
+	// JSON: members of the published result.json, such as the budget, for clients that cannot read the store.
+	Findings      []byte `protobuf:"bytes,21,opt,name=findings,proto3" json:"findings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2197,6 +2199,13 @@ func (x *Publication) GetOutage() bool {
 		return x.Outage
 	}
 	return false
+}
+
+func (x *Publication) GetFindings() []byte {
+	if x != nil {
+		return x.Findings
+	}
+	return nil
 }
 
 // FieldStatus is what the data have of a field, and how its embedding does.
@@ -3333,7 +3342,7 @@ type Errand struct {
 	Id         string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Checkpoint string                 `protobuf:"bytes,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // of the model
 	Models     string                 `protobuf:"bytes,3,opt,name=models,proto3" json:"models,omitempty"`         // the model store
-	// Either the model is exported to the store as name, or the publishing gate judges the job.
+	// With a name the model is exported to the store, with a job the publishing gate judges it, and with both its result is written.
 	Name string     `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	Job  *JobStatus `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
 	Once bool       `protobuf:"varint,6,opt,name=once,proto3" json:"once,omitempty"` // the job is not a follower's
@@ -6398,14 +6407,15 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"resharding\x18P \x01(\v2\x15.fathom.v1.ReshardingR\n" +
 	"resharding\x12!\n" +
 	"\fearliest_end\x18Z \x01(\x04R\vearliestEnd\x12\x16\n" +
-	"\x06outage\x18d \x01(\tR\x06outage\"\x9a\x01\n" +
+	"\x06outage\x18d \x01(\tR\x06outage\"\xb6\x01\n" +
 	"\vPublication\x12\x16\n" +
 	"\x06models\x18\x01 \x01(\tR\x06models\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\tR\x05model\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x12\n" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x1b\n" +
 	"\theld_back\x18\x05 \x03(\tR\bheldBack\x12\x16\n" +
-	"\x06outage\x18\x14 \x01(\bR\x06outage\"\x8e\x02\n" +
+	"\x06outage\x18\x14 \x01(\bR\x06outage\x12\x1a\n" +
+	"\bfindings\x18\x15 \x01(\fR\bfindings\"\x8e\x02\n" +
 	"\vFieldStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06values\x18\x02 \x01(\x04R\x06values\x12\x1a\n" +
