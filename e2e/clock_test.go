@@ -19,7 +19,7 @@ var wallClock = map[string]string{
 	"coordinator/report/":                     "shown to people",
 	"coordinator/report/jobtest/":             "a moment that tests have fixed",
 	"cmd/internal/platform/process/expiry.go": "when a certificate ends, shown",
-	"coordinator/follow/days.go":              "when a model was trained, shown",
+	"cmd/internal/reporting/follow/days.go":   "when a model was trained, shown",
 	"cmd/internal/inference/serve/usage.go":   "when a model last answered, for Triton's statistics",
 	"cmd/internal/training/draft/column.go":   "a time in the data, not the clock",
 	"cmd/internal/reporting/tensorboard/":     "when something was told, for TensorBoard",
@@ -37,7 +37,7 @@ var wallClock = map[string]string{
 	"coordinator/status.go":              "seconds of the phase, shown",
 
 	"ps/checkpoint/verify.go":                   "when a file was written, which is only compared for equality",
-	"coordinator/follow/publisher.go":           "when a job began, to tell whether another was published meanwhile; a wrong clock can misjudge that, but alters no model",
+	"coordinator/publish/publisher.go":          "when a job began, to tell whether another was published meanwhile; a wrong clock can misjudge that, but alters no model",
 	"ps/replica/entry.go":                       "raft's note of when an entry was appended, for metrics; unchanged in the log",
 	"ps/replica/entrywire.go":                   "likewise, on its way",
 	"ps/server.go":                              "a number that tells processes of a server apart; a smaller one waits until the other has fallen silent",

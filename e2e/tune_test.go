@@ -155,6 +155,11 @@ func TestATuningRefusesOtherRecordsAndGivesAWarmStart(t *testing.T) {
 	taste := func(item, _ int) float64 { return float64(item%3) - 1 }
 	dir, train, valid := t.TempDir(), clicks(t, 1, 600, taste), clicks(t, 2, 600, taste)
 	r := tune(t, dir, writeFile(t, "job.yaml", fmt.Sprintf(tunedJob, train, valid, "")), "--trials", "3")
+	for file, want := range map[string]string{"result.json": `"feature_importance"`, "report.html": "linear baseline"} {
+		if text, err := os.ReadFile(filepath.Join(dir, file)); !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %s: %v", file, want, err)
+		}
+	}
 	move := func(from, to string) {
 		if err := os.Rename(from, to); err != nil {
 			t.Fatal(err)

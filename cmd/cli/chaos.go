@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -27,7 +26,7 @@ type chaosFlags struct {
 }
 
 func (a *app) newChaos() *cobra.Command {
-	f := chaosFlags{run: runFlags{sizes: map[string]*int{}}}
+	var f chaosFlags
 	cmd := &cobra.Command{
 		Use:   "chaos JOB.yaml",
 		Short: "Train a job while its processes are killed and stopped, and compare the model",
@@ -45,23 +44,15 @@ code is 1.`,
 			if err := f.check(); err != nil {
 				return err
 			}
-			sets := f.run.sets
-			for _, s := range sizeFlags {
-				if cmd.Flags().Changed(s.flag) {
-					sets = append(sets, s.path+"="+strconv.Itoa(*f.run.sizes[s.flag]))
-				}
-			}
-			j, err := a.loadJob(args[0], sets)
+			j, err := a.loadJob(args[0], append(f.run.job.sets, sizeSets(cmd)...))
 			if err != nil {
 				return err
 			}
 			return a.chaos(cmd.Context(), j, &f)
 		},
 	}
-	for _, s := range sizeFlags {
-		f.run.sizes[s.flag] = cmd.Flags().Int(s.flag, 0, s.usage+" (default as in the job)")
-	}
-	addSets(cmd, &f.run.sets)
+	addSizes(cmd)
+	addSets(cmd, &f.run.job.sets)
 	cmd.Flags().Uint64Var(&f.Seed, "seed", 1, "seed of the faults")
 	cmd.Flags().IntVar(&f.Faults, "faults", 20, "number of faults to inject")
 	cmd.Flags().BoolVar(&f.Leaders, "leaders", false, "only kill the server that leads shard 0")

@@ -14,14 +14,11 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/embedded"
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
-	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
 	"github.com/fathom-train/fathom/coordinator"
-	"github.com/fathom-train/fathom/coordinator/follow"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/coordinator/publish"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/deploy/scale"
-	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -34,7 +31,7 @@ func (a *app) newCoordinator() *cobra.Command {
 		etcdDir  string
 		submit   string
 		followed string
-		models   followFlags
+		models   jobFlags
 		sets     []string
 		workers  string
 		page     bool
@@ -46,7 +43,8 @@ func (a *app) newCoordinator() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.runProcess(cmd.Context(), identity.Coordinator, &f, append([]string{cfg.Listen, cfg.Advertise}, cfg.Etcd...), func(p *process.Process) (process.Component, []string, error) {
 				cfg.Node, cfg.Logger, cfg.Registerer = f.name, p.Log, p.Registry
-				cfg.Identity, cfg.Surroundings = p.Identity, follow.Surroundings{}
+				publisher := publish.New(int(models.keep), models.force)
+				cfg.Identity, cfg.Surroundings, cfg.Publisher = p.Identity, publisher, publisher
 				if page && p.Identity == nil {
 					return nil, nil, fault.Input(errors.New("--page needs credentials, by which it knows who may look: without them fathom page serves it, with a key in its address"))
 				}
@@ -56,11 +54,6 @@ func (a *app) newCoordinator() *cobra.Command {
 				if len(sets) > 0 && submit == "" && followed == "" {
 					return nil, nil, fault.Input(errors.New("--set changes a job file: name one with --submit or --follow"))
 				}
-				board := live.NewBoard(a.now)
-				cfg.Publisher = follow.Publisher{Keep: int(models.keep), Force: models.force, Course: func(s *proto.JobStatus, r *report.Result) *report.Run {
-					board.Status(s)
-					return board.Run(r)
-				}}
 				if submit != "" {
 					cfg.Publish = models.publish
 					j, err := a.loadJob(submit, sets)
@@ -106,7 +99,7 @@ func (a *app) newCoordinator() *cobra.Command {
 					c.besides = append(c.besides, scale.New(kube, demandOf(s), p.Log, acted).Run, tender.Tend)
 				}
 				if page {
-					c.besides = append(c.besides, a.watcher(p, board, cmp.Or(cfg.Advertise, s.Addr())))
+					c.besides = append(c.besides, a.watcher(p, cmp.Or(cfg.Advertise, s.Addr())))
 				}
 				return c, []string{"listen", s.Addr()}, nil
 			})

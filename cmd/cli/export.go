@@ -16,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/budget"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/finish"
 )
 
 func (a *app) newExport() *cobra.Command {
@@ -157,7 +158,11 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 	}
 	switch s.GetPhase() {
 	case proto.Phase_PHASE_DONE:
-		return a.exportDone(ctx, c, self, s, dir, o, func(float64) {})
+		m, err := finish.New(s, o.Root)
+		if err != nil {
+			return nil, err
+		}
+		return m.Export(ctx, dir, o.Serving, func() (*export.Manifest, error) { return a.exportServers(ctx, c, self, s, dir, func(float64) {}) })
 	case proto.Phase_PHASE_FAILED, proto.Phase_PHASE_CANCELLED:
 		return nil, fault.Input(fmt.Errorf("job %s has no trained model: it is %s; export its newest checkpoint with --checkpoint", s.GetJob(), report.Phase(s.GetPhase())))
 	}

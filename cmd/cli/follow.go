@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 
+	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
 	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/follow"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"

@@ -57,7 +57,7 @@ spec: {model: {name: lr}, data: {format: csv, train: [day.csv], fields: [{name: 
 		t.Fatal(err)
 	}
 	for here, want := range map[bool]int{true: 1, false: 3} {
-		what, j, err := new(app).followJob(path, nil, &followFlags{publish: t.TempDir()}, here)
+		what, j, err := new(app).followJob(path, nil, &jobFlags{publish: t.TempDir()}, here)
 		if err != nil {
 			t.Fatal(err)
 		}

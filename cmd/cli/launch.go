@@ -29,9 +29,8 @@ const (
 type launchFlags struct {
 	manifestFlags
 	kube    kubeFlags
-	follow  followFlags
+	job     jobFlags
 	what    *proto.FollowJob // with --follow
-	sets    []string
 	on      string
 	dryRun  string
 	output  string
@@ -83,7 +82,7 @@ and 2 after an error.`,
 			if err := f.check(); err != nil {
 				return err
 			}
-			what, j, err := a.jobForPods(cmd, args[0], f.sets, &f.follow, &f.o)
+			what, j, err := a.jobForPods(cmd, args[0], &f.job, &f.o)
 			if err != nil {
 				return err
 			}
@@ -103,9 +102,7 @@ and 2 after an error.`,
 	}
 	f.manifestFlags.add(cmd)
 	f.kube.add(cmd)
-	f.follow.addForPods(cmd)
-	addSets(cmd, &f.sets)
-	addBudgets(cmd)
+	f.job.addForPods(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&f.on, "on", onKubernetes, "where to train: kubernetes, or local, which is the same as fathom run")
 	flags.StringVar(&f.dryRun, "dry-run", "", "client: only render; server: let the cluster check it all and change nothing")
@@ -150,13 +147,13 @@ func (f *launchFlags) check() error {
 		return fault.Input(err)
 	case f.output != "" && f.dryRun == "":
 		return fault.Input(errors.New("-o yaml goes with --dry-run"))
-	case f.follow.on && f.on == onLocal:
+	case f.job.follow && f.on == onLocal:
 		return fault.Input(errors.New("--follow on this machine is fathom run --follow"))
-	case f.follow.publish != "" && f.on == onLocal:
+	case f.job.publish != "" && f.on == onLocal:
 		return fault.Input(errors.New("--publish is for Kubernetes: on this machine, fathom run writes the model to its working directory"))
-	case f.remove && (f.follow.on || f.o.Standing):
+	case f.remove && (f.job.follow || f.o.Standing):
 		return fault.Input(errors.New("--rm removes a cluster whose job has ended, and one with --follow or --standing has no end"))
-	case f.remove && f.follow.publish == "":
+	case f.remove && f.job.publish == "":
 		return fault.Input(errors.New("--rm needs --publish URL: the model would be deleted with the cluster"))
 	case f.remove && f.wait != waitDone:
 		return fault.Input(fmt.Errorf("--rm has to wait until the model is published: leave out --wait %s", f.wait))
@@ -228,7 +225,7 @@ func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *la
 	}
 	a.warnOfIdle(j, f.records)
 	changes := !f.diff && f.dryRun == ""
-	if err := c.Preflight(ctx, objects, f.o.Issuer == "", changes && (f.wait == waitDone || f.follow.on)); err != nil {
+	if err := c.Preflight(ctx, objects, f.o.Issuer == "", changes && (f.wait == waitDone || f.job.follow)); err != nil {
 		return err
 	}
 	if f.remove && changes { // a missing right is told now, not after the training
@@ -237,7 +234,7 @@ func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *la
 		}
 	}
 	there := false
-	if f.follow.on {
+	if f.job.follow {
 		there, err = a.checkFollowed(ctx, c, j, f)
 	} else {
 		err = c.CheckChange(ctx, j, f.o.ServersByPool(j), a.dial)
@@ -255,7 +252,7 @@ func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *la
 	if err != nil {
 		return err
 	}
-	unknown, err := c.ReviveWorkers(ctx, name, f.o.Standing || f.follow.on, plan, a.dial)
+	unknown, err := c.ReviveWorkers(ctx, name, f.o.Standing || f.job.follow, plan, a.dial)
 	if err != nil {
 		return err
 	}
@@ -296,7 +293,7 @@ func (a *app) apply(ctx context.Context, c *launch.Cluster, name string, plan *l
 		return c.Apply(ctx, plan, report)
 	}
 	tell := func(line string) { fmt.Fprintf(a.err, "%s %s\n", a.now().Format(time.TimeOnly), text.Line(line)) }
-	return c.Upgrade(ctx, plan, launch.Upgrade{Job: name, Follows: f.follow.on, Timeout: f.timeout, Dial: a.dial, Tell: tell}, report)
+	return c.Upgrade(ctx, plan, launch.Upgrade{Job: name, Follows: f.job.follow, Timeout: f.timeout, Dial: a.dial, Tell: tell}, report)
 }
 
 func (a *app) printChange(ch launch.Change, how string) {

@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
 	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/follow"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/deploy/manifest"
@@ -21,14 +19,13 @@ import (
 )
 
 // addForPods is add for the commands that render pods. They publish any job, and their coordinators look --from up.
-func (f *followFlags) addForPods(cmd *cobra.Command) {
-	f.add(cmd, publishesJobs)
+func (f *jobFlags) addForPods(cmd *cobra.Command) {
+	f.add(cmd, "URL of the model to warm-start from: a checkpoint, an artifact or a model store", publishesJobs)
 	f.addForce(cmd)
-	cmd.Flags().StringVar(&f.from, "from", "", "URL of the model to warm-start from: a checkpoint, an artifact or a model store")
 }
 
 // checkForPods is check for those commands.
-func (f *followFlags) checkForPods(cmd *cobra.Command) error {
+func (f *jobFlags) checkForPods(cmd *cobra.Command) error {
 	if err := f.checkOnly(cmd, "new-only"); err != nil {
 		return err
 	}
@@ -44,7 +41,7 @@ func (f *followFlags) checkForPods(cmd *cobra.Command) error {
 		}
 	}
 	switch {
-	case f.on:
+	case f.follow:
 		return inBucket(f.publish, "--follow needs --publish URL, a bucket for the models")
 	case cmd.Flags().Changed("publish"):
 		return inBucket(f.publish, "--publish needs the URL of a bucket,")
@@ -57,14 +54,12 @@ func (f *followFlags) checkForPods(cmd *cobra.Command) error {
 }
 
 // jobForPods reads a job, and adds to what the pods need where its model goes and whether its files are followed.
-func (a *app) jobForPods(cmd *cobra.Command, path string, sets []string, f *followFlags, o *manifest.Options) (*proto.FollowJob, *job.Job, error) {
+func (a *app) jobForPods(cmd *cobra.Command, path string, f *jobFlags, o *manifest.Options) (*proto.FollowJob, *job.Job, error) {
 	if err := f.checkForPods(cmd); err != nil {
 		return nil, nil, err
 	}
-	if f.from != "" {
-		sets = append(slices.Clip(sets), "spec.from.model="+strconv.Quote(f.from))
-	}
-	if !f.on {
+	sets := f.settings()
+	if !f.follow {
 		j, err := a.loadForCluster(path, sets, f.publish != "")
 		if err == nil && f.publish != "" && len(j.Spec.Train.Seeds) > 0 {
 			return nil, nil, fault.Input(errors.New("--publish publishes one model: name one seed (train.seed)"))

@@ -20,14 +20,16 @@ const (
 	publishersMax = 5
 )
 
-// handOver waits until the model of a finished job is published, and then removes the cluster if --rm asks for it.
-func (a *app) handOver(ctx context.Context, c *launch.Cluster, name string, outage time.Duration, f *launchFlags) error {
-	if f.follow.publish == "" {
+// handOver waits until the model of a finished job is published, prints its result, and then removes the cluster if --rm asks for it.
+func (a *app) handOver(ctx context.Context, c *launch.Cluster, done *proto.JobStatus, outage time.Duration, f *launchFlags) error {
+	name := done.GetJob()
+	if f.job.publish == "" {
+		err := a.printDone(outputText, done)
 		fmt.Fprintf(a.err, "\nThe model is on the servers of the cluster. To get it, launch again with --publish URL, or run:\n  fathom export --on kubernetes -n %s --cluster %s --out DIR\n",
 			text.Shell(c.Namespace()), name)
-		return nil
+		return err
 	}
-	w := publishWatch{models: f.follow.publish, force: f.follow.force, timeout: f.timeout, outage: outage, since: time.Now(), terms: map[uint64]bool{}}
+	w := publishWatch{models: f.job.publish, force: f.job.force, timeout: f.timeout, outage: outage, since: time.Now(), terms: map[uint64]bool{}}
 	fmt.Fprintf(a.err, "\n%s: waits for the model to be published\n", name)
 	var model string
 	err := c.Attend(ctx, name, a.dial, func(why error) {
@@ -38,6 +40,7 @@ func (a *app) handOver(ctx context.Context, c *launch.Cluster, name string, outa
 			if err != nil {
 				return err
 			}
+			done.Publication = s.GetPublication()
 			if why := s.GetPublication().GetError(); why != "" && why != w.trouble {
 				fmt.Fprintf(a.err, "%s: publishing has failed, and is tried again: %s\n", name, text.Line(why))
 			}
@@ -49,6 +52,9 @@ func (a *app) handOver(ctx context.Context, c *launch.Cluster, name string, outa
 			}
 		}
 	})
+	if err := a.printDone(outputText, done); err != nil {
+		return err
+	}
 	if exitCode(err) == exitGate {
 		return fmt.Errorf("%w\nThe model of job %s is not published, and the cluster keeps it. To publish it anyway, launch again with --force-publish", err, name)
 	}
@@ -68,10 +74,10 @@ func (a *app) handOver(ctx context.Context, c *launch.Cluster, name string, outa
 // tellLater says where the model will be, to somebody who does not wait for it.
 func (a *app) tellLater(f *launchFlags) {
 	switch {
-	case f.follow.on:
+	case f.job.follow:
 		fmt.Fprintln(a.err, "fathom follow --on kubernetes shows what is trained on, or why nothing is")
-	case f.follow.publish != "":
-		fmt.Fprintf(a.err, "the cluster will publish the model to %s; fathom status --on kubernetes shows when it has\n", text.Line(f.follow.publish))
+	case f.job.publish != "":
+		fmt.Fprintf(a.err, "the cluster will publish the model to %s; fathom status --on kubernetes shows when it has\n", text.Line(f.job.publish))
 	default:
 		fmt.Fprintln(a.err, "the model will stay on the servers: fathom export --on kubernetes fetches it, and so does another launch with --publish URL")
 	}

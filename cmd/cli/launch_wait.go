@@ -14,8 +14,8 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
@@ -38,36 +38,31 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	switch {
 	case err != nil:
 		return err
-	case f.follow.on:
+	case f.job.follow:
 		return a.attendFollower(ctx, c, name, f)
 	case f.wait == waitReady:
 		a.tellLater(f)
 		return nil
-	case last.Suspended && f.follow.publish != "":
+	case last.Suspended && f.job.publish != "":
 		return codedError{fmt.Errorf("job %s is suspended, so its model is not published; fathom resume continues", name), exitTempFail}
 	case last.Suspended:
 		fmt.Fprintf(a.err, "job %s is suspended; fathom resume continues\n", name)
 		return nil
 	}
-	var done *report.Result
-	var restored string
+	var done *proto.JobStatus
 	err = c.Follow(ctx, j, f.timeout, a.dial, func(why error) {
 		if rpcStatus(why).Code() == codes.FailedPrecondition {
 			fmt.Fprintf(a.err, "%s: waits for its storage: %s\n", name, errorText(why))
 			return
 		}
 		fmt.Fprintf(a.err, "no progress is shown until a coordinator leads: %s\n", errorText(why))
-	}, func(ctx context.Context, control client.API) error {
+	}, func(ctx context.Context, control client.API) (err error) {
 		p := progress.New(a.err, false, a.now)
-		s, err := train.Follow(ctx, control, name, p)
-		p.Close()
-		if err == nil {
-			restored = s.GetRestoredFrom()
-			done, err = report.New(s)
-		}
+		defer p.Close()
+		done, err = train.Follow(ctx, control, name, p)
 		return err
 	})
-	if errors.Is(err, launch.ErrRefused) && f.follow.publish != "" {
+	if errors.Is(err, launch.ErrRefused) && f.job.publish != "" {
 		return fmt.Errorf("the cluster trains and publishes, but no coordinator may be asked whether it succeeds (--wait ready does without that): %w", err)
 	}
 	if errors.Is(err, launch.ErrRefused) {
@@ -82,13 +77,10 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	if err != nil {
 		return err
 	}
-	if restored != "" {
+	if restored := done.GetRestoredFrom(); restored != "" {
 		fmt.Fprintf(a.err, "%s: continued from the checkpoint %s\n", name, text.Line(restored))
 	}
-	if err := a.printFollowed(outputText, done); err != nil {
-		return err
-	}
-	return a.handOver(ctx, c, name, j.Spec.Cluster.OutageLimit(), f)
+	return a.handOver(ctx, c, done, j.Spec.Cluster.OutageLimit(), f)
 }
 
 // podTable shows how the pods of a job are: in place on a terminal, otherwise a

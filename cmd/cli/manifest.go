@@ -82,8 +82,7 @@ func (f *manifestFlags) render(j *job.Job) ([]manifest.Object, error) {
 func (a *app) newManifest() *cobra.Command {
 	var (
 		f           manifestFlags
-		follow      followFlags
-		sets        []string
+		flags       jobFlags
 		secretsOnly bool
 	)
 	cmd := &cobra.Command{
@@ -99,7 +98,7 @@ secrets, which --secrets lists, or are asked of a cert-manager issuer
 fathom launch applies the objects itself.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			what, j, err := a.jobForPods(cmd, args[0], sets, &follow, &f.o)
+			what, j, err := a.jobForPods(cmd, args[0], &flags, &f.o)
 			if err != nil {
 				return err
 			}
@@ -120,8 +119,7 @@ fathom launch applies the objects itself.`,
 			return a.printObjects(objects)
 		},
 	}
-	addSets(cmd, &sets)
-	follow.addForPods(cmd)
+	flags.addForPods(cmd)
 	f.add(cmd)
 	cmd.Flags().StringVarP(&f.o.Namespace, "namespace", "n", "default", "namespace of all objects")
 	cmd.Flags().BoolVar(&f.o.Monitor, "pod-monitor", false, "add a PodMonitor, for the Prometheus operator")

@@ -77,7 +77,7 @@ secret key. fathom run serves the same page for its own job.`,
 
 // watcher lets a coordinator serve the page, and returns what keeps it up to date: it asks the coordinator that
 // leads, to which this one refers it.
-func (a *app) watcher(p *process.Process, board *live.Board, coordinator string) func(context.Context) {
+func (a *app) watcher(p *process.Process, coordinator string) func(context.Context) {
 	failed := func(err error) { p.Log.Warn("the page is not kept up to date", "error", err) } // nothing depends on it
 	return func(ctx context.Context) {
 		c, err := a.dial([]string{coordinator}, p.Identity)
@@ -86,6 +86,7 @@ func (a *app) watcher(p *process.Process, board *live.Board, coordinator string)
 			return
 		}
 		defer func() { _ = c.Close() }() // nothing was sent that could be lost
+		board := live.NewBoard(a.now)
 		p.ServePage(&live.Page{Board: board, Ask: c})
 		go board.WatchCluster(ctx, c)
 		board.WatchAlways(ctx, c, failed)

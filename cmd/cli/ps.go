@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
-	"github.com/fathom-train/fathom/coordinator/follow"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/worker/finish"
 )
 
 // serverGarbage is how much garbage a server's heap may gather, in percent of what is in use: half of
@@ -37,7 +37,7 @@ func (a *app) newPS() *cobra.Command {
 				cfg.Node, cfg.Logger, cfg.Registerer, cfg.Tracer = f.name, p.Log, p.Registry, p.Tracer
 				cfg.Identity = p.Identity
 				cfg.MemoryLimit = memory.limit()
-				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, follow.Errands(cfg.DataRoot)
+				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, (&finish.Shelf{DataRoot: cfg.DataRoot}).Errand
 				s, err := ps.New(cfg)
 				if err != nil {
 					return nil, nil, err

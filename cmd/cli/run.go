@@ -7,12 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/profile"
@@ -23,21 +21,17 @@ import (
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/budget"
-	"github.com/fathom-train/fathom/worker/analysis/explain"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/finish"
 )
 
 // runFlags are the flags of fathom run.
 type runFlags struct {
-	sets     []string
+	job      jobFlags
 	workdir  string
 	keep     bool
 	profile  string
@@ -47,11 +41,8 @@ type runFlags struct {
 	resume, fromCheckpoint bool
 	// restore is the checkpoint that a new run begins with; empty: none.
 	restore string
-	// from is the model that a new run goes on from with other data; empty: none.
-	from string
 	// dataRoot is where the data of a run that is resumed lie now; empty: where its job says.
 	dataRoot string
-	follow   followFlags
 	// failOnGate turns the verdict of the publishing gate into the exit status.
 	failOnGate bool
 	// compare trains what a small model is compared with.
@@ -63,22 +54,12 @@ type runFlags struct {
 	tensorboard string
 	output      output
 	log         logLevel
-	// sizes are the flags that stand for a value of the job.
-	sizes map[string]*int
-	// insist says that the number of workers is one of them.
+	// insist says that --workers was given.
 	insist bool
 }
 
-// sizeFlags maps a flag to the value of the job it replaces.
-var sizeFlags = []struct{ flag, path, usage string }{
-	{"workers", "spec.cluster.workers", "worker processes"},
-	{"ps", "spec.cluster.ps", "parameter server processes"},
-	{"replicas", "spec.cluster.replicas", "replicas of every shard"},
-	{"shards", "spec.cluster.shards", "shards"},
-}
-
 func (a *app) newRun() *cobra.Command {
-	f := runFlags{sizes: map[string]*int{}}
+	var f runFlags
 	cmd := &cobra.Command{
 		Use:   "run JOB.yaml",
 		Short: "Train a job on this machine",
@@ -99,17 +80,11 @@ logs are gone, the run continues from the newest checkpoint, and the cluster may
 another size.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.follow.check(cmd); err != nil {
+			if err := f.job.check(cmd); err != nil {
 				return err
 			}
 			f.resume = f.resume || f.fromCheckpoint
-			sets := f.sets
-			for _, s := range sizeFlags {
-				if cmd.Flags().Changed(s.flag) {
-					f.insist = f.insist || s.flag == "workers"
-					sets = append(sets, s.path+"="+strconv.Itoa(*f.sizes[s.flag]))
-				}
-			}
+			f.job.sets, f.insist = append(f.job.sets, sizeSets(cmd)...), cmd.Flags().Changed("workers")
 			if err := a.beginComputing(); err != nil {
 				return err
 			}
@@ -117,25 +92,19 @@ another size.`,
 				return err
 			}
 			if f.resume {
-				return a.resumeOrFollow(cmd.Context(), args, sets, &f)
+				return a.resumeOrFollow(cmd.Context(), args, f.job.sets, &f)
 			}
 			if len(args) == 0 {
 				return fault.Input(errors.New("no job is named: fathom run JOB.yaml"))
 			}
-			if f.from != "" {
-				if f.restore != "" {
-					return fault.Input(errors.New("--restore continues with the same data, --from with other data: give one of them"))
-				}
-				model, whole, err := train.FindModel(cmd.Context(), f.from)
-				if err != nil {
-					return err
-				}
-				if !whole {
-					a.tellRun(&f, "%s has no checkpoint of its trained model, or a damaged one: the weights are kept, the optimizers start afresh. With spec.checkpoint.at_end: true a run keeps one", f.from)
-				}
-				sets = append(sets, "spec.from.model="+strconv.Quote(model))
+			if f.job.from != "" && f.restore != "" {
+				return fault.Input(errors.New("--restore continues with the same data, --from with other data: give one of them"))
 			}
-			if f.follow.on {
+			if err := f.job.findModel(cmd.Context(), func(format string, args ...any) { a.tellRun(&f, format, args...) }); err != nil {
+				return err
+			}
+			sets := f.job.settings()
+			if f.job.follow {
 				return a.runFollowing(cmd.Context(), args[0], sets, &f)
 			}
 			j, given, err := a.loadGiven(args[0], sets)
@@ -183,11 +152,7 @@ another size.`,
 			return a.run(cmd.Context(), j, dir, f.restore, &f)
 		},
 	}
-	for _, s := range sizeFlags {
-		f.sizes[s.flag] = cmd.Flags().Int(s.flag, 0, s.usage+" (default as in the job)")
-	}
-	addSets(cmd, &f.sets)
-	addBudgets(cmd)
+	addSizes(cmd)
 	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of logs, data and result (default a new one in the temporary directory)")
 	cmd.Flags().BoolVar(&f.keep, "keep", false, "keep the parameter servers' data directories when the job is done")
 	cmd.Flags().BoolVar(&f.noExport, "no-export", false, "do not write the trained model to artifact/ in the working directory")
@@ -197,8 +162,7 @@ another size.`,
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "continue with the run in --workdir")
 	cmd.Flags().BoolVar(&f.fromCheckpoint, "from-checkpoint", false, "resume from the newest checkpoint instead of the servers' logs")
 	cmd.Flags().StringVar(&f.restore, "restore", "", "checkpoint of a job with the same data and tables to start from, such as the kept supernet of another search; given a folder of checkpoints, the newest is used")
-	cmd.Flags().StringVar(&f.from, "from", "", "warm start from this model: a checkpoint, an artifact, a model store, or the working directory of an earlier run")
-	f.follow.add(cmd, publishesFollowed+" (default models in the working directory)")
+	f.job.add(cmd, fromAnywhere, publishesFollowed+" (default models in the working directory)")
 	cmd.Flags().BoolVar(&f.failOnGate, "fail-on-gate", false, "with --from: exit with status 65 if the new files or the new model fail the publishing gate")
 	cmd.MarkFlagsMutuallyExclusive("follow", "fail-on-gate")
 	cmd.MarkFlagsMutuallyExclusive("follow", "no-export")
@@ -217,8 +181,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	if err := train.CheckEndpoint(ctx, j.Spec.Data); err != nil {
 		return err
 	}
-	profileDir, err := profile.MakeDir(f.profile)
-	if err != nil {
+	if f.profile, err = profile.MakeDir(f.profile); err != nil {
 		return err
 	}
 	baselines := filepath.Join(dir, train.BaselinesDir)
@@ -249,41 +212,29 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 			}
 		}()
 	}
-	c, err := a.startCluster(ctx, j, dir, train.Options{LogLevel: f.log.String(), ProfileDir: profileDir, Insecure: f.insecure, DataRoot: f.dataRoot,
-		Waits: func(why string) { tell("%s: %s", j.Metadata.Name, why) }}, p.Restarted)
-	if err != nil {
-		p.Close()
-		return fmt.Errorf("start the cluster: %w", err)
-	}
-	a.interrupts.onSecond(c.Kill)
-	tell("%s: for fathom nodes, status and logs:\n  export %s", j.Metadata.Name, environment(c))
-	training := train.Session{Cluster: c, Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, ProfileDir: profileDir}
-	training.Export = func(ctx context.Context, c client.API, self *identity.Source, s *proto.JobStatus, dir string, told func(float64)) (*export.Manifest, error) {
-		return a.exportDone(ctx, c, self, s, dir, budget.Options{Root: f.dataRoot}, told)
-	}
+	training := train.Session{Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, ProfileDir: f.profile}
+	training.Export, training.DataRoot = a.exportServers, f.dataRoot
 	if !f.noExport {
 		training.ExportDir = filepath.Join(dir, train.ArtifactDir)
 	} else if f.compare { // which scores the model
 		training.ExportDir = filepath.Join(baselines, train.ArtifactDir)
 	}
-	training.Judge = func(ctx context.Context, s *proto.JobStatus, r *report.Result) error { return a.judge(ctx, s, r, f) }
-	var results []*report.Result
+	var models []*finish.Model
 	var times *report.Profile
-	err = a.withCluster(c, func(control client.API) (err error) {
-		training.Control = control
-		watched, stop := context.WithCancel(ctx)
-		defer stop()
-		go board.WatchCluster(watched, control)
-		if results, times, err = training.Seeds(ctx, j); err != nil {
+	cpu, err := a.onLocalCluster(ctx, j, dir, f, p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
+		tell("%s: for fathom nodes, status and logs:\n  export %s", j.Metadata.Name, environment(c))
+		training.Cluster, training.Control = c, control
+		go board.WatchCluster(ctx, control)
+		if models, times, err = training.Seeds(ctx, j); err != nil {
 			return err
 		}
 		if f.compare {
 			for i, one := range j.PerSeed() {
-				if err := training.Compare(ctx, one, results[i], baselines); err != nil {
+				if err := training.Compare(ctx, one, models[i].Result, baselines); err != nil {
 					return err
 				}
 				if f.noExport {
-					results[i].Artifact = nil
+					models[i].Result.Artifact = nil
 				}
 			}
 		}
@@ -297,22 +248,15 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		return nil
 	})
 	p.Close()
-	cpu, stopErr := c.Stop()
-	if err != nil || stopErr != nil {
-		return a.explainFailure(errors.Join(err, stopErr), dir)
+	if err != nil {
+		return a.explainFailure(err, dir)
 	}
-	for i, one := range j.PerSeed() {
-		if err := results[i].CountKept(ctx, one); err != nil { // nothing else depends on it
-			fmt.Fprintf(a.err, "%s: the kept rows are not counted: %v\n", results[i].Job, err)
-		}
-		if err := predict.AddSegments(ctx, results[i], one); err != nil {
-			fmt.Fprintf(a.err, "%s: the report lacks the calibration by segment: %v\n", results[i].Job, err)
-		}
-		if err := explain.Add(ctx, results[i], one); err != nil {
-			results[i].Warnings = append(results[i].Warnings, text.Line(fmt.Sprintf("the linear baseline or the feature importance is missing: %v; try fathom diagnose --model", err)))
-		}
+	var results []*report.Result
+	for _, m := range models { // only now, so that it has the memory of the cluster
+		m.Explain(ctx)
+		results = append(results, m.Result)
 	}
-	told := train.Outcome(j, results, cpu, c.Restarts(), times)
+	told := train.Outcome(j, results, cpu, training.Cluster.Restarts(), times)
 	if err := report.WriteFile(filepath.Join(dir, train.ResultFile), told); err != nil {
 		return err
 	}
@@ -363,6 +307,25 @@ func (a *app) explainFailure(err error, dir string) error {
 		return fmt.Errorf("%w; it continues with: fathom run --resume --workdir %s", err, text.Shell(dir))
 	}
 	return err
+}
+
+// onLocalCluster calls do with a cluster in dir, stops that, and returns its CPU seconds by role. The context of do ends if the cluster fails.
+func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, f *runFlags, restarted func(string, int),
+	do func(context.Context, train.Cluster, client.API) error) (map[string]float64, error) {
+	c, err := a.startCluster(ctx, j, dir, train.Options{LogLevel: f.log.String(), ProfileDir: f.profile, Insecure: f.insecure, DataRoot: f.dataRoot,
+		Waits: func(why string) { a.tellRun(f, "%s: %s", j.Metadata.Name, why) }}, restarted)
+	if err != nil {
+		return nil, fmt.Errorf("start the cluster: %w", err)
+	}
+	a.interrupts.onSecond(c.Kill)
+	up, stop := train.WhileUp(ctx, c)
+	err = a.withCluster(c, func(control client.API) error { return do(up, c, control) })
+	if err != nil && up.Err() != nil {
+		err = context.Cause(up)
+	}
+	stop()
+	cpu, stopErr := c.Stop()
+	return cpu, errors.Join(err, stopErr)
 }
 
 // withCluster calls do with the coordinators of a local cluster.

@@ -9,13 +9,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/spf13/cobra"
-
+	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
-	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/follow"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -25,69 +22,14 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// followFlags are those of fathom run --follow.
-type followFlags struct {
-	on      bool
-	publish string
-	keep    uint
-	newOnly bool
-	// from is the --from of the commands that render pods.
-	from string
-	// force overrules the publishing gate for a job that is trained once.
-	force bool
-}
-
-// publishesJobs is how --publish is described by the commands that also publish a job without --follow.
-const publishesJobs = "URL of the model store to publish to; each model gets a numbered folder with result.json and report.html"
-
-// add declares the flags; publish describes --publish.
-func (f *followFlags) add(cmd *cobra.Command, publish string) {
-	cmd.Flags().BoolVar(&f.on, "follow", false, "train continuously: train once on every new file that matches spec.data.train, and publish a model after each (see fathom follow)")
-	f.addModels(cmd, publish)
-}
-
-// addModels is add without the flag that turns it on.
-func (f *followFlags) addModels(cmd *cobra.Command, publish string) {
-	cmd.Flags().StringVar(&f.publish, "publish", "", publish)
-	cmd.Flags().UintVar(&f.keep, "keep-models", 0, "number of models to keep in the model store (default 7 with --follow, else all)")
-	cmd.Flags().BoolVar(&f.newOnly, "new-only", false, "with --follow: skip the files that exist at the start, for example because the model of --from was trained on them")
-}
-
-// addForce declares --force-publish.
-func (f *followFlags) addForce(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.force, "force-publish", false, "publish the model even if it fails the publishing gate")
-	cmd.MarkFlagsMutuallyExclusive("follow", "force-publish")
-}
-
-// publishesFollowed is how the other commands describe it.
-const publishesFollowed = "with --follow: directory or URL of the model store to publish to"
-
-// check refuses flags that mean nothing without --follow, or that no coordinator takes.
-func (f *followFlags) check(cmd *cobra.Command) error {
-	return f.checkOnly(cmd, "publish", "keep-models", "new-only")
-}
-
-// checkOnly is check for a command in which only the named flags need --follow.
-func (f *followFlags) checkOnly(cmd *cobra.Command, names ...string) error {
-	for _, name := range names {
-		if !f.on && cmd.Flags().Changed(name) {
-			return fault.Input(fmt.Errorf("--%s is for --follow", name))
-		}
-	}
-	if f.keep > coordinator.ModelsMax {
-		return fault.Input(fmt.Errorf("--keep-models %d: at most %d models are kept", f.keep, coordinator.ModelsMax))
-	}
-	return nil
-}
-
 // request is what a coordinator is asked to follow.
-func (f *followFlags) request(path string, text []byte, sets []string, models string) *proto.FollowJob {
+func (f *jobFlags) request(path string, text []byte, sets []string, models string) *proto.FollowJob {
 	return &proto.FollowJob{File: path, Text: text, Sets: sets, Models: models, Keep: uint32(f.keep), SkipPresent: f.newOnly}
 }
 
 // followJob returns the request that starts a follower, and its parsed job. here says that the cluster is
 // local, and so gets the default number of servers of fathom run.
-func (a *app) followJob(path string, sets []string, f *followFlags, here bool) (*proto.FollowJob, *job.Job, error) {
+func (a *app) followJob(path string, sets []string, f *jobFlags, here bool) (*proto.FollowJob, *job.Job, error) {
 	if path == "-" {
 		return nil, nil, fault.Input(errors.New("--follow needs a job file: it is read again for every job"))
 	}
@@ -159,10 +101,10 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	if path == "" {
 		j, err = train.Followed(dir)
 	} else {
-		if f.follow.publish == "" {
-			f.follow.publish = filepath.Join(dir, train.ModelsDir)
+		if f.job.publish == "" {
+			f.job.publish = filepath.Join(dir, train.ModelsDir)
 		}
-		if what, j, err = a.followJob(path, sets, &f.follow, true); err == nil {
+		if what, j, err = a.followJob(path, sets, &f.job, true); err == nil {
 			err = train.PrepareFollowing(j, dir)
 		}
 	}
@@ -176,25 +118,10 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	}
 	p := progress.New(a.err, true, a.now) // the lines of the events are enough
 	defer p.Close()
-	c, err := a.startCluster(ctx, j, dir, train.Options{LogLevel: f.log.String(), Insecure: f.insecure,
-		Waits: func(why string) { tell("%s: %s", j.Metadata.Name, why) }}, p.Restarted)
-	if err != nil {
-		return fmt.Errorf("start the cluster: %w", err)
-	}
-	a.interrupts.onSecond(c.Kill)
-	tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
-	err = a.withCluster(c, func(control client.API) error {
-		up, stop := train.WhileUp(ctx, c)
-		defer stop()
-		err := a.tellFollowing(up, control, what, f.output)
-		if up.Err() != nil {
-			return context.Cause(up)
-		}
-		return err
+	_, err = a.onLocalCluster(ctx, j, dir, f, p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
+		tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
+		return a.tellFollowing(ctx, control, what, f.output)
 	})
-	if _, stopErr := c.Stop(); stopErr != nil {
-		err = errors.Join(err, stopErr)
-	}
 	return a.explainFailure(err, dir)
 }
 

@@ -15,20 +15,23 @@ import (
 
 func (a *app) newSubmit() *cobra.Command {
 	var (
-		f      controlFlags
-		sets   []string
-		follow followFlags
+		f     controlFlags
+		flags jobFlags
 	)
 	cmd := &cobra.Command{
 		Use:   "submit JOB.yaml",
 		Short: "Submit a job to a running cluster and print its name",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := follow.check(cmd); err != nil {
+			if err := flags.check(cmd); err != nil {
 				return err
 			}
-			if follow.on {
-				return a.submitFollowing(cmd.Context(), args[0], sets, &follow, &f)
+			if err := flags.findModel(cmd.Context(), func(format string, args ...any) { fmt.Fprintf(a.err, format+"\n", args...) }); err != nil {
+				return err
+			}
+			sets := flags.settings()
+			if flags.follow {
+				return a.submitFollowing(cmd.Context(), args[0], sets, &flags, &f)
 			}
 			j, err := a.loadForCluster(args[0], sets, false)
 			if err != nil {
@@ -45,18 +48,16 @@ func (a *app) newSubmit() *cobra.Command {
 		},
 	}
 	f.add(cmd)
-	addSets(cmd, &sets)
-	addBudgets(cmd)
-	follow.add(cmd, publishesFollowed)
+	flags.add(cmd, fromAnywhere, publishesFollowed)
 	return cmd
 }
 
 // submitFollowing lets a running cluster follow the files of a job.
-func (a *app) submitFollowing(ctx context.Context, path string, sets []string, follow *followFlags, f *controlFlags) error {
-	if follow.publish == "" {
+func (a *app) submitFollowing(ctx context.Context, path string, sets []string, flags *jobFlags, f *controlFlags) error {
+	if flags.publish == "" {
 		return fault.Input(errors.New("--follow needs --publish: a directory or URL that the coordinator and the servers reach"))
 	}
-	what, _, err := a.followJob(path, sets, follow, false)
+	what, _, err := a.followJob(path, sets, flags, false)
 	if err != nil {
 		return err
 	}
@@ -80,8 +81,4 @@ func (a *app) submit(ctx context.Context, c client.API, j *job.Job, o output) er
 	}
 	_, err = fmt.Fprintln(a.out, name)
 	return err
-}
-
-func addSets(cmd *cobra.Command, sets *[]string) {
-	cmd.Flags().StringArrayVar(sets, "set", nil, "override a job setting, such as spec.train.epochs=2 (repeatable)")
 }

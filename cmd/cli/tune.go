@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -43,7 +42,7 @@ type tuneFlags struct {
 const tuneTime = 10 * time.Minute
 
 func (a *app) newTune() *cobra.Command {
-	f := tuneFlags{runFlags: runFlags{sizes: map[string]*int{}}}
+	var f tuneFlags
 	cmd := &cobra.Command{
 		Use:   "tune JOB.yaml",
 		Short: "Find a better model and settings for a job, and build an ensemble",
@@ -55,8 +54,9 @@ validation split, and those that fall behind are ended early. They run on a loca
 cluster, or on the one that --coordinator or $` + coordinatorEnv + ` names.
 
 The working directory then contains the best job in best.yaml, its model in artifact,
-and the result in result.json. If the mean of the best models is better still, it is
-in ensemble, which fathom predict and fathom serve take like any other model.
+its report in report.html, and the result in result.json. If the mean of the best
+models is better still, it is in ensemble, which fathom predict and fathom serve take
+like any other model.
 
 With --trials and without --time, the result is the same on every cluster. To continue
 an interrupted tuning, use --resume --workdir DIR without a job file. A larger --time or
@@ -76,12 +76,10 @@ an interrupted tuning, use --resume --workdir DIR without a job file. A larger -
 	cmd.Flags().IntVar(&f.trials, "trials", 0, "end after this many trials, at least 3")
 	cmd.Flags().IntVar(&f.members, "ensemble", tune.EnsembleSize, "largest number of models in the ensemble; 1 builds none")
 	cmd.Flags().StringSliceVar(&f.pins, "pin", nil, "setting that all trials leave as it is in the job, such as spec.model.embedding_dim (repeatable)")
-	addSets(cmd, &f.sets)
+	addSets(cmd, &f.job.sets)
 	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of the trials and the result (default a new one in the temporary directory)")
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "continue with the tuning in --workdir")
-	for _, s := range sizeFlags {
-		f.sizes[s.flag] = cmd.Flags().Int(s.flag, 0, s.usage+" (default as in the job)")
-	}
+	addSizes(cmd)
 	cmd.Flags().Var(&f.page, "page", "address of the page with the trials, or off (default a free port on 127.0.0.1; off with -o json)")
 	f.control.addTarget(cmd)
 	f.output.add(cmd)
@@ -100,7 +98,7 @@ func (f *tuneFlags) check(cmd *cobra.Command, args []string) error {
 		return errors.New("no job is named: fathom tune JOB.yaml")
 	case f.resume && (f.workdir == "" || len(args) > 0):
 		return errors.New("--resume takes --workdir DIR and no job file: the tuning there has its job")
-	case f.resume && (len(f.pins) > 0 || slices.ContainsFunc(f.sets, func(s string) bool { return !strings.HasPrefix(s, rootSet) })):
+	case f.resume && (len(f.pins) > 0 || slices.ContainsFunc(f.job.sets, func(s string) bool { return !strings.HasPrefix(s, rootSet) })):
 		return errors.New("a tuning continues with the job and the pins that it began with: of --set, only spec.data.root is possible")
 	}
 	return nil
@@ -114,11 +112,11 @@ func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
 	if err != nil {
 		return nil, fault.Input(fmt.Errorf("read job: %w", err))
 	}
-	j, _, err := resolveJob(path, file, f.sets)
+	j, _, err := resolveJob(path, file, f.job.sets)
 	if err != nil {
 		return nil, err
 	}
-	s, err := tune.New(j, path, file, f.sets, f.pins)
+	s, err := tune.New(j, path, file, f.job.sets, f.pins)
 	if err != nil {
 		return nil, fault.Input(err)
 	}
@@ -157,7 +155,7 @@ func (a *app) tune(cmd *cobra.Command, args []string, f *tuneFlags) (err error) 
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 	if f.resume {
-		if t.State, err = resumeTuning(t.Dir, f.sets); err != nil {
+		if t.State, err = resumeTuning(t.Dir, f.job.sets); err != nil {
 			return err
 		}
 	}
@@ -198,11 +196,7 @@ func (a *app) tune(cmd *cobra.Command, args []string, f *tuneFlags) (err error) 
 
 // placeTrials decides whether the trials run on a cluster that exists, and where their checkpoints go.
 func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error {
-	for _, s := range sizeFlags {
-		if cmd.Flags().Changed(s.flag) {
-			t.ClusterSets = append(t.ClusterSets, s.path+"="+strconv.Itoa(*f.sizes[s.flag]))
-		}
-	}
+	t.ClusterSets = sizeSets(cmd)
 	j, given, err := t.JobWith(t.ClusterSets)
 	if err != nil {
 		return err
@@ -228,7 +222,7 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 	c := j.Spec.Cluster
 	t.OwnCheckpoints = true
 	t.ClusterSets = append(t.ClusterSets, fmt.Sprint("spec.cluster.workers=", c.Workers), fmt.Sprint("spec.cluster.ps=", c.PS), fmt.Sprint("spec.cluster.replicas=", c.Replicas))
-	if c != t.Layout || len(f.sets) > 0 { // the trial that was interrupted begins again
+	if c != t.Layout || len(f.job.sets) > 0 { // the trial that was interrupted begins again
 		t.Layout = c
 		return os.RemoveAll(filepath.Join(t.Dir, train.DataDir))
 	}
@@ -253,7 +247,7 @@ func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tu
 	case t.Shared:
 		err = a.withServers(&f.control, "", func(c client.API, self *identity.Source) error { return run(ctx, c, self) })
 	default:
-		cpu, err = a.onLocalCluster(ctx, t, f, run)
+		cpu, err = a.tuneLocally(ctx, t, f, run)
 	}
 	if err != nil {
 		return nil, err
@@ -268,8 +262,8 @@ func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tu
 	return r, errors.Join(os.RemoveAll(filepath.Join(t.Dir, train.DataDir)), os.RemoveAll(filepath.Join(t.Dir, train.CheckpointsDir)))
 }
 
-// onLocalCluster calls run with a cluster in the working directory, and returns the CPU seconds by role.
-func (a *app) onLocalCluster(ctx context.Context, t *tune.Tuner, f *tuneFlags, run func(context.Context, client.API, *identity.Source) error) (map[string]float64, error) {
+// tuneLocally calls run with a cluster in the working directory, and returns the CPU seconds by role.
+func (a *app) tuneLocally(ctx context.Context, t *tune.Tuner, f *tuneFlags, run func(context.Context, client.API, *identity.Source) error) (map[string]float64, error) {
 	if err := process.CheckOpenFiles(); err != nil {
 		return nil, err
 	}
@@ -277,19 +271,11 @@ func (a *app) onLocalCluster(ctx context.Context, t *tune.Tuner, f *tuneFlags, r
 	if err != nil {
 		return nil, err
 	}
-	c, err := a.startCluster(ctx, j, t.Dir, train.Options{Insecure: f.control.security.insecure, Waits: func(why string) { a.tellRun(&f.runFlags, "%s: %s", t.Name, why) }}, t.View.Board.Restarted)
-	if err != nil {
-		return nil, fmt.Errorf("start the cluster: %w", err)
-	}
-	a.interrupts.onSecond(c.Kill)
-	up, stop := train.WhileUp(ctx, c)
-	defer stop()
-	err = a.withCluster(c, func(control client.API) error { return run(up, control, c.Identity()) })
-	if err != nil && up.Err() != nil {
-		err = context.Cause(up)
-	}
-	cpu, stopErr := c.Stop()
-	if err = errors.Join(err, stopErr); exitCode(err) == exitFailed {
+	f.insecure = f.control.security.insecure
+	cpu, err := a.onLocalCluster(ctx, j, t.Dir, &f.runFlags, t.View.Board.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
+		return run(ctx, control, c.Identity())
+	})
+	if exitCode(err) == exitFailed {
 		err = a.explainFailure(err, t.Dir)
 	}
 	return cpu, err

@@ -9,6 +9,8 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/finish"
 )
 
 func (a *app) newWatch() *cobra.Command {
@@ -31,16 +33,24 @@ JSON object per line, and the result goes to standard output.`,
 				if err != nil {
 					return err
 				}
-				r, err := report.New(s)
-				if err != nil {
-					return err
-				}
-				return a.printFollowed(f.output, r)
+				return a.printDone(f.output, s)
 			})
 		},
 	}
 	f.add(cmd)
 	return cmd
+}
+
+// printDone is printFollowed for the last status of a job on a cluster.
+func (a *app) printDone(o output, s *proto.JobStatus) error {
+	m, err := finish.New(s, "")
+	if err != nil {
+		return err
+	}
+	if m.Job.Spec.Budget.Serves() && m.Result.Budget == nil && o == outputText {
+		defer fmt.Fprintln(a.err, "\nThese are the figures of the full model. fathom export fits it into its budget, and compares the two.")
+	}
+	return a.printFollowed(o, m.Result)
 }
 
 // printFollowed writes the result of a job whose progress has been shown, which had the notices about the data.

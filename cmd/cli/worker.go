@@ -10,9 +10,9 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/coordinator/follow"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/worker"
+	"github.com/fathom-train/fathom/worker/finish"
 )
 
 func (a *app) newWorker() *cobra.Command {
@@ -34,7 +34,7 @@ func (a *app) newWorker() *cobra.Command {
 				}
 				cfg.Node, cfg.Logger, cfg.Registerer, cfg.Tracer = f.name, p.Log, p.Registry, p.Tracer
 				cfg.Identity = p.Identity
-				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, follow.Errands(cfg.DataRoot)
+				cfg.MetricsAddress, cfg.Errands = p.MetricsAddress, (&finish.Shelf{DataRoot: cfg.DataRoot}).Errand
 				if warning := slowCPU(); warning != "" {
 					p.Log.Warn(warning)
 				}

@@ -11,8 +11,8 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -48,33 +48,23 @@ func (g KeptGroup) label() string {
 	return show.Grouped(uint64(g.Times)) + "+"
 }
 
-// CountKept adds to the result of a search which rows were kept, where it may drop some.
-func (r *Result) CountKept(ctx context.Context, j *job.Job) (err error) {
-	if r.Search != nil && r.Artifact != nil && j.Spec.Search.DropsRows() {
-		r.Kept, err = keptByFrequency(ctx, j, r.Artifact.Dir)
-	}
-	return err
-}
-
-// keptByFrequency counts how often the values of a job's training split occur and
+// CountKept adds to the result of a search that may drop rows how often the values of the training split occur, and
 // which of them have a row in the exported model.
-func keptByFrequency(ctx context.Context, j *job.Job, dir string) (all []KeptRows, err error) {
-	m, trained, err := artifact.OpenSingle(ctx, dir)
-	if err != nil {
-		return nil, err
+func (r *Result) CountKept(ctx context.Context, j *job.Job, m *export.Artifact, trained *job.Job) error {
+	if r.Search == nil || !j.Spec.Search.DropsRows() {
+		return nil
 	}
-	defer func() { err = errors.Join(err, m.Close()) }()
 	exported, err := trained.Tables()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	tables, err := j.Tables()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	counts, records, err := countValues(ctx, j, tables)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for i, t := range tables {
 		k := KeptRows{Table: t.Name, Records: records}
@@ -85,7 +75,7 @@ func keptByFrequency(ctx context.Context, j *job.Job, dir string) (all []KeptRow
 		})
 		if at >= 0 {
 			if has, err = m.Has(at, keys); err != nil {
-				return nil, err
+				return err
 			}
 		}
 		for n, key := range keys {
@@ -98,9 +88,9 @@ func keptByFrequency(ctx context.Context, j *job.Job, dir string) (all []KeptRow
 				k.Groups[g].Kept++
 			}
 		}
-		all = append(all, k)
+		r.Kept = append(r.Kept, k)
 	}
-	return all, nil
+	return nil
 }
 
 // countValues counts the keys of every table in the first records.

@@ -35,7 +35,7 @@ type Result struct {
 	// Compared has the model beside the simple baselines, by split. Linear describes one of them, if it was trained.
 	Compared map[string]Comparison `json:"baseline_scores,omitempty"`
 	Linear   *Linear               `json:"linear_baseline,omitempty"`
-	// Importance is there after fathom run has exported the model.
+	// Importance is there once the model is exported.
 	Importance *Importance `json:"feature_importance,omitempty"`
 	// Calibration is there when the job has held-out records.
 	Calibration *Calibrated `json:"calibration,omitempty"`
@@ -163,7 +163,16 @@ func New(s *proto.JobStatus) (*Result, error) {
 	if trained > 0 && r.TrainSeconds > 0 && j.Spec.From == nil { // else steps are counted on from those of the model before
 		r.SamplesPerSecond = float64(trained) / r.TrainSeconds
 	}
-	return r, nil
+	if found := s.GetPublication().GetFindings(); len(found) > 0 {
+		err = json.Unmarshal(found, r)
+	}
+	return r, err
+}
+
+// Findings returns those members of the result that a summary shows and that a job's status does not tell.
+func (r *Result) Findings() ([]byte, error) {
+	return json.Marshal(map[string]any{"budget": r.Budget, "feature_importance": r.Importance,
+		"baseline_scores": r.Compared, "linear_baseline": r.Linear, "warnings": r.Warnings})
 }
 
 // addScores fills Metrics with the last score of every split and Epochs with

@@ -117,10 +117,10 @@ var skips = []struct{ name, file, head, result, test string }{
 	{"a late block stays with its worker", "coordinator/task/evaluation.go", "now time.Time) (late []int) {", "nil", "WorkerReachesNoServer"},
 	{"a follower waits for all servers", "coordinator/majority.go", "makesDo(now time.Time) bool {", "false", "OnAMajority"},
 	{"a rollback spares the descendants", "ps/export/lineage.go", "place, name, instead string) error {", "nil", "OutlivesItsStore"},
-	{"published models are not verified", "coordinator/follow/repair.go", "(found map[string]error, err error) {", "nil, nil", "OutlivesItsStore"},
+	{"published models are not verified", "worker/finish/damage.go", "(found map[string]error, err error) {", "nil, nil", "OutlivesItsStore"},
 	{"checkpoints are not verified", "ps/checkpoint/verify.go", "location string) (err error) {", "nil", "OutlivesItsStore"},
 	{"an outage is bad input", "ps/bucket/passing.go", "seen bool) bool {", "false", "WaitsForItsVolume"},
-	{"a job replaces the one that overtook it", "coordinator/follow/withdrawn.go", "(was string, err error) {", `"", nil`, "OverlappingPublishers"},
+	{"a job replaces the one that overtook it", "coordinator/publish/withdrawn.go", "(was string, err error) {", `"", nil`, "OverlappingPublishers"},
 }
 
 func skipped() (all []defect) {

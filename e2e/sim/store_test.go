@@ -22,12 +22,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator"
-	publish "github.com/fathom-train/fathom/coordinator/follow"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/coordinator/publish"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/finish"
 )
 
 // These tests run the real exports and the real model store on a volume with faults. The exporter has a cache for the whole
@@ -92,7 +92,7 @@ func onVolume(t *testing.T, seed uint64, files func(dir string) []string, test f
 		known, v := newTruth(), &volume{dir: dir, models: filepath.Join(dir, "models"), seen: map[string]published{}}
 		known.branches = true
 		newCluster(wrong, rand.New(&lockedSource{src: rand.NewPCG(seed, 0xfa)}), filepath.Join(dir, "files"), log, known, schedule{}, func(c *cluster) {
-			c.surroundings, c.errands = publish.Surroundings{}, publish.Errands("")
+			c.surroundings, c.errands = publish.New(0, false), new(finish.Shelf).Errand
 			c.chainedRows, v.cluster = 1, c
 			currentVolume.Store(v)
 		})
@@ -384,7 +384,7 @@ func TestOverlappingPublishers(t *testing.T) {
 		for day = range jobs {
 			jobs[day] = v.trainJob(ctx, fmt.Sprint("day", day), jobs[day/2], func() {})
 		}
-		publisher := publish.Publisher{Course: func(_ *proto.JobStatus, r *report.Result) *report.Run { return &report.Run{Result: r} }}
+		publisher := publish.New(0, false)
 		publish := func(s *proto.JobStatus) bool {
 			for range 100 {
 				if _, err := publisher.PublishJob(ctx, v.models, s, checkpointOf(s)); err == nil || errors.As(err, new(coordinator.HeldBack)) {

@@ -29,6 +29,8 @@ const (
 	runnerWait = 10 * time.Second
 	// An errand is late after errandPatience, and rowPatience for each row of the model or bytePatience for each byte to verify.
 	errandPatience, rowPatience, bytePatience = 30 * time.Second, 20 * time.Microsecond, 100 * time.Nanosecond
+	// explainPatience is the most that an explanation gets for reading the data.
+	explainPatience = 5 * time.Minute
 	// reportTime is how long nodes take to report to a new leader.
 	reportTime = time.Second
 )
@@ -81,22 +83,40 @@ func Delegate(ctx context.Context, order *proto.Errand) {
 
 // VerifyElsewhere is the Elsewhere of a checkpoint.Verifier. It uses the errands that a context offers.
 func VerifyElsewhere(ctx context.Context, order *proto.Errand) bool {
-	e, _ := ctx.Value(errandsKey{}).(*Errands)
-	if e == nil {
-		return false
-	}
-	patience := errandPatience
+	var patience time.Duration
 	for _, f := range order.GetVerifyFiles() {
 		patience += time.Duration(f.GetBytes()) * bytePatience
+	}
+	return elsewhere(ctx, order, patience, "the coordinator verifies files itself") == nil
+}
+
+// ExplainElsewhere has a node write the result of a published model of any size. It reads the model, and less data than the training did.
+func ExplainElsewhere(ctx context.Context, order *proto.Errand) error {
+	patience := min(time.Duration(order.GetJob().GetTrainSeconds())*time.Second, explainPatience)
+	for _, t := range order.GetJob().GetTables() {
+		patience += time.Duration(t.GetRows()) * rowPatience
+	}
+	ctx, cancel := context.WithTimeout(ctx, publishTimeout/4) // the model is published without it
+	defer cancel()
+	return elsewhere(ctx, order, patience, "no node has explained the model")
+}
+
+var errNoRunner = errors.New("no worker or server can do it")
+
+// elsewhere runs an errand other than an export, and logs a warning if it fails.
+func elsewhere(ctx context.Context, order *proto.Errand, patience time.Duration, warning string) error {
+	e, _ := ctx.Value(errandsKey{}).(*Errands)
+	if e == nil {
+		return errNoRunner
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	defer func(took time.Duration) { e.took = took }(e.took) // which is about exports
-	err := e.run(ctx, order, patience)
+	err := e.run(ctx, order, errandPatience+patience)
 	if err != nil && ctx.Err() == nil {
-		e.Log.Warn("the coordinator verifies files itself", "location", order.GetVerifyLocation(), "error", err)
+		e.Log.Warn(warning, "location", cmp.Or(order.GetVerifyLocation(), order.GetModels()), "error", err)
 	}
-	return err == nil
+	return err
 }
 
 // Of is what a node is ordered to do, or nil.
@@ -183,7 +203,7 @@ func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Du
 			e.Log.Warn("an errand is late and goes to another node as well", "checkpoint", order.GetCheckpoint(), "after", patience)
 		}
 	}
-	return cmp.Or(ctx.Err(), err, errors.New("no worker or server can do it"))
+	return cmp.Or(ctx.Err(), err, errNoRunner)
 }
 
 // outcome says what has become of a node's errand.

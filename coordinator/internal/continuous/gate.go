@@ -38,6 +38,8 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 			if e := jobs.Numbered(link.JobNumber); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.Checkpoint != "" {
 				location = e.Checkpoint
 				s, err = jobs.Status(e.Number)
+			} else {
+				err = observe(m.Surroundings, jobs, e)
 			}
 		}
 		return nil, err

@@ -153,11 +153,19 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	published := &proto.Publication{Models: models, Model: model}
+	if r, ok := p.Publisher.(Reporter); ok {
+		if found, err := r.Findings(ctx, model); err == nil && len(found) <= findingsMax {
+			published.Findings = found
+		} else {
+			p.Log.Warn("the job's status lacks the findings of its published report", "bytes", len(found), "error", err)
+		}
+	}
 	return p.Cluster.Commit(ctx, func(jobs Jobs) (*Write, error) {
 		if now := jobs.Named(p.Job); now == nil || now.Number != e.Number {
 			return nil, nil // it was submitted again meanwhile
 		}
-		w := jobs.Published(e.Number, &proto.Publication{Models: models, Model: model})
+		w := jobs.Published(e.Number, published)
 		return w.and(&Write{Apply: func() {
 			p.mu.Lock()
 			defer p.mu.Unlock()
@@ -172,6 +180,8 @@ func (p *Publication) due(ctx context.Context) (e *Job, s *proto.JobStatus, err 
 	err = p.Cluster.Commit(ctx, func(jobs Jobs) (_ *Write, err error) {
 		if e = jobs.Named(p.Job); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.GetPublication().GetModels() != p.Models && p.held != e.Number {
 			s, err = jobs.Status(e.Number)
+		} else {
+			err = observe(p.Publisher, jobs, e)
 		}
 		return nil, err
 	})

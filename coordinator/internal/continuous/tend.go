@@ -111,6 +111,9 @@ func (m *Manager) publish(ctx context.Context, f *follower) error {
 	if err := m.Surroundings.Publish(ctx, f.record.Models, head.Name(), head.Checkpoint); err != nil {
 		return fmt.Errorf("publish model %s: %w", head.Name(), err)
 	}
+	if err := m.report(ctx, f, head); err != nil { // afterwards, so that servers need not wait for it
+		return fmt.Errorf("report on model %s: %w", head.Name(), err)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := f.chain.Head(); now != nil && now.Number == head.Number {

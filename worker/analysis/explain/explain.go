@@ -12,8 +12,8 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -25,23 +25,17 @@ const (
 	scoredRecords = 200_000
 )
 
-// Add explains the result of a job whose model was exported to this machine. It needs a validation or a test split.
-func Add(ctx context.Context, r *report.Result, j *job.Job) (err error) {
+// Add explains the result of the job j with its exported model, whose job says where the data are. It needs a validation or a test split.
+func Add(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, trained *job.Job) (err error) {
 	splits := slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Metrics[split]; return !ok || !q.Informative() })
-	if r.Artifact == nil || len(splits) == 0 || j.Spec.Data.Retrieval() != nil { // whose baseline is popularity
+	if len(splits) == 0 || j.Spec.Data.Retrieval() != nil { // whose baseline is popularity
 		return nil
 	}
-	a, trained, err := artifact.OpenSingle(ctx, r.Artifact.Dir)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, a.Close()) }()
 	m, err := probe.Open(a, trained)
 	if err != nil {
 		return err
 	}
 	d := trained.Spec.Data
-	d.Root = j.Spec.Data.Root
 	data, err := dataset.NewSampler(d)
 	if err != nil {
 		return err

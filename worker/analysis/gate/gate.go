@@ -14,11 +14,9 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -38,27 +36,15 @@ type Candidate struct {
 	// Elsewhere says that this process may lack files that the one which publishes has. What it cannot read is then
 	// an error, and no verdict.
 	Elsewhere bool
-}
-
-// CandidateOf returns the candidate of a job's final status.
-func CandidateOf(s *proto.JobStatus, exported string) (Candidate, error) {
-	j, err := job.FromJSON(s.GetSpec())
-	return Candidate{Job: j, Parts: report.PartsOf(s), Artifact: exported, Checkpoint: artifact.FinalCheckpoint(s)}, err
+	// Followed says that the job is a follower's. Any other model from scratch has nothing to be compared with and gets no
+	// verdict: its last files are only measured, as the reference for the next job.
+	Followed bool
 }
 
 // Judge checks all files of a candidate, and its model if it has a predecessor. The verdict is nil if the gate does
 // not apply to the job. After an error, another attempt may succeed.
 func Judge(ctx context.Context, c Candidate) (*report.Verdict, error) {
-	return c.judge(ctx, false)
-}
-
-// JudgeOnce is Judge for a job that runs once. A model from scratch has nothing to be compared with and gets no
-// verdict: its last files are only measured, as the reference for the next job.
-func JudgeOnce(ctx context.Context, c Candidate) (*report.Verdict, error) {
-	return c.judge(ctx, c.Job.Spec.From == nil)
-}
-
-func (c Candidate) judge(ctx context.Context, measureOnly bool) (*report.Verdict, error) {
+	measureOnly := !c.Followed && c.Job.Spec.From == nil
 	if !c.Job.Gated() || measureOnly && cmp.Or(c.Artifact, c.Checkpoint) == "" {
 		return nil, nil
 	}

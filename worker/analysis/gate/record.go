@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -85,4 +86,10 @@ func Copy(ctx context.Context, from, to string) error {
 		return err
 	}
 	return r.store(ctx, to)
+}
+
+// Stored returns the verdict that is stored with the model at a location, or nil.
+func Stored(ctx context.Context, model string) (*report.Verdict, error) {
+	r, err := load(ctx, model)
+	return cmp.Or(r, &record{}).Verdict, err
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/newfile"
+	"github.com/fathom-train/fathom/worker/analysis/explain"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
@@ -65,7 +66,7 @@ type Predictions struct {
 	kept     func() ([]string, error, bool)
 	copier   *dataset.Copier // takes the place of kept for Parquet and Arrow
 	met      *trainer.Unknown
-	segments []segments // by field
+	segments explain.Segments
 	worst    []report.Segment
 	rows     int64
 	result   eval.Result
@@ -102,6 +103,7 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 	if p.met, err = trainer.NewUnknown(first.Job, scored, first.Has); err != nil {
 		return nil, errors.Join(err, data.Close())
 	}
+	p.segments = explain.Segments{Data: d, Split: split, Unknown: p.met}
 	return p, nil
 }
 
@@ -183,7 +185,7 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 			if err := p.met.Add(b); err != nil || !p.labelled || !p.head.Plain {
 				return err
 			}
-			p.addSegments(probabilities, b)
+			p.segments.Add(probabilities, b)
 			return nil
 		})
 		if err == nil && p.head.Retrieval != nil && p.labelled {
@@ -197,7 +199,7 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 	if p.result, err = p.head.Result(blocks); err != nil {
 		return err
 	}
-	p.worst, err = p.worstSegments(ctx)
+	p.worst, err = p.segments.Worst(ctx, p.result.Samples)
 	return err
 }
 

@@ -3,6 +3,7 @@
 package train
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,15 +13,17 @@ import (
 	protobuf "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/cmd/internal/reporting/profile"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/export"
-
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
+	"github.com/fathom-train/fathom/worker/finish"
 )
 
 // Session is the training of a job, or of its seeds, on a cluster that runs.
@@ -29,11 +32,11 @@ type Session struct {
 	Control  client.API
 	Begin    Beginning
 	Progress progress.Progress
-	// ExportDir is where Export writes the trained model; empty: nowhere.
+	// ExportDir is where the trained model goes; empty: nowhere. Export reads it from the servers.
 	ExportDir string
 	Export    func(ctx context.Context, c client.API, self *identity.Source, s *proto.JobStatus, dir string, told func(share float64)) (*export.Manifest, error)
-	// Judge adds the verdict of the publishing gate to the result of an exported model; nil: there is none.
-	Judge func(ctx context.Context, s *proto.JobStatus, r *report.Result) error
+	// DataRoot is where the data are now; empty: where the job says.
+	DataRoot string
 	// ProfileDir is where the processes write their profiles; empty: nowhere.
 	ProfileDir string
 }
@@ -74,50 +77,54 @@ func WhileUp(ctx context.Context, c Cluster) (up context.Context, stop func()) {
 }
 
 // Seeds trains the job, or one after the other the jobs of its seeds, and returns their
-// results. The profile is of all of it.
-func (s *Session) Seeds(ctx context.Context, j *job.Job) (results []*report.Result, times *report.Profile, err error) {
+// models, exported and judged. The profile is of all of it.
+func (s *Session) Seeds(ctx context.Context, j *job.Job) (models []*finish.Model, times *report.Profile, err error) {
 	var trainSeconds float64
 	for _, one := range j.PerSeed() {
 		last, err := s.Train(ctx, one)
 		if err != nil {
 			return nil, nil, err
 		}
-		r, err := report.New(last)
+		to := s.ExportDir
+		if to != "" && len(j.Spec.Train.Seeds) > 0 {
+			to = filepath.Join(to, one.Metadata.Name)
+		}
+		m, err := s.finish(ctx, last, to)
 		if err != nil {
 			return nil, nil, err
 		}
-		if s.ExportDir != "" {
-			to := s.ExportDir
-			if len(j.Spec.Train.Seeds) > 0 {
-				to = filepath.Join(to, one.Metadata.Name)
-			}
-			if b := one.Spec.Budget; b.Serves() && s.Begin.Tell != nil {
-				s.Begin.Tell("%s: fits the model into its budget of %s", r.Job, b.Serving)
-			}
-			var m *export.Manifest
-			err := s.persist(ctx, one, func() (err error) {
-				m, err = s.export(ctx, last, to)
-				return err
-			})
-			if err != nil {
-				return nil, nil, fmt.Errorf("export the trained model: %w\nthe servers' data are kept: fathom run --resume --workdir %s tries again", err, filepath.Dir(s.ExportDir))
-			}
-			if err := r.AddArtifact(to, m); err != nil {
-				return nil, nil, err
-			}
-		}
-		if s.Judge != nil {
-			if err := s.persist(ctx, one, func() error { return s.Judge(ctx, last, r) }); err != nil {
-				return nil, nil, err
-			}
-		}
-		results = append(results, r)
+		models = append(models, m)
 		trainSeconds += last.GetTrainSeconds()
 	}
 	if s.ProfileDir != "" {
 		times = profile.New(ctx, s.ProfileDir, s.Cluster.Metrics(), trainSeconds)
 	}
-	return results, times, nil
+	return models, times, nil
+}
+
+// finish exports the model of a job that is done, unless to is empty, and has the publishing gate judge it.
+func (s *Session) finish(ctx context.Context, last *proto.JobStatus, to string) (*finish.Model, error) {
+	m, err := finish.New(last, s.DataRoot)
+	if err != nil {
+		return nil, err
+	}
+	if to != "" {
+		if b := m.Job.Spec.Budget; b.Serves() && s.Begin.Tell != nil {
+			s.Begin.Tell("%s: fits the model into its budget of %s", last.GetJob(), b.Serving)
+		}
+		err := s.persist(ctx, m.Job, func() error {
+			_, err := m.Export(ctx, to, "", func() (*export.Manifest, error) { return s.export(ctx, last, to) })
+			return err
+		})
+		if err != nil {
+			return nil, fmt.Errorf("export the trained model: %w\nthe servers' data are kept: fathom run --resume --workdir %s tries again", err, filepath.Dir(s.ExportDir))
+		}
+	}
+	err = s.persist(ctx, m.Job, func() error { return m.Judge(ctx) })
+	if err != nil && !bucket.Passing(err, false) { // the model is trained, so the run goes on
+		m.Result.Warnings, err = append(m.Result.Warnings, text.Line(err.Error())), nil
+	}
+	return m, cmp.Or(context.Cause(ctx), err)
 }
 
 // export writes the trained model and shows how far that is, as a detail of the job that is done.

@@ -2,6 +2,7 @@ package tune
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +20,7 @@ import (
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/finish"
 )
 
 // Result is what a tuning has found.
@@ -47,9 +49,13 @@ type Model struct {
 	ModelHash string `json:"model_hash"`
 	// Metrics are by split.
 	Metrics map[string]report.Quality `json:"metrics"`
+	// The best trial has these as in the result of a run.
+	Compared   map[string]report.Comparison `json:"baseline_scores,omitempty"`
+	Linear     *report.Linear               `json:"linear_baseline,omitempty"`
+	Importance *report.Importance           `json:"feature_importance,omitempty"`
 }
 
-// Finish writes the best job, its model and the ensemble, in place of those of an earlier end. Only here is the test split scored.
+// Finish writes the best job, its model, its report and the ensemble, in place of those of an earlier end. Only here is the test split scored.
 func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 	done := t.ranked()
 	switch {
@@ -67,7 +73,7 @@ func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 	if err := t.writeJob(r.BestJob, best); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{train.ArtifactDir, ensembleDir} {
+	for _, name := range []string{train.ArtifactDir, ensembleDir, report.PageFile} {
 		if err := os.RemoveAll(filepath.Join(t.Dir, name)); err != nil {
 			return nil, err
 		}
@@ -83,8 +89,38 @@ func (t *Tuner) Finish(ctx context.Context) (*Result, error) {
 	} else if err := t.scoreModels(ctx, r, best); err != nil {
 		return nil, err
 	}
+	if err := t.report(ctx, r, best); err != nil {
+		r.Notes = append(r.Notes, fmt.Sprintf("The best trial has no report: %v", err))
+	}
 	r.WallSeconds = t.spent()
-	return r, nil
+	return r, context.Cause(ctx)
+}
+
+// runFile has the result and the curves of a trial, beside its model.
+const runFile = "run.json"
+
+// report explains the best model, and writes its page.
+func (t *Tuner) report(ctx context.Context, r *Result, best *Trial) error {
+	stored, err := os.ReadFile(filepath.Join(t.artifactOf(best), runFile))
+	if err != nil {
+		return err
+	}
+	m := finish.Model{Result: &report.Result{Metrics: map[string]report.Quality{}, Splits: map[string]uint64{}}}
+	run := &report.Run{Result: m.Result}
+	if err := json.Unmarshal(stored, run); err != nil {
+		return err
+	}
+	if q, ok := r.Best.Metrics["test"]; ok {
+		m.Result.Metrics["test"], m.Result.Splits["test"] = q, q.Samples
+	}
+	manifest, err := export.ReadManifest(r.Best.Artifact)
+	if err != nil {
+		return err
+	}
+	m.Job, m.Result.Artifact = t.base, report.ArtifactOf(r.Best.Artifact, manifest)
+	m.Explain(ctx)
+	r.Best.Compared, r.Best.Linear, r.Best.Importance = m.Result.Compared, m.Result.Linear, m.Result.Importance
+	return (&report.Page{Title: t.Name, Runs: []*report.Run{run}}).WriteFile(filepath.Join(t.Dir, report.PageFile))
 }
 
 func (t *Tuner) writeJob(path string, best *Trial) error {

@@ -3,8 +3,10 @@ package tune
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -23,6 +25,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -113,11 +116,15 @@ func (t *Tuner) save() error {
 // stopSeconds is about how long it takes to cancel a trial and to stop a local cluster.
 const stopSeconds = 0.5
 
-// left is how many seconds of a budget in time remain for trials. The rest is for what Finish does: it checks the data, and
-// scores the ensemble on two splits and the best model on one.
+// left is how many seconds of a budget in time remain for trials. The rest is for what Finish does: it checks the data,
+// scores the ensemble on two splits and the best model on one, and explains that in a share of its training time.
 func (t *Tuner) left() float64 {
 	members := float64(min(t.Members, len(t.Trials)+1))
-	return t.Budget.Seconds - t.spent() - stopSeconds - t.checkSeconds - float64(3*t.scoring.openSeconds) - float64(2*(members+1)*t.scoring.memberSeconds)
+	explains := float64(2*t.scoring.openSeconds) + t.scoring.memberSeconds
+	if done := t.ranked(); len(done) > 0 {
+		explains += float64(done[0].Seconds / 5)
+	}
+	return t.Budget.Seconds - t.spent() - stopSeconds - explains - t.checkSeconds - float64(3*t.scoring.openSeconds) - float64(2*(members+1)*t.scoring.memberSeconds)
 }
 
 // Wanted reports whether the budget allows for another trial. One that is unlikely to end in time is not begun.
@@ -300,7 +307,9 @@ func (t *Tuner) conclude(ctx context.Context, c Cluster, trial *Trial, s *proto.
 	if err := c.Export(ctx, s, t.artifactOf(trial)); err != nil {
 		return fmt.Errorf("export the model of trial %d: %w", trial.Number, err)
 	}
-	return nil
+	run := t.View.Board.Run(r)
+	run.Spec = s.GetSpec()
+	return newfile.Write(filepath.Join(t.artifactOf(trial), runFile), func(w io.Writer) error { return json.NewEncoder(w).Encode(run) })
 }
 
 // count notes the size of the training split, which must stay the same. Unlike checkData, it works after every trial

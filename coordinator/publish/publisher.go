@@ -1,4 +1,4 @@
-package follow
+package publish
 
 import (
 	"bytes"
@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"strings"
@@ -17,24 +16,12 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/gate"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/finish"
 )
 
-// Publisher lets a coordinator publish the model of a single job, to a place like that of a follower.
-type Publisher struct {
-	// Keep is how many of the newest models stay; 0: all.
-	Keep int
-	// Force publishes a model even if it fails the publishing gate, or has been overtaken.
-	Force bool
-	// Course adds to a result how the training went, for the report.
-	Course func(s *proto.JobStatus, r *report.Result) *report.Run
-}
-
-var _ coordinator.Publisher = Publisher{}
-
 // Newest implements coordinator.Publisher.
-func (Publisher) Newest(ctx context.Context, location string) (string, error) {
+func (*Publisher) Newest(ctx context.Context, location string) (string, error) {
 	w, err := artifact.ResolveWarmStart(ctx, location)
 	if w.Home == "" && (err != nil || w.Artifact == location) {
 		return "", nil // what is wrong shows when the coordinator reads it
@@ -43,50 +30,47 @@ func (Publisher) Newest(ctx context.Context, location string) (string, error) {
 }
 
 // PublishJob implements coordinator.Publisher.
-func (p Publisher) PublishJob(ctx context.Context, models string, s *proto.JobStatus, from string) (string, error) {
-	result, err := report.New(s)
+func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobStatus, from string) (string, error) {
+	m, err := finish.New(s, "")
 	if err != nil {
 		return "", err
 	}
-	c, err := gate.CandidateOf(s, "")
-	if err != nil {
-		return "", err
-	}
+	result := m.Result
 	next := successor{hash: result.ModelHash, began: time.Unix(0, s.GetCreatedUnixNano())}
-	if start := c.Job.Spec.From; start != nil {
+	if start := m.Job.Spec.From; start != nil {
 		next.from = start.StateHash
 	}
 	// This spares the export of a model that comes too late. What counts is the same check when the pointer moves.
-	if current, err := (&export.Pointer{Store: models, Label: export.NewestName}).Model(ctx); err == nil && !p.Force {
+	if current, err := (&export.Pointer{Store: models, Label: export.NewestName}).Model(ctx); err == nil && !p.force {
 		if was, err := next.check(ctx, models, current); err != nil {
 			return "", cmp.Or(next.discard(ctx, models, err), err)
 		} else if was != "" {
 			return checkpoint.Join(models, was), nil
 		}
 	}
-	if c.Checkpoint = from; c.Job.Gated() {
-		coordinator.Delegate(ctx, &proto.Errand{Checkpoint: from, Models: models, Job: s, Once: true})
+	if m.Job.Gated() {
+		result.Gate, err = p.judge(ctx, &proto.Errand{Checkpoint: from, Models: models, Job: s, Once: true})
 	}
-	switch result.Gate, err = judge(ctx, c, models, true); {
-	case err != nil && (p.Force || c.Job.Spec.From == nil):
+	switch {
+	case err != nil && (p.force || m.Job.Spec.From == nil):
 		slog.Warn("the model is published without the gate's statistics", "error", err)
 	case err != nil:
 		return "", err
-	case result.Gate != nil && !result.Gate.Passed && !p.Force:
+	case result.Gate != nil && !result.Gate.Passed && !p.force:
 		return "", coordinator.HeldBack(result.Gate.Reasons())
 	}
-	name, err := claim(ctx, models, result, p.Force)
+	name, err := claim(ctx, models, result, p.force)
 	if err != nil {
 		return "", err
 	}
-	if err := p.addWithResult(ctx, models, name, from, s, result); err != nil {
+	if err := p.add(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
 		return "", err
 	}
-	if err := gate.Copy(ctx, from, checkpoint.Join(models, name)); err != nil {
+	if err := p.Report(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Job: s, Once: true}); err != nil {
 		return "", err
 	}
 	if err := export.MoveNewest(ctx, models, func(current string) (string, error) {
-		if p.Force {
+		if p.force {
 			return name, nil
 		}
 		if was, err := next.check(ctx, models, current); err != nil || was != "" {
@@ -100,35 +84,6 @@ func (p Publisher) PublishJob(ctx context.Context, models string, s *proto.JobSt
 		slog.Warn("old models are not deleted", "place", models, "error", err)
 	}
 	return checkpoint.Join(models, name), nil
-}
-
-// addWithResult exports a model to the folder of a name, and adds its result and its report.
-func (p Publisher) addWithResult(ctx context.Context, models, name, from string, s *proto.JobStatus, result *report.Result) error {
-	to := checkpoint.Join(models, name)
-	write := func(file string, text func(io.Writer) error) error {
-		return artifact.WithBucket(ctx, to, func(b checkpoint.Bucket) error { return b.Create(ctx, file, text) })
-	}
-	if there, err := report.Read(ctx, checkpoint.Join(to, report.ResultFile)); err != nil {
-		return err
-	} else if hash, err := hashAt(ctx, to); err != nil || there.Artifact != nil && hash == result.ModelHash {
-		return err // it is complete
-	}
-	coordinator.Delegate(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Once: true})
-	if err := add(ctx, models, name, from, adding{once: true}); err != nil {
-		return err
-	}
-	m, err := export.ManifestAt(ctx, to)
-	if err != nil {
-		return err
-	}
-	if err := result.AddArtifact(to, m); err != nil {
-		return err
-	}
-	page := report.Page{Title: result.Job, Runs: []*report.Run{p.Course(s, result)}}
-	if err := write(report.PageFile, page.Write); err != nil {
-		return err
-	}
-	return write(report.ResultFile, func(w io.Writer) error { return report.Write(w, result) })
 }
 
 // claim takes the next number of a store by writing a result there, because other jobs may publish at the same time.
@@ -156,7 +111,7 @@ func claim(ctx context.Context, models string, r *report.Result, force bool) (na
 // nameFor is the name that a model gets at a place: the next one, or the last one if that is of the same model.
 // With force, a withdrawn model gets a new name.
 func nameFor(ctx context.Context, models string, r *report.Result, force bool) (string, error) {
-	last, err := Surroundings{}.Last(ctx, models)
+	last, err := new(Publisher).Last(ctx, models)
 	if err != nil {
 		return "", err
 	}
@@ -174,11 +129,11 @@ func nameFor(ctx context.Context, models string, r *report.Result, force bool) (
 }
 
 // prune deletes the old models that jobs have published, with the checkpoints that they have in the store.
-func (p Publisher) prune(ctx context.Context, models string) error {
-	if p.Keep == 0 {
+func (p *Publisher) prune(ctx context.Context, models string) error {
+	if p.keep == 0 {
 		return nil
 	}
-	old, err := unkept(ctx, models, p.Keep)
+	old, err := unkept(ctx, models, p.keep)
 	if err != nil {
 		return err
 	}

@@ -1,30 +1,26 @@
-package follow
+package publish
 
 import (
 	"context"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/analysis/gate"
 )
 
-var _ coordinator.Gate = Surroundings{}
-
 // reasonMax bounds the reasons of a file, so that those of a job's files fit into one write of the coordinator.
 const reasonMax = 400
 
 // Judge implements coordinator.Gate.
-func (Surroundings) Judge(ctx context.Context, s *proto.JobStatus, checkpoint string) (*coordinator.Rejection, error) {
-	c, err := gate.CandidateOf(s, "")
+func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint string) (*coordinator.Rejection, error) {
+	j, err := job.FromJSON(s.GetSpec())
 	if err != nil {
 		return nil, err
 	}
-	c.Checkpoint = checkpoint
-	models := s.GetPublication().GetModels()
-	coordinator.Delegate(ctx, &proto.Errand{Checkpoint: checkpoint, Models: models, Job: s})
-	v, err := judge(ctx, c, models, false)
+	v, err := p.judge(ctx, &proto.Errand{Checkpoint: checkpoint, Models: s.GetPublication().GetModels(), Job: s})
 	if err != nil || v == nil || v.Passed {
 		return nil, err
 	}
@@ -34,7 +30,7 @@ func (Surroundings) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 	}
 	of := func(file string) string { return show.Clip(strings.Join(reasons[file], "; "), reasonMax) }
 	r := &coordinator.Rejection{Files: map[string]string{}, Model: of("")}
-	for _, name := range c.Job.Spec.Data.Train {
+	for _, name := range j.Spec.Data.Train {
 		if why := of(gate.Name(name)); why != "" {
 			r.Files[name] = why
 		}

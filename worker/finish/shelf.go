@@ -1,4 +1,4 @@
-package follow
+package finish
 
 import (
 	"context"
@@ -14,27 +14,33 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/budget"
 	"github.com/fathom-train/fathom/worker/analysis/gate"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// shelf keeps two models of this process open, so that a checkpoint is exported once for the gate and the store, and
-// the gate does not read the published model again for every file. It is only a cache.
-var shelf struct {
-	sync.Mutex
+// Shelf takes the steps for the models of a store. It keeps two models open, so that a checkpoint is exported once for
+// the gate and the store, and the published model is not read again for every file. They are only a cache.
+type Shelf struct {
+	// DataRoot is where this machine has the data; empty: where the job says.
+	DataRoot string
+	// Verifier remembers the files that it has found intact.
+	Verifier checkpoint.Verifier
+
+	mu sync.Mutex
 	// published is the model that was last seen to be the newest of its store, and staged the last export that is not in one yet.
 	published *export.Artifact
 	staged    *staged
 }
 
-// lockShelf gives up with its context, because an export that hangs may hold the shelf.
-func lockShelf(ctx context.Context) error {
-	for !shelf.TryLock() {
+// lock gives up with its context, because an export that hangs may hold the shelf.
+func (h *Shelf) lock(ctx context.Context) error {
+	for !h.mu.TryLock() {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -53,9 +59,9 @@ type staged struct {
 	remove             func() error
 }
 
-func unstage() (err error) {
-	s := shelf.staged
-	if shelf.staged = nil; s == nil {
+func (h *Shelf) unstage() (err error) {
+	s := h.staged
+	if h.staged = nil; s == nil {
 		return nil
 	}
 	if s.model != nil {
@@ -64,16 +70,16 @@ func unstage() (err error) {
 	return errors.Join(err, s.remove())
 }
 
-func shelve(a *export.Artifact) (err error) {
-	if shelf.published != nil {
-		err = shelf.published.Close()
+func (h *Shelf) shelve(a *export.Artifact) (err error) {
+	if h.published != nil {
+		err = h.published.Close()
 	}
-	shelf.published = a
+	h.published = a
 	return err
 }
 
 // newest returns the name and the manifest of a store's newest model; nil if it has none that is sound.
-func newest(ctx context.Context, models string) (string, *export.Manifest, error) {
+func (h *Shelf) newest(ctx context.Context, models string) (string, *export.Manifest, error) {
 	name, err := export.Newest(ctx, models)
 	var m *export.Manifest
 	if err == nil {
@@ -84,7 +90,7 @@ func newest(ctx context.Context, models string) (string, *export.Manifest, error
 	} else if err != nil {
 		return "", nil, ctx.Err()
 	}
-	found, err := damage(ctx, models, &export.Entry{Name: name, Manifest: m})
+	found, err := h.Damage(ctx, models, &export.Entry{Name: name, Manifest: m})
 	if found[name] != nil {
 		slog.Warn("the published model is damaged, and the next one is exported whole", "model", name, "error", found[name])
 	}
@@ -95,15 +101,15 @@ func newest(ctx context.Context, models string) (string, *export.Manifest, error
 }
 
 // current opens the newest model of a store if that is a full one with a state hash, and returns nil otherwise.
-func current(ctx context.Context, models, hash string) (*export.Artifact, error) {
-	name, m, err := newest(ctx, models)
+func (h *Shelf) current(ctx context.Context, models, hash string) (*export.Artifact, error) {
+	name, m, err := h.newest(ctx, models)
 	if m == nil || m.StateHash != hash || m.Compact() {
 		return nil, err
 	}
-	if a := shelf.published; a != nil && reflect.DeepEqual(a.Manifest, m) {
+	if a := h.published; a != nil && reflect.DeepEqual(a.Manifest, m) {
 		return a, nil
 	}
-	a, err := export.OpenSharing(ctx, checkpoint.Join(models, name), shelf.published)
+	a, err := export.OpenSharing(ctx, checkpoint.Join(models, name), h.published)
 	if errors.Is(err, export.ErrDamaged) {
 		slog.Warn("the published model is damaged, and the next one is exported whole", "error", err)
 		return nil, nil
@@ -111,20 +117,20 @@ func current(ctx context.Context, models, hash string) (*export.Artifact, error)
 	if err != nil {
 		return nil, err
 	}
-	return a, errors.Join(a.Unlink(), shelve(a))
+	return a, errors.Join(a.Unlink(), h.shelve(a))
 }
 
 // stage exports a checkpoint for a store, incrementally where that is possible, unless that has been done.
-func stage(ctx context.Context, models, from string) (*staged, error) {
-	if s := shelf.staged; s != nil && s.models == models && s.checkpoint == from {
+func (h *Shelf) stage(ctx context.Context, models, from string) (*staged, error) {
+	if s := h.staged; s != nil && s.models == models && s.checkpoint == from {
 		if !s.incremental {
 			return s, nil
 		}
-		if _, base, err := newest(ctx, models); err != nil || base != nil { // the gate may have taken long
+		if _, base, err := h.newest(ctx, models); err != nil || base != nil { // the gate may have taken long
 			return s, err
 		}
 	}
-	if err := unstage(); err != nil {
+	if err := h.unstage(); err != nil {
 		return nil, err
 	}
 	m, _, err := artifact.NewestCheckpoint(ctx, from)
@@ -138,17 +144,17 @@ func stage(ctx context.Context, models, from string) (*staged, error) {
 	var name string
 	var since *export.Manifest
 	if m.Incremental() && j.Spec.From != nil {
-		before, err := current(ctx, models, j.Spec.From.StateHash) // opening it checks what the export is to build on
+		before, err := h.current(ctx, models, j.Spec.From.StateHash) // opening it checks what the export is to build on
 		if err != nil {
 			return nil, err
 		}
 		if before != nil {
-			if name, since, err = newest(ctx, models); err != nil {
+			if name, since, err = h.newest(ctx, models); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if name == modelName(1) { // which so remains for a rollback, whatever happens to the files of the others
+	if name == "000001" { // which so remains for a rollback, whatever happens to the files of the others
 		since = nil
 	}
 	s := &staged{models: models, checkpoint: from, incremental: since != nil}
@@ -158,69 +164,66 @@ func stage(ctx context.Context, models, from string) (*staged, error) {
 	if _, err := artifact.Incrementally(ctx, from, s.dir, name, since); err != nil {
 		return nil, errors.Join(err, s.remove())
 	}
-	shelf.staged = s
+	h.staged = s
 	return s, nil
 }
 
 // open opens the export, unless it is open.
-func (s *staged) open(ctx context.Context) (_ *export.Artifact, err error) {
+func (h *Shelf) open(ctx context.Context, s *staged) (_ *export.Artifact, err error) {
 	if s.model == nil {
-		s.model, err = export.OpenSharing(ctx, s.dir, shelf.published)
+		s.model, err = export.OpenSharing(ctx, s.dir, h.published)
 	}
 	return s.model, err
 }
 
-// judge runs the publishing gate with the models on the shelf.
-func judge(ctx context.Context, c gate.Candidate, models string, once bool) (v *report.Verdict, err error) {
-	if err := lockShelf(ctx); err != nil {
+// Judge runs the publishing gate on the job of an errand. elsewhere is as in gate.Candidate.
+func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *report.Verdict, err error) {
+	if err := h.lock(ctx); err != nil {
 		return nil, err
 	}
-	defer shelf.Unlock()
+	defer h.mu.Unlock()
+	m, err := New(e.GetJob(), h.DataRoot)
+	if err != nil {
+		return nil, err
+	}
+	c, models := m.Candidate, e.GetModels()
+	if c.Checkpoint, c.Followed, c.Elsewhere = e.GetCheckpoint(), !e.GetOnce(), elsewhere; elsewhere {
+		if _, err := dataset.Arrivals(ctx, c.Job.Spec.Data); err != nil { // before the export, which may take long
+			return nil, err
+		}
+	}
 	c.Open = func(ctx context.Context, location string) (*export.Artifact, error) {
 		if location != c.Checkpoint {
-			return current(ctx, models, c.Job.Spec.From.StateHash)
+			return h.current(ctx, models, c.Job.Spec.From.StateHash)
 		}
-		s, err := stage(ctx, models, location)
+		s, err := h.stage(ctx, models, location)
 		if err != nil {
 			return nil, err
 		}
-		return s.open(ctx)
+		return h.open(ctx, s)
 	}
-	if once {
-		v, err = gate.JudgeOnce(ctx, c)
-	} else {
-		v, err = gate.Judge(ctx, c)
-	}
-	if err != nil || v != nil && !v.Passed {
-		err = errors.Join(err, unstage())
+	if v, err = gate.Judge(ctx, c); err != nil || v != nil && !v.Passed {
+		err = errors.Join(err, h.unstage())
 	}
 	return v, err
 }
 
-// adding has the options of add.
-type adding struct {
-	// dataRoot is as in Errands.
-	dataRoot string
-	// once says that no job is likely to follow. repair replaces a damaged model.
-	once, repair bool
-}
-
-// add exports a checkpoint as a store's model of a name, unless that is there.
-func add(ctx context.Context, models, name, from string, how adding) (err error) {
-	once := how.once
-	if err := lockShelf(ctx); err != nil {
+// Add exports the checkpoint of an errand as the store's model of its name, unless that is there. With repair, it replaces a damaged one.
+func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err error) {
+	if err := h.lock(ctx); err != nil {
 		return err
 	}
-	defer shelf.Unlock()
+	defer h.mu.Unlock()
 	defer func() {
-		if err = errors.Join(err, unstage()); once {
-			err = errors.Join(err, shelve(nil))
+		if err = errors.Join(err, h.unstage()); e.GetOnce() { // no job is likely to follow
+			err = errors.Join(err, h.shelve(nil))
 		}
 	}()
+	models, name, from, once := e.GetModels(), e.GetName(), e.GetCheckpoint(), e.GetOnce()
 	to := checkpoint.Join(models, name)
 	there, err := hashAt(ctx, to)
-	if how.repair && (err != nil || there != "") {
-		if is, unknown := broken(ctx, models, name); is || unknown != nil {
+	if repair && (err != nil || there != "") {
+		if is, unknown := h.Broken(ctx, models, name); is || unknown != nil {
 			there, err = "", unknown
 		}
 	}
@@ -241,13 +244,13 @@ func add(ctx context.Context, models, name, from string, how adding) (err error)
 		return err
 	} else if j.Spec.Budget.Serves() {
 		return artifact.InScratch(func(dir string) error {
-			if _, err := budget.Export(ctx, from, dir, budget.Options{Root: how.dataRoot}); err != nil {
+			if _, err := fit(ctx, from, dir, "", h.DataRoot); err != nil {
 				return err
 			}
-			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), shelve(nil))
+			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), h.shelve(nil))
 		})
 	}
-	s, err := stage(ctx, models, from)
+	s, err := h.stage(ctx, models, from)
 	if err != nil {
 		return err
 	}
@@ -258,16 +261,16 @@ func add(ctx context.Context, models, name, from string, how adding) (err error)
 	switch {
 	case once:
 	case bucket.IsURL(to):
-		if a, err = s.open(ctx); err == nil {
+		if a, err = h.open(ctx, s); err == nil {
 			s.model = nil // its files are deleted, and last while they are open
 		}
 	default:
-		a, err = export.OpenSharing(ctx, to, shelf.published) // the temporary directory may be in memory
+		a, err = export.OpenSharing(ctx, to, h.published) // the temporary directory may be in memory
 	}
 	if err != nil {
 		return err
 	}
-	return shelve(a)
+	return h.shelve(a)
 }
 
 // store copies the export to a location below that of the models.

@@ -1,4 +1,4 @@
-package follow
+package publish
 
 import (
 	"context"
@@ -12,10 +12,8 @@ import (
 	"github.com/fathom-train/fathom/ps/export"
 )
 
-var _ coordinator.Withdrawals = Surroundings{}
-
 // Withdrawn reports whether a model has been rolled back in its store.
-func (Surroundings) Withdrawn(ctx context.Context, models, name string) (bool, error) {
+func (*Publisher) Withdrawn(ctx context.Context, models, name string) (bool, error) {
 	instead, err := export.Replacement(ctx, models, name)
 	return instead != "", err
 }

@@ -1,4 +1,4 @@
-package follow
+package publish
 
 import (
 	"errors"
@@ -57,7 +57,7 @@ func TestOldModelsGoWithTheirCheckpointsOnlyWhenAsked(t *testing.T) {
 		1: {"000001", "000003", "checkpoints/c/7"},
 	} {
 		place := placeWith(t, nil, result("b"), result("c"))
-		if err := (Publisher{Keep: keep}).prune(t.Context(), place); err != nil {
+		if err := New(keep, false).prune(t.Context(), place); err != nil {
 			t.Fatal(err)
 		}
 		var got []string
@@ -77,14 +77,14 @@ func TestPruningSparesModelsInUse(t *testing.T) {
 	ctx := t.Context()
 	place := placeWith(t, result("a"), result("b"), result("c"), result("d"), result("e"), result("f"))
 	if err := errors.Join(export.SetNewest(ctx, place, "000006"), export.SetLabel(ctx, place, "stable", "000001"), withdrawLater(ctx, place, "000004"),
-		Publisher{Keep: 2}.prune(ctx, place)); err != nil {
+		New(2, false).prune(ctx, place)); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := export.Models(ctx, place); err != nil || !slices.Equal(got, []string{"000001", "000003", "000004", "000005", "000006"}) {
 		t.Errorf("%v are left, %v", got, err)
 	}
 	for _, name := range []string{"000001", "000004"} {
-		if err := (Surroundings{}).Remove(ctx, place, name); !errors.Is(err, coordinator.ErrModelInUse) {
+		if err := New(0, false).Remove(ctx, place, name); !errors.Is(err, coordinator.ErrModelInUse) {
 			t.Errorf("a follower deletes %s: %v", name, err)
 		}
 	}

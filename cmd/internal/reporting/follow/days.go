@@ -1,3 +1,4 @@
+// Package follow tells users what continuous training has done: its events, and the scores of the recent files.
 package follow
 
 import (
@@ -60,7 +61,7 @@ func Days(ctx context.Context, c client.API, f *proto.Follower) ([]Day, error) {
 
 // daysOf are the files of a job, or one day for all when it has not scored them one by one.
 func daysOf(l *proto.FollowLink, s *proto.JobStatus, links []*proto.FollowLink) (all []Day) {
-	day := Day{Model: modelName(l.GetNumber()), Files: 1}
+	day := Day{Model: fmt.Sprintf("%06d", l.GetNumber()), Files: 1}
 	if s != nil {
 		day.Trained = time.Unix(0, s.GetEndedUnixNano())
 	}

@@ -1,6 +1,4 @@
-// Package follow has the parts of continuous training that the coordinator does not link itself: listing
-// new files, exporting and publishing models, and reporting events to the user.
-package follow
+package publish
 
 import (
 	"cmp"
@@ -18,18 +16,12 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
-	"github.com/fathom-train/fathom/worker/analysis/gate"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// Surroundings let a coordinator follow files.
-type Surroundings struct{}
-
-var _ coordinator.Surroundings = Surroundings{}
-
 // Arrivals returns the files that the training split names now.
-func (Surroundings) Arrivals(ctx context.Context, d job.Data) (files []coordinator.FollowedFile, err error) {
+func (*Publisher) Arrivals(ctx context.Context, d job.Data) (files []coordinator.FollowedFile, err error) {
 	found, err := dataset.Arrivals(ctx, d)
 	for _, f := range found {
 		if f.Rewritten != "" {
@@ -65,7 +57,7 @@ func missing(d job.Data) error {
 }
 
 // Last is the largest number that a model at a location has for its name.
-func (Surroundings) Last(ctx context.Context, models string) (uint64, error) {
+func (*Publisher) Last(ctx context.Context, models string) (uint64, error) {
 	all, err := numbers(ctx, models)
 	return slices.Max(append(all, 0)), err
 }
@@ -92,24 +84,12 @@ func modelName(number uint64) string { return fmt.Sprintf("%06d", number) }
 
 // Publish exports a checkpoint as the model of a name, unless it is there already, and lets the pointer to
 // the newest name it.
-func (Surroundings) Publish(ctx context.Context, models, name, from string) error {
-	to := checkpoint.Join(models, name)
-	lacking, err := broken(ctx, models, name) // a follower that goes back publishes an old model again
-	if err != nil {
+func (p *Publisher) Publish(ctx context.Context, models, name, from string) error {
+	if err := p.add(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name}); err != nil {
 		return err
 	}
-	there, unreadable := hashAt(ctx, to)
-	if lacking {
-		coordinator.Delegate(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name})
-	}
-	if err := add(ctx, models, name, from, adding{repair: lacking && (there != "" || unreadable != nil)}); err != nil {
-		return err
-	}
-	if is, err := broken(ctx, models, name); is || err != nil {
-		return cmp.Or(err, fmt.Errorf("%s was damaged while it was stored", to))
-	}
-	if err := gate.Copy(ctx, from, to); err != nil {
-		return err
+	if is, err := p.shelf.Broken(ctx, models, name); is || err != nil {
+		return cmp.Or(err, fmt.Errorf("%s was damaged while it was stored", checkpoint.Join(models, name)))
 	}
 	all, err := export.ReadLineage(ctx, models)
 	if err != nil {
@@ -126,26 +106,8 @@ func (Surroundings) Publish(ctx context.Context, models, name, from string) erro
 	return export.SetNewest(ctx, models, name)
 }
 
-// hashAt is the hash of the artifact at a location; "" when there is none.
-func hashAt(ctx context.Context, location string) (hash string, err error) {
-	err = artifact.WithBucket(ctx, location, func(b checkpoint.Bucket) error {
-		names, err := b.List(ctx, "")
-		for _, name := range names {
-			if name == export.ManifestName {
-				m, err := checkpoint.ReadSource(ctx, b)
-				if err != nil {
-					return err
-				}
-				hash = m.StateHash
-			}
-		}
-		return err
-	})
-	return hash, err
-}
-
 // Remove deletes a model, unless it is in use, or is the one that a rollback needs if the files of the current one are damaged.
-func (Surroundings) Remove(ctx context.Context, models, name string) error {
+func (*Publisher) Remove(ctx context.Context, models, name string) error {
 	pinned, err := export.Pinned(ctx, models)
 	if err != nil {
 		return err

@@ -1,22 +1,24 @@
-package predict
+package explain
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
+	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 const (
@@ -31,22 +33,31 @@ const (
 	rereadMax = 3_000_000
 )
 
-// segments has the tallies of one categorical field: by value, and of all values without a row.
-type segments struct {
+// Segments finds the groups of records on which a model is miscalibrated.
+type Segments struct {
+	Data  job.Data
+	Split string
+	// Unknown must see each batch before Add does.
+	Unknown *trainer.Unknown
+	fields  []tallies
+}
+
+// tallies has the means of one categorical field: by value, and of all values without a row.
+type tallies struct {
 	values  map[shard.Key]*eval.Means
 	unknown eval.Means
 }
 
-// addSegments takes in the labelled records that have one value in a field. p.met has seen the batch.
-func (p *Predictions) addSegments(scores []float32, b *dataset.Batch) {
-	for i, f := range p.met.Fields() {
+// Add takes in the labelled records that have one value in a field.
+func (g *Segments) Add(scores []float32, b *dataset.Batch) {
+	for i, f := range g.Unknown.Fields() {
 		if f.Type == "numeric" || f.Crossed() {
 			continue
 		}
-		if len(p.segments) == 0 {
-			p.segments = make([]segments, len(p.met.Fields()))
+		if len(g.fields) == 0 {
+			g.fields = make([]tallies, len(g.Unknown.Fields()))
 		}
-		s := &p.segments[i]
+		s := &g.fields[i]
 		if s.values == nil {
 			s.values = map[shard.Key]*eval.Means{}
 		}
@@ -56,7 +67,7 @@ func (p *Predictions) addSegments(scores []float32, b *dataset.Batch) {
 				continue
 			}
 			t := s.values[keys[0]]
-			if p.met.Lacks(i, keys[0]) {
+			if g.Unknown.Lacks(i, keys[0]) {
 				t = &s.unknown
 			} else if t == nil && len(s.values) < valuesWatched {
 				t = new(eval.Means)
@@ -69,9 +80,9 @@ func (p *Predictions) addSegments(scores []float32, b *dataset.Batch) {
 	}
 }
 
-// worstSegments returns the large segments with the clearest errors.
-func (p *Predictions) worstSegments(ctx context.Context) (worst []report.Segment, err error) {
-	all := float64(p.result.Samples)
+// Worst returns the large segments of so many labelled records with the clearest errors.
+func (g *Segments) Worst(ctx context.Context, labelled uint64) (worst []report.Segment, err error) {
+	all := float64(labelled)
 	large := func(t *eval.Means) bool {
 		return float64(t.Samples) >= max(segmentShare*all, segmentRecords) && float64(t.Samples) < all
 	}
@@ -81,8 +92,8 @@ func (p *Predictions) worstSegments(ctx context.Context) (worst []report.Segment
 		key   *shard.Key
 	}
 	var list []found
-	for i, s := range p.segments {
-		name := p.met.Fields()[i].Name
+	for i, s := range g.fields {
+		name := g.Unknown.Fields()[i].Name
 		if large(&s.unknown) {
 			list = append(list, found{Segment: report.Segment{Field: name, Value: "(unknown values)", Group: report.GroupOf(&s.unknown)}})
 		}
@@ -98,7 +109,7 @@ func (p *Predictions) worstSegments(ctx context.Context) (worst []report.Segment
 	slices.SortStableFunc(list, func(a, b found) int { return cmp.Compare(b.Errors(), a.Errors()) })
 	for _, f := range list[:min(len(list), segmentsShown)] {
 		if f.key != nil {
-			if f.Value, err = p.textOf(ctx, p.met.Fields()[f.field], *f.key, f.Value); err != nil {
+			if f.Value, err = g.textOf(ctx, g.Unknown.Fields()[f.field], *f.key, f.Value); err != nil {
 				return nil, err
 			}
 		}
@@ -108,12 +119,12 @@ func (p *Predictions) worstSegments(ctx context.Context) (worst []report.Segment
 }
 
 // textOf looks for the text that has a key, which batches do not keep.
-func (p *Predictions) textOf(ctx context.Context, f job.Field, key shard.Key, otherwise string) (string, error) {
-	d := p.source
+func (g *Segments) textOf(ctx context.Context, f job.Field, key shard.Key, otherwise string) (string, error) {
+	d := g.Data
 	if !slices.Contains(job.FormatNames(func(f job.Format) bool { return f.Columns }), d.Format) {
 		return otherwise, nil
 	}
-	if files := map[string][]string{"valid": d.Valid, "test": d.Test}[p.split]; len(files) > 0 {
+	if files := map[string][]string{"valid": d.Valid, "test": d.Test}[g.Split]; len(files) > 0 {
 		d.Test = files
 	} else {
 		d.Test = d.Train
@@ -141,9 +152,9 @@ func (p *Predictions) textOf(ctx context.Context, f job.Field, key shard.Key, ot
 	return otherwise, nil
 }
 
-// AddSegments adds the calibration by segment to the result of a job whose model was exported to this machine.
-func AddSegments(ctx context.Context, r *report.Result, j *job.Job) (err error) {
-	if r.Calibration == nil || r.Artifact == nil {
+// AddSegments adds the calibration by segment to a result. j is the job of the exported model.
+func AddSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *job.Job) (err error) {
+	if r.Calibration == nil || !j.Head().Plain {
 		return nil
 	}
 	split := r.Calibration.Split
@@ -154,19 +165,30 @@ func AddSegments(ctx context.Context, r *report.Result, j *job.Job) (err error) 
 	if reread > rereadMax {
 		return nil // the report names the command
 	}
-	model, trained, err := artifact.OpenSingle(ctx, r.Artifact.Dir)
+	data, err := dataset.OpenScoring(ctx, j.Spec.Data, split, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, model.Close()) }()
-	d := trained.Spec.Data
-	d.Root, d.CacheBytes = j.Spec.Data.Root, j.Spec.Data.CacheBytes
-	p, err := New(ctx, artifact.Single(model, trained), d, split, Options{Log: slog.New(slog.DiscardHandler)})
+	defer func() { err = errors.Join(err, data.Close()) }()
+	gemm.SetThreads(runtime.GOMAXPROCS(0))
+	scorer, err := artifact.Single(a, j).Scorer()
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, p.Close()) }()
-	err = p.Write(ctx, bufio.NewWriter(io.Discard))
-	r.Calibration.Segments = p.worst
+	g := Segments{Data: j.Spec.Data, Split: split}
+	if g.Unknown, err = trainer.NewUnknown(j, split, a.Has); err != nil {
+		return err
+	}
+	records, _ := data.Split(split) // OpenScoring has opened it
+	err = scorer.Scan(ctx, records, 0, records.Rows(), func(_ int64, scores []float32, b *dataset.Batch) error {
+		err := g.Unknown.Add(b)
+		if err == nil {
+			g.Add(scores, b)
+		}
+		return err
+	})
+	if err == nil {
+		r.Calibration.Segments, err = g.Worst(ctx, r.Metrics[split].Samples)
+	}
 	return err
 }

@@ -1,0 +1,110 @@
+package finish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/gate"
+	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// Errand takes a step for a coordinator, on a worker or a server.
+func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
+	if e.GetVerifyLocation() != "" {
+		return h.Verifier.Errand(ctx, e)
+	}
+	// The node's role may not allow it to write.
+	err := artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
+	if err != nil {
+		return fmt.Errorf("it cannot write to the model store: %w", err)
+	}
+	defer gemm.SetThreads(gemm.Threads()) // the steps take all processors
+	if e.GetName() == "" {
+		_, err := h.Judge(ctx, e, true)
+		return err
+	}
+	if err := sameStore(ctx, e); err != nil {
+		return err
+	}
+	if e.GetJob() == nil {
+		return h.Add(ctx, e, true)
+	}
+	return h.explain(ctx, e)
+}
+
+// explain writes the result of a published model.
+func (h *Shelf) explain(ctx context.Context, e *proto.Errand) (err error) {
+	m, err := New(e.GetJob(), h.DataRoot)
+	if err != nil {
+		return err
+	}
+	if d := m.Job.Spec.Data; d.Format != job.FormatSynthetic {
+		if err := dataset.Present(ctx, d); err != nil { // another node may have them
+			return err
+		}
+	}
+	if err := h.lock(ctx); err != nil {
+		return err
+	}
+	defer h.mu.Unlock()
+	at := checkpoint.Join(e.GetModels(), e.GetName())
+	var a *export.Artifact
+	if !e.GetOnce() {
+		a, err = h.current(ctx, e.GetModels(), m.Result.ModelHash)
+	}
+	if a == nil && err == nil {
+		if a, err = export.OpenSharing(ctx, at, nil); err == nil {
+			defer func() { err = errors.Join(err, a.Close()) }()
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if err = m.explain(ctx, a); ctx.Err() != nil || bucket.Passing(err, false) {
+		return cmp.Or(err, ctx.Err())
+	}
+	m.Unexplained(err)
+	return m.StoreResult(ctx, at)
+}
+
+// StoreResult writes the result beside the model in a store, with the sizes, the budget and the verdict that are there.
+func (m *Model) StoreResult(ctx context.Context, at string) error {
+	manifest, err := export.ManifestAt(ctx, at)
+	if err != nil {
+		return err
+	}
+	m.Result.Gate, err = gate.Stored(ctx, at)
+	if err := errors.Join(err, m.Result.AddArtifact(at, manifest)); err != nil {
+		return err
+	}
+	return artifact.WithBucket(ctx, at, func(b checkpoint.Bucket) error {
+		return b.Create(ctx, report.ResultFile, func(w io.Writer) error { return report.Write(w, m.Result) })
+	})
+}
+
+// sameStore fails unless the store has what the coordinator has written there before: a path may be that of a volume
+// which this node lacks.
+func sameStore(ctx context.Context, e *proto.Errand) error {
+	sign := "files.json"
+	if e.GetOnce() {
+		sign = e.GetName() + "/" + report.ResultFile
+	}
+	return artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error {
+		r, err := b.Open(ctx, sign)
+		if err != nil {
+			return fmt.Errorf("it does not reach the model store: %w", err)
+		}
+		return r.Close()
+	})
+}

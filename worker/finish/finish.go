@@ -1,0 +1,106 @@
+// Package finish has the steps that follow a training: the export within its budget, the publishing gate, and the explanation
+// of the model. A Model takes them in a directory, and a Shelf in a model store. Each may be repeated after an interruption.
+package finish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/budget"
+	"github.com/fathom-train/fathom/worker/analysis/explain"
+	"github.com/fathom-train/fathom/worker/analysis/gate"
+	"github.com/fathom-train/fathom/worker/artifact"
+)
+
+// Model is the model of a job that is done. The steps add to its result.
+type Model struct {
+	Result *report.Result
+	gate.Candidate
+}
+
+// New returns the model of a job's final status. dataRoot is where this machine has the data; empty: where the job says.
+func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
+	j, err := job.FromJSON(s.GetSpec())
+	if err != nil {
+		return nil, fmt.Errorf("spec of job %s from the coordinator: %w", s.GetJob(), err)
+	}
+	j.Spec.Data.Root = cmp.Or(dataRoot, j.Spec.Data.Root)
+	r, err := report.New(s)
+	return &Model{r, gate.Candidate{Job: j, Parts: report.PartsOf(s), Checkpoint: artifact.FinalCheckpoint(s)}}, err
+}
+
+// Export writes the model to dir. One with a serving budget comes from its checkpoint, which tells how often values occur,
+// and full writes any other. serving replaces the job's budget unless it is empty.
+func (m *Model) Export(ctx context.Context, dir, serving string, full func() (*export.Manifest, error)) (*export.Manifest, error) {
+	written, err := export.ReadManifest(dir)
+	switch {
+	case !(job.Budget{Serving: cmp.Or(serving, m.Job.Spec.Budget.Serving)}).Serves():
+		written, err = full()
+	case err == nil && written.StateHash == m.Result.ModelHash && written.Compact() && serving == "": // before an interruption
+	case m.Checkpoint == "":
+		err = fault.Input(fmt.Errorf("job %s has no checkpoint of its trained model, which a budget needs: train it with --budget", m.Result.Job))
+	default:
+		written, err = fit(ctx, m.Checkpoint, dir, serving, m.Job.Spec.Data.Root)
+	}
+	if err != nil {
+		return nil, err
+	}
+	m.Artifact = dir
+	return written, m.Result.AddArtifact(dir, written)
+}
+
+// fit exports a checkpoint within a serving budget.
+func fit(ctx context.Context, from, dir, serving, dataRoot string) (*export.Manifest, error) {
+	return budget.Export(ctx, from, dir, budget.Options{Serving: serving, Root: dataRoot})
+}
+
+// Judge adds the verdict of the publishing gate. A warm start that cannot be checked has not passed.
+func (m *Model) Judge(ctx context.Context) (err error) {
+	if m.Result.Gate, err = gate.Judge(ctx, m.Candidate); err != nil && m.Job.Spec.From != nil {
+		m.Result.Gate = &report.Verdict{Failures: []report.GateFailure{{Check: gate.Unreadable, Reason: err.Error()}}}
+	}
+	return err
+}
+
+// Explainable reports whether Explain has anything to measure.
+func (m *Model) Explainable() bool {
+	return m.Result.Search != nil || m.Result.Splits["valid"]+m.Result.Splits["test"] > 0 && m.Job.Spec.Data.Retrieval() == nil
+}
+
+// Explain adds what is measured with the exported model and the data. The model does not depend on it, so a failure is a warning.
+func (m *Model) Explain(ctx context.Context) {
+	if m.Result.Artifact == nil || !m.Explainable() {
+		return
+	}
+	a, err := export.Open(m.Result.Artifact.Dir)
+	if err == nil {
+		err = errors.Join(m.explain(ctx, a), a.Close())
+	}
+	m.Unexplained(err)
+}
+
+func (m *Model) explain(ctx context.Context, a *export.Artifact) error {
+	trained, err := artifact.JobOf(a)
+	if err != nil {
+		return err
+	}
+	trained.Spec.Data.Root, trained.Spec.Data.CacheBytes = m.Job.Spec.Data.Root, m.Job.Spec.Data.CacheBytes
+	r := m.Result
+	return cmp.Or(r.CountKept(ctx, m.Job, a, trained), explain.AddSegments(ctx, r, a, trained), explain.Add(ctx, r, m.Job, a, trained))
+}
+
+// Unexplained adds a warning with the reason why the explanation is incomplete, unless that is nil.
+func (m *Model) Unexplained(why error) {
+	if why != nil {
+		m.Result.Warnings = append(m.Result.Warnings, text.Line(fmt.Sprintf(
+			"the report may lack the feature importance, the linear baseline or the segments: %v; try fathom diagnose --model", why)))
+	}
+}
