@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/bits"
+	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/internal/monitor"
 	"github.com/fathom-train/fathom/coordinator/search"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -72,7 +74,7 @@ func (s *widthSearch) next(now time.Time) *write {
 				r.fail(false, "%d of %d scores of candidate %d are not numbers: the supernet diverged", result.Invalid, result.Samples, i)
 				return nil
 			}
-			s.scored = append(s.scored, search.Score{AUC: result.AUC, LogLoss: result.LogLoss})
+			s.scored = append(s.scored, s.scoreOf(result))
 		}
 		s.passes += int64(len(found.have))
 		r.evaluation = nil
@@ -100,11 +102,28 @@ func (s *widthSearch) next(now time.Time) *write {
 		}
 		s.scored, s.passes = nil, 0
 		if best, ok := s.trials.Best(); ok {
+			metric, value := best.Score.Judged()
 			l.log.Info("generation is scored", "job", r.name, "generation", s.trials.Generation(), "candidates", len(open),
-				"auc", best.Score.AUC, "parameters", best.Parameters)
+				metric, value, "parameters", best.Parameters)
 		}
 	}
 	return w
+}
+
+// scoreOf returns the score of a candidate. A search that an earlier version began by the AUC goes on by it.
+func (s *widthSearch) scoreOf(r eval.Result) search.Score {
+	score, by, before := search.Score{AUC: r.AUC, LogLoss: r.LogLoss}, s.run.job.Spec.Train.Monitor, s.run.record.Trials
+	if !slices.ContainsFunc(r.Parts, func(p eval.Result) bool { return p.Type != model.Binary }) || len(before) > 0 && before[0].Score.Metric == "" {
+		return score
+	}
+	if i := slices.IndexFunc(r.Parts, func(p eval.Result) bool { return p.Task == by.Task }); i >= 0 {
+		r = r.Parts[i]
+	}
+	score.Metric, score.Value = by.Metric, monitor.Value(by.Metric, &proto.Score{Auc: r.AUC, LogLoss: r.LogLoss, Gauc: r.GAUC, Values: r.Values})
+	if m, _ := eval.MetricNamed(by.Metric); m.Less {
+		score.Value = -score.Value
+	}
+	return score
 }
 
 // candidateScores are the scores of the candidates that are scored together.

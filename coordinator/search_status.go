@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -61,7 +62,8 @@ func (s *widthSearch) detail() string {
 	}
 	text := fmt.Sprintf("generation %d: %d of %d candidates scored, %d more under way", s.trials.Generation(), len(s.scored), len(s.trials.Ask()), under)
 	if best, ok := s.trials.Best(); ok {
-		text += fmt.Sprintf("; best AUC %.4f with %d weights", best.Score.AUC, best.Parameters)
+		_, value := best.Score.Judged()
+		text += fmt.Sprintf("; best %s %.4f with %d weights", cmp.Or(best.Score.Metric, "AUC"), value, best.Parameters)
 	}
 	return text
 }

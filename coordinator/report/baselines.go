@@ -101,6 +101,9 @@ func baselineRows(r *Result) [][]string {
 	}
 	digits := digitsOf(r.Metrics["valid"].Deviation())
 	add := func(name string, t search.Trial) {
+		if t.Score.Metric != "" {
+			name += fmt.Sprintf(" (%s %s)", judgedBy(s), Figure(t.Score.Value))
+		}
 		rows = append(rows, []string{"supernet: " + name, show.Bytes(s.Bytes(t)), fmt.Sprintf("%.*f", digits, t.Score.AUC), "-"})
 	}
 	full, narrow := scoredBaselines(s)
@@ -130,7 +133,7 @@ func scoredBaselines(s *search.Report) (full, narrow *search.Trial) {
 		case t.Candidate == s.Largest:
 			full = &s.Trials[i]
 		case !forAll(s, t.Candidate) || s.Bytes(t) > max(s.Bytes(*s.Best), s.LimitBytes):
-		case narrow == nil || t.Score.AUC > narrow.Score.AUC:
+		case narrow == nil || t.Score.Merit() > narrow.Score.Merit():
 			narrow = &s.Trials[i]
 		}
 	}
@@ -143,7 +146,7 @@ func (r *Result) verdicts() (lines []string) {
 	if one := s.OneWidth; len(r.Baselines) == 0 && s.Finished && one != nil && one.Score != nil {
 		what := fmt.Sprintf("one width for all fields (%s)", oneWidth(one))
 		// The scores are of the same samples, so that far less than the deviation of one can be told.
-		if gain := s.Best.Score.AUC - one.Score.AUC; gain < r.resolution() {
+		if gain := s.Best.Score.Merit() - one.Score.Merit(); gain < r.resolution() {
 			lines = append(lines, "In the supernet "+what+" does as well: strategy: uniform gives that.")
 		} else {
 			lines = append(lines, fmt.Sprintf("In the supernet the winner is %.4f above %s; fathom run --compare trains that, too.", gain, what))

@@ -62,11 +62,11 @@ func (r *Result) probes(i int) string {
 }
 
 // tell writes a difference between two candidates.
-func (r *Result) tell(auc float64) string {
-	if auc < r.resolution() {
+func (r *Result) tell(merit float64) string {
+	if merit < r.resolution() {
 		return "nothing that the validation split can tell"
 	}
-	return fmt.Sprintf("%.4f AUC", auc)
+	return fmt.Sprintf("%.4f %s", merit, meritUnit(r.Search))
 }
 
 // neighbours tells what the winner would lose with less of a field, and gain with more of it.

@@ -35,11 +35,12 @@ func budgetLines(r *search.Report) []string {
 	return lines
 }
 
-// paretoPlot shows all candidates by size and validation AUC.
+// paretoPlot shows all candidates by size and validation score.
 func paretoPlot(r *search.Report) *plot {
 	of := func(t search.Trial) point {
-		return point{X: float64(r.Bytes(t)), Y: t.Score.AUC,
-			Title: fmt.Sprintf("%s, AUC %.4f, widths %v", show.Bytes(r.Bytes(t)), t.Score.AUC, t.Candidate.Widths())}
+		_, value := t.Score.Judged()
+		return point{X: float64(r.Bytes(t)), Y: value,
+			Title: fmt.Sprintf("%s, %s %.4f, widths %v", show.Bytes(r.Bytes(t)), judgedBy(r), value, t.Candidate.Widths())}
 	}
 	all := series{Name: "candidate", Class: "candidate"}
 	uniform := series{Name: "one width for all fields", Class: "uniform"}
@@ -71,7 +72,7 @@ func paretoPlot(r *search.Report) *plot {
 	}
 	winner.Mark = true
 	size := xAxis{label: "size of the embeddings", unit: unit, text: func(v float64) string { return show.Bytes(int64(v)) }, log: true}
-	p := newPlot(size, 1.3*plotHeight, "AUC of the candidates on the validation split",
+	p := newPlot(size, 1.3*plotHeight, judgedBy(r)+" of the candidates on the validation split",
 		all, uniform, front, series{Name: best, Class: "winner", Points: []point{winner}})
 	if limit := cmp.Or(r.LimitBytes, r.WeightBytes*r.LimitParameters); limit > 0 {
 		p.vertical(float64(limit), "budget")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/search"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
@@ -30,6 +31,20 @@ func (r *Result) searchLines() []string {
 		lines = append(lines, show.Wrap(v, 80)...)
 	}
 	return append(lines, "")
+}
+
+// judgedBy names the metric that ranks the candidates.
+func judgedBy(s *search.Report) string {
+	metric, _ := s.Best.Score.Judged()
+	return MetricTitle(metric)
+}
+
+// meritUnit names what the differences between candidates are given in.
+func meritUnit(s *search.Report) string {
+	if m, _ := eval.MetricNamed(s.Best.Score.Metric); m.Less {
+		return "relative " + judgedBy(s)
+	}
+	return judgedBy(s)
 }
 
 // fieldTable is what every field got.
@@ -91,7 +106,7 @@ func lossLines(r *search.Report) (lines []string) {
 			for _, m := range []struct {
 				name string
 				loss func(of, less search.Trial) float64
-			}{{"AUC lost", search.Lost}, {"log loss gained", search.LogLossGained}} {
+			}{{meritUnit(r) + " lost", search.Lost}, {"log loss gained", search.LogLossGained}} {
 				if table := lossTable(r, of, part*len(r.Fields), m.loss); table != nil {
 					title := fmt.Sprintf("%s, in 0.0001, when in the %s only this field %s", m.name, []string{"supernet", "winner"}[i], less)
 					lines = append(append(lines, "", title), table...)

@@ -17,7 +17,7 @@ type Config struct {
 	WeightBytes int64
 	// RowBytes is that of the Space.
 	RowBytes func(width int) int64
-	// Tolerance is how much AUC may be given up for a smaller candidate.
+	// Tolerance is how much Score.Merit may be given up for a smaller candidate.
 	Tolerance float64
 	// Pareto searches for a whole front of size and AUC.
 	Pareto bool

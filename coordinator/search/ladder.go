@@ -94,9 +94,9 @@ func (l *ladder) withLevel(c Candidate, table, level int) Candidate {
 	return c.With(l.space.Tables()+table, level)
 }
 
-// lost is the AUC that a probe loses.
+// lost is the merit that a probe loses.
 func (l *ladder) lost(probe Candidate) float64 {
-	return max(0, l.told[l.space.Largest()].screenAUC()-l.told[probe].screenAUC())
+	return max(0, l.told[l.space.Largest()].screenMerit()-l.told[probe].screenMerit())
 }
 
 // rung is one form of a table.

@@ -188,7 +188,7 @@ func (o *OneWidth) beats(other *OneWidth) bool {
 	if o.Score == nil {
 		return other.Score == nil && cramp(o.Width, o.Precision) < cramp(other.Width, other.Precision)
 	}
-	return other.Score == nil || o.Score.AUC > other.Score.AUC
+	return other.Score == nil || o.Score.Merit() > other.Score.Merit()
 }
 
 // rankCorrelation is Spearman's: the correlation of the ranks of a and b, where

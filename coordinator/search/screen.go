@@ -36,12 +36,12 @@ const screenKeep = 4
 func promising(trials []Trial, limit int64) []Trial {
 	able := slices.DeleteFunc(slices.Clone(trials), func(t Trial) bool { return t.size() > limit })
 	slices.SortFunc(able, func(a, b Trial) int {
-		return cmp.Or(cmp.Compare(b.screenAUC(), a.screenAUC()), compare(a, b))
+		return cmp.Or(cmp.Compare(b.screenMerit(), a.screenMerit()), compare(a, b))
 	})
 	return able[:min(len(able), (len(trials)+screenKeep-1)/screenKeep)]
 }
 
 // partFront is the Pareto front of size and the score on the part.
 func partFront(trials []Trial, limit int64) []Trial {
-	return front(slices.DeleteFunc(slices.Clone(trials), func(t Trial) bool { return t.size() > limit }), Trial.screenAUC)
+	return front(slices.DeleteFunc(slices.Clone(trials), func(t Trial) bool { return t.size() > limit }), Trial.screenMerit)
 }

@@ -140,7 +140,7 @@ func (s *Search) Tell(scores []Score) error {
 		return fmt.Errorf("%d scores for %d candidates", len(scores), len(s.open))
 	}
 	for i, score := range scores {
-		if math.IsNaN(score.AUC) || math.IsNaN(score.LogLoss) {
+		if math.IsNaN(score.AUC) || math.IsNaN(score.LogLoss) || math.IsNaN(score.Value) {
 			return fmt.Errorf("the score of candidate %v is not a number", s.open[i])
 		}
 	}

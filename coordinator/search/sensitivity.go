@@ -75,13 +75,13 @@ func (s *sensitivity) Tell(trials []Trial) {
 	}
 }
 
-// cost is the AUC lost when a field is narrowed to a choice; what costs nothing,
+// cost is the merit lost when a field is narrowed to a choice; what costs nothing,
 // or seems to help, costs nothing.
 func (s *sensitivity) cost(field, width int) float64 {
 	if width >= s.base.Width(field) {
 		return 0
 	}
-	return max(0, s.told[s.base].screenAUC()-s.told[s.base.With(field, width)].screenAUC())
+	return max(0, s.told[s.base].screenMerit()-s.told[s.base.With(field, width)].screenMerit())
 }
 
 // greedySizes are the shares of the limit that candidates are made for.

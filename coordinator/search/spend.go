@@ -105,11 +105,11 @@ func (s *spend) Tell(trials []Trial) {
 func (s *spend) trade() (made []Candidate) {
 	score := map[Candidate]float64{}
 	for _, t := range s.all {
-		score[t.Candidate] = t.screenAUC()
+		score[t.Candidate] = t.screenMerit()
 	}
 	var up, down []step
 	for _, st := range s.steps {
-		if st.gain = score[st.candidate] - s.base.screenAUC(); st.bytes > 0 {
+		if st.gain = score[st.candidate] - s.base.screenMerit(); st.bytes > 0 {
 			up = append(up, st)
 		} else {
 			down = append(down, st)

@@ -4,12 +4,36 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/kernel"
 )
 
 // Score is the quality of a candidate on the validation split.
 type Score struct {
 	AUC     float64 `json:"auc"`
 	LogLoss float64 `json:"log_loss"`
+	// Metric is the monitored one of a job with ratings, classes or retrieval, and Value its value. Other jobs go by the AUC.
+	Metric string  `json:"metric,omitempty"`
+	Value  float64 `json:"value,omitempty"`
+}
+
+// Judged returns the metric that candidates are ranked by, and its value.
+func (s Score) Judged() (metric string, value float64) {
+	if s.Metric == "" {
+		return eval.AUC, s.AUC
+	}
+	return s.Metric, s.Value
+}
+
+// Merit is Judged on the scale of tolerances, where more is better. Errors and losses have the unit of the label, so their
+// logarithm counts: a difference of 0.01 is about 1 %.
+func (s Score) Merit() float64 {
+	metric, value := s.Judged()
+	if m, _ := eval.MetricNamed(metric); m.Less {
+		return -kernel.Ln(max(value, 1e-300))
+	}
+	return value
 }
 
 // Trial is a candidate that was scored.
@@ -31,22 +55,22 @@ type Trial struct {
 // size is Space.Size of its candidate.
 func (t Trial) size() int64 { return cmp.Or(t.Bytes, t.Parameters) }
 
-// screenAUC is what trials of all kinds can be compared by: the AUC on the part
+// screenMerit is what trials of all kinds can be compared by: the merit on the part
 // that all were scored on, which without screening is the whole.
-func (t Trial) screenAUC() float64 {
+func (t Trial) screenMerit() float64 {
 	if t.Part != nil {
-		return t.Part.AUC
+		return t.Part.Merit()
 	}
-	return t.Score.AUC
+	return t.Score.Merit()
 }
 
-// Lost is how much AUC a candidate loses against another, on what both were
+// Lost is how much merit a candidate loses against another, on what both were
 // scored on.
 func Lost(from, to Trial) float64 {
 	if from.Partial || to.Partial {
-		return from.screenAUC() - to.screenAUC()
+		return from.screenMerit() - to.screenMerit()
 	}
-	return from.Score.AUC - to.Score.AUC
+	return from.Score.Merit() - to.Score.Merit()
 }
 
 // LogLossGained is by how much a candidate's log loss is above another's, on what
@@ -63,11 +87,11 @@ func LogLossGained(from, to Trial) float64 {
 	return to.Score.LogLoss - from.Score.LogLoss
 }
 
-// compare orders trials, better ones first: by AUC, then log loss, then size,
+// compare orders trials, better ones first: by merit, then log loss, then size,
 // then the widths themselves, so that no two candidates are equal.
 func compare(a, b Trial) int {
 	return cmp.Or(
-		cmp.Compare(b.Score.AUC, a.Score.AUC),
+		cmp.Compare(b.Score.Merit(), a.Score.Merit()),
 		cmp.Compare(a.Score.LogLoss, b.Score.LogLoss),
 		cmp.Compare(a.size(), b.size()),
 		strings.Compare(a.Candidate.widths, b.Candidate.widths))
@@ -116,11 +140,11 @@ func (a *Archive) Add(trials ...Trial) {
 	}
 }
 
-// Front is the Pareto front of size and AUC: trials that no other one beats in
+// Front is the Pareto front of size and merit: trials that no other one beats in
 // one without being worse in the other. Sizes ascend. Partial ones are left out.
 func Front(trials []Trial) []Trial {
 	whole := slices.DeleteFunc(slices.Clone(trials), func(t Trial) bool { return t.Partial })
-	return front(whole, func(t Trial) float64 { return t.Score.AUC })
+	return front(whole, func(t Trial) float64 { return t.Score.Merit() })
 }
 
 // front is the Pareto front of size and a score. It sorts the trials.
@@ -136,7 +160,7 @@ func front(trials []Trial, score func(Trial) float64) (front []Trial) {
 	return front
 }
 
-// smallestWithin returns the smallest trial whose AUC is at most tolerance below
+// smallestWithin returns the smallest trial whose merit is at most tolerance below
 // the best; trials must not be empty.
 func smallestWithin(trials []Trial, tolerance float64) Trial {
 	best := slices.MinFunc(trials, compare)
@@ -145,7 +169,7 @@ func smallestWithin(trials []Trial, tolerance float64) Trial {
 	}
 	chosen := best
 	for _, t := range trials {
-		if t.Score.AUC < best.Score.AUC-tolerance {
+		if t.Score.Merit() < best.Score.Merit()-tolerance {
 			continue
 		}
 		if c := cmp.Compare(t.size(), chosen.size()); c < 0 || c == 0 && compare(t, chosen) < 0 {

@@ -88,9 +88,9 @@ func (t *trim) Tell(trials []Trial) {
 func (t *trim) combine() []Candidate {
 	score := map[Candidate]float64{}
 	for _, tr := range t.all {
-		score[tr.Candidate] = tr.screenAUC()
+		score[tr.Candidate] = tr.screenMerit()
 	}
-	cost := func(c Candidate) float64 { return t.base.screenAUC() - score[c] }
+	cost := func(c Candidate) float64 { return t.base.screenMerit() - score[c] }
 	order := slices.Clone(t.probes)
 	slices.SortStableFunc(order, func(a, b Candidate) int { return cmp.Compare(cost(a), cost(b)) })
 	w := t.base.Candidate.Widths()
