@@ -5,10 +5,12 @@ import (
 	"errors"
 	"reflect"
 
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -43,10 +45,19 @@ func (m Member) AllDense() [][]float32 {
 	return all
 }
 
+// Scorer returns a scorer of the member, with the arguments of trainer.NewScorer.
+func (m Member) Scorer(rows trainer.Weights, packed model.Weights) (*trainer.Scorer, error) {
+	s, err := trainer.NewScorer(m.Job, rows, m.AllDense(), packed)
+	if err == nil && m.Manifest.Compact() {
+		s.CacheRows(func(table int, dst []float32, keys []shard.Key) { m.Compact(table).Gather(dst, keys) })
+	}
+	return s, err
+}
+
 // Scorer returns a scorer for large batches, which reads the tables from their mapped files.
 func (m *Models) Scorer() (all *trainer.Scorer, err error) {
 	for _, member := range m.Members {
-		s, err := trainer.NewScorer(member.Job, member.Artifact, member.AllDense(), nil)
+		s, err := member.Scorer(member.Artifact, nil)
 		if err != nil {
 			return nil, err
 		}

@@ -21,6 +21,9 @@ type Scorer struct {
 	others []*Scorer
 	sums   []float64
 	read   dataset.Records // by Scan
+	// rows and counters are nil without CacheRows. index has the place in rows of each occurrence.
+	rows, counters *rowCache
+	index          []int32
 }
 
 // NewScorer returns a Scorer of a model with the given dense tensors. Weights answers it with rows
@@ -122,6 +125,10 @@ func (s *Scorer) gather(ctx context.Context, r *dataset.Records) error {
 	s.s.data, s.s.shared, s.s.context = r.Batch, r.Shared, r.Context
 	if len(s.t.ofInput) > 0 { // they change the values of single samples
 		s.s.shared, s.s.context = 0, nil
+	}
+	if s.rows != nil {
+		s.gatherCached()
+		return ctx.Err()
 	}
 	if !s.fill(r) {
 		s.find(r)

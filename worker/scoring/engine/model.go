@@ -106,9 +106,9 @@ func (m *Model) load(ctx context.Context, before *tables) error {
 			return err
 		}
 		m.tables = append(m.tables, t)
-		dense, packed := member.AllDense(), model.Weights{}
+		packed := model.Weights{}
 		for i := range scorers {
-			s, err := trainer.NewScorer(member.Job, t, dense, packed)
+			s, err := member.Scorer(t, packed)
 			if err != nil {
 				return err
 			}

@@ -13,6 +13,8 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/search"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/budget"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -28,6 +30,8 @@ type Bits struct {
 	Fields []FieldBits `json:"fields"`
 	// CounterBytes is what the counts of fields with statistics take beside the budget.
 	CounterBytes int64 `json:"counter_bytes,omitempty"`
+	// FileBytes is the size of the whole artifact.
+	FileBytes int64 `json:"artifact_bytes"`
 	// Before and After are the metrics on the half of the records that was not used to rank the values.
 	Records int64        `json:"records"`
 	Before  *probe.Score `json:"before"`
@@ -77,9 +81,9 @@ func (m *Model) bytes(tables []int, precision string) (n int64) {
 }
 
 // Bits spends a budget of bytes on the forms of the fields. Check completes the result.
-func (m *Model) Bits(ctx context.Context, records *probe.Records, budget int64) (*Bits, error) {
+func (m *Model) Bits(ctx context.Context, records *probe.Records, limit int64) (*Bits, error) {
 	if len(m.Job.Spec.Data.Tasks) > 0 || m.Plan.HasSequences() {
-		return nil, &dataset.InputError{Msg: "export --budget is for one binary label and one embedding per field, and this model has tasks or sequences: train it with fathom run --budget, or use --precision"}
+		return nil, &dataset.InputError{Msg: "export --budget is for one binary label and one embedding per field, and this model has tasks or sequences: use --serving-budget or --precision"}
 	}
 	if _, err := records.Labels(); err != nil {
 		return nil, err
@@ -88,41 +92,63 @@ func (m *Model) Bits(ctx context.Context, records *probe.Records, budget int64) 
 	if len(groups) == 0 {
 		return nil, fmt.Errorf("%w: the model has no embeddings", ErrBudget)
 	}
-	trial, err := m.newTrial(ctx, records)
-	if err != nil {
-		return nil, err
+	// With a single sample, a head would appear to cover every value that occurs.
+	var counted []*dataset.Batch
+	b := &Bits{Budget: limit, Bytes: m.headBytes()}
+	for i, p := range records.Pieces {
+		if i%2 == 0 {
+			counted = append(counted, p)
+		}
+		if i%2 == 1 || len(records.Pieces) == 1 {
+			b.judging, b.Records = append(b.judging, p), b.Records+int64(p.N)
+		}
 	}
-	b := &Bits{Budget: budget, Bytes: m.headBytes(), Before: trial.before, Records: int64(len(trial.before.Losses)), judging: trial.judging}
 	for _, t := range m.Artifact.Manifest.Tables[len(m.Plan.Tables):] {
 		b.CounterBytes += t.Bytes
 	}
-	ranks, choices, least := make([]*ranking, len(groups)), make([][]FieldBits, len(groups)), b.Bytes
+	var err error
+	if b.Before, err = probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, b.judging); err != nil {
+		return nil, err
+	}
+	return b, budget.WithCosts(ctx, m.Model, counted, &probe.Records{Pieces: b.judging, N: b.Records}, func(costs budget.Costs) error {
+		return m.spend(ctx, b, groups, costs)
+	})
+}
+
+// spend chooses the form of each group.
+func (m *Model) spend(ctx context.Context, b *Bits, groups []Group, costs budget.Costs) error {
+	choices, least := make([][]FieldBits, len(groups)), b.Bytes
 	for i, g := range groups {
-		if ranks[i], err = trial.rank(ctx, g); err != nil {
-			return nil, err
+		s, err := surveyOf(ctx, costs, g)
+		if err != nil {
+			return err
 		}
-		if choices[i], err = trial.choices(ctx, ranks[i]); err != nil {
-			return nil, err
-		}
+		choices[i] = m.choices(s)
 		least += choices[i][0].Bytes
 	}
-	if least > budget {
-		return nil, fmt.Errorf("%w of %s bytes: the smallest forms take %s; raise it, or search for narrower embeddings (docs/search.md)",
-			ErrBudget, show.Grouped(budget), show.Grouped(least))
+	if least > b.Budget {
+		return fmt.Errorf("%w of %s bytes: the smallest forms take %s; raise it, or use --serving-budget",
+			ErrBudget, show.Grouped(b.Budget), show.Grouped(least))
 	}
-	for i, chosen := range search.Cheapest(offersOf(choices), budget-b.Bytes) {
+	for i, chosen := range search.Cheapest(offersOf(choices), b.Budget-b.Bytes) {
 		f := choices[i][chosen]
 		b.Fields, b.Bytes = append(b.Fields, f), b.Bytes+f.Bytes
 		if f.Head != "" {
-			if f.form.Frequent, err = ranks[i].keys(ctx, f.tier); err != nil {
-				return nil, err
+			table := groups[i].Tables[0]
+			err := costs.Scan(ctx, table, func(k shard.Key, v []float32, weight float64) {
+				if tierOf(weight*costs.Of(table, v)) <= f.tier {
+					f.form.Frequent = append(f.form.Frequent, k)
+				}
+			})
+			if err != nil {
+				return err
 			}
 		}
 		if f.form.Precision != "" {
 			b.Forms = append(b.Forms, f.form)
 		}
 	}
-	return b, nil
+	return nil
 }
 
 func offersOf(choices [][]FieldBits) [][]search.Offer {
@@ -156,6 +182,9 @@ func (b *Bits) Check(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
+	if b.FileBytes, err = a.Manifest.Bytes(); err != nil {
+		return err
+	}
 	b.After, err = probe.ScoreOf(ctx, j, a, m.Dense, b.judging)
 	return err
 }
@@ -177,8 +206,9 @@ func (b *Bits) Write(w io.Writer) {
 		fmt.Fprintln(w, "\nAll fields share tables, and therefore one precision. To choose a precision per field, train with\nspec.embedding.tables: per_field.")
 	}
 	if b.CounterBytes > 0 {
-		fmt.Fprintf(w, "\nThe budget is that of the embeddings. The counts of the fields with a statistic take\nanother %s bytes, which only removing such fields saves.\n", show.Grouped(b.CounterBytes))
+		fmt.Fprintf(w, "\nThe budget is that of the embeddings. The counts of the fields with a statistic take\nanother %s bytes.\n", show.Grouped(b.CounterBytes))
 	}
 	fmt.Fprintf(w, "\n%s of %s bytes\non %s records: AUC %.4f (was %.4f), log loss %.4f (was %.4f)\n", show.Grouped(b.Bytes), show.Grouped(b.Budget),
 		show.Grouped(b.Records), b.After.AUC, b.Before.AUC, b.After.LogLoss, b.Before.LogLoss)
+	fmt.Fprintf(w, "\nWith keys and the network, the files take %s bytes. --serving-budget SIZE\nbounds all of that, and gives a much smaller model of the same accuracy.\n\n", show.Grouped(b.FileBytes))
 }
