@@ -170,8 +170,12 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	if a := r.checkpoints.attempt; a != nil && !a.reached.IsZero() {
 		return nil // it is about to be complete
 	}
-	if r.job.Spec.Checkpoint.AtEnd && !r.isItsOrigin() {
-		if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
+	location := ""
+	if r.isItsOrigin() {
+		location = r.position.origin.Location
+	} else if r.job.Spec.Checkpoint.AtEnd {
+		info, ok := r.checkpoints.at(r.position.lastStep)
+		if location = info.GetLocation(); !ok {
 			return nil
 		}
 	}
@@ -179,7 +183,11 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	if !ok {
 		return nil
 	}
-	return l.end(r, now, proto.Phase_PHASE_DONE, append(changes, func(p *position) {
+	searched := l.searched(r, location, modelHash(groups))
+	if searched == nil {
+		return nil
+	}
+	return l.end(r, now, proto.Phase_PHASE_DONE, append(changes, searched, func(p *position) {
 		p.status.ModelHash, p.status.Tables = modelHash(groups), r.sumTables(groups)
 	})...)
 }

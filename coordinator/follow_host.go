@@ -18,7 +18,7 @@ type host struct{ l *leader }
 // load sets up continuous training for a new leader.
 func (h host) load(ctx context.Context, s *Service) (err error) {
 	l, term := h.l, uint64(h.l.rights.Term())
-	l.errands = continuous.Errands{Runners: h.runners, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
+	l.errands = continuous.Errands{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
 	l.publication = continuous.Publication{Cluster: h, Publisher: s.publisher, Errands: &l.errands, Log: l.log, Job: s.publishedJob, Models: s.models, Term: term}
 	l.follower, err = continuous.Load(ctx, continuous.Config{Cluster: h, Surroundings: s.surroundings, Errands: &l.errands, Log: l.log,
 		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows, AwaitsFile: s.follows != nil}, s.store)

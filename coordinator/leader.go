@@ -74,11 +74,12 @@ type leader struct {
 	mu       sync.Mutex
 	moved    chan struct{} // closed, and made anew, when a job enters a phase
 	nodes    map[string]*node
-	attempts uint64   // at checkpoints, for their names
-	entries  []*entry // ascending numbers
-	run      *run     // the active job, or the one whose groups are still hosted
-	revision uint64   // of the newest order
-	encoded  []byte   // room for one
+	attempts uint64          // at checkpoints, for their names
+	entries  []*entry        // ascending numbers
+	run      *run            // the active job, or the one whose groups are still hosted
+	frontier *frontierSearch // nil unless the active job has got that far
+	revision uint64          // of the newest order
+	encoded  []byte          // room for one
 	draining map[string]bool
 	// refusal is why what the coordinator was started with has not begun; nil: nothing is in its way.
 	refusal error
@@ -212,6 +213,7 @@ func (l *leader) reconcile(ctx context.Context) error {
 	} else if r := l.run; r != nil && r.checkpoints.late && r.checkpoints.attempt != nil {
 		r.checkpoints.tendAttempt(ctx, r.checkpoints.attempt, now)
 	}
+	l.tendFrontier(ctx)
 	l.refreshOrders(now)
 	l.tendOutage(now)
 	l.observe(now)

@@ -1785,7 +1785,9 @@ type JobStatus struct {
 	// eta_seconds is then the time until that step. It is 0 if the job runs to the last of its steps.
 	EarliestEnd uint64 `protobuf:"varint,90,opt,name=earliest_end,json=earliestEnd,proto3" json:"earliest_end,omitempty"`
 	// outage is the fault of an object store or a volume that the job waits for, or has failed by.
-	Outage        string `protobuf:"bytes,100,opt,name=outage,proto3" json:"outage,omitempty"`
+	Outage string `protobuf:"bytes,100,opt,name=outage,proto3" json:"outage,omitempty"`
+	// JSON: the frontier that the search of a serving budget has found.
+	Frontier      []byte `protobuf:"bytes,101,opt,name=frontier,proto3" json:"frontier,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2112,6 +2114,13 @@ func (x *JobStatus) GetOutage() string {
 		return x.Outage
 	}
 	return ""
+}
+
+func (x *JobStatus) GetFrontier() []byte {
+	if x != nil {
+		return x.Frontier
+	}
+	return nil
 }
 
 // Publication tells whether the model of a job has reached its place of models.
@@ -3349,8 +3358,10 @@ type Errand struct {
 	// An errand with these two fields, and no others, fails unless the files below the location match their checksums.
 	VerifyLocation string        `protobuf:"bytes,7,opt,name=verify_location,json=verifyLocation,proto3" json:"verify_location,omitempty"`
 	VerifyFiles    []*StoredFile `protobuf:"bytes,8,rep,name=verify_files,json=verifyFiles,proto3" json:"verify_files,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// JSON: a candidate of a serving budget, whose scores are to be added to the checkpoint. It needs no other field but that.
+	Candidate     []byte `protobuf:"bytes,9,opt,name=candidate,proto3" json:"candidate,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Errand) Reset() {
@@ -3435,6 +3446,13 @@ func (x *Errand) GetVerifyLocation() string {
 func (x *Errand) GetVerifyFiles() []*StoredFile {
 	if x != nil {
 		return x.VerifyFiles
+	}
+	return nil
+}
+
+func (x *Errand) GetCandidate() []byte {
+	if x != nil {
+		return x.Candidate
 	}
 	return nil
 }
@@ -6356,7 +6374,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x15certificate_ends_unix\x18\x1a \x01(\x03R\x13certificateEndsUnix\x12#\n" +
 	"\rstage_seconds\x18\x1b \x03(\x01R\fstageSeconds\x12\x12\n" +
 	"\x04host\x18\x1c \x01(\tR\x04host\x12\x12\n" +
-	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xe3\v\n" +
+	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xff\v\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x16\n" +
@@ -6407,7 +6425,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"resharding\x18P \x01(\v2\x15.fathom.v1.ReshardingR\n" +
 	"resharding\x12!\n" +
 	"\fearliest_end\x18Z \x01(\x04R\vearliestEnd\x12\x16\n" +
-	"\x06outage\x18d \x01(\tR\x06outage\"\xb6\x01\n" +
+	"\x06outage\x18d \x01(\tR\x06outage\x12\x1a\n" +
+	"\bfrontier\x18e \x01(\fR\bfrontier\"\xb6\x01\n" +
 	"\vPublication\x12\x16\n" +
 	"\x06models\x18\x01 \x01(\tR\x06models\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\tR\x05model\x12\x14\n" +
@@ -6528,7 +6547,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05build\x18\x18 \x01(\tR\x05build\x12\x12\n" +
 	"\x04host\x18\x19 \x01(\tR\x04host\x12\x12\n" +
 	"\x04zone\x18\x1a \x01(\tR\x04zone\x12/\n" +
-	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\x83\x02\n" +
+	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\xa1\x02\n" +
 	"\x06Errand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -6539,7 +6558,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x03job\x18\x05 \x01(\v2\x14.fathom.v1.JobStatusR\x03job\x12\x12\n" +
 	"\x04once\x18\x06 \x01(\bR\x04once\x12'\n" +
 	"\x0fverify_location\x18\a \x01(\tR\x0everifyLocation\x128\n" +
-	"\fverify_files\x18\b \x03(\v2\x15.fathom.v1.StoredFileR\vverifyFiles\"N\n" +
+	"\fverify_files\x18\b \x03(\v2\x15.fathom.v1.StoredFileR\vverifyFiles\x12\x1c\n" +
+	"\tcandidate\x18\t \x01(\fR\tcandidate\"N\n" +
 	"\n" +
 	"StoredFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +

@@ -162,7 +162,7 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 		if err != nil {
 			return nil, err
 		}
-		return m.Export(ctx, dir, o.Serving, func() (*export.Manifest, error) { return a.exportServers(ctx, c, self, s, dir, func(float64) {}) })
+		return m.Export(ctx, dir, o, func() (*export.Manifest, error) { return a.exportServers(ctx, c, self, s, dir, func(float64) {}) })
 	case proto.Phase_PHASE_FAILED, proto.Phase_PHASE_CANCELLED:
 		return nil, fault.Input(fmt.Errorf("job %s has no trained model: it is %s; export its newest checkpoint with --checkpoint", s.GetJob(), report.Phase(s.GetPhase())))
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -103,16 +104,33 @@ func addSets(cmd *cobra.Command, sets *[]string) {
 
 // addBudgets adds the flags that stand for a --set of spec.budget.
 func addBudgets(cmd *cobra.Command) {
-	add := func(flag, path, usage string) {
-		cmd.Flags().Func(flag, usage, func(size string) error {
-			if _, ok := job.ParseBytes(size, 0); !ok && size != job.NoBudget {
-				return errors.New("give a size such as 200MB or 1GiB, or for --budget a percentage such as 5%")
-			}
-			return cmd.Flags().Set("set", path+"="+strconv.Quote(size))
+	add := func(flag, part, usage string) {
+		cmd.Flags().Func(flag, usage, func(list string) error {
+			return eachBudget(list, part, func(part, size string) error {
+				return cmd.Flags().Set("set", "spec.budget."+part+"="+strconv.Quote(size))
+			})
 		})
 	}
-	add("budget", "spec.budget.serving", "fit the exported model into a `SIZE` such as 200MB, or its tables into a share of their full size such as 5%")
-	add("training-budget", "spec.budget.training", "keep the tables on the parameter servers within a `SIZE` for each replica, such as 4GB")
+	add("budget", "serving", "search for a small model within a `SIZE`: auto (as good as the full one), 200MB, or 5% of the tables; add ,cost=50% to bound the CPU time of a prediction")
+	add("training-budget", "training", "keep the tables on the parameter servers within a `SIZE` for each replica, such as 4GB")
+}
+
+// eachBudget reads a list such as 200MB,cost=50%, whose names are those of spec.budget. A size without a name is for the part unnamed.
+func eachBudget(list, unnamed string, set func(part, size string) error) error {
+	for item := range strings.SplitSeq(list, ",") {
+		part, size, named := strings.Cut(strings.TrimSpace(item), "=")
+		if !named {
+			part, size, unnamed = unnamed, part, "" // a second one would be a decimal comma
+		}
+		_, ok := job.ParseBytes(size, 0)
+		if !slices.Contains([]string{"serving", "training", "cost"}, part) || !ok && size != job.NoBudget && size != job.AutoBudget {
+			return errors.New("give a size such as 200MB or 1GiB, or for a serving budget a percentage such as 5%, auto, or a list such as 200MB,cost=50%")
+		}
+		if err := set(part, size); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // sizeFlags maps a flag to the value of the job it replaces.

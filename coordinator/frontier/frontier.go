@@ -3,6 +3,10 @@
 // can be repeated or taken over at any time.
 package frontier
 
+import (
+	"slices"
+)
+
 // The kinds of cuts, which each make a smaller model out of a larger one.
 const (
 	// Layers narrows the hidden layers.
@@ -46,9 +50,11 @@ type Point struct {
 	// ServerBytes estimates one replica on the parameter servers, if training continued in this shape.
 	ServerBytes int64 `json:"server_bytes"`
 	// Cost is that of job.PredictionCost.
-	Cost   int64   `json:"prediction_nanoseconds"`
-	Hidden []int   `json:"hidden,omitempty"`
-	Fields []Field `json:"fields,omitempty"`
+	Cost   int64 `json:"prediction_nanoseconds"`
+	Hidden []int `json:"hidden,omitempty"`
+	// Fields are the FieldCount that it uses.
+	FieldCount int     `json:"field_count"`
+	Fields     []Field `json:"fields,omitempty"`
 	// Shortfall is the 95 % bound of what the model loses on validation records, in the metric that suffers most.
 	// The unit is that metric's tolerance, so up to 1 the model is as good as the full one.
 	Shortfall float64 `json:"shortfall"`
@@ -83,4 +89,18 @@ type Frontier struct {
 	Chosen int `json:"chosen"`
 	// Candidates is how many were scored.
 	Candidates int `json:"candidates"`
+}
+
+// briefFields bounds the fields that a brief frontier lists.
+const briefFields = 256
+
+// Brief returns the frontier with the fields of only the full and the chosen model, so that it fits into a job's status.
+func (f Frontier) Brief() *Frontier {
+	f.Points = slices.Clone(f.Points)
+	for i := range f.Points {
+		if p := &f.Points[i]; i > 0 && i+1 != f.Chosen || f.Points[0].FieldCount > briefFields {
+			p.Fields = nil
+		}
+	}
+	return &f
 }

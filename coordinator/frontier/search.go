@@ -174,7 +174,9 @@ func (s *search) refine(planned []Point) float64 {
 // fill gives the whole budget to the shapes of the levels around it, or else to smaller ones.
 func (s *search) fill(planned []Point) {
 	var all []Candidate
-	add := func(cuts string) { all = append(all, Candidate{Method: Supernet, Cuts: cuts, Budget: s.budget.Serving}) }
+	add := func(cuts string) {
+		all = append(all, Candidate{Method: Supernet, Cuts: cuts, Budget: s.budget.Serving})
+	}
 	first := slices.IndexFunc(planned, s.fits)
 	if first < 0 {
 		first = len(planned) - 1
@@ -204,7 +206,9 @@ func bySize(a, b Point) int { return cmp.Compare(a.Bytes, b.Bytes) }
 
 func (s *search) frontier(shown []Point) *Frontier {
 	f := &Frontier{Points: []Point{s.points[0]}, Candidates: len(s.scored)}
-	place := func(c Candidate) int { return slices.IndexFunc(f.Points, func(p Point) bool { return p.Candidate == c }) }
+	place := func(c Candidate) int {
+		return slices.IndexFunc(f.Points, func(p Point) bool { return p.Candidate == c })
+	}
 	chosen, ok := s.choose()
 	if !ok { // it shows how far the budget is off
 		chosen = slices.MinFunc(s.points, bySize)

@@ -11,6 +11,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/search"
 	"github.com/fathom-train/fathom/proto"
@@ -69,6 +70,8 @@ type Result struct {
 	Search *search.Report `json:"search,omitempty"`
 	// Budget is there when the exported model has one. All other scores are those of the full model.
 	Budget *Budget `json:"budget,omitempty"`
+	// Frontier has the other models that the search of the budget has found.
+	Frontier *frontier.Frontier `json:"frontier,omitempty"`
 	// Baselines, MissingBaselines and the model's own Passes over the data are there when it was to be compared.
 	Baselines        []Baseline        `json:"baselines,omitempty"`
 	MissingBaselines []MissingBaseline `json:"missing_baselines,omitempty"`
@@ -142,6 +145,11 @@ func New(s *proto.JobStatus) (*Result, error) {
 		r.Search = new(search.Report)
 		if err := json.Unmarshal(text, r.Search); err != nil {
 			return nil, fmt.Errorf("search of job %s from the coordinator: %w", s.GetJob(), err)
+		}
+	}
+	if text := s.GetFrontier(); len(text) > 0 {
+		if err := json.Unmarshal(text, &r.Frontier); err != nil {
+			return nil, fmt.Errorf("frontier of job %s from the coordinator: %w", s.GetJob(), err)
 		}
 	}
 	for _, t := range s.GetTables() {

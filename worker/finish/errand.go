@@ -24,12 +24,15 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 	if e.GetVerifyLocation() != "" {
 		return h.Verifier.Errand(ctx, e)
 	}
+	defer gemm.SetThreads(gemm.Threads()) // the steps take all processors
+	if len(e.GetCandidate()) > 0 {
+		return h.search.Score(ctx, e, h.DataRoot)
+	}
 	// The node's role may not allow it to write.
 	err := artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 	if err != nil {
 		return fmt.Errorf("it cannot write to the model store: %w", err)
 	}
-	defer gemm.SetThreads(gemm.Threads()) // the steps take all processors
 	if e.GetName() == "" {
 		_, err := h.Judge(ctx, e, true)
 		return err

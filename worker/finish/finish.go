@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
@@ -38,28 +39,26 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 }
 
 // Export writes the model to dir. One with a serving budget comes from its checkpoint, which tells how often values occur,
-// and full writes any other. serving replaces the job's budget unless it is empty.
-func (m *Model) Export(ctx context.Context, dir, serving string, full func() (*export.Manifest, error)) (*export.Manifest, error) {
+// and full writes any other.
+func (m *Model) Export(ctx context.Context, dir string, o budget.Options, full func() (*export.Manifest, error)) (*export.Manifest, error) {
 	written, err := export.ReadManifest(dir)
 	switch {
-	case !(job.Budget{Serving: cmp.Or(serving, m.Job.Spec.Budget.Serving)}).Serves():
+	case !o.Of(m.Job.Spec.Budget).Serves():
 		written, err = full()
-	case err == nil && written.StateHash == m.Result.ModelHash && written.Compact() && serving == "": // before an interruption
+	case err == nil && written.StateHash == m.Result.ModelHash && (written.Compact() || m.Job.Spec.Budget.Serving == job.AutoBudget) && o.Of(job.Budget{}) == job.Budget{}: // before an interruption
 	case m.Checkpoint == "":
 		err = fault.Input(fmt.Errorf("job %s has no checkpoint of its trained model, which a budget needs: train it with --budget", m.Result.Job))
 	default:
-		written, err = fit(ctx, m.Checkpoint, dir, serving, m.Job.Spec.Data.Root)
+		if o.Root = m.Job.Spec.Data.Root; o.Found == nil {
+			o.Found = func(f *frontier.Frontier) { m.Result.Frontier = f }
+		}
+		written, err = budget.Export(ctx, m.Checkpoint, dir, o)
 	}
 	if err != nil {
 		return nil, err
 	}
 	m.Artifact = dir
 	return written, m.Result.AddArtifact(dir, written)
-}
-
-// fit exports a checkpoint within a serving budget.
-func fit(ctx context.Context, from, dir, serving, dataRoot string) (*export.Manifest, error) {
-	return budget.Export(ctx, from, dir, budget.Options{Serving: serving, Root: dataRoot})
 }
 
 // Judge adds the verdict of the publishing gate. A warm start that cannot be checked has not passed.

@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/budget"
 	"github.com/fathom-train/fathom/worker/analysis/gate"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -31,6 +32,8 @@ type Shelf struct {
 	DataRoot string
 	// Verifier remembers the files that it has found intact.
 	Verifier checkpoint.Verifier
+
+	search budget.Worker
 
 	mu sync.Mutex
 	// published is the model that was last seen to be the newest of its store, and staged the last export that is not in one yet.
@@ -244,7 +247,7 @@ func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err erro
 		return err
 	} else if j.Spec.Budget.Serves() {
 		return artifact.InScratch(func(dir string) error {
-			if _, err := fit(ctx, from, dir, "", h.DataRoot); err != nil {
+			if _, err := budget.Export(ctx, from, dir, budget.Options{Root: h.DataRoot}); err != nil {
 				return err
 			}
 			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), h.shelve(nil))

@@ -49,6 +49,8 @@ type Runner struct {
 type Errands struct {
 	// Runners lists the nodes, servers first.
 	Runners func() []Runner
+	// Ordered is called when a node has a new order. It may be nil.
+	Ordered func()
 	Log     *slog.Logger
 	// Rows is the size of the smallest model that is worth an errand.
 	Rows uint64
@@ -101,6 +103,11 @@ func ExplainElsewhere(ctx context.Context, order *proto.Errand) error {
 	return elsewhere(ctx, order, patience, "no node has explained the model")
 }
 
+// Score has a worker score a candidate of a serving budget, which may take as long as the training did.
+func (e *Errands) Score(ctx context.Context, order *proto.Errand, trained time.Duration) error {
+	return elsewhere(e.offer(ctx), order, time.Minute+trained, "no worker has scored a candidate")
+}
+
 var errNoRunner = errors.New("no worker or server can do it")
 
 // elsewhere runs an errand other than an export, and logs a warning if it fails.
@@ -142,7 +149,7 @@ func (e *Errands) delegate(ctx context.Context, order *proto.Errand) error {
 
 // runner picks an idle node: rather one that has not failed at this errand, rather the last one, which has the current model
 // open, and rather a worker, whose memory holds no shards. It has no name if there is none.
-func (e *Errands) runner(ctx context.Context, failed []Runner) (found Runner) {
+func (e *Errands) runner(ctx context.Context, order *proto.Errand, failed []Runner) (found Runner) {
 	rank := func(n Runner) int {
 		switch {
 		case slices.ContainsFunc(failed, func(f Runner) bool { return f.Name == n.Name }):
@@ -154,9 +161,10 @@ func (e *Errands) runner(ctx context.Context, failed []Runner) (found Runner) {
 		}
 		return 2
 	}
+	unfit := func(n Runner) bool { return e.Of(n.Name) != nil || len(order.GetCandidate()) > 0 && !n.Worker }
 	begin := time.Now()
 	await(ctx, func() bool {
-		if all := slices.DeleteFunc(e.Runners(), func(n Runner) bool { return e.Of(n.Name) != nil }); len(all) > 0 {
+		if all := slices.DeleteFunc(e.Runners(), unfit); len(all) > 0 {
 			found = slices.MinFunc(all, func(a, b Runner) int { return rank(a) - rank(b) })
 		}
 		return found.Name != "" && time.Since(e.Elected) > reportTime || time.Since(begin) > runnerWait
@@ -170,7 +178,7 @@ func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Du
 	var asked []Runner
 	working := map[Runner]time.Time{} // since when
 	for ; len(asked) < errandTries && ctx.Err() == nil; patience *= 2 {
-		n := e.runner(ctx, asked)
+		n := e.runner(ctx, order, asked)
 		if n.Name == "" && len(working) == 0 {
 			break
 		}
@@ -179,7 +187,9 @@ func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Du
 			working[n] = time.Now()
 			own := protobuf.CloneOf(order)
 			own.Id = fmt.Sprintf("%x-%d", e.Term, e.count)
-			e.orders.Store(n.Name, own)
+			if e.orders.Store(n.Name, own); e.Ordered != nil {
+				e.Ordered()
+			}
 		}
 		done, late := false, time.Now().Add(patience)
 		await(ctx, func() bool {

@@ -190,7 +190,7 @@ func (m *full) describe(p *frontier.Point, written *export.Manifest) (err error)
 			p.Fields = append(p.Fields, kept)
 		}
 	}
-	p.TableBytes = report.SizesOf(written).TableBytes
+	p.FieldCount, p.TableBytes = len(p.Fields), report.SizesOf(written).TableBytes
 	p.Bytes, err = written.Bytes()
 	return err
 }

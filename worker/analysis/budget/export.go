@@ -30,6 +30,14 @@ type Options struct {
 	Found func(*frontier.Frontier)
 }
 
+// Of returns the budget that results from a job's.
+func (o Options) Of(b job.Budget) job.Budget {
+	if b.Serving, b.Cost = cmp.Or(o.Serving, b.Serving), cmp.Or(o.Cost, b.Cost); o.Point != 0 || o.Cost != "" {
+		b.Serving = cmp.Or(b.Serving, job.AutoBudget)
+	}
+	return b
+}
+
 // Export writes the model of the checkpoint at a location to dir: within its serving budget if it has one, and else in full.
 // It computes what the job's search has not left beside the checkpoint.
 func Export(ctx context.Context, location, dir string, o Options) (written *export.Manifest, err error) {
@@ -51,10 +59,7 @@ func Export(ctx context.Context, location, dir string, o Options) (written *expo
 // export returns nil if it is the full model that is to be written.
 func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Options) (written *export.Manifest, err error) {
 	b := &j.Spec.Budget
-	if b.Serving, b.Cost = cmp.Or(o.Serving, b.Serving), cmp.Or(o.Cost, b.Cost); o.Point > 0 || o.Cost != "" {
-		b.Serving = cmp.Or(b.Serving, job.AutoBudget)
-	}
-	if !b.Serves() {
+	if *b = o.Of(*b); !b.Serves() {
 		return nil, nil
 	}
 	if err := j.Validate(); err != nil {
@@ -71,7 +76,7 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 				return fault.Input(noPoint(f, *b))
 			}
 			if o.Found != nil {
-				o.Found(f)
+				o.Found(f.Brief())
 			}
 			if p := f.Points[f.Chosen-1]; p.Method != frontier.Full {
 				written, err = c.unpack(ctx, p.Candidate, dir)

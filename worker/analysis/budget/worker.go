@@ -1,0 +1,63 @@
+package budget
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/artifact"
+)
+
+// Worker scores the candidates that a coordinator proposes. It keeps the model and its records in memory from one to the next.
+type Worker struct {
+	mu       sync.Mutex
+	open     *candidates
+	location string
+	idle     *time.Timer
+}
+
+// idleTime is after how long without a candidate a Worker frees its memory.
+const idleTime = 10 * time.Second
+
+// Score adds the files of an errand's candidate to its checkpoint. root is as in Options.
+func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error {
+	var one frontier.Candidate
+	if err := json.Unmarshal(e.GetCandidate(), &one); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.idle != nil {
+		w.idle.Stop()
+	}
+	defer func() {
+		w.idle = time.AfterFunc(idleTime, func() {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.free()
+		})
+	}()
+	return artifact.WithCheckpoint(ctx, e.GetCheckpoint(), func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
+		if w.open == nil || w.location != location || w.open.store.Hash != from.StateHash {
+			w.free()
+			w.open, w.location = &candidates{open: func(ctx context.Context) (*full, error) { return openFull(ctx, location, root) }}, location
+		}
+		w.open.store = frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: from.StateHash}
+		return w.open.score(ctx, []frontier.Candidate{one})
+	})
+}
+
+func (w *Worker) free() {
+	if w.open == nil {
+		return
+	}
+	if err := w.open.close(); err != nil {
+		slog.Warn("the model of a search could not be closed", "checkpoint", w.location, "error", err)
+	}
+	w.open = nil
+}
