@@ -97,8 +97,8 @@ func TestAServingBudgetIsACeilingForTheFiles(t *testing.T) {
 		return dir
 	}
 	whole := export("none")
-	full := bytesIn(t, whole, "table-*")
-	if got := bytesIn(t, model, "table-*"); got > 0.004*full || got < 0.0036*full || got != b.Exported.Bytes || full != b.Full.Bytes {
+	full := bytesIn(t, whole, "table*")
+	if got := bytesIn(t, model, "table*"); got > 0.004*full || got < 0.0036*full || got != b.Exported.Bytes || full != b.Full.Bytes {
 		t.Errorf("the tables take %v of %v bytes, and the result says %+v", got, full, b)
 	}
 	if got := fmt.Sprint(b.Tables[2:4]); got != "[{ad 0 harmful} {session 0 nearly always unknown}]" || b.Exported.AUC < b.Full.AUC+0.02 {
@@ -110,7 +110,7 @@ func TestAServingBudgetIsACeilingForTheFiles(t *testing.T) {
 	if got := bytesIn(t, export("20KB"), "*"); got > 20_000 {
 		t.Errorf("a model of 20KB takes %v bytes", got)
 	}
-	if got := bytesIn(t, export("100%"), "table-*"); got > full/20 {
+	if got := bytesIn(t, export("100%"), "table*"); got > full/20 {
 		t.Errorf("a budget that is not needed is spent: %v of %v bytes", got, full)
 	}
 	out := filepath.Join(t.TempDir(), "out")
@@ -129,6 +129,24 @@ func TestAServingBudgetIsACeilingForTheFiles(t *testing.T) {
 	}
 	if cli(t, 0, "export", "--model", model, "--out", out); !judge(t, "predict", "--model", out, "--split", "test").AsReported {
 		t.Error("a copy has another score")
+	}
+}
+
+func TestAModelWithoutABudgetIsShrunkAfterwards(t *testing.T) {
+	t.Parallel()
+	r := start(t, nil, "run", writeVisitsJob(t, 1), "--set", "spec.checkpoint.at_end=true")
+	r.Result(limit)
+	var found []string
+	for _, model := range []string{r.Workdir, filepath.Join(r.Workdir, "artifact")} { // the first has a checkpoint
+		out := filepath.Join(t.TempDir(), "out")
+		said, _ := cli(t, 0, "export", "--model", model, "--serving-budget", "15KB", "--out", out, "-o", "json")
+		b := budgetIn(t, said).Budget
+		if found = append(found, fmt.Sprint(b)); bytesIn(t, out, "*") > 15_000 || b.Exported.AUC < b.Full.AUC-0.005 || len(b.Tables) < 3 {
+			t.Errorf("%s gives %v bytes: %+v", model, bytesIn(t, out, "*"), b)
+		}
+	}
+	if found[0] != found[1] {
+		t.Errorf("the checkpoint and the artifact give different models: %v", found)
 	}
 }
 

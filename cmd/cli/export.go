@@ -53,7 +53,7 @@ The model to export is one of these:
 
 Budgets (docs/budgets.md): a job or checkpoint that was trained with --budget is
 exported within that budget, which reads a sample of its data. --serving-budget
-tries another size without training again.
+fits any full model into a size without training again, also with --model.
 
 Quantization (docs/budgets.md): --precision int4 stores all embeddings with 4
 bits per weight. --precision FIELD=int8 applies to one field, if that field has its
@@ -79,7 +79,17 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 				return fault.Input(errors.New("give either a job or --checkpoint"))
 			}
 			b.Root = r.records.root
+			shrunk := "" // the model of --model, if it takes the place of a checkpoint
+			if c.model != "" && (b.Serving+b.Cost != "" || b.Point != 0) {
+				if from != "" || len(args) > 0 {
+					return fault.Input(errors.New("give one of a job, --checkpoint and --model"))
+				}
+				shrunk, c.model = c.model, ""
+			}
 			whole := func(dir string) (m *export.Manifest, err error) {
+				if shrunk != "" {
+					return a.shrink(cmd.Context(), shrunk, dir, b)
+				}
 				if from != "" {
 					return budget.Export(cmd.Context(), from, dir, b)
 				}
@@ -98,7 +108,7 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 				return fault.Input(err)
 			}
 			return artifact.To(cmd.Context(), out, func(to artifact.Destination) error {
-				switch none := from == "" && len(args) == 0; {
+				switch none := from+shrunk == "" && len(args) == 0; {
 				case onnx:
 					return a.exportONNX(cmd.Context(), &o, f.output, c.model, to, none, whole)
 				case rounds:
@@ -123,10 +133,9 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 	}
 	cmd.Flags().StringVar(&from, "checkpoint", "", "directory or URL of a checkpoint, or of a folder of checkpoints, to export instead of a job")
 	cmd.Flags().StringVar(&out, "out", "", "directory or URL to write; it must not exist yet")
-	cmd.Flags().StringVar(&b.Serving, "serving-budget", "", "for a job that was trained with a budget: fit the whole model into another size, such as 200MB or 5%, or none for the full model")
+	cmd.Flags().StringVar(&b.Serving, "serving-budget", "", "fit the whole model into a size, such as 200MB or 5%, or none for the full model")
 	r.add(cmd)
 	c.add(cmd)
-	cmd.MarkFlagsMutuallyExclusive("serving-budget", "model")
 	o.add(cmd)
 	f.add(cmd)
 	return cmd

@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/budget"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
 )
@@ -86,6 +87,14 @@ func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, m
 		}
 		return a.tellArtifact(output, to.Name, m)
 	})
+}
+
+// shrink writes a trained model within a serving budget.
+func (a *app) shrink(ctx context.Context, model, dir string, o budget.Options) (*export.Manifest, error) {
+	if r, err := artifact.Resolve(ctx, model); err == nil && r.Single != r.Model { // Shrink reports an error
+		fmt.Fprintln(a.err, "a budget is for a single model, so this uses the tuning's best trial and not its ensemble")
+	}
+	return budget.Shrink(ctx, model, dir, o)
 }
 
 // forms returns the storage forms that --precision names, or those chosen for --budget along with their report.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -114,6 +115,23 @@ func readMarker(ctx context.Context, location, name string) (text []byte) {
 		return nil
 	}
 	return text
+}
+
+// DataRoot returns spec.data.root of the run or tuning whose working directory has an artifact, or "". Artifacts do not store it.
+func DataRoot(ctx context.Context, artifact string) string {
+	dir, name := path.Split(strings.TrimRight(artifact, "/"))
+	if name != ModelDir {
+		return ""
+	}
+	dir = cmp.Or(dir, ".")
+	text := readMarker(ctx, dir, JobFile)
+	if tuning := (struct{ Job string }{}); json.Unmarshal(readMarker(ctx, dir, TuningFile), &tuning) == nil {
+		text = []byte(tuning.Job)
+	}
+	if j, err := job.ParseStored(JobFile, text, nil); err == nil {
+		return j.Spec.Data.Root
+	}
+	return ""
 }
 
 // WarmStart has what a job can continue from. At least one of the two locations is set.

@@ -8,8 +8,8 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
-// RowCacheBytes is the size at which a Scorer empties its cache of rows before the next batch.
-const RowCacheBytes = 4 << 20
+// rowCacheBytes is the size at which a Scorer empties its cache of rows before the next batch.
+const rowCacheBytes = 4 << 20
 
 // CacheRows lets the Scorer of a compact model keep the rows that it has decoded, since most values come again. They are
 // padded to one width, so that the input is gathered as fast as from one shared table. Models whose fields have
@@ -60,7 +60,7 @@ type cachedKey struct {
 func (c *rowCache) bytes() int { return 16*len(c.slots) + 4*len(c.values) }
 
 func (c *rowCache) reset() {
-	c.slots, c.values = append(c.slots[:0], make([]cachedKey, min(max(64, len(c.slots)), RowCacheBytes/64))...), grow(c.values, c.width)
+	c.slots, c.values = append(c.slots[:0], make([]cachedKey, min(max(64, len(c.slots)), rowCacheBytes/64))...), grow(c.values, c.width)
 }
 
 // slot returns that of a key, or the free one where it belongs.
@@ -107,7 +107,7 @@ func (c *rowCache) find(index []int32, keys []shard.Key, offsets []int32, first,
 // gatherCached fills the model's input by way of the caches.
 func (s *Scorer) gatherCached() {
 	t, data, statistics := s.t, &s.s.data, &s.s.statistics
-	if bytes := s.rows.bytes() + s.counters.bytes(); bytes == 0 || bytes > RowCacheBytes {
+	if bytes := s.rows.bytes() + s.counters.bytes(); bytes == 0 || bytes > rowCacheBytes {
 		s.rows.reset()
 		s.counters.reset()
 	}

@@ -130,7 +130,7 @@ def test_importance_and_embeddings(model, clicks):
 def test_shrink(model, clicks):
     small = model.shrink("20%")
     smaller = small.shrink("1%")
-    assert smaller.size < small.size < model.size / 2 and smaller.hash == small.hash
+    assert smaller.size < small.size < model.size / 2 and smaller.hash == small.hash == model.hash
     assert roc_auc_score(clicks.clicked, smaller.predict(clicks)) > 0.75
     assert small.update(clicks[:900]).size < model.size / 2
 

@@ -9,6 +9,7 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/internal/distill"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -33,6 +34,9 @@ func WithCosts(ctx context.Context, model *probe.Model, counted []*dataset.Batch
 		m, dir := &full{Model: model}, filepath.Join(scratch, "frequencies")
 		if err == nil {
 			_, err = export.Write(ctx, dir, export.About{}, censusSource{census: census, perStep: 1})
+		}
+		if err == nil {
+			m.net, err = distill.Whole(m.Job, m.Dense)
 		}
 		if err == nil {
 			m.frequencies, err = export.Open(dir)

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
 	pstable "github.com/fathom-train/fathom/ps/table"
@@ -26,9 +24,6 @@ import (
 func counted(ctx context.Context, model, root, scratch string) (fullDir, frequenciesDir string, err error) {
 	fullDir, frequenciesDir = filepath.Join(scratch, "full"), filepath.Join(scratch, "frequencies")
 	return fullDir, frequenciesDir, withModel(ctx, model, func(m *probe.Model) error {
-		if m.Artifact.Manifest.Compact() {
-			return fault.Input(export.ErrCompact)
-		}
 		apart := *m.Job
 		apart.Spec.Embedding.Tables = embedding.PerField
 		plan, err := apart.Embedding()
@@ -59,7 +54,7 @@ func counted(ctx context.Context, model, root, scratch string) (fullDir, frequen
 
 func (c *census) addTraining(ctx context.Context, d job.Data, root string) (err error) {
 	d.Root = root
-	data, err := dataset.OpenScoring(ctx, d, "train", slog.New(slog.DiscardHandler)) // training has logged it all
+	data, err := dataset.OpenScoring(ctx, d, "train", quiet)
 	if err != nil {
 		return err
 	}

@@ -10,11 +10,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
@@ -43,11 +41,12 @@ func openFull(ctx context.Context, location, root string) (m *full, err error) {
 		if err != nil {
 			return err
 		}
-		if !trained.Spec.Budget.Any() {
-			return fault.Input(fmt.Errorf("job %s had no budget, so it has not counted how often values occur: train it with --budget", from.Job))
-		}
 		return artifact.InScratch(func(dir string) (err error) {
 			if _, err := artifact.FromCheckpoint(ctx, location, dir); err != nil {
+				return err
+			}
+			if !trained.Spec.Budget.Any() { // the servers have not counted
+				m, err = openUncounted(ctx, dir, cmp.Or(root, trained.Spec.Data.Root))
 				return err
 			}
 			if _, err := export.Write(ctx, dir+"-frequencies", export.About{}, export.Frequencies(b, from)); err != nil {

@@ -149,7 +149,7 @@ def prepare(
     given = {"train": data if table is None else table, "valid": valid, "test": test, "catalog": catalog}
     splits = {name: _data.files(split, tables / f"{name}.arrow") for name, split in given.items() if split is not None}
     guesses = {"label": label, "type": types, "group": group} | {name: options.pop(name, None) for name in READING}
-    named = {"budget.serving": None if budget is None else str(budget), "data.weight": weight, "train.epochs": epochs, "train.seed": seed}
+    named = {"data.weight": weight, "train.epochs": epochs, "train.seed": seed}
     if isinstance(holdout := merged(settings).get("spec.data.holdout"), Mapping) and not holdout.keys() & {"column", "group"}:
         named["data.holdout.group"] = group  # this holdout replaces the one that init writes
     settings = merged(settings, {path: value for path, value in named.items() if value is not None})
@@ -177,6 +177,6 @@ def prepare(
     return Recipe(
         file.read_text(encoding="utf-8"),
         settings,
-        arguments=[str(file), *flags(set=values, **options)],
+        arguments=[str(file), *flags(set=values, budget=budget, **options)],
         dtypes={} if table is None else _data.dtypes(table),
     )

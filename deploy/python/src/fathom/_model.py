@@ -53,6 +53,7 @@ class Model:
         self._checkpoints = (
             Watched(records / "checkpoints") if (records / "checkpoints").exists() and (records / "job.json").exists() else None
         )
+        self._has_workdir = any((records / name).exists() for name in ("job.json", "tuning.json"))
         self._recipe = recipe
         self._resident = Resident()
         self._catalog: Folder | None = None
@@ -226,33 +227,35 @@ class Model:
         workdir, progress, label = options.pop("workdir", None), options.pop("progress", True), options.pop("label", None)
         return Model._trained(begin("run", workdir, progress, data, label, **options))
 
-    def _again(self, command: str, workdir: StrPath | None, progress: bool, **options: Any) -> "Model":
+    def tune(self, *, workdir: StrPath | None = None, progress: bool = True, **options: Any) -> "Model":
+        """Search for better settings on this model's data, like `fathom.tune`. Options are flags, such as time="10m"."""
         recipe = self._known_recipe()
         if not recipe.arguments:
             raise InputError("a saved model lacks its training data: load its working directory, or call fathom.train or fathom.tune")
-        if not self._run.intact():
-            raise InputError(f"the run in {self._run.path.parent} was deleted or replaced: give the data to fathom.train or fathom.tune")
-        settings = merged(recipe.settings, {"budget.serving": options["budget"]} if "budget" in options else {})
-        recipe = replace(recipe, settings=settings, command=command, arguments=recipe.arguments + flags(**options))
+        self._workdir()
+        recipe = replace(recipe, command="tune", arguments=recipe.arguments + flags(**options))
         model = Model._trained(execute(new_folder(workdir), recipe, progress))
         model._folders += self._folders
         return model
 
-    def tune(self, *, workdir: StrPath | None = None, progress: bool = True, **options: Any) -> "Model":
-        """Search for better settings on this model's data, like `fathom.tune`. Options are flags, such as time="10m"."""
-        return self._again("tune", workdir, progress, **options)
+    def _workdir(self) -> Path:
+        """Return the working directory, which must still be that of this model."""
+        if not self._run.intact():
+            raise InputError(f"the run in {self._run.path.parent} was deleted or replaced: give the data to fathom.train or fathom.tune")
+        return self._run.path.parent
 
-    def shrink(self, budget: str | int, *, progress: bool = True) -> "Model":
-        """Return a model that fits a size such as "200MB", or whose tables take a share such as "5%".
+    def shrink(self, budget: str | int, *, progress: bool = True, **options: Any) -> "Model":
+        """Return a model within a budget such as "auto", "5%" or "200KB,cost=50%", like `fathom export --serving-budget`.
 
-        This needs the frequencies of the values, which only a job with a budget counts. Any other model is trained once more.
+        It reads the training data, but does not train again, so `progress` has no effect. Of a tuning, it takes the best trial.
+        Options are flags, such as root="data" for the files of a saved model.
         """
-        if not any(self.spec.get("budget", {}).values()) or not self._checkpoints or not self._checkpoints.intact():
-            return self._again("run", None, progress, budget=str(budget))
-        folder = Folder()
-        run(["export", *flags(checkpoint=self._checkpoints.path, serving_budget=budget, out=folder.path / "artifact")])
-        recipe = self._recipe and replace(self._recipe, settings=merged(self._recipe.settings, {"budget.serving": str(budget)}))
-        return Model(folder.path / "artifact", self._run.path.parent, recipe, [folder, *self._folders])
+        folder, source = Folder(), self._workdir() if self._has_workdir else self.path
+        run(["export", *flags(model=source, serving_budget=budget, out=folder.path / "artifact", **options)])
+        small = Model(folder.path / "artifact", self._run.path.parent, self._recipe, [folder, *self._folders])
+        if self._recipe:  # update keeps the budget
+            small._recipe = replace(self._recipe, settings=merged(self._recipe.settings, {"budget": small.spec.get("budget", {})}))
+        return small
 
     def export(self, path: StrPath, *, values: Data = None, data: Data = None, **options: Any) -> None:
         """Write the model to a new directory or URL, like `fathom export --model`.

@@ -1,0 +1,48 @@
+package budget
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/artifact"
+)
+
+// Shrink is Export for any model that artifact.Resolve finds. It uses the model's checkpoint if there is one.
+func Shrink(ctx context.Context, location, dir string, o Options) (written *export.Manifest, err error) {
+	from, err := artifact.ResolveWarmStart(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	if from.Checkpoint != "" {
+		return Export(ctx, from.Checkpoint, dir, o)
+	}
+	err = withModel(ctx, from.Artifact, func(m *probe.Model) error {
+		if m.Artifact.Manifest.Compact() {
+			return fault.Input(export.ErrCompact)
+		}
+		c := &candidates{store: frontier.Store{Hash: m.Artifact.Manifest.StateHash}, open: func(ctx context.Context) (*full, error) {
+			return openUncounted(ctx, from.Artifact, cmp.Or(o.Root, artifact.DataRoot(ctx, from.Artifact)))
+		}}
+		if written, err = c.export(ctx, m.Job, dir, o); err == nil && written == nil {
+			written, err = m.Artifact.Copy(ctx, dir)
+		}
+		return err
+	})
+	return written, err
+}
+
+// openUncounted opens an artifact, with the frequencies of its training data.
+func openUncounted(ctx context.Context, model, root string) (m *full, err error) {
+	err = artifact.InScratch(func(scratch string) error {
+		dir, frequencies, err := counted(ctx, model, root, scratch)
+		if err == nil {
+			m, err = openCounted(ctx, dir, frequencies, root)
+		}
+		return err
+	})
+	return m, err
+}
