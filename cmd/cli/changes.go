@@ -74,7 +74,7 @@ func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, 
 		if err != nil {
 			return err
 		}
-		return a.tellArtifact(output, out.Name, m)
+		return a.tellArtifact(output, out.Name, m, nil)
 	}
 	return a.withModel(ctx, f.model, out.Dir, whole, func(to *export.Artifact, _ *job.Job) error {
 		c, err := export.WriteChanges(ctx, out.Dir, since, to)
@@ -109,7 +109,7 @@ func (a *app) exportWhole(ctx context.Context, model string, output output, out 
 		if err != nil {
 			return err
 		}
-		return a.tellArtifact(output, out.Name, m)
+		return a.tellArtifact(output, out.Name, m, nil)
 	})
 }
 

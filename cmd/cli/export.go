@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -54,7 +55,8 @@ The model to export is one of these:
 
 Budgets (docs/budgets.md): a job or checkpoint that was trained with --budget is
 exported within that budget, which reads a sample of its data. --serving-budget
-fits any full model into a size without training again, also with --model.
+fits any full model into a size without training again, also with --model. --point N
+writes another point of the frontier that the run has printed.
 
 Quantization (docs/budgets.md): --precision int4 stores all embeddings with 4
 bits per weight. --precision FIELD=int8 applies to one field, if that field has its
@@ -79,7 +81,8 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 			if from != "" && len(args) > 0 {
 				return fault.Input(errors.New("give either a job or --checkpoint"))
 			}
-			b.Root = r.records.root
+			var found *frontier.Frontier
+			b.Root, b.Found = r.records.root, func(f *frontier.Frontier) { found = f }
 			shrunk := "" // the model of --model, if it takes the place of a checkpoint
 			if c.model != "" && (b.Serving+b.Cost != "" || b.Point != 0) {
 				if from != "" || len(args) > 0 {
@@ -127,14 +130,24 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 				if err != nil {
 					return err
 				}
-				return a.tellArtifact(f.output, to.Name, m)
+				return a.tellArtifact(f.output, to.Name, m, found)
 			})
 		},
 		Annotations: map[string]string{takesURL: "out"},
 	}
 	cmd.Flags().StringVar(&from, "checkpoint", "", "directory or URL of a checkpoint, or of a folder of checkpoints, to export instead of a job")
 	cmd.Flags().StringVar(&out, "out", "", "directory or URL to write; it must not exist yet")
-	cmd.Flags().StringVar(&b.Serving, "serving-budget", "", "fit the whole model into a size, such as 200MB or 5%, or none for the full model")
+	cmd.Flags().Func("serving-budget", "fit the whole model into a `SIZE`, as --budget of fathom run does: auto, 200MB, 5% or 5%,cost=50%; none gives the full model", func(list string) error {
+		return eachBudget(list, "serving", func(part, size string) error {
+			to := map[string]*string{"serving": &b.Serving, "cost": &b.Cost}[part]
+			if to == nil {
+				return errors.New("a training budget is for fathom run: leave it out")
+			}
+			*to = size
+			return nil
+		})
+	})
+	cmd.Flags().IntVar(&b.Point, "point", 0, "export the point with this `NUMBER` on the frontier of the serving budget")
 	r.add(cmd)
 	c.add(cmd)
 	o.add(cmd)
@@ -183,7 +196,7 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 	return budget.Export(ctx, info.GetLocation(), dir, o)
 }
 
-func (a *app) tellArtifact(output output, dir string, m *export.Manifest) error {
+func (a *app) tellArtifact(output output, dir string, m *export.Manifest, found *frontier.Frontier) error {
 	b, err := report.BudgetOf(m)
 	if err != nil {
 		return err
@@ -191,11 +204,12 @@ func (a *app) tellArtifact(output output, dir string, m *export.Manifest) error 
 	if output == outputJSON {
 		return writeJSON(a.out, struct {
 			*report.Artifact
-			Budget *report.Budget `json:"budget,omitempty"`
-		}{report.ArtifactOf(dir, m), b})
+			Budget   *report.Budget     `json:"budget,omitempty"`
+			Frontier *frontier.Frontier `json:"frontier,omitempty"`
+		}{report.ArtifactOf(dir, m), b, found})
 	}
 	fmt.Fprintf(a.out, "%s, step %d: %s in %s\n", m.Name, m.Step, report.ArtifactOf(dir, m).Sizes(), dir)
-	for _, line := range b.Lines() {
+	for _, line := range append(b.Lines(), report.FrontierLines(found)...) {
 		fmt.Fprintln(a.out, line)
 	}
 	return nil

@@ -85,7 +85,7 @@ func (a *app) exportRounded(ctx context.Context, f *roundFlags, output output, m
 		case bits != nil:
 			bits.Write(a.out)
 		}
-		return a.tellArtifact(output, to.Name, m)
+		return a.tellArtifact(output, to.Name, m, nil)
 	})
 }
 

@@ -4,7 +4,10 @@
 package frontier
 
 import (
+	"math"
 	"slices"
+
+	"github.com/fathom-train/fathom/compute/eval"
 )
 
 // The kinds of cuts, which each make a smaller model out of a larger one.
@@ -79,6 +82,23 @@ type Score struct {
 	Difference float64 `json:"difference"`
 	// Margin is half the width of the difference's 95 % interval.
 	Margin float64 `json:"margin"`
+}
+
+// Worse is the Difference with the sign that makes it a loss.
+func (s Score) Worse() float64 {
+	if metric, _ := eval.MetricNamed(s.Metric); metric.Less {
+		return s.Difference
+	}
+	return -s.Difference
+}
+
+// Tolerance is how much worse a model may be that counts as equally good. It is 0 for a metric that is not judged.
+func (s Score) Tolerance() float64 {
+	if s.Metric == eval.AUC {
+		return 0.0015
+	}
+	shares := map[string]float64{eval.LogLoss: 0.01, eval.RMSE: 0.005, eval.MAE: 0.005, eval.Accuracy: 0.005, eval.Recall: 0.02, eval.NDCG: 0.02}
+	return shares[s.Metric] * math.Abs(s.Value-s.Difference)
 }
 
 // Frontier is the result of a search.

@@ -70,7 +70,7 @@ func (r *Result) comparedNotes() (notes []string) {
 
 // smallLines end a summary with what a budget has made of the model, and with the comparison.
 func (r *Result) smallLines() []string {
-	lines := r.Budget.Lines()
+	lines := append(r.Budget.Lines(), FrontierLines(r.Frontier)...)
 	if rows := r.comparedRows(); rows != nil {
 		lines = append(append(lines, ""), show.Columns("lrrrrr", rows)...)
 	}

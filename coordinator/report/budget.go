@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/export"
@@ -21,6 +23,8 @@ type Budget struct {
 	// Difference is Compact minus Full.
 	Difference Difference    `json:"difference"`
 	Tables     []BudgetTable `json:"tables"`
+	// Score is there if the main metric is not the AUC.
+	Score frontier.Score `json:"score,omitzero"`
 }
 
 // BudgetModel is one of the two.
@@ -93,10 +97,17 @@ const tolerableAUC = 0.002
 
 // Warning says if the budget, which may be nil, clearly costs accuracy.
 func (b *Budget) Warning() string {
-	if b == nil || b.Difference.Split == "train" || !(-b.Difference.AUC > max(tolerableAUC, b.Difference.AUCMargin)) {
+	if b == nil || b.Difference.Split == "train" {
 		return ""
 	}
-	return fmt.Sprintf("the budget of %s costs %.4f AUC; fathom export --checkpoint DIR --serving-budget SIZE tries a larger one without training again", b.Size, -b.Difference.AUC)
+	metric, worse, tolerable := eval.AUC, -float64(b.Difference.AUC), max(tolerableAUC, float64(b.Difference.AUCMargin))
+	if s := b.Score; s.Metric != "" {
+		metric, worse, tolerable = s.Metric, s.Worse(), max(s.Tolerance(), s.Margin)
+	}
+	if !(worse > tolerable) {
+		return ""
+	}
+	return fmt.Sprintf("the budget of %s costs %.4f %s; fathom export --checkpoint DIR --serving-budget SIZE tries a larger one without training again", b.Size, worse, MetricTitle(metric))
 }
 
 // String sums it up in one line.
@@ -157,17 +168,14 @@ func (b *Budget) notes() (notes []string) {
 	return append(notes, fmt.Sprintf("Keys are shortened, so up to %.2g %% of unknown values match another value's row.", 100*most))
 }
 
-// budgetTablesShown is how many tables a terminal gets.
-const budgetTablesShown = 6
-
 // Lines is the report for a terminal, after an empty line. The budget may be nil.
 func (b *Budget) Lines() []string {
 	if b == nil {
 		return nil
 	}
-	lines := append([]string{""}, show.Columns("lrrrrr", b.tableRows(budgetTablesShown, 24))...)
+	lines := append([]string{""}, show.Columns("lrrrr", b.modelRows())...)
 	for _, note := range b.notes() {
 		lines = append(lines, show.Wrap(note, 80)...)
 	}
-	return slices.Concat(lines, []string{""}, show.Columns("lrrrr", b.modelRows()))
+	return lines
 }

@@ -69,6 +69,7 @@ type section struct {
 	// Small has the tables of a budget and of a comparison.
 	Small      [][][]string
 	SmallNotes []string
+	Frontier   *plot
 
 	ID       string // by which the page links to it
 	Name     string
@@ -167,6 +168,9 @@ func newSection(run *Run) section {
 	}
 	if b := r.Budget; b != nil {
 		s.Small, s.SmallNotes = [][][]string{b.modelRows(), b.tableRows(20, 60)}, append(b.notes(), "All other scores on this page are those of the full model.")
+	}
+	if r.Frontier != nil {
+		s.addFrontier(r.Frontier)
 	}
 	if rows := r.comparedRows(); rows != nil {
 		s.Small = append(s.Small, rows)

@@ -78,8 +78,12 @@ func (t terms) size(width int, most int64) (bits int64) {
 }
 
 // Baselines returns those for the exported model of a result, which has a serving budget or is the winner of a search.
-func Baselines(ctx context.Context, r *report.Result) (all []Baseline, err error) {
-	err = withModel(ctx, r.Artifact.Dir, func(m *probe.Model) error {
+// trained is the location of its checkpoint.
+func Baselines(ctx context.Context, r *report.Result, trained string) (all []Baseline, err error) {
+	if r.Budget == nil && r.Search == nil {
+		return []Baseline{{Name: "fewer bytes", Missing: "the search has kept the full model"}}, nil
+	}
+	add := func(m *probe.Model) error {
 		t, missing := termsOf(m, r)
 		if r.Budget == nil { // else the report has the full model already
 			own := m.Job.Spec.Embedding.Precision
@@ -87,7 +91,12 @@ func Baselines(ctx context.Context, r *report.Result) (all []Baseline, err error
 		}
 		all = append(all, t.baselines(missing)...)
 		return nil
-	})
+	}
+	if r.Budget == nil {
+		err = withModel(ctx, r.Artifact.Dir, add)
+	} else { // the exported model may lack fields and dimensions
+		err = withFull(ctx, trained, "", func(m *full) error { return add(m.Model) })
+	}
 	return all, err
 }
 
@@ -109,9 +118,14 @@ func termsOf(m *probe.Model, r *report.Result) (t terms, missing string) {
 		}
 		return t, ""
 	}
+	for _, kept := range r.Budget.Tables {
+		if counterNamed(m.Plan, kept.Name) < 0 {
+			t.bytes += kept.Bytes
+		}
+	}
 	for i, of := range m.Plan.Tables {
-		if t.bytes += r.Budget.Tables[i].Bytes; r.Search == nil {
-			t.fields = append(t.fields, search.FieldReport{Name: of.Name, Rows: r.Budget.Tables[i].Rows})
+		if r.Search == nil {
+			t.fields = append(t.fields, search.FieldReport{Name: of.Name, Rows: m.Artifact.Manifest.Tables[i].Rows})
 		}
 	}
 	if t.numberBits = 4; t.size(t.dim, math.MaxInt64) < t.bytes {
@@ -122,6 +136,10 @@ func termsOf(m *probe.Model, r *report.Result) (t terms, missing string) {
 		missing = "the job lays out its tables itself, with spec.embedding or pretrained vectors"
 	}
 	return t, missing
+}
+
+func counterNamed(p *embedding.Plan, name string) int {
+	return slices.IndexFunc(p.Counters, func(c embedding.Counter) bool { return c.Name == name })
 }
 
 // hashedWidthMin keeps hashing from giving up rows for nothing.

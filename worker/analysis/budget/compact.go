@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
@@ -34,7 +35,7 @@ type probed struct {
 }
 
 // manifestGrowth bounds what the numbers in a manifest add when its tables get rows: once, and for each table and task.
-const manifestGrowth, manifestGrowthEach = 200, 50
+const manifestGrowth, manifestGrowthEach = 400, 50
 
 // compact chooses the rows and bits of a point, fills in its scores, and returns its artifact as a zip file.
 func (m *probed) compact(ctx context.Context, p *frontier.Point, j *judge) ([]byte, error) {
@@ -98,6 +99,9 @@ func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget,
 	// predict would also compare the AUC within groups, which is not measured here.
 	if t := j.test; t.split != "train" && t.N == t.Total && m.Job.Spec.Data.Group == "" {
 		c.Manifest.Scores = []checkpoint.Score{{Split: t.split, Samples: uint64(t.N), AUC: tested.AUC, LogLoss: tested.LogLoss, Values: tested.Result.Values}}
+	}
+	if p.Score.Metric != eval.AUC {
+		r.Score = p.Score
 	}
 	var file bytes.Buffer
 	err := artifact.InScratch(func(dir string) error {

@@ -2,6 +2,7 @@ package budget
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -25,8 +26,12 @@ func (b Baseline) Compare(ctx context.Context, location, root, dir string, resul
 				return err
 			}
 			weights := replaced{cut, make([]*export.CompactTable, len(m.Plan.Tables))}
-			for c := range m.Plan.Counters { // no width changes the counts, so a baseline gets those of the winner
-				t := winner.Artifact.Compact(len(winner.Plan.Tables) + c)
+			// No width changes the counts, so a baseline gets those of the winner. What the winner has removed, it keeps for free.
+			for _, c := range m.Plan.Counters {
+				var t *export.CompactTable
+				if at := counterNamed(winner.Plan, c.Name); at >= 0 {
+					t = winner.Artifact.Compact(len(winner.Plan.Tables) + at)
+				}
 				if weights.tables = append(weights.tables, t); t != nil {
 					bytes += t.Bytes()
 				}
@@ -41,9 +46,15 @@ func (b Baseline) Compare(ctx context.Context, location, root, dir string, resul
 				if err != nil {
 					return err
 				}
+				if records, _, err = samplesOf(winner.Job, m.data.Root).records(ctx, judgedRecords, split); err != nil {
+					return err
+				}
 				other, err := probe.ScoreOf(ctx, winner.Job, winner.Artifact, winner.Dense, records.Pieces)
 				if err != nil {
 					return err
+				}
+				if len(own.Losses) != len(other.Losses) {
+					return errors.New("the two models read different records, because some have bad values in a removed field: correct them")
 				}
 				result.Metrics[split], result.Lead = qualityOf(own), new(differenceOf(other, own, split))
 			}

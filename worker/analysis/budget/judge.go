@@ -2,7 +2,6 @@ package budget
 
 import (
 	"context"
-	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
@@ -48,10 +47,6 @@ func newJudge(ctx context.Context, m *full) (j *judge, err error) {
 	return j, nil
 }
 
-// tolerances say how much worse a model may be that counts as equally good, as a share of the full model's score. That of
-// the AUC is a difference.
-var tolerances = map[string]float64{eval.AUC: 0.0015, eval.LogLoss: 0.01, eval.RMSE: 0.005, eval.MAE: 0.005, eval.Accuracy: 0.005, eval.Recall: 0.02, eval.NDCG: 0.02}
-
 // mainMetric is that of a task. The accuracy of classes would hide all that does not change the likeliest one.
 func mainMetric(s *probe.Score) string {
 	switch kind := s.Result.Type; {
@@ -74,16 +69,8 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 	var shortfalls []float64
 	for k, full := range j.valid.full.EachTask() {
 		for _, name := range []string{mainMetric(full), j.monitor.Metric} {
-			value, difference, chance := s.Compare(j.valid.full, k, name)
-			tolerance := tolerances[name]
-			if name != eval.AUC {
-				tolerance *= math.Abs(value - difference)
-			}
-			if metric, _ := eval.MetricNamed(name); !metric.Less {
-				difference = -difference
-			}
-			if tolerance > 0 {
-				shortfalls = append(shortfalls, (difference+float64(oneSided*chance))/tolerance)
+			if c := j.valid.compare(s, k, name); c.Tolerance() > 0 {
+				shortfalls = append(shortfalls, (c.Worse()+float64(oneSided/sigmas*c.Margin))/c.Tolerance())
 			}
 		}
 	}
@@ -106,8 +93,12 @@ const sigmas, oneSided = 1.96, 1.645
 func (j *judge) reported(s *probe.Score) frontier.Score {
 	tasks := s.EachTask()
 	k := max(0, slices.IndexFunc(tasks, func(t *probe.Score) bool { return t.Result.Task == j.monitor.Task }))
-	r := frontier.Score{Split: j.test.split, Task: tasks[k].Result.Task, Metric: mainMetric(tasks[k])}
-	r.Value, r.Difference, r.Margin = s.Compare(j.test.full, k, r.Metric)
+	return j.test.compare(s, k, mainMetric(tasks[k]))
+}
+
+func (on scored) compare(s *probe.Score, task int, metric string) frontier.Score {
+	r := frontier.Score{Split: on.split, Task: s.EachTask()[task].Result.Task, Metric: metric}
+	r.Value, r.Difference, r.Margin = s.Compare(on.full, task, metric)
 	r.Margin *= sigmas
 	return r
 }

@@ -32,11 +32,11 @@ func CheckCompare(j *job.Job) error {
 // Compare trains the baselines of an exported model, with their checkpoints below dir, and adds them to its result.
 // After a resume, those that the cluster has finished are only scored.
 func (s *Session) Compare(ctx context.Context, j *job.Job, r *report.Result, dir string) error {
-	all, err := budget.Baselines(ctx, r)
+	winner, err := s.Control.Status(ctx, j.Metadata.Name)
 	if err != nil {
 		return err
 	}
-	winner, err := s.Control.Status(ctx, j.Metadata.Name)
+	all, err := budget.Baselines(ctx, r, artifact.FinalCheckpoint(winner))
 	if err != nil {
 		return err
 	}

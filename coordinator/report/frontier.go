@@ -1,0 +1,109 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/proto/text/show"
+)
+
+// frontierFieldsShown is how many fields of the exported model a terminal gets.
+const frontierFieldsShown = 8
+
+// FrontierLines show a frontier in a terminal, after an empty line. It may be nil.
+func FrontierLines(f *frontier.Frontier) (lines []string) {
+	if f == nil {
+		return nil
+	}
+	if rows := keptRows(f, 24); len(rows) > 1 {
+		lines = append([]string{""}, show.Columns("lrrrr", rows[:min(len(rows), 1+frontierFieldsShown)])...)
+	}
+	lines = slices.Concat(lines, []string{""}, show.Columns("lrrrrrr", frontierRows(f)))
+	return append(lines, show.Wrap(frontierNote(f), 80)...)
+}
+
+func frontierRows(f *frontier.Frontier) [][]string {
+	full := f.Points[0]
+	rows := [][]string{{"frontier", MetricTitle(full.Score.Metric), "change", "+-", "artifact", "servers", "cost"}}
+	// Five significant digits tell the scores apart.
+	digits := min(4, max(0, 5-len(fmt.Sprintf("%.0f", full.Score.Value))))
+	for i, p := range f.Points {
+		row := []string{fmt.Sprint(i+1, "  ", p.Method), fmt.Sprintf("%.*f", digits, p.Score.Value), fmt.Sprintf("%+.*f", digits, p.Score.Difference),
+			fmt.Sprintf("%.*f", digits, p.Score.Margin), show.Bytes(p.Bytes), show.Bytes(p.ServerBytes), fmt.Sprintf("%.0f %%", 100*float64(p.Cost)/float64(full.Cost))}
+		if i+1 == f.Chosen {
+			row[0] = fmt.Sprint(i+1, "* ", p.Method)
+		}
+		if i == 0 {
+			row[2], row[3] = "", ""
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func frontierNote(f *frontier.Frontier) string {
+	full, exported := f.Points[0], "No point fits the budget."
+	if f.Chosen > 0 {
+		p := f.Points[f.Chosen-1]
+		if exported = fmt.Sprintf("Point %d is the exported model. It uses %d of %d fields", f.Chosen, p.FieldCount, full.FieldCount); len(p.Hidden) > 0 {
+			exported += ", and hidden layers of " + strings.ReplaceAll(fmt.Sprint(p.Hidden), " ", ", ")
+		}
+		exported += "."
+	}
+	scored := "the " + full.Score.Split + " split"
+	if full.Score.Task != "" {
+		scored = "task " + text.Line(full.Score.Task) + " on " + scored
+	}
+	return fmt.Sprintf("%s Scores are those of %s, with 95 %% intervals. The servers' memory and the cost of a prediction are estimates. "+
+		"To get another point, run fathom export --model RUN --point N --out DIR.", exported, scored)
+}
+
+// keptRows lists what each field has in the chosen point, the largest first.
+func keptRows(f *frontier.Frontier, nameWidth int) [][]string {
+	if f.Chosen < 2 {
+		return nil
+	}
+	kept := map[string]frontier.Field{}
+	for _, field := range f.Points[f.Chosen-1].Fields {
+		kept[field.Name] = field
+	}
+	rows := [][]string{{"largest fields", "dimension", "rows", "kept", "size"}}
+	for _, was := range slices.SortedStableFunc(slices.Values(f.Points[0].Fields), func(a, b frontier.Field) int { return cmp.Compare(kept[b.Name].Bytes, kept[a.Name].Bytes) }) {
+		is, used := kept[was.Name]
+		row := []string{show.Clip(text.Line(was.Name), nameWidth), fmt.Sprint(is.Dimension), show.Grouped(was.Rows), show.Grouped(is.Rows), show.Bytes(is.Bytes)}
+		if !used {
+			row[1] = "removed"
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// addFrontier puts its chart and tables before those of the budget.
+func (s *section) addFrontier(f *frontier.Frontier) {
+	front, plain := series{Name: "full model and supernet", Class: "front", Line: true}, series{Name: "simpler methods", Class: "uniform"}
+	chosen := series{Name: "exported", Class: "winner"}
+	for i, p := range f.Points {
+		at := point{X: float64(p.Bytes), Y: p.Score.Value, Title: fmt.Sprintf("%d: %s, %s, %.5g +- %.2g", i+1, p.Method, show.Bytes(p.Bytes), p.Score.Value, p.Score.Margin)}
+		if p.Method == frontier.Full || p.Method == frontier.Supernet {
+			front.Points = append(front.Points, at)
+		} else {
+			plain.Points = append(plain.Points, at)
+		}
+		if at.Mark = true; i+1 == f.Chosen {
+			chosen.Points = append(chosen.Points, at)
+		}
+	}
+	score := f.Points[0].Score
+	size := xAxis{label: "size of the artifact, KB", unit: 1000, text: func(v float64) string { return show.Grouped(uint64(v / 1000)) }, log: true}
+	s.Frontier = newPlot(size, plotHeight, MetricTitle(score.Metric)+" on the "+score.Split+" split", front, chosen, plain)
+	s.Frontier.ID = s.ID + "/frontier"
+	s.Small, s.SmallNotes = slices.Insert(s.Small, 0, frontierRows(f)), slices.Insert(s.SmallNotes, 0, frontierNote(f))
+	if rows := keptRows(f, 60); len(rows) > 1 {
+		s.Small = append(s.Small, rows)
+	}
+}
