@@ -1,13 +1,16 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -89,4 +92,47 @@ func (l *leader) scorer(ctx context.Context, s *frontierSearch, b checkpoint.Buc
 		}
 		return nil
 	})
+}
+
+// keptShape is the shape that a warm start cuts the earlier model to. Its job is nil if the model stays as it is.
+type keptShape struct {
+	job     *job.Job
+	cuts    string
+	notices []string
+}
+
+var errNotSearched = errors.New("the search of a serving budget has left no shape in the earlier model's checkpoint")
+
+// foundShape returns that of the model which the earlier job has exported, if one of the two jobs asks for it.
+func foundShape(ctx context.Context, j, before *job.Job, location string, of *checkpoint.Source) (kept keptShape, err error) {
+	if was := before.Spec; !j.Spec.Budget.KeepShape && !was.Budget.KeepShape || was.Budget.KeepShape && was.Model.NarrowInputs {
+		return kept, nil
+	}
+	if !before.Spec.Budget.Serves() && !j.Spec.Budget.Serves() {
+		return kept, errors.New("spec.budget.keep_shape: the model had no serving budget, so no shape was found: add one, such as --budget auto")
+	}
+	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
+	defer cancel()
+	err = stored.With(ctx, location, func(b checkpoint.Bucket) error {
+		searched := frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: of.StateHash}
+		f, err := frontier.Search(before.Spec.Budget, searched.Scorer(ctx, func([]frontier.Candidate) error { return errNotSearched }))
+		if err != nil || f.Chosen == 0 || f.Points[f.Chosen-1].Cuts == "" {
+			return cmp.Or(err, errNotSearched)
+		}
+		full, p := f.Points[0], f.Points[f.Chosen-1]
+		shape, err := searched.Shape(ctx, p.Cuts)
+		if shape == nil {
+			return cmp.Or(err, errNotSearched)
+		}
+		shaped, err := job.FromJSON(shape.Spec)
+		if err == nil {
+			kept = keptShape{before.InShape(shaped), p.Cuts, []string{fmt.Sprintf("the model continues in its found shape, with %d of %d fields and about %d %% of its memory: "+
+				"the optimizers' state starts over", p.FieldCount, full.FieldCount, 100*p.ServerBytes/full.ServerBytes)}}
+		}
+		return err
+	})
+	if errors.Is(err, errNotSearched) {
+		return keptShape{notices: []string{fmt.Sprint(errNotSearched, ", so this job trains the full model and searches again")}}, nil
+	}
+	return kept, err
 }

@@ -65,10 +65,16 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 		return nil, fmt.Errorf("spec of the model: %w", err)
 	}
 	before.Spec.Data = before.Spec.Data.WithForms(checkpoint.FormsOf(of.Fields))
+	shape, err := foundShape(ctx, j, before, location, of)
+	if err != nil {
+		return nil, err
+	}
+	before = cmp.Or(shape.job, before)
 	next, err := j.GoOn(before, version, of.StateHash)
 	if err != nil {
 		return nil, err
 	}
+	next.Spec.From.Cuts = shape.cuts
 	layout, err := newLayout(next)
 	if err != nil {
 		return nil, err
@@ -79,10 +85,11 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	if err != nil {
 		return nil, err
 	}
+	changes = append(changes, shape.notices...)
 	if of.Artifact && next.Spec.From.Schedule == job.ScheduleContinue {
 		changes = append(changes, "spec.from.schedule is continue, and an artifact has no step count: the warm-up and the schedule start over")
 	}
-	if from := next.Spec.From; next.Spec.Budget.Any() && !of.Artifact && version < of.Step { // a winner's updates are counted anew
+	if from := next.Spec.From; next.Spec.Budget.Any() && !of.Artifact && (version < of.Step || shape.job != nil) { // a winner's updates are counted anew
 		from.SearchRows, from.SearchSteps = of.Rows, version
 	} else if due := from.SearchDue(of.Rows, version); due != "" {
 		changes = append(changes, due)
@@ -106,15 +113,17 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	if err != nil {
 		return nil, err
 	}
-	p.origin.Rearranged = len(moves) > 0
-	some := false
+	p.origin.Rearranged = len(moves) > 0 || shape.job != nil
+	some := shape.job != nil
 	for _, part := range of.Inherit(layout.checkpointSchema()) {
 		some = some || part.Weights > 0
 		taken := part.String()
 		if _, moved := moves[part.Name]; moved {
 			taken = "continues, with dense inputs and classes matched by name"
 		}
-		p.inherited = append(p.inherited, &proto.Inherited{Name: part.Name, Taken: taken})
+		if shape.job == nil { // else its notice says what is kept
+			p.inherited = append(p.inherited, &proto.Inherited{Name: part.Name, Taken: taken})
+		}
 	}
 	for _, f := range next.Spec.Data.Begun() {
 		if f.Vectors.Width == 0 { // the workers have not read them yet

@@ -1,12 +1,14 @@
 package ps
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -53,7 +55,7 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	if len(earlier) == 0 {
 		earlier = m.Spec
 	}
-	if err := rearrange(h, earlier, from.GetRearrangeFor()); err != nil {
+	if err := reshape(ctx, h, frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: m.StateHash}, earlier, from.GetRearrangeFor()); err != nil {
 		return err
 	}
 	wanted := map[uint32]bool{}
@@ -66,7 +68,7 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	same := len(files) == 1 && files[0].Lo == uint64(keys.Lo) && files[0].Hi == uint64(keys.Hi)
 	taken := false
 	if held := s.estate.take(keys); held != nil {
-		taken = same && fmt.Sprintf("%x", held.Hash()) == files[0].Hash && h.TakeOver(held)
+		taken = same && h.Reshape == nil && fmt.Sprintf("%x", held.Hash()) == files[0].Hash && h.TakeOver(held)
 		held.Close()
 	}
 	if !taken {
@@ -79,6 +81,46 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 		if same && m.Extensible() {
 			h.Track(files[0].Hash)
 		}
+	}
+	return nil
+}
+
+// reshape is rearrange for a checkpoint, which is first cut to a shape of its search if the job names one.
+func reshape(ctx context.Context, h *fsm.Heir, searched frontier.Store, earlier, spec []byte) error {
+	if len(spec) == 0 {
+		return nil
+	}
+	j, err := job.FromJSON(spec)
+	if err != nil {
+		return err
+	}
+	if j.Spec.From == nil || j.Spec.From.Cuts == "" {
+		return rearrange(h, earlier, spec)
+	}
+	shape, err := searched.Shape(ctx, j.Spec.From.Cuts)
+	if shape == nil {
+		return cmp.Or(err, fmt.Errorf("the shape that the job continues in: %w", checkpoint.ErrDamaged))
+	}
+	shaped, err := job.FromJSON(shape.Spec)
+	if err != nil {
+		return err
+	}
+	tables, err := shaped.StoredTables()
+	if err = cmp.Or(err, rearrange(h, shape.Spec, spec)); err != nil {
+		return err
+	}
+	h.Reshape = func(source int) (p fsm.Projection) {
+		if at := slices.Index(shape.Sources, source); at >= 0 {
+			p.Schema.Name, p.Matrix = tables[at].Name, shape.Maps[at]
+			for _, c := range tables[at].Columns {
+				p.Schema.Columns = append(p.Schema.Columns, table.Column{Name: c.Name, Width: c.Width})
+			}
+		}
+		return p
+	}
+	then := h.Rearrange
+	h.Rearrange = func(t fsm.DenseTensor, _ []float32) (fsm.DenseTensor, []float32) {
+		return then(fsm.DenseTensor{Name: t.Name, Size: len(shape.Dense[t.ID])}, shape.Dense[t.ID])
 	}
 	return nil
 }

@@ -112,6 +112,9 @@ func addBudgets(cmd *cobra.Command) {
 		})
 	}
 	add("budget", "serving", "search for a small model within a `SIZE`: auto (as good as the full one), 200MB, or 5% of the tables; add ,cost=50% to bound the CPU time of a prediction")
+	cmd.Flags().BoolFunc("keep-shape", "with --from or --follow: train on with the fields, dimensions and layers that --budget has found", func(on string) error {
+		return cmd.Flags().Set("set", "spec.budget.keep_shape="+on)
+	})
 	add("training-budget", "training", "keep the tables on the parameter servers within a `SIZE` for each replica, such as 4GB")
 }
 

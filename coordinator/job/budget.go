@@ -22,6 +22,8 @@ type Budget struct {
 	Training string `json:"training,omitempty"`
 	// Cost is a percentage of what a prediction of the full model costs.
 	Cost string `json:"cost,omitempty"`
+	// KeepShape makes a warm start continue in the shape of the earlier job's exported model.
+	KeepShape bool `json:"keep_shape,omitempty"`
 }
 
 // NoBudget lifts a bound that a warm start would take over.
@@ -42,6 +44,8 @@ var budgetRules = map[string]rule{
 	"spec.budget.cost":          means("The most that a prediction of the exported model may cost, as a percentage of the full model's [estimated CPU time](budgets.md#the-frontier), such as `50%`. Without `serving`, that becomes `auto`."),
 	"spec.model.narrow_inputs":  means("Gives fully connected layers no weights for the dimensions that a field lacks. A [search](budgets.md) sets it."),
 	"spec.data.fields[].unused": means("Keeps the field out of the model, while crosses and the identity of a record can still use it. A [search](budgets.md) sets it."),
+	"spec.budget.keep_shape":    means("Makes warm starts [continue in the shape](budgets.md#from-day-to-day) that the search of the earlier model's serving budget has chosen. The flag `--keep-shape` sets it."),
+	"spec.from.cuts":            means("Filled in by fathom for `spec.budget.keep_shape`. It names the shape that the earlier model is cut to."),
 	"spec.budget.training":      means("The most memory that one replica of all tables takes on the parameter servers, such as `4GB`, with optimizer state, keys and indexes. When it is used up, the rarest values lose their rows. The flag `--training-budget` sets it."),
 	"spec.from.search_rows":     means("Filled in by fathom for a job with a budget. It is the number of rows of the model whose dimension search this job keeps, and tells when a new search is due."),
 	"spec.from.search_steps":    means("Filled in like `search_rows`. It is the number of steps that the searched model was trained for."),
@@ -144,7 +148,7 @@ func (o opener) openBudget() {
 // keepBudgets takes over the budgets of the earlier model that the job leaves out, with what belongs to them.
 func (j *Job) keepBudgets(before *Job) {
 	s, was := &j.Spec, &before.Spec
-	s.Budget = Budget{cmp.Or(s.Budget.Serving, was.Budget.Serving), cmp.Or(s.Budget.Training, was.Budget.Training), cmp.Or(s.Budget.Cost, was.Budget.Cost)}
+	s.Budget = Budget{cmp.Or(s.Budget.Serving, was.Budget.Serving), cmp.Or(s.Budget.Training, was.Budget.Training), cmp.Or(s.Budget.Cost, was.Budget.Cost), s.Budget.KeepShape || was.Budget.KeepShape}
 	if s.Budget.CostShare() > 0 {
 		setDefault(&s.Budget.Serving, AutoBudget)
 	}
@@ -166,12 +170,16 @@ func (f *From) SearchDue(rows, steps uint64) string {
 		return ""
 	}
 	return fmt.Sprintf("a new search is due, because the model has %.1f times the rows and %.1f times the training that its widths were chosen for: "+
-		"train on recent data with spec.search and without --from", float64(rows)/float64(f.SearchRows), float64(steps)/float64(f.SearchSteps))
+		"train on recent data with --budget or spec.search, and without --from", float64(rows)/float64(f.SearchRows), float64(steps)/float64(f.SearchSteps))
 }
 
 // budget checks the budgets and the format of the servers' rows.
 func (c *checker) budget(j *Job) {
 	b := j.Spec.Budget
+	c.unused(&j.Spec.Data)
+	if b.KeepShape && !b.Serves() && j.Spec.From == nil {
+		c.fault("spec.budget.keep_shape", "a shape is found by the search of a serving budget: add one, such as --budget auto")
+	}
 	if t := &j.Spec.Train; t.roundsState() && t.Optimizer.EveryRow {
 		c.fault("spec.train.state_precision", "%s does not go with spec.train.optimizer.every_row, whose late updates must be exact: leave one of them out", t.StatePrecision)
 	}

@@ -30,6 +30,8 @@ type From struct {
 	// SearchRows and SearchSteps are those of the model whose search a job with a budget keeps. Filled in like the hash.
 	SearchRows  uint64 `json:"search_rows,omitempty"`
 	SearchSteps uint64 `json:"search_steps,omitempty"`
+	// Cuts names the shape that the model is cut to first: see Budget.KeepShape. Filled in like the hash.
+	Cuts string `json:"cuts,omitempty"`
 	// Schedule says where the schedule of the learning rates begins.
 	Schedule string `json:"schedule,omitempty"`
 }
@@ -92,6 +94,7 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	next.keepForms(before)
 	next.Spec.Data = next.Spec.Data.FittedLike(before.Spec.Data.withoutConstants())
 	next.keepNetwork(before)
+	next.keepShape(before)
 	next.vectorsLike(before, false)
 	err := cmp.Or(next.keepTasks(before), next.keepWidths(before))
 	if err != nil {

@@ -53,7 +53,7 @@ func (d Data) IdentityColumns() []string {
 }
 
 func (d Data) inputColumns() (all []string) {
-	for _, f := range d.Fields {
+	for _, f := range slices.Concat(d.Fields, d.Removed) {
 		if !f.Crossed() {
 			all = append(all, cmp.Or(f.Column, f.Name))
 		}
@@ -68,7 +68,7 @@ func (d Data) inputColumns() (all []string) {
 // IdentityFields returns the fields whose values make up a record's identity. A field that is named like its column stands
 // for all that read it, so that adding a statistic moves no record.
 func (d Data) IdentityFields() []Field {
-	fields, columns, named := d.ResolvedFields(), d.IdentityColumns(), map[string]bool{}
+	fields, columns, named := append(d.ResolvedFields(), d.Removed...), d.IdentityColumns(), map[string]bool{}
 	for _, f := range fields {
 		named[f.Name] = f.Name == f.Column
 	}

@@ -10,7 +10,20 @@ import (
 // The shape of a model is which fields it uses, their dimensions and the widths of its layers.
 
 // WithoutUnused returns the job of the same tables and tensors without the unused fields that nothing needs.
-func (j *Job) WithoutUnused() *Job {
+func (j *Job) WithoutUnused() *Job { return j.withoutUnused(true) }
+
+// ForScoring is WithoutUnused for a job that is not stored. It also sets aside the fields that only a random holdout needs.
+func (j *Job) ForScoring() *Job {
+	s := j.withoutUnused(j.Spec.Data.format().Sparse())
+	for _, f := range j.Spec.Data.IdentityFields() {
+		if d := &s.Spec.Data; f.Unused && fieldNamed(d.Fields, f.Name) < 0 {
+			d.Removed = append(d.Removed, f)
+		}
+	}
+	return s
+}
+
+func (j *Job) withoutUnused(keepIdentity bool) *Job {
 	s := j.apart()
 	d, m, e := &s.Spec.Data, &s.Spec.Model, &s.Spec.Embedding
 	hashed := func(method string) bool { return method != "" && method != embedding.Rows && method != embedding.None }
@@ -18,7 +31,7 @@ func (j *Job) WithoutUnused() *Job {
 		return s // these go by the positions of the fields
 	}
 	needed := map[string]bool{}
-	if d.Holdout.Random() && d.IdentifiedBy() != ByPosition {
+	if keepIdentity && d.Holdout.Random() && d.IdentifiedBy() != ByPosition {
 		for _, f := range d.IdentityFields() {
 			needed[f.Name] = true
 		}
@@ -40,6 +53,52 @@ func (j *Job) WithoutUnused() *Job {
 		d.Tasks[i].Item = without(d.Tasks[i].Item)
 	}
 	return s
+}
+
+// InShape returns the job with the shape of another one for the same data.
+func (j *Job) InShape(of *Job) *Job {
+	s := j.apart()
+	s.Spec.Data.Fields, s.Spec.Budget.KeepShape = s.Spec.Data.ResolvedFields(), true
+	s.takeShape(of)
+	s.Spec.Embedding.Fields = of.Spec.Embedding.Fields
+	return s
+}
+
+// keepShape gives a warm start the shape that the earlier model was cut to. The job's own sizes are those of the full model.
+func (j *Job) keepShape(before *Job) {
+	if was := before.Spec; !was.Model.NarrowInputs || j.Spec.Model.NarrowInputs || j.Spec.Model.Name != was.Model.Name {
+		return
+	}
+	if j.Spec.Model.NarrowInputs = true; before.Spec.Budget.KeepShape {
+		j.takeShape(before)
+		j.Spec.Embedding.Fields = nil // keepWidths fills them in
+	}
+}
+
+func (j *Job) takeShape(of *Job) {
+	m, was := &j.Spec.Model, of.Spec.Model
+	m.NarrowInputs, m.EmbeddingDim, m.Blocks = true, was.EmbeddingDim, slices.Clone(m.Blocks)
+	m.Hidden, m.Hidden2, m.TaskHidden, m.TowerHidden, m.BottomHidden = was.Hidden, was.Hidden2, was.TaskHidden, was.TowerHidden, was.BottomHidden
+	for _, b := range was.Blocks {
+		if at := slices.IndexFunc(m.Blocks, func(own model.Block) bool { return own.Name == b.Name && own.Type == b.Type }); at >= 0 {
+			m.Blocks[at].Hidden = b.Hidden
+		}
+	}
+	for _, f := range of.Spec.Data.Fields {
+		if at := fieldNamed(j.Spec.Data.Fields, f.Name); at >= 0 && f.Unused {
+			j.Spec.Data.Fields[at].Unused = true
+		}
+	}
+}
+
+// unused refuses to leave out a field that others depend on.
+func (c *checker) unused(d *Data) {
+	for i, f := range d.Fields {
+		if f.Unused && (f.Sequence != "" || f.Vectors != nil || d.ofItem(f.Name) && i == d.ItemID() ||
+			slices.ContainsFunc(d.Fields, func(other Field) bool { return other.Share == f.Name })) {
+			c.fault(at("spec.data.fields", i)+".unused", "a sequence, an item's id, and a field with vectors or shared rows are always used: remove it")
+		}
+	}
 }
 
 // The costs of scoring a record, in nanoseconds on one core of a server with AVX-512. They are constants, because a search

@@ -142,6 +142,8 @@ type Data struct {
 	TestShare Share `json:"-"`
 	// Lacking lists the label columns that the files to be scored do not have. It is no setting either.
 	Lacking []string `json:"-"`
+	// Removed are unused fields that are read only to tell the split of a record. See Job.ForScoring.
+	Removed []Field `json:"-"`
 }
 
 // Share is the one of Of consecutive and equal shares that has the Number, counted from 0. The zero value is the whole.

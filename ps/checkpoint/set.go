@@ -156,13 +156,13 @@ func Prune(ctx context.Context, b Bucket, run string, wanted []uint64) error {
 			return fmt.Errorf("prune: %w", err) // nothing is deleted beside a damaged one
 		}
 		kept[folder] = true // if it is a link
-		kept[path.Join(folder, ManifestName)] = true
+		kept[path.Join(folder, ManifestName)], kept[folder+"/search/"] = true, true
 		for _, f := range m.Files {
 			kept[path.Join(folder, f.Name)] = true
 		}
 	}
 	newest := Name(run, slices.Max(wanted))
-	return DeleteExcept(ctx, b, run, func(name string) bool { return kept[name] || path.Dir(name) > newest })
+	return DeleteExcept(ctx, b, run, func(name string) bool { return kept[name] || kept[path.Dir(name)+"/"] || path.Dir(name) > newest })
 }
 
 // Present fails unless all files are there that the manifest names. Their content is

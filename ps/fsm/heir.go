@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
@@ -27,12 +28,36 @@ import (
 type Heir struct {
 	// Rearrange, if set, turns a tensor of the model before, and its data, into the job's layout.
 	Rearrange func(DenseTensor, []float32) (DenseTensor, []float32)
+	// Reshape, if set, says what a table of a checkpoint becomes first.
+	Reshape func(table int) Projection
 
 	model *model
 	keys  shard.Range
 	// converted says that rows were taken over from other tables than the job's.
 	converted bool
 	factors   []table.Factor // of the model before
+}
+
+// Projection is a table whose rows are those of another one times a matrix.
+type Projection struct {
+	// Schema needs the names and the widths. It has no name if the table is removed.
+	Schema table.Schema
+	// Matrix is empty if the rows stay as they are, with their slots.
+	Matrix []float32
+}
+
+// apply overwrites the weights of a row of to with the projection of a row of from.
+func (p Projection) apply(to *table.Table, dst []float32, from *table.Table, row []float32, columns []sharedColumn) {
+	projected, matrix := make([]float32, p.Schema.Width()), p.Matrix
+	for c := range from.Schema().Columns {
+		for _, x := range from.Part(c, row).Weights {
+			kernel.Axpy(x, matrix[:len(projected)], projected)
+			matrix = matrix[len(projected):]
+		}
+	}
+	for _, c := range columns {
+		copy(to.Part(c.to, dst).Weights, projected[c.at:][:p.Schema.Columns[c.from].Width])
+	}
 }
 
 // NewHeir begins a state with the schema that owns the range of keys. version is the number of
@@ -51,16 +76,20 @@ func NewHeir(schema Schema, version uint64, keys shard.Range) (*Heir, error) {
 func (h *Heir) Add(c *CheckpointReader, factors []table.Factor) error {
 	tables := c.Header.Schema.Tables
 	h.factors = factors
-	h.converted = h.converted || !h.model.schema.continues(c.Header.Schema)
+	h.converted = h.converted || h.Reshape != nil || !h.model.schema.continues(c.Header.Schema)
 	rows := func(which int, from *table.Table, block []byte) error {
-		to := h.heirOf(tables[which%len(tables)])
+		p := Projection{Schema: tables[which%len(tables)]}
+		if h.Reshape != nil {
+			p = h.Reshape(which % len(tables))
+		}
+		to := h.heirOf(p.Schema)
 		if to != nil && which >= len(tables) {
-			to = to.Waiting()
+			to, p = to.Waiting(), Projection{}
 		}
 		if to == nil {
 			return nil
 		}
-		return h.rows(to, from, block, c.step())
+		return h.rows(to, from, p, block, c.step())
 	}
 	return c.contents(factors, rows,
 		func(t DenseTensor, data []float32) error {
@@ -70,8 +99,8 @@ func (h *Heir) Add(c *CheckpointReader, factors []table.Factor) error {
 }
 
 // rows takes over a block of whole rows.
-func (h *Heir) rows(to, from *table.Table, block []byte, step uint64) error {
-	columns := sharedColumns(from.Schema(), to.Schema())
+func (h *Heir) rows(to, from *table.Table, p Projection, block []byte, step uint64) error {
+	columns, projected := sharedColumns(from.Schema(), to.Schema()), sharedColumns(p.Schema, to.Schema())
 	weights := make([]float32, from.Width())
 	for size := from.RowBytes(); len(block) > 0; block = block[size:] {
 		k := shard.Key(binary.LittleEndian.Uint64(block))
@@ -90,6 +119,10 @@ func (h *Heir) rows(to, from *table.Table, block []byte, step uint64) error {
 			from.WeightsAt(weights, row, step)
 		}
 		to.InsertRow(k, func(dst []float32) {
+			if len(p.Matrix) > 0 {
+				p.apply(to, dst, from, row, projected)
+				columns = nil
+			}
 			for _, c := range columns {
 				copy(to.Part(c.to, dst).Weights, from.Part(c.from, row).Weights)
 				slots, old := to.State(c.to, dst), from.State(c.from, row) // today's vectors decide which rows are frozen

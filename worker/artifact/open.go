@@ -88,6 +88,9 @@ func JobOf(model *export.Artifact) (*job.Job, error) {
 		return nil, err
 	}
 	j.Spec.Data = j.Spec.Data.WithForms(checkpoint.FormsOf(model.Manifest.Fields))
+	if model.Manifest.Compact() {
+		j = j.ForScoring()
+	}
 	var tables []table.Schema
 	for _, t := range model.Manifest.Tables {
 		tables = append(tables, t.Schema)

@@ -80,7 +80,7 @@ func FromServers(ctx context.Context, c client.API, self *identity.Source, s *pr
 	for _, t := range s.GetTables() {
 		src.all += t.GetParameters()
 	}
-	if m, err = Write(ctx, dir, about, src); err != nil {
+	if m, err = writeTrained(ctx, j, dir, about, src); err != nil {
 		return nil, err
 	}
 	return m, checkReported(m, s.GetTables())
@@ -166,7 +166,7 @@ func Incrementally(ctx context.Context, location, dir, name string, since *expor
 				return err
 			}
 		}
-		m, err = Write(ctx, dir, about, src)
+		m, err = writeTrained(ctx, j, dir, about, src)
 		return err
 	})
 	if errors.Is(err, checkpoint.ErrDamaged) || errors.Is(err, fsm.ErrSnapshot) {

@@ -147,7 +147,9 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 		return nil, err
 	}
 	if sc.Scoring = scoring; d.Format != job.FormatSynthetic && (!scoring || d.Holdout.Random() && len(d.Train) > 0) {
-		sc.Identify(d)
+		if err := sc.Identify(d); err != nil {
+			return nil, err
+		}
 	}
 	if (!labelled || len(d.LabelColumns()) == 0) && !schema.Sparse(d.Format) {
 		sc.DropLabel()

@@ -247,7 +247,7 @@ func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err erro
 		return err
 	} else if j.Spec.Budget.Serves() {
 		return artifact.InScratch(func(dir string) error {
-			if _, err := budget.Export(ctx, from, dir, budget.Options{Root: h.DataRoot}); err != nil {
+			if _, err := budget.Export(ctx, from, dir, budget.Options{Root: h.DataRoot, Keep: true}); err != nil {
 				return err
 			}
 			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), h.shelve(nil))

@@ -71,7 +71,7 @@ var errNoShape = errors.New("the model cannot be cut in this way")
 // shape returns the model that some cuts lead to. Without any, that is the supernet.
 func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, err error) {
 	// A warm start in a found shape would lose a little more every day. The winners of the older strategies have their own ways to read rows.
-	if j := c.full.Job.Spec; j.From != nil && j.Model.NarrowInputs || j.Embedding.Selector != nil ||
+	if j := c.full.Job.Spec; j.From != nil && j.Budget.KeepShape && j.Model.NarrowInputs || j.Embedding.Selector != nil ||
 		slices.ContainsFunc(c.full.Plan.Tables, func(t embedding.Table) bool { return t.OOV || t.Head }) {
 		return nil, errNoShape
 	}

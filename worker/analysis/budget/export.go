@@ -26,6 +26,8 @@ type Options struct {
 	Serving, Cost, Root string
 	// Point is the number of a point of the frontier, to export instead of the chosen one.
 	Point int
+	// Keep adds what had to be computed to the checkpoint, as the job's workers would have.
+	Keep bool
 	// Found is told the frontier.
 	Found func(*frontier.Frontier)
 }
@@ -67,7 +69,9 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 	}
 	err = artifact.InScratch(func(scratch string) error {
 		return artifact.WithBucket(ctx, scratch, func(own checkpoint.Bucket) error {
-			c.store.Buckets = slices.Insert(c.store.Buckets, 0, own)
+			if !o.Keep {
+				c.store.Buckets = slices.Insert(c.store.Buckets, 0, own)
+			}
 			f, err := frontier.Search(*b, c.store.Scorer(ctx, func(all []frontier.Candidate) error { return c.score(ctx, all) }))
 			if err != nil {
 				return err

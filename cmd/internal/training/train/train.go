@@ -114,7 +114,7 @@ func (s *Session) finish(ctx context.Context, last *proto.JobStatus, to string) 
 			s.Begin.Tell("%s: fits the model into its budget of %s", last.GetJob(), b.Serving)
 		}
 		err := s.persist(ctx, m.Job, func() error {
-			_, err := m.Export(ctx, to, budget.Options{}, func() (*export.Manifest, error) { return s.export(ctx, last, to) })
+			_, err := m.Export(ctx, to, budget.Options{Keep: true}, func() (*export.Manifest, error) { return s.export(ctx, last, to) })
 			return err
 		})
 		if err != nil {

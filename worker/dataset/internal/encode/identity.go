@@ -48,12 +48,16 @@ func (e *Encoder) identify(rec arrow.Record) error {
 	for _, i := range of.Fields {
 		e.Cols[i].addTo(id.hashes, uint64(shard.NewHasher(e.Schema.Fields[i].Column)))
 	}
-	for i, f := range of.Others {
+	for i, f := range slices.Concat(of.Others, of.Removed) {
 		c, err := e.unmodeled(1+i, f, rec)
 		if err != nil {
 			return err
 		}
-		c.addTo(id.hashes, uint64(i))
+		salt := uint64(i)
+		if i >= len(of.Others) {
+			salt = uint64(shard.NewHasher(f.Column))
+		}
+		c.addTo(id.hashes, salt)
 	}
 	for _, i := range of.Dense {
 		in := &e.Schema.Dense[i]

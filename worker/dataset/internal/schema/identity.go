@@ -14,6 +14,8 @@ type Identity struct {
 	// Fields and Dense are places in those of the schema. Others read the columns that the model does not.
 	Fields, Dense []int
 	Others        []*Field
+	// Removed are those of job.Data.Removed, which count like Fields.
+	Removed []*Field
 	// Group reads the groups of the holdout, or is nil.
 	Group *Field
 	// Folds says that there are statistics to train.
@@ -21,10 +23,20 @@ type Identity struct {
 }
 
 // Identify has the schema read what identifies a record.
-func (s *Schema) Identify(d job.Data) {
+func (s *Schema) Identify(d job.Data) error {
 	id, columns, read := Identity{By: d.IdentifiedBy(), Folds: d.HasStatistics() && !s.Scoring}, d.IdentityColumns(), map[string]bool{}
 	for _, f := range d.IdentityFields() {
-		id.Fields, read[f.Column] = append(id.Fields, slices.IndexFunc(s.Fields, func(of Field) bool { return of.Name == f.Name })), true
+		read[f.Column] = true
+		if at := slices.IndexFunc(s.Fields, func(of Field) bool { return of.Name == f.Name }); at >= 0 {
+			id.Fields = append(id.Fields, at)
+			continue
+		}
+		removed, err := newField(f)
+		if err != nil {
+			return err
+		}
+		s.spell(&removed, f)
+		removed.Col, id.Removed = s.categories(f.Column).Col, append(id.Removed, &removed)
 	}
 	for i, in := range s.Dense {
 		if slices.Contains(columns, in.Column) && !read[in.Column] {
@@ -40,6 +52,7 @@ func (s *Schema) Identify(d job.Data) {
 		id.Group = s.categories(s.Held.Group)
 	}
 	s.Identity = id
+	return nil
 }
 
 // categories returns a field that reads a column as it is. Its keys do not depend on the column's name.

@@ -151,17 +151,8 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 			return nil, fmt.Errorf("data.fields[%d]: %w", i, &fault.InputError{
 				Msg: fmt.Sprintf("field %q reads the label column %q: the model would see the answer", f.Name, s.Label)})
 		}
-		if s.Normal != nil && f.Separator == "" {
-			f.Forms = spelling.Parse(jf.Forms)
-			if f.Dated = f.Forms.Dated() && f.TimeFormat == ""; f.Part == "" {
-				f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
-			}
-		}
+		s.spell(&f, jf)
 		f.Col = read(f.Column)
-		f.Absent, f.Padding = s.Normal.Keys(f.Hash), f.Hash.Missing()
-		if v := s.Normal.Value(new([]byte), []byte(jf.Padding)); len(v) > 0 {
-			f.Padding = f.Hash.Bytes(v)
-		}
 		s.Fields = append(s.Fields, f)
 	}
 	s.addSequences(fields)
@@ -183,6 +174,20 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		s.Negatives = 1
 	}
 	return s, nil
+}
+
+// spell tells a field how its values are written.
+func (s *Schema) spell(f *Field, jf job.Field) {
+	if s.Normal != nil && f.Separator == "" {
+		f.Forms = spelling.Parse(jf.Forms)
+		if f.Dated = f.Forms.Dated() && f.TimeFormat == ""; f.Part == "" {
+			f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
+		}
+	}
+	f.Absent, f.Padding = s.Normal.Keys(f.Hash), f.Hash.Missing()
+	if v := s.Normal.Value(new([]byte), []byte(jf.Padding)); len(v) > 0 {
+		f.Padding = f.Hash.Bytes(v)
+	}
 }
 
 func (s *Schema) addSequences(fields []job.Field) {
@@ -208,7 +213,7 @@ func (s *Schema) DropLabel() {
 	for i := range s.Dense {
 		s.Dense[i].Col--
 	}
-	for _, f := range append([]*Field{s.Weight, s.Group, s.Order, s.Identity.Group}, s.Identity.Others...) {
+	for _, f := range slices.Concat([]*Field{s.Weight, s.Group, s.Order, s.Identity.Group}, s.Identity.Others, s.Identity.Removed) {
 		if f != nil {
 			f.Col--
 		}

@@ -1,0 +1,55 @@
+package artifact
+
+import (
+	"context"
+
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/shard"
+)
+
+// writeTrained is Write for the model of a job. The winner of spec.search trains with the supernet's network, and its
+// artifact leaves out the weights of the dimensions that its fields lack. That changes no score.
+func writeTrained(ctx context.Context, j *job.Job, dir string, about export.About, src export.Source) (*export.Manifest, error) {
+	if j.Spec.Search == nil || j.Spec.Train.Compute == model.BF16 { // which adds its terms in pairs
+		return Write(ctx, dir, about, src)
+	}
+	served, err := job.FromJSON(about.Job)
+	if err != nil {
+		return nil, err
+	}
+	wide, err := served.Network()
+	if err != nil {
+		return nil, err
+	}
+	served.Spec.Model.NarrowInputs = true
+	narrow, err := served.Network()
+	if err != nil {
+		return nil, err
+	}
+	if moves := model.NestedAxes(narrow).Moves(model.NestedAxes(wide)); len(moves) > 0 {
+		about.Job, src = served.JSON(), narrowed{src, about.Tensors, moves}
+		if about.Tensors, err = TensorsOf(served); err != nil {
+			return nil, err
+		}
+	}
+	return Write(ctx, dir, about, src)
+}
+
+type narrowed struct {
+	export.Source
+	tensors []export.Tensor
+	moves   map[string]model.Move
+}
+
+func (n narrowed) Read(ctx context.Context, i int, rows func(int, []shard.Key, []float32) error, dense func(uint16, []float32) error) error {
+	return n.Source.Read(ctx, i, rows, func(id uint16, weights []float32) error {
+		if int(id) < len(n.tensors) {
+			if m, moved := n.moves[n.tensors[id].Name]; moved {
+				weights = m.Apply(weights)
+			}
+		}
+		return dense(id, weights)
+	})
+}
