@@ -6,5 +6,5 @@ func tileVector(k int, a, b, c *float32, ldc int, load bool) {
 }
 
 // termCost is the time of a term in panelVector, as a multiple of its time in a tile. That kernel loads a vector for each
-// multiply-add; e2e/measure/experiments/neon-cycles estimates 1.4 to 2.2 for Neoverse cores.
+// multiply-add; estimates for Neoverse cores range from 1.4 to 2.2.
 const termCost = 2

@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
@@ -76,29 +77,29 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 	if !bothLabels(train.Labels()) {
 		return nil
 	}
-	l := newLinear(train.Batch(first(len(train.Labels()))))
-	encoded := map[string]*records{}
+	l := newBaseline(train.Batch(first(len(train.Labels()))))
+	scorers := map[string]func() eval.Result{}
 	for split, s := range held {
 		if bothLabels(s.Labels()) {
-			encoded[split] = l.encode(s.Batch(first(len(s.Labels()))))
+			scorers[split] = l.scorer(s.Batch(first(len(s.Labels()))))
 		}
 	}
-	penalty, err := l.fit(ctx, encoded["valid"])
+	penalty, err := l.fit(ctx, scorers["valid"])
 	if err != nil {
 		return err
 	}
 	compared := map[string]report.Comparison{}
-	for split, of := range encoded {
-		q := r.Metrics[split]
-		c := report.Comparison{Samples: uint64(len(of.labels)), Model: report.Scores{AUC: float64(q.AUC), LogLoss: q.LogLoss}}
+	for split, scorer := range scorers {
+		q, n := r.Metrics[split], len(held[split].Labels())
+		c := report.Comparison{Samples: uint64(n), Model: report.Scores{AUC: float64(q.AUC), LogLoss: q.LogLoss}}
 		if s := held[split]; !s.Whole {
-			score, err := scoreOf(ctx, m, s, first(len(of.labels)), nil, "")
+			score, err := scoreOf(ctx, m, s, first(n), nil, "")
 			if err != nil {
 				return err
 			}
 			c.Model = report.Scores{AUC: score.AUC, LogLoss: score.LogLoss}
 		}
-		linear := l.score(of)
+		linear := scorer()
 		c.Linear, c.Constant = &report.Scores{AUC: linear.AUC, LogLoss: linear.LogLoss}, report.ConstantScores(linear.MeanLabel)
 		compared[split] = c
 	}

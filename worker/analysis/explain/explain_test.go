@@ -54,29 +54,31 @@ func TestTheLinearBaselineReachesTheMinimum(t *testing.T) {
 	for _, bias := range []float64{0, -5} {
 		s := sampler(t, bias, job.Field{Name: "user"}, job.Field{Name: "shop"}, job.Field{Name: "price", Type: "numeric"})
 		train, valid := sample(t, s, "train", 18_000, 20_000), sample(t, s, "valid", 2000, 20_000)
-		l := newLinear(train.Batch(first(len(train.Labels()))))
-		held := l.encode(valid.Batch(first(len(valid.Labels()))))
-		constant := l.score(held).LogLoss
+		b := train.Batch(first(len(train.Labels())))
+		l := newBaseline(b)
+		held := l.scorer(valid.Batch(first(len(valid.Labels()))))
+		constant := held().LogLoss
 		penalty, err := l.fit(t.Context(), held)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := l.score(held)
+		got := held()
 		if got.AUC < 0.66 || got.LogLoss >= constant {
 			t.Errorf("bias %v: AUC %.4f and log loss %.4f, and %.4f for a constant", bias, got.AUC, got.LogLoss, constant)
 		}
-		logits := make([]float64, len(l.labels))
-		for f, w := range l.weights {
-			for _, e := range l.entries[l.begin[f]:l.begin[f+1]] {
-				logits[e.at] += w * float64(e.value)
+		slopes, curvatures := make([]float64, len(l.weights)), make([]float64, len(l.weights))
+		for r, label := range b.Labels {
+			z, lo, hi := l.bias[0], b.Offsets[r*b.Fields], b.Offsets[(r+1)*b.Fields]
+			for i := lo; i < hi; i++ {
+				z += l.weights[l.feature[b.Keys[i]]] * b.Weights[i]
+			}
+			for i := lo; i < hi; i++ {
+				f, p, x := l.feature[b.Keys[i]], sigmoid(float64(z)), float64(b.Weights[i])
+				slopes[f], curvatures[f] = slopes[f]+x*(p-float64(label)), curvatures[f]+x*x*p*(1-p)
 			}
 		}
-		for f := 1; f < len(l.weights); f++ {
-			g, h := penalty*l.weights[f], penalty
-			for _, e := range l.entries[l.begin[f]:l.begin[f+1]] {
-				p, x := sigmoid(logits[e.at]), float64(e.value)
-				g, h = g+x*(p-float64(l.labels[e.at])), h+x*x*p*(1-p)
-			}
+		for f, w := range l.weights {
+			g, h := slopes[f]+penalty*float64(w), curvatures[f]+penalty
 			if errors := math.Abs(g) / math.Sqrt(h); errors > 1 {
 				t.Fatalf("bias %v: weight %d is %.2f standard errors from the minimum", bias, f, errors)
 			}

@@ -22,14 +22,19 @@ type Change struct {
 
 // changeOf returns by how much a score differs from the one before, of the same records.
 func changeOf(s, before *probe.Score) Change {
+	mean, err := meanAndError(len(s.Losses), func(i int) float64 { return s.Weights[i] * (s.Losses[i] - before.Losses[i]) })
+	return Change{s.AUC - before.AUC, mean, err, s.Metric(), s.Worse(before), mean / before.LogLoss}
+}
+
+// meanAndError returns the mean of n numbers and its standard error.
+func meanAndError(n int, number func(i int) float64) (mean, err float64) {
 	var sum, squares float64
-	for i, l := range s.Losses {
-		d := s.Weights[i] * (l - before.Losses[i])
+	for i := range n {
+		d := number(i)
 		sum, squares = sum+d, squares+d*d
 	}
-	n := float64(len(s.Losses))
-	mean := sum / n
-	return Change{s.AUC - before.AUC, mean, math.Sqrt(max(0, squares/n-mean*mean) / n), s.Metric(), s.Worse(before), mean / before.LogLoss}
+	mean = sum / float64(n)
+	return mean, math.Sqrt(max(0, squares/float64(n)-mean*mean) / float64(n))
 }
 
 // hurts reports whether the order of the records is worse, by so much that anybody cares, and not by chance. The loss of a

@@ -17,20 +17,20 @@ type column struct {
 	// exact says that the numbers tell all that a model sees: every record has one value, and all have the same weight.
 	exact bool
 	// of are the values, those of record i at starts[i] to starts[i+1].
-	of     []uint32
+	of     []int32
 	starts []int32
 }
 
 // at returns the values of a record.
-func (c *column) at(i int) []uint32 { return c.of[c.starts[i]:c.starts[i+1]] }
+func (c *column) at(i int) []int32 { return c.of[c.starts[i]:c.starts[i+1]] }
 
 // numbers gives numbers to things in the order in which they come.
-type numbers[T comparable] map[T]uint32
+type numbers[T comparable] map[T]int32
 
-func (n numbers[T]) of(thing T) uint32 {
+func (n numbers[T]) of(thing T) int32 {
 	number, ok := n[thing]
 	if !ok {
-		number = uint32(len(n))
+		number = int32(len(n))
 		n[thing] = number
 	}
 	return number
@@ -98,11 +98,11 @@ func crossed(a, b *column) (n int) {
 // cross returns the column whose values are the pairs of values of two columns.
 func cross(a, b *column) *column {
 	c := &column{starts: make([]int32, 1, len(a.starts))}
-	seen := numbers[[2]uint32]{}
+	seen := numbers[[2]int32]{}
 	for i := range len(a.starts) - 1 {
 		for _, v := range a.at(i) {
 			for _, w := range b.at(i) {
-				c.of = append(c.of, seen.of([2]uint32{v, w}))
+				c.of = append(c.of, seen.of([2]int32{v, w}))
 			}
 		}
 		c.starts = append(c.starts, int32(len(c.of)))

@@ -63,10 +63,9 @@ type PairInformation struct {
 // candidate is a field on its way into the order.
 type candidate struct {
 	FieldInformation
-	column  *column
-	tied    bool
-	prior   float64
-	weights []float64 // nil until it is chosen
+	column *column
+	tied   bool
+	term   term
 }
 
 // Inform measures what the fields of some records tell about the label. Mutual information is estimated by how well
@@ -78,21 +77,20 @@ func Inform(ctx context.Context, r *probe.Records, fields []job.Field) (*Informa
 		return nil, err
 	}
 	known := newEvidence(labels)
-	whole := entropy(known.share)
 	left := make([]*candidate, 0, len(fields))
 	for i, f := range fields {
 		left = append(left, &candidate{FieldInformation: FieldInformation{Name: f.Name}, column: columnOf(r, i, f), tied: tied(fields, f)})
 	}
 	each(left, func(c *candidate) {
-		var gain, err float64
-		c.prior, gain, err = known.best(c.column)
-		c.Values, c.Alone, c.Adds, c.Error = c.column.values, max(0, gain/whole), gain/whole, err/whole
+		c.term, c.Adds, c.Error = known.best(c.column)
+		c.Values, c.Alone = c.column.values, max(0, c.Adds)
 	})
-	info := &Information{Records: r.N, Total: r.Total, Entropy: whole / math.Ln2}
+	info := &Information{Records: r.N, Total: r.Total, Entropy: known.whole / math.Ln2}
 	alone := slices.Clone(left)
 	slices.SortStableFunc(alone, func(a, b *candidate) int { return cmp.Compare(b.Alone, a.Alone) })
 
 	var chosen []*candidate
+	var terms []term
 	for len(left) > 0 {
 		if ctx.Err() != nil { // with hundreds of fields it takes minutes
 			return nil, context.Cause(ctx)
@@ -102,14 +100,11 @@ func Inform(ctx context.Context, r *probe.Records, fields []job.Field) (*Informa
 			break
 		}
 		left = slices.DeleteFunc(left, func(c *candidate) bool { return c == next })
-		chosen = append(chosen, next)
-		known.refit(chosen)
-		each(left, func(c *candidate) {
-			gain, err := known.gain(c.column, known.weights(c.column, c.prior))
-			c.Adds, c.Error = gain/whole, err/whole
-		})
+		chosen, terms = append(chosen, next), append(terms, next.term)
+		known.fit(terms...)
+		each(left, func(c *candidate) { c.Adds, c.Error = known.gain(c.term) })
 	}
-	info.Pairs = pairs(known, alone[:min(paired, len(alone))], whole)
+	info.Pairs = pairs(known, alone[:min(paired, len(alone))])
 	slices.SortStableFunc(left, func(a, b *candidate) int { return cmp.Compare(b.Alone, a.Alone) })
 	listed := append(chosen, left...)
 	for i, c := range listed {
@@ -123,23 +118,12 @@ func Inform(ctx context.Context, r *probe.Records, fields []job.Field) (*Informa
 	for _, l := range known.losses {
 		together += l
 	}
-	info.Together = max(0, 1-together/float64(len(labels))/whole)
+	info.Together = max(0, 1-together/float64(len(labels))/known.whole)
 	return info, nil
 }
 
-// refit fits the chosen fields once more, each against what the others know: they may say the same.
-func (e *evidence) refit(chosen []*candidate) {
-	for _, c := range slices.Backward(chosen) { // the new one first
-		if c.weights != nil {
-			e.move(c.column, c.weights, -1)
-		}
-		c.weights = e.weights(c.column, c.prior)
-		e.move(c.column, c.weights, 1)
-	}
-}
-
 // pairs returns the pairs of fields that tell most beyond what is known, the best first.
-func pairs(known *evidence, of []*candidate, whole float64) []PairInformation {
+func pairs(known *evidence, of []*candidate) []PairInformation {
 	type pair struct {
 		a, b *candidate
 		PairInformation
@@ -153,9 +137,8 @@ func pairs(known *evidence, of []*candidate, whole float64) []PairInformation {
 		}
 	}
 	each(all, func(p *pair) {
-		both := cross(p.a.column, p.b.column)
-		gain, err := known.gain(both, known.weights(both, max(p.a.prior, p.b.prior)))
-		p.PairInformation = PairInformation{[2]string{p.a.Name, p.b.Name}, gain / whole, err / whole}
+		p.Fields = [2]string{p.a.Name, p.b.Name}
+		p.Adds, p.Error = known.gain(newTerm(cross(p.a.column, p.b.column), max(p.a.term.penalty, p.b.term.penalty)))
 	})
 	var told []PairInformation
 	for _, p := range all {

@@ -186,3 +186,5 @@ func TestManyFieldsAddUp(t *testing.T) {
 		t.Errorf("together %.3f, alone %.3f in all", got.Together, alone)
 	}
 }
+
+func sigmoid(x float64) float64 { return 1 / (1 + math.Exp(-x)) }

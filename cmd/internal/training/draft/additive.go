@@ -7,13 +7,11 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/worker/analysis/linear"
 )
 
 // folds is the number of parts of the sample in the cross-validation.
 const folds = 4
-
-// perFold has one number for each fold: that of the model which does not train on the fold.
-type perFold [folds]float32
 
 // additive is a cross-validated linear model with one weight per target and value of each term, and an L2 penalty for each
 // term. It is fitted one term at a time, so trying another term takes one pass over the sample.
@@ -27,15 +25,15 @@ type additive struct {
 
 // output predicts one target: by logistic regression, or a number by least squares.
 type output struct {
-	*target
-	// By record: the logit, and the weighted slope and curvature of the log likelihood.
-	logit, residual, curvature []perFold
+	of *label
+	// without has, for each fold, the regression on the other folds.
+	without [folds]*linear.Regression
 }
 
 type term struct {
-	coded
-	penalty float32
-	weights [][]perFold // by output and value
+	features linear.Features
+	penalty  float32
+	weights  [][]float32 // by output and fold
 }
 
 // penalties are tried for every term. Each is the inverse of the variance that its weights are believed to have.
@@ -43,14 +41,22 @@ var penalties = [...]float32{1, 4, 16, 64}
 
 // newAdditive starts from the mean of each target. fold has that of each record.
 func newAdditive(targets []*target, fold []uint8) *additive {
-	n, m, losses := len(fold), &additive{fold: fold}, map[*label]float64{}
+	m, losses := &additive{fold: fold}, map[*label]float64{}
 	for _, t := range targets {
-		o := &output{t, make([]perFold, n), make([]perFold, n), make([]perFold, n)}
-		base, loss := float32(0), 0.5
-		if rate := (float64(t.mean*t.mass) + 0.5) / (t.mass + 1); !t.number {
+		y, base, loss := t.y, float32(0), 0.5
+		if t.number { // with the variance of a fair coin, the same penalties suit both kinds
+			y = make([]float32, len(t.y))
+			for i := range y {
+				y[i] = float32(0.5/math.Sqrt(t.variance)) * (t.y[i] - float32(t.mean))
+			}
+		} else {
+			rate := (float64(t.mean*t.mass) + 0.5) / (t.mass + 1)
 			base, loss = float32(kernel.Ln(rate/(1-rate))), eval.BaseLogLoss(rate)
 		}
-		o.shift(make([]int32, n), []perFold{{base, base, base, base}})
+		o := &output{of: t.of}
+		for k := range uint8(folds) {
+			o.without[k] = linear.New(linear.Target{Labels: y, Weights: t.weight, Squares: t.number}, base, func(i int) bool { return fold[i] == k })
+		}
 		m.outputs = append(m.outputs, o)
 		losses[t.of] += float64(t.mass * loss)
 	}
@@ -58,73 +64,30 @@ func newAdditive(targets []*target, fold []uint8) *additive {
 	return m
 }
 
-// shift adds the step of its value to the logits of each record.
-func (o *output) shift(codes []int32, steps []perFold) {
-	const chunk = 256
-	var p [chunk * folds]float32
-	// A number is scaled to the variance of a fair coin, and its prediction has the slope of the sigmoid at 0. The same
-	// penalties then suit both kinds.
-	mean, scale := float32(o.mean), float32(0.5/math.Sqrt(o.variance))
-	for from := 0; from < len(codes); from += chunk {
-		part := codes[from:min(from+chunk, len(codes))]
-		for j, v := range part {
-			logit := &o.logit[from+j]
-			for k, step := range &steps[v] {
-				logit[k] += step
-				p[j*folds+k] = logit[k]
-			}
-		}
-		if !o.number {
-			kernel.SigmoidSlice(p[:], p[:])
-		}
-		for j := range part {
-			y, w, residual, curvature := o.y[from+j], o.weight[from+j], &o.residual[from+j], &o.curvature[from+j]
-			for k, p := range p[j*folds:][:folds] {
-				if o.number {
-					residual[k], curvature[k] = w*(float32(scale*(y-mean))-float32(p/4)), w/4
-				} else {
-					residual[k], curvature[k] = w*(y-p), w*p*(1-p)
-				}
-			}
-		}
-	}
-}
+// derivatives are those of the log likelihood of some records.
+type derivatives struct{ residual, curvature float32 }
 
-// trains has, for a record of each fold, a 1 for the models that train on it.
-var trains = [folds]perFold{{0, 1, 1, 1}, {1, 0, 1, 1}, {1, 1, 0, 1}, {1, 1, 1, 0}}
-
-// sums adds up the residuals and curvatures of each value, over the records that each model trains on.
-func (m *additive) sums(o *output, c coded) (residual, curvature []perFold) {
-	residual, curvature = make([]perFold, c.values), make([]perFold, c.values)
-	for i, v := range c.codes {
-		residual[v].add(&o.residual[i], &trains[m.fold[i]])
-		curvature[v].add(&o.curvature[i], &trains[m.fold[i]])
-	}
-	return residual, curvature
-}
-
-func (sum *perFold) add(x, times *perFold) {
-	sum[0] += float32(x[0] * times[0])
-	sum[1] += float32(x[1] * times[1])
-	sum[2] += float32(x[2] * times[2])
-	sum[3] += float32(x[3] * times[3])
+func (d *derivatives) add(r *linear.Record) {
+	d.residual, d.curvature = d.residual+r.Residual, d.curvature+r.Curvature
 }
 
 // gain estimates by how much a new term would lower the summed loss of held-out records, with its best penalty.
 func (m *additive) gain(c coded) (gain float64, penalty float32) {
 	var slope, bend [len(penalties)]float64 // of the loss along a Newton step
 	for _, o := range m.outputs {
-		residual, curvature := m.sums(o, c)
-		held := make([][folds]struct{ residual, curvature float32 }, c.values)
-		for i, v := range c.codes {
-			k := m.fold[i]
-			held[v][k].residual += o.residual[i][k]
-			held[v][k].curvature += o.curvature[i][k]
+		trained, held := make([][folds]derivatives, c.values), make([][folds]derivatives, c.values)
+		records := [folds][]linear.Record{o.without[0].Records, o.without[1].Records, o.without[2].Records, o.without[3].Records}
+		for i, v := range c.codes { // unrolled, because most of the time goes here
+			k, sums := m.fold[i]%folds, &trained[v]
+			held[v][k].add(&records[k][i])
+			sums[k^1].add(&records[k^1][i])
+			sums[k^2].add(&records[k^2][i])
+			sums[k^3].add(&records[k^3][i])
 		}
 		for v := range held {
 			for k, h := range &held[v] {
 				for j := 0; j < len(penalties) && h.residual != 0; j++ {
-					step := residual[v][k] / (curvature[v][k] + penalties[j])
+					step := trained[v][k].residual / (trained[v][k].curvature + penalties[j])
 					slope[j] += float64(h.residual * step)
 					bend[j] += float64(h.curvature * step * step)
 				}
@@ -147,9 +110,9 @@ func (m *additive) only(l *label) *additive {
 
 // add makes a term part of the model; it has no effect until it is fitted.
 func (m *additive) add(c coded, penalty float32) *term {
-	t := &term{coded: c, penalty: penalty}
-	for range m.outputs {
-		t.weights = append(t.weights, make([]perFold, c.values))
+	t := &term{features: linear.NewFeatures(c.values, c.codes, nil, nil), penalty: penalty}
+	for range len(m.outputs) * folds {
+		t.weights = append(t.weights, make([]float32, c.values))
 	}
 	m.terms = append(m.terms, t)
 	return t
@@ -158,15 +121,9 @@ func (m *additive) add(c coded, penalty float32) *term {
 // fit makes one bounded Newton step for the weights of a term.
 func (m *additive) fit(t *term) {
 	for i, o := range m.outputs {
-		steps, curvature := m.sums(o, t.coded)
-		for v := range steps {
-			for k := range folds {
-				step := (steps[v][k] - float32(t.penalty*t.weights[i][v][k])) / (curvature[v][k] + t.penalty)
-				steps[v][k] = min(max(step, -1), 1)
-				t.weights[i][v][k] += steps[v][k]
-			}
+		for k, r := range o.without {
+			r.Step(t.features, t.weights[i*folds+k], t.penalty)
 		}
-		o.shift(t.codes, steps)
 	}
 }
 

@@ -1,0 +1,129 @@
+// Package linear fits sparse logistic regressions with an L2 penalty, by coordinate descent. That needs no learning rate, and so
+// suits any scale of the values and any share of positives. The results have the same bits on every processor.
+package linear
+
+import (
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/kernel"
+)
+
+// Features has, for each feature, the records in which it occurs.
+type Features struct {
+	entries [][]entry
+	largest []float32 // absolute value
+}
+
+type entry struct {
+	record int32
+	value  float32
+}
+
+// NewFeatures takes n features by record: record r has the features codes[starts[r]:starts[r+1]], with the values at the same
+// places. Without starts every record has one feature, and without values all are 1.
+func NewFeatures(n int, codes, starts []int32, values []float32) Features {
+	x, sizes, free := Features{make([][]entry, n), make([]float32, n)}, make([]int32, n), make([]entry, len(codes))
+	for _, f := range codes {
+		sizes[f]++
+	}
+	for f, size := range sizes {
+		x.entries[f], free = free[:0], free[size:]
+	}
+	var record int32
+	for i, f := range codes {
+		if starts == nil {
+			record = int32(i)
+		}
+		for starts != nil && starts[record+1] <= int32(i) {
+			record++
+		}
+		own, value := x.entries[f], float32(1)
+		if values != nil {
+			value = values[i]
+		}
+		if last := len(own) - 1; last >= 0 && own[last].record == record { // a list may repeat a value
+			own, value = own[:last], value+own[last].value
+		}
+		x.entries[f], x.largest[f] = append(own, entry{record, value}), max(x.largest[f], value, -value)
+	}
+	return x
+}
+
+// Target is what a regression predicts, with the weight of each record.
+type Target struct {
+	Labels, Weights []float32
+	// Squares selects least squares. The prediction is then the logit over 4, which has the slope of the sigmoid at 0.
+	Squares bool
+}
+
+// Regression is the state of a fit. The caller keeps the weights, so it can add features at any time.
+type Regression struct {
+	Records []Record
+	target  Target
+}
+
+// Record has the logit of a record, and the weighted slope and curvature of its log likelihood.
+type Record struct {
+	Logit, Residual, Curvature float32
+	trains                     float32 // 0 if it is held out, and otherwise 1
+}
+
+// New starts from the same logit for all records. Those for which heldOut is true are predicted, but not trained on; it may be nil.
+func New(t Target, logit float32, heldOut func(record int) bool) *Regression {
+	r := &Regression{slices.Repeat([]Record{{Logit: logit, trains: 1}}, len(t.Labels)), t}
+	for i := range r.Records {
+		if heldOut != nil && heldOut(i) {
+			r.Records[i].trains = 0
+		}
+	}
+	r.derive()
+	return r
+}
+
+// Step makes one Newton step for the weight of each feature in turn. The objective is the summed loss plus penalty times half the
+// squared weights, and Step returns about how much it has fallen.
+func (r *Regression) Step(x Features, weights []float32, penalty float32) (gain float64) {
+	records := r.Records
+	for f, entries := range x.entries {
+		var slope, curvature float32
+		for _, e := range entries {
+			of := &records[e.record]
+			value := e.value * of.trains
+			slope, curvature = slope+float32(value*of.Residual), curvature+float32(value*of.Curvature*value)
+		}
+		slope -= float32(penalty * weights[f])
+		most := 1 / x.largest[f] // the quadratic approximation holds only while no logit moves far
+		step := min(max(slope/(curvature+penalty), -most), most)
+		if step == 0 || step != step { // the sums of huge values overflow
+			continue
+		}
+		weights[f], gain = weights[f]+step, gain+float64(step*slope/2)
+		for _, e := range entries {
+			of, move := &records[e.record], float32(step*e.value)
+			of.Logit, of.Residual = of.Logit+move, of.Residual-float32(move*of.Curvature)
+		}
+	}
+	r.derive()
+	return gain
+}
+
+// derive computes the residuals and curvatures from the logits.
+func (r *Regression) derive() {
+	var predictions [1024]float32
+	labels, weights := r.target.Labels, r.target.Weights
+	for records := range slices.Chunk(r.Records, len(predictions)) {
+		for i := range records {
+			predictions[i] = records[i].Logit
+		}
+		kernel.SigmoidSlice(predictions[:], predictions[:])
+		for i := range records {
+			of, p, y, w := &records[i], predictions[i], labels[i], weights[i]
+			if r.target.Squares {
+				of.Residual, of.Curvature = w*(y-float32(of.Logit/4)), w/4
+			} else {
+				of.Residual, of.Curvature = w*(y-p), w*p*(1-p)
+			}
+		}
+		labels, weights = labels[len(records):], weights[len(records):]
+	}
+}
