@@ -94,7 +94,7 @@ var layers = map[string][]string{
 
 	"coordinator/internal/stored":     {"ps/checkpoint"},
 	"coordinator/internal/continuous": {"ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
-	"coordinator": {"ps/bucket", "shard", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
+	"coordinator": {"proto/version", "ps/bucket", "shard", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
 		"coordinator/job", "coordinator/task", "coordinator/placement", "coordinator/internal/monitor", "coordinator/internal/continuous", "coordinator/internal/stored", "coordinator/store", "coordinator/client", "ps/checkpoint", "ps/newfile",
 		"coordinator/internal/firstpass",
 		"ps/fsm", "ps/table"}, // the schema that begins the log of a shard
@@ -142,7 +142,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/licenses/collect": {"cmd/internal/platform/licenses"},
 
 	"deploy/jobs":                 {},
-	"cmd/internal/training/draft": {"compute/model", "compute/random", "compute/eval", "compute/kernel", "ps/bucket", "proto/fault", "coordinator/job", "worker/dataset"},
+	"cmd/internal/training/draft": {"worker/analysis/linear", "compute/model", "compute/random", "compute/eval", "compute/kernel", "ps/bucket", "proto/fault", "coordinator/job", "worker/dataset"},
 	// show and fault are what the packages of commands share: numbers and tables for people, and whose fault an error is.
 	"proto/text/show": {"proto/text"},
 	"proto/fault":     {},
@@ -177,14 +177,15 @@ var layers = map[string][]string{
 	"cmd/internal/reporting/progress": {"coordinator/report", "proto/text/show", "proto", "worker/dataset"},
 	// matrix is the algebra of looking into models, diagnose what is found there.
 	"worker/analysis/matrix": {},
+	"worker/analysis/linear": {"compute/kernel"},
 	// probe scores records with changed models, for diagnose and for quantize, which stores embeddings in fewer bits.
 	"worker/analysis/probe": {"compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
-	"worker/analysis/explain": {"compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
+	"worker/analysis/explain": {"worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
 	"worker/analysis/budget": {"worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/analysis/quantize": {"worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
-	"cmd/internal/analysis/diagnose": {"coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
+	"cmd/internal/analysis/diagnose": {"worker/analysis/linear", "coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
 	"cmd/internal/inference/predict": {"worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
 		"worker/dataset", "worker/trainer"},
@@ -234,6 +235,7 @@ var layers = map[string][]string{
 	"e2e/internal/stores": {"e2e/process"},
 	// manual runs the examples of the documentation.
 	"e2e/internal/arm64":  {"e2e/internal/drawn", "e2e/process"},
+	"e2e/internal/api":    {},
 	"e2e/internal/manual": {"e2e/process"},
 	"e2e/search":          {}, // has nothing any more
 	"e2e/security":        {"proto", "proto/identity", "e2e/process"},
