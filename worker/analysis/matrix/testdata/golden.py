@@ -1,5 +1,6 @@
 # Writes golden.json: python3 golden.py > golden.json (Debian's python3-numpy)
 import json
+
 import numpy as np
 
 cases = []
