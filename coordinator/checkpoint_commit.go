@@ -6,14 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/version"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/fsm"
 )
 
 // commit writes the manifest and then records the checkpoint, on the side: the store of
@@ -146,7 +147,7 @@ func (c *checkpoints) manifest(a *attempt) (*checkpoint.Manifest, error) {
 		return nil, err
 	}
 	m := &checkpoint.Manifest{
-		Program: programVersion(), Created: time.Now().UTC(),
+		Program: version.Read().Fathom, Created: time.Now().UTC(),
 		Job: r.name, Run: fmt.Sprintf("%016x", r.groupRun()), Step: a.step,
 		Spec: json.RawMessage(r.spec), SpecDigest: r.position.status.GetSpecDigest(), DataDigest: r.position.digest, TrainedSpec: r.trainedSpec(a.step),
 		Position: position, Epoch: at.status.GetEpoch(), Scores: r.storedScoresAt(a.step), Fields: checkpoint.FieldsOf(at.status), Schema: r.layout.checkpointSchema(),
@@ -167,8 +168,8 @@ func (c *checkpoints) manifest(a *attempt) (*checkpoint.Manifest, error) {
 			if j == len(parts) {
 				parts = append(parts, [hashBytes]byte{})
 			}
-			parts[j] = addHash(parts[j], [hashBytes]byte(p))
-			sum = addHash(sum, [hashBytes]byte(p))
+			parts[j] = fsm.SumHashes(parts[j], [hashBytes]byte(p))
+			sum = fsm.SumHashes(sum, [hashBytes]byte(p))
 		}
 		file.Hash = hex.EncodeToString(sum[:])
 		m.Files = append(m.Files, file)
@@ -180,18 +181,10 @@ func (c *checkpoints) manifest(a *attempt) (*checkpoint.Manifest, error) {
 			name = r.layout.tables[j].Name
 		}
 		m.Parts = append(m.Parts, checkpoint.Part{Name: name, Hash: hex.EncodeToString(p[:])})
-		whole = addHash(whole, p)
+		whole = fsm.SumHashes(whole, p)
 	}
 	m.StateHash = hex.EncodeToString(whole[:])
 	return m, nil
-}
-
-// programVersion is the version of fathom that runs.
-func programVersion() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
-	}
-	return "(devel)"
 }
 
 // checkpointSchema is the layout as manifests have it.

@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/version"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -95,7 +96,7 @@ func newestOwn(ctx context.Context, spec []byte, data string) (*manifestSource, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*manifestTimeout)
 	defer cancel()
-	all, err := checkpointsLike(ctx, j.Spec.Checkpoint.Dir, &checkpoint.Manifest{Job: j.Metadata.Name, SpecDigest: j.Digest(), DataDigest: data, Program: programVersion()})
+	all, err := checkpointsLike(ctx, j.Spec.Checkpoint.Dir, &checkpoint.Manifest{Job: j.Metadata.Name, SpecDigest: j.Digest(), DataDigest: data, Program: version.Read().Fathom})
 	if err != nil {
 		return nil, err
 	}

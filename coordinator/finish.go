@@ -1,15 +1,14 @@
 package coordinator
 
 import (
-	"encoding/binary"
 	"encoding/hex"
-	"math/bits"
 	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/fsm"
 )
 
 const (
@@ -19,17 +18,6 @@ const (
 	// lag behind, so that theirs are compared as well.
 	replicasGrace = 5 * time.Second
 )
-
-// addHash adds the 128-bit little-endian number b to a, without carry out: the
-// sum over shards does not depend on how the rows are sharded.
-func addHash(a, b [hashBytes]byte) [hashBytes]byte {
-	lo, carry := bits.Add64(binary.LittleEndian.Uint64(a[:8]), binary.LittleEndian.Uint64(b[:8]), 0)
-	hi, _ := bits.Add64(binary.LittleEndian.Uint64(a[8:]), binary.LittleEndian.Uint64(b[8:]), carry)
-	var sum [hashBytes]byte
-	binary.LittleEndian.PutUint64(sum[:8], lo)
-	binary.LittleEndian.PutUint64(sum[8:], hi)
-	return sum
-}
 
 // final returns, for every shard, the report of a replica at exactly the last
 // step; ok is false while one is missing or a living replica lags behind and
@@ -70,7 +58,7 @@ func (r *run) final(nodes map[string]*node, now time.Time) (groups []*proto.Grou
 func modelHash(groups []*proto.GroupReport) string {
 	var sum [hashBytes]byte
 	for _, g := range groups {
-		sum = addHash(sum, [hashBytes]byte(g.GetHash()))
+		sum = fsm.SumHashes(sum, [hashBytes]byte(g.GetHash()))
 	}
 	return hex.EncodeToString(sum[:])
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/fsm"
 )
 
 func TestRecordsAreReadBack(t *testing.T) {
@@ -87,7 +88,7 @@ func TestHashesAddAs128BitNumbers(t *testing.T) {
 		}
 		want := new(big.Int).Add(number(a), number(b))
 		want.Mod(want, new(big.Int).Lsh(big.NewInt(1), 128))
-		if got := number(addHash(a, b)); got.Cmp(want) != 0 {
+		if got := number(fsm.SumHashes(a, b)); got.Cmp(want) != 0 {
 			t.Fatalf("%x + %x = %x, want %x", a, b, got, want)
 		}
 	})

@@ -210,34 +210,24 @@ func (h *hostedGroup) keepHashes(g *replica.Group, last bool) {
 // Hashes returns the state hashes of a range of versions, as far as this replica
 // has them.
 func (v *service) Hashes(_ context.Context, req *proto.HashesRequest) (*proto.HashesReply, error) {
-	h, err := v.find(groupKey{req.GetRun(), req.GetShard()})
-	if err != nil {
-		return nil, v.server.statusOf(nil, err)
-	}
-	g, err := h.replica()
-	if err != nil {
-		return nil, v.server.statusOf(h, err)
-	}
-	reply := &proto.HashesReply{}
-	err = nil
-	g.Inspect(func(state *fsm.State) {
-		schema, configured := state.Schema()
-		if !configured || h.hashes == nil {
-			return
-		}
-		reply.Parts = schema.PartNames()
-		var found []fsm.VersionHash
-		found, err = h.hashes.read(state, req.GetFirst(), int(min(req.GetMost(), hashesReply)))
-		for _, f := range found {
-			w := &proto.VersionHash{Version: f.Version}
-			for _, p := range f.Parts {
-				w.Parts = append(w.Parts, p[:])
+	return fromReplica(v, groupKey{req.GetRun(), req.GetShard()}, func(h *hostedGroup, g *replica.Group) (reply *proto.HashesReply, err error) {
+		reply = &proto.HashesReply{}
+		g.Inspect(func(state *fsm.State) {
+			schema, configured := state.Schema()
+			if !configured || h.hashes == nil {
+				return
 			}
-			reply.Versions = append(reply.Versions, w)
-		}
+			reply.Parts = schema.PartNames()
+			var found []fsm.VersionHash
+			found, err = h.hashes.read(state, req.GetFirst(), int(min(req.GetMost(), hashesReply)))
+			for _, f := range found {
+				w := &proto.VersionHash{Version: f.Version}
+				for _, p := range f.Parts {
+					w.Parts = append(w.Parts, p[:])
+				}
+				reply.Versions = append(reply.Versions, w)
+			}
+		})
+		return reply, err
 	})
-	if err != nil {
-		return nil, v.server.statusOf(h, err)
-	}
-	return reply, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/frame"
 	"github.com/fathom-train/fathom/ps/fsm"
+	"github.com/fathom-train/fathom/ps/replica"
 	"github.com/fathom-train/fathom/ps/wire"
 )
 
@@ -243,6 +244,22 @@ func (v *service) ShardStatus(_ context.Context, req *proto.ShardStatusRequest) 
 	g.Inspect(func(state *fsm.State) { reply.Version, reply.Configured = state.Version() })
 	reply.LeaderNode, _ = g.Leader()
 	return reply, nil
+}
+
+// fromReplica answers a request from this server's replica of a shard.
+func fromReplica[A any](v *service, key groupKey, read func(*hostedGroup, *replica.Group) (*A, error)) (answer *A, err error) {
+	h, err := v.find(key)
+	if err != nil {
+		return nil, v.server.statusOf(nil, err)
+	}
+	g, err := h.replica()
+	if err == nil {
+		answer, err = read(h, g)
+	}
+	if err != nil {
+		return nil, v.server.statusOf(h, err)
+	}
+	return answer, nil
 }
 
 func (v *service) find(key groupKey) (*hostedGroup, error) {

@@ -65,30 +65,29 @@ func (a *app) exportChanges(ctx context.Context, f changesFlags, output output, 
 			m, err = export.ApplyChanges(ctx, out.Dir, since, changes)
 			return err
 		})
-		if errors.Is(err, export.ErrExists) || errors.Is(err, export.ErrOtherModel) {
-			return fault.Input(err)
-		}
-		if err == nil {
-			err = out.Deliver(ctx, export.ManifestName)
-		}
-		if err != nil {
+		if err := deliver(ctx, out, export.ManifestName, err); err != nil {
 			return err
 		}
 		return a.tellArtifact(output, out.Name, m)
 	}
 	return a.withModel(ctx, f.model, out.Dir, whole, func(to *export.Artifact, _ *job.Job) error {
 		c, err := export.WriteChanges(ctx, out.Dir, since, to)
-		if errors.Is(err, export.ErrExists) {
-			return fault.Input(err)
-		}
-		if err == nil {
-			err = out.Deliver(ctx, export.ChangesName)
-		}
-		if err != nil {
+		if err := deliver(ctx, out, export.ChangesName, err); err != nil {
 			return err
 		}
 		return a.tellChanges(output, out.Name, c)
 	})
+}
+
+// deliver completes an export that has ended with err. last is the file that shows readers that it is complete.
+func deliver(ctx context.Context, out artifact.Destination, last string, err error) error {
+	switch {
+	case errors.Is(err, export.ErrExists) || errors.Is(err, export.ErrOtherModel):
+		return fault.Input(err)
+	case err != nil:
+		return err
+	}
+	return out.Deliver(ctx, last)
 }
 
 // exportWhole writes a copy of an artifact that needs no files of earlier models.
@@ -100,13 +99,7 @@ func (a *app) exportWhole(ctx context.Context, model string, output output, out 
 	}
 	return a.withModel(ctx, model, out.Dir, nil, func(from *export.Artifact, _ *job.Job) error {
 		m, err := from.Copy(ctx, out.Dir)
-		if errors.Is(err, export.ErrExists) {
-			return fault.Input(err)
-		}
-		if err == nil {
-			err = out.Deliver(ctx, export.ManifestName)
-		}
-		if err != nil {
+		if err := deliver(ctx, out, export.ManifestName, err); err != nil {
 			return err
 		}
 		return a.tellArtifact(output, out.Name, m)

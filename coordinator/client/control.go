@@ -77,15 +77,19 @@ type services struct {
 	proto.ShardsClient
 }
 
+// ask sends the leader a request that does no harm if it is repeated.
+func ask[Q, A any](ctx context.Context, c *Control, what string, method func(services, context.Context, Q, ...grpc.CallOption) (A, error), request Q) (answer A, err error) {
+	err = c.call(ctx, patience, what, func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
+		answer, err = method(cc, ctx, request, o...)
+		return err
+	})
+	return answer, err
+}
+
 // call runs f on the leader. f is tried again, for patience, while the
 // leader is looked for; ambiguous tells f that an earlier attempt may have
 // had its effect although the answer was lost.
-func (c *Control) call(ctx context.Context, what string, f func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error) error {
-	return c.callFor(ctx, patience, what, f)
-}
-
-// callFor is call with a patience of its own.
-func (c *Control) callFor(ctx context.Context, patience time.Duration, what string, f func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error) error {
+func (c *Control) call(ctx context.Context, patience time.Duration, what string, f func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error) error {
 	limit := time.Now().Add(patience)
 	var pace backoff
 	ambiguous := false
@@ -125,7 +129,7 @@ func (c *Control) Submit(ctx context.Context, spec []byte) (string, error) {
 func (c *Control) Restore(ctx context.Context, spec []byte, location string) (string, error) {
 	var name string
 	request := &proto.SubmitRequest{Spec: spec, Restore: location, Run: rand.Uint64()}
-	err := c.call(ctx, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error {
+	err := c.call(ctx, patience, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error {
 		r, err := cc.Submit(ctx, request, o...)
 		if err == nil {
 			name = r.GetJob()
@@ -161,107 +165,57 @@ func (c *Control) submitted(ctx context.Context, cc services, spec []byte) (stri
 // Checkpoint makes a checkpoint of a job that trains and returns it when it
 // exists; the empty name means the newest job.
 func (c *Control) Checkpoint(ctx context.Context, job string) (*proto.CheckpointInfo, error) {
-	var info *proto.CheckpointInfo
-	err := c.call(ctx, "make checkpoint", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
-		info, err = cc.Checkpoint(ctx, &proto.CheckpointRequest{Job: job}, o...)
-		return err
-	})
-	return info, err
+	return ask(ctx, c, "make checkpoint", services.Checkpoint, &proto.CheckpointRequest{Job: job})
 }
 
 // Reshard asks for a job to have so many shards, or with 0 as many as suit the cluster. The answer comes
 // at once; the job's status tells when it is done. The empty name means the newest job.
 func (c *Control) Reshard(ctx context.Context, job string, shards int) (*proto.JobStatus, error) {
-	var s *proto.JobStatus
-	err := c.call(ctx, "reshard", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
-		s, err = cc.Reshard(ctx, &proto.ReshardRequest{Job: job, Shards: uint32(shards)}, o...)
-		return err
-	})
-	return s, err
+	return ask(ctx, c, "reshard", services.Reshard, &proto.ReshardRequest{Job: job, Shards: uint32(shards)})
 }
 
 // Groups reports where the shards of a job are; the empty name means the newest.
 func (c *Control) Groups(ctx context.Context, job string) (*proto.GroupsReply, error) {
-	var groups *proto.GroupsReply
-	err := c.call(ctx, "find the job's shards", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
-		groups, err = cc.Groups(ctx, &proto.StatusRequest{Job: job}, o...)
-		return err
-	})
-	return groups, err
+	return ask(ctx, c, "find the job's shards", services.Groups, &proto.StatusRequest{Job: job})
 }
 
 // List returns all jobs, newest first.
 func (c *Control) List(ctx context.Context) ([]*proto.JobStatus, error) {
-	var jobs []*proto.JobStatus
-	err := c.call(ctx, "list jobs", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) error {
-		r, err := cc.List(ctx, &proto.ListRequest{}, o...)
-		jobs = r.GetJobs()
-		return err
-	})
-	return jobs, err
+	r, err := ask(ctx, c, "list jobs", services.List, &proto.ListRequest{})
+	return r.GetJobs(), err
 }
 
 // Status returns one job, the newest of that name; the empty name means the
 // newest of all.
 func (c *Control) Status(ctx context.Context, job string) (*proto.JobStatus, error) {
-	var s *proto.JobStatus
-	err := c.call(ctx, "get job status", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
-		s, err = cc.Status(ctx, &proto.StatusRequest{Job: job}, o...)
-		return err
-	})
-	return s, err
+	return ask(ctx, c, "get job status", services.Status, &proto.StatusRequest{Job: job})
 }
 
 // Cancel ends a job.
 func (c *Control) Cancel(ctx context.Context, job string) (*proto.JobStatus, error) {
-	var s *proto.JobStatus
-	err := c.call(ctx, "cancel job", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
-		s, err = cc.Cancel(ctx, &proto.CancelRequest{Job: job}, o...)
-		return err
-	})
-	return s, err
+	return ask(ctx, c, "cancel job", services.Cancel, &proto.CancelRequest{Job: job})
 }
 
 // Nodes lists the members of the cluster.
 func (c *Control) Nodes(ctx context.Context) ([]*proto.NodeStatus, error) {
-	var nodes []*proto.NodeStatus
-	err := c.call(ctx, "list nodes", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) error {
-		r, err := cc.Nodes(ctx, &proto.NodesRequest{}, o...)
-		nodes = r.GetNodes()
-		return err
-	})
-	return nodes, err
+	r, err := ask(ctx, c, "list nodes", services.Nodes, &proto.NodesRequest{})
+	return r.GetNodes(), err
 }
 
 // Drain moves all replicas off a parameter server, or lets it have some again;
 // the moves happen after the answer.
 func (c *Control) Drain(ctx context.Context, node string, undo bool) (*proto.NodeStatus, error) {
-	var s *proto.NodeStatus
-	err := c.call(ctx, "drain node", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
-		s, err = cc.Drain(ctx, &proto.DrainRequest{Node: node, Undo: undo}, o...)
-		return err
-	})
-	return s, err
+	return ask(ctx, c, "drain node", services.Drain, &proto.DrainRequest{Node: node, Undo: undo})
 }
 
 // Follow lets the cluster follow files, or corrects what became of some.
 func (c *Control) Follow(ctx context.Context, r *proto.FollowRequest) (*proto.Follower, error) {
-	var f *proto.Follower
-	err := c.call(ctx, "follow files", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
-		f, err = cc.Follow(ctx, r, o...)
-		return err
-	})
-	return f, err
+	return ask(ctx, c, "follow files", services.Follow, r)
 }
 
 // Following reports what the cluster follows.
 func (c *Control) Following(ctx context.Context) (*proto.Follower, error) {
-	var f *proto.Follower
-	err := c.call(ctx, "see what is followed", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
-		f, err = cc.Following(ctx, &proto.FollowingRequest{}, o...)
-		return err
-	})
-	return f, err
+	return ask(ctx, c, "see what is followed", services.Following, &proto.FollowingRequest{})
 }
 
 // Watch calls f with the job's status now and after every change, and returns
@@ -273,7 +227,7 @@ func (c *Control) Watch(ctx context.Context, job string, f func(*proto.JobStatus
 	for {
 		ended := false
 		heard := false
-		err := c.callFor(ctx, patient, "watch job", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) error {
+		err := c.call(ctx, patient, "watch job", func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) error {
 			stream, err := cc.Watch(ctx, &proto.StatusRequest{Job: job}, o...)
 			for err == nil {
 				var s *proto.JobStatus

@@ -20,7 +20,7 @@ func (d Data) LabelTasks() []Task {
 	if len(d.Tasks) > 0 {
 		return d.Tasks
 	}
-	return []Task{Task{Name: model.Prediction, Column: d.LabelColumns()[0], PositiveLabel: d.PositiveLabel}.WithDefaults()}
+	return []Task{Task{Name: model.Prediction, Column: cmp.Or(d.Label, "label"), PositiveLabel: d.PositiveLabel}.WithDefaults()}
 }
 
 // keepTasks puts the tasks into the earlier order where the model depends on it: statistics count the first task's labels, and

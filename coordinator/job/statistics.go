@@ -32,10 +32,10 @@ const classCountersMax = 16
 
 // countedLabels says how target statistics count the first task's labels. It is nil where they are 0 and 1, or taken as such.
 func (d Data) countedLabels() *embedding.Labels {
-	if d.Rules < RulesRecords || len(d.Tasks) == 0 {
+	if d.Rules < RulesRecords {
 		return nil
 	}
-	t, targets := d.Tasks[0], 0
+	t, targets := d.LabelTasks()[0], 0
 	if t.Type == model.Regression {
 		return &embedding.Labels{Mean: t.Mean, Deviation: cmp.Or(t.Deviation, 1)}
 	}

@@ -30,13 +30,10 @@ func (j *Job) Head() *model.Head {
 
 // LabelColumns lists the columns that have labels.
 func (d Data) LabelColumns() (columns []string) {
-	for _, t := range d.Tasks {
+	for _, t := range d.LabelTasks() {
 		if column := t.WithDefaults().Column; column != "" {
 			columns = append(columns, column)
 		}
-	}
-	if len(d.Tasks) == 0 {
-		return []string{cmp.Or(d.Label, "label")}
 	}
 	return columns
 }
@@ -52,10 +49,7 @@ func taskNamed(tasks []Task, name string) int {
 
 // hasMetric reports whether a validation has the monitored metric.
 func (d Data) hasMetric(m Monitor) bool {
-	if len(d.Tasks) == 0 {
-		return Task{}.WithDefaults().HasMetric(m.Metric)
-	}
-	return slices.ContainsFunc(d.Tasks, func(t Task) bool { return cmp.Or(m.Task, t.Name) == t.Name && t.HasMetric(m.Metric) })
+	return slices.ContainsFunc(d.LabelTasks(), func(t Task) bool { return cmp.Or(m.Task, t.Name) == t.Name && t.HasMetric(m.Metric) })
 }
 
 func (c *checker) tasks(j *Job) {

@@ -39,7 +39,6 @@ const (
 
 // Authority signs certificates.
 type Authority struct {
-	dir  string
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
@@ -81,7 +80,7 @@ func Create(dir, cluster string) (*Authority, error) {
 
 // Open reads an authority that Create made.
 func Open(dir string) (*Authority, error) {
-	a := &Authority{dir: dir}
+	a := &Authority{}
 	block, err := readPEM(filepath.Join(dir, identity.CAFile), "CERTIFICATE")
 	if err == nil {
 		a.cert, err = x509.ParseCertificate(block)

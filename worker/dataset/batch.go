@@ -44,3 +44,28 @@ func (b *Batch) Values(sample, field int) []shard.Key {
 	at := sample*b.Fields + field
 	return b.Keys[b.Offsets[at]:b.Offsets[at+1]]
 }
+
+// AppendMixed appends a sample of another batch. In the donated fields, which are ascending, it gets the values of a donor's sample
+// instead: this is the shuffle of permutation importance. b.Offsets must begin with 0.
+func (b *Batch) AppendMixed(from *Batch, sample int, donor *Batch, donorSample int, donated []int) {
+	b.N, b.Labels, b.Dense = b.N+1, append(b.Labels, from.Labels[sample]), append(b.Dense, from.DenseOf(sample, sample+1)...)
+	b.Targets = append(b.Targets, block.Rows(from.Targets, from.N, sample, sample+1)...)
+	b.Samples = append(b.Samples, block.Rows(from.Samples, from.N, sample, sample+1)...)
+	next := 0
+	for _, f := range donated {
+		appendFields(b, from, sample, next, f)
+		appendFields(b, donor, donorSample, f, f+1)
+		next = f + 1
+	}
+	appendFields(b, from, sample, next, from.Fields)
+}
+
+// appendFields appends the values of the fields [lo, hi) of a record.
+func appendFields(to, from *Batch, record, lo, hi int) {
+	offsets := from.Offsets[record*from.Fields:]
+	for _, end := range offsets[lo+1 : hi+1] {
+		to.Offsets = append(to.Offsets, int32(len(to.Keys))+end-offsets[lo])
+	}
+	to.Keys = append(to.Keys, from.Keys[offsets[lo]:offsets[hi]]...)
+	to.Weights = append(to.Weights, from.Weights[offsets[lo]:offsets[hi]]...)
+}

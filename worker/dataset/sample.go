@@ -178,7 +178,7 @@ func (s *Sample) Mixed(rows, donors []int, column string) *Batch {
 }
 
 func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
-	from, to := &s.raw, new(block.Batch)
+	from, to := (*Batch)(&s.raw), new(block.Batch)
 	block.Reset(to, len(rows), from.Fields)
 	var donated []int
 	for f := range from.Fields {
@@ -186,36 +186,17 @@ func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 			donated = append(donated, f)
 		}
 	}
+	to.N = 0
+	if donors == nil {
+		donors = rows
+	}
 	for i, r := range rows {
-		to.Labels = append(to.Labels, from.Labels[r])
-		to.Targets = append(to.Targets, block.Rows(from.Targets, from.N, r, r+1)...)
+		(*Batch)(to).AppendMixed(from, r, from, donors[i], donated)
 		for _, in := range s.set.schema.Dense {
-			donor := r
-			if donors != nil && in.Column == column {
-				donor = donors[i]
+			if in.Column == column {
+				copy(to.Dense[i*s.set.schema.DenseSize+in.At:][:in.Size], from.DenseOf(donors[i], donors[i]+1)[in.At:])
 			}
-			to.Dense = append(to.Dense, from.Dense[donor*s.set.schema.DenseSize+in.At:][:in.Size]...)
 		}
-		if len(from.Samples) > 0 {
-			to.Samples = append(to.Samples, from.Samples[r])
-		}
-		next := 0
-		for _, f := range donated {
-			appendFields(to, from, r, next, f)
-			appendFields(to, from, donors[i], f, f+1)
-			next = f + 1
-		}
-		appendFields(to, from, r, next, from.Fields)
 	}
 	return to
-}
-
-// appendFields appends the values of the fields [lo, hi) of a record.
-func appendFields(to, from *block.Batch, record, lo, hi int) {
-	offsets := from.Offsets[record*from.Fields:]
-	for _, end := range offsets[lo+1 : hi+1] {
-		to.Offsets = append(to.Offsets, int32(len(to.Keys))+end-offsets[lo])
-	}
-	to.Keys = append(to.Keys, from.Keys[offsets[lo]:offsets[hi]]...)
-	to.Weights = append(to.Weights, from.Weights[offsets[lo]:offsets[hi]]...)
 }

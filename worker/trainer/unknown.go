@@ -37,6 +37,22 @@ func NewUnknown(j *job.Job, name string, has func(table int, keys []shard.Key) (
 		lacking: make([][]shard.Key, len(fields))}, nil
 }
 
+// Known reports which of a field's keys, in ascending order, have a row in any of its tables. has is as for NewUnknown.
+func Known(plan *embedding.Plan, has func(table int, keys []shard.Key) ([]bool, error), field int, keys []shard.Key) ([]bool, error) {
+	known := make([]bool, len(keys))
+	tables, _ := plan.Holders(field)
+	for _, table := range tables {
+		found, err := has(table, keys)
+		if err != nil {
+			return nil, err
+		}
+		for i := range known {
+			known[i] = known[i] || found[i]
+		}
+	}
+	return known, nil
+}
+
 // Add looks up the values of a batch, once each.
 func (m *Unknown) Add(b *dataset.Batch) error {
 	for i := range m.fields {
@@ -45,20 +61,13 @@ func (m *Unknown) Add(b *dataset.Batch) error {
 		}
 		m.keys = m.keys[:0]
 		for r := range b.N {
-			m.keys = append(m.keys, b.Keys[b.Offsets[r*b.Fields+i]:b.Offsets[r*b.Fields+i+1]]...)
+			m.keys = append(m.keys, b.Values(r, i)...)
 		}
 		slices.Sort(m.keys)
 		different := slices.Compact(slices.Clone(m.keys))
-		known := make([]bool, len(different))
-		tables, _ := m.plan.Holders(i)
-		for _, table := range tables {
-			has, err := m.has(table, different)
-			if err != nil {
-				return err
-			}
-			for at := range known {
-				known[at] = known[at] || has[at]
-			}
+		known, err := Known(m.plan, m.has, i, different)
+		if err != nil {
+			return err
 		}
 		m.of[i] += int64(len(m.keys))
 		m.lacking[i] = m.lacking[i][:0]

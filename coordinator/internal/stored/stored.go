@@ -27,15 +27,3 @@ func CheckLocation(location string) error {
 	}
 	return checkpoint.CheckLocation(location)
 }
-
-// Present fails unless the checkpoint at a location has all its files.
-func Present(ctx context.Context, location string) error {
-	dir, name := checkpoint.Split(location, 2)
-	return With(ctx, dir, func(b checkpoint.Bucket) error {
-		m, err := checkpoint.ReadManifest(ctx, b, name)
-		if err != nil {
-			return err
-		}
-		return checkpoint.Present(ctx, b, m)
-	})
-}

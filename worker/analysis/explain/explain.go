@@ -93,7 +93,7 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 		q, n := r.Metrics[split], len(held[split].Labels())
 		c := report.Comparison{Samples: uint64(n), Model: report.Scores{AUC: float64(q.AUC), LogLoss: q.LogLoss}}
 		if s := held[split]; !s.Whole {
-			score, err := scoreOf(ctx, m, s, first(n), nil, "")
+			score, err := scoreOf(ctx, m, s, first(n), first(n), "")
 			if err != nil {
 				return err
 			}
@@ -112,11 +112,7 @@ func scoreOf(ctx context.Context, m *probe.Model, s *dataset.Sample, rows, donor
 	var pieces []*dataset.Batch
 	for lo := 0; lo < len(rows); lo += probe.PieceRows {
 		hi := min(lo+probe.PieceRows, len(rows))
-		if donors == nil {
-			pieces = append(pieces, s.Batch(rows[lo:hi]))
-		} else {
-			pieces = append(pieces, s.Mixed(rows[lo:hi], donors[lo:hi], column))
-		}
+		pieces = append(pieces, s.Mixed(rows[lo:hi], donors[lo:hi], column))
 	}
 	return probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, pieces)
 }

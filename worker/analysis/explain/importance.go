@@ -30,7 +30,7 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 		return nil, nil
 	}
 	rows := balanced(labels, int(min(max(work/workShare/int64(len(columns)+1), permutedMin), permutedMax)))
-	before, err := scoreOf(ctx, m, s, rows, nil, "")
+	before, err := scoreOf(ctx, m, s, rows, rows, "")
 	if err != nil {
 		return nil, err
 	}

@@ -252,7 +252,7 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 		var record int64
 		for _, b := range sample.Pieces {
 			for r := range b.N {
-				for _, k := range b.Keys[b.Offsets[r*b.Fields+f]:b.Offsets[r*b.Fields+f+1]] {
+				for _, k := range b.Values(r, f) {
 					if record < half {
 						early[k] = true
 					} else if k != absent {

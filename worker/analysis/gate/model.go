@@ -17,6 +17,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // model is an exported model, which scores records as a server would.
@@ -97,21 +98,10 @@ func (m *model) heldOutAUC() float64 {
 
 // knows reports which of a field's keys, in ascending order, have a row. A nil model knows none.
 func (m *model) knows(field int, keys []shard.Key) ([]bool, error) {
-	known := make([]bool, len(keys))
 	if m == nil {
-		return known, nil
+		return make([]bool, len(keys)), nil
 	}
-	tables, _ := m.Plan.Holders(field)
-	for _, table := range tables {
-		has, err := m.Artifact.Has(table, keys)
-		if err != nil {
-			return nil, err
-		}
-		for i := range known {
-			known[i] = known[i] || has[i]
-		}
-	}
-	return known, nil
+	return trainer.Known(m.Plan, m.Artifact.Has, field, keys)
 }
 
 // heldOutSplit returns the split on which models are compared, or "" if the data hold out no records.

@@ -68,29 +68,12 @@ func labelled(b *dataset.Batch) *dataset.Batch {
 		return b
 	}
 	with := &dataset.Batch{Fields: b.Fields, Offsets: []int32{0}, Items: b.Items}
-	for i, l := range b.Labels {
+	for i := range b.N {
 		if slices.ContainsFunc(b.Truth(i, i+1), func(y float32) bool { return y == y }) && b.Weight(i) > 0 {
-			if with.N++; len(b.Samples) > 0 {
-				with.Samples = append(with.Samples, b.Samples[i])
-			}
-			with.Labels, with.Dense = append(with.Labels, l), append(with.Dense, b.DenseOf(i, i+1)...)
-			if len(b.Targets) > 0 {
-				with.Targets = append(with.Targets, b.Truth(i, i+1)...)
-			}
-			appendFields(with, b, i, 0, b.Fields)
+			with.AppendMixed(b, i, nil, 0, nil)
 		}
 	}
 	return with
-}
-
-// appendFields appends the occurrences of the fields [lo, hi) of a record.
-func appendFields(to, from *dataset.Batch, record, lo, hi int) {
-	for f := record*from.Fields + lo; f < record*from.Fields+hi; f++ {
-		a, b := from.Offsets[f], from.Offsets[f+1]
-		to.Keys = append(to.Keys, from.Keys[a:b]...)
-		to.Weights = append(to.Weights, from.Weights[a:b]...)
-		to.Offsets = append(to.Offsets, int32(len(to.Keys)))
-	}
 }
 
 // Labels returns those of all records, and fails where they are all the same.
@@ -111,7 +94,7 @@ func (r *Records) Labels() ([]float32, error) {
 }
 
 // Shuffled returns the records with the values of one field dealt out anew. Those of a sequence stay together.
-func (r *Records) Shuffled(fields []job.Field, field int) []*dataset.Batch {
+func (r *Records) Shuffled(fields []job.Field, field int) (pieces []*dataset.Batch) {
 	type place struct {
 		piece *dataset.Batch
 		row   int
@@ -123,22 +106,18 @@ func (r *Records) Shuffled(fields []job.Field, field int) []*dataset.Batch {
 		}
 	}
 	deal := rand.New(rand.NewPCG(1, uint64(field))).Perm(len(all))
-	var pieces []*dataset.Batch
-	next := 0
-	for _, p := range r.Pieces {
-		b := &dataset.Batch{N: p.N, Fields: p.Fields, Labels: p.Labels, Samples: p.Samples, Targets: p.Targets, Dense: p.Dense, Items: p.Items, Offsets: make([]int32, 1, len(p.Offsets))}
-		for i := range p.N {
-			from := all[deal[next]]
-			next++
-			for f := range fields {
-				if sequence := fields[f].Sequence; f == field || sequence != "" && sequence == fields[field].Sequence {
-					appendFields(b, from.piece, from.row, f, f+1)
-				} else {
-					appendFields(b, p, i, f, f+1)
-				}
-			}
+	var donated []int
+	for f, of := range fields {
+		if f == field || of.Sequence != "" && of.Sequence == fields[field].Sequence {
+			donated = append(donated, f)
 		}
-		pieces = append(pieces, b)
+	}
+	for _, p := range r.Pieces {
+		b := &dataset.Batch{Fields: p.Fields, Items: p.Items, Offsets: make([]int32, 1, len(p.Offsets))}
+		for i, donor := range deal[:p.N] {
+			b.AppendMixed(p, i, all[donor].piece, all[donor].row, donated)
+		}
+		pieces, deal = append(pieces, b), deal[p.N:]
 	}
 	return pieces
 }

@@ -39,9 +39,8 @@ func (l *inOrder) hangUp() error {
 // httpLine is a connection of HTTP/1.1. Requests do not wait for the answers to those before.
 type httpLine struct {
 	*inOrder
-	conn    net.Conn
-	bodies  [][]byte // with their headers
-	answers *answers
+	conn   net.Conn
+	bodies [][]byte // with their headers
 }
 
 func dialHTTP(address string, requests [][]byte, a *answers) (line, error) {
@@ -51,7 +50,7 @@ func dialHTTP(address string, requests [][]byte, a *answers) (line, error) {
 	}
 	in := bufio.NewReader(conn)
 	var body bytes.Buffer
-	l := &httpLine{conn: conn, bodies: requests, answers: a}
+	l := &httpLine{conn: conn, bodies: requests}
 	l.inOrder = newInOrder(func(n int) error {
 		r, err := http.ReadResponse(in, nil)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 const (
@@ -118,19 +119,13 @@ func (m *Model) blindSpot(records *probe.Records, field int, of job.Field) (stri
 	}
 	reads := records.Reads(field)
 	slices.SortFunc(reads, func(a, b probe.Value) int { return cmp.Compare(a.Key, b.Key) })
-	keys, known := make([]shard.Key, len(reads)), make([]bool, len(reads))
+	keys := make([]shard.Key, len(reads))
 	for i, r := range reads {
 		keys[i] = r.Key
 	}
-	tables, _ := m.Plan.Holders(field)
-	for _, table := range tables {
-		has, err := m.Artifact.Has(table, keys)
-		if err != nil {
-			return "", err
-		}
-		for i := range known {
-			known[i] = known[i] || has[i]
-		}
+	known, err := trainer.Known(m.Plan, m.Artifact.Has, field, keys)
+	if err != nil {
+		return "", err
 	}
 	balance := 0
 	for i, r := range reads {

@@ -68,7 +68,7 @@ func openBody(in io.ReaderAt, known *message) (*body, error) {
 	}
 	if size := m.next - m.body; size <= wholeMax {
 		b.whole = make([]byte, size)
-		return b, readAt(in, b.whole, m.body)
+		return b, ReadAt(in, b.whole, m.body)
 	}
 	return b, nil
 }
@@ -170,7 +170,7 @@ func (b *body) next(lo, hi int64) ([]byte, error) {
 				plain, err = b.decompress(off, size)
 			} else {
 				plain = make([]byte, size)
-				err = readAt(b.in, plain, b.m.body+off)
+				err = ReadAt(b.in, plain, b.m.body+off)
 			}
 			if err != nil {
 				return nil, err
@@ -186,7 +186,7 @@ func (b *body) next(lo, hi int64) ([]byte, error) {
 		return nil, errShort
 	}
 	out := make([]byte, hi-lo)
-	return out, readAt(b.in, out, b.m.body+off+lo)
+	return out, ReadAt(b.in, out, b.m.body+off+lo)
 }
 
 var errShort = errors.New("a buffer is shorter than its values")
@@ -209,7 +209,7 @@ func (b *body) decompress(off, size int64) ([]byte, error) {
 	packed := make([]byte, size)
 	if b.whole != nil {
 		packed = b.whole[off : off+size]
-	} else if err := readAt(b.in, packed, b.m.body+off); err != nil {
+	} else if err := ReadAt(b.in, packed, b.m.body+off); err != nil {
 		return nil, err
 	}
 	if size < 8 {

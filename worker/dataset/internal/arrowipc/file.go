@@ -47,7 +47,7 @@ func (f *File) NumRows() int64 { return f.starts[len(f.starts)-1] }
 func Open(in io.ReaderAt, size int64) (*File, error) {
 	f := &File{dictionaries: make(map[int64][]message), starts: []int64{0}}
 	head := make([]byte, min(size, int64(len(ipc.Magic))))
-	if err := readAt(in, head, 0); err != nil {
+	if err := ReadAt(in, head, 0); err != nil {
 		return nil, err
 	}
 	if bytes.HasPrefix(head, []byte("FEA1")) {
@@ -70,7 +70,7 @@ func (f *File) openFile(in io.ReaderAt, size int64) error {
 	if size < head+tail {
 		return fmt.Errorf("it is cut off: it has %d bytes", size)
 	}
-	if err := readAt(in, end, size-tail); err != nil {
+	if err := ReadAt(in, end, size-tail); err != nil {
 		return err
 	}
 	n := int64(binary.LittleEndian.Uint32(end))
@@ -78,7 +78,7 @@ func (f *File) openFile(in io.ReaderAt, size int64) error {
 		return fmt.Errorf("it is cut off or damaged: it does not end in a footer and %s", ipc.Magic)
 	}
 	footer := make([]byte, n)
-	if err := readAt(in, footer, size-tail-n); err != nil {
+	if err := ReadAt(in, footer, size-tail-n); err != nil {
 		return err
 	}
 	root, ok := rootTable(footer)

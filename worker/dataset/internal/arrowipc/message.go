@@ -11,8 +11,8 @@ import (
 
 var endOfStream = []byte{0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0}
 
-// readAt fills b, or says why not.
-func readAt(in io.ReaderAt, b []byte, at int64) error {
+// ReadAt fills b, or says why not.
+func ReadAt(in io.ReaderAt, b []byte, at int64) error {
 	n, err := in.ReadAt(b, at)
 	if n == len(b) {
 		return nil
@@ -52,7 +52,7 @@ type message struct {
 // readMessage reads the metadata of the message at pos.
 func readMessage(in io.ReaderAt, pos, end int64) (m message, err error) {
 	word := make([]byte, min(8, end-pos))
-	if err := readAt(in, word, pos); err != nil {
+	if err := ReadAt(in, word, pos); err != nil {
 		return m, err
 	}
 	if len(word) == 0 || len(word) >= 4 && binary.LittleEndian.Uint32(word) == 0 || bytes.Equal(word, endOfStream) {
@@ -69,7 +69,7 @@ func readMessage(in io.ReaderAt, pos, end int64) (m message, err error) {
 		return m, io.ErrUnexpectedEOF
 	}
 	m = message{at: pos, body: pos + prefix + length, meta: make([]byte, length)}
-	if err := readAt(in, m.meta, pos+prefix); err != nil {
+	if err := ReadAt(in, m.meta, pos+prefix); err != nil {
 		return m, err
 	}
 	size, err := m.parse()

@@ -22,6 +22,8 @@ import (
 
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 )
 
 // File is what the footer of a file says. It is safe for concurrent use, and holds
@@ -71,7 +73,7 @@ func OpenMapped(in io.ReaderAt, size int64, mapping []Mapped) (*File, error) {
 	if size < 2*tail-4 {
 		return nil, fmt.Errorf("it has %d bytes: not a Parquet file, or cut off", size)
 	}
-	if err := readAt(in, end, size-tail); err != nil {
+	if err := arrowipc.ReadAt(in, end, size-tail); err != nil {
 		return nil, err
 	}
 	switch string(end[4:]) {
@@ -86,7 +88,7 @@ func OpenMapped(in io.ReaderAt, size int64, mapping []Mapped) (*File, error) {
 		return nil, fmt.Errorf("it is damaged: its footer has %d bytes, the file %d", n, size)
 	}
 	footer := make([]byte, n)
-	if err := readAt(in, footer, size-tail-n); err != nil {
+	if err := arrowipc.ReadAt(in, footer, size-tail-n); err != nil {
 		return nil, err
 	}
 	var meta format.FileMetaData
@@ -188,16 +190,4 @@ func (f *File) pageBefore(chunk int, row int64) pageStart {
 		return known[i-1]
 	}
 	return pageStart{offset: f.chunks[chunk].lo}
-}
-
-// readAt fills b, or says why not.
-func readAt(in io.ReaderAt, b []byte, at int64) error {
-	n, err := in.ReadAt(b, at)
-	switch {
-	case n == len(b):
-		return nil
-	case errors.Is(err, io.EOF):
-		return fmt.Errorf("it ends at byte %d, within what should be there", at+int64(n))
-	}
-	return err
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/arrowipc"
 )
 
 // window reads a file forward in large pieces. Its memory is reused.
@@ -41,7 +43,7 @@ func (w *window) bytes(pos int64, n int, limit int64) ([]byte, error) {
 	}
 	w.buf = w.buf[:want]
 	copy(w.buf, old)
-	if err := readAt(w.in, w.buf[have:], pos+int64(have)); err != nil {
+	if err := arrowipc.ReadAt(w.in, w.buf[have:], pos+int64(have)); err != nil {
 		w.buf = w.buf[:0]
 		return nil, err
 	}

@@ -3,6 +3,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -107,7 +108,7 @@ type Schema struct {
 
 // New checks the fields and reports all faults in them at once.
 func New(d job.Data, fields []job.Field) (*Schema, error) {
-	s := &Schema{Label: d.Label, Rules: max(d.Rules, job.RulesFirst), Encoding: d.Encoding, Sparse: Sparse(d.Format)}
+	s := &Schema{Label: cmp.Or(d.Label, "label"), Rules: max(d.Rules, job.RulesFirst), Encoding: d.Encoding, Sparse: Sparse(d.Format)}
 	if s.Rules >= job.RulesNormal {
 		s.Normal = normal.New(d.Missing, s.Rules)
 	}
@@ -118,9 +119,6 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		if s.Positive, err = newPositiveLabel(d.PositiveLabel, s.Normal); err != nil {
 			return nil, err
 		}
-	}
-	if s.Label == "" {
-		s.Label = "label"
 	}
 	if len(fields) == 0 {
 		return nil, &fault.InputError{Msg: "data.fields is empty: list the fields of the model"}

@@ -58,11 +58,9 @@ type File struct {
 	// Path is the file in messages.
 	Path string
 	// Size is that of the text or the table in it, also when the file is compressed.
-	Size int64
-	// recoded says that the text is not UTF-8 where it lies.
-	recoded bool
-	Found   place.File
-	Plain   *place.Content
+	Size  int64
+	Found place.File
+	Plain *place.Content
 	// Head makes a scan of text end after the first unit.
 	Head bool
 	// parked and kept are nil unless the file is read by shares.
@@ -178,7 +176,7 @@ func prepare(ctx context.Context, in *place.Files, d job.Data, all []place.File)
 	var files []File
 	for i, c := range contents {
 		if c.Size > 0 || all[i].Named { // else a compressed part without rows
-			files = append(files, File{Path: all[i].Name, Size: c.Size, recoded: c.Recoded, Found: all[i], Plain: c})
+			files = append(files, File{Path: all[i].Name, Size: c.Size, Found: all[i], Plain: c})
 		}
 	}
 	return files, nil
