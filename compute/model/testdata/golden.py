@@ -201,7 +201,7 @@ def xdeepfm(t, s, linear, e):
 
 
 def autoint(t, s, *columns):
-    e = h = columns[-1]
+    h = columns[-1]
     width, heads = s["attention_dim"], s["heads"]
     for i in range(s["attention_layers"]):
         name, given = f"attention.{i}.", h
