@@ -108,13 +108,7 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 					return a.exportChanges(cmd.Context(), c, f.output, to, none, whole)
 				}
 				m, err := whole(to.Dir)
-				if errors.Is(err, export.ErrExists) {
-					return fault.Input(err)
-				}
-				if err == nil {
-					err = to.Deliver(cmd.Context(), export.ManifestName)
-				}
-				if err != nil {
+				if err := deliver(cmd.Context(), to, export.ManifestName, err); err != nil {
 					return err
 				}
 				return a.tellArtifact(f.output, to.Name, m)

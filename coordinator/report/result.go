@@ -5,7 +5,6 @@ package report
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -246,13 +245,5 @@ func readAll(ctx context.Context, location string) (text []byte, err error) {
 		return nil, err
 	}
 	folder, name := checkpoint.Split(location, 1)
-	err = artifact.WithBucket(ctx, folder, func(b checkpoint.Bucket) error {
-		r, err := b.Open(ctx, name)
-		if err != nil {
-			return err
-		}
-		text, err = io.ReadAll(r)
-		return errors.Join(err, r.Close())
-	})
-	return text, err
+	return checkpoint.ReadFile(ctx, folder, name)
 }

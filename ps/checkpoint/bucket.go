@@ -113,3 +113,17 @@ func Split(location string, n int) (above, name string) {
 	}
 	return rest + settings, name
 }
+
+// ReadFile returns the contents of a file at a location. If there is no such file, the error is fs.ErrNotExist.
+func ReadFile(ctx context.Context, location, name string) ([]byte, error) {
+	b, err := Open(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	r, err := b.Open(ctx, name)
+	if err != nil {
+		return nil, errors.Join(err, b.Close())
+	}
+	text, err := io.ReadAll(r)
+	return text, errors.Join(err, r.Close(), b.Close())
+}

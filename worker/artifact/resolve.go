@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -102,14 +101,7 @@ func notExported(ctx context.Context, dir string) error {
 
 // readMarker returns a file that tells what kind of working directory a location is, or nil if it cannot be read.
 func readMarker(ctx context.Context, location, name string) (text []byte) {
-	err := WithBucket(ctx, location, func(b checkpoint.Bucket) error {
-		r, err := b.Open(ctx, name)
-		if err != nil {
-			return err
-		}
-		text, err = io.ReadAll(r)
-		return errors.Join(err, r.Close())
-	})
+	text, err := checkpoint.ReadFile(ctx, location, name)
 	if err != nil {
 		return nil
 	}

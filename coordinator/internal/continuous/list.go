@@ -39,15 +39,7 @@ type fileList struct {
 
 // readList reads the list at a place of models; nil: there is none.
 func readList(ctx context.Context, models string) (*fileList, error) {
-	var text []byte
-	err := stored.With(ctx, models, func(b checkpoint.Bucket) error {
-		r, err := b.Open(ctx, ListName)
-		if err != nil {
-			return err
-		}
-		text, err = io.ReadAll(r)
-		return errors.Join(err, r.Close())
-	})
+	text, err := checkpoint.ReadFile(ctx, models, ListName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

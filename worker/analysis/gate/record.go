@@ -37,15 +37,7 @@ func load(ctx context.Context, model string) (*record, error) {
 	if model == "" {
 		return nil, nil
 	}
-	var text []byte
-	err := artifact.WithBucket(ctx, model, func(b checkpoint.Bucket) error {
-		r, err := b.Open(ctx, recordName)
-		if err != nil {
-			return err
-		}
-		text, err = io.ReadAll(r)
-		return errors.Join(err, r.Close())
-	})
+	text, err := checkpoint.ReadFile(ctx, model, recordName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
