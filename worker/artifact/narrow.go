@@ -19,18 +19,24 @@ func writeTrained(ctx context.Context, j *job.Job, dir string, about export.Abou
 	if err != nil {
 		return nil, err
 	}
-	wide, err := served.Network()
+	narrow := *served
+	narrow.Spec.Model.NarrowInputs = true
+	return WriteAs(ctx, dir, about, src, served, &narrow)
+}
+
+// WriteAs is Write for a source of one job, as the model of another whose network may lack some of its weights.
+func WriteAs(ctx context.Context, dir string, about export.About, src export.Source, was, is *job.Job) (*export.Manifest, error) {
+	wide, err := was.Network()
 	if err != nil {
 		return nil, err
 	}
-	served.Spec.Model.NarrowInputs = true
-	narrow, err := served.Network()
+	narrow, err := is.Network()
 	if err != nil {
 		return nil, err
 	}
 	if moves := model.NestedAxes(narrow).Moves(model.NestedAxes(wide)); len(moves) > 0 {
-		about.Job, src = served.JSON(), narrowed{src, about.Tensors, moves}
-		if about.Tensors, err = TensorsOf(served); err != nil {
+		about.Job, src = is.JSON(), narrowed{src, about.Tensors, moves}
+		if about.Tensors, err = TensorsOf(is); err != nil {
 			return nil, err
 		}
 	}

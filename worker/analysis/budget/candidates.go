@@ -136,19 +136,36 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 		p.Score = c.judge.reported(c.judge.test.full)
 		return p, m.describe(&p, m.Artifact.Manifest)
 	}
-	if c.probed[one.Cuts] == nil {
-		tables, logLoss, err := m.probe(ctx)
-		if err != nil {
-			return p, err
-		}
-		c.probed[one.Cuts] = &probed{m, tables, logLoss, map[float64]choice{}}
+	tables, err := c.probe(ctx, one.Cuts, m)
+	if err != nil {
+		return p, err
 	}
 	p.Candidate = one
-	file, err := c.probed[one.Cuts].compact(ctx, &p, c.judge)
+	file, err := tables.compact(ctx, &p, c.judge)
 	if err != nil {
 		return p, err
 	}
 	return p, c.store.Put(ctx, one, frontier.ArtifactFile, file)
+}
+
+// probe measures the tables of a shape. Those that do the full model no good get no rows here either.
+func (c *candidates) probe(ctx context.Context, cuts string, m *full) (*probed, error) {
+	if p := c.probed[cuts]; p != nil {
+		return p, nil
+	}
+	tables, logLoss, err := m.probe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for i := 0; i < len(tables) && cuts != ""; i++ {
+		whole, err := c.probe(ctx, "", c.full)
+		if err != nil {
+			return nil, err
+		}
+		tables[i].leftOut = whole.tables[m.net.Sources[i]].leftOut
+	}
+	c.probed[cuts] = &probed{m, tables, logLoss, map[float64]choice{}}
+	return c.probed[cuts], nil
 }
 
 // An artifact takes about so many bytes beside its weights: once, and for each table.

@@ -88,7 +88,7 @@ func (m *full) leaveOut(ctx context.Context, tables []*table, pieces []*dataset.
 		switch gain, chance := with.LogLoss-without.LogLoss, 2*with.LogLossError(without); {
 		case t.known < leastKnown*t.reads && gain >= -chance:
 			t.leftOut, with = report.LeftUnknown, without
-		case gain > chance && without.AUC >= with.AUC: // else it may only have corrected the level of the scores
+		case gain > chance && noWorse(without, with): // else it may only have corrected the level of the scores
 			t.leftOut, with = report.LeftHarmful, without
 		default:
 			weights.tables[i] = nil

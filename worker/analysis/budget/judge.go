@@ -102,3 +102,13 @@ func (on scored) compare(s *probe.Score, task int, metric string) frontier.Score
 	r.Margin *= sigmas
 	return r
 }
+
+// noWorse reports whether a score is at least as good as another one in the main metric of every task.
+func noWorse(s, than *probe.Score) bool {
+	for k, task := range s.EachTask() {
+		if (scored{full: than}).compare(s, k, mainMetric(task)).Worse() > 0 {
+			return false
+		}
+	}
+	return true
+}

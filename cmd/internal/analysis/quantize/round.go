@@ -48,7 +48,7 @@ func Round(ctx context.Context, from *export.Artifact, j *job.Job, forms []Form,
 	if about.Precision != from.Manifest.Precision || src.changes { // another model, which has no scores yet
 		about.StateHash, about.Scores = roundedHash(about, forms), []checkpoint.Score{}
 	}
-	return artifact.Write(ctx, dir, about, src)
+	return artifact.WriteAs(ctx, dir, about, src, j, rounded)
 }
 
 // roundedHash follows from all that makes a rounded model out of the one before.
