@@ -36,6 +36,10 @@ func observe(to any, jobs Jobs, e *Job) error {
 
 // report adds the report to a published model, unless an earlier cluster has trained it.
 func (m *Manager) report(ctx context.Context, f *follower, link *chain.Link) error {
+	r, ok := m.Surroundings.(Reporter)
+	if !ok {
+		return nil
+	}
 	order := &proto.Errand{Checkpoint: link.Checkpoint, Models: f.record.Models, Name: link.Name()}
 	err := m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
 		if e := jobs.Named(link.Job); e != nil && e.GetModelHash() == link.Hash {
@@ -43,7 +47,7 @@ func (m *Manager) report(ctx context.Context, f *follower, link *chain.Link) err
 		}
 		return nil, err
 	})
-	if r, ok := m.Surroundings.(Reporter); ok && order.Job != nil {
+	if err == nil && order.Job != nil {
 		if err = r.Report(ctx, order); err != nil && !bucket.Passing(err, false) {
 			m.Log.Warn("a model has no report", "model", link.Name(), "error", err)
 			return nil // training goes on
