@@ -35,9 +35,9 @@ func TestLaunchSucceedsOnlyOnceTheModelIsPublished(t *testing.T) {
 	code, out, _ = k.launch("--publish", modelsURL, "--force-publish", "--timeout", "1s")
 	want(t, code, exitTempFail, out, "statefulset.apps/quickstart-coordinator configured\n")
 
-	done.Publication = &proto.Publication{Models: modelsURL, Model: "s3://models/clicks/000001?region=x"}
+	done.Publication = &proto.Publication{Models: modelsURL, Model: "s3://models/clicks/000001?region=x", Findings: []byte(`{"budget": {"full": {"table_file_bytes": 7340032}}}`)}
 	code, out, _ = k.launch("--publish", modelsURL, "--rm")
-	want(t, code, exitDone, out, "published s3://models/clicks/000001?region=x\n", "statefulset.apps/quickstart-ps deleted\n", "secret/quickstart-ca deleted\n")
+	want(t, code, exitDone, out, "7.0 MiB", "published s3://models/clicks/000001?region=x\n", "statefulset.apps/quickstart-ps deleted\n", "secret/quickstart-ca deleted\n")
 }
 
 func TestWhatCannotBePublishedIsRefused(t *testing.T) {

@@ -110,8 +110,12 @@ func newFile(t *testing.T, b *bucket, embedding string) {
 	if b != nil {
 		f.store, f.env = b.url("store/models"), b.env("cli")
 	}
+	f.arrive(0, 0, 20)
+	valid := filepath.Join(f.days, "valid") // so that every model is explained
+	must(t, os.Rename(filepath.Join(f.days, "000.csv"), valid))
 	f.arrive(1, 0, ids)
-	f.submit(fmt.Sprintf(followedJob, f.days, sized(2000, 8192), cmp.Or(embedding, "{}")), "--follow", "--publish", f.store, "--keep-models", "2")
+	f.submit(fmt.Sprintf(followedJob, f.days, sized(2000, 8192), cmp.Or(embedding, "{}")), "--follow", "--publish", f.store, "--keep-models", "2",
+		"--set", fmt.Sprintf("spec.data.valid=[%q]", valid))
 	f.logged("a model is published", 1)
 	f.serves = f.next()
 	serve := exec.Command(process.Binary(t), "serve", "--model", f.store, "--listen", f.serves, "--grpc", f.next())
@@ -137,7 +141,9 @@ func newFile(t *testing.T, b *bucket, embedding string) {
 		taken := time.Now()
 		f.served(day)
 		cheap := day > 2 && day < last && embedding == "" // the second model is whole, so that the first is an independent fallback
-		took, after, moved := time.Since(taken), f.usages(), int64(0)
+		took := time.Since(taken)
+		f.logged("a model is published", day) // with its report
+		after, moved := f.usages(), int64(0)
 		for _, name := range slices.Sorted(maps.Keys(after)) {
 			u := after[name].since(before[name])
 			if moved += u.read + u.written; cheap && u.read+u.written > model*3/4 {

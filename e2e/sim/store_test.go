@@ -316,7 +316,7 @@ func TestAFollowerOutlivesItsStore(t *testing.T) {
 				}
 				if seed%2 == 0 { // while no file arrives
 					current := v.ancestry()[0]
-					v.spoil(filepath.Join(v.models, current, "*"))
+					v.spoil(filepath.Join(v.models, current, "[^r]*")) // not the result or the report, without which it loads
 					if !v.watch(repairTime, func() bool { return v.load(current) == nil }) {
 						v.wrong.Errorf("the current model stays damaged: %v", v.load(current))
 					}
