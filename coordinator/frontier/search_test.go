@@ -31,7 +31,7 @@ func toy(all []Candidate) (points []Point, _ error) {
 		case strings.HasSuffix(c.Budget, "%"):
 			p.TableBytes = int64(limit)
 		case c.Method != "":
-			if p.TableBytes = int64(limit) - p.Bytes; p.TableBytes <= 0 {
+			if p.TableBytes = min(int64(limit)-p.Bytes, 150_000); p.TableBytes <= 0 {
 				p.Refused = "too small"
 			}
 		}

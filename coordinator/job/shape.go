@@ -71,6 +71,7 @@ func (j *Job) keepShape(before *Job) {
 	}
 	if j.Spec.Model.NarrowInputs = true; before.Spec.Budget.KeepShape {
 		j.takeShape(before)
+		j.Spec.Budget.Cost = NoBudget // it was a share of the full model's
 		j.Spec.Embedding.Fields = nil // keepWidths fills them in
 	}
 }

@@ -81,8 +81,8 @@ func (b briefManifest) expand() (*Manifest, error) {
 	return &m, m.check()
 }
 
-// encode is seal without indentation.
-func (b briefManifest) encode() ([]byte, error) {
-	text, err := json.Marshal(b)
+// sealTightly is seal without indentation.
+func sealTightly(v any) ([]byte, error) {
+	text, err := json.Marshal(v)
 	return fmt.Appendf(nil, `{"sha256":"%x","manifest":%s}`+"\n", sha256.Sum256(text), text), err
 }

@@ -200,7 +200,17 @@ type sealed struct {
 // encode returns the content of manifest.json.
 func (m *Manifest) encode() ([]byte, error) {
 	if m.Format == formatCompact {
-		return m.brief().encode()
+		return sealTightly(m.brief())
+	}
+	var j struct {
+		Spec struct {
+			Model struct {
+				Narrow bool `json:"narrow_inputs"`
+			}
+		}
+	}
+	if json.Unmarshal(m.Job, &j) == nil && j.Spec.Model.Narrow { // indentation can be a fifth of a model that was made small
+		return sealTightly(m)
 	}
 	return seal(m)
 }

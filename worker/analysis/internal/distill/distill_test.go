@@ -38,7 +38,7 @@ func teacherOf(t *testing.T, network, data string) *Teacher {
 	}
 	must(0, errors.Join(os.WriteFile(dir+"/a.csv", records, 0o600), os.WriteFile(dir+"/items.csv", catalog, 0o600)))
 	j := must(job.Parse("job", fmt.Appendf(nil, `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: x}, spec: {
-  data: {format: csv, root: %s, train: [a.csv], valid: [a.csv], %s fields: [{name: a}, {name: copy}, {name: one}, {name: item},
+  data: {format: csv, root: %q, train: [a.csv], valid: [a.csv], %s fields: [{name: a}, {name: copy}, {name: one}, {name: item},
     {name: past, separator: " ", share: item, sequence: past}, {name: rate, cross: [a], statistic: count}]},
   model: {%s}, embedding: {tables: per_field}, train: {batch_size: 64}}}`, dir, data, network), nil))
 	set := must(dataset.Open(t.Context(), j.Spec.Data, slog.New(slog.DiscardHandler)))
