@@ -234,13 +234,14 @@ var layers = map[string][]string{
 	// stores has the tests against emulators of the object stores.
 	"e2e/internal/stores": {"e2e/process"},
 	// manual runs the examples of the documentation.
-	"e2e/internal/arm64":  {"e2e/internal/drawn", "e2e/process"},
-	"e2e/internal/api":    {},
-	"e2e/internal/manual": {"e2e/process"},
-	"e2e/search":          {}, // has nothing any more
-	"e2e/security":        {"proto", "proto/identity", "e2e/process"},
-	"e2e/scale":           {"coordinator/job", "e2e/process"},
-	"e2e/serving":         {"proto", "e2e/process", "ps/export"},
+	"e2e/internal/arm64":    {"e2e/internal/drawn", "e2e/process"},
+	"e2e/internal/manual":   {"e2e/process"},
+	"e2e/internal/features": {"e2e/process"},
+	"e2e/search":            {}, // has nothing any more
+	"e2e/security":          {"proto", "proto/identity", "e2e/process"},
+	"e2e/scale":             {"coordinator/job", "e2e/process"},
+	"e2e/serving":           {"proto", "e2e/process", "ps/export"},
+	"e2e/internal/api":      {},
 	// sim runs everything in one process, on simulated time, network and disks.
 	// drawn combines features at random; invariants checks what must hold for all such jobs.
 	"e2e/internal/drawn": {"compute/embedding", "compute/model", "compute/optim", "coordinator/job"},

@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package features
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/process"
 )
 
 // TestVectorsOfOnesOwn: a field begins with the vectors of a file, on every cluster alike, and frozen
@@ -28,7 +30,7 @@ func TestVectorsOfOnesOwn(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	day := func(file string, more ...string) *fathomRun {
+	day := func(file string, more ...string) *process.Run {
 		job := filepath.Join(dir, filepath.Base(file)+".yaml")
 		text := fmt.Sprintf(`apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob

@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package features
 
 import (
 	"encoding/json"
@@ -19,7 +19,7 @@ import (
 var fewRows = strings.Replace(smallJob, "train_rows: 20000", "train_rows: 8000", 1)
 
 // bestEpoch is the epoch that a result marks as the best of its validations.
-func bestEpoch(t *testing.T, r *fathomRun) (best, last uint64) {
+func bestEpoch(t *testing.T, r *process.Run) (best, last uint64) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(r.Workdir, "result.json"))
 	if err != nil {
@@ -60,7 +60,7 @@ func TestTheBestModelIsRestored(t *testing.T) {
 	if out, _ := cli(t, 0, "predict", "--model", dir, "--split", "valid", "-o", "json"); !strings.Contains(out, `"as_reported": true`) {
 		t.Errorf("the checkpoint of the best validation, exported: %.200s", out[max(0, len(out)-200):])
 	}
-	same := func(t *testing.T, got result) {
+	same := func(t *testing.T, got process.Result) {
 		t.Helper()
 		if got.ModelHash != want.ModelHash || got.Metrics["test"] != want.Metrics["test"] {
 			t.Errorf("model %s, test %+v, want %s, %+v", got.ModelHash, got.Metrics["test"], want.ModelHash, want.Metrics["test"])

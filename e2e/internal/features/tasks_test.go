@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package features
 
 import (
 	"bytes"
@@ -141,9 +141,13 @@ func TestGateJudgesEveryTask(t *testing.T) {
 	shop(t, dir, 2, 8000, false)
 	shop(t, dir, 3, 8000, true)
 	cli(t, 0, "run", job, "--workdir", dir+"/1")
-	cli(t, 0, "run", job, "--workdir", dir+"/2", "--from", dir+"/1", "--set", "spec.data.train=[day2.csv]")
-	if failed := failedChecks(t, dir+"/2/result.json"); len(failed) > 0 {
-		t.Errorf("a good day fails %v", failed)
+	type verdict struct {
+		Passed   bool
+		Failures []any
+	}
+	good := decoded[struct{ Gate verdict }](t, 0, "run", job, "--workdir", dir+"/2", "--from", dir+"/1", "--set", "spec.data.train=[day2.csv]")
+	if !good.Gate.Passed || len(good.Gate.Failures) > 0 {
+		t.Errorf("a good day fails %v", good.Gate.Failures)
 	}
 	stdout, _ := cli(t, 0, "run", job, "--workdir", dir+"/3", "--from", dir+"/2", "--set", "spec.data.train=[day3.csv]")
 	if !strings.Contains(strings.Join(strings.Fields(stdout), " "), "for task buy, its label rate is 0 %") {
