@@ -21,14 +21,10 @@ const limit = process.Limit
 
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
-// shared is the folder of what all tests use.
-var shared string
+// shared is the folder of what all tests use. The first model creates it, because every process of fathom runs TestMain, too.
+var shared = filepath.Join(os.TempDir(), fmt.Sprint("serving", rand.Uint64()))
 
 func run(m *testing.M) int {
-	var err error
-	if shared, err = os.MkdirTemp("", "serving"); err != nil {
-		panic(err)
-	}
 	defer os.RemoveAll(shared)
 	return process.Main(m)
 }
@@ -79,7 +75,7 @@ func model(t *testing.T, n int) trained {
 	m := &models[n]
 	m.once.Do(func() {
 		dir := filepath.Join(shared, strconv.Itoa(n))
-		if err := os.Mkdir(dir, 0o700); err != nil {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
 		var text strings.Builder
