@@ -14,6 +14,7 @@ import (
 // The cluster has dropped the beginning of its log, so a member that rejoins gets a snapshot.
 // Nothing is written meanwhile; see nudge. The tests in e2e have real processes and TLS.
 func TestEmptyMemberRejoinsAnIdleClusterFromASnapshot(t *testing.T) {
+	t.Parallel()
 	var urls, initial []string
 	for i := range 3 {
 		urls = append(urls, "http://"+freeAddress(t))

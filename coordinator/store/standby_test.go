@@ -48,6 +48,7 @@ func TestStandbyOnAMemberThatIsCutOff(t *testing.T) {
 	if testing.Short() {
 		t.Skip("etcd takes seconds to notice")
 	}
+	t.Parallel()
 	members := startCluster(t)
 	a := openEtcd(t, members[0].ClientURL(), insecure.NewCredentials())
 	b := openEtcd(t, members[1].ClientURL(), insecure.NewCredentials()).(*etcdStore)

@@ -22,7 +22,10 @@ import (
 
 var full = flag.Bool("scale.full", false, "measure at large sizes")
 
-func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
+func TestMain(m *testing.M) {
+	os.Unsetenv("GOGC") // the limits on memory are for the default
+	os.Exit(process.Main(m))
+}
 
 // sized returns small, or large with -scale.full.
 func sized[T any](small, large T) T {

@@ -33,4 +33,7 @@ func start(t *testing.T, env []string, args ...string) *run {
 	return &run{process.StartRun(t, env, args...)}
 }
 
-func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
+func TestMain(m *testing.M) {
+	os.Unsetenv("GOGC") // the limits on memory are for the default
+	os.Exit(process.Main(m))
+}

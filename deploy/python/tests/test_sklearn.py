@@ -1,6 +1,7 @@
 import numpy as np
 import pandas as pd
 import pytest
+from sklearn.base import clone
 from sklearn.datasets import load_diabetes, load_iris
 from sklearn.impute import SimpleImputer
 from sklearn.linear_model import LogisticRegression
@@ -12,11 +13,13 @@ from fathom._draft import inputs
 from fathom.sklearn import FathomClassifier, FathomRegressor
 
 CANNOT_APPLY = {"check_sample_weight_equivalence_on_dense_data": "repeating a record changes the batches, and a weight does not"}
+# The other checks are about the interface, for which a short training is enough.
+JUDGE_ACCURACY = {"check_classifiers_train", "check_regressors_train", "check_classifiers_classes", "check_class_weight_classifiers"}
 
 
 @parametrize_with_checks([FathomClassifier(), FathomRegressor()], expected_failed_checks=lambda _: CANNOT_APPLY, xfail_strict=True)
 def test_estimator_checks(estimator, check):
-    check(estimator)
+    check(estimator if check.func.__name__ in JUDGE_ACCURACY else clone(estimator).set_params(epochs=2))
 
 
 def test_grid_search_on_raw_columns(clicks):
