@@ -37,3 +37,22 @@ func ArtifactOf(dir string, m *export.Manifest) *Artifact {
 func (r *Artifact) Sizes() string {
 	return fmt.Sprintf("%s of tables and %s of dense tensors", show.Bytes(r.TableBytes), show.Bytes(r.DenseBytes))
 }
+
+// decodedBytes estimates what a server with one core decodes of a compact model: the network, and a cache of all rows up to
+// its limit (see trainer.Scorer.CacheRows).
+func decodedBytes(m *export.Manifest) (n int64) {
+	const keyBytes, cacheBytes = 48, 4 << 20
+	var vectors, width int64
+	for _, t := range m.Tables {
+		if t.Schema.Sums() {
+			n += t.Rows * (keyBytes + 8)
+		} else {
+			vectors, width = vectors+t.Rows, max(width, int64(t.Schema.Width()))
+		}
+	}
+	n = min(cacheBytes, n+vectors*(keyBytes+4*width))
+	for _, t := range m.Tensors {
+		n += 4 * int64(t.Size())
+	}
+	return n
+}

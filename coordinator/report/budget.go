@@ -68,6 +68,9 @@ func SizesOf(m *export.Manifest) BudgetModel {
 		s.TableBytes, s.ServeBytes = s.TableBytes+t.File.Bytes, s.ServeBytes+t.ServedBytes()
 	}
 	s.FileBytes = s.TableBytes + m.Dense.Bytes
+	if m.Compact() {
+		s.ServeBytes = s.TableBytes + decodedBytes(m)
+	}
 	return s
 }
 
