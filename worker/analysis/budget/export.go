@@ -26,8 +26,18 @@ type Options struct {
 	Serving, Cost, Root string
 	// Point is the number of a point of the frontier, to export instead of the chosen one.
 	Point int
+	// Keep adds what had to be computed to the checkpoint, as the job's workers would have.
+	Keep bool
 	// Found is told the frontier.
 	Found func(*frontier.Frontier)
+}
+
+// Of returns the budget that results from a job's.
+func (o Options) Of(b job.Budget) job.Budget {
+	if b.Serving, b.Cost = cmp.Or(o.Serving, b.Serving), cmp.Or(o.Cost, b.Cost); o.Point != 0 || o.Cost != "" {
+		b.Serving = cmp.Or(b.Serving, job.AutoBudget)
+	}
+	return b
 }
 
 // Export writes the model of the checkpoint at a location to dir: within its serving budget if it has one, and else in full.
@@ -51,10 +61,7 @@ func Export(ctx context.Context, location, dir string, o Options) (written *expo
 // export returns nil if it is the full model that is to be written.
 func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Options) (written *export.Manifest, err error) {
 	b := &j.Spec.Budget
-	if b.Serving, b.Cost = cmp.Or(o.Serving, b.Serving), cmp.Or(o.Cost, b.Cost); o.Point > 0 || o.Cost != "" {
-		b.Serving = cmp.Or(b.Serving, job.AutoBudget)
-	}
-	if !b.Serves() {
+	if *b = o.Of(*b); !b.Serves() {
 		return nil, nil
 	}
 	if err := j.Validate(); err != nil {
@@ -62,7 +69,9 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 	}
 	err = artifact.InScratch(func(scratch string) error {
 		return artifact.WithBucket(ctx, scratch, func(own checkpoint.Bucket) error {
-			c.store.Buckets = slices.Insert(c.store.Buckets, 0, own)
+			if !o.Keep {
+				c.store.Buckets = slices.Insert(c.store.Buckets, 0, own)
+			}
 			f, err := frontier.Search(*b, c.store.Scorer(ctx, func(all []frontier.Candidate) error { return c.score(ctx, all) }))
 			if err != nil {
 				return err
@@ -71,7 +80,7 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 				return fault.Input(noPoint(f, *b))
 			}
 			if o.Found != nil {
-				o.Found(f)
+				o.Found(f.Brief())
 			}
 			if p := f.Points[f.Chosen-1]; p.Method != frontier.Full {
 				written, err = c.unpack(ctx, p.Candidate, dir)

@@ -3,6 +3,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -107,7 +108,7 @@ type Schema struct {
 
 // New checks the fields and reports all faults in them at once.
 func New(d job.Data, fields []job.Field) (*Schema, error) {
-	s := &Schema{Label: d.Label, Rules: max(d.Rules, job.RulesFirst), Encoding: d.Encoding, Sparse: Sparse(d.Format)}
+	s := &Schema{Label: cmp.Or(d.Label, "label"), Rules: max(d.Rules, job.RulesFirst), Encoding: d.Encoding, Sparse: Sparse(d.Format)}
 	if s.Rules >= job.RulesNormal {
 		s.Normal = normal.New(d.Missing, s.Rules)
 	}
@@ -118,9 +119,6 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		if s.Positive, err = newPositiveLabel(d.PositiveLabel, s.Normal); err != nil {
 			return nil, err
 		}
-	}
-	if s.Label == "" {
-		s.Label = "label"
 	}
 	if len(fields) == 0 {
 		return nil, &fault.InputError{Msg: "data.fields is empty: list the fields of the model"}
@@ -151,17 +149,8 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 			return nil, fmt.Errorf("data.fields[%d]: %w", i, &fault.InputError{
 				Msg: fmt.Sprintf("field %q reads the label column %q: the model would see the answer", f.Name, s.Label)})
 		}
-		if s.Normal != nil && f.Separator == "" {
-			f.Forms = spelling.Parse(jf.Forms)
-			if f.Dated = f.Forms.Dated() && f.TimeFormat == ""; f.Part == "" {
-				f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
-			}
-		}
+		s.spell(&f, jf)
 		f.Col = read(f.Column)
-		f.Absent, f.Padding = s.Normal.Keys(f.Hash), f.Hash.Missing()
-		if v := s.Normal.Value(new([]byte), []byte(jf.Padding)); len(v) > 0 {
-			f.Padding = f.Hash.Bytes(v)
-		}
 		s.Fields = append(s.Fields, f)
 	}
 	s.addSequences(fields)
@@ -183,6 +172,20 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		s.Negatives = 1
 	}
 	return s, nil
+}
+
+// spell tells a field how its values are written.
+func (s *Schema) spell(f *Field, jf job.Field) {
+	if s.Normal != nil && f.Separator == "" {
+		f.Forms = spelling.Parse(jf.Forms)
+		if f.Dated = f.Forms.Dated() && f.TimeFormat == ""; f.Part == "" {
+			f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
+		}
+	}
+	f.Absent, f.Padding = s.Normal.Keys(f.Hash), f.Hash.Missing()
+	if v := s.Normal.Value(new([]byte), []byte(jf.Padding)); len(v) > 0 {
+		f.Padding = f.Hash.Bytes(v)
+	}
 }
 
 func (s *Schema) addSequences(fields []job.Field) {
@@ -208,7 +211,7 @@ func (s *Schema) DropLabel() {
 	for i := range s.Dense {
 		s.Dense[i].Col--
 	}
-	for _, f := range append([]*Field{s.Weight, s.Group, s.Order, s.Identity.Group}, s.Identity.Others...) {
+	for _, f := range slices.Concat([]*Field{s.Weight, s.Group, s.Order, s.Identity.Group}, s.Identity.Others, s.Identity.Removed) {
 		if f != nil {
 			f.Col--
 		}

@@ -1,0 +1,138 @@
+package coordinator
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// frontierSearch is the last stage of a job with a serving budget. Workers leave their scores beside the final checkpoint, so
+// a new leader repeats the proposals and finds them there. Only the result goes to etcd. The leader's mutex guards it.
+type frontierSearch struct {
+	run *run
+	// location and hash are those of the checkpoint.
+	location, hash string
+	// cancel is nil until it has begun.
+	cancel context.CancelFunc
+	scored int
+	// result is nil until it has ended.
+	result func(*position)
+}
+
+// searched returns what the search adds to the end of a job, or nil while the job must wait for it.
+func (l *leader) searched(r *run, location, hash string) func(*position) {
+	if !r.job.Spec.Budget.Serves() {
+		return func(*position) {}
+	}
+	if l.frontier == nil {
+		l.frontier = &frontierSearch{run: r, location: location, hash: hash}
+	}
+	if l.frontier.run != r {
+		return nil
+	}
+	return l.frontier.result
+}
+
+// tendFrontier begins the search that is due, and ends one whose job has ended.
+func (l *leader) tendFrontier(ctx context.Context) {
+	switch s := l.frontier; {
+	case s == nil:
+	case s.run != l.active():
+		if l.frontier = nil; s.cancel != nil {
+			s.cancel()
+		}
+	case s.cancel == nil:
+		ctx, s.cancel = context.WithCancel(ctx)
+		budget, patience := s.run.job.Spec.Budget, time.Duration(s.run.position.status.GetTrainSeconds())*time.Second
+		l.side.Go(func() {
+			var found []byte
+			err := stored.With(ctx, s.location, func(b checkpoint.Bucket) error {
+				f, err := frontier.Search(budget, l.scorer(ctx, s, b, patience))
+				if err == nil {
+					found, err = json.Marshal(f.Brief())
+				}
+				return err
+			})
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			s.result = func(p *position) {
+				if p.status.Frontier = found; err != nil { // the model is trained, and its export can still search
+					text := fmt.Sprintf("the workers could not finish the budget's search, so the export does it: %v", err)
+					p.status.Notices = bounded(append([]*proto.Notice{{Text: text}}, p.status.Notices...))
+				}
+			}
+			l.poke()
+		})
+	}
+}
+
+// scorer has workers score the candidates.
+func (l *leader) scorer(ctx context.Context, s *frontierSearch, b checkpoint.Bucket, patience time.Duration) frontier.Scorer {
+	return frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: s.hash}.Scorer(ctx, func(all []frontier.Candidate) error {
+		for _, c := range all {
+			text, err := json.Marshal(c)
+			if err == nil {
+				err = l.errands.Score(ctx, &proto.Errand{Checkpoint: s.location, Candidate: text}, patience)
+			}
+			if err != nil {
+				return err
+			}
+			l.mu.Lock()
+			s.scored++
+			l.mu.Unlock()
+		}
+		return nil
+	})
+}
+
+// keptShape is the shape that a warm start cuts the earlier model to. Its job is nil if the model stays as it is.
+type keptShape struct {
+	job     *job.Job
+	cuts    string
+	notices []string
+}
+
+var errNotSearched = errors.New("the search of a serving budget has left no shape in the earlier model's checkpoint")
+
+// foundShape returns that of the model which the earlier job has exported, if one of the two jobs asks for it.
+func foundShape(ctx context.Context, j, before *job.Job, location string, of *checkpoint.Source) (kept keptShape, err error) {
+	if was := before.Spec; !j.Spec.Budget.KeepShape && !was.Budget.KeepShape || was.Budget.KeepShape && was.Model.NarrowInputs {
+		return kept, nil
+	}
+	if !before.Spec.Budget.Serves() && !j.Spec.Budget.Serves() {
+		return kept, errors.New("spec.budget.keep_shape: the model had no serving budget, so no shape was found: add one, such as --budget auto")
+	}
+	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
+	defer cancel()
+	err = stored.With(ctx, location, func(b checkpoint.Bucket) error {
+		searched := frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: of.StateHash}
+		f, err := frontier.Search(before.Spec.Budget, searched.Scorer(ctx, func([]frontier.Candidate) error { return errNotSearched }))
+		if err != nil || f.Chosen == 0 || f.Points[f.Chosen-1].Cuts == "" {
+			return cmp.Or(err, errNotSearched)
+		}
+		full, p := f.Points[0], f.Points[f.Chosen-1]
+		shape, err := searched.Shape(ctx, p.Cuts)
+		if shape == nil {
+			return cmp.Or(err, errNotSearched)
+		}
+		shaped, err := job.FromJSON(shape.Spec)
+		if err == nil {
+			kept = keptShape{before.InShape(shaped), p.Cuts, []string{fmt.Sprintf("the model continues in its found shape, with %d of %d fields and about %d %% of its memory: "+
+				"the optimizers' state starts over", p.FieldCount, full.FieldCount, 100*p.ServerBytes/full.ServerBytes)}}
+		}
+		return err
+	})
+	if errors.Is(err, errNotSearched) {
+		return keptShape{notices: []string{fmt.Sprint(errNotSearched, ", so this job trains the full model and searches again")}}, nil
+	}
+	return kept, err
+}
