@@ -40,6 +40,10 @@ type Candidate struct {
 	TableLoss float64 `json:"table_loss,omitempty"`
 }
 
+// Unit is the loss that shares refer to. It is that of the model, unless a constant prediction would add only little to it:
+// then small errors already change the order of the records.
+func Unit(loss, constantAdds float64) float64 { return min(loss, 10*constantAdds) }
+
 // Point is a candidate with its scores.
 type Point struct {
 	Candidate

@@ -206,20 +206,20 @@ func bySize(a, b Point) int { return cmp.Compare(a.Bytes, b.Bytes) }
 
 func (s *search) frontier(shown []Point) *Frontier {
 	f := &Frontier{Points: []Point{s.points[0]}, Candidates: len(s.scored)}
-	place := func(c Candidate) int {
-		return slices.IndexFunc(f.Points, func(p Point) bool { return p.Candidate == c })
+	place := func(q Point) int { // in a tiny model, several levels give the same one
+		return slices.IndexFunc(f.Points, func(p Point) bool { return p.Method == q.Method && p.Cuts == q.Cuts && p.Bytes == q.Bytes })
 	}
 	chosen, ok := s.choose()
 	if !ok { // it shows how far the budget is off
 		chosen = slices.MinFunc(s.points, bySize)
 	}
-	for _, p := range append(shown, chosen) {
-		if p.Refused == "" && place(p.Candidate) < 0 {
+	for _, p := range slices.Insert(shown, 0, chosen) {
+		if p.Refused == "" && place(p) < 0 {
 			f.Points = append(f.Points, p)
 		}
 	}
 	if slices.SortStableFunc(f.Points[1:], func(a, b Point) int { return bySize(b, a) }); ok {
-		f.Chosen = 1 + place(chosen.Candidate)
+		f.Chosen = 1 + place(chosen)
 	}
 	return f
 }

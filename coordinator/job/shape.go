@@ -102,16 +102,17 @@ func (c *checker) unused(d *Data) {
 	}
 }
 
-// The costs of scoring a record, in nanoseconds on one core of a server with AVX-512. They are constants, because a search
-// that measured time would give another model on every machine.
+// The costs of scoring a record, in nanoseconds, fitted to fathom bench serve --protocol engine with AVX-512. They are
+// constants, because a search that measured time would give another model on every machine.
 const (
-	recordCost, columnCost, crossCost = 60, 25, 10
+	recordCost, columnCost, crossCost = 200, 160, 10
 	lookupCost, weightCost            = 15, 1
-	statisticCost                     = 40
+	statisticCost                     = 180
+	listCost                          = 400
 	flopsPerNanosecond                = 50
 )
 
-// PredictionCost estimates the nanoseconds of CPU time that one record takes in a large batch. Lists count as one value.
+// PredictionCost estimates the nanoseconds of CPU time that one record takes in a large batch. All lists count alike.
 func (j *Job) PredictionCost() (int64, error) {
 	plan, err := j.Embedding()
 	if err != nil {
@@ -131,6 +132,9 @@ func (j *Job) PredictionCost() (int64, error) {
 		}
 		for _, name := range f.Cross {
 			read[name] = true
+		}
+		if f.Separator+f.Sequence != "" {
+			cost += listCost
 		}
 		rows := 0
 		for s := range plan.StatisticsOf(i) {

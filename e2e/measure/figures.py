@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from statistics import median
+from statistics import mean, median
 
 import pandas as pd
 from programs import Result, call
@@ -31,29 +31,48 @@ class Shell:
         for file in ALL[data].prepare(self.places).values():
             (self.work / file.name).symlink_to(file)
 
+    def kilobytes(self, model: str) -> float:
+        """The statistics of the publishing gate are no part of a model."""
+        return sum(file.stat().st_size for file in (self.work / model).iterdir() if file.name != "gate.json") / 1000
+
     def auc(self, data: str, model: str) -> float:
         self(f"fathom predict --model {model} --data test.csv --out {model}.csv")
         scores = pd.read_csv(self.work / f"{model}.csv")["prediction"].to_numpy()
         return ALL[data].score(ALL[data].labels(read(self.work / "test.csv")), scores)["score"]
 
 
+def budgets(sh: Shell) -> Iterator[Result]:
+    for name in "amazon", "movielens", "frappe", "anime", "criteo-shaped":
+        d, runs = ALL[name], []
+        (here := Shell(sh.places, sh.work / name)).work.mkdir()
+        here.link(name)
+        here(f"fathom init train.csv --label {d.label} --positive-label {d.positive}")
+        command = "fathom run job.yaml --budget auto" + " --set spec.train.epochs=1" * d.one_pass
+        for seed in 1, 2, 3:
+            found = json.loads(here(f"{command} --set spec.train.seed={seed} --workdir small{seed} -o json"))["frontier"]
+            here(f"fathom export --model small{seed} --point 1 --out full{seed}")
+            plain = next(point for point in found["points"] if point["method"] == "rows and bits")
+            change = here.auc(name, f"small{seed}/artifact") - here.auc(name, f"full{seed}")
+            runs.append((here.kilobytes(f"full{seed}"), plain["artifact_bytes"] / 1000, here.kilobytes(f"small{seed}/artifact"), change))
+        *kilobytes, changes = zip(*runs, strict=True)
+        means = {f"{of}, KB": round(mean(each)) for of, each in zip(("full", "rows and bits", "exported"), kilobytes, strict=True)}
+        yield {"data": name, **means, "change of AUC": mean(changes), "worst change of AUC": min(changes), "command": command}
+
+
 def sizes(sh: Shell) -> Iterator[Result]:
     sh.link("anime")
     sh("fathom init train.csv")
-    search = "spec.search={strategy: ladder, budget: {fraction: 0.1}, rows: [0.25, 0.5, 1], precisions: [int8, int4, int2]}"
     for method, command in {
         "full model": "run job.yaml --workdir full",
-        "serving budget of 20 %": "run job.yaml --budget 20% --workdir fifth",
-        "serving budget of 5 %": "export --checkpoint fifth/checkpoints --serving-budget 5% --out small",
-        "serving budget of 2 %": "export --checkpoint fifth/checkpoints --serving-budget 2% --out tiny",
-        "4 bits per weight": "export --model full/artifact --precision int4 --out int4",
-        "2 bits per weight": "export --model full/artifact --precision int2 --out int2",
-        "dimension search": f"run job.yaml --set '{search}' --workdir searched",
+        "budget auto": "export --model full --serving-budget auto --out auto",
+        "budget of 30 KB": "export --model full --serving-budget 30KB --out tiny",
+        "4 bits per weight": "export --model full --precision int4 --out int4",
+        "dimension 4": "run job.yaml --set spec.model.embedding_dim=4 --set spec.embedding.min_count=3 --workdir four",
+        "the same in 8 bits": "export --model four --precision int8 --out int8",
     }.items():
         sh(f"fathom {command}")
         model = command.split()[-1] + "/artifact" * command.startswith("run")
-        size = sum(file.stat().st_size for file in (sh.work / model).glob("table-*"))
-        yield {"method": method, "tables, KB": round(size / 1000), "AUC": sh.auc("anime", model), "command": f"fathom {command}"}
+        yield {"method": method, "artifact, KB": round(sh.kilobytes(model)), "AUC": sh.auc("anime", model), "command": f"fathom {command}"}
 
 
 def published(sh: Shell) -> Iterator[Result]:
@@ -121,4 +140,4 @@ def require_idle_cores() -> None:
 
 
 TIMED = (training, serving, failures)
-FIGURES = {measure.__name__: measure for measure in (sizes, published, *TIMED)}
+FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, *TIMED)}

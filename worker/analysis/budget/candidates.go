@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/frontier"
@@ -46,7 +45,6 @@ func (c *candidates) score(ctx context.Context, all []frontier.Candidate) (err e
 		c.probed = map[string]*probed{}
 	}
 	for _, one := range all {
-		began := time.Now() // DEBUG
 		p, err := c.point(ctx, one)
 		if err = cmp.Or(ctx.Err(), err); errors.Is(err, errTooSmall) || errors.Is(err, errNoShape) {
 			p = frontier.Point{Refused: err.Error()}
@@ -54,7 +52,6 @@ func (c *candidates) score(ctx context.Context, all []frontier.Candidate) (err e
 			return err
 		}
 		p.Candidate = one
-		debugPoint(p, began) // DEBUG
 		text, err := json.Marshal(p)
 		if err == nil {
 			err = c.store.Put(ctx, one, frontier.PointFile, text)

@@ -46,7 +46,7 @@ func (m *probed) compact(ctx context.Context, p *frontier.Point, j *judge) ([]by
 	r := &report.Budget{Size: p.Budget, Full: report.SizesOf(m.Artifact.Manifest)}
 	ceiling, sized := job.ParseBytes(p.Budget, uint64(r.Full.TableBytes))
 	if r.Limit = int64(ceiling); sized && !strings.HasSuffix(p.Budget, "%") {
-		empty, err := m.fit(ctx, math.MaxInt64, math.Inf(1))
+		empty, err := m.fit(ctx, math.MaxInt64, math.MaxFloat32)
 		if err == nil {
 			_, err = m.pack(p, c, *r, empty, j, j.test.full)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
@@ -161,7 +162,7 @@ var errTooSmall = errors.New("the budget is too small")
 func (m *probed) fit(ctx context.Context, limit int64, share float64) (best []stored, err error) {
 	tried, aim, most := []choice{m.choose(highestPrice)}, float64(limit)*(3+filled)/4, int64(0)
 	for attempt, last := 1, 0.0; ; attempt++ {
-		c := m.within(ctx, &tried, aim, share*m.logLoss)
+		c := m.within(ctx, &tried, aim, share*frontier.Unit(m.logLoss, tried[0].loss))
 		if c.price == last {
 			break
 		}

@@ -80,7 +80,7 @@ func (t *Teacher) importance(n *Net) (tables [][]*moments, total float64) {
 				add(f, n.embeddingColumn(), len(n.Plan.Columns)+h, at, len(of.Fields))
 			}
 		}
-		total += float64(t.loss * float64(b.N))
+		total += float64(t.unit * float64(b.N))
 	}
 	return tables, total
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
@@ -24,6 +25,8 @@ type Teacher struct {
 	lessons, exams []*batch
 	// loss is the model's on the exams, and trust is how far their labels count beside its outputs.
 	loss, trust float64
+	// unit is what other losses are shares of: see frontier.Unit.
+	unit float64
 	// steps is the length of the training after a cut.
 	steps int
 }
@@ -71,6 +74,9 @@ func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set) (t *Teac
 	}
 	t.steps = int(min(max(2*train.Rows()/batchRecords, stepsMin), stepsMax))
 	t.loss, _ = t.examine(t.whole, t.exams)
+	b := t.lessons[0] // the outputs for another record are twice as far off as their mean
+	apart, _ := t.divergence(b, slices.Concat(b.logits[t.head.Logits:], b.logits[:t.head.Logits]))
+	t.unit = max(frontier.Unit(t.loss, apart/(2*b.weight())), tiny)
 	return t, nil
 }
 
@@ -244,5 +250,5 @@ const tiny = 1e-20
 // show that what is missing was overfitted.
 func (t *Teacher) Loss(n *Net) float64 {
 	loss, divergence := t.examine(n, t.exams)
-	return (float64(t.trust*(loss-t.loss)) + float64((1-t.trust)*divergence)) / t.loss
+	return (float64(t.trust*(loss-t.loss)) + float64((1-t.trust)*divergence)) / t.unit
 }

@@ -27,7 +27,7 @@ type trained struct{ weights, gradient, rates, slots []float32 }
 // distance is the divergence on a few held-out records, as a share of the loss.
 func (t *Teacher) distance(n *Net) float64 {
 	_, divergence := t.examine(n, t.exams[:min(12, len(t.exams))])
-	return divergence / t.loss
+	return divergence / t.unit
 }
 
 // tune trains a model on the teacher's outputs, unless that does not bring it closer. The seed draws the lessons.
