@@ -10,9 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/frontier"
 )
 
 // visits writes records whose label depends on the user and the item. Every session is new, and the effect of the ad has a sign.
@@ -48,6 +51,7 @@ type budgetResult struct {
 			LeftOut string `json:"left_out"`
 		}
 	}
+	Frontier  frontier.Frontier
 	IDs       []struct{ Rows, Waiting, Expired int }
 	Baselines []struct {
 		Bytes, Passes float64
@@ -101,7 +105,9 @@ func TestAServingBudgetIsACeilingForTheFiles(t *testing.T) {
 	if got := bytesIn(t, model, "table*"); got > 0.004*full || got < 0.0036*full || got != b.Exported.Bytes || full != b.Full.Bytes {
 		t.Errorf("the tables take %v of %v bytes, and the result says %+v", got, full, b)
 	}
-	if got := fmt.Sprint(b.Tables[2:4]); got != "[{ad 0 harmful} {session 0 nearly always unknown}]" || b.Exported.AUC < b.Full.AUC+0.02 {
+	plain := 1 + slices.IndexFunc(budgetIn(t, r.Stdout.String()).Frontier.Points, func(p frontier.Point) bool { return p.Method == frontier.TablesOnly })
+	said, _ := cli(t, 0, "export", "--model", r.Workdir, "--point", fmt.Sprint(plain), "--out", filepath.Join(t.TempDir(), "plain"), "-o", "json")
+	if got := fmt.Sprint(budgetIn(t, said).Budget.Tables[2:4]); got != "[{ad 0 harmful} {session 0 nearly always unknown}]" || b.Exported.AUC < b.Full.AUC+0.02 {
 		t.Errorf("the ads mislead and the sessions are new, but the result says %+v", b)
 	}
 	if !judge(t, "predict", "--model", model, "--split", "test").AsReported {
@@ -212,7 +218,7 @@ func TestASearchGivesItsWidthsToABudgetAndFallsDue(t *testing.T) {
 	for _, due := range []bool{false, true} {
 		r = start(t, nil, "run", job, "--from", r.Workdir)
 		b := budgetOf(t, r)
-		if said := r.Stdout.String(); strings.Contains(said, "a new search is due") != due || len(b.IDs) == 0 || b.Budget.Tables[0].Name != "user.4" {
+		if said := r.Stdout.String(); strings.Contains(said, "a new search is due") != due || len(b.IDs) == 0 || b.Frontier.Points[0].Fields[0].Dimension != 4 {
 			t.Errorf("a search is due: %t, but the result is %s", due, said)
 		}
 	}

@@ -76,9 +76,9 @@ var layers = map[string][]string{
 	// machine knows the memory that a process may use.
 	"ps/internal/machine": {},
 	// job says which fields have pretrained vectors; the reader of their files is handed in.
-	"ps": {"ps/bucket", "worker/dataset", "ps/internal/relay", "ps/tracing", "ps/internal/machine", "shard", "compute/random", "compute/model", "compute/optim", "compute/supernet", "coordinator/job", "proto", "proto/identity", "ps/wire", "ps/frame", "ps/table", "ps/fsm", "ps/checkpoint", "ps/export", "ps/replica", "coordinator/client"},
+	"ps": {"coordinator/frontier", "ps/bucket", "worker/dataset", "ps/internal/relay", "ps/tracing", "ps/internal/machine", "shard", "compute/random", "compute/model", "compute/optim", "compute/supernet", "coordinator/job", "proto", "proto/identity", "ps/wire", "ps/frame", "ps/table", "ps/fsm", "ps/checkpoint", "ps/export", "ps/replica", "coordinator/client"},
 
-	"coordinator/search": {"compute/kernel", "compute/random", "compute/exact", "compute/supernet", "compute/embedding"},
+	"coordinator/search": {"compute/eval", "compute/kernel", "compute/random", "compute/exact", "compute/supernet", "compute/embedding"},
 	// cost estimates the time of a step.
 	"coordinator/internal/cost":      {},
 	"coordinator/job":                {"coordinator/internal/cost", "compute/kernel", "shard", "proto/text", "compute/supernet", "compute/eval", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding"},
@@ -94,7 +94,7 @@ var layers = map[string][]string{
 
 	"coordinator/internal/stored":     {"ps/checkpoint"},
 	"coordinator/internal/continuous": {"ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
-	"coordinator": {"proto/version", "ps/bucket", "shard", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
+	"coordinator": {"coordinator/frontier", "proto/version", "ps/bucket", "shard", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
 		"coordinator/job", "coordinator/task", "coordinator/placement", "coordinator/internal/monitor", "coordinator/internal/continuous", "coordinator/internal/stored", "coordinator/store", "coordinator/client", "ps/checkpoint", "ps/newfile",
 		"coordinator/internal/firstpass",
 		"ps/fsm", "ps/table"}, // the schema that begins the log of a shard
@@ -124,13 +124,15 @@ var layers = map[string][]string{
 	"worker": {"ps/bucket", "ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
 		"ps/wire", "ps/client", "coordinator/job", "coordinator/search", "coordinator/client", "worker/dataset", "worker/trainer"},
 
-	"worker/scoring":  {"worker/scoring/engine", "worker/dataset"},
-	"deploy/plan":     {"coordinator/job"},
-	"deploy/certs":    {"proto/identity"},
-	"deploy/image":    {},
-	"cmd/image":       {"deploy/image"},
-	"deploy/manifest": {"proto/identity", "coordinator/job"},
-	"deploy/scale":    {},
+	"worker/scoring":                   {"worker/scoring/engine", "worker/dataset"},
+	"coordinator/frontier":             {"compute/eval", "compute/kernel", "ps/checkpoint", "coordinator/job"},
+	"worker/analysis/internal/distill": {"worker/artifact/untrained", "worker/artifact", "coordinator/job", "compute/embedding", "worker/analysis/probe", "worker/trainer", "compute/optim", "worker/dataset", "coordinator/frontier", "compute/kernel", "shard", "compute/gemm", "ps/client", "compute/model", "compute/random"},
+	"deploy/plan":                      {"coordinator/job"},
+	"deploy/certs":                     {"proto/identity"},
+	"deploy/image":                     {},
+	"cmd/image":                        {"deploy/image"},
+	"deploy/manifest":                  {"proto/identity", "coordinator/job"},
+	"deploy/scale":                     {},
 	// launch brings the objects into a cluster and asks the job's coordinators there; launchtest is
 	// an API server for its tests.
 	"deploy/launch":            {"proto", "proto/text", "proto/identity", "deploy/certs", "deploy/manifest", "deploy/launch/launchtest", "coordinator/client", "coordinator/job"},
@@ -172,7 +174,7 @@ var layers = map[string][]string{
 	"cmd/internal/reporting/runs":        {"coordinator/report", "ps/newfile"},
 	"cmd/internal/reporting/tensorboard": {"coordinator/report/jobtest", "proto/text/show", "proto"},
 	"cmd/internal/reporting/live":        {"coordinator/report/jobtest", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/reporting/runs", "proto/text/show", "coordinator/client", "proto"},
-	"coordinator/report": {"ps/bucket", "ps/checkpoint", "coordinator/report/jobtest", "worker/artifact", "proto/text/show", "proto/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
+	"coordinator/report": {"coordinator/frontier", "ps/bucket", "ps/checkpoint", "coordinator/report/jobtest", "worker/artifact", "proto/text/show", "proto/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
 		"proto", "proto/text", "ps/export", "ps/newfile", "shard", "worker/dataset"},
 	"cmd/internal/reporting/progress": {"coordinator/report", "proto/text/show", "proto", "worker/dataset"},
 	// matrix is the algebra of looking into models, diagnose what is found there.
@@ -182,9 +184,9 @@ var layers = map[string][]string{
 	"worker/analysis/probe": {"compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
 	"worker/analysis/explain": {"worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
-	"worker/analysis/budget": {"worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
+	"worker/analysis/budget": {"worker/artifact/untrained", "proto", "compute/eval", "worker/analysis/internal/distill", "coordinator/frontier", "ps/table", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
-	"cmd/internal/analysis/quantize": {"worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
+	"cmd/internal/analysis/quantize": {"worker/analysis/budget", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"worker/analysis/linear", "coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
 	"cmd/internal/inference/predict": {"worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
@@ -207,7 +209,7 @@ var layers = map[string][]string{
 	"worker/analysis/gate": {"compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
-	"worker/finish": {"compute/gemm", "coordinator/job", "coordinator/report", "proto", "proto/fault", "proto/text",
+	"worker/finish": {"coordinator/frontier", "compute/gemm", "coordinator/job", "coordinator/report", "proto", "proto/fault", "proto/text",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/budget", "worker/analysis/explain", "worker/analysis/gate", "worker/artifact", "worker/dataset"},
 	"coordinator/publish": {"coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/gate", "worker/artifact", "worker/dataset", "worker/finish"},
@@ -218,7 +220,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/embedded": {"coordinator", "coordinator/store", "deploy/certs", "proto/identity"},
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
-	"cmd/cli": {"worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
+	"cmd/cli": {"coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
 		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/publish", "worker/analysis/gate", "cmd/internal/training/hashes",
 		"coordinator/report/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",

@@ -150,8 +150,9 @@ func precise(format string, m Measure) string {
 	return fmt.Sprintf(format, float64(m))
 }
 
-// tableRows lists the largest tables, with names of at most so many characters.
-func (b *Budget) tableRows(most, nameWidth int) [][]string {
+// tableRows lists the largest tables.
+func (b *Budget) tableRows() [][]string {
+	const most, nameWidth = 20, 60
 	rows := [][]string{{"largest tables", "rows", "kept", "width", "bits a row", "size"}}
 	sorted := slices.SortedStableFunc(slices.Values(b.Tables), func(x, y BudgetTable) int { return cmp.Compare(y.Bytes, x.Bytes) })
 	for _, t := range sorted[:min(most, len(sorted))] {

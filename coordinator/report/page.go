@@ -167,7 +167,7 @@ func newSection(run *Run) section {
 		s.Simple, s.SimpleNotes, s.Importance = r.comparisonRows(), r.comparisonNotes(), r.Importance.chart(featuresShown)
 	}
 	if b := r.Budget; b != nil {
-		s.Small, s.SmallNotes = [][][]string{b.modelRows(), b.tableRows(20, 60)}, append(b.notes(), "All other scores on this page are those of the full model.")
+		s.Small, s.SmallNotes = [][][]string{b.modelRows(), b.tableRows()}, append(b.notes(), "All other scores on this page are those of the full model.")
 	}
 	if r.Frontier != nil {
 		s.addFrontier(r.Frontier)

@@ -45,7 +45,7 @@ func (t *Teacher) Supernet() (*Net, error) {
 		}
 		before := n.Shape
 		n.rotate(axes, tables, principal(of))
-		if _, divergence := t.examine(n, t.lessons[:1]); divergence < tolerance*t.loss {
+		if _, divergence := t.examine(n, t.lessons[:1]); divergence < tolerance {
 			return true
 		}
 		n.Shape = before
@@ -53,12 +53,12 @@ func (t *Teacher) Supernet() (*Net, error) {
 	}
 	var together []int
 	for i := range all {
-		if all[i] != nil && all[i][c].dim == n.Plan.Columns[c].Width && !try(1e-10, i) {
+		if all[i] != nil && all[i][c].dim == n.Plan.Columns[c].Width && !try(1e-10*t.loss, i) {
 			together = append(together, i)
 		}
 	}
 	if len(together) > 1 {
-		try(1e-6, together...)
+		try(1e-6*t.unit, together...)
 	}
 	return n, nil
 }
