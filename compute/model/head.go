@@ -30,6 +30,8 @@ type Head struct {
 	Imputes bool
 
 	tasks []headTask
+	// negativeRate is that of Calibrate.
+	negativeRate float32
 }
 
 // Output is a named part of the predictions for a record.
@@ -64,7 +66,7 @@ const Prediction = "prediction"
 
 // NewHead checks tasks with their defaults filled in. An error begins with the setting that is at fault.
 func NewHead(tasks []Task) (*Head, error) {
-	h := &Head{Plain: len(tasks) == 0}
+	h := &Head{Plain: len(tasks) == 0, negativeRate: 1}
 	if h.Plain {
 		tasks = []Task{Task{Name: Prediction}.WithDefaults()}
 	}
@@ -124,6 +126,16 @@ func (h *Head) addOutput(o Output) error {
 	return nil
 }
 
+// ForLabel returns a Head whose predictions include the calibration of a job's single label, and undo its negative sampling.
+// Named tasks have their own calibrations and train with weighted negatives, so they stay as they are.
+func (h Head) ForLabel(slope, offset, negativeRate float32) *Head {
+	if h.Plain {
+		h.tasks = slices.Clone(h.tasks)
+		h.tasks[0].slope, h.tasks[0].shift, h.negativeRate = cmp.Or(slope, 1), offset, negativeRate
+	}
+	return &h
+}
+
 // Named returns the number of an output, or -1.
 func (h *Head) Named(name string) int {
 	return slices.IndexFunc(h.Outputs, func(o Output) bool { return o.Name == name })
@@ -166,6 +178,7 @@ func (h *Head) Predict(dst, logits []float32) []float32 {
 			}
 		}
 	}
+	Calibrate(dst, h.negativeRate)
 	return dst
 }
 
@@ -181,6 +194,10 @@ func (h *Head) Graph(g *graph.Graph, logits graph.Value) []graph.Value {
 		if outputs[t.own] = t.graph(g, g.Do("Add", g.Do("Mul", z, g.Scalar(t.slope)), g.Scalar(t.shift))); t.given >= 0 {
 			outputs[k] = g.Do("Mul", outputs[t.own], outputs[t.given])
 		}
+	}
+	if h.negativeRate != 1 {
+		kept := g.Do("Mul", outputs[0], g.Scalar(h.negativeRate))
+		outputs[0] = g.Do("Div", kept, g.Do("Add", kept, g.Do("Sub", g.Scalar(1), outputs[0])))
 	}
 	return outputs
 }

@@ -69,7 +69,7 @@ func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version 
 	return acc, t.scan(ctx, split, version, parts(lo, hi, o.Share), func(s *slot, _ int64) error {
 		for i := range acc {
 			see(s, i, i > 0)
-			t.head.MeasureWeighted(acc[i], t.score(s, t.negativeRate()), s.data.Truth(0, s.data.N), s.data.Samples, s.data.Groups)
+			t.head.MeasureWeighted(acc[i], t.score(s, t.head), s.data.Truth(0, s.data.N), s.data.Samples, s.data.Groups)
 		}
 		return nil
 	})

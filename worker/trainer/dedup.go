@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"math/bits"
 	"slices"
 
@@ -156,12 +157,7 @@ func (d *dedup) sort() {
 // sortBucket sorts a bucket, which is small unless the keys are no hashes.
 func sortBucket(s []entry) {
 	if len(s) > 24 {
-		slices.SortFunc(s, func(a, b entry) int {
-			if a.key < b.key {
-				return -1
-			}
-			return 1 // keys differ
-		})
+		slices.SortFunc(s, func(a, b entry) int { return cmp.Compare(a.key, b.key) })
 		return
 	}
 	for i := 1; i < len(s); i++ {

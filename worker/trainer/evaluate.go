@@ -25,11 +25,11 @@ func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo
 		}
 		return acc, t.evaluateRanks(ctx, acc, split, version, pieces(lo, hi), func(s *slot) { t.gather(s, false) })
 	}
-	negatives := t.negativeRate()
-	if split == "train" {
-		negatives = 1
+	head := t.head
+	if c := t.cfg.Job.Spec.Calibration; split == "train" {
+		head = head.ForLabel(c.Slope, c.Offset, 1)
 	}
-	err := t.predict(ctx, split, version, lo, hi, negatives, func(_ int64, probabilities []float32, b *dataset.Batch) error {
+	err := t.predict(ctx, split, version, lo, hi, head, func(_ int64, probabilities []float32, b *dataset.Batch) error {
 		t.head.MeasureWeighted(acc, probabilities, b.Truth(0, b.N), b.Samples, b.Groups)
 		return nil
 	})
@@ -40,18 +40,17 @@ func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo
 // split, part by part in the order of the files; first is the number of the first row
 // of the part. f must not keep its arguments. With tasks, it gets the predictions of the job's Head.
 func (t *Trainer) Predict(ctx context.Context, split string, version uint64, lo, hi int64, f func(first int64, probabilities []float32, b *dataset.Batch) error) error {
-	return t.predict(ctx, split, version, lo, hi, t.negativeRate(), f)
+	return t.predict(ctx, split, version, lo, hi, t.head, f)
 }
 
 // SetData gives a Trainer that only scores other data. It keeps its buffers.
 func (t *Trainer) SetData(data *dataset.Set) { t.cfg.Data, t.ranker = data, nil }
 
-// predict is Predict for samples that the model's odds fit when they are multiplied with
-// negatives.
-func (t *Trainer) predict(ctx context.Context, split string, version uint64, lo, hi int64, negatives float32, f func(first int64, probabilities []float32, b *dataset.Batch) error) error {
+// predict is Predict with a given Head.
+func (t *Trainer) predict(ctx context.Context, split string, version uint64, lo, hi int64, head *model.Head, f func(first int64, probabilities []float32, b *dataset.Batch) error) error {
 	return t.scan(ctx, split, version, pieces(lo, hi), func(s *slot, first int64) error {
 		t.gather(s, false)
-		for i, p := range t.score(s, negatives) {
+		for i, p := range t.score(s, head) {
 			if p-p != 0 {
 				return fmt.Errorf("the score of %s is not a number at version %d: check the numeric fields for extreme values", t.locate(ctx, split, first+int64(i/t.head.Width)), version)
 			}
@@ -74,17 +73,9 @@ func (t *Trainer) locate(ctx context.Context, split string, row int64) string {
 
 func (t *Trainer) negativeRate() float32 { return float32(t.cfg.Job.Spec.Data.NegativeRate) }
 
-// score returns the probabilities of the model's input, valid until the next call. Their
-// odds are multiplied with negatives.
-func (t *Trainer) score(s *slot, negatives float32) []float32 {
-	if !t.head.Plain {
-		t.probs = t.head.Predict(t.probs, t.forward(s, false))
-		return t.probs
-	}
-	logits := t.calibrated(t.forward(s, false), t.cfg.Job.Spec.Calibration)
-	t.probs = grow(t.probs, len(logits))
-	model.Probabilities(t.probs, logits)
-	model.Calibrate(t.probs, negatives)
+// score returns the predictions for the model's input, valid until the next call.
+func (t *Trainer) score(s *slot, head *model.Head) []float32 {
+	t.probs = head.Predict(t.probs, t.forward(s, false))
 	return t.probs
 }
 

@@ -20,8 +20,8 @@ func (t *Trainer) addSubstitutes() {
 }
 
 // embeddingAt is where the embedding stands in the rows of a table.
-func (o substitutes) embeddingAt(table int) (off, width int) {
-	for _, c := range o.plan.Tables[table].Columns {
+func embeddingAt(table *embedding.Table) (off, width int) {
+	for _, c := range table.Columns {
 		if c.Name == model.Embedding {
 			return off, c.Width
 		}
@@ -39,7 +39,7 @@ func (o substitutes) open(s *slot, _ [][]float32, _ bool) {
 		if len(r.seen) == 0 {
 			r.seen = append(r.seen, r.values...)
 		}
-		off, width := o.embeddingAt(i)
+		off, width := embeddingAt(&o.plan.Tables[i])
 		from := r.values[r.oov*r.width+off:][:width]
 		r.replaced = r.replaced[:0]
 		for u := range r.unique.Keys {
@@ -64,7 +64,7 @@ func (o substitutes) gradient(s *slot, _ [][]float32) {
 		if r.oov < 0 {
 			continue
 		}
-		off, width := o.embeddingAt(i)
+		off, width := embeddingAt(&o.plan.Tables[i])
 		to := r.grads[r.oov*r.width+off:][:width]
 		for _, u := range r.replaced {
 			kernel.Add(to, r.grads[u*r.width+off:][:width])
@@ -73,10 +73,5 @@ func (o substitutes) gradient(s *slot, _ [][]float32) {
 }
 
 func zero(v []float32) bool {
-	for _, x := range v {
-		if x != 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(v, func(x float32) bool { return x != 0 })
 }

@@ -140,14 +140,9 @@ func (t *Trainer) round(s *slot) {
 		if precision == embedding.F32 {
 			continue
 		}
-		r, off := &s.tables[i], 0
-		for _, c := range t.plan.Tables[i].Columns {
-			if c.Name == model.Embedding {
-				for at := off; at < len(r.values); at += r.width {
-					embedding.Round(precision, r.values[at:at+c.Width])
-				}
-			}
-			off += c.Width
+		r := &s.tables[i]
+		for at, width := embeddingAt(&t.plan.Tables[i]); width > 0 && at < len(r.values); at += r.width {
+			embedding.Round(precision, r.values[at:at+width])
 		}
 	}
 }
@@ -178,11 +173,11 @@ func (s *slot) clearGradients() {
 	}
 }
 
-// planned returns the slot's rows as the plan takes them.
-func (s *slot) planned() []embedding.TableRows {
-	rows := make([]embedding.TableRows, len(s.tables))
-	for i := range s.tables {
-		r := &s.tables[i]
+// planned returns the rows of some tables as the plan takes them.
+func planned(tables []tableRows) []embedding.TableRows {
+	rows := make([]embedding.TableRows, len(tables))
+	for i := range tables {
+		r := &tables[i]
 		rows[i] = embedding.TableRows{Values: r.visible(), Index: r.unique.Index, Grads: r.grads}
 	}
 	return rows
@@ -191,7 +186,7 @@ func (s *slot) planned() []embedding.TableRows {
 // gatherRows fills the model's input with what it sees of the slot's rows.
 func (t *Trainer) gatherRows(s *slot) {
 	if t.input = t.plan.Room(t.input, s.samples()); !t.plain {
-		t.plan.Gather(t.input, s.samples(), s.planned())
+		t.plan.Gather(t.input, s.samples(), planned(s.tables))
 		return
 	}
 	r, fields := &s.tables[0], s.data.Fields
@@ -203,7 +198,7 @@ func (t *Trainer) gatherRows(s *slot) {
 // scatterRows is the backward pass of gatherRows.
 func (t *Trainer) scatterRows(s *slot) {
 	if !t.plain {
-		t.plan.Scatter(s.planned(), s.samples(), t.dInput)
+		t.plan.Scatter(planned(s.tables), s.samples(), t.dInput)
 		return
 	}
 	r, fields := &s.tables[0], s.data.Fields

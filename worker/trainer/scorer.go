@@ -60,7 +60,7 @@ func (s *Scorer) Score(ctx context.Context, r *dataset.Records) ([]float32, erro
 	if err := s.gather(ctx, r); err != nil {
 		return nil, err
 	}
-	scores := s.t.score(&s.s, s.t.negativeRate())
+	scores := s.t.score(&s.s, s.t.head)
 	for i, p := range scores {
 		if p-p != 0 {
 			return nil, notFinite(i / s.t.head.Width)

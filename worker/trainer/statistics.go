@@ -91,20 +91,10 @@ func (t *Trainer) findCounters(s *slot) {
 	}
 }
 
-// planned returns the counters as the plan takes them.
-func (c *statistics) planned() []embedding.TableRows {
-	rows := make([]embedding.TableRows, len(c.counters))
-	for i := range c.counters {
-		r := &c.counters[i]
-		rows[i] = embedding.TableRows{Values: r.values, Index: r.unique.Index, Grads: r.grads}
-	}
-	return rows
-}
-
 // weigh computes the statistics of a slot's samples from the counters that it has pulled.
 func (t *Trainer) weigh(s *slot) {
 	if c := &s.statistics; len(c.counters) > 0 && !c.recalled {
-		t.plan.Weigh(s.samples(), c.read, c.planned(), c.folds)
+		t.plan.Weigh(s.samples(), c.read, planned(c.counters), c.folds)
 		if c.cache != nil {
 			c.cache.keep(s.samples(), c.records)
 		}
@@ -127,9 +117,9 @@ func (t *Trainer) tally(s *slot) {
 		}
 	}
 	if c.counts && t.cfg.Job.Spec.Data.Rules >= job.RulesRecords {
-		t.plan.TallyWeighted(c.planned(), c.read, s.data.Truth(0, s.data.N), s.data.Samples, c.folds)
+		t.plan.TallyWeighted(planned(c.counters), c.read, s.data.Truth(0, s.data.N), s.data.Samples, c.folds)
 	} else if c.counts {
-		t.plan.Tally(c.planned(), c.read, s.data.Labels, c.folds)
+		t.plan.Tally(planned(c.counters), c.read, s.data.Labels, c.folds)
 	}
 }
 

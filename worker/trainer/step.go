@@ -120,10 +120,7 @@ func (t *Trainer) sampleWeights(b *dataset.Batch) []float32 {
 	}
 	t.weights = grow(t.weights, b.N)
 	for i, y := range b.Labels {
-		t.weights[i] = 1
-		if len(b.Samples) > 0 {
-			t.weights[i] = b.Samples[i]
-		}
+		t.weights[i] = b.Weight(i)
 		if y == label {
 			t.weights[i] *= factor
 		}

@@ -128,7 +128,8 @@ func build(cfg Config, train *dataset.Split) (*Trainer, error) {
 		return nil, fmt.Errorf("plan the embedding: %w", err)
 	}
 	model.OnlyDimensions(net, plan.Used())
-	t := &Trainer{cfg: cfg, train: train, steps: sequence(cfg.Job, train), net: net, head: cfg.Job.Head(), columns: net.Columns(), plan: plan, plain: plan.Plain()}
+	t := &Trainer{cfg: cfg, train: train, steps: sequence(cfg.Job, train), net: net, columns: net.Columns(), plan: plan, plain: plan.Plain()}
+	t.head = cfg.Job.Head().ForLabel(cfg.Job.Spec.Calibration.Slope, cfg.Job.Spec.Calibration.Offset, t.negativeRate())
 	if train != nil {
 		t.order = train.Order(cfg.Job)
 	}

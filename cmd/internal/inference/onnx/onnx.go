@@ -124,11 +124,8 @@ func (b *builder) tensors(lo, hi int) []graph.Value {
 
 // outputs adds the predictions.
 func (b *builder) outputs(logits graph.Value) {
-	head := b.job.Head()
-	if head.Plain {
-		b.Output(Output, b.probability(logits), graph.Float32, "n")
-		return
-	}
+	s := &b.job.Spec
+	head := b.job.Head().ForLabel(s.Calibration.Slope, s.Calibration.Offset, float32(s.Data.NegativeRate))
 	for k, v := range head.Graph(b.Graph, logits) {
 		if head.Retrieval != nil && k > 0 {
 			b.Output(head.Retrieval.Name+[]string{".user", ".item"}[k-1], v, graph.Float32, "n", strconv.Itoa(head.Logits/2))
@@ -138,18 +135,4 @@ func (b *builder) outputs(logits graph.Value) {
 			b.Output(o.Name, v, graph.Float32, "n", strconv.Itoa(o.Size))
 		}
 	}
-}
-
-// probability is that of the data as they were, where negatives were left out of training:
-// model.Calibrate.
-func (b *builder) probability(logits graph.Value) graph.Value {
-	if c := b.job.Spec.Calibration; c.Slope != 0 {
-		logits = b.Do("Add", b.Do("Mul", logits, b.Scalar(c.Slope)), b.Scalar(c.Offset))
-	}
-	p := b.Do("Sigmoid", b.Reshape(logits, -1))
-	if rate := float32(b.job.Spec.Data.NegativeRate); rate != 1 {
-		kept := b.Do("Mul", p, b.Scalar(rate))
-		p = b.Do("Div", kept, b.Do("Add", kept, b.Do("Sub", b.Scalar(1), p)))
-	}
-	return p
 }
