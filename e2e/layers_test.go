@@ -100,14 +100,14 @@ var layers = map[string][]string{
 		"ps/fsm", "ps/table"}, // the schema that begins the log of a shard
 
 	// These read columns of Parquet and Arrow files as Arrow arrays.
-	"worker/dataset/internal/parquet":     {"worker/dataset/internal/arrowipc", "worker/dataset/internal/columnstest"},
+	"worker/dataset/internal/parquet":     {"worker/internal/parallel", "worker/dataset/internal/arrowipc", "worker/dataset/internal/columnstest"},
 	"worker/dataset/internal/arrowipc":    {"worker/dataset/internal/columnstest"},
 	"worker/dataset/internal/columnstest": {}, // columns of all types, for their tests
 	// place finds and opens files of data, wherever they lie.
-	"worker/dataset/internal/place": {"ps/bucket", "worker/dataset/internal/delta"},
+	"worker/dataset/internal/place": {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/delta"},
 	"worker/dataset/internal/delta": {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
-	"worker/dataset":                    {"worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
+	"worker/dataset":                    {"worker/internal/parallel", "worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
 	"worker/dataset/internal/block":     {"compute/kernel", "shard"},
 	"worker/dataset/internal/cells":     {"worker/dataset/internal/fault"},
 	"worker/dataset/internal/derive":    {"coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/fault"},
@@ -124,13 +124,14 @@ var layers = map[string][]string{
 	"worker": {"ps/bucket", "ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
 		"ps/wire", "ps/client", "coordinator/job", "coordinator/search", "coordinator/client", "worker/dataset", "worker/trainer"},
 
-	"worker/scoring":  {"worker/scoring/engine", "worker/dataset"},
-	"deploy/plan":     {"coordinator/job"},
-	"deploy/certs":    {"proto/identity"},
-	"deploy/image":    {},
-	"cmd/image":       {"deploy/image"},
-	"deploy/manifest": {"proto/identity", "coordinator/job"},
-	"deploy/scale":    {},
+	"worker/scoring":           {"worker/scoring/engine", "worker/dataset"},
+	"worker/internal/parallel": {},
+	"deploy/plan":              {"coordinator/job"},
+	"deploy/certs":             {"proto/identity"},
+	"deploy/image":             {},
+	"cmd/image":                {"deploy/image"},
+	"deploy/manifest":          {"proto/identity", "coordinator/job"},
+	"deploy/scale":             {},
 	// launch brings the objects into a cluster and asks the job's coordinators there; launchtest is
 	// an API server for its tests.
 	"deploy/launch":            {"proto", "proto/text", "proto/identity", "deploy/certs", "deploy/manifest", "deploy/launch/launchtest", "coordinator/client", "coordinator/job"},
@@ -179,7 +180,7 @@ var layers = map[string][]string{
 	"worker/analysis/matrix": {},
 	"worker/analysis/linear": {"compute/kernel"},
 	// probe scores records with changed models, for diagnose and for quantize, which stores embeddings in fewer bits.
-	"worker/analysis/probe": {"compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"worker/analysis/probe": {"worker/internal/parallel", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
 	"worker/analysis/explain": {"worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
 	"worker/analysis/budget": {"worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
@@ -187,7 +188,7 @@ var layers = map[string][]string{
 	"cmd/internal/analysis/quantize": {"worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"worker/analysis/linear", "coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
-	"cmd/internal/inference/predict": {"worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
+	"cmd/internal/inference/predict": {"worker/analysis/probe", "worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
 		"worker/dataset", "worker/trainer"},
 	// untrained writes models with random weights, for tests and measurements.
 	"worker/artifact/untrained": {"worker/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},

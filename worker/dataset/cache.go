@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"container/list"
 	"context"
 	"errors"
 	"sync"
@@ -24,14 +25,13 @@ type cache struct {
 	// mu guards what follows and every unit's entry.
 	mu   sync.Mutex
 	used int64
-	// root is the head of the ring of cached units: root.next was used last.
-	root entry
+	// recent has the cached entries, the one that was used last in front.
+	recent list.List
 }
 
 // entry is a unit's place in the cache.
 type entry struct {
-	unit       *unit
-	prev, next *entry
+	place *list.Element
 	// block is nil when the unit is not cached.
 	block *block.Block
 	// loading is not nil while someone decodes the unit; closed when done.
@@ -39,21 +39,17 @@ type entry struct {
 }
 
 func newCache(capacity int64, decode func(context.Context, *unit) (*block.Block, error)) *cache {
-	c := &cache{capacity: capacity, decode: decode}
-	c.root.prev, c.root.next = &c.root, &c.root
-	return c
+	return &cache{capacity: capacity, decode: decode}
 }
 
 // peek returns the unit's block if it is cached.
 func (c *cache) peek(u *unit) *block.Block {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if u.entry.block == nil {
-		return nil
+	if u.entry.block != nil {
+		c.hits.Add(1)
+		c.recent.MoveToFront(u.entry.place)
 	}
-	c.hits.Add(1)
-	c.unlink(&u.entry)
-	c.link(&u.entry)
 	return u.entry.block
 }
 
@@ -118,36 +114,22 @@ func (c *cache) offer(u *unit, b *block.Block) bool {
 // it again for every read. mu is held.
 func (c *cache) insert(u *unit, b *block.Block) {
 	size := b.Bytes()
-	for c.used+size > c.capacity && c.root.prev != &c.root {
-		old := c.root.prev
-		c.unlink(old)
+	for c.used+size > c.capacity && c.recent.Len() > 0 {
+		old := c.recent.Remove(c.recent.Back()).(*entry)
 		c.used -= old.block.Bytes()
 		old.block = nil
 		c.evictions.Add(1)
 	}
-	u.entry.unit, u.entry.block = u, b
+	u.entry.place, u.entry.block = c.recent.PushFront(&u.entry), b
 	c.used += size
-	c.link(&u.entry)
-}
-
-func (c *cache) link(e *entry) {
-	e.prev, e.next = &c.root, c.root.next
-	e.prev.next, e.next.prev = e, e
-}
-
-func (c *cache) unlink(e *entry) {
-	e.prev.next, e.next.prev = e.next, e.prev
-	e.prev, e.next = nil, nil
 }
 
 // drop empties the cache.
 func (c *cache) drop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for c.root.prev != &c.root {
-		old := c.root.prev
-		c.unlink(old)
-		old.block = nil
+	for c.recent.Len() > 0 {
+		c.recent.Remove(c.recent.Back()).(*entry).block = nil
 	}
 	c.used = 0
 }

@@ -45,22 +45,15 @@ type Set struct {
 	badRecords   int64
 	repeated     []Notice // see noteRepeated
 	members      []Notice // about those of JSON Lines
-	hints        hints
-	survey       survey
-	chooses      bool // see job.Data.ChoosesIdentity
+	found        findings // of all units
+	chooses      bool     // see job.Data.ChoosesIdentity
 	weighing     weighing
 	vocabulary   *vocabulary
 	begun        []begun
 	items        *Items
 	uncatalogued []Notice
-	odd          []*fault.Tally // in the order in which they were found
-	// zero and minus are where the labels 0 and -1 are first, labelled reports whether
-	// there is any label.
-	zero, minus *fault.InputError
-	labelled    bool
-	others      []string // the first labels beside the positive one, quoted
-	log         *slog.Logger
-	visit       func(*Batch) // see VisitTest
+	log          *slog.Logger
+	visit        func(*Batch) // see VisitTest
 
 	// What follows is nil unless the set is of a Pass. told is what its index says.
 	parked     *source.Parked
@@ -97,7 +90,7 @@ func openIdentified(ctx context.Context, d job.Data, log *slog.Logger) (*Set, er
 		s.weighing, err = s.foundWeights(), s.fit(s.foundFits())
 	}
 	if err == nil {
-		s.digest = s.computeDigest(d)
+		s.digest = s.computeDigest()
 		err = s.readItems(ctx, d)
 	}
 	if err != nil {
@@ -211,12 +204,8 @@ func (s *Set) addFiles(ctx context.Context, d job.Data, sources map[string][]sou
 		if err != nil {
 			return err
 		}
-		for _, f := range files {
-			src, err := source.Open(f, d, s.schema)
-			if err != nil {
-				return err
-			}
-			sources[name] = append(sources[name], src)
+		if sources[name], err = source.OpenAll(files, d, s.schema); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -307,13 +296,9 @@ func (s *Set) Split(name string) (*Split, bool) {
 func (s *Set) BadRecords() int64 { return s.badRecords }
 
 // computeDigest hashes the schema and every unit's sum.
-func (s *Set) computeDigest(d job.Data) string {
+func (s *Set) computeDigest() string {
 	h := xxh3.New()
-	fields := d.Fields
-	if len(fields) == 0 {
-		fields = synthetic.Fields(*d.Synthetic)
-	}
-	fields = job.Data{Fields: fields}.WithoutFits().Fields
+	fields := job.Data{Fields: s.fields}.WithoutFits().Fields
 	for i := range fields {
 		fields[i].Vectors = nil
 	}

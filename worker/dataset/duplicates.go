@@ -179,7 +179,7 @@ func (s *Set) mustRetry(of *survey) bool {
 
 // duplicateNotices report copies within the training split, and records of other splits that it has, too.
 func (s *Set) duplicateNotices() (all []Notice) {
-	train := s.survey.repeats(trainingOnly)
+	train := s.found.Survey.repeats(trainingOnly)
 	natural := train.natural(s.schema)
 	if share := train.later / train.sampled; !natural && share >= 0.05 && train.chance >= 5 && train.differing < train.chance/8 {
 		advice := "copies count as more weight, so oversampled labels raise the predictions; remove them if that is not intended"
@@ -192,7 +192,7 @@ func (s *Set) duplicateNotices() (all []Notice) {
 		if split == 0 || slices.ContainsFunc(s.repeated, func(n Notice) bool { return n.Split == name }) {
 			continue
 		}
-		if share := s.survey.overlap(split, train, natural); share >= 0.01 {
+		if share := s.found.Survey.overlap(split, train, natural); share >= 0.01 {
 			all = append(all, Notice{Split: name, Text: fmt.Sprintf(
 				"%s of the records of %s duplicate training records, so its score may look better than the model is: remove the overlap between the splits", percent(share), name)})
 		}

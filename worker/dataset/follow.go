@@ -34,22 +34,17 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 	in := source.NewFiles(slog.Default())
 	defer in.Close() // read only
 	taken := map[string]bool{}
-	for _, p := range slices.Concat(d.Valid, d.Test, d.Catalog) {
-		found, err := there(ctx, in, d, p)
-		if err != nil {
-			return nil, err
-		}
-		for _, f := range found {
-			taken[f.Name] = true
-		}
-	}
+	others := slices.Concat(d.Valid, d.Test, d.Catalog)
 	var all []Arrived
-	for _, p := range d.Train {
-		found, err := there(ctx, in, d, p)
-		if err != nil {
+	for i, p := range slices.Concat(others, d.Train) {
+		found, err := in.Find(ctx, d.Root, p, d.Rules < job.RulesNormal)
+		if errors.As(err, new(place.None)) {
+			continue
+		} else if err != nil {
 			return nil, err
 		}
 		for _, f := range found {
+			taken[f.Name] = taken[f.Name] || i < len(others)
 			if taken[f.Name] || f.Size == 0 || slices.Contains(unfinished, path.Ext(f.Name)) {
 				continue
 			}
@@ -62,13 +57,4 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 		}
 	}
 	return all, nil
-}
-
-// there finds the files that a pattern names, if any.
-func there(ctx context.Context, in *place.Files, d job.Data, pattern string) ([]place.File, error) {
-	found, err := in.Find(ctx, d.Root, pattern, d.Rules < job.RulesNormal)
-	if none := (place.None{}); errors.As(err, &none) {
-		return nil, nil
-	}
-	return found, err
 }

@@ -47,7 +47,7 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 			units = append(units, &unit{Unit: u, split: name, number: len(units)})
 		}
 		if !s.schema.HeldOut(name) {
-			s.merge(source.Oddities(src))
+			s.found.merge(source.Oddities(src))
 		}
 	}
 	s.noteStructs(sources)
@@ -59,7 +59,7 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 			return err
 		}
 	}
-	if name == "train" && s.mustRetry(&s.survey) {
+	if name == "train" && s.mustRetry(&s.found.Survey) {
 		return errNatural
 	}
 	return s.checkSplit(name, units, sources)
@@ -102,7 +102,7 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 		return &InputError{Msg: msg}
 	}
 	if name == "train" && s.schema.Positive != nil && p.positives == 0 {
-		return &InputError{Msg: fmt.Sprintf("no label of data.train is 1 by data.positive_label, %q (there are: %s)", s.schema.Positive.Text, strings.Join(s.others, ", "))}
+		return &InputError{Msg: fmt.Sprintf("no label of data.train is 1 by data.positive_label, %q (there are: %s)", s.schema.Positive.Text, strings.Join(s.found.Others, ", "))}
 	}
 	return nil
 }

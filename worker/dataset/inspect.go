@@ -8,6 +8,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
+	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
@@ -155,18 +156,12 @@ func inferFields(ctx context.Context, d job.Data, log *slog.Logger) ([]job.Field
 // describe goes over a split's records once more, for their values.
 func (s *Set) describe(ctx context.Context, p *Split) ([]FieldReport, error) {
 	stats := make([]fieldStats, len(s.schema.Fields))
-	e := encode.New(s.schema)
 	for _, u := range p.units {
-		e.Begin(u.split, u.number, u.Records)
-		err := u.Src.Load(ctx, u.Unit, func(r *cells.Records) error {
-			if _, err := e.Encode(r); err != nil {
-				return err
-			}
+		_, err := s.load(ctx, u, func(e *encode.Encoder, _ []fault.Record, r *cells.Records) {
 			for i := range stats {
 				f := &s.schema.Fields[i]
 				stats[i].add(f, s.schema, &e.Cols[i], e.Bad, r.Rec.Column(1+f.Col))
 			}
-			return context.Cause(ctx)
 		})
 		if err != nil {
 			return nil, err

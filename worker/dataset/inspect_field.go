@@ -3,6 +3,7 @@ package dataset
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -105,11 +106,7 @@ func (t *fieldStats) track(k shard.Key, v *ValueCount) {
 		}
 		slices.Sort(counts)
 		median := counts[len(counts)/2]
-		for k, v := range t.top {
-			if v.Count <= median {
-				delete(t.top, k)
-			}
-		}
+		maps.DeleteFunc(t.top, func(_ shard.Key, v *ValueCount) bool { return v.Count <= median })
 	}
 	t.top[k] = v
 }

@@ -117,15 +117,7 @@ func (o *Order) Locate(ctx context.Context, seed, epoch uint64, position int64) 
 	if err := p.check(position, position+1); err != nil {
 		return "", err
 	}
-	part, first, _ := o.partOf(position)
-	if o.deals[part] == nil {
-		return p.Locate(ctx, seed, epoch, position)
-	}
-	deal := o.deals[part]()
-	lane, at, _ := deal.Place(position - first)
-	w := deal.Window(lane, deal.WindowOf(lane, at))
-	slice, row := w.Locate(w.Stream(seed, epoch, first, lane), at)
-	return p.locate(ctx, p.units[p.parts[part]+w.Slices[slice].Unit], row)
+	return p.LocateRow(ctx, int64(o.RowNumbers(nil, seed, epoch, position, position+1)[0]))
 }
 
 // windowAt names a window of a lane. It has the same rows in every epoch.

@@ -56,8 +56,8 @@ func (s *Set) Notices() []Notice {
 	}
 	var out []Notice
 	var files [fault.OddKinds]int
-	for _, t := range s.odd {
-		if (t.Kind == fault.OddUnlabelled || t.Kind == fault.OddWeightless) && !s.labelled {
+	for _, t := range s.found.Tallies {
+		if (t.Kind == fault.OddUnlabelled || t.Kind == fault.OddWeightless) && !s.found.Labelled {
 			continue // none has a label, which is usual
 		}
 		if t.Kind == fault.OddLeak && !s.leaks(t.Count) {
@@ -68,7 +68,7 @@ func (s *Set) Notices() []Notice {
 				continue
 			}
 		}
-		out = append(out, noticeOf(t, s.schema))
+		out = append(out, noticeOf(&t, s.schema))
 	}
 	for kind, n := range files {
 		if n > noticesOfAKind {
@@ -121,14 +121,14 @@ func joinFields(all []Notice) (joined []Notice) {
 
 // findings are what the record batches of a unit have that is unusual.
 type findings struct {
-	Tallies []fault.Tally
+	Tallies []fault.Tally    // in the order in which they were found
 	Forms   []spelling.Forms // by field
 	Hints   hints
 	// Zero and Minus are where the labels 0 and -1 are first, Labelled reports whether
 	// there is any label.
 	Zero, Minus *fault.InputError
 	Labelled    bool
-	Others      []string // as in Set
+	Others      []string // the first labels beside the positive one, quoted
 	// The records of one unit are sightings, and those of several a Survey.
 	sightings []encode.Sighting
 	Survey    survey
@@ -136,13 +136,7 @@ type findings struct {
 
 // add takes in the findings of later units.
 func (f *findings) add(later *findings) {
-	for _, t := range later.Tallies {
-		if i := slices.IndexFunc(f.Tallies, func(o fault.Tally) bool { return o.Kind == t.Kind && o.Field == t.Field }); i >= 0 {
-			f.Tallies[i].Add(t.Count, t.Most)
-		} else {
-			f.Tallies = append(f.Tallies, t)
-		}
-	}
+	f.merge(later.Tallies)
 	if len(f.Forms) == 0 {
 		f.Forms = make([]spelling.Forms, len(later.Forms))
 	}
@@ -195,39 +189,32 @@ func (f *findings) take(e *encode.Encoder, r *cells.Records) {
 // learn takes in the findings of the next unit. A data set whose negatives are both 0
 // and -1 is refused: one of them means something else.
 func (s *Set) learn(f *findings) error {
-	s.merge(f.Tallies)
-	s.hints.add(f.Hints)
-	s.survey.take(f)
+	s.found.add(f)
 	for i, forms := range f.Forms {
 		s.vocabulary.fields[i].forms.Add(forms...)
 	}
-	s.labelled = s.labelled || f.Labelled
-	for _, v := range f.Others {
-		s.others = encode.AddOther(s.others, v)
-	}
-	s.zero, s.minus = cmp.Or(s.zero, f.Zero), cmp.Or(s.minus, f.Minus)
-	if s.zero == nil || s.minus == nil {
+	if s.found.Zero == nil || s.found.Minus == nil {
 		return nil
 	}
 	bad := *cmp.Or(f.Minus, f.Zero)
-	bad.Msg = "labels are -1 here and 0 at " + strings.TrimSuffix(s.zero.Error(), ": ") + ": negatives are one of them; data.positive_label can say which label is 1"
+	bad.Msg = "labels are -1 here and 0 at " + strings.TrimSuffix(s.found.Zero.Error(), ": ") + ": negatives are one of them; data.positive_label can say which label is 1"
 	if p := s.schema.Positive; p != nil {
-		bad = *s.minus
-		bad.Msg = "labels are texts here and numbers at " + strings.TrimSuffix(s.zero.Error(), ": ") + ": correct them; " + p.Remedy()
+		bad = *s.found.Minus
+		bad.Msg = "labels are texts here and numbers at " + strings.TrimSuffix(s.found.Zero.Error(), ": ") + ": correct them; " + p.Remedy()
 	}
 	return &bad
 }
 
 // merge adds what the next file or unit has, in the order in which they are read.
-func (s *Set) merge(tallies []fault.Tally) {
+func (f *findings) merge(tallies []fault.Tally) {
 	for _, t := range tallies {
-		i := slices.IndexFunc(s.odd, func(o *fault.Tally) bool {
+		i := slices.IndexFunc(f.Tallies, func(o fault.Tally) bool {
 			return o.Kind == t.Kind && o.Field == t.Field && (!t.Kind.OfFile() || o.First.File == t.First.File)
 		})
 		if i >= 0 {
-			s.odd[i].Add(t.Count, t.Most)
+			f.Tallies[i].Add(t.Count, t.Most)
 		} else if t.Count > 0 {
-			s.odd = append(s.odd, &t)
+			f.Tallies = append(f.Tallies, t)
 		}
 	}
 }

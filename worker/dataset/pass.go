@@ -227,7 +227,7 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 			s.addSplit(schema.SplitNames[split], units)
 		}
 	}
-	s.digest, s.badRecords, s.labelled, s.told = x.Report.Digest, x.Report.BadRecords, x.Report.Labelled, &x.Report
+	s.digest, s.badRecords, s.found.Labelled, s.told = x.Report.Digest, x.Report.BadRecords, x.Report.Labelled, &x.Report
 	for _, v := range x.Report.Vectors {
 		s.begun = append(s.begun, begun{FoundVectors: v})
 	}

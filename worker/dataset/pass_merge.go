@@ -209,7 +209,7 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 	if err := source.CheckColumns(schema.SplitNames[0], seen, first, s.schema); err != nil {
 		return Round{}, err
 	}
-	x.Report = report{Digest: s.computeDigest(p.data), BadRecords: s.badRecords, Labelled: s.labelled, Vectors: s.Vectors(), Fits: s.foundFits(),
+	x.Report = report{Digest: s.computeDigest(), BadRecords: s.badRecords, Labelled: s.found.Labelled, Vectors: s.Vectors(), Fits: s.foundFits(),
 		Weighing: s.foundWeights(), Notices: s.Notices()}
 	if x.Report.Fields, err = json.Marshal(s.readValues()); err != nil {
 		return Round{}, fmt.Errorf("encode the index of the data: %w", err)
@@ -224,7 +224,7 @@ func (p *Pass) takeIn(ctx context.Context, s *Set, split int, st *passState, fou
 		if f.split != split {
 			continue
 		}
-		s.merge(st.Files[i].Layout.Odd)
+		s.found.merge(st.Files[i].Layout.Odd)
 		if first {
 			src, err := f.Opened(ctx)
 			if err != nil {

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -17,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // Piece does a piece of a round. A fault of the data is not its error but part of its result, so that the first one in
@@ -44,31 +43,20 @@ func (p *Pass) Piece(ctx context.Context, piece []byte) (found []byte, failed bo
 const scansAtOnce = 8
 
 func (p *Pass) scanAll(ctx context.Context, scans []scan, r *result) error {
-	found, errs := make([]*source.Section, len(scans)), make([]error, len(scans))
-	var g errgroup.Group
-	g.SetLimit(scansAtOnce)
+	found, err := parallel.Map(len(scans), scansAtOnce, func(i int) (*source.Section, error) { return p.scan(ctx, scans[i]) })
 	for i, s := range scans {
-		g.Go(func() error {
-			if errs[i] = context.Cause(ctx); errs[i] == nil {
-				found[i], errs[i] = p.scan(ctx, s)
-			}
-			return nil
-		})
-	}
-	g.Wait()
-	for i, s := range scans {
-		if errs[i] != nil {
-			return errs[i]
-		}
 		if found[i] != nil {
 			r.Sections = append(r.Sections, section{s.File, found[i]})
 		}
 	}
-	return nil
+	return err
 }
 
 // scan returns nil for a later section of a file that can only be scanned as a whole.
 func (p *Pass) scan(ctx context.Context, s scan) (*source.Section, error) {
+	if err := context.Cause(ctx); err != nil {
+		return nil, err
+	}
 	f := p.files[s.File]
 	if !s.Whole && job.FormatNamed(p.data.Format).Text {
 		plain, err := p.set.files.Plain(ctx, f.found, source.TextOf(p.data))

@@ -1,9 +1,9 @@
 package dataset
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -33,7 +33,7 @@ func (s *Set) noteRepeatedIn(earlier, later string, sources map[string][]source.
 	before := contentsOf(s.splits[earlier])
 	for _, src := range slices.Backward(sources[earlier]) { // the first one stays
 		if rows, ok := before[src]; ok {
-			named[src.Name()], held[rows] = src.Name(), src.Name()
+			named[src.Name()], held[string(rows)] = src.Name(), src.Name()
 		}
 	}
 	contents := contentsOf(s.splits[later])
@@ -44,10 +44,7 @@ func (s *Set) noteRepeatedIn(earlier, later string, sources map[string][]source.
 		if !ok {
 			continue
 		}
-		same := named[src.Name()]
-		if same == "" {
-			same = held[rows]
-		}
+		same := cmp.Or(named[src.Name()], held[string(rows)])
 		switch {
 		case same == "":
 		case first.File != "":
@@ -87,18 +84,11 @@ func (s *Set) leftOut() []Notice {
 }
 
 // contentsOf returns what was decoded from each file of a split, as the sums of its units.
-func contentsOf(p *Split) map[source.Source]string {
-	sums := map[source.Source]*strings.Builder{}
+func contentsOf(p *Split) map[source.Source][]byte {
+	sums := map[source.Source][]byte{}
 	for _, u := range p.units {
-		if sums[u.Src] == nil {
-			sums[u.Src] = &strings.Builder{}
-		}
 		sum := u.sum.Bytes()
-		sums[u.Src].Write(sum[:])
+		sums[u.Src] = append(sums[u.Src], sum[:]...)
 	}
-	all := make(map[source.Source]string, len(sums))
-	for src, b := range sums {
-		all[src] = b.String()
-	}
-	return all
+	return sums
 }

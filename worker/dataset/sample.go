@@ -118,12 +118,10 @@ func (s *Sampler) unitsOf(ctx context.Context, split string, some bool) (all []*
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range files {
-		src, err := source.Open(f, d, s.set.schema)
-		if err != nil {
+	if len(files) > 0 {
+		if sources[split], err = source.OpenAll(files, d, s.set.schema); err != nil {
 			return nil, err
 		}
-		sources[split] = append(sources[split], src)
 	}
 	for _, src := range sources[split] {
 		units, err := src.Scan(ctx)

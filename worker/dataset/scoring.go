@@ -159,4 +159,4 @@ func noSplit(name string) error {
 }
 
 // Labelled reports whether any record has a label.
-func (s *Set) Labelled() bool { return s.labelled }
+func (s *Set) Labelled() bool { return s.found.Labelled }

@@ -178,13 +178,11 @@ func (f *SentFile) rowBytes(a *Answered) int64 {
 func (f *SentFile) flush() error {
 	f.bytes, f.pending = f.bytes+f.pending, 0
 	rec := f.rows.NewRecord()
-	defer rec.Release()
 	return f.to.Write(rec)
 }
 
 // Close ends the file, but not what it was written to.
 func (f *SentFile) Close() error {
-	defer f.rows.Release()
 	if f.pending > 0 {
 		if err := f.flush(); err != nil {
 			return err

@@ -123,13 +123,13 @@ func (h *hints) add(later hints) {
 
 // hintNotices names the values that are probably not read as they were meant.
 func (s *Set) hintNotices() []Notice {
-	all := slices.Clone(s.hints.Notices)
+	all := slices.Clone(s.found.Hints.Notices)
 	for i, f := range s.schema.Fields {
 		if met := s.vocabulary.fields[i].forms; met.Has(spelling.Days) && len(f.Forms) == 0 && (met.Dated() || f.Part != "" && !met.Has(spelling.Text)) {
 			all = append(all, Notice{Field: f.Name, Text: "it has numbers that look like a spreadsheet's day numbers, but are read as seconds of 1 January 1970: " +
 				spelling.DaysRemedy + " (or set forms: text if they are seconds)"})
 		}
-		if text := s.hints.Lists[f.Name]; text != "" {
+		if text := s.found.Hints.Lists[f.Name]; text != "" {
 			what := "is read as one value: set forms: list on the field (or forms: text if it is one value)"
 			if f.Separator != "" {
 				what = "is split with its brackets and quotes: replace the field's separator with forms: list"
@@ -153,8 +153,8 @@ func (s *Set) settingNotices() (all []Notice) {
 		case f.records == 0 || s.teacher != nil:
 		case f.missing == f.records:
 			note("no training record has a value in column %q: check the column, or remove the field", f.Column)
-		case len(s.hints.Digits[f.Name]) > 0:
-			note("its numbers are read as a count since 1970, but look like the digits of dates: if they are, set time_format: %s", s.hints.Digits[f.Name][0])
+		case len(s.found.Hints.Digits[f.Name]) > 0:
+			note("its numbers are read as a count since 1970, but look like the digits of dates: if they are, set time_format: %s", s.found.Hints.Digits[f.Name][0])
 		case f.several || f.ValuesMax == 1 || s.schema.Sparse:
 		case f.Separator != "":
 			note("its separator %q splits no value of the training data: correct or remove it", f.Separator)
@@ -176,7 +176,7 @@ func (s *Set) settingNotices() (all []Notice) {
 		}
 	}
 	for _, text := range s.schema.Missing {
-		if !s.hints.Missing[text] {
+		if !s.found.Hints.Missing[text] {
 			all = append(all, Notice{Text: fmt.Sprintf("data.missing lists %q, which no column of the job has: correct or remove it", text)})
 		}
 	}

@@ -2,9 +2,7 @@ package dataset
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"math"
 	"runtime"
 	"slices"
 	"sort"
@@ -130,14 +128,6 @@ func (p *Split) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 func (p *Split) check(lo, hi int64) error {
 	if lo < 0 || lo > hi || hi > p.Rows() {
 		return fmt.Errorf("read rows [%d, %d) of %s, which has %d: %w", lo, hi, p.name, p.Rows(), ErrRange)
-	}
-	return nil
-}
-
-// checkSize refuses a batch whose offsets do not fit.
-func checkSize(dst *Batch) error {
-	if len(dst.Keys) > math.MaxInt32 {
-		return errors.New("the batch has more than 2^31 values; read fewer rows")
 	}
 	return nil
 }

@@ -16,6 +16,9 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
+// errFound ends the reading of a unit early.
+var errFound = errors.New("found")
+
 // Texts reads columns of the test files of d as text, record by record in the order of
 // the files: what stands beside the rows of OpenScoring. A missing value is empty; the
 // slice is reused.
@@ -45,11 +48,10 @@ func columnBatches(ctx context.Context, d job.Data, columns []string, opened fun
 		in := source.NewFiles(slog.New(slog.DiscardHandler))
 		defer in.Close() // read only
 		files, err := source.Resolve(ctx, in, d, schema.SplitNames[2], d.Test)
-		if err != nil {
-			yield(nil, err)
-			return
+		if err == nil {
+			err = checkMembers(d, columns, files)
 		}
-		if err := checkMembers(d, columns, files); err != nil {
+		if err != nil {
 			yield(nil, err)
 			return
 		}
@@ -71,11 +73,7 @@ func columnBatches(ctx context.Context, d job.Data, columns []string, opened fun
 			return nil
 		}
 		for _, src := range sources {
-			units, err := src.Scan(ctx)
-			for i := 0; i < len(units) && err == nil; i++ {
-				err = src.Load(ctx, units[i], deliver)
-			}
-			if err != nil {
+			if err := source.ReadAll(ctx, src, deliver); err != nil {
 				if !errors.Is(err, errFound) {
 					yield(nil, err)
 				}
@@ -119,13 +117,9 @@ func openTexts(ctx context.Context, d job.Data, columns []string, files []source
 		return nil, nil, err
 	}
 	s.schema.Verbatim = true
-	var sources []source.Source
-	for _, f := range files {
-		src, err := source.Open(f, d, s.schema)
-		if err != nil {
-			return nil, nil, errors.Join(err, s.Close())
-		}
-		sources = append(sources, src)
+	sources, err := source.OpenAll(files, d, s.schema)
+	if err != nil {
+		return nil, nil, errors.Join(err, s.Close())
 	}
 	return s, sources, nil
 }

@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -112,7 +113,10 @@ func (s *Set) deliver(dst *Batch) error {
 	s.derived.Apply((*block.Batch)(dst))
 	s.numbers.apply(dst)
 	dst.Items = s.items
-	return checkSize(dst)
+	if len(dst.Keys) > math.MaxInt32 { // the offsets would not fit
+		return errors.New("the batch has more than 2^31 values; read fewer rows")
+	}
+	return nil
 }
 
 // derivedValues turns the values of the vocabulary's fields into those of the model's, in their order.

@@ -150,9 +150,7 @@ func vectorColumns(names []string, want string) ([]string, error) {
 
 // source reads one file with ids as the first field.
 func (v *vectorReader) source(ctx context.Context, f source.File, d job.Data, log *slog.Logger) error {
-	open := d
-	open.Train = nil
-	s, _, err := prepare(ctx, open, true, false, log)
+	s, err := newSet(d, true, false, log)
 	if err != nil {
 		return err
 	}
@@ -161,17 +159,8 @@ func (v *vectorReader) source(ctx context.Context, f source.File, d job.Data, lo
 	if err != nil {
 		return err
 	}
-	units, err := src.Scan(ctx)
-	if err != nil {
-		return err
-	}
 	v.encoder = encode.New(s.schema)
-	for _, u := range units {
-		if err := src.Load(ctx, u, v.batch); err != nil {
-			return err
-		}
-	}
-	return nil
+	return source.ReadAll(ctx, src, v.batch)
 }
 
 // batch takes the vectors of a record batch.
@@ -200,9 +189,7 @@ func (v *vectorReader) batch(r *cells.Records) error {
 	v.bytes = v.bytes[:0]
 	for i, k := range keys {
 		v.bytes = binary.LittleEndian.AppendUint64(v.bytes, uint64(k))
-		for _, x := range v.vectors[i*v.width : (i+1)*v.width] {
-			v.bytes = binary.LittleEndian.AppendUint32(v.bytes, math.Float32bits(x))
-		}
+		v.bytes = append(v.bytes, arrow.Float32Traits.CastToBytes(v.vectors[i*v.width:(i+1)*v.width])...)
 	}
 	v.digest.Write(v.bytes) // never fails
 	return v.each(keys, v.vectors)
@@ -223,7 +210,6 @@ func (v *vectorReader) read(r *cells.Records) error {
 		if split == nil {
 			return bad(row, "%s is not a complete vector, such as [0.5, -1]: a vector is such a text, a list, or one column per dimension", fault.Clip(cells.Shown(first, row)))
 		}
-		defer split.Release()
 		first = split
 	}
 	if l, ok := first.(array.ListLike); ok && width == 1 {
@@ -256,7 +242,6 @@ func (v *vectorReader) read(r *cells.Records) error {
 		}
 		from, _ := lists.ValueOffsets(0)
 		child := array.NewSlice(lists.ListValues(), from, from+int64(len(v.vectors)))
-		defer child.Release()
 		if err := v.numbers(child, func(i int, x float32) { v.vectors[i] = x }); err != nil {
 			return bad(0, "column %q: %v", columns[0].Column, err)
 		}
@@ -276,7 +261,6 @@ func (v *vectorReader) read(r *cells.Records) error {
 // splitVectors turns texts such as [0.5, -1] into lists of texts. If one is no list, it returns nil and that row.
 func splitVectors(a arrow.Array) (_ *array.List, row int) {
 	lists := array.NewListBuilder(memory.DefaultAllocator, arrow.BinaryTypes.String)
-	defer lists.Release()
 	for row := range a.Len() {
 		items, ok := spelling.Items(cells.Shown(a, row))
 		if !ok {
@@ -339,17 +323,15 @@ func (s *Set) readVectors(ctx context.Context, d job.Data) error {
 		found, err := ReadVectors(ctx, d, f.Name, s.log, func(keys []shard.Key, vectors []float32) error {
 			width := len(vectors) / len(keys)
 			for r, k := range keys {
-				all = append(all, vectorID{k, sumOf(vectors[r*width : (r+1)*width]), int64(len(all))})
+				all = append(all, vectorID{k, xxh3.Hash(arrow.Float32Traits.CastToBytes(vectors[r*width : (r+1)*width])), int64(len(all))})
 			}
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		if b.FoundVectors, b.keys = found, nil; err == nil {
-			b.keys, err = differentIDs(all)
-		}
-		if err != nil {
+		b.FoundVectors = found
+		if b.keys, err = differentIDs(all); err != nil {
 			return fmt.Errorf("vectors of field %s: %w", f.Name, &InputError{File: b.file, Msg: err.Error()})
 		}
 		s.begun = append(s.begun, b)
@@ -362,14 +344,6 @@ type vectorID struct {
 	key    shard.Key
 	sum    uint64
 	record int64
-}
-
-func sumOf(vector []float32) uint64 {
-	b := make([]byte, 0, 4*64)
-	for _, x := range vector {
-		b = binary.LittleEndian.AppendUint32(b, math.Float32bits(x))
-	}
-	return xxh3.Hash(b)
 }
 
 // differentIDs returns the different keys, ascending. One that comes again must have the same vector.
@@ -399,17 +373,15 @@ func (s *Set) vectorNotices() (all []Notice) {
 	for _, b := range s.begun {
 		words := s.vocabulary.fields[b.field].words
 		words.mu.Lock()
-		known, met, values := &words.known, 0, 0
+		known, met, values := &words.known, 0, words.known.size
 		missing := s.schema.Fields[b.field].Hash.Missing()
 		for _, k := range b.keys {
 			if known.has(k) && k != missing {
 				met++
 			}
 		}
-		for k := range known.all() {
-			if k != missing {
-				values++
-			}
+		if known.has(missing) {
+			values--
 		}
 		level := known.level
 		words.mu.Unlock()

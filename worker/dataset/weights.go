@@ -17,7 +17,7 @@ func (s *Set) foundWeights() weighing {
 	n := s.vocabulary.numbers
 	w := weighing{Positives: n.Weights.At(block.LabelPositive)}
 	w.All = n.Weights.At(block.LabelNegative) + w.Positives + n.Weights.At(block.LabelNone)
-	if s.schema.Rules >= job.RulesRecords && s.survey.repeats(trainingOnly).merged(s.schema) {
+	if s.schema.Rules >= job.RulesRecords && s.found.Survey.repeats(trainingOnly).merged(s.schema) {
 		w.Merged = uint64(math.Round(min(w.All/float64(n.Lightest), 1e15)))
 	}
 	return w

@@ -19,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/parquet"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 	"github.com/fathom-train/fathom/worker/dataset/internal/synthetic"
 )
 
@@ -75,15 +76,7 @@ func writeSplit(ctx context.Context, path string, g *synthetic.Generated, open f
 		if err != nil {
 			return err
 		}
-		units, err := g.Scan(ctx)
-		for _, u := range units {
-			if err = context.Cause(ctx); err != nil {
-				break
-			}
-			if err = g.Load(ctx, u, func(r *cells.Records) error { return w.Write(r.Rec) }); err != nil {
-				break
-			}
-		}
+		err = source.ReadAll(ctx, g, func(r *cells.Records) error { return w.Write(r.Rec) })
 		return errors.Join(err, w.Close())
 	})
 }

@@ -93,7 +93,7 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 		q, n := r.Metrics[split], len(held[split].Labels())
 		c := report.Comparison{Samples: uint64(n), Model: report.Scores{AUC: float64(q.AUC), LogLoss: q.LogLoss}}
 		if s := held[split]; !s.Whole {
-			score, err := scoreOf(ctx, m, s, first(n), first(n), "")
+			score, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, first(n), first(n), ""))
 			if err != nil {
 				return err
 			}
@@ -107,14 +107,13 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 	return nil
 }
 
-// scoreOf scores some records with the model; see dataset.Sample.Mixed. Several goroutines may call it.
-func scoreOf(ctx context.Context, m *probe.Model, s *dataset.Sample, rows, donors []int, column string) (*probe.Score, error) {
-	var pieces []*dataset.Batch
+// mixed is dataset.Sample.Mixed in pieces. Several goroutines may call it.
+func mixed(s *dataset.Sample, rows, donors []int, column string) (pieces []*dataset.Batch) {
 	for lo := 0; lo < len(rows); lo += probe.PieceRows {
 		hi := min(lo+probe.PieceRows, len(rows))
 		pieces = append(pieces, s.Mixed(rows[lo:hi], donors[lo:hi], column))
 	}
-	return probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, pieces)
+	return pieces
 }
 
 func bothLabels(labels []float32) bool {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"runtime"
 	"slices"
-	"sync"
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/report"
@@ -30,7 +29,7 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 		return nil, nil
 	}
 	rows := balanced(labels, int(min(max(work/workShare/int64(len(columns)+1), permutedMin), permutedMax)))
-	before, err := scoreOf(ctx, m, s, rows, rows, "")
+	before, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, rows, rows, ""))
 	if err != nil {
 		return nil, err
 	}
@@ -39,21 +38,10 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 		donors[i] = int(random.Permute(1, uint64(len(labels)), uint64(i)))
 	}
 	all := &report.Importance{Method: "permutation", Metric: before.Metric(), Split: split, Samples: uint64(len(rows))}
-	all.Features = make([]report.Feature, len(columns))
-	errs, slots := make([]error, len(columns)), make(chan struct{}, runtime.GOMAXPROCS(0))
-	var scoring sync.WaitGroup
-	for i, column := range columns {
-		slots <- struct{}{}
-		scoring.Go(func() {
-			after, err := scoreOf(ctx, m, s, rows, donors, column)
-			if errs[i] = err; err == nil {
-				all.Features[i] = featureOf(column, before, after)
-			}
-			<-slots
-		})
-	}
-	scoring.Wait()
-	if err := cmp.Or(errs...); err != nil {
+	all.Features, err = probe.Importances(ctx, m, m.Artifact, len(columns), runtime.GOMAXPROCS(0),
+		func(i int) []*dataset.Batch { return mixed(s, rows, donors, columns[i]) },
+		func(i int, after *probe.Score) report.Feature { return featureOf(columns[i], before, after) })
+	if err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(all.Features, func(a, b report.Feature) int { return cmp.Compare(b.Importance, a.Importance) })

@@ -14,6 +14,8 @@ import (
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -38,6 +40,18 @@ func Open(a *export.Artifact, j *job.Job) (*Model, error) {
 		m.Dense = append(m.Dense, a.Dense(i))
 	}
 	return m, nil
+}
+
+// Importances measures permutation importance: for each of n features it scores the records in which that one is shuffled, and
+// returns what judge makes of the score. rows are the model's, and atOnce goroutines read them.
+func Importances[T any](ctx context.Context, m *Model, rows trainer.Weights, n, atOnce int, shuffled func(int) []*dataset.Batch, judge func(int, *Score) T) ([]T, error) {
+	return parallel.Map(n, atOnce, func(i int) (none T, _ error) {
+		after, err := ScoreOf(ctx, m.Job, rows, m.Dense, shuffled(i))
+		if err != nil {
+			return none, err
+		}
+		return judge(i, after), nil
+	})
 }
 
 // Seen returns samples with the keys and weights that the model looks up: statistics take the place of values.

@@ -155,18 +155,14 @@ func (c *candidate) tells() bool { return c.Adds > max(leastShare, sure*c.Error)
 
 // each calls f for all, as many at a time as there are processors.
 func each[T any](all []T, f func(T)) {
-	next := make(chan T)
+	slots := make(chan struct{}, runtime.GOMAXPROCS(0))
 	var wg sync.WaitGroup
-	for range min(len(all), runtime.GOMAXPROCS(0)) {
+	for _, one := range all {
+		slots <- struct{}{}
 		wg.Go(func() {
-			for one := range next {
-				f(one)
-			}
+			f(one)
+			<-slots
 		})
 	}
-	for _, one := range all {
-		next <- one
-	}
-	close(next)
 	wg.Wait()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -56,18 +57,23 @@ func (m *mixed) mix(ctx context.Context, version uint64, w client.Rows) error {
 	if err := m.b.Artifact.Pull(ctx, version, []client.Rows{other}, nil); err != nil {
 		return err
 	}
+	at, width := artifact.VectorIn(m.a.Artifact.Manifest.Tables[table].Schema)
 	for i := range w.Keys {
 		to, from := w.Values[i*w.Width:(i+1)*w.Width], other.Values[i*w.Width:(i+1)*w.Width]
 		if !inB[i] {
 			continue // a's, or what it reads where there is no row
 		}
-		m.turned(table, from)
+		if v := from[at : at+width]; m.turn.N > 0 && width > 0 {
+			m.turn.Apply(v, slices.Clone(v))
+		}
 		if inA[i] {
 			blend(to, from, m.share)
 		} else {
 			copy(to, from)
 		}
-		m.round(table, to)
+		if width > 0 { // so that the artifact can store it
+			embedding.Round(m.a.Artifact.Manifest.PrecisionOf(table), to[at:at+width])
+		}
 	}
 	return nil
 }
@@ -76,25 +82,6 @@ func (m *mixed) mix(ctx context.Context, version uint64, w client.Rows) error {
 func blend(a, b []float32, share float32) {
 	for i, x := range a {
 		a[i] = float32((1-share)*x) + float32(share*b[i])
-	}
-}
-
-// vector returns the embedding in a row of a table.
-func (m *mixed) vector(table int, row []float32) []float32 {
-	at, width := artifact.VectorIn(m.a.Artifact.Manifest.Tables[table].Schema)
-	return row[at : at+width]
-}
-
-func (m *mixed) turned(table int, row []float32) {
-	if v := m.vector(table, row); m.turn.N > 0 && len(v) > 0 {
-		m.turn.Apply(v, append([]float32(nil), v...))
-	}
-}
-
-// round makes an embedding one that the artifact can store.
-func (m *mixed) round(table int, row []float32) {
-	if v := m.vector(table, row); len(v) > 0 {
-		embedding.Round(m.a.Artifact.Manifest.PrecisionOf(table), v)
 	}
 }
 

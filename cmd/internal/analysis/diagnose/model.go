@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // Model is a trained model to look into.
@@ -73,23 +74,24 @@ func (m *Model) Use(ctx context.Context, records *probe.Records) (*Use, error) {
 	if u.Score, err = probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, records.Pieces); err != nil {
 		return nil, err
 	}
+	fields := m.Job.Spec.Data.ResolvedFields()
+	u.Fields, err = probe.Importances(ctx, &m.Model, m.Rows, len(fields), 1,
+		func(f int) []*dataset.Batch { return records.Shuffled(fields, f) },
+		func(f int, after *probe.Score) FieldUse {
+			return FieldUse{Name: fields[f].Name, Shuffled: new(changeOf(after, u.Score))}
+		})
+	if err != nil {
+		return nil, err
+	}
 	var spreads []*spread
-	for f, of := range m.Job.Spec.Data.ResolvedFields() {
-		use := FieldUse{Name: of.Name}
+	for f := range fields {
 		s, err := m.spread(ctx, records, f)
 		if err != nil {
 			return nil, err
 		}
 		if spreads = append(spreads, s); s != nil {
-			use.Dimensions = s.dimensions(m.width(f))
+			u.Fields[f].Dimensions = s.dimensions(m.width(f))
 		}
-		without, err := probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, records.Shuffled(m.Job.Spec.Data.ResolvedFields(), f))
-		if err != nil {
-			return nil, err
-		}
-		change := changeOf(without, u.Score)
-		use.Shuffled = &change
-		u.Fields = append(u.Fields, use)
 	}
 	if u.Layers, err = m.layers(ctx, records, u.Score); err != nil {
 		return nil, err

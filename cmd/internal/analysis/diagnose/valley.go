@@ -59,10 +59,10 @@ func Between(ctx context.Context, a, b *Model, records *probe.Records) (*Valley,
 		return nil, err
 	}
 	v := &Valley{Models: [2]string{a.Artifact.Manifest.StateHash, b.Artifact.Manifest.StateHash}, Records: records.N, Total: records.Total}
-	ends := [2]*probe.Score{}
+	v.Line = []Point{{Share: 0}, {Share: 0.25}, {Share: 0.5}, {Share: 0.75}, {Share: 1}}
 	for i, m := range []*Model{a, b} {
 		var err error
-		if ends[i], err = probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, records.Pieces); err != nil {
+		if v.Line[4*i].Score, err = probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, records.Pieces); err != nil {
 			return nil, err
 		}
 	}
@@ -72,31 +72,21 @@ func Between(ctx context.Context, a, b *Model, records *probe.Records) (*Valley,
 	if err != nil {
 		return nil, err
 	}
-	var middle *probe.Score
+	middle, way := &v.Line[2], asIs
 	for i, m := range []*mixed{asIs, matched} {
 		s, made, err := m.at(ctx, 0.5, records)
 		if err != nil {
 			return nil, err
 		}
-		if middle == nil || s.LogLoss < middle.LogLoss {
-			middle, v.average, v.Matched = s, made, i == 1
+		if i == 0 || s.LogLoss < middle.LogLoss {
+			middle.Score, way, v.average, v.Matched = s, m, made, i == 1
 		}
 	}
-	way := asIs
-	if v.Matched {
-		way = matched
-	}
-	v.Line = []Point{{0, ends[0]}}
-	for _, share := range []float64{0.25, 0.5, 0.75} {
-		s := middle
-		if share != 0.5 {
-			if s, _, err = way.at(ctx, float32(share), records); err != nil {
-				return nil, err
-			}
+	for _, p := range []*Point{&v.Line[1], &v.Line[3]} {
+		if p.Score, _, err = way.at(ctx, float32(p.Share), records); err != nil {
+			return nil, err
 		}
-		v.Line = append(v.Line, Point{share, s})
 	}
-	v.Line = append(v.Line, Point{1, ends[1]})
 	v.judge()
 	return v, nil
 }

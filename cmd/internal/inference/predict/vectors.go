@@ -15,8 +15,8 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -186,10 +186,13 @@ func (v *Vectors) each(ctx context.Context, f func(b *dataset.Batch, ids []strin
 // gather returns the vectors [n, width] of a batch, and of which records the value has a row.
 func (v *Vectors) gather(ctx context.Context, b *dataset.Batch) (vectors []float32, known []bool, err error) {
 	samples := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
-	tables := make([]embedding.TableRows, len(v.plan.Tables))
+	samples, read, tables, err := probe.Occurrences(ctx, &v.plan, probe.NewRows(v.model, len(v.plan.Tables)), samples)
+	if err != nil {
+		return nil, nil, err
+	}
 	found := make([]bool, len(b.Keys))
-	for at, keys := range v.plan.Keys(nil, samples) {
-		if len(keys) == 0 {
+	for at, keys := range read {
+		if len(keys) != len(found)+len(v.plan.Tables[at].Common) { // the table has not one row for each value
 			continue
 		}
 		different := slices.Compact(slices.Sorted(slices.Values(keys)))
@@ -197,35 +200,16 @@ func (v *Vectors) gather(ctx context.Context, b *dataset.Batch) (vectors []float
 		if err != nil {
 			return nil, nil, err
 		}
-		t := &tables[at]
-		t.Values = make([]float32, len(different)*v.plan.Tables[at].Width)
-		if err := v.model.Pull(ctx, 0, []client.Rows{{Table: uint16(at), Width: v.plan.Tables[at].Width, Keys: different, Values: t.Values}}, nil); err != nil {
-			return nil, nil, err
-		}
-		for _, k := range keys {
-			i, _ := slices.BinarySearch(different, k)
-			t.Index = append(t.Index, int32(i))
-		}
-		common := len(v.plan.Tables[at].Common)
-		if len(keys) == len(found)+common { // one row of this table for each value
-			for o := range found {
-				found[o] = found[o] || has[t.Index[o]]
-			}
-		}
-		if common > 0 {
-			v.plan.ReadCommon(at, samples, *t, nil)
+		for o := range found {
+			i, _ := slices.BinarySearch(different, keys[o])
+			found[o] = found[o] || has[i]
 		}
 	}
-	columns := make([][]float32, len(v.plan.Columns))
-	for c, of := range v.plan.Columns {
-		columns[c] = make([]float32, b.N*of.Width)
-	}
-	v.plan.Gather(columns, samples, tables)
 	known = make([]bool, b.N)
 	for i := range known {
 		known[i] = slices.Contains(found[b.Offsets[i]:b.Offsets[i+1]], true)
 	}
-	return columns[v.column], known, nil
+	return probe.Columns(&v.plan, samples, tables)[v.column], known, nil
 }
 
 // vectorWriter writes an id with its vector.

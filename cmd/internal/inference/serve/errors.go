@@ -3,7 +3,6 @@ package serve
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -42,11 +41,7 @@ func fail(w http.ResponseWriter, err error) {
 }
 
 func errorText(text string) []byte {
-	b, err := json.Marshal(map[string]string{"error": text})
-	if err != nil {
-		panic("fathom: BUG: " + err.Error()) // a text can always be written
-	}
-	return append(b, '\n')
+	return append(marshal(map[string]string{"error": text}), '\n')
 }
 
 // complaints receives the error log of net/http. Panics are logged as errors, and refused certificates as warnings, at

@@ -12,18 +12,7 @@ import (
 // list reads the values of a multi-valued column.
 func (d *reader) list(c int) error {
 	d.items = d.items[:0]
-	if _, err := d.json.ReadToken(); err != nil {
-		return err
-	}
-	for d.json.PeekKind() != ']' {
-		if err := d.room(c); err != nil {
-			return err
-		}
-		if err := d.item(); err != nil {
-			return err
-		}
-	}
-	if _, err := d.json.ReadToken(); err != nil {
+	if err := d.until(']', func() error { return d.item(c) }); err != nil {
 		return err
 	}
 	if d.tensors && len(d.items) == 1 {
@@ -45,7 +34,10 @@ func (d *reader) room(c int) error {
 }
 
 // item reads one value of a list.
-func (d *reader) item() error {
+func (d *reader) item(c int) error {
+	if err := d.room(c); err != nil {
+		return err
+	}
 	if d.tensors && d.json.PeekKind() == '{' {
 		n := len(d.items)
 		err := d.object("the value", func(name []byte) error {

@@ -169,19 +169,17 @@ func (d *reader) within(below []int, at place) error {
 
 // elements reads a list of objects. A path through it stands for the list of their members.
 func (d *reader) elements(below []int, at place) error {
-	if _, err := d.json.ReadToken(); err != nil {
-		return err
-	}
 	end, objects := len(d.path), false
-	at.lists++
-	for at.element = 0; d.json.PeekKind() != ']'; {
+	at.lists, at.element = at.lists+1, 0
+	err := d.until(']', func() error {
 		if at.element++; at.element > listMax {
 			return d.at(fmt.Errorf("%q: a list has at most %d values", show.Clip(string(d.path[:end]), 40), listMax))
 		}
 		d.path, objects = d.path[:end], objects || d.json.PeekKind() == '{'
-		if err := d.within(below, at); err != nil {
-			return err
-		}
+		return d.within(below, at)
+	})
+	if err != nil {
+		return err
 	}
 	if at.element == 0 {
 		d.excuse(below)
@@ -195,8 +193,7 @@ func (d *reader) elements(below []int, at place) error {
 			}
 		}
 	}
-	_, err := d.json.ReadToken()
-	return err
+	return nil
 }
 
 // excuse lets a strict request lack columns, because what they would lie within is null or an empty list.

@@ -111,31 +111,27 @@ func (d *reader) object(what string, member func(name []byte) error) error {
 		}
 		return fmt.Errorf("%s: want an object, such as {\"user\": 17}, got %s", what, kind)
 	}
-	if _, err := d.json.ReadToken(); err != nil {
-		return err
-	}
-	for d.json.PeekKind() != '}' {
+	return d.until('}', func() error {
 		v, err := d.json.ReadValue()
 		if err != nil {
 			return err
 		}
 		name, err := d.unescape(v)
 		d.mangled = err != nil
-		if err := member(name); err != nil {
-			return err
-		}
-	}
-	_, err := d.json.ReadToken()
-	return err
+		return member(name)
+	})
 }
 
-// string reads a string. It is valid until the next value is read.
-func (d *reader) string() ([]byte, error) {
-	v, err := d.json.ReadValue()
-	if err != nil {
-		return nil, err
+// until reads the list or object that comes next, up to its closing bracket. next reads one element or member.
+func (d *reader) until(closing jsontext.Kind, next func() error) error {
+	_, err := d.json.ReadToken()
+	for err == nil && d.json.PeekKind() != closing {
+		err = next()
 	}
-	return d.unquote(v)
+	if err == nil {
+		_, err = d.json.ReadToken()
+	}
+	return err
 }
 
 func (d *reader) unquote(v jsontext.Value) ([]byte, error) {
@@ -223,20 +219,13 @@ func (d *reader) records(what string) error {
 	if d.json.PeekKind() != '[' {
 		return fmt.Errorf("%s: want a list of objects", what)
 	}
-	if _, err := d.json.ReadToken(); err != nil {
-		return err
-	}
-	for d.json.PeekKind() != ']' {
+	return d.until(']', func() error {
 		if d.request.N == RecordsMax {
 			return fmt.Errorf("%s: there are more than %d: send fewer at a time", what, RecordsMax)
 		}
-		if err := d.record(what, d.request.N, false); err != nil {
-			return err
-		}
 		d.request.N++
-	}
-	_, err := d.json.ReadToken()
-	return err
+		return d.record(what, d.request.N-1, false)
+	})
 }
 
 // record reads record n of a list, or the context.

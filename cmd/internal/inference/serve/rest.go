@@ -46,14 +46,19 @@ func (s *Server) openInference(mux *http.ServeMux) {
 	}
 }
 
-// answer writes v as JSON. v must be of a type that always encodes.
-func answer(w http.ResponseWriter, v any) {
+// marshal returns v as JSON. v must be of a type that always encodes.
+func marshal(v any) []byte {
 	text, err := json.Marshal(v)
 	if err != nil {
 		panic("fathom: BUG: " + err.Error())
 	}
+	return text
+}
+
+// answer writes v as JSON.
+func answer(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	w.Write(append(text, '\n')) // a lost client needs no answer
+	w.Write(append(marshal(v), '\n')) // a lost client needs no answer
 }
 
 // withModel begins a request to the model that the path names.
@@ -225,10 +230,7 @@ func (in *inferRequest) respond(w http.ResponseWriter, modelName string, q *engi
 		}
 		a.Outputs = append(a.Outputs, out)
 	}
-	text, err := json.Marshal(a)
-	if err != nil {
-		panic("fathom: BUG: " + err.Error()) // no score is NaN
-	}
+	text := marshal(a) // no score is NaN
 	h := w.Header()
 	name(h, q.Model())
 	h.Set("Content-Type", "application/json")

@@ -148,20 +148,13 @@ func (d *reader) cells(c int) error {
 	if d.json.PeekKind() != '[' {
 		return d.value(c)
 	}
-	if _, err := d.json.ReadToken(); err != nil {
-		return err
-	}
-	for d.json.PeekKind() != ']' {
+	return d.until(']', func() error {
 		if d.request.Count(c) == RecordsMax {
 			return fmt.Errorf("there are more than %d records: send fewer at a time", RecordsMax)
 		}
 		d.scratch = d.scratch[:0]
-		if err := d.value(c); err != nil {
-			return err
-		}
-	}
-	_, err := d.json.ReadToken()
-	return err
+		return d.value(c)
+	})
 }
 
 // base64Key is the only member of an object that stands for a binary string.
@@ -174,7 +167,10 @@ func (d *reader) isBinary(name []byte) bool {
 
 // binary adds the value of that member to the items.
 func (d *reader) binary() error {
-	text, err := d.string()
+	text, err := d.json.ReadValue()
+	if err == nil {
+		text, err = d.unquote(text)
+	}
 	if err != nil {
 		return err
 	}

@@ -61,10 +61,7 @@ func openBody(in io.ReaderAt, known *message) (*body, error) {
 		return nil, errMeta
 	}
 	if compression, ok := m.header.table(3); ok {
-		b.codec = codecLZ4
-		if c, ok := compression.field(0, 1); ok {
-			b.codec = int(c[0])
-		}
+		b.codec = int(compression.number(0, 1))
 	}
 	if size := m.next - m.body; size <= wholeMax {
 		b.whole = make([]byte, size)
@@ -162,31 +159,32 @@ func (b *body) next(lo, hi int64) ([]byte, error) {
 	if all := b.m.next - b.m.body; off < 0 || size < 0 || off > all || size > all-off {
 		return nil, errMeta
 	}
-	if b.codec != codecNone || hi < 0 && b.whole == nil {
-		plain, ok := b.plain[i]
-		if !ok {
-			var err error
-			if b.codec != codecNone {
-				plain, err = b.decompress(off, size)
-			} else {
-				plain = make([]byte, size)
-				err = ReadAt(b.in, plain, b.m.body+off)
-			}
-			if err != nil {
-				return nil, err
-			}
-			b.plain[i] = plain
+	if b.codec == codecNone && hi >= 0 {
+		if lo > hi || hi > size {
+			return nil, errShort
 		}
-		return part(plain, lo, hi)
+		return b.stored(off+lo, hi-lo)
 	}
+	if _, ok := b.plain[i]; !ok {
+		plain, err := b.stored(off, size)
+		if err == nil && b.codec != codecNone && size > 0 {
+			plain, err = b.decompress(plain)
+		}
+		if err != nil {
+			return nil, err
+		}
+		b.plain[i] = plain
+	}
+	return part(b.plain[i], lo, hi)
+}
+
+// stored returns some bytes of the body as the file has them.
+func (b *body) stored(off, size int64) ([]byte, error) {
 	if b.whole != nil {
-		return part(b.whole[off:off+size], lo, hi)
+		return b.whole[off:][:size:size], nil
 	}
-	if lo > hi || hi > size {
-		return nil, errShort
-	}
-	out := make([]byte, hi-lo)
-	return out, ReadAt(b.in, out, b.m.body+off+lo)
+	out := make([]byte, size)
+	return out, ReadAt(b.in, out, b.m.body+off)
 }
 
 var errShort = errors.New("a buffer is shorter than its values")
@@ -202,16 +200,8 @@ func part(b []byte, lo, hi int64) ([]byte, error) {
 }
 
 // decompress returns a buffer that has its size before it, -1 if it is not compressed.
-func (b *body) decompress(off, size int64) ([]byte, error) {
-	if size == 0 {
-		return nil, nil
-	}
-	packed := make([]byte, size)
-	if b.whole != nil {
-		packed = b.whole[off : off+size]
-	} else if err := ReadAt(b.in, packed, b.m.body+off); err != nil {
-		return nil, err
-	}
+func (b *body) decompress(packed []byte) ([]byte, error) {
+	size := int64(len(packed))
 	if size < 8 {
 		return nil, errShort
 	}

@@ -43,6 +43,14 @@ func (t table) field(i, width int64) ([]byte, bool) {
 	return t.buf[t.pos+off:][:width], true
 }
 
+// number returns an integer field, which is 0 when it is absent. Only one of 8 bytes can be negative.
+func (t table) number(i, width int64) int64 {
+	var word [8]byte
+	b, _ := t.field(i, width)
+	copy(word[:], b)
+	return int64(binary.LittleEndian.Uint64(word[:]))
+}
+
 // table returns a field that is a table.
 func (t table) table(i int64) (table, bool) {
 	ref, ok := t.field(i, 4)

@@ -16,12 +16,8 @@ func (r *Reader) load(b *body, n *node, lo, hi int64) (arrow.ArrayData, error) {
 		if err := b.skip(n); err != nil {
 			return nil, err
 		}
-		empty := array.MakeArrayOfNull(memory.DefaultAllocator, n.result, 0)
-		defer empty.Release()
-		empty.Data().Retain()
-		return empty.Data(), nil
+		return array.MakeArrayOfNull(memory.DefaultAllocator, n.result, 0).Data(), nil
 	}
-	before := b.cursor
 	rows, nulls, err := b.length()
 	if err != nil {
 		return nil, err
@@ -66,8 +62,10 @@ func (r *Reader) load(b *body, n *node, lo, hi int64) (arrow.ArrayData, error) {
 			err = f.convert()
 		}
 	default:
-		b.cursor = before
-		return r.loadWhole(b, n, lo, hi)
+		if err := f.whole(); err != nil {
+			return nil, err
+		}
+		return array.NewSliceData(array.NewData(n.result, int(rows), f.buffers, f.children, int(nulls), 0), lo, hi), nil
 	}
 	if err != nil {
 		return nil, err
@@ -177,49 +175,30 @@ func (f *field) child(i int, lo, hi int64) error {
 	return err
 }
 
-// loadWhole is load for layouts whose rows are not in a row: views and runs. All
+// whole is for layouts whose rows are not in a row: views and runs. All
 // of the field is read.
-func (r *Reader) loadWhole(b *body, n *node, lo, hi int64) (arrow.ArrayData, error) {
-	rows, nulls, err := b.length()
-	if err != nil {
-		return nil, err
-	}
-	count := int64(bufferCount(n, b.m.version))
+func (f *field) whole() (err error) {
+	b, n := f.body, f.node
+	var count int64
 	if isView(n) {
-		more, err := b.viewBuffers()
-		if err != nil {
-			return nil, err
-		}
-		count += more
+		count, err = b.viewBuffers()
 	}
-	var buffers []*memory.Buffer
+	count += int64(bufferCount(n, b.m.version))
 	if n.typ.ID() == arrow.RUN_END_ENCODED {
-		buffers = append(buffers, nil)
+		f.buffers = append(f.buffers, nil)
 	}
-	for i := range count {
-		if i == 0 && nulls == 0 {
-			b.buffer++
-			buffers = append(buffers, nil)
-			continue
+	for i := int64(0); i < count && err == nil; i++ {
+		if i == 0 && f.nulls == 0 {
+			err = f.validity()
+		} else {
+			err = f.add(b.next(0, -1))
 		}
-		buffer, err := b.next(0, -1)
-		if err != nil {
-			return nil, err
-		}
-		buffers = append(buffers, memory.NewBufferBytes(buffer))
 	}
-	var children []arrow.ArrayData
-	for i := range n.children {
+	for i := 0; i < len(n.children) && err == nil; i++ {
 		if 16*(b.node+1) > int64(len(b.nodes)) {
-			return nil, errMeta
+			return errMeta
 		}
-		child, err := r.load(b, &n.children[i], 0, int64(binary.LittleEndian.Uint64(b.nodes[16*b.node:])))
-		if err != nil {
-			return nil, err
-		}
-		children = append(children, child)
+		err = f.child(i, 0, int64(binary.LittleEndian.Uint64(b.nodes[16*b.node:])))
 	}
-	data := array.NewData(n.result, int(rows), buffers, children, int(nulls), 0)
-	defer data.Release()
-	return array.NewSliceData(data, lo, hi), nil
+	return err
 }

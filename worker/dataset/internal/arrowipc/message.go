@@ -91,28 +91,15 @@ func (m *message) parse() (body int64, err error) {
 	if !ok || !ok1 || !ok2 {
 		return 0, errMeta
 	}
-	m.kind, m.header = kind[0], header
-	if v, ok := t.field(0, 2); ok {
-		m.version = int16(binary.LittleEndian.Uint16(v))
-	}
-	if size, ok := t.field(3, 8); ok {
-		body = int64(binary.LittleEndian.Uint64(size))
-	}
+	m.kind, m.header, m.version = kind[0], header, int16(t.number(0, 2))
 	if m.kind == kindDictionary {
-		if id, ok := header.field(0, 8); ok {
-			m.id = int64(binary.LittleEndian.Uint64(id))
-		}
-		if delta, ok := header.field(2, 1); ok {
-			m.delta = delta[0] != 0
-		}
+		m.id, m.delta = header.number(0, 8), header.number(2, 1) != 0
 		if m.header, ok = header.table(1); !ok {
 			return 0, errMeta
 		}
 	}
 	if m.kind == kindRecord || m.kind == kindDictionary {
-		if rows, ok := m.header.field(0, 8); ok {
-			m.rows = int64(binary.LittleEndian.Uint64(rows))
-		}
+		m.rows = m.header.number(0, 8)
 	}
-	return body, nil
+	return t.number(3, 8), nil
 }

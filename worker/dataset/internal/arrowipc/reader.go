@@ -69,7 +69,6 @@ func (r *Reader) read(in io.ReaderAt, b int, lo, hi int64) ([]arrow.Array, error
 			return nil, fmt.Errorf("column %q: %w", r.f.Columns[c].Name, err)
 		}
 		out[i] = array.MakeFromData(data)
-		data.Release()
 	}
 	return out, nil
 }

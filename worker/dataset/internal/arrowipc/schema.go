@@ -28,7 +28,6 @@ func (f *File) setSchema(t table) error {
 	if err != nil {
 		return fmt.Errorf("its schema is damaged: %w", err)
 	}
-	defer r.Release()
 	f.Schema = r.Schema()
 	pos, n, ok := t.vector(1, 4)
 	if !ok || n != int64(f.Schema.NumFields()) {
@@ -96,10 +95,7 @@ func newNode(f arrow.Field, buf []byte, at int64) (node, error) {
 		if !ok {
 			return n, errMeta
 		}
-		n.id = 0
-		if id, ok := encoding.field(0, 8); ok {
-			n.id = int64(binary.LittleEndian.Uint64(id))
-		}
+		n.id = encoding.number(0, 8)
 		f.Type = dict.ValueType
 		values, err := newNode(f, buf, at)
 		n.children = []node{values}

@@ -4,7 +4,6 @@ package block
 
 import (
 	"bytes"
-	"encoding/binary"
 	"iter"
 	"math"
 	"slices"
@@ -74,15 +73,11 @@ func (b *Block) setWeights(to []float32, r int) {
 func (b *Block) SetRow(dst *Batch, at, r int) {
 	dst.Labels[at] = labelValues[b.Labels[r]]
 	if b.Samples != nil {
-		if len(dst.Samples) == 0 {
-			dst.Samples = resize(dst.Samples, dst.N)
-		}
+		dst.Samples = resize(dst.Samples, dst.N)
 		dst.Samples[at] = b.Samples[r]
 	}
 	if b.Groups != nil {
-		if len(dst.Groups) == 0 {
-			dst.Groups = resize(dst.Groups, dst.N)
-		}
+		dst.Groups = resize(dst.Groups, dst.N)
 		dst.Groups[at] = b.Groups[r]
 	}
 	if len(b.Folds) > 0 {
@@ -100,12 +95,7 @@ func (b *Block) SetRow(dst *Batch, at, r int) {
 }
 
 // ones is copied where weights are all 1.
-var ones = func() (w [256]float32) {
-	for i := range w {
-		w[i] = 1
-	}
-	return w
-}()
+var ones = slices.Repeat([]float32{1}, 256)
 
 // appendOnes appends n weights of 1.
 func appendOnes(dst []float32, n int) []float32 {
@@ -159,37 +149,34 @@ func (b *Block) AppendRow(dst *Batch, r int) {
 // Sum returns a digest of the contents, independent of the format they came
 // in, of the block's form and of the machine's byte order.
 func (b *Block) Sum() xxh3.Uint128 {
-	d := digest{to: xxh3.New()}
-	d.count(b.Fields)
-	d.count(len(b.Labels))
-	d.bytes(b.Labels)
+	d := xxh3.New()
+	put(d, int64(b.Fields))
+	putCounted(d, b.Labels)
 	if b.Index == nil {
-		d.count(len(b.Keys))
-		put64(&d, b.Keys)
-		d.count(len(b.Weights))
-		put32(&d, b.Weights, math.Float32bits)
+		putCounted(d, b.Keys)
+		putCounted(d, b.Weights)
 	} else {
-		b.sumIndexed(&d)
+		b.sumIndexed(d)
 	}
-	d.count(len(b.Offsets))
-	put32(&d, b.Offsets, func(o int32) uint32 { return uint32(o) })
+	putCounted(d, b.Offsets)
 	if b.Samples != nil {
-		d.count(len(b.Samples))
-		put32(&d, b.Samples, math.Float32bits)
+		putCounted(d, b.Samples)
 	}
 	if b.Groups != nil {
-		d.count(len(b.Groups))
-		put64(&d, b.Groups)
+		putCounted(d, b.Groups)
 	}
-	put32(&d, b.Targets, math.Float32bits)
-	put32(&d, b.Dense, math.Float32bits)
-	d.bytes(b.Folds)
-	return d.to.Sum128()
+	put(d, b.Targets...)
+	put(d, b.Dense...)
+	put(d, b.Folds...)
+	return d.Sum128()
 }
 
+// digestRun is about how many keys are hashed at once.
+const digestRun = 1024
+
 // sumIndexed adds the keys and the weights of a block with an index, written out.
-func (b *Block) sumIndexed(d *digest) {
-	d.count(len(b.Index))
+func (b *Block) sumIndexed(d *xxh3.Hasher) {
+	put(d, int64(len(b.Index)))
 	rows := max(1, digestRun/max(1, b.Fields))
 	keys := make([]shard.Key, rows*b.Fields)
 	for from := 0; from < b.Rows; from += rows {
@@ -197,71 +184,29 @@ func (b *Block) sumIndexed(d *digest) {
 		for r := range n {
 			b.setKeys(keys[r*b.Fields:][:b.Fields], from+r)
 		}
-		put64(d, keys[:n*b.Fields])
+		put(d, keys[:n*b.Fields]...)
 	}
 	if b.Weights == nil {
-		d.count(0)
+		put(d, int64(0))
 		return
 	}
-	d.count(len(b.Index))
+	put(d, int64(len(b.Index)))
 	weights := appendOnes(nil, b.Fields)
 	for r := range b.Rows {
 		b.setWeights(weights, r)
-		put32(d, weights, math.Float32bits)
+		put(d, weights...)
 	}
 }
 
-// digest collects numbers in little-endian order.
-type digest struct {
-	to  *xxh3.Hasher
-	buf []byte
+// put hashes numbers as they are in memory, which is little endian wherever ps/wire builds.
+func put[T any](d *xxh3.Hasher, all ...T) {
+	d.Write(unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(all))), len(all)*int(unsafe.Sizeof(all[0])))) // never fails
 }
 
-// digestBytes are handed over at once, and digestRun numbers of a kind collected.
-const (
-	digestBytes = 8 << 10
-	digestRun   = digestBytes / 8
-)
-
-// flush hands over what was collected.
-func (d *digest) flush() {
-	d.to.Write(d.buf) // never fails
-	d.buf = d.buf[:0]
-}
-
-// room returns the place of the next n bytes, digestBytes at most.
-func (d *digest) room(n int) []byte {
-	if d.buf == nil {
-		d.buf = make([]byte, 0, digestBytes)
-	}
-	if len(d.buf)+n > digestBytes {
-		d.flush()
-	}
-	at := len(d.buf)
-	d.buf = d.buf[:at+n]
-	return d.buf[at:]
-}
-
-// count puts how many numbers follow.
-func (d *digest) count(n int) { binary.LittleEndian.PutUint64(d.room(8), uint64(n)) }
-
-func (d *digest) bytes(b []byte) {
-	d.flush()
-	d.to.Write(b) // never fails
-}
-
-func put64[T ~uint64](d *digest, all []T) {
-	// Memory is little endian wherever ps/wire builds.
-	d.bytes(unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(all))), 8*len(all)))
-}
-
-func put32[T int32 | float32](d *digest, all []T, bits func(T) uint32) {
-	for run := range slices.Chunk(all, digestRun) {
-		to := d.room(4 * len(run))
-		for i, v := range run {
-			binary.LittleEndian.PutUint32(to[4*i:], bits(v))
-		}
-	}
+// putCounted first puts how many numbers follow.
+func putCounted[T any](d *xxh3.Hasher, all []T) {
+	put(d, int64(len(all)))
+	put(d, all...)
 }
 
 // What a block keeps of a label.

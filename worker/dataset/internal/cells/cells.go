@@ -1,5 +1,5 @@
 // Package cells reads the values in Arrow arrays, whatever their layout and type: text, dates, times and decimals.
-// Arrow record batches are what every source hands to the encoder.
+// Arrow record batches are what every source hands to the encoder. Their memory is on Go's heap, so nobody retains or releases them.
 package cells
 
 import (

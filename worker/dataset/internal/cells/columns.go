@@ -16,7 +16,6 @@ func Member(a arrow.Array, depth int) (arrow.Array, error) {
 		if err != nil || s.NullN() == 0 {
 			return member, err
 		}
-		defer member.Release()
 		return withNullsOf(member, s), nil
 	}
 	l := a.(array.ListLike)
@@ -24,7 +23,6 @@ func Member(a arrow.Array, depth int) (arrow.Array, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer values.Release()
 	typ := arrow.DataType(arrow.ListOf(values.DataType()))
 	switch t := a.DataType().(type) {
 	case *arrow.LargeListType:
@@ -37,7 +35,6 @@ func Member(a arrow.Array, depth int) (arrow.Array, error) {
 		typ = arrow.FixedSizeListOf(t.Len(), values.DataType())
 	}
 	data := array.NewData(typ, a.Len(), a.Data().Buffers(), []arrow.ArrayData{values.Data()}, a.NullN(), a.Data().Offset())
-	defer data.Release()
 	return PlainArray(array.MakeFromData(data))
 }
 

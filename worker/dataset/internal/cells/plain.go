@@ -21,22 +21,13 @@ import (
 func PlainArray(a arrow.Array) (arrow.Array, error) {
 	switch a := a.(type) {
 	case *array.Null:
-		return nullFloats(a.Len()), nil
+		return array.MakeArrayOfNull(memory.DefaultAllocator, arrow.PrimitiveTypes.Float64, a.Len()), nil
 	case *array.RunEndEncoded:
 		return plainRuns(a)
 	case array.ListLike:
 		return plainList(a)
 	}
-	a.Retain()
 	return a, nil
-}
-
-// nullFloats returns n nulls.
-func nullFloats(n int) arrow.Array {
-	b := array.NewFloat64Builder(memory.DefaultAllocator)
-	defer b.Release()
-	b.AppendNulls(n)
-	return b.NewArray()
 }
 
 // plainRuns numbers the runs, so that their values are a dictionary.
@@ -45,12 +36,10 @@ func plainRuns(a *array.RunEndEncoded) (arrow.Array, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer values.Release()
 	if _, ok := values.(*array.Dictionary); ok {
 		return nil, fmt.Errorf("type %s is not supported", a.DataType())
 	}
 	b := array.NewInt32Builder(memory.DefaultAllocator)
-	defer b.Release()
 	b.Reserve(a.Len())
 	for r, run := 0, a.GetPhysicalOffset(); r < a.Len(); run++ {
 		for end := runEnd(a, run); r < end; r++ {
@@ -58,7 +47,6 @@ func plainRuns(a *array.RunEndEncoded) (arrow.Array, error) {
 		}
 	}
 	index := b.NewArray()
-	defer index.Release()
 	return array.NewDictionaryArray(&arrow.DictionaryType{IndexType: index.DataType(), ValueType: values.DataType()}, index, values), nil
 }
 
@@ -78,9 +66,7 @@ func plainList(l array.ListLike) (arrow.Array, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer values.Release()
 	if values == child {
-		l.Retain()
 		return l, nil
 	}
 	offsets := make([]int64, l.Len()+1)
@@ -104,16 +90,13 @@ func plainElements(a arrow.Array) (arrow.Array, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer f.Release()
 		if s.NullN() > 0 {
 			f = withNullsOf(f, s)
-			defer f.Release()
 		}
 		fields[i], names[i] = f, s.DataType().(*arrow.StructType).Field(i).Name
 		changed = changed || f != s.Field(i)
 	}
 	if !changed {
-		a.Retain()
 		return a, nil
 	}
 	return array.NewStructArray(fields, names)
@@ -127,20 +110,12 @@ func withNullsOf(a arrow.Array, s *array.Struct) arrow.Array {
 		bitutil.SetBitTo(both, d.Offset()+r, a.IsValid(r) && s.IsValid(r))
 	}
 	buffers := append([]*memory.Buffer{memory.NewBufferBytes(both)}, d.Buffers()[1:]...)
-	data := array.NewDataWithDictionary(d.DataType(), d.Len(), buffers, array.UnknownNullCount, d.Offset(), dictionaryOf(d))
+	dictionary, _ := d.Dictionary().(*array.Data) // nil if it has none
+	data := array.NewDataWithDictionary(d.DataType(), d.Len(), buffers, array.UnknownNullCount, d.Offset(), dictionary)
 	if len(d.Children()) > 0 {
 		data = array.NewData(d.DataType(), d.Len(), buffers, d.Children(), array.UnknownNullCount, d.Offset())
 	}
-	defer data.Release()
 	return array.MakeFromData(data)
-}
-
-// dictionaryOf returns the dictionary of a column, nil when it has none.
-func dictionaryOf(d arrow.ArrayData) *array.Data {
-	if dict, ok := d.Dictionary().(*array.Data); ok {
-		return dict
-	}
-	return nil
 }
 
 // gatherList copies the elements of a list view in the order of its rows.
@@ -158,12 +133,10 @@ func gatherList(l array.ListLike) (arrow.Array, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer all.Release()
 	values, err := plainElements(all)
 	if err != nil {
 		return nil, err
 	}
-	defer values.Release()
 	return listArray(l, offsets, values), nil
 }
 
@@ -175,7 +148,6 @@ func listArray(l arrow.Array, offsets []int64, values arrow.Array) arrow.Array {
 	}
 	buffers := []*memory.Buffer{memory.NewBufferBytes(valid), memory.NewBufferBytes(arrow.Int64Traits.CastToBytes(offsets))}
 	data := array.NewData(arrow.LargeListOf(values.DataType()), l.Len(), buffers, []arrow.ArrayData{values.Data()}, l.NullN(), 0)
-	defer data.Release()
 	return array.MakeFromData(data)
 }
 

@@ -114,26 +114,8 @@ func (e *Encoder) encodeTyped(i int, f *schema.Field, c *Column, a arrow.Array) 
 			}
 		}
 		return err
-	case *array.Null:
-		for r := range n {
-			c.Keys[r] = missing
-		}
-		return nil
 	}
-	text := cells.TypedText(a)
-	if text == nil {
-		return cells.Unsupported(a)
-	}
-	var buf []byte
-	for r := range n {
-		if c.Keys[r] = missing; a.IsValid(r) {
-			buf = text(buf[:0], r)
-			if v := e.Value(r, i, buf); len(v) > 0 {
-				c.Keys[r] = f.Hash.Bytes(v)
-			}
-		}
-	}
-	return nil
+	return e.encodeSpelled(i, f, c, a) // dates, times, decimals, and columns of nulls
 }
 
 // FloatKey returns the key of a float of that many bits.
@@ -175,8 +157,13 @@ func (e *Encoder) encodeInts(i int, f *schema.Field, c *Column, a arrow.Array) b
 		intKeys(m, f, c.Keys, a, a.Uint16Values())
 	case *array.Uint32:
 		intKeys(m, f, c.Keys, a, a.Uint32Values())
-	case *array.Uint64:
-		uintKeys(f, c.Keys, a)
+	case *array.Uint64: // up to 2^64-1
+		var buf [20]byte
+		for r, v := range a.Uint64Values() {
+			if c.Keys[r] = f.Hash.Missing(); a.IsValid(r) {
+				c.Keys[r] = f.Hash.Bytes(strconv.AppendUint(buf[:0], v, 10))
+			}
+		}
 	default:
 		return false
 	}
@@ -203,15 +190,5 @@ func intKeys[T int8 | int16 | int32 | int64 | uint8 | uint16 | uint32](m *intMem
 			m.used[s], m.from[s], m.key[s] = true, u, f.Hash.Int(int64(v))
 		}
 		keys[r] = m.key[s]
-	}
-}
-
-// uintKeys hashes integers up to 2^64-1.
-func uintKeys(f *schema.Field, keys []shard.Key, a *array.Uint64) {
-	var buf [20]byte
-	for r, v := range a.Uint64Values() {
-		if keys[r] = f.Hash.Missing(); a.IsValid(r) {
-			keys[r] = f.Hash.Bytes(strconv.AppendUint(buf[:0], v, 10))
-		}
 	}
 }

@@ -53,7 +53,6 @@ func (e *Encoder) readVectors(in *schema.Dense, l array.ListLike, place func(row
 	first, _ := l.ValueOffsets(0)
 	_, last := l.ValueOffsets(l.Len() - 1)
 	elements := array.NewSlice(l.ListValues(), first, last)
-	defer elements.Release()
 	if err := e.EncodeField(0, &in.Field, elements); err != nil {
 		return err
 	}

@@ -197,11 +197,10 @@ func (e *Encoder) encodeColumn(i int, f *schema.Field, a arrow.Array) error {
 		return e.encodeList(i, f, c, l)
 	}
 	if f.Separator != "" {
-		return e.encodeSplit(i, f, c, a)
+		return e.encodeSplit(i, f, c, a, e.AddSplit)
 	}
 	if f.Bracketed && cells.TextOf(a) != nil {
-		e.encodeBracketed(i, f, c, a)
-		return nil
+		return e.encodeSplit(i, f, c, a, e.AddBracketed)
 	}
 	return e.encodeCategories(i, f, c, a)
 }

@@ -44,21 +44,30 @@ func (p *portion) begin(s *schema.Schema, split string, unit int) {
 }
 
 // assign fills p.splits.
-func (p *portion) assign(e *Encoder, rec arrow.Record) (err error) {
-	of := func(int) uint8 { return p.split }
-	if p.held.Random() {
-		of = func(r int) uint8 { return p.atRandom(e, r) }
-	} else if p.held != nil {
-		if of, err = p.byColumn(e, rec); err != nil {
-			return err
-		}
+func (p *portion) assign(e *Encoder, rec arrow.Record) error {
+	p.splits = slices.Grow(p.splits[:0], len(e.Labels))[:len(e.Labels)]
+	drawn := p.held.Random()
+	if p.held != nil && !drawn {
+		return p.byColumn(e, rec)
 	}
-	p.splits = p.splits[:0]
-	for r := range e.Labels {
-		p.splits = append(p.splits, of(r))
+	for r := range p.splits {
+		if p.splits[r] = p.split; drawn {
+			p.splits[r] = p.atRandom(e, r)
+		}
 	}
 	p.row += uint64(len(e.Labels))
 	return nil
+}
+
+// splitOf returns the split of a row that has passed the bound of the test split, of the validation split, or neither.
+func splitOf(test, valid bool) uint8 {
+	switch {
+	case test:
+		return inTest
+	case valid:
+		return inValid
+	}
+	return inTrain
 }
 
 var identityStream = random.Stream(0, random.Holdout, 0, 1, 0)
@@ -71,18 +80,13 @@ func (p *portion) atRandom(e *Encoder, r int) uint8 {
 	} else if id.By == job.ByContent || id.By == job.ByNeighbors {
 		word = random.Word(identityStream, e.identities.hashes[r])
 	}
-	switch u := random.Unit64(word); {
-	case u < p.held.Test:
-		return inTest
-	case u < p.held.Test+p.held.Valid:
-		return inValid
-	}
-	return inTrain
+	u := random.Unit64(word)
+	return splitOf(u < p.held.Test, u < p.held.Test+p.held.Valid)
 }
 
-// byColumn returns what tells the split of a row by the value of the column. A row
+// byColumn sets the split of each row by the value of the column. A row
 // without a value is one of training.
-func (p *portion) byColumn(e *Encoder, rec arrow.Record) (func(r int) uint8, error) {
+func (p *portion) byColumn(e *Encoder, rec arrow.Record) error {
 	a := rec.Column(1 + e.Schema.Order.Col)
 	valid, test := p.held.ValidFrom, p.held.TestFrom
 	validAt, validIs := number(valid)
@@ -90,18 +94,12 @@ func (p *portion) byColumn(e *Encoder, rec arrow.Record) (func(r int) uint8, err
 	if (valid == "" || validIs) && (test == "" || testIs) {
 		values, err := e.fieldNumbers(e.Schema.Order, a)
 		if err != nil {
-			return nil, fmt.Errorf("column %q of data.holdout: %w", p.held.Column, err)
+			return fmt.Errorf("column %q of data.holdout: %w", p.held.Column, err)
 		}
-		values = slices.Clone(values) // e reuses them
-		return func(r int) uint8 {
-			switch v := values[r]; {
-			case test != "" && v >= testAt:
-				return inTest
-			case valid != "" && v >= validAt:
-				return inValid
-			}
-			return inTrain
-		}, nil
+		for r, v := range values {
+			p.splits[r] = splitOf(test != "" && v >= testAt, valid != "" && v >= validAt)
+		}
+		return nil
 	}
 	validFrom, testFrom := []byte(valid), []byte(test)
 	validDate, validErr := spelling.ISO(validFrom, e.Schema.DateOrder)
@@ -110,25 +108,17 @@ func (p *portion) byColumn(e *Encoder, rec arrow.Record) (func(r int) uint8, err
 	if dates {
 		validFrom, testFrom = validDate, testDate
 	}
-	splits := make([]uint8, a.Len())
-	for r := range splits {
+	for r := range p.splits {
 		v := textAt(e.Schema.Order, a, r)
 		if dates && len(v) > 0 {
 			var err error
 			if v, err = spelling.ISO(v, e.Schema.DateOrder); err == spelling.ErrDateOrder {
-				return nil, fmt.Errorf("column %q of data.holdout has the date %q: %w", p.held.Column, v, err)
+				return fmt.Errorf("column %q of data.holdout has the date %q: %w", p.held.Column, v, err)
 			}
 		}
-		switch {
-		case test != "" && bytes.Compare(v, testFrom) >= 0:
-			splits[r] = inTest
-		case valid != "" && bytes.Compare(v, validFrom) >= 0:
-			splits[r] = inValid
-		default:
-			splits[r] = inTrain
-		}
+		p.splits[r] = splitOf(test != "" && bytes.Compare(v, testFrom) >= 0, valid != "" && bytes.Compare(v, validFrom) >= 0)
 	}
-	return func(r int) uint8 { return splits[r] }, nil
+	return nil
 }
 
 // textAt returns the text of a row's value, empty when it has none.

@@ -53,7 +53,6 @@ func (e *Encoder) listElements(i int, f *schema.Field, l array.ListLike) (keys [
 	first, _ = l.ValueOffsets(0)
 	_, last := l.ValueOffsets(l.Len() - 1)
 	child := array.NewSlice(l.ListValues(), first, last)
-	defer child.Release()
 	values := arrow.Array(child)
 	if pair, ok := child.(*array.Struct); ok && pair.NumField() == 2 {
 		values = pair.Field(0)
@@ -150,8 +149,8 @@ func (e *Encoder) cut(row, i int, f *schema.Field, values int) (skip int) {
 	return 0
 }
 
-// encodeSplit encodes texts that hold several values with a separator.
-func (e *Encoder) encodeSplit(i int, f *schema.Field, c *Column, a arrow.Array) error {
+// encodeSplit encodes texts that hold several values, which add takes apart.
+func (e *Encoder) encodeSplit(i int, f *schema.Field, c *Column, a arrow.Array, add func(row, i int, f *schema.Field, c *Column, text string)) error {
 	at := cells.TextOf(a)
 	if at == nil {
 		return fmt.Errorf("type %s cannot be split by %q, only text can", a.DataType(), f.Separator)
@@ -159,11 +158,9 @@ func (e *Encoder) encodeSplit(i int, f *schema.Field, c *Column, a arrow.Array) 
 	c.Weights = make([]float32, 0, a.Len())
 	for r := range a.Len() {
 		from := len(c.Keys)
-		rest := ""
 		if a.IsValid(r) {
-			rest = cells.UnsafeString(at(r))
+			add(r, i, f, c, cells.UnsafeString(at(r)))
 		}
-		e.AddSplit(r, i, f, c, rest)
 		c.Finish(f, from)
 	}
 	c.settle()

@@ -95,8 +95,5 @@ func (e *Encoder) ofText(row, i int, f *schema.Field, v []byte) (shard.Key, floa
 		}
 		return e.Number(row, f, x)
 	}
-	if v = e.Value(row, i, v); len(v) == 0 {
-		return f.Hash.Missing(), 1
-	}
-	return f.Hash.Bytes(v), 1
+	return e.TextKey(row, i, f, v), 1
 }

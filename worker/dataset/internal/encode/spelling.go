@@ -45,20 +45,6 @@ func (e *Encoder) encodeSpelled(i int, f *schema.Field, c *Column, a arrow.Array
 	return nil
 }
 
-// encodeBracketed encodes a column of text for a field that had lists in training.
-func (e *Encoder) encodeBracketed(i int, f *schema.Field, c *Column, a arrow.Array) {
-	at := cells.TextOf(a)
-	c.Weights = make([]float32, 0, a.Len())
-	for r := range a.Len() {
-		from := len(c.Keys)
-		if a.IsValid(r) {
-			e.AddBracketed(r, i, f, c, cells.UnsafeString(at(r)))
-		}
-		c.Finish(f, from)
-	}
-	c.settle()
-}
-
 // AddBracketed adds the values in a row's text to a column: those of a list such as [a, b], or else the text itself.
 func (e *Encoder) AddBracketed(row, i int, f *schema.Field, c *Column, text string) {
 	items, ok := spelling.Items(text)

@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -49,11 +50,5 @@ func ValueTexts(f *schema.Field, a arrow.Array, r int) []string {
 	if f.Separator == "" {
 		return []string{text}
 	}
-	var texts []string
-	for _, v := range strings.Split(text, f.Separator) {
-		if v != "" {
-			texts = append(texts, v)
-		}
-	}
-	return texts
+	return slices.DeleteFunc(strings.Split(text, f.Separator), func(v string) bool { return v == "" })
 }

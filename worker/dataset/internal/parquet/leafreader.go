@@ -80,7 +80,7 @@ func (r *leafReader) nextPage(skip int64) (passed int64, err error) {
 			return passed, err
 		}
 		if h.Type == format.DictionaryPage && skip == 0 { // later pages may do without it: see needDictionary
-			if err := r.readDictionary(&h, c); err != nil {
+			if err := r.readDictionary(&r.in, &h, c); err != nil {
 				return passed, err
 			}
 		}
@@ -128,11 +128,11 @@ func (r *leafReader) openPage(h *pageHeader, c *chunk) error {
 }
 
 // readDictionary reads the dictionary of the chunk, unless it is there.
-func (r *leafReader) readDictionary(h *pageHeader, c *chunk) error {
+func (r *leafReader) readDictionary(in *window, h *pageHeader, c *chunk) error {
 	if r.dict != nil {
 		return nil
 	}
-	body, err := r.in.load(h, c.hi)
+	body, err := in.load(h, c.hi)
 	if err != nil {
 		return err
 	}
@@ -155,11 +155,7 @@ func (r *leafReader) needDictionary() error {
 	if h.Type != format.DictionaryPage {
 		return errors.New("its values are in a dictionary, and there is none")
 	}
-	keep := r.in
-	r.in = in
-	err = r.readDictionary(&h, c)
-	r.in = keep
-	return err
+	return r.readDictionary(&in, &h, c)
 }
 
 // levels reads the presence of the next n entries of a column without lists.

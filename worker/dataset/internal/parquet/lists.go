@@ -81,14 +81,9 @@ func (r *leafReader) readLevels() error {
 func (r *leafReader) skipList(row int64) error {
 	for {
 		if r.at == len(r.reps) {
-			if r.page.left == 0 {
-				if _, err := r.nextPage(0); err == errGroupEnd && r.row == row {
-					return nil
-				} else if err != nil {
-					return err
-				}
-			}
-			if err := r.readLevels(); err != nil {
+			if err := r.readLevels(); err == errGroupEnd && r.row == row {
+				return nil
+			} else if err != nil {
 				return err
 			}
 		}

@@ -5,13 +5,13 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"sync"
-	"sync/atomic"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/bitutil"
 	"github.com/apache/arrow/go/v17/arrow/memory"
+
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // Reader reads rows of some columns. It is for one goroutine, and remembers the pages it
@@ -58,40 +58,22 @@ type Span struct {
 // ReadSpans is Read for several ranges, without the rows between them.
 func (r *Reader) ReadSpans(in io.ReaderAt, spans ...Span) ([]arrow.Array, error) {
 	group := r.f.groupOf(spans[0].First)
-	out := make([]arrow.Array, len(r.columns))
-	errs := make([]error, len(r.columns))
-	var next atomic.Int64
-	work := func() {
-		for i := int(next.Add(1) - 1); i < len(out); i = int(next.Add(1) - 1) {
-			out[i], errs[i] = r.columns[i].guarded(in, spans, r.texts)
-		}
-	}
-	var others sync.WaitGroup
-	for i := 1; r.Distant && i < min(len(out), columnsAtOnce); i++ {
-		others.Go(work)
-	}
-	work()
-	others.Wait()
-	for i, err := range errs {
-		if c := &r.columns[i]; err != nil {
-			return nil, fmt.Errorf("row group %d, column %q: %w", c.leaves[0].groupAt(group), c.Name, err)
-		}
-	}
-	return out, nil
+	return parallel.Map(len(r.columns), either(r.Distant, columnsAtOnce, 1), func(i int) (_ arrow.Array, err error) {
+		c := &r.columns[i]
+		defer func() {
+			if p := recover(); p != nil { // the caller cannot catch that of another goroutine
+				err = fmt.Errorf("it is corrupt: %v", p)
+			}
+			if err != nil {
+				err = fmt.Errorf("row group %d, column %q: %w", c.leaves[0].groupAt(group), c.Name, err)
+			}
+		}()
+		return c.read(in, spans, r.texts)
+	})
 }
 
 // columnsAtOnce bounds the requests of a distant reader.
 const columnsAtOnce = 8
-
-// guarded is read on a goroutine whose panic the caller could not turn into an error.
-func (c *columnReader) guarded(in io.ReaderAt, spans []Span, uuids bool) (a arrow.Array, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("it is corrupt: %v", p)
-		}
-	}()
-	return c.read(in, spans, uuids)
-}
 
 // groupAt returns the row group in which something went wrong.
 func (r *leafReader) groupAt(wanted int) int { return max(r.group, wanted) }
@@ -140,10 +122,7 @@ func (c *columnReader) read(in io.ReaderAt, spans []Span, uuids bool) (arrow.Arr
 func (r *leafReader) array(uuids, dictionary bool) (arrow.Array, error) {
 	o := &r.out
 	if r.leaf.kind == kindNull {
-		b := array.NewFloat64Builder(memory.DefaultAllocator)
-		defer b.Release()
-		b.AppendNulls(o.n)
-		return b.NewArray(), nil
+		return array.MakeArrayOfNull(memory.DefaultAllocator, arrow.PrimitiveTypes.Float64, o.n), nil
 	}
 	var valid []byte
 	if o.nulls > 0 {
@@ -161,10 +140,8 @@ func (r *leafReader) array(uuids, dictionary bool) (arrow.Array, error) {
 		index := newArray(arrow.PrimitiveTypes.Int32, o.n, o.nulls, valid, [][]byte{arrow.Int32Traits.CastToBytes(o.index)})
 		return array.NewDictionaryArray(&arrow.DictionaryType{IndexType: index.DataType(), ValueType: values.DataType()}, index, values), nil
 	}
-	if o.mode != outputPlain {
-		if err := o.toPlain(o.n); err != nil {
-			return nil, err
-		}
+	if err := o.toPlain(o.n); err != nil {
+		return nil, err
 	}
 	return r.leaf.array(&o.plain, o.n, o.nulls, valid, uuids)
 }
@@ -179,7 +156,6 @@ func newArray(typ arrow.DataType, n, nulls int, valid []byte, buffers [][]byte, 
 		all = append(all, memory.NewBufferBytes(b))
 	}
 	data := array.NewData(typ, n, all, children, nulls, 0)
-	defer data.Release()
 	return array.MakeFromData(data)
 }
 

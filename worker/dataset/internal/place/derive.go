@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 
 	"github.com/zeebo/xxh3"
 )
@@ -24,12 +23,11 @@ const (
 // slowBytes is the size of a file that takes long enough to be worth a word.
 const slowBytes = 256 << 20
 
-// A derived content is named by one of these and its size, so that one that a power cut
+// A derived content is named by this prefix and its size, so that one that a power cut
 // has shortened is not taken for whole.
-const (
-	wasPlain   = "plain-"
-	wasRecoded = "recoded-"
-)
+const plainPrefix = "plain-"
+
+func (c *Content) fileName() string { return plainPrefix + strconv.FormatInt(c.Size, 10) }
 
 // derive writes the plain content of a file to the cache, unless it is there.
 func (f *Files) derive(ctx context.Context, file *File, text Text) (*Content, error) {
@@ -38,23 +36,15 @@ func (f *Files) derive(ctx context.Context, file *File, text Text) (*Content, er
 		return nil, err
 	}
 	c := &Content{}
-	path := ""
-	made, err := d.make(ctx, "plain", func() (*os.File, error) {
-		in, err := c.find(d.dir)
-		if in != nil {
-			path = in.Name()
-		}
-		return in, err
-	}, func(out *os.File) (string, error) {
-		name, err := f.writePlain(ctx, out, file, text, c)
-		path = filepath.Join(d.dir, name)
-		return name, err
+	find := func() (*os.File, error) { return c.find(d.dir) }
+	made, err := d.make(ctx, "plain", find, func(out *os.File) (string, error) {
+		return f.writePlain(ctx, out, file, text, c)
 	})
 	if err != nil {
 		return nil, err
 	}
 	c.open = func() (Input, error) {
-		in, err := os.Open(path)
+		in, err := os.Open(filepath.Join(d.dir, c.fileName()))
 		if err != nil {
 			return nil, fmt.Errorf("read the cache of data: %w", err)
 		}
@@ -70,14 +60,10 @@ func (c *Content) find(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("read the cache of data: %w", err)
 	}
 	for _, e := range files {
-		size, recoded := strings.CutPrefix(e.Name(), wasRecoded)
-		n, err := strconv.ParseInt(strings.TrimPrefix(size, wasPlain), 10, 64)
-		info, err2 := e.Info()
-		if err != nil || err2 != nil || info.Size() != n {
-			continue
+		if info, err := e.Info(); err == nil && e.Name() == plainPrefix+strconv.FormatInt(info.Size(), 10) {
+			c.Size = info.Size()
+			return os.Open(filepath.Join(dir, e.Name()))
 		}
-		c.Size, c.Recoded = n, recoded
-		return os.Open(filepath.Join(dir, e.Name()))
 	}
 	return nil, nil
 }
@@ -94,7 +80,7 @@ func (f *Files) writePlain(ctx context.Context, out io.Writer, file *File, text 
 	defer in.Close() // read only
 	plain, name, err := decompress(in)
 	if err == nil {
-		plain, c.Recoded, err = decode(plain, text)
+		plain, err = decode(plain, text)
 	}
 	w := &bounded{out: out, cache: f.cache, file: file}
 	if err == nil {
@@ -114,11 +100,7 @@ func (f *Files) writePlain(ctx context.Context, out io.Writer, file *File, text 
 		err = &Fault{file.Name, fmt.Sprintf("its %s data are damaged after %d bytes: %v", name, w.written, err)}
 	}
 	c.Size = w.written
-	prefix := wasPlain
-	if c.Recoded {
-		prefix = wasRecoded
-	}
-	return prefix + strconv.FormatInt(c.Size, 10), err
+	return c.fileName(), err
 }
 
 // bounded writes to the cache as long as there is room.

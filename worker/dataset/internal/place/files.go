@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/RoaringBitmap/roaring/v2"
-	"golang.org/x/sync/errgroup"
+
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // Input is an open file. ReadAt is safe for concurrent use.
@@ -83,8 +84,6 @@ func (f *Files) folder(key string) (*folder, error) {
 // Content is what readers get of a file: decompressed, and text in UTF-8.
 type Content struct {
 	Size int64
-	// Recoded says that the text is not UTF-8 where it lies.
-	Recoded bool
 	// Distant says that every read is a request to a store.
 	Distant bool
 	// Deleted has the rows that a deletion vector hides, or is nil.
@@ -100,25 +99,12 @@ const preparing = 8
 
 // Prepare makes the contents of files readable, in their order.
 func (f *Files) Prepare(ctx context.Context, found []File, text Text) ([]*Content, error) {
-	contents := make([]*Content, len(found))
-	errs := make([]error, len(found))
-	var g errgroup.Group
-	g.SetLimit(preparing)
-	for i := range found {
-		g.Go(func() error {
-			if errs[i] = ctx.Err(); errs[i] == nil {
-				contents[i], errs[i] = f.prepare(ctx, &found[i], text)
-			}
-			return nil
-		})
-	}
-	g.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return nil, err // the first one, every time
+	return parallel.Map(len(found), preparing, func(i int) (*Content, error) {
+		if err := ctx.Err(); err != nil {
+			return nil, err
 		}
-	}
-	return contents, nil
+		return f.prepare(ctx, &found[i], text)
+	})
 }
 
 // prepare looks at how a file begins.

@@ -41,11 +41,7 @@ var compressions = []struct {
 const windowBytesMax = 128 << 20
 
 func openZstd(r io.Reader) (io.Reader, error) {
-	d, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowBytesMax))
-	if err != nil {
-		return nil, err
-	}
-	return d.IOReadCloser(), nil
+	return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowBytesMax))
 }
 
 // compressed returns the number of the compression of what begins so, else -1.
@@ -118,16 +114,16 @@ func decompress(in io.Reader) (plain io.Reader, name string, err error) {
 	return plain, compressions[i].name, err
 }
 
-// decode makes text UTF-8, and reports whether it was not.
-func decode(in io.Reader, text Text) (plain io.Reader, recoded bool, err error) {
+// decode makes text UTF-8.
+func decode(in io.Reader, text Text) (io.Reader, error) {
 	head, whole, err := peek(in)
 	if err != nil || text.Binary {
-		return whole, false, err
+		return whole, err
 	}
 	if d := decoding(head, text); d != nil {
-		return transform.NewReader(whole, d), true, nil
+		return transform.NewReader(whole, d), nil
 	}
-	return whole, false, nil
+	return whole, nil
 }
 
 // peek returns how a stream begins, and all of it.

@@ -164,12 +164,10 @@ func (p *partitioned) Load(ctx context.Context, u *Unit, consume func(*cells.Rec
 				continue
 			}
 			c := constant(one, int(r.Rec.NumRows()))
-			defer c.Release()
 			columns = append(columns, c)
 			fields = append(fields, arrow.Field{Name: one.Column, Type: c.DataType(), Nullable: true})
 		}
 		whole := &cells.Records{Rec: array.NewRecord(arrow.NewSchema(fields, nil), columns, r.Rec.NumRows())}
-		defer whole.Rec.Release()
 		for _, f := range r.Broken {
 			if f.Col >= len(outer) {
 				f.Col = -1
@@ -191,7 +189,6 @@ func (p *partitioned) Load(ctx context.Context, u *Unit, consume func(*cells.Rec
 // constant is a column of text with one value.
 func constant(p *place.Partition, rows int) arrow.Array {
 	b := array.NewBinaryBuilder(memory.DefaultAllocator, arrow.BinaryTypes.Binary)
-	defer b.Release()
 	b.Reserve(rows)
 	for range rows {
 		if p.Missing {

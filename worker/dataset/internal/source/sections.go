@@ -221,7 +221,7 @@ func (l *Layout) Run(first, end int) Run {
 func Rows(src Source, records int64, i int) *Unit {
 	lo := int64(i) * BlockRows
 	hi := min(lo+BlockRows, records)
-	return &Unit{Src: src, Lo: lo, Hi: hi, first: lo, Records: int(hi - lo)}
+	return &Unit{Src: src, Lo: lo, Hi: hi, Records: int(hi - lo)}
 }
 
 // Cut calls each with the units of a run. To load one of text during that call reads nothing.

@@ -33,6 +33,26 @@ type Source interface {
 	Load(ctx context.Context, u *Unit, consume func(*cells.Records) error) error
 }
 
+// OpenAll opens some files.
+func OpenAll(files []File, d job.Data, s *schema.Schema) (sources []Source, err error) {
+	sources = make([]Source, len(files))
+	for i := 0; i < len(files) && err == nil; i++ {
+		sources[i], err = Open(files[i], d, s)
+	}
+	return sources, err
+}
+
+// ReadAll calls consume for all record batches of a source, in order.
+func ReadAll(ctx context.Context, src Source, consume func(*cells.Records) error) error {
+	units, err := src.Scan(ctx)
+	for i := 0; i < len(units) && err == nil; i++ {
+		if err = context.Cause(ctx); err == nil {
+			err = src.Load(ctx, units[i], consume)
+		}
+	}
+	return err
+}
+
 // Unit is a range of rows that is read as a whole.
 type Unit struct {
 	Src Source
@@ -44,8 +64,6 @@ type Unit struct {
 	Torn []int64
 	// text is the unit's bytes while Cut has them.
 	text []byte
-	// first is the number of the unit's first row in a Parquet or Arrow file.
-	first int64
 	// Records counts rows including bad ones.
 	Records int
 }

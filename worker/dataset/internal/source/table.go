@@ -77,50 +77,33 @@ func newTable(f File, d job.Data, s *schema.Schema, rows table, all []column) (*
 // Scan implements source.
 func (t *tableFile) Scan(context.Context) (units []*Unit, err error) {
 	if t.rules >= job.RulesNormal {
-		return cutRows(t, t.rows.NumRows()), nil
+		for int64(len(units))*BlockRows < t.rows.NumRows() {
+			units = append(units, Rows(t, t.rows.NumRows(), len(units)))
+		}
+		return units, nil
 	}
+	var last *Unit // the one that has the group before
 	for g := range t.rows.Groups() {
 		lo, hi := t.rows.Rows(g)
 		if hi-lo > maxUnitRows {
 			return nil, t.Bad("row group or record batch %d has %d rows, at most %d can be read by data.rules 1", g, hi-lo, maxUnitRows)
 		}
-		units = addRows(units, t, int64(g), int(hi-lo))
-	}
-	for _, u := range units {
-		u.Lo, _ = t.rows.Rows(int(u.Lo))
-		u.Hi = u.Lo + int64(u.Records)
+		// Consecutive small groups make one unit, so that files written in small pieces are not read in small pieces.
+		switch {
+		case lo == hi:
+			last = nil
+		case last != nil && hi-last.Lo <= BlockRows:
+			last.Hi, last.Records = hi, int(hi-last.Lo)
+		default:
+			last = &Unit{Src: t, Lo: lo, Hi: hi, Records: int(hi - lo)}
+			units = append(units, last)
+		}
 	}
 	return units, nil
 }
 
-// cutRows makes units of BlockRows rows, as of a text file.
-func cutRows(src Source, rows int64) (units []*Unit) {
-	for int64(len(units))*BlockRows < rows {
-		units = append(units, Rows(src, rows, len(units)))
-	}
-	return units
-}
-
 // maxUnitRows bounds a group that is a unit.
 const maxUnitRows = 1 << 30
-
-// addRows appends group i: consecutive small ones make one unit, so that files written in
-// small pieces are not read in small pieces.
-func addRows(units []*Unit, src Source, i int64, rows int) []*Unit {
-	if rows == 0 {
-		return units
-	}
-	if n := len(units); n > 0 && units[n-1].Records+rows <= BlockRows && units[n-1].Hi == i {
-		units[n-1].Records += rows
-		units[n-1].Hi = i + 1
-		return units
-	}
-	var first int64
-	if n := len(units); n > 0 {
-		first = units[n-1].first + int64(units[n-1].Records)
-	}
-	return append(units, &Unit{Src: src, Lo: i, Hi: i + 1, first: first, Records: rows})
-}
 
 // Load implements source.
 func (t *tableFile) Load(ctx context.Context, u *Unit, consume func(*cells.Records) error) (err error) {
@@ -173,15 +156,10 @@ func (t *tableFile) consume(columns []arrow.Array, first int64, consume func(*ce
 		if err != nil {
 			return t.Bad("column %q: %v", t.names[i], err)
 		}
-		c.Release()
 		columns[i] = plain
 		fields[i] = arrow.Field{Name: t.names[i], Type: plain.DataType(), Nullable: true}
 	}
 	rec := array.NewRecord(arrow.NewSchema(fields, nil), columns, int64(columns[0].Len()))
-	defer rec.Release()
-	for _, c := range columns {
-		c.Release() // the record holds them now
-	}
 	return consume(&cells.Records{Rec: rec, At: func(row, _ int) fault.InputError {
 		stored := first + int64(row)
 		if live, ok := t.rows.(liveRows); ok {

@@ -163,7 +163,6 @@ func (t *textFile) Load(ctx context.Context, u *Unit, consume func(*cells.Record
 		return fmt.Errorf("%s: %w", t.Path, fault.ErrChanged)
 	}
 	r := l.dec.finish()
-	defer r.Rec.Release()
 	r.Broken = broken
 	r.At = func(row, col int) fault.InputError {
 		i := int(l.at[row])

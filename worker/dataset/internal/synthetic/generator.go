@@ -195,7 +195,6 @@ func (g *Generated) Load(_ context.Context, u *source.Unit, consume func(*cells.
 		columns = append(columns, int32Column(gen.values[c][:n], g.teacher.fields[c].numeric))
 	}
 	rec := array.NewRecord(g.Schema, columns, int64(n))
-	defer rec.Release()
 	return consume(&cells.Records{Rec: rec, At: func(row, _ int) fault.InputError {
 		return fault.InputError{File: fmt.Sprintf("%s: row %d", g.Name(), u.Lo+int64(row)+1)}
 	}})
