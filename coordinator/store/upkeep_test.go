@@ -145,6 +145,9 @@ func TestMain(m *testing.M) {
 		w.WriteHeader(http.StatusForbidden)
 	}))
 	os.Setenv("HTTPS_PROXY", proxy.URL)
+	for _, other := range []string{"https_proxy", "NO_PROXY", "no_proxy"} {
+		os.Unsetenv(other)
+	}
 	code := m.Run()
 	proxy.Close()
 	os.Exit(code)
@@ -152,28 +155,31 @@ func TestMain(m *testing.M) {
 
 // Fault E08: a proxy in the environment.
 func TestStoreIsReachedWithoutAProxy(t *testing.T) {
-	addrs, err := net.InterfaceAddrs()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Of this machine, as no proxy is asked for the loopback.
-	i := slices.IndexFunc(addrs, func(a net.Addr) bool {
-		n, ok := a.(*net.IPNet)
-		return ok && n.IP.IsGlobalUnicast() && n.IP.To4() != nil
-	})
-	if i < 0 {
-		t.Skip("this machine has no address but the loopback")
+	defer l.Close()
+	// Go asks no proxy for the loopback, but it recognizes that name only in lower case.
+	url := fmt.Sprintf("https://LOCALHOST:%d", l.Addr().(*net.TCPAddr).Port)
+	if proxy, err := http.ProxyFromEnvironment(httptest.NewRequest(http.MethodGet, url, nil)); proxy == nil {
+		t.Fatalf("no client would ask the proxy for %s, so this test shows nothing (error: %v)", url, err)
 	}
-	_, port, _ := net.SplitHostPort(freeAddress(t)) // nobody listens there
-	s := openEtcd(t, fmt.Sprintf("https://%s:%s", addrs[i].(*net.IPNet).IP, port), insecure.NewCredentials())
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	reached := make(chan struct{})
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			conn.Close()
+			close(reached)
+		}
+	}()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if _, err := s.Get(ctx, "k"); err == nil {
-		t.Error("a server answered")
-	}
+	go openEtcd(t, url, insecure.NewCredentials()).Get(ctx, "k") // only to make it connect
 	select {
+	case <-reached:
 	case host := <-asked:
 		t.Errorf("the proxy was asked for %s", host)
-	default:
+	case <-ctx.Done():
+		t.Error("the store connected to nobody")
 	}
 }
