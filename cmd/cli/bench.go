@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,7 +65,7 @@ per_cpu.`,
 			if err := checkCPU(); err != nil {
 				return err
 			}
-			kinds, err := chooseBenches(args)
+			kinds, err := chooseBenches(args, names)
 			if err != nil {
 				return usageError{err, cmd.UseLine()}
 			}
@@ -73,7 +74,7 @@ per_cpu.`,
 					f.output = outputJSON
 				}
 			}
-			if err := f.complete(cmd.Flags().Changed); err != nil {
+			if err := f.complete(cmd); err != nil {
 				return usageError{err, cmd.UseLine()}
 			}
 			f.JSON, f.Out = f.output == outputJSON, a.out
@@ -115,34 +116,24 @@ func (f *benchFlags) add(cmd *cobra.Command) {
 }
 
 // complete fills in what depends on other flags, and checks.
-func (f *benchFlags) complete(changed func(flag string) bool) error {
+func (f *benchFlags) complete(cmd *cobra.Command) error {
 	if f.Threads == nil {
-		f.Threads = []int{1}
-		if n := runtime.GOMAXPROCS(0); n > 1 {
-			f.Threads = append(f.Threads, n)
-		}
+		f.Threads = slices.Compact([]int{1, runtime.GOMAXPROCS(0)})
 	}
 	if f.Quick {
-		for _, q := range []struct {
-			flag  string
-			value *int
-			small int
-		}{
-			{"reps", &f.Reps, 2}, {"rows", &f.Rows, 20_000}, {"fields", &f.Fields, 10}, {"dim", &f.Dim, 8},
-			{"batch", &f.Batch, 256}, {"batches", &f.Batches, 2}, {"epoch-batches", &f.EpochBatches, 60},
+		for name, small := range map[string]string{
+			"reps": "2", "rows": "20000", "fields": "10", "dim": "8", "hidden": "32,16",
+			"batch": "256", "batches": "2", "epoch-batches": "60",
 		} {
-			if !changed(q.flag) {
-				*q.value = q.small
+			if flag := cmd.Flag(name); !flag.Changed {
+				if err := flag.Value.Set(small); err != nil {
+					return err
+				}
 			}
-		}
-		if !changed("hidden") {
-			f.Hidden = []int{32, 16}
 		}
 		f.RepTime = 0
 	}
-	if f.Servers == 0 {
-		f.Servers = f.Replicas
-	}
+	f.Servers = cmp.Or(f.Servers, f.Replicas)
 	return f.check()
 }
 
@@ -177,11 +168,7 @@ func (f *benchFlags) check() error {
 }
 
 // chooseBenches returns the named kinds in their fixed order.
-func chooseBenches(names []string) ([]bench.Kind, error) {
-	var known []string
-	for _, k := range bench.Kinds {
-		known = append(known, k.Name)
-	}
+func chooseBenches(names, known []string) ([]bench.Kind, error) {
 	for _, n := range names {
 		if !slices.Contains(known, n) {
 			return nil, fmt.Errorf("there is no benchmark %q%s", n, didYouMean(n, known))
@@ -199,11 +186,8 @@ func chooseBenches(names []string) ([]bench.Kind, error) {
 // didYouMean names the known word nearest to an unknown one, or all.
 func didYouMean(word string, known []string) string {
 	near := text.Nearest(word, known)
-	for _, k := range known {
-		if strings.HasPrefix(k, strings.ToLower(word)) { // kern finds kernels
-			near = k
-			break
-		}
+	if i := slices.IndexFunc(known, func(k string) bool { return strings.HasPrefix(k, strings.ToLower(word)) }); i >= 0 {
+		near = known[i] // kern finds kernels
 	}
 	if near != "" {
 		return ": did you mean " + near + "?"
@@ -216,23 +200,10 @@ func (a *app) trainMeasured(ctx context.Context, j *job.Job, dir string, how tra
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("make a working directory: %w", err)
 	}
-	c, err := a.startCluster(ctx, j, dir, how, func(process string, _ int) { t.Restarted(process) })
-	if err != nil {
-		return fmt.Errorf("start the cluster: %w", err)
-	}
-	a.interrupts.onSecond(c.Kill)
-	defer func() {
-		if _, serr := c.Stop(); serr != nil {
-			err = errors.Join(err, serr)
-		}
-		if err != nil && !errors.Is(err, context.Canceled) {
-			err = a.explainFailure(err, dir)
-		}
-	}()
-	t.Started(c.Metrics())
-	return a.withCluster(c, func(control client.API) error {
-		up, stop := train.WhileUp(ctx, c)
-		defer stop()
+	started, restarted := false, func(process string, _ int) { t.Restarted(process) }
+	_, err = a.onLocalCluster(ctx, j, dir, how, restarted, func(up context.Context, c train.Cluster, control client.API) error {
+		started = true
+		t.Started(c.Metrics())
 		name, err := control.Submit(up, j.JSON())
 		if err != nil {
 			return err
@@ -245,14 +216,13 @@ func (a *app) trainMeasured(ctx context.Context, j *job.Job, dir string, how tra
 			}
 			return t.Status(up, s)
 		})
-		switch {
-		case errors.Is(err, bench.ErrMeasured):
+		if errors.Is(err, bench.ErrMeasured) {
 			return nil
-		case up.Err() != nil:
-			return context.Cause(up)
-		case err != nil:
-			return err
 		}
-		return errors.New("the coordinator stopped reporting before the job had ended")
+		return cmp.Or(err, errors.New("the coordinator stopped reporting before the job had ended"))
 	})
+	if started && !errors.Is(err, context.Canceled) {
+		return a.explainFailure(err, dir)
+	}
+	return err
 }

@@ -1,28 +1,23 @@
 package cli
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/coordinator/client"
 )
 
 func (a *app) newCancel() *cobra.Command {
-	var f controlFlags
-	cmd := &cobra.Command{
+	return a.controlCommand(&cobra.Command{
 		Use:   "cancel JOB",
 		Short: "Cancel a job",
 		Args:  cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			f.cluster.prefer(args[0])
-			return a.withControl(&f, func(c client.API) error {
-				s, err := c.Cancel(cmd.Context(), args[0])
-				if err != nil {
-					return err
-				}
-				return a.printStatus(f.output, s)
-			})
-		},
-	}
-	f.add(cmd)
-	return cmd
+	}, func(ctx context.Context, c client.API, o output, job string) error {
+		s, err := c.Cancel(ctx, job)
+		if err != nil {
+			return err
+		}
+		return a.printStatus(o, s)
+	})
 }

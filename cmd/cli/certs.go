@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) newCerts() *cobra.Command {
-	cmd := &cobra.Command{
+	return parentOf(&cobra.Command{
 		Use:   "certs",
 		Short: "Create TLS certificates for processes and people",
 		Long: `Create TLS certificates for processes and people.
@@ -25,11 +25,7 @@ func (a *app) newCerts() *cobra.Command {
 
 fathom run creates its own certificates. To renew a certificate, issue it again into
 the same directory; a running process picks it up within a second.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(a.newCertsCreate(), a.newCertsIssue(), a.newCertsShow())
-	return cmd
+	}, a.newCertsCreate(), a.newCertsIssue(), a.newCertsShow())
 }
 
 func (a *app) newCertsCreate() *cobra.Command {

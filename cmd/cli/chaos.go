@@ -121,13 +121,10 @@ func (a *app) trainFor(ctx context.Context, j *job.Job, dir string, f *chaosFlag
 		return nil, nil, err
 	}
 	p := progress.New(io.Discard, f.run.output == outputJSON, a.now)
-	c, err := a.startCluster(ctx, j, dir, train.Options{LogLevel: f.run.log.String(), Insecure: f.run.insecure, RestartsMax: 20 + 10*f.Faults}, p.Restarted)
-	if err != nil {
-		return nil, nil, fmt.Errorf("start the cluster: %w", err)
-	}
-	a.interrupts.onSecond(c.Kill)
-	err = a.withCluster(c, func(control client.API) (err error) {
-		training := train.Session{Cluster: c, Control: control, Progress: p}
+	training := train.Session{Progress: p}
+	o := train.Options{LogLevel: f.run.log.String(), Insecure: f.run.insecure, RestartsMax: 20 + 10*f.Faults}
+	_, err = a.onLocalCluster(ctx, j, dir, o, p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
+		training.Cluster, training.Control = c, control
 		if m != nil {
 			v, ok := c.(chaos.Cluster)
 			if !ok {
@@ -136,17 +133,16 @@ func (a *app) trainFor(ctx context.Context, j *job.Job, dir string, f *chaosFlag
 			defer m.Start(ctx, v, c.Identity(), control.Groups)()
 			training.Progress = watching{p, m}
 		}
-		s, err = training.Train(ctx, j)
+		last, err := training.Train(ctx, j)
+		if err == nil {
+			s = last
+		}
 		return err
 	})
-	_, stopErr := c.Stop()
-	if err != nil {
-		return nil, nil, a.explainFailure(errors.Join(err, stopErr), dir)
+	if training.Cluster == nil {
+		return nil, nil, err
 	}
-	if stopErr != nil {
-		stopErr = a.explainFailure(stopErr, dir)
-	}
-	return s, c.Restarts(), stopErr
+	return s, training.Cluster.Restarts(), a.explainFailure(err, dir)
 }
 
 // watching is a progress that tells the maker of faults, too.

@@ -1,15 +1,14 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -19,7 +18,7 @@ import (
 )
 
 func (a *app) newCheckpoint() *cobra.Command {
-	cmd := &cobra.Command{
+	return parentOf(&cobra.Command{
 		Use:   "checkpoint",
 		Short: "Create, list, verify, delete and restore checkpoints",
 		Long: `Create, list, verify, delete and restore checkpoints.
@@ -27,37 +26,26 @@ func (a *app) newCheckpoint() *cobra.Command {
 A checkpoint holds the whole model after one step, with the optimizer state that is
 needed to continue training. LOCATION is a directory or a URL in an object store. If
 it names a folder of checkpoints, the newest one is used.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(a.newCheckpointCreate(), a.newCheckpointList(), a.newCheckpointVerify(), a.newCheckpointRestore(), a.newCheckpointDelete())
-	return cmd
+	}, a.newCheckpointCreate(), a.newCheckpointList(), a.newCheckpointVerify(), a.newCheckpointRestore(), a.newCheckpointDelete())
 }
 
 func (a *app) newCheckpointCreate() *cobra.Command {
-	var f controlFlags
-	cmd := &cobra.Command{
+	return a.controlCommand(&cobra.Command{
 		Use:   "create [JOB]",
 		Short: "Create a checkpoint of a running job, and wait until it is written",
 		Args:  cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			f.cluster.prefer(optional(args))
-			return a.withControl(&f, func(c client.API) error {
-				info, err := c.Checkpoint(cmd.Context(), strings.Join(args, ""))
-				if err != nil {
-					return err
-				}
-				e := report.Checkpoint{Location: info.GetLocation(), Step: info.GetStep(), StateHash: info.GetStateHash(), Bytes: int64(info.GetBytes())}
-				if f.output == outputJSON {
-					return writeJSON(a.out, e)
-				}
-				fmt.Fprintf(a.out, "step %d: %s, %s, state hash %s\n", e.Step, e.Location, show.Bytes(e.Bytes), e.StateHash)
-				return nil
-			})
-		},
-	}
-	f.add(cmd)
-	return cmd
+	}, func(ctx context.Context, c client.API, o output, job string) error {
+		info, err := c.Checkpoint(ctx, job)
+		if err != nil {
+			return err
+		}
+		e := report.Checkpoint{Location: info.GetLocation(), Step: info.GetStep(), StateHash: info.GetStateHash(), Bytes: int64(info.GetBytes())}
+		if o == outputJSON {
+			return writeJSON(a.out, e)
+		}
+		fmt.Fprintf(a.out, "step %d: %s, %s, state hash %s\n", e.Step, e.Location, show.Bytes(e.Bytes), e.StateHash)
+		return nil
+	})
 }
 
 func describeCheckpoint(location string, e checkpoint.Entry) report.Checkpoint {
@@ -110,9 +98,7 @@ func (a *app) newCheckpointList() *cobra.Command {
 					fmt.Fprintf(a.out, "no checkpoints in %s\n", location)
 					return nil
 				}
-				for _, l := range show.Columns("lrrlrrl", rows) {
-					fmt.Fprintln(a.out, l)
-				}
+				a.printLines(show.Columns("lrrlrrl", rows))
 				return nil
 			})
 		},
@@ -153,13 +139,11 @@ The checkpoint contains its job. The new cluster may have another size, for exam
 with --set spec.cluster.shards=8, and still trains a bit-identical model.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var location string
-			var j *job.Job
-			err := artifact.WithCheckpoint(cmd.Context(), args[0], func(at string, _ checkpoint.Bucket, m *checkpoint.Manifest) (err error) {
-				location = at
-				j, err = artifact.CheckpointJob(m, sets)
+			m, location, err := artifact.NewestCheckpoint(cmd.Context(), args[0])
+			if err != nil {
 				return err
-			})
+			}
+			j, err := artifact.CheckpointJob(m, sets)
 			if err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -50,14 +50,37 @@ func (f *controlFlags) addTarget(cmd *cobra.Command) {
 	f.cluster.add(cmd)
 }
 
+// addresses are those of --coordinator, or else of the environment.
+func (f *controlFlags) addresses() []string {
+	if env := os.Getenv(coordinatorEnv); len(f.coordinators) == 0 && env != "" {
+		return strings.Split(env, ",")
+	}
+	return f.coordinators
+}
+
+// controlCommand completes a command that talks to the coordinators, and whose only argument may name a job.
+func (a *app) controlCommand(cmd *cobra.Command, do func(ctx context.Context, c client.API, o output, job string) error) *cobra.Command {
+	var f controlFlags
+	f.add(cmd)
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		f.cluster.prefer(optional(args))
+		return a.withControl(&f, func(c client.API) error { return do(cmd.Context(), c, f.output, optional(args)) })
+	}
+	return cmd
+}
+
 // withControl dials the coordinators, calls f, and hangs up.
 func (a *app) withControl(f *controlFlags, do func(client.API) error) (err error) {
 	if on, err := a.inCluster(&f.cluster); err != nil {
 		return err
-	} else if on {
-		return a.withLaunched(a.interrupts.ctx, &f.cluster, func(c client.API, _ *launch.Cluster, _ string) error { return do(c) })
+	} else if !on {
+		return a.withIdentity(f, func(c client.API, _ *identity.Source) error { return do(c) })
 	}
-	return a.withIdentity(f, func(c client.API, _ *identity.Source) error { return do(c) })
+	c, job, err := f.cluster.find(a.interrupts.ctx)
+	if err != nil {
+		return err
+	}
+	return kubeError(c.Reach(a.interrupts.ctx, job, a.dial, do))
 }
 
 // withIdentity is withControl for commands that dial nodes, too.
@@ -65,12 +88,7 @@ func (a *app) withIdentity(f *controlFlags, do func(client.API, *identity.Source
 	if on, err := a.inCluster(&f.cluster); err != nil || on {
 		return errors.Join(err, fault.Input(errors.New("this command talks to the servers themselves, which only works inside the Kubernetes cluster")))
 	}
-	addrs := f.coordinators
-	if len(addrs) == 0 {
-		if env := os.Getenv(coordinatorEnv); env != "" {
-			addrs = strings.Split(env, ",")
-		}
-	}
+	addrs := f.addresses()
 	if len(addrs) == 0 {
 		return fault.Input(fmt.Errorf("no coordinator: give --coordinator HOST:PORT or set %s", coordinatorEnv))
 	}

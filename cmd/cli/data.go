@@ -21,14 +21,10 @@ import (
 )
 
 func (a *app) newData() *cobra.Command {
-	cmd := &cobra.Command{
+	return parentOf(&cobra.Command{
 		Use:   "data",
 		Short: "Inspect training data, or generate synthetic data",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(a.newDataInspect(), a.newDataSynth())
-	return cmd
+	}, a.newDataInspect(), a.newDataSynth())
 }
 
 func (a *app) newDataInspect() *cobra.Command {

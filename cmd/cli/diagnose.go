@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -133,18 +134,13 @@ func (a *app) describedData(ctx context.Context, f *diagnoseFlags, args []string
 		}
 		return j.Spec.Data, nil
 	}
-	d := job.Data{Rules: job.RulesDefault, Train: args, Root: f.records.root}
-	if d.Root == "" {
-		d.Root = "."
-	}
+	d := job.Data{Rules: job.RulesDefault, Train: args, Root: cmp.Or(f.records.root, ".")}
 	f.records.reading.apply(&d)
 	made, err := draft.Look(ctx, draft.Options{Data: d, Label: f.label})
 	if err != nil {
 		return job.Data{}, err
 	}
-	for _, l := range append(made.Summary(), "fathom init writes a job with these settings") {
-		fmt.Fprintln(a.err, text.Line(l))
-	}
+	printEscaped(a.err, append(made.Summary(), "fathom init writes a job with these settings"))
 	j, err := job.Parse("job.yaml", made.YAML("diagnosis"), nil)
 	if err != nil {
 		return job.Data{}, fmt.Errorf("the job that was made is not valid, which is a bug in fathom: %w", err)

@@ -46,8 +46,8 @@ preserves dot products and distances. Align every field that is used in the same
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.files = append(f.files, args...)
-			if !cmd.Flags().Changed("output") && since == "" {
-				if err := f.formatByName("csv", "json", "arrow"); err != nil {
+			if since == "" {
+				if err := f.formatByName(cmd, "csv", "json", "arrow"); err != nil {
 					return err
 				}
 			}

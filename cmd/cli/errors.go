@@ -42,12 +42,7 @@ var errInterrupted = errors.New("interrupted")
 
 // exitCode maps an error to the process's exit code.
 func exitCode(err error) int {
-	var (
-		usage  usageError
-		faults *job.Faults
-		data   *dataset.InputError
-		coded  codedError
-	)
+	var coded codedError
 	switch {
 	case err == nil:
 		return exitDone
@@ -61,7 +56,7 @@ func exitCode(err error) int {
 		return exitFailed
 	case errors.Is(err, worker.ErrJobFailed):
 		return exitInput // nothing that a restart of the worker changes
-	case fault.IsInput(err), errors.Is(err, export.ErrCompact), errors.As(err, &usage), errors.As(err, &faults), errors.As(err, &data):
+	case fault.IsInput(err), errors.Is(err, export.ErrCompact), errors.As(err, new(usageError)), errors.As(err, new(*job.Faults)), errors.As(err, new(*dataset.InputError)):
 		return exitInput
 	}
 	switch rpcStatus(err).Code() {
@@ -81,8 +76,7 @@ func tellError(w io.Writer, err error) {
 			fmt.Fprintln(w, "fathom: "+line)
 		}
 	}
-	var usage usageError
-	if errors.As(err, &usage) {
+	if usage, ok := errors.AsType[usageError](err); ok {
 		fmt.Fprintln(w, "fathom: usage: "+usage.use+"; --help says more")
 	}
 }
@@ -95,8 +89,7 @@ func errorText(err error) string {
 	if s := rpcStatus(err); s.Code() != codes.OK {
 		message = strings.Replace(message, s.Err().Error(), rpcMessage(s), 1)
 	}
-	var file *fs.PathError
-	if errors.As(err, &file) {
+	if file, ok := errors.AsType[*fs.PathError](err); ok {
 		message = strings.ReplaceAll(message, file.Path, text.Line(file.Path))
 	}
 	return text.Lines(message)

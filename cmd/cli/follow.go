@@ -145,9 +145,7 @@ func (a *app) printFollower(ctx context.Context, c client.API, o output, f *prot
 	if f.GetTrouble() != "" {
 		fmt.Fprintln(a.out, "trouble: "+text.Line(f.GetTrouble()))
 	}
-	for _, l := range dayLines(days) {
-		fmt.Fprintln(a.out, l)
-	}
+	a.printLines(dayLines(days))
 	for _, l := range f.GetLinks() {
 		switch l.GetState() {
 		case "trained":

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,10 +90,7 @@ func (a *app) writeExample(f *initFlags) error {
 	if err != nil {
 		return fault.Input(fmt.Errorf("there is no example %q: the examples are %s", f.example, strings.Join(exampleNames(), ", ")))
 	}
-	out := f.out
-	if out == "" {
-		out = f.example + ".yaml"
-	}
+	out := cmp.Or(f.out, f.example+".yaml")
 	if err := writeNew(out, body); err != nil {
 		return err
 	}
@@ -102,10 +100,7 @@ func (a *app) writeExample(f *initFlags) error {
 
 // initJob looks at the data and writes the job.
 func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
-	out := f.out
-	if out == "" {
-		out = "job.yaml"
-	}
+	out := cmp.Or(f.out, "job.yaml")
 	d := job.Data{Rules: job.RulesDefault, Train: files, Valid: f.valid, Test: f.test, Root: ".", Weight: f.weight, Group: f.group}
 	f.reading.apply(&d)
 	draft.FindSplits(&d)
@@ -134,9 +129,7 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	if err := writeNew(out, body); err != nil {
 		return err
 	}
-	for _, l := range made.Summary() {
-		fmt.Fprintln(a.out, text.Line(l))
-	}
+	printEscaped(a.out, made.Summary())
 	_, err = fmt.Fprintf(a.out, "\n%s is written; read it, then train with\n  fathom run %s\n", text.Line(out), text.Shell(out))
 	return err
 }

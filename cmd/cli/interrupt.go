@@ -4,7 +4,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
-	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -14,9 +14,7 @@ type interrupts struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
-	// mu guards kill.
-	mu   sync.Mutex
-	kill func()
+	kill atomic.Pointer[func()]
 }
 
 // newInterrupts returns interrupts nobody has raised yet.
@@ -30,22 +28,16 @@ func watchInterrupts() (i *interrupts, stop func()) {
 	i = newInterrupts(context.Background())
 	signals := make(chan os.Signal, 2) // so that a quick second one is not lost
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	done := make(chan struct{})
 	go func() {
-		for {
-			select {
-			case <-signals:
-				if second := i.raise(); second {
-					os.Exit(exitInterrupted)
-				}
-			case <-done:
-				return
+		for range signals {
+			if second := i.raise(); second {
+				os.Exit(exitInterrupted)
 			}
 		}
 	}()
 	return i, func() {
 		signal.Stop(signals)
-		close(done)
+		close(signals)
 		i.cancel(nil)
 	}
 }
@@ -57,11 +49,8 @@ func (i *interrupts) raise() (second bool) {
 		i.cancel(errInterrupted)
 		return false
 	}
-	i.mu.Lock()
-	kill := i.kill
-	i.mu.Unlock()
-	if kill != nil {
-		kill()
+	if kill := i.kill.Load(); kill != nil {
+		(*kill)()
 	}
 	return true
 }
@@ -69,7 +58,5 @@ func (i *interrupts) raise() (second bool) {
 // onSecond has kill called when a second signal comes, just before the process
 // exits.
 func (i *interrupts) onSecond(kill func()) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.kill = kill
+	i.kill.Store(&kill)
 }

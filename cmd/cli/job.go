@@ -12,14 +12,10 @@ import (
 )
 
 func (a *app) newJob() *cobra.Command {
-	cmd := &cobra.Command{
+	return parentOf(&cobra.Command{
 		Use:   "job",
 		Short: "Check and explain job files, without running anything",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(a.newJobValidate(), a.newJobExplain(), a.newJobSchema())
-	return cmd
+	}, a.newJobValidate(), a.newJobExplain(), a.newJobSchema())
 }
 
 func (a *app) newJobValidate() *cobra.Command {

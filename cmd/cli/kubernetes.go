@@ -57,8 +57,6 @@ func (f *kubeFlags) connect(ctx context.Context) (*launch.Cluster, error) {
 func kubeError(err error) error {
 	var failure *launch.Failure
 	switch {
-	case err == nil:
-		return nil
 	case errors.As(err, &failure) && failure.Input:
 		return fault.Input(err)
 	case errors.As(err, &failure) && failure.Timeout:

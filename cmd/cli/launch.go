@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -130,10 +131,8 @@ const exitTrouble = 2
 
 func (f *launchFlags) check() error {
 	in := func(flag, value string, allowed ...string) error {
-		for _, w := range allowed {
-			if value == w {
-				return nil
-			}
+		if slices.Contains(allowed, value) {
+			return nil
 		}
 		return fault.Input(fmt.Errorf("--%s %s: want %s", flag, value, strings.Join(allowed, " or ")))
 	}

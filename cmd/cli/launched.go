@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -70,28 +71,12 @@ func (f *clusterFlags) find(ctx context.Context) (*launch.Cluster, string, error
 		if err != nil {
 			return nil, "", kubeError(err)
 		}
-		for _, one := range all {
-			if one == f.hint {
-				job = f.hint
-			}
+		if slices.Contains(all, f.hint) {
+			job = f.hint
 		}
 	}
 	job, err = c.Find(ctx, job)
 	return c, job, kubeError(err)
-}
-
-// withLaunched calls do with the coordinators of a launched job.
-func (a *app) withLaunched(ctx context.Context, f *clusterFlags, do func(client.API, *launch.Cluster, string) error) error {
-	c, job, err := f.find(ctx)
-	if err != nil {
-		return err
-	}
-	return kubeError(a.reach(ctx, c, job, func(control client.API) error { return do(control, c, job) }))
-}
-
-// reach calls do with the coordinators of a launched job.
-func (a *app) reach(ctx context.Context, c *launch.Cluster, job string, do func(client.API) error) error {
-	return c.Reach(ctx, job, a.dial, do)
 }
 
 // launchedStatus shows the pods and the job.
@@ -109,13 +94,11 @@ func (a *app) launchedStatus(ctx context.Context, f *controlFlags, job string) e
 		return kubeError(err)
 	}
 	if f.output == outputText {
-		for _, l := range podLines(state) {
-			fmt.Fprintln(a.out, l)
-		}
+		a.printLines(podLines(state))
 		printWarnings(a.out, warnings)
 		fmt.Fprintln(a.out)
 	}
-	err = a.reach(ctx, c, name, func(control client.API) error {
+	err = c.Reach(ctx, name, a.dial, func(control client.API) error {
 		s, err := control.Status(ctx, job)
 		if err != nil {
 			return err

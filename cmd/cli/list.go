@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -13,38 +14,30 @@ import (
 )
 
 func (a *app) newList() *cobra.Command {
-	var f controlFlags
-	cmd := &cobra.Command{
+	return a.controlCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List the jobs, the newest first",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withControl(&f, func(c client.API) error {
-				jobs, err := c.List(cmd.Context())
-				if err != nil {
-					return err
-				}
-				if f.output == outputJSON {
-					all := []report.Status{}
-					for _, s := range jobs {
-						all = append(all, report.StatusOf(s))
-					}
-					return writeJSON(a.out, all)
-				}
-				rows := [][]string{{"job", "phase", "step", "valid auc", "age"}}
-				for _, s := range jobs {
-					rows = append(rows, a.listRow(s))
-				}
-				for _, l := range show.Columns("llrrr", rows) {
-					fmt.Fprintln(a.out, l)
-				}
-				a.tellFollowed(cmd.Context(), c)
-				return nil
-			})
-		},
-	}
-	f.add(cmd)
-	return cmd
+	}, func(ctx context.Context, c client.API, o output, _ string) error {
+		jobs, err := c.List(ctx)
+		if err != nil {
+			return err
+		}
+		if o == outputJSON {
+			all := []report.Status{}
+			for _, s := range jobs {
+				all = append(all, report.StatusOf(s))
+			}
+			return writeJSON(a.out, all)
+		}
+		rows := [][]string{{"job", "phase", "step", "valid auc", "age"}}
+		for _, s := range jobs {
+			rows = append(rows, a.listRow(s))
+		}
+		a.printLines(show.Columns("llrrr", rows))
+		a.tellFollowed(ctx, c)
+		return nil
+	})
 }
 
 func (a *app) listRow(s *proto.JobStatus) []string {

@@ -87,7 +87,7 @@ func (a *app) execute(args []string) int {
 // newRoot builds the command tree. started tells, after execution, whether a
 // command began its work, that is whether the command line was accepted.
 func (a *app) newRoot() (root *cobra.Command, started *bool) {
-	root = &cobra.Command{
+	root = parentOf(&cobra.Command{
 		Use:   "fathom",
 		Short: "Train and serve recommender and click-through-rate models",
 		Long: `fathom trains and serves recommender and click-through-rate (CTR) models. It keeps
@@ -95,11 +95,9 @@ the embedding tables on replicated parameter servers. Training is deterministic:
 job produces a bit-identical model on any cluster size, even if processes crash.
 
 To get started, run fathom init train.csv, or fathom init --example quickstart`,
-		Args:          cobra.NoArgs,
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		SilenceErrors: true,
 		SilenceUsage:  true,
-	}
+	})
 	if a.plugin {
 		root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl fathom"}
 	}
@@ -118,6 +116,13 @@ To get started, run fathom init train.csv, or fathom init --example quickstart`,
 	started = new(bool)
 	markStarted(root, started)
 	return root, started
+}
+
+// parentOf completes a command that only has subcommands, and by itself prints its help.
+func parentOf(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
+	cmd.Args, cmd.RunE = cobra.NoArgs, func(*cobra.Command, []string) error { return cmd.Help() }
+	cmd.AddCommand(subcommands...)
+	return cmd
 }
 
 func addGroup(root *cobra.Command, id, title string, cmds ...*cobra.Command) {

@@ -12,14 +12,10 @@ import (
 )
 
 func (a *app) newNode() *cobra.Command {
-	cmd := &cobra.Command{
+	return parentOf(&cobra.Command{
 		Use:   "node",
 		Short: "Drain a parameter server before you stop it, or use it again",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(a.newDrain(false), a.newDrain(true))
-	return cmd
+	}, a.newDrain(false), a.newDrain(true))
 }
 
 // newDrain is drain, or undrain if undo.

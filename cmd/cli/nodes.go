@@ -1,7 +1,8 @@
 package cli
 
 import (
-	"fmt"
+	"cmp"
+	"context"
 	"slices"
 	"strconv"
 
@@ -9,38 +10,29 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 func (a *app) newNodes() *cobra.Command {
-	var f controlFlags
-	cmd := &cobra.Command{
+	return a.controlCommand(&cobra.Command{
 		Use:   "nodes",
 		Short: "List the coordinators, parameter servers and workers of a cluster",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withControl(&f, func(c client.API) error {
-				nodes, err := c.Nodes(cmd.Context())
-				if err != nil {
-					return err
-				}
-				if f.output == outputJSON {
-					all := []nodeJSON{}
-					for _, n := range nodes {
-						all = append(all, toNodeJSON(n))
-					}
-					return writeJSON(a.out, all)
-				}
-				for _, l := range append(nodeLines(nodes), expiryOfNodes(nodes, a.now())...) {
-					fmt.Fprintln(a.out, text.Line(l))
-				}
-				return nil
-			})
-		},
-	}
-	f.add(cmd)
-	return cmd
+	}, func(ctx context.Context, c client.API, o output, _ string) error {
+		nodes, err := c.Nodes(ctx)
+		if err != nil {
+			return err
+		}
+		if o == outputJSON {
+			all := []nodeJSON{}
+			for _, n := range nodes {
+				all = append(all, toNodeJSON(n))
+			}
+			return writeJSON(a.out, all)
+		}
+		printEscaped(a.out, append(nodeLines(nodes), expiryOfNodes(nodes, a.now())...))
+		return nil
+	})
 }
 
 // nodeLines is the table of nodes. It has columns for host and zone when any is known.
@@ -48,8 +40,8 @@ func nodeLines(nodes []*proto.NodeStatus) []string {
 	rows := [][]string{{"node", "role", "pool", "alive", "replicas", "leads", "memory", "address", "metrics", "cpu", "host", "zone"}}
 	align := "llllrrrllr"
 	for _, n := range nodes {
-		rows = append(rows, []string{n.GetNode(), n.GetRole(), dash(n.GetPool()), aliveOf(n), replicasOf(n, n.GetReplicas()), replicasOf(n, n.GetLeaders()),
-			memoryOf(n), dash(n.GetAddress()), dash(n.GetMetricsAddress()), show.Seconds(n.GetCpuSeconds()), dash(n.GetHost()), dash(n.GetZone())})
+		rows = append(rows, []string{n.GetNode(), n.GetRole(), cmp.Or(n.GetPool(), "-"), aliveOf(n), replicasOf(n, n.GetReplicas()), replicasOf(n, n.GetLeaders()),
+			memoryOf(n), cmp.Or(n.GetAddress(), "-"), cmp.Or(n.GetMetricsAddress(), "-"), show.Seconds(n.GetCpuSeconds()), cmp.Or(n.GetHost(), "-"), cmp.Or(n.GetZone(), "-")})
 	}
 	if slices.ContainsFunc(nodes, func(n *proto.NodeStatus) bool { return n.GetHost()+n.GetZone() != "" }) {
 		align += "ll"
@@ -85,13 +77,17 @@ func toNodeJSON(n *proto.NodeStatus) nodeJSON {
 }
 
 func aliveOf(n *proto.NodeStatus) string {
-	if n.GetDraining() && n.GetReplicas() == 0 {
-		return yesNo(n.GetAlive()) + ", drained"
+	alive := "no"
+	if n.GetAlive() {
+		alive = "yes"
 	}
-	if n.GetDraining() {
-		return yesNo(n.GetAlive()) + ", draining"
+	switch {
+	case !n.GetDraining():
+		return alive
+	case n.GetReplicas() == 0:
+		return alive + ", drained"
 	}
-	return yesNo(n.GetAlive())
+	return alive + ", draining"
 }
 
 // replicasOf shows a count of a parameter server; others have none.
@@ -110,18 +106,4 @@ func memoryOf(n *proto.NodeStatus) string {
 		return show.Bytes(n.GetMemoryBytes())
 	}
 	return show.Bytes(n.GetMemoryBytes()) + " of " + show.Bytes(n.GetMemoryLimit())
-}
-
-func yesNo(b bool) string {
-	if b {
-		return "yes"
-	}
-	return "no"
-}
-
-func dash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
 }

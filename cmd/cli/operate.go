@@ -70,7 +70,7 @@ that the job can continue elsewhere, too. --no-checkpoint leaves it out.`, cobra
 				return err
 			}
 			if !without {
-				err := a.reach(ctx, c, job, func(control client.API) error { return a.checkpointBefore(ctx, control) })
+				err := c.Reach(ctx, job, a.dial, func(control client.API) error { return a.checkpointBefore(ctx, control) })
 				if err != nil {
 					return fmt.Errorf("a checkpoint before the workers go (--no-checkpoint does without): %w", err)
 				}
@@ -132,7 +132,7 @@ disruption budgets are respected.`, cobra.ExactArgs(1),
 			if args[0] != "ps" {
 				return restart(func(context.Context) error { return nil })
 			}
-			return a.reach(ctx, c, job, func(control client.API) error {
+			return c.Reach(ctx, job, a.dial, func(control client.API) error {
 				return restart(func(ctx context.Context) error { return launch.ShardsServe(ctx, control) })
 			})
 		})
@@ -163,9 +163,7 @@ func (a *app) newEvents() *cobra.Command {
 				}
 				rows = append(rows, []string{show.Seconds(a.now().Sub(e.Time).Seconds()), e.Type, e.Reason, e.Object, message})
 			}
-			for _, l := range show.Columns("rllll", rows) {
-				fmt.Fprintln(a.out, l)
-			}
+			a.printLines(show.Columns("rllll", rows))
 			return nil
 		})
 	o.add(cmd)
@@ -247,7 +245,7 @@ fathom's own commands need no forwarding: give them --on kubernetes.`, cobra.Max
 		func(ctx context.Context, c *launch.Cluster, job string, args []string) error {
 			pod := job + "-" + strings.ReplaceAll(optional(args), "/", "-")
 			if len(args) == 0 {
-				err := a.reach(ctx, c, job, func(control client.API) (err error) {
+				err := c.Reach(ctx, job, a.dial, func(control client.API) (err error) {
 					pod, err = launch.LeadingCoordinator(ctx, control)
 					return err
 				})

@@ -56,10 +56,8 @@ see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their or
 		Annotations: map[string]string{takesURL: "out"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.files = append(f.files, args...)
-			if !cmd.Flags().Changed("output") {
-				if err := f.formatByName(predictFormats...); err != nil {
-					return err
-				}
+			if err := f.formatByName(cmd, predictFormats...); err != nil {
+				return err
 			}
 			return a.predict(cmd.Context(), &f)
 		},
@@ -82,9 +80,10 @@ func (f *predictFlags) addEscapeFormulas(cmd *cobra.Command) {
 }
 
 // formatByName takes the output's format from the ending of its file, where that names one.
-func (f *predictFlags) formatByName(formats ...string) error {
+func (f *predictFlags) formatByName(cmd *cobra.Command, formats ...string) error {
 	ending := strings.TrimPrefix(strings.ToLower(filepath.Ext(f.out)), ".")
 	switch {
+	case cmd.Flags().Changed("output"):
 	case slices.Contains(formats, ending):
 		f.format = ending
 	case slices.Contains([]string{"parquet", "arrow", "json"}, ending):

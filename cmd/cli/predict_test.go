@@ -9,7 +9,7 @@ func TestTheFormatIsThatOfTheFileName(t *testing.T) {
 		refused   bool
 	}{{"", "csv", false}, {"scores", "csv", false}, {"scores.txt", "csv", false}, {"a.JSON", "json", false}, {"a.csv", "csv", false}, {"a.parquet", "csv", true}, {"a.arrow", "csv", true}} {
 		f := predictFlags{out: c.out, format: "csv"}
-		if err := f.formatByName("csv", "json"); (err != nil) != c.refused || f.format != c.want {
+		if err := f.formatByName(new(app).newPredict(), "csv", "json"); (err != nil) != c.refused || f.format != c.want {
 			t.Errorf("%q: %s, %v", c.out, f.format, err)
 		}
 	}

@@ -22,8 +22,7 @@ func (r *reading) apply(d *job.Data) {
 		d.Format, d.Delimiter, d.Quotes, d.Decimal, d.Header = r.format, "", "", "", nil
 	}
 	if r.noHeader {
-		no := false
-		d.Header = &no
+		d.Header = new(false)
 	}
 	d.Delimiter, d.Quotes, d.Encoding = cmp.Or(r.delimiter, d.Delimiter), cmp.Or(r.quotes, d.Quotes), cmp.Or(r.encoding, d.Encoding)
 	d.Decimal = cmp.Or(r.decimal, d.Decimal)

@@ -45,10 +45,8 @@ docs/retrieval.md.`,
 		Annotations: map[string]string{takesURL: "out"},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.files = append(f.files, args...)
-			if !cmd.Flags().Changed("output") {
-				if err := f.formatByName("csv", "json"); err != nil {
-					return err
-				}
+			if err := f.formatByName(cmd, "csv", "json"); err != nil {
+				return err
 			}
 			if err := f.check(); err != nil {
 				return fault.Input(err)

@@ -72,7 +72,7 @@ func (a *app) needsRecovery(ctx context.Context, c *launch.Cluster, job string) 
 		return err
 	}
 	led := false
-	err = a.reach(ctx, c, job, func(control client.API) (err error) {
+	err = c.Reach(ctx, job, a.dial, func(control client.API) (err error) {
 		led, err = launch.ShardsLed(ctx, control)
 		return err
 	})

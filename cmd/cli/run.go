@@ -221,7 +221,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	}
 	var models []*finish.Model
 	var times *report.Profile
-	cpu, err := a.onLocalCluster(ctx, j, dir, f, p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
+	cpu, err := a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
 		tell("%s: for fathom nodes, status and logs:\n  export %s", j.Metadata.Name, environment(c))
 		training.Cluster, training.Control = c, control
 		go board.WatchCluster(ctx, control)
@@ -309,31 +309,35 @@ func (a *app) explainFailure(err error, dir string) error {
 	return err
 }
 
+func (a *app) clusterOptions(j *job.Job, f *runFlags) train.Options {
+	return train.Options{LogLevel: f.log.String(), ProfileDir: f.profile, Insecure: f.insecure, DataRoot: f.dataRoot,
+		Waits: func(why string) { a.tellRun(f, "%s: %s", j.Metadata.Name, why) }}
+}
+
 // onLocalCluster calls do with a cluster in dir, stops that, and returns its CPU seconds by role. The context of do ends if the cluster fails.
-func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, f *runFlags, restarted func(string, int),
+func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, o train.Options, restarted func(string, int),
 	do func(context.Context, train.Cluster, client.API) error) (map[string]float64, error) {
-	c, err := a.startCluster(ctx, j, dir, train.Options{LogLevel: f.log.String(), ProfileDir: f.profile, Insecure: f.insecure, DataRoot: f.dataRoot,
-		Waits: func(why string) { a.tellRun(f, "%s: %s", j.Metadata.Name, why) }}, restarted)
+	c, err := a.startCluster(ctx, j, dir, o, restarted)
 	if err != nil {
 		return nil, fmt.Errorf("start the cluster: %w", err)
 	}
 	a.interrupts.onSecond(c.Kill)
-	up, stop := train.WhileUp(ctx, c)
-	err = a.withCluster(c, func(control client.API) error { return do(up, c, control) })
+	up, stop := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case err := <-c.Failed():
+			stop(err)
+		case <-up.Done():
+		}
+	}()
+	control, err := a.dial(c.Coordinators(), c.Identity())
+	if err == nil {
+		err = errors.Join(do(up, c, control), control.Close())
+	}
 	if err != nil && up.Err() != nil {
 		err = context.Cause(up)
 	}
-	stop()
+	stop(nil)
 	cpu, stopErr := c.Stop()
 	return cpu, errors.Join(err, stopErr)
-}
-
-// withCluster calls do with the coordinators of a local cluster.
-func (a *app) withCluster(c train.Cluster, do func(client.API) error) (err error) {
-	control, err := a.dial(c.Coordinators(), c.Identity())
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, control.Close()) }()
-	return do(control)
 }

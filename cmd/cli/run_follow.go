@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,9 +49,7 @@ func (a *app) followJob(path string, sets []string, f *jobFlags, here bool) (*pr
 	if err := checkpoint.CheckLocation(models); err != nil {
 		return nil, nil, fault.Input(err)
 	}
-	if j.Spec.Checkpoint.Dir == "" {
-		j.Spec.Checkpoint.Dir = checkpoint.Join(models, train.CheckpointsDir)
-	}
+	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, checkpoint.Join(models, train.CheckpointsDir))
 	// The coordinator runs in another directory, so it needs absolute paths.
 	sets = append(sets[:len(sets):len(sets)], "spec.data.root="+strconv.Quote(j.Spec.Data.Root), "spec.checkpoint.dir="+strconv.Quote(j.Spec.Checkpoint.Dir))
 	text, err := os.ReadFile(path)
@@ -101,9 +100,7 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	if path == "" {
 		j, err = train.Followed(dir)
 	} else {
-		if f.job.publish == "" {
-			f.job.publish = filepath.Join(dir, train.ModelsDir)
-		}
+		f.job.publish = cmp.Or(f.job.publish, filepath.Join(dir, train.ModelsDir))
 		if what, j, err = a.followJob(path, sets, &f.job, true); err == nil {
 			err = train.PrepareFollowing(j, dir)
 		}
@@ -118,7 +115,7 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	}
 	p := progress.New(a.err, true, a.now) // the lines of the events are enough
 	defer p.Close()
-	_, err = a.onLocalCluster(ctx, j, dir, f, p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
+	_, err = a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
 		tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
 		return a.tellFollowing(ctx, control, what, f.output)
 	})

@@ -27,11 +27,6 @@ func (a *app) resumeOrFollow(ctx context.Context, args, sets []string, f *runFla
 		}
 		return a.runFollowing(ctx, "", nil, f)
 	}
-	return a.resume(ctx, sets, f)
-}
-
-// resume goes on with the run in the working directory.
-func (a *app) resume(ctx context.Context, sets []string, f *runFlags) error {
 	dir, err := filepath.Abs(f.workdir)
 	if err != nil {
 		return fmt.Errorf("working directory: %w", err)

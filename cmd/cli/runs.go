@@ -54,9 +54,7 @@ file in $` + runs.DirEnv + ` (default ~/.local/share/fathom/runs).`,
 				}
 				rows = append(rows, append(row, show.Seconds(k.Result.WallSeconds), k.Result.ModelHash[:min(8, len(k.Result.ModelHash))], k.Data))
 			}
-			for _, l := range show.Columns("rllrrrll", rows) {
-				fmt.Fprintln(a.out, l)
-			}
+			a.printLines(show.Columns("rllrrrll", rows))
 			return nil
 		},
 	}

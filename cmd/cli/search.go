@@ -14,9 +14,7 @@ import (
 )
 
 func (a *app) newSearch() *cobra.Command {
-	cmd := &cobra.Command{Use: "search", Short: "Inspect the result of an embedding dimension search", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
-	cmd.AddCommand(&cobra.Command{
+	return parentOf(&cobra.Command{Use: "search", Short: "Inspect the result of an embedding dimension search"}, &cobra.Command{
 		Use:   "explain RESULT.json",
 		Short: "Explain the embedding dimension that a search chose for each field",
 		Long: `Explain the embedding dimension (width) that a search chose for each field.
@@ -40,7 +38,6 @@ cluster of records and the dimensions that the cluster uses.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return a.explainSearch(cmd.Context(), args[0]) },
 	})
-	return cmd
 }
 
 func (a *app) explainSearch(ctx context.Context, path string) error {
@@ -59,8 +56,6 @@ func (a *app) explainSearch(ctx context.Context, path string) error {
 	if r.Search == nil || r.Search.Best == nil {
 		return fault.Input(fmt.Errorf("%s is the result of a job without a search", path))
 	}
-	for _, l := range r.ExplainSearch() {
-		fmt.Fprintln(a.out, l)
-	}
+	a.printLines(r.ExplainSearch())
 	return nil
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -44,10 +45,7 @@ func (f *securityFlags) load(log *slog.Logger, addresses ...string) (*identity.S
 		}
 		return nil, nil
 	}
-	dir := f.dir
-	if dir == "" {
-		dir = os.Getenv(credentialsEnv)
-	}
+	dir := cmp.Or(f.dir, os.Getenv(credentialsEnv))
 	if dir == "" {
 		return nil, fault.Input(fmt.Errorf("no credentials: give --credentials DIR or set %s (fathom certs makes one), or --insecure if the cluster is so, too", credentialsEnv))
 	}

@@ -36,9 +36,7 @@ func (a *app) newStatus() *cobra.Command {
 				}
 				a.tellFollowed(cmd.Context(), c)
 				nodes, err := c.Nodes(cmd.Context())
-				for _, w := range expiryOfNodes(nodes, a.now()) {
-					fmt.Fprintln(a.out, text.Line(w))
-				}
+				printEscaped(a.out, expiryOfNodes(nodes, a.now()))
 				return err
 			})
 		},
@@ -57,12 +55,8 @@ func (a *app) printStatus(o output, s *proto.JobStatus) error {
 	if o == outputJSON {
 		return writeJSON(a.out, report.StatusOf(s))
 	}
-	for _, l := range progress.Lines(s, nil, 80) {
-		fmt.Fprintln(a.out, text.Line(l))
-	}
-	for _, l := range report.PlaceLines(s) {
-		fmt.Fprintln(a.out, l)
-	}
+	printEscaped(a.out, progress.Lines(s, nil, 80))
+	a.printLines(report.PlaceLines(s))
 	if s.GetError() != "" {
 		fmt.Fprintln(a.out, "error: "+text.Lines(s.GetError()))
 	}
@@ -70,9 +64,7 @@ func (a *app) printStatus(o output, s *proto.JobStatus) error {
 		fmt.Fprintln(a.out, trouble)
 	}
 	if s.GetPhase() != proto.Phase_PHASE_DONE {
-		for _, l := range report.IDLines(s) {
-			fmt.Fprintln(a.out, l)
-		}
+		a.printLines(report.IDLines(s))
 		return nil
 	}
 	r, err := report.New(s)

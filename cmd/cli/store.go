@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,7 +12,7 @@ import (
 )
 
 func (a *app) newStore() *cobra.Command {
-	cmd := &cobra.Command{
+	return parentOf(&cobra.Command{
 		Use:   "store",
 		Short: "List, roll back and label the versions in a model store",
 		Long: `List, roll back and label the versions in a model store.
@@ -21,10 +20,7 @@ func (a *app) newStore() *cobra.Command {
 A model store is the directory or URL that --publish writes to. These commands change
 the store itself, so they need no cluster, and every fathom serve that reads the
 store follows within seconds. Each prints the versions afterwards. See docs/serving.md.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(
+	},
 		a.storeCommand("list STORE", cobra.ExactArgs(1), "List the versions, and show which are current, labelled or withdrawn", "", nil),
 		a.storeCommand("back STORE [VERSION]", cobra.RangeArgs(1, 2), "Roll back: withdraw a version, by default the current one",
 			`The latest earlier version that is intact replaces it for fathom serve, predict and
@@ -45,7 +41,6 @@ deletes it. If the label is on another version, it moves.`,
 		a.storeCommand("unlabel STORE LABEL", cobra.ExactArgs(2), "Remove a label", "",
 			func(ctx context.Context, s artifact.Store, args []string) error { return s.Unlabel(ctx, args[0]) }),
 	)
-	return cmd
 }
 
 // storeCommand makes a command that changes the store in its first argument, unless change is nil, and lists its versions.
@@ -90,8 +85,6 @@ func (a *app) tellVersions(o output, versions []artifact.Version) error {
 		rows = append(rows, []string{text.Line(v.Name), v.Published.Local().Format("2006-01-02 15:04"), text.Line(v.Hash[:min(8, len(v.Hash))]),
 			strings.Join(state, ", "), strings.Join(v.Labels, ", ")})
 	}
-	for _, line := range show.Columns("lllll", rows) {
-		fmt.Fprintln(a.out, line)
-	}
+	a.printLines(show.Columns("lllll", rows))
 	return nil
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 
@@ -47,4 +48,17 @@ func (e *escaping) Write(b []byte) (int, error) {
 	}
 	e.rest = append(e.rest, b[end:]...)
 	return len(b), nil
+}
+
+func (a *app) printLines(lines []string) {
+	for _, l := range lines {
+		fmt.Fprintln(a.out, l)
+	}
+}
+
+// printEscaped prints lines that have text of users in them.
+func printEscaped(w io.Writer, lines []string) {
+	for _, l := range lines {
+		fmt.Fprintln(w, text.Line(l))
+	}
 }

@@ -205,10 +205,7 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 	if err != nil {
 		return err
 	}
-	addresses := f.control.coordinators
-	if env := os.Getenv(coordinatorEnv); len(addresses) == 0 && env != "" {
-		addresses = strings.Split(env, ",")
-	}
+	addresses := f.control.addresses()
 	if t.Shared = kubernetes || len(addresses) > 0; t.Shared {
 		t.Layout, t.OwnCheckpoints = job.Cluster{}, j.Spec.Checkpoint.Dir == ""
 		if t.OwnCheckpoints && (kubernetes || slices.ContainsFunc(addresses, func(a string) bool { return !loopback(a) })) {
@@ -272,7 +269,7 @@ func (a *app) tuneLocally(ctx context.Context, t *tune.Tuner, f *tuneFlags, run 
 		return nil, err
 	}
 	f.insecure = f.control.security.insecure
-	cpu, err := a.onLocalCluster(ctx, j, t.Dir, &f.runFlags, t.View.Board.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
+	cpu, err := a.onLocalCluster(ctx, j, t.Dir, a.clusterOptions(j, &f.runFlags), t.View.Board.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
 		return run(ctx, control, c.Identity())
 	})
 	if exitCode(err) == exitFailed {

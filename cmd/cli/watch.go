@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -14,8 +15,7 @@ import (
 )
 
 func (a *app) newWatch() *cobra.Command {
-	var f controlFlags
-	cmd := &cobra.Command{
+	return a.controlCommand(&cobra.Command{
 		Use:   "watch [JOB]",
 		Short: "Follow a job until it has ended (the newest when none is named)",
 		Long: `Follow a job until it has ended (the newest when none is named).
@@ -24,21 +24,15 @@ The exit code is 0 if the job succeeded, 64 if the job file or its data are wron
 1 if it failed or was cancelled. With -o json, progress goes to standard error as one
 JSON object per line, and the result goes to standard output.`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			f.cluster.prefer(optional(args))
-			return a.withControl(&f, func(c client.API) error {
-				p := progress.New(a.err, f.output == outputJSON, a.now)
-				s, err := train.Follow(cmd.Context(), c, optional(args), p)
-				p.Close()
-				if err != nil {
-					return err
-				}
-				return a.printDone(f.output, s)
-			})
-		},
-	}
-	f.add(cmd)
-	return cmd
+	}, func(ctx context.Context, c client.API, o output, job string) error {
+		p := progress.New(a.err, o == outputJSON, a.now)
+		s, err := train.Follow(ctx, c, job, p)
+		p.Close()
+		if err != nil {
+			return err
+		}
+		return a.printDone(o, s)
+	})
 }
 
 // printDone is printFollowed for the last status of a job on a cluster.

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,13 +60,7 @@ func (b *bencher) trainCluster(ctx context.Context, name string) (err error) {
 	if err != nil {
 		return err
 	}
-	lanes, shards := f.Lanes, f.Shards
-	if lanes == 0 {
-		lanes = min(4, f.Batch)
-	}
-	if shards == 0 {
-		shards = 4
-	}
+	lanes, shards := cmp.Or(f.Lanes, min(4, f.Batch)), cmp.Or(f.Shards, 4)
 	j, err := f.benchJob(name, data, files, lanes, job.Cluster{Workers: f.Workers, PS: f.Servers, Replicas: f.Replicas, Shards: shards})
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -61,11 +62,7 @@ func writeBenchData(dir string, fields, batch, batches int) (*benchData, error) 
 	for f, size := range fieldSizes(fields) {
 		values[f] = drawZipf(d.rows, size, random.Stream(1, random.Synth, uint64(f), uint64(size), 0))
 		for b := range batches {
-			seen := make(map[int]bool)
-			for _, v := range values[f][b*batch:][:batch] {
-				seen[v] = true
-			}
-			distinct += len(seen)
+			distinct += len(slices.Compact(slices.Sorted(slices.Values(values[f][b*batch:][:batch]))))
 		}
 	}
 	d.distinct = float64(distinct) / float64(batches)

@@ -53,10 +53,7 @@ func (s *stateBench) commands(step uint64, keys [][]shard.Key) [][]byte {
 	var all [][]byte
 	for lane, k := range keys {
 		s.builder.Reset(wire.PushID{Factor: 1, Run: 1, Phase: 1, Step: step, Lane: uint16(lane)})
-		counts := make([]uint32, len(k))
-		for i := range counts {
-			counts[i] = 1
-		}
+		counts := slices.Repeat([]uint32{1}, len(k))
 		s.builder.Rows(0, fsmWidth, k, counts, s.grads[:len(k)*fsmWidth])
 		for _, c := range s.builder.Chunks() {
 			all = append(all, slices.Clone(c))

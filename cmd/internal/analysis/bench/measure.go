@@ -230,12 +230,7 @@ func (b *bencher) emit(m measurement) error {
 	for k, v := range m.Extra {
 		m.Extra[k] = significant(v)
 	}
-	line, err := json.Marshal(m)
-	if err != nil {
-		return fmt.Errorf("write a measurement: %w", err)
-	}
-	_, err = fmt.Fprintln(b.Out, string(line))
-	return err
+	return json.NewEncoder(b.Out).Encode(m)
 }
 
 // endTable shows the measurements of one kind to people.
@@ -257,12 +252,7 @@ func (b *bencher) endTable() error {
 			short(m.PerCPU), others, strings.Join(extra, ", ")})
 	}
 	b.table = nil
-	for _, l := range show.Columns("lrlrrrrrl", rows) {
-		if _, err := fmt.Fprintln(b.Out, l); err != nil {
-			return err
-		}
-	}
-	_, err := fmt.Fprintln(b.Out)
+	_, err := fmt.Fprint(b.Out, strings.Join(show.Columns("lrlrrrrrl", rows), "\n"), "\n\n")
 	return err
 }
 
@@ -318,20 +308,9 @@ func machineBusySeconds() float64 {
 	if err != nil {
 		return math.NaN()
 	}
-	line, _, _ := strings.Cut(string(b), "\n")
-	words := strings.Fields(line) // cpu user nice system idle iowait irq softirq steal ...
-	if len(words) < 8 || words[0] != "cpu" {
+	var user, nice, system, idle, iowait, irq, softirq, steal float64
+	if n, _ := fmt.Sscanf(string(b), "cpu %f %f %f %f %f %f %f %f", &user, &nice, &system, &idle, &iowait, &irq, &softirq, &steal); n < 7 { // steal may be missing
 		return math.NaN()
 	}
-	ticks := 0.0
-	for i, w := range words[1:min(len(words), 9)] {
-		v, err := strconv.ParseFloat(w, 64)
-		if err != nil {
-			return math.NaN()
-		}
-		if i != 3 && i != 4 {
-			ticks += v
-		}
-	}
-	return ticks / 100 // of USER_HZ, which Linux fixes at 100 for programs
+	return (user + nice + system + irq + softirq + steal) / 100 // of USER_HZ, which Linux fixes at 100 for programs
 }

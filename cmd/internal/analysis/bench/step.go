@@ -78,7 +78,7 @@ func (b *bencher) trainHere(ctx context.Context, j *job.Job, data *benchData, th
 	if err != nil {
 		return err
 	}
-	w := stepWatch{lanes: j.Spec.Train.Lanes}
+	w := stepWatch{}
 	for i := range j.Spec.Train.Lanes {
 		w.all = append(w.all, i)
 	}
@@ -107,9 +107,8 @@ func (b *bencher) trainHere(ctx context.Context, j *job.Job, data *benchData, th
 
 // stepWatch times the steps of a trainer while it goes on.
 type stepWatch struct {
-	lanes int
-	all   []int  // every lane
-	done  uint64 // steps so far
+	all  []int  // every lane
+	done uint64 // steps so far
 
 	// mu guards what follows: lanes end on several goroutines.
 	mu     sync.Mutex
@@ -130,8 +129,8 @@ func (w *stepWatch) train(ctx context.Context, t *trainer.Trainer, every, steps 
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.pushed++
-		step := w.pushed / uint64(w.lanes)
-		if every == 0 || w.pushed%uint64(w.lanes) > 0 || step < settleSteps || (step-settleSteps)%every > 0 {
+		step := w.pushed / uint64(len(w.all))
+		if every == 0 || w.pushed%uint64(len(w.all)) > 0 || step < settleSteps || (step-settleSteps)%every > 0 {
 			return
 		}
 		if n := len(w.marks); n > 0 {

@@ -7,8 +7,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/compute/optim"
@@ -180,12 +178,8 @@ func residentBytes() float64 {
 	if err != nil {
 		return 0
 	}
-	words := strings.Fields(string(text))
-	if len(words) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseFloat(words[1], 64)
-	if err != nil {
+	var size, pages float64
+	if _, err := fmt.Sscan(string(text), &size, &pages); err != nil {
 		return 0
 	}
 	return pages * float64(os.Getpagesize())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
@@ -41,10 +42,7 @@ func benchWire(ctx context.Context, b *bencher) error {
 
 func pushCodec(keys []shard.Key) []codecBench {
 	grads := smallGradient(len(keys)*fsmWidth, 4)
-	counts := make([]uint32, len(keys))
-	for i := range counts {
-		counts[i] = 1
-	}
+	counts := slices.Repeat([]uint32{1}, len(keys))
 	builder := wire.NewPush(wire.PushID{Factor: 1})
 	var body []byte
 	step := uint64(0)

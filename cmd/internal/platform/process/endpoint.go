@@ -26,25 +26,9 @@ type endpoint struct {
 	listener net.Listener
 	server   *http.Server
 	mux      *http.ServeMux
-	served   chan error
-	// advertised is the advertised address.
+	// advertised is where others find the endpoint.
 	advertised string
-	ready      atomic.Pointer[readier] // nil while the process starts
-}
-
-// always is ready once it runs.
-type always struct{}
-
-// Ready implements readier.
-func (always) Ready() error { return nil }
-
-// running makes the endpoint tell whether the component is ready.
-func (e *endpoint) running(c Component) {
-	r, ok := c.(readier)
-	if !ok {
-		r = always{}
-	}
-	e.ready.Store(&r)
+	component  atomic.Pointer[Component] // nil while the process starts
 }
 
 // headerBytesMax bounds the header of a request, as that of a call (docs/security.md).
@@ -59,7 +43,7 @@ type readier interface {
 // endpointConnectionsMax bounds the connections of probes, Prometheus and people.
 const endpointConnectionsMax = 512
 
-// openEndpoint listens on addr; serve begins to answer.
+// openEndpoint listens on addr; Serve begins to answer.
 func openEndpoint(addr string, logs *logRing, self *identity.Source) (*endpoint, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -70,7 +54,7 @@ func openEndpoint(addr string, logs *logRing, self *identity.Source) (*endpoint,
 		l = tls.NewListener(l, self.ServerOptional())
 	}
 	mux := http.NewServeMux()
-	e := &endpoint{registry: prometheus.NewRegistry(), mux: mux, listener: l, advertised: l.Addr().String(), served: make(chan error, 1)}
+	e := &endpoint{registry: prometheus.NewRegistry(), mux: mux, listener: l, advertised: l.Addr().String()}
 	e.registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
@@ -80,9 +64,11 @@ func openEndpoint(addr string, logs *logRing, self *identity.Source) (*endpoint,
 		fmt.Fprintln(w, "ok")
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		err := errors.New("starting")
-		if ready := e.ready.Load(); ready != nil {
-			err = (*ready).Ready()
+		var err error
+		if c := e.component.Load(); c == nil {
+			err = errors.New("starting")
+		} else if r, ok := (*c).(readier); ok { // the others are ready once they run
+			err = r.Ready()
 		}
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -104,25 +90,21 @@ func openEndpoint(addr string, logs *logRing, self *identity.Source) (*endpoint,
 	return e, nil
 }
 
-// address is where others find the endpoint.
-func (e *endpoint) address() string { return e.advertised }
-
-// serve answers requests until close.
-func (e *endpoint) serve() {
-	go func() { e.served <- e.server.Serve(e.listener) }()
-}
-
-// close ends all requests, those that follow the log included, and waits for
+// Serve answers requests in the background. stop ends them all, those that follow a log included, and waits for
 // the server.
-func (e *endpoint) close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	err := e.server.Shutdown(ctx)
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = e.server.Close()
+func Serve(server *http.Server, l net.Listener) (stop func() error) {
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(l) }()
+	return func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		err := server.Shutdown(ctx)
+		if errors.Is(err, context.DeadlineExceeded) {
+			err = server.Close()
+		}
+		if serr := <-served; !errors.Is(serr, http.ErrServerClosed) {
+			err = errors.Join(err, serr)
+		}
+		return err
 	}
-	if serr := <-e.served; !errors.Is(serr, http.ErrServerClosed) {
-		err = errors.Join(err, serr)
-	}
-	return err
 }

@@ -19,14 +19,14 @@ func TestEndpointOutlastsHostilePeers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.serve()
+	stopServing := Serve(e.server, e.listener)
 	t.Cleanup(func() {
-		if err := e.close(); err != nil {
+		if err := stopServing(); err != nil {
 			t.Error(err)
 		}
 	})
 	for length, want := range map[int]int{15 << 10: http.StatusOK, 17 << 10: http.StatusRequestHeaderFieldsTooLarge} {
-		request, err := http.NewRequest("GET", "http://"+e.address()+"/healthz", nil)
+		request, err := http.NewRequest("GET", "http://"+e.advertised+"/healthz", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,7 +40,7 @@ func TestEndpointOutlastsHostilePeers(t *testing.T) {
 			t.Errorf("a header of %d bytes: %s, want %d", length, reply.Status, want)
 		}
 	}
-	long, err := http.NewRequest("GET", "http://"+e.address()+"/healthz", nil)
+	long, err := http.NewRequest("GET", "http://"+e.advertised+"/healthz", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestEndpointOutlastsHostilePeers(t *testing.T) {
 
 	conns := make([]net.Conn, 1000)
 	for i := range conns {
-		conn, err := net.Dial("tcp", e.address())
+		conn, err := net.Dial("tcp", e.advertised)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -73,7 +73,7 @@ func TestEndpointOutlastsHostilePeers(t *testing.T) {
 			t.Fatalf("connection %d stays open", i)
 		}
 	}
-	reply, err := http.Get(fmt.Sprintf("http://%s/healthz", e.address()))
+	reply, err := http.Get(fmt.Sprintf("http://%s/healthz", e.advertised))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,9 +92,9 @@ func TestLogsAreFollowedForLong(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.server.ReadTimeout = time.Second
-	e.serve()
-	defer e.close()
-	reply, err := http.Get("http://" + e.address() + "/logs?follow=1")
+	stopServing := Serve(e.server, e.listener)
+	defer stopServing()
+	reply, err := http.Get("http://" + e.advertised + "/logs?follow=1")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,14 +39,13 @@ func watchExpiry(ctx context.Context, self *identity.Source, log *slog.Logger, r
 		Help: "When the certificate of this process expires, in seconds since 1970."},
 		func() float64 { return float64(self.Certificate().NotAfter.Unix()) }))
 	go func() {
-		look := time.NewTicker(expiryLook)
-		defer look.Stop()
+		look := time.Tick(expiryLook)
 		for {
 			if warning := CertificateEnds(self.Certificate().NotAfter, time.Now()); warning != "" {
 				log.Warn(warning, "dir", self.Dir())
 			}
 			select {
-			case <-look.C:
+			case <-look:
 			case <-ctx.Done():
 				return
 			}

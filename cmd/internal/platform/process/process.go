@@ -4,6 +4,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,12 +88,10 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 	if err != nil {
 		return err
 	}
-	if o.AdvertiseMetrics != "" {
-		e.advertised = o.AdvertiseMetrics
-	}
+	e.advertised = cmp.Or(o.AdvertiseMetrics, e.advertised)
 	watchExpiry(ctx, self, log, e.registry)
-	e.serve()
-	defer func() { err = errors.Join(err, e.close()) }()
+	stop := Serve(e.server, e.listener)
+	defer func() { err = errors.Join(err, stop()) }()
 
 	tracer, err := o.tracer(ctx)
 	if err != nil {
@@ -103,7 +102,7 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 			log.Warn("the last traces are lost", "error", lost)
 		}
 	}()
-	c, facts, err := build(&Process{Log: log, Registry: e.registry, MetricsAddress: e.address(), Identity: self, Tracer: tracer, endpoint: e})
+	c, facts, err := build(&Process{Log: log, Registry: e.registry, MetricsAddress: e.advertised, Identity: self, Tracer: tracer, endpoint: e})
 	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
 		log.Info("stopped before it was ready")
 		return nil
@@ -111,13 +110,13 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 	if err != nil {
 		return failed(err)
 	}
-	e.running(c)
+	e.component.Store(&c)
 	var ready strings.Builder
 	fmt.Fprintf(&ready, "ready role=%s name=%s", o.Role, o.Name)
 	for i := 0; i+1 < len(facts); i += 2 {
 		fmt.Fprintf(&ready, " %s=%s", facts[i], facts[i+1])
 	}
-	fmt.Fprintln(o.Out, ready.String()+" metrics="+e.address())
+	fmt.Fprintln(o.Out, ready.String()+" metrics="+e.advertised)
 	if err := c.Run(ctx); err != nil && (ctx.Err() == nil || !errors.Is(err, context.Canceled)) {
 		return failed(err)
 	}

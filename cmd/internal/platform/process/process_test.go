@@ -119,11 +119,11 @@ func TestProcessWhoseMetricsPortIsTaken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.serve()
-	defer e.close()
+	stopServing := Serve(e.server, e.listener)
+	defer stopServing()
 	o := plain(io.Discard, io.Discard)
-	o.Metrics = e.address()
-	if err := Run(t.Context(), o, nil); err == nil || !strings.Contains(err.Error(), e.address()) {
+	o.Metrics = e.advertised
+	if err := Run(t.Context(), o, nil); err == nil || !strings.Contains(err.Error(), e.advertised) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -34,8 +34,7 @@ type cluster struct {
 
 // WatchCluster looks at the cluster until ctx ends, and reports who is gone and who has taken over.
 func (b *Board) WatchCluster(ctx context.Context, c Coordinator) {
-	look := time.NewTicker(clusterEvery)
-	defer look.Stop()
+	look := time.Tick(clusterEvery)
 	for {
 		// Without an answer there is nothing new: the page has what was told last.
 		if nodes, err := c.Nodes(ctx); err == nil {
@@ -43,7 +42,7 @@ func (b *Board) WatchCluster(ctx context.Context, c Coordinator) {
 			b.found(nodes, groups)
 		}
 		select {
-		case <-look.C:
+		case <-look:
 		case <-ctx.Done():
 			return
 		}

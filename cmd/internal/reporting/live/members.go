@@ -3,7 +3,6 @@ package live
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/report"
@@ -145,8 +144,7 @@ func list(all []report.Shard) (more string) {
 			}
 		}
 	}
-	well := slices.DeleteFunc(slices.Clone(all), func(s report.Shard) bool { return s.State != "" })
-	more = show.Grouped(len(well)) + " shards are well"
+	more = show.Grouped(len(all)-odd) + " shards are well"
 	if odd > listed {
 		more += fmt.Sprintf(", %s more are not", show.Grouped(odd-listed))
 	}

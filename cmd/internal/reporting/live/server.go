@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -13,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -50,11 +50,9 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // servers for short requests have one
-		late := time.NewTimer(waitMax)
-		defer late.Stop()
 		select {
 		case <-p.Board.after(revision):
-		case <-late.C:
+		case <-time.After(waitMax):
 			w.WriteHeader(http.StatusNoContent)
 			return
 		case <-r.Context().Done():
@@ -126,9 +124,9 @@ func jobLink(name string) string { return "?" + url.Values{"job": {name}}.Encode
 // Server serves a page to whoever has its address.
 type Server struct {
 	// URL has a key that nobody else on this machine can guess.
-	URL    string
-	server *http.Server
-	served chan error
+	URL string
+	// Close ends all requests, and waits for the server.
+	Close func() error
 }
 
 // Serve begins to serve a page at an address of this machine.
@@ -139,8 +137,7 @@ func Serve(address string, page http.Handler) (*Server, error) {
 	}
 	key := "/" + rand.Text() + "/"
 	open, end := context.WithCancel(context.Background()) // of requests that wait for news
-	s := &Server{URL: "http://" + l.Addr().String() + key, served: make(chan error, 1)}
-	s.server = &http.Server{ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
+	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
 		BaseContext: func(net.Listener) context.Context { return open },
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if subtle.ConstantTimeCompare([]byte(r.URL.Path), []byte(key)) == 0 {
@@ -153,21 +150,6 @@ func Serve(address string, page http.Handler) (*Server, error) {
 			}
 			page.ServeHTTP(w, r)
 		})}
-	s.server.RegisterOnShutdown(end)
-	go func() { s.served <- s.server.Serve(l) }()
-	return s, nil
-}
-
-// Close ends all requests, and waits for the server.
-func (s *Server) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	err := s.server.Shutdown(ctx)
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = s.server.Close()
-	}
-	if of := <-s.served; !errors.Is(of, http.ErrServerClosed) {
-		err = errors.Join(err, of)
-	}
-	return err
+	server.RegisterOnShutdown(end)
+	return &Server{URL: "http://" + l.Addr().String() + key, Close: process.Serve(server, l)}, nil
 }

@@ -59,8 +59,7 @@ func File(ctx context.Context, w io.Writer, path string, follow bool) error {
 		return fault.Input(fmt.Errorf("open log: %w", err))
 	}
 	defer f.Close() // read only
-	tick := time.NewTicker(followEvery)
-	defer tick.Stop()
+	tick := time.Tick(followEvery)
 	for {
 		if _, err := io.Copy(w, f); err != nil {
 			return fmt.Errorf("read log: %w", err)
@@ -69,7 +68,7 @@ func File(ctx context.Context, w io.Writer, path string, follow bool) error {
 			return nil
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

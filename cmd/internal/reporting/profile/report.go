@@ -1,6 +1,7 @@
 package profile
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"regexp"
@@ -96,10 +97,7 @@ func stageTimes(all []Process, role string, trainSeconds float64, t timer) []rep
 		return len(stageOrder)
 	}
 	names := slices.SortedFunc(maps.Keys(stages), func(a, b string) int {
-		if d := place(a) - place(b); d != 0 {
-			return d
-		}
-		return strings.Compare(a, b)
+		return cmp.Or(place(a)-place(b), strings.Compare(a, b))
 	})
 	sorted := []report.StageTime{}
 	for _, n := range names {

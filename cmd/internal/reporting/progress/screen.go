@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mattn/go-isatty"
+	"golang.org/x/sys/unix"
 
 	"github.com/fathom-train/fathom/proto/text/show"
 )
@@ -28,8 +29,8 @@ func NewScreen(w io.Writer) *Screen {
 		return nil
 	}
 	return &Screen{w: w, width: func() int {
-		if n := windowColumns(f); n > 0 {
-			return n
+		if size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ); err == nil && size.Col > 0 {
+			return int(size.Col)
 		}
 		return widthDefault
 	}}

@@ -3,6 +3,7 @@ package chaos
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -29,13 +30,10 @@ const (
 // String names the fault as the table shows it.
 func (f fault) String() string {
 	s := string(f.kind)
-	switch {
-	case len(f.names) > 3:
+	if len(f.names) > 3 {
 		s += fmt.Sprintf(" %d processes", len(f.names))
-	default:
-		for _, n := range f.names {
-			s += " " + n
-		}
+	} else if len(f.names) > 0 {
+		s += " " + strings.Join(f.names, " ")
 	}
 	if f.kind == kindStop {
 		s += fmt.Sprintf(" for %.1fs", f.lasts.Seconds())

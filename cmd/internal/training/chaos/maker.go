@@ -73,14 +73,11 @@ type Maker struct {
 func (m *Maker) Start(ctx context.Context, c Cluster, self *identity.Source, groups Groups) (stop func()) {
 	m.cluster, m.self, m.groups, m.conns = c, self, groups, map[string]*grpc.ClientConn{}
 	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		m.run(ctx)
-	}()
+	var running sync.WaitGroup
+	running.Go(func() { m.run(ctx) })
 	return func() {
 		cancel()
-		<-ended
+		running.Wait()
 		for _, c := range m.conns {
 			_ = c.Close() // nothing is under way
 		}
@@ -143,7 +140,7 @@ func (m *Maker) make(ctx context.Context, f fault, at shardStep) Outcome {
 	}
 	signal := syscall.SIGKILL
 	if f.kind == kindStop {
-		signal = sigStop
+		signal = syscall.SIGSTOP
 	}
 	missing := 0
 	for _, n := range names {
@@ -157,16 +154,15 @@ func (m *Maker) make(ctx context.Context, f fault, at shardStep) Outcome {
 	}
 	resumed := time.Now()
 	if f.kind == kindStop {
-		timer := time.AfterFunc(f.lasts, func() {
+		resume := func() {
 			for _, n := range names {
-				_ = m.cluster.Signal(n, sigContinue) // it may have been killed meanwhile
+				_ = m.cluster.Signal(n, syscall.SIGCONT) // it may have been killed meanwhile
 			}
-		})
+		}
+		timer := time.AfterFunc(f.lasts, resume)
 		defer func() {
 			if timer.Stop() { // the run ends: it must be able to
-				for _, n := range names {
-					_ = m.cluster.Signal(n, sigContinue)
-				}
+				resume()
 			}
 		}()
 		resumed = resumed.Add(f.lasts)
@@ -279,10 +275,8 @@ func (m *Maker) dial(address string) (conn *grpc.ClientConn, err error) {
 
 // waitFor waits and reports whether ctx still lives.
 func waitFor(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 		return true
 	case <-ctx.Done():
 		return false

@@ -163,10 +163,7 @@ func (c *column) values() []string {
 		all = append(all, t)
 	}
 	slices.SortFunc(all, func(a, b string) int {
-		if c.counts[a] != c.counts[b] {
-			return c.counts[b] - c.counts[a]
-		}
-		return strings.Compare(a, b)
+		return cmp.Or(c.counts[b]-c.counts[a], strings.Compare(a, b))
 	})
 	return all
 }

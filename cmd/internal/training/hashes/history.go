@@ -4,6 +4,7 @@ package hashes
 
 import (
 	"bufio"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/hex"
@@ -149,10 +150,7 @@ func (h *History) Write(path string) (err error) {
 	}
 	for _, step := range slices.Sorted(maps.Keys(h.steps)) {
 		parts := slices.SortedFunc(maps.Keys(h.steps[step]), func(a, b part) int {
-			if a.shard != b.shard {
-				return int(a.shard) - int(b.shard)
-			}
-			return strings.Compare(a.table, b.table)
+			return cmp.Or(int(a.shard)-int(b.shard), strings.Compare(a.table, b.table))
 		})
 		for _, p := range parts {
 			fmt.Fprintf(w, "%d\t%d\t%s\t%x\n", step, p.shard, p.table, h.steps[step][p])

@@ -43,37 +43,15 @@ type Session struct {
 
 // Train begins the job and follows it to its end. When ctx ends first, the job stays
 // as it is: whoever stops the cluster may start it again, and the job goes on.
-func (s *Session) Train(ctx context.Context, j *job.Job) (last *proto.JobStatus, err error) {
-	watch, stop := WhileUp(ctx, s.Cluster)
-	defer stop()
-	name, err := s.Begin.begin(watch, s.Control, j)
+func (s *Session) Train(ctx context.Context, j *job.Job) (*proto.JobStatus, error) {
+	name, err := s.Begin.begin(ctx, s.Control, j)
 	if err == nil && j.Spec.From != nil && s.Begin.Tell != nil {
-		err = tellInherited(watch, s.Control, name, s.Begin.Tell)
+		err = tellInherited(ctx, s.Control, name, s.Begin.Tell)
 	}
-	if err == nil {
-		last, err = Follow(watch, s.Control, name, s.Progress)
+	if err != nil {
+		return nil, err
 	}
-	switch {
-	case err == nil:
-		return last, nil
-	case watch.Err() != nil:
-		return nil, context.Cause(watch)
-	}
-	return nil, err
-}
-
-// WhileUp returns a context that ends when the cluster cannot go on, with the reason as
-// its cause. stop must be called in the end.
-func WhileUp(ctx context.Context, c Cluster) (up context.Context, stop func()) {
-	up, cancel := context.WithCancelCause(ctx)
-	go func() {
-		select {
-		case err := <-c.Failed():
-			cancel(err)
-		case <-up.Done():
-		}
-	}()
-	return up, func() { cancel(nil) }
+	return Follow(ctx, s.Control, name, s.Progress)
 }
 
 // Seeds trains the job, or one after the other the jobs of its seeds, and returns their
@@ -173,11 +151,7 @@ func Ended(s *proto.JobStatus) error {
 	case proto.Phase_PHASE_CANCELLED:
 		return fmt.Errorf("job %s was cancelled", s.GetJob())
 	}
-	text := s.GetError()
-	if text == "" {
-		text = "no reason given"
-	}
-	err := errors.New("job " + s.GetJob() + " failed: " + text)
+	err := errors.New("job " + s.GetJob() + " failed: " + cmp.Or(s.GetError(), "no reason given"))
 	if s.GetErrorIsInput() {
 		return fault.Input(err)
 	}
