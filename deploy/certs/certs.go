@@ -8,6 +8,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -17,7 +18,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/big"
 	"net"
 	"net/url"
 	"os"
@@ -129,9 +129,7 @@ func (a *Authority) Issue(dir string, r Request) error {
 	if err := who.Validate(); err != nil {
 		return fmt.Errorf("issue certificate: %w", err)
 	}
-	if r.Life == 0 {
-		r.Life = certificateLife
-	}
+	r.Life = cmp.Or(r.Life, certificateLife)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return fmt.Errorf("issue certificate: %w", err)
@@ -169,12 +167,8 @@ func (a *Authority) Issue(dir string, r Request) error {
 
 // sign fills in what all certificates have and signs the key of owner.
 func sign(c *x509.Certificate, life time.Duration, parent *x509.Certificate, owner, signer *ecdsa.PrivateKey) ([]byte, error) {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, err
-	}
 	now := time.Now()
-	c.SerialNumber, c.NotBefore, c.NotAfter = serial, now.Add(-skew), now.Add(life)
+	c.NotBefore, c.NotAfter = now.Add(-skew), now.Add(life) // x509 draws the serial number
 	return x509.CreateCertificate(rand.Reader, c, parent, &owner.PublicKey, signer)
 }
 

@@ -115,14 +115,13 @@ func (c *Cluster) removeAndWait(ctx context.Context, r schema.GroupVersionResour
 
 // every calls f until it is done, fails, or ctx ends.
 func every(ctx context.Context, pause time.Duration, f func() (done bool, err error)) error {
-	tick := time.NewTicker(pause)
-	defer tick.Stop()
+	tick := time.Tick(pause)
 	for {
 		if done, err := f(); done || err != nil {
 			return err
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"os"
 	"path"
 	"strconv"
@@ -147,15 +146,13 @@ func (c *Cluster) getJSON(ctx context.Context, at string, into any) error {
 // explain wraps an error of the API with what was attempted, and tells a
 // cluster that did not answer from one that said no.
 func (c *Cluster) explain(what string, err error) error {
-	var status apierrors.APIStatus
-	if err == nil || errors.As(err, &status) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		if status != nil && (apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) || apierrors.IsInvalid(err)) {
-			return fmt.Errorf("%s: %w: %w", what, ErrRefused, err)
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", what, err)
-		}
+	switch {
+	case err == nil:
 		return nil
+	case apierrors.IsForbidden(err), apierrors.IsUnauthorized(err), apierrors.IsInvalid(err):
+		return fmt.Errorf("%s: %w: %w", what, ErrRefused, err)
+	case errors.As(err, new(apierrors.APIStatus)), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%s: %w", what, err)
 	}
 	return fmt.Errorf("%s: %w at %s: %w", what, ErrUnreachable, c.config.Host, err)
 }
@@ -240,6 +237,5 @@ func replaced(err error) bool { return gone(err) || apierrors.IsConflict(err) }
 
 // gone reports whether an error says that there is no such object.
 func gone(err error) bool {
-	var status apierrors.APIStatus
-	return errors.As(err, &status) && status.Status().Code == http.StatusNotFound
+	return apierrors.IsNotFound(err)
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
-	"os"
 	"slices"
 
 	"google.golang.org/grpc"
@@ -30,15 +28,7 @@ func (c *Cluster) Reach(ctx context.Context, job string, dial Dialer, do func(cl
 // ReachServers is Reach for who dials the job's servers, too: do also gets the admin's identity, and the
 // options that lead a connection through the cluster's API.
 func (c *Cluster) ReachServers(ctx context.Context, job string, dial Dialer, do func(client.API, *identity.Source, []grpc.DialOption) error) (err error) {
-	dir, err := os.MkdirTemp("", "fathom-admin-")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if err := c.AdminCredentials(ctx, job, dir); err != nil {
-		return err
-	}
-	self, err := identity.Load(dir, slog.New(slog.DiscardHandler))
+	self, err := c.admin(ctx, job)
 	if err != nil {
 		return err
 	}
@@ -78,14 +68,7 @@ func (l coordinators) Reshard(ctx context.Context, job string, shards int) (*pro
 
 // Watch follows a job while the launched one is there.
 func (l coordinators) Watch(ctx context.Context, job string, f func(*proto.JobStatus) error) error {
-	there, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	go func() { cancel(l.cluster.WaitDeleted(there, l.job)) }()
-	err := l.API.Watch(there, job, f)
-	if cause := context.Cause(there); err != nil && errors.Is(cause, ErrDeleted) {
-		return cause
-	}
-	return err
+	return l.cluster.whileThere(ctx, l.job, func(ctx context.Context) error { return l.API.Watch(ctx, job, f) })
 }
 
 // asGiven hands addresses to the dialer as they are, in the place of DNS.

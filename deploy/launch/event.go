@@ -32,7 +32,7 @@ func concerns(e Event, job string) bool {
 	_, name, _ := strings.Cut(e.Object, "/")
 	for _, component := range []string{"etcd", "coordinator", "ps", "worker"} {
 		of := job + "-" + component
-		if name == of || strings.HasPrefix(name, of+"-") || name == "data-"+of || strings.HasPrefix(name, "data-"+of+"-") {
+		if isOf(name, of) || isOf(name, "data-"+of) {
 			return true
 		}
 	}

@@ -58,10 +58,17 @@ func (c *Cluster) Follow(ctx context.Context, j *job.Job, timeout time.Duration,
 // Attend calls do with the coordinators of a launched job, and again whenever they stop answering. It ends
 // with do, and when the job is deleted.
 func (c *Cluster) Attend(ctx context.Context, job string, dial Dialer, waits func(why error), do func(context.Context, client.API) error) error {
+	return c.whileThere(ctx, job, func(there context.Context) error {
+		return c.attend(there, job, dial, waits, func(control client.API) error { return do(there, control) })
+	})
+}
+
+// whileThere calls do with a context that ends when the job is deleted.
+func (c *Cluster) whileThere(ctx context.Context, job string, do func(context.Context) error) error {
 	there, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() { cancel(c.WaitDeleted(there, job)) }()
-	err := c.attend(there, job, dial, waits, func(control client.API) error { return do(there, control) })
+	err := do(there)
 	if cause := context.Cause(there); err != nil && errors.Is(cause, ErrDeleted) {
 		return cause
 	}
@@ -95,8 +102,7 @@ func passing(err error) bool {
 // submitted waits until the coordinator knows the job, which must be this one. It tells waits of an outage that delays it.
 func submitted(ctx context.Context, c client.API, j *job.Job, waits func(why error)) error {
 	began, patience, told := time.Now(), submitPatience, false
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.Tick(time.Second)
 	for {
 		s, err := c.Status(ctx, j.Metadata.Name)
 		switch {
@@ -118,7 +124,7 @@ func submitted(ctx context.Context, c client.API, j *job.Job, waits func(why err
 			return err
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -110,12 +111,7 @@ func isOf(pod, only string) bool {
 }
 
 func (p *pod) hasLog() bool {
-	for _, s := range p.Status.Containers {
-		if s.State.Waiting == nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Status.Containers, func(c container) bool { return c.State.Waiting == nil })
 }
 
 // life names one life of a pod's container.
@@ -124,7 +120,7 @@ func (p *pod) life() string {
 	for _, s := range p.Status.Containers {
 		n += s.RestartCount
 	}
-	return p.Metadata.UID + "/" + strconv.FormatInt(n, 10)
+	return string(p.Metadata.UID) + "/" + strconv.FormatInt(n, 10)
 }
 
 func (c *Cluster) copyLog(ctx context.Context, w io.Writer, mu *sync.Mutex, name string, o LogOptions) error {

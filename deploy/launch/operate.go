@@ -63,7 +63,7 @@ func (c *Cluster) Scale(ctx context.Context, job string, workers int) error {
 	if workers < 1 || workers > workersMax {
 		return fmt.Errorf("%w: %d workers, want 1 to %d (to have none, suspend the job)", ErrRefused, workers, workersMax)
 	}
-	if err := c.workersEnded(ctx, job); err != nil {
+	if err := c.Suspendable(ctx, job); err != nil {
 		return err
 	}
 	return c.patchWorkers(ctx, job, "scale", scaleManager, map[string]any{"parallelism": workers, "completions": workers})
@@ -75,18 +75,15 @@ func (c *Cluster) Suspend(ctx context.Context, job string) error { return c.susp
 // Resume brings them back.
 func (c *Cluster) Resume(ctx context.Context, job string) error { return c.suspend(ctx, job, false) }
 
-// Suspendable is an error when the workers have ended.
-func (c *Cluster) Suspendable(ctx context.Context, job string) error { return c.workersEnded(ctx, job) }
-
 func (c *Cluster) suspend(ctx context.Context, job string, suspend bool) error {
-	if err := c.workersEnded(ctx, job); err != nil {
+	if err := c.Suspendable(ctx, job); err != nil {
 		return err
 	}
 	return c.patchWorkers(ctx, job, "suspend", scaleManager, map[string]any{"suspend": suspend})
 }
 
-// workersEnded is an error when the Job of the workers is over.
-func (c *Cluster) workersEnded(ctx context.Context, job string) error {
+// Suspendable is an error when the Job of the workers is over.
+func (c *Cluster) Suspendable(ctx context.Context, job string) error {
 	s, err := c.State(ctx, job)
 	if err == nil && s.Over() {
 		return fmt.Errorf("%w: the workers of job %s have ended; if its training has not, launch it again, to get new ones", ErrRefused, job)
@@ -147,7 +144,7 @@ func (c *Cluster) Restart(ctx context.Context, job, component string, timeout ti
 
 // waitSound waits until as many pods as wanted are ready, none of them the old
 // one, and sound does not object.
-func (c *Cluster) waitSound(ctx context.Context, job, component string, want int, timeout time.Duration, old string, sound func(context.Context) error, waiting func(why error)) (ready []pod, err error) {
+func (c *Cluster) waitSound(ctx context.Context, job, component string, want int, timeout time.Duration, old types.UID, sound func(context.Context) error, waiting func(why error)) (ready []pod, err error) {
 	limited, cancel := context.WithTimeoutCause(ctx, timeout, errTimeout)
 	defer cancel()
 	why := errors.New("not looked yet")

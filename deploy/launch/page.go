@@ -3,13 +3,11 @@ package launch
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
-	"os"
 
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -19,16 +17,8 @@ const pagePort = 9090
 
 // Page passes requests on to the page of a coordinator's pod, as the job's admin, until ctx ends.
 func (c *Cluster) Page(ctx context.Context, job, pod string) (http.Handler, error) {
-	dir, err := os.MkdirTemp("", "fathom-admin-")
+	self, err := c.admin(ctx, job)
 	if err != nil {
-		return nil, err
-	}
-	err = c.AdminCredentials(ctx, job, dir)
-	var self *identity.Source
-	if err == nil {
-		self, err = identity.Load(dir, slog.New(slog.DiscardHandler))
-	}
-	if err = errors.Join(err, os.RemoveAll(dir)); err != nil { // what was loaded stays in use
 		return nil, err
 	}
 	return &httputil.ReverseProxy{

@@ -85,9 +85,12 @@ func (c *Cluster) Plan(ctx context.Context, job string, objects []manifest.Objec
 	if len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}
-	pruned, err := c.planPrune(ctx, job, p.Changes)
+	pruned, err := c.owned(ctx, job)
 	if err != nil {
 		return nil, err
+	}
+	for _, rendered := range p.Changes {
+		pruned = slices.DeleteFunc(pruned, func(ch Change) bool { return ch.Object == rendered.Object })
 	}
 	p.Changes = append(p.Changes, pruned...)
 	return p, nil
@@ -183,20 +186,14 @@ func (c *Cluster) applyOne(ctx context.Context, ch *Change, force, dry bool) (*u
 
 // refusal says why an object cannot be applied: for a conflict field by field.
 func (c *Cluster) refusal(object string, err error) error {
-	var status apierrors.APIStatus
-	if errors.As(err, &status) && apierrors.IsConflict(err) {
-		details := status.Status().Details
-		var faults []error
-		if details != nil {
-			for _, cause := range details.Causes {
-				if cause.Type == metav1.CauseTypeFieldManagerConflict {
-					faults = append(faults, fmt.Errorf("%s: %w: %s: %s", object, ErrRefused, cause.Field, cause.Message))
-				}
-			}
+	var faults []error
+	for _, cause := range causesOf(err) {
+		if apierrors.IsConflict(err) && cause.Type == metav1.CauseTypeFieldManagerConflict {
+			faults = append(faults, fmt.Errorf("%s: %w: %s: %s", object, ErrRefused, cause.Field, cause.Message))
 		}
-		if len(faults) > 0 {
-			return errors.Join(append(faults, errors.New("--force-conflicts takes over what belongs to others"))...)
-		}
+	}
+	if len(faults) > 0 {
+		return errors.Join(append(faults, errors.New("--force-conflicts takes over what belongs to others"))...)
 	}
 	if immutable(err) || apierrors.IsInvalid(err) && strings.Contains(err.Error(), "updates to statefulset spec") {
 		err = fmt.Errorf("%w\nsuch a change needs fathom delete (the volumes stay) and another launch", err)
@@ -207,15 +204,19 @@ func (c *Cluster) refusal(object string, err error) error {
 	return c.explain(object, err)
 }
 
+func causesOf(err error) []metav1.StatusCause {
+	var status apierrors.APIStatus
+	if !errors.As(err, &status) || status.Status().Details == nil {
+		return nil
+	}
+	return status.Status().Details.Causes
+}
+
 // immutable reports whether an object was refused only because of fields that
 // cannot change any more.
 func immutable(err error) bool {
-	var status apierrors.APIStatus
-	if !errors.As(err, &status) || !apierrors.IsInvalid(err) || status.Status().Details == nil {
-		return false
-	}
-	causes := status.Status().Details.Causes
-	return len(causes) > 0 && !slices.ContainsFunc(causes, func(c metav1.StatusCause) bool {
+	causes := causesOf(err)
+	return apierrors.IsInvalid(err) && len(causes) > 0 && !slices.ContainsFunc(causes, func(c metav1.StatusCause) bool {
 		return !strings.Contains(c.Message, "immutable")
 	})
 }
@@ -286,19 +287,6 @@ var prunable = []struct{ version, kind string }{
 	{"networking.k8s.io/v1", "Ingress"}, {"networking.k8s.io/v1", "NetworkPolicy"}, {"policy/v1", "PodDisruptionBudget"}, {"v1", "Service"},
 	{"cert-manager.io/v1", "Certificate"}, {"v1", "ConfigMap"},
 	{"rbac.authorization.k8s.io/v1", "RoleBinding"}, {"rbac.authorization.k8s.io/v1", "Role"}, {"v1", "ServiceAccount"},
-}
-
-// planPrune finds the job's objects that were not rendered.
-func (c *Cluster) planPrune(ctx context.Context, job string, keep []Change) ([]Change, error) {
-	kept := map[string]bool{}
-	for _, k := range keep {
-		kept[k.Object] = true
-	}
-	all, err := c.owned(ctx, job)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(all, func(ch Change) bool { return kept[ch.Object] }), nil
 }
 
 // owned lists what was made for the job, in the order in which to delete it.

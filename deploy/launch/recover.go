@@ -125,7 +125,7 @@ func (c *Cluster) endPods(ctx context.Context, job string, timeout time.Duration
 	}
 	old = slices.DeleteFunc(old, func(p pod) bool { return !meant(p) || p.ended() })
 	for _, p := range old {
-		if err := c.remove(ctx, pods, p.Metadata.Name, types.UID(p.Metadata.UID)); err != nil && !replaced(err) {
+		if err := c.remove(ctx, pods, p.Metadata.Name, p.Metadata.UID); err != nil && !replaced(err) {
 			return c.explain("delete pod/"+p.Metadata.Name, err)
 		}
 		report("pod/" + p.Metadata.Name + " deleted")

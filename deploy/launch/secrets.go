@@ -177,6 +177,18 @@ func (c *Cluster) AdminCredentials(ctx context.Context, job, dir string) error {
 	return writeFiles(dir, data, identity.CAFile, identity.CertFile, identity.KeyFile)
 }
 
+// admin loads the identity of a job's admin.
+func (c *Cluster) admin(ctx context.Context, job string) (self *identity.Source, err error) {
+	dir, err := os.MkdirTemp("", "fathom-admin-")
+	if err != nil {
+		return nil, err
+	}
+	if err = c.AdminCredentials(ctx, job, dir); err == nil {
+		self, err = identity.Load(dir, nil)
+	}
+	return self, errors.Join(err, os.RemoveAll(dir)) // what was loaded stays in use
+}
+
 func writeFiles(dir string, data map[string][]byte, files ...string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

@@ -8,25 +8,9 @@ import (
 	"github.com/fathom-train/fathom/deploy/manifest"
 )
 
-// volumeSizes is the part of a StatefulSet that says how large its volumes are.
-type volumeSizes struct {
-	Metadata struct {
-		Labels map[string]string `json:"labels"`
-	} `json:"metadata"`
-	Spec struct {
-		VolumeClaimTemplates []struct {
-			Spec struct {
-				Resources struct {
-					Requests map[string]string `json:"requests"`
-				} `json:"resources"`
-			} `json:"spec"`
-		} `json:"volumeClaimTemplates"`
-	} `json:"spec"`
-}
-
 // ServerStorage returns the size of the servers' volumes of a launched job, by pool. Kubernetes does not let it change.
 func (c *Cluster) ServerStorage(ctx context.Context, job string) (map[string]string, error) {
-	sets, err := list[volumeSizes](ctx, c, statefulSets, job)
+	sets, err := list[set](ctx, c, statefulSets, job)
 	sizes := map[string]string{}
 	for _, s := range sets {
 		if labels := s.Metadata.Labels; labels[componentLabel] == "ps" && len(s.Spec.VolumeClaimTemplates) > 0 {

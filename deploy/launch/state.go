@@ -1,11 +1,13 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -59,36 +61,23 @@ func (c Component) Label() string {
 
 // pod is what is read of a pod.
 type pod struct {
-	Metadata struct {
-		Name              string            `json:"name"`
-		UID               string            `json:"uid"`
-		Labels            map[string]string `json:"labels"`
-		CreationTimestamp metav1.Time       `json:"creationTimestamp"`
-		// DeletionTimestamp is when the grace period of a deleted pod ends.
-		DeletionTimestamp *metav1.Time `json:"deletionTimestamp"`
-	} `json:"metadata"`
-	Spec struct {
+	// Metadata.DeletionTimestamp is when the grace period of a deleted pod ends.
+	Metadata metav1.ObjectMeta `json:"metadata"`
+	Spec     struct {
 		NodeName   string  `json:"nodeName"`
 		Containers []image `json:"containers"`
 	} `json:"spec"`
 	Status struct {
-		Phase      string      `json:"phase"`
-		Reason     string      `json:"reason"`
-		Message    string      `json:"message"`
-		Conditions []condition `json:"conditions"`
-		Containers []container `json:"containerStatuses"`
+		Phase      string             `json:"phase"`
+		Reason     string             `json:"reason"`
+		Message    string             `json:"message"`
+		Conditions []metav1.Condition `json:"conditions"`
+		Containers []container        `json:"containerStatuses"`
 	} `json:"status"`
 }
 
 type image struct {
 	Image string `json:"image"`
-}
-
-type condition struct {
-	Type    string `json:"type"`
-	Status  string `json:"status"`
-	Reason  string `json:"reason"`
-	Message string `json:"message"`
 }
 
 type container struct {
@@ -114,13 +103,8 @@ func (p *pod) pool() string      { return p.Metadata.Labels[manifest.PoolLabel] 
 
 func (p *pod) runs(name string) bool { return slices.Contains(p.Spec.Containers, image{name}) }
 
-func (p *pod) condition(name string) condition {
-	for _, c := range p.Status.Conditions {
-		if c.Type == name {
-			return c
-		}
-	}
-	return condition{}
+func (p *pod) condition(name string) *metav1.Condition {
+	return cmp.Or(meta.FindStatusCondition(p.Status.Conditions, name), &metav1.Condition{})
 }
 
 func (p *pod) ready() bool {
@@ -170,27 +154,29 @@ func (p *pod) trouble() (reason string, hopeless bool) {
 
 // set is what is read of a StatefulSet and of the workers' Job.
 type set struct {
-	Metadata struct {
-		Name       string            `json:"name"`
-		Labels     map[string]string `json:"labels"`
-		Generation int64             `json:"generation"`
-
-		DeletionTimestamp *string `json:"deletionTimestamp"`
-	} `json:"metadata"`
-	Spec struct {
+	Metadata metav1.ObjectMeta `json:"metadata"`
+	Spec     struct {
 		Replicas    *int64 `json:"replicas"`
 		Parallelism *int64 `json:"parallelism"`
 		Suspend     bool   `json:"suspend"`
+		// VolumeClaimTemplates say how large the volumes of a StatefulSet are.
+		VolumeClaimTemplates []struct {
+			Spec struct {
+				Resources struct {
+					Requests map[string]string `json:"requests"`
+				} `json:"resources"`
+			} `json:"spec"`
+		} `json:"volumeClaimTemplates"`
 	} `json:"spec"`
 	Status struct {
-		ObservedGeneration int64       `json:"observedGeneration"`
-		ReadyReplicas      int64       `json:"readyReplicas"`
-		UpdatedReplicas    int64       `json:"updatedReplicas"`
-		CurrentRevision    string      `json:"currentRevision"`
-		UpdateRevision     string      `json:"updateRevision"`
-		Ready              int64       `json:"ready"`
-		Succeeded          int64       `json:"succeeded"`
-		Conditions         []condition `json:"conditions"`
+		ObservedGeneration int64              `json:"observedGeneration"`
+		ReadyReplicas      int64              `json:"readyReplicas"`
+		UpdatedReplicas    int64              `json:"updatedReplicas"`
+		CurrentRevision    string             `json:"currentRevision"`
+		UpdateRevision     string             `json:"updateRevision"`
+		Ready              int64              `json:"ready"`
+		Succeeded          int64              `json:"succeeded"`
+		Conditions         []metav1.Condition `json:"conditions"`
 	} `json:"status"`
 }
 
@@ -263,12 +249,9 @@ func (c *Cluster) jobConfig(ctx context.Context, job string) (map[string]string,
 	return data, nil
 }
 
-// want is how many pods a StatefulSet is to have.
+// want is how many pods a StatefulSet or a Job is to have.
 func (s set) want() int {
-	if s.Spec.Replicas == nil {
-		return 1
-	}
-	return int(*s.Spec.Replicas)
+	return int(*cmp.Or(s.Spec.Replicas, s.Spec.Parallelism, new(int64(1))))
 }
 
 func rank(component string) int {
@@ -294,20 +277,13 @@ func (s *State) addServers(set set) {
 }
 
 func (s *State) addWorkers(job set) {
-	want := int64(1)
-	if job.Spec.Parallelism != nil {
-		want = *job.Spec.Parallelism
-	}
+	want := int64(job.want())
 	c := Component{Name: job.Metadata.Labels[componentLabel], Want: int(want), Ready: int(job.Status.Ready)}
 	running := job.Status.Ready + job.Status.Succeeded
-	switch {
-	case hasCondition(job, "Complete") || hasCondition(job, "SuccessCriteriaMet"):
+	switch f := cmp.Or(conditionOf(job, "Failed"), conditionOf(job, "FailureTarget")); {
+	case conditionOf(job, "Complete") != nil || conditionOf(job, "SuccessCriteriaMet") != nil:
 		s.Done, c.Text = true, "done"
-	case hasCondition(job, "Failed") || hasCondition(job, "FailureTarget"):
-		f := conditionOf(job, "Failed")
-		if f.Type == "" {
-			f = conditionOf(job, "FailureTarget")
-		}
+	case f != nil:
 		s.Failed, s.Input = f.Message, f.Reason == "PodFailurePolicy" && !strings.Contains(f.Message, "exit code 75 ")
 		c.Text = "failed: " + f.Reason
 	case job.Spec.Suspend:
@@ -321,16 +297,12 @@ func (s *State) addWorkers(job set) {
 	s.Components = append(s.Components, c)
 }
 
-func hasCondition(s set, name string) bool { return conditionOf(s, name).Type != "" }
-
-// conditionOf returns a condition that holds.
-func conditionOf(s set, name string) condition {
-	for _, c := range s.Status.Conditions {
-		if c.Type == name && c.Status == "True" {
-			return c
-		}
+// conditionOf returns a condition that holds, or nil.
+func conditionOf(s set, name string) *metav1.Condition {
+	if !meta.IsStatusConditionTrue(s.Status.Conditions, name) {
+		return nil
 	}
-	return condition{}
+	return meta.FindStatusCondition(s.Status.Conditions, name)
 }
 
 // podsOf returns the pods of a component, by name.

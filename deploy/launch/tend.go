@@ -147,7 +147,7 @@ func readyOf(all []pod, component string) (n int) {
 // failed, so a worker's is marked as Kubernetes marks those of deleted nodes; the mark of a
 // disruption keeps it from counting as a failure.
 func (c *Cluster) abandon(ctx context.Context, p pod) error {
-	name, uid, now := p.Metadata.Name, types.UID(p.Metadata.UID), int64(0)
+	name, uid, now := p.Metadata.Name, p.Metadata.UID, int64(0)
 	var err error
 	if p.component() == "worker" {
 		const failed = `{"status":{"phase":"Failed","conditions":[{"type":"DisruptionTarget","status":"True"}]}}`

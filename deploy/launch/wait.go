@@ -2,6 +2,7 @@ package launch
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,9 +163,7 @@ const (
 func (c *Cluster) why(ctx context.Context, p pod) string {
 	name := p.Metadata.Name
 	reason, _ := p.trouble()
-	if reason == "" {
-		reason = "is not ready yet"
-	}
+	reason = cmp.Or(reason, "is not ready yet")
 	text := fmt.Sprintf("pod %s: %s", name, reason)
 	for _, s := range p.Status.Containers {
 		if t := s.LastState.Terminated; t != nil && t.Message != "" {

@@ -36,7 +36,7 @@ type Cluster struct {
 
 	launching sync.Mutex // one start at a time
 	mu        sync.Mutex // guards all below
-	usage     map[plan.Role]*Usage
+	usage     map[plan.Role]Usage
 	stops     int
 	ended     bool
 	stopErr   error
@@ -51,7 +51,7 @@ func Start(ctx context.Context, p plan.Plan, o Options) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{
-		plan: p, options: o, usage: map[plan.Role]*Usage{},
+		plan: p, options: o, usage: map[plan.Role]Usage{},
 		events: make(chan Event, eventsMax), failed: make(chan error, 1),
 		stopping: make(chan struct{}), hurry: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -144,8 +144,7 @@ func (c *Cluster) startMembers(ctx context.Context) error {
 	for _, m := range c.started {
 		go m.supervise()
 	}
-	timeout := time.NewTimer(c.options.ReadyTimeout)
-	defer timeout.Stop()
+	timeout := time.After(c.options.ReadyTimeout)
 	for _, m := range c.started {
 		select {
 		case <-m.ready:
@@ -153,7 +152,7 @@ func (c *Cluster) startMembers(ctx context.Context) error {
 			return fmt.Errorf("start cluster: %w", err)
 		case <-ctx.Done():
 			return fmt.Errorf("start cluster: %s is not ready yet: %w", m.process.Name, context.Cause(ctx))
-		case <-timeout.C:
+		case <-timeout:
 			return fmt.Errorf("start cluster: %s is not ready after %v; the end of %s:\n%s",
 				m.process.Name, c.options.ReadyTimeout, m.log.path, m.log.end())
 		}
@@ -181,10 +180,9 @@ func (c *Cluster) fail(err error) {
 func (c *Cluster) account(role plan.Role, cmd *exec.Cmd) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.usage[role] == nil {
-		c.usage[role] = &Usage{}
-	}
-	c.usage[role].add(cmd.ProcessState)
+	u := c.usage[role]
+	u.add(cmd.ProcessState)
+	c.usage[role] = u
 }
 
 // Err delivers the reason when a process cannot be kept running. The others run

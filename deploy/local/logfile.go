@@ -46,10 +46,7 @@ type logFile struct {
 
 func openLog(path string, bytesMax int64) (*logFile, error) {
 	l := &logFile{path: path, bytesMax: bytesMax}
-	if err := l.open(); err != nil {
-		return nil, err
-	}
-	return l, nil
+	return l, l.open()
 }
 
 func (l *logFile) open() error {

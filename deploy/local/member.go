@@ -65,11 +65,9 @@ func (m *member) supervise() {
 			delay = o.BackoffMin // it was well in between
 		}
 		m.cluster.emit(Event{Process: m.process.Name, Kind: Died, Detail: detail})
-		timer := time.NewTimer(delay)
 		select {
-		case <-timer.C:
+		case <-time.After(delay):
 		case <-m.cluster.stopping:
-			timer.Stop()
 			return
 		}
 		delay = min(2*delay, o.BackoffMax)

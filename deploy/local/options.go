@@ -1,9 +1,9 @@
 package local
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -74,31 +74,20 @@ func (o Options) withDefaults() (Options, error) {
 			return o, fmt.Errorf("find this program: %w", err)
 		}
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.NewTextHandler(io.Discard, nil))
-	}
-	for _, d := range []struct {
-		value    *time.Duration
-		standard time.Duration
-	}{
-		{&o.ReadyTimeout, time.Minute}, {&o.StopTimeout, 10 * time.Second},
-		{&o.RestartWindow, 5 * time.Minute}, {&o.BackoffMin, 100 * time.Millisecond}, {&o.BackoffMax, 5 * time.Second}, {&o.roomEvery, time.Second},
-	} {
-		if *d.value <= 0 {
-			*d.value = d.standard
-		}
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.ReadyTimeout = cmp.Or(max(o.ReadyTimeout, 0), time.Minute)
+	o.StopTimeout = cmp.Or(max(o.StopTimeout, 0), 10*time.Second)
+	o.RestartsMax = cmp.Or(max(o.RestartsMax, 0), 10)
+	o.RestartWindow = cmp.Or(max(o.RestartWindow, 0), 5*time.Minute)
+	o.BackoffMin = cmp.Or(max(o.BackoffMin, 0), 100*time.Millisecond)
+	o.BackoffMax = cmp.Or(max(o.BackoffMax, 0), 5*time.Second)
+	o.LogBytesMax = cmp.Or(max(o.LogBytesMax, 0), 64<<20)
+	o.roomEvery = cmp.Or(max(o.roomEvery, 0), time.Second)
 	if o.Waits == nil {
 		o.Waits = func(string) {}
 	}
 	if o.free == nil {
 		o.free = freeBytes
-	}
-	if o.RestartsMax <= 0 {
-		o.RestartsMax = 10
-	}
-	if o.LogBytesMax <= 0 {
-		o.LogBytesMax = 64 << 20
 	}
 	return o, nil
 }

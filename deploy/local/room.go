@@ -35,8 +35,7 @@ func roomNeeded(p plan.Plan, has func(process string) bool) (n uint64) {
 // store that begins on a full disk ends, with a message about its own files.
 func (c *Cluster) awaitRoom(ctx context.Context) error {
 	need := roomNeeded(c.plan, func(process string) bool { return !emptyDir(DataDir(c.options.WorkDir, process)) })
-	look := time.NewTicker(c.options.roomEvery)
-	defer look.Stop()
+	look := time.Tick(c.options.roomEvery)
 	for told := false; ; {
 		free, err := c.options.free(c.options.WorkDir)
 		if err != nil {
@@ -51,7 +50,7 @@ func (c *Cluster) awaitRoom(ctx context.Context) error {
 				c.options.WorkDir, free>>20, need>>20))
 		}
 		select {
-		case <-look.C:
+		case <-look:
 		case <-ctx.Done():
 			return fmt.Errorf("start cluster: %s has %d MiB left, %d MiB are needed: %w", c.options.WorkDir, free>>20, need>>20, context.Cause(ctx))
 		}

@@ -40,9 +40,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 		return c.stopErr
 	}
 	var killed []string
-	roles := plan.Roles()
-	slices.Reverse(roles)
-	for _, role := range roles {
+	for _, role := range slices.Backward(plan.Roles()) {
 		killed = append(killed, c.stopRole(ctx, role)...)
 	}
 	var err error
@@ -67,21 +65,18 @@ func (c *Cluster) stopRole(ctx context.Context, role plan.Role) (killed []string
 	for _, m := range c.started {
 		if m.process.Role == role {
 			members = append(members, m)
+			// A process that has just ended needs no signal.
+			_ = m.signal(syscall.SIGTERM)
 		}
 	}
-	for _, m := range members {
-		// A process that has just ended needs no signal.
-		_ = m.signal(syscall.SIGTERM)
-	}
-	timeout := time.NewTimer(c.options.StopTimeout)
-	defer timeout.Stop()
+	timeout := time.After(c.options.StopTimeout)
 	late := false
 	for _, m := range members {
 		if !late {
 			select {
 			case <-m.ended:
 				continue
-			case <-timeout.C:
+			case <-timeout:
 			case <-c.hurry:
 			case <-ctx.Done():
 			}

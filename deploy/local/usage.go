@@ -1,6 +1,7 @@
 package local
 
 import (
+	"maps"
 	"os"
 	"runtime"
 	"syscall"
@@ -37,9 +38,5 @@ func (u *Usage) add(s *os.ProcessState) {
 func (c *Cluster) Usage() map[plan.Role]Usage {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := map[plan.Role]Usage{}
-	for role, u := range c.usage {
-		all[role] = *u
-	}
-	return all
+	return maps.Clone(c.usage)
 }

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -99,23 +100,12 @@ type Options struct {
 var ErrOptions = errors.New("kubernetes options")
 
 func (o Options) withDefaults() Options {
-	for _, d := range []struct {
-		field    *string
-		standard string
-	}{{&o.Namespace, "default"}, {&o.ServerStorage, "20Gi"}, {&o.EtcdStorage, "2Gi"}} {
-		if *d.field == "" {
-			*d.field = d.standard
-		}
-	}
-	if o.Coordinators == 0 {
-		o.Coordinators = 2
-	}
-	if o.ServerCPU == 0 {
-		o.ServerCPU = 2000
-	}
-	if o.WorkerCPU == 0 {
-		o.WorkerCPU = 2000
-	}
+	o.Namespace = cmp.Or(o.Namespace, "default")
+	o.ServerStorage = cmp.Or(o.ServerStorage, "20Gi")
+	o.EtcdStorage = cmp.Or(o.EtcdStorage, "2Gi")
+	o.Coordinators = cmp.Or(o.Coordinators, 2)
+	o.ServerCPU = cmp.Or(o.ServerCPU, 2000)
+	o.WorkerCPU = cmp.Or(o.WorkerCPU, 2000)
 	o.Requests.ControlCPU = cmp.Or(o.Requests.ControlCPU, 500)
 	o.Standing = o.Standing || o.Follow != nil
 	o.Pools = slices.Clone(o.Pools)
@@ -163,22 +153,12 @@ func (o Options) validate() error {
 
 // pinned reports whether an image names one content, or at least one version.
 func pinned(image string) bool {
-	_, name, found := cutLast(image, "/")
-	if !found {
-		name = image
-	}
+	_, name := path.Split(image)
 	if strings.Contains(name, "@sha256:") {
 		return true
 	}
 	_, tag, tagged := strings.Cut(name, ":")
 	return tagged && tag != "" && tag != "latest"
-}
-
-func cutLast(s, sep string) (before, after string, found bool) {
-	if i := strings.LastIndex(s, sep); i >= 0 {
-		return s[:i], s[i+len(sep):], true
-	}
-	return s, "", false
 }
 
 // setNameMax is the longest name of a StatefulSet: with a dash and ten letters
@@ -314,21 +294,16 @@ func (r render) labels(c component) Object {
 // meta returns the metadata of an object of a component, or of the job's when c
 // is empty.
 func (r render) meta(name string, c component) Object {
-	labels := Object{
-		"app.kubernetes.io/name":       "fathom",
-		"app.kubernetes.io/instance":   r.job.Metadata.Name,
-		"app.kubernetes.io/managed-by": "fathom",
-	}
-	if c != "" {
-		labels["app.kubernetes.io/component"] = string(c)
+	labels := r.labels(c)
+	labels["app.kubernetes.io/managed-by"] = "fathom"
+	if c == "" {
+		delete(labels, "app.kubernetes.io/component")
 	}
 	return Object{"name": name, "namespace": r.o.Namespace, "labels": labels}
 }
 
 func object(version, kind string, meta Object, fields Object) Object {
 	o := Object{"apiVersion": version, "kind": kind, "metadata": meta}
-	for k, v := range fields {
-		o[k] = v
-	}
+	maps.Copy(o, fields)
 	return o
 }

@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"strconv"
 	"strings"
@@ -100,18 +101,14 @@ func (r render) configMap() Object {
 
 // secret is the name of the secret of a role's credentials.
 func (r render) secret(role identity.Role) string {
-	if given := r.o.Secrets[string(role)]; given != "" {
-		return given
-	}
-	return r.job.Metadata.Name + "-" + string(role) + "-tls"
+	return cmp.Or(r.o.Secrets[string(role)], r.job.Metadata.Name+"-"+string(role)+"-tls")
 }
 
 // Secrets lists the secrets that must exist, with the role and the name that
 // the certificate in each must carry and the hosts it must be valid for.
 func Secrets(jobName string, o Options) []Secret {
 	o = o.withDefaults()
-	r := render{o: o}
-	r.job = named(jobName)
+	r := render{named(jobName), o}
 	var all []Secret
 	add := func(role identity.Role, name string, hosts []string) {
 		all = append(all, Secret{Name: r.secret(role), Role: role, Identity: name, Hosts: hosts, Given: o.Secrets[string(role)] != ""})

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -113,9 +114,7 @@ func (o Options) validate() error {
 // New returns the plan of a job whose defaults are filled in: one etcd, one
 // coordinator, and the servers and workers that the job asks for.
 func New(j *job.Job, o Options) (Plan, error) {
-	if o.Threads == 0 {
-		o.Threads = 1
-	}
+	o.Threads = cmp.Or(o.Threads, 1)
 	if err := o.validate(); err != nil {
 		return Plan{}, err
 	}

@@ -111,14 +111,13 @@ func New(api API, demand func() (Demand, bool), log *slog.Logger, acted func(act
 
 // Run works until ctx ends.
 func (s *Scaler) Run(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
+	tick := time.Tick(lookEvery)
 	for {
 		if err := s.once(ctx); err != nil && ctx.Err() == nil {
 			s.say(time.Now(), "the workers' Job cannot be kept", "error", err)
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return
 		}
