@@ -109,9 +109,7 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 		p.status.Checkpoints = c.retained(append(all, info), p.pinned)
 		p.status.CheckpointError = ""
 	})
-	install := w.apply
-	w.apply = func() {
-		install()
+	return w.and(&write{apply: func() {
 		c.attempt, c.failure, c.written = nil, "", a
 		if c.wanted == a.step { // it was asked for again while it was written
 			c.wanted = 0
@@ -120,8 +118,7 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 		l.metrics.checkpoints.WithLabelValues("done").Inc()
 		l.metrics.checkpointSeconds.Observe(info.GetSeconds())
 		l.log.Info("checkpoint is complete", "job", r.name, "step", info.GetStep(), "location", info.GetLocation(), "bytes", info.GetBytes())
-	}
-	return w
+	}})
 }
 
 // retained is which checkpoints are kept: the newest ones of this generation, and
@@ -174,14 +171,13 @@ func (c *checkpoints) manifest(a *attempt) (*checkpoint.Manifest, error) {
 		file.Hash = hex.EncodeToString(sum[:])
 		m.Files = append(m.Files, file)
 	}
-	var whole [hashBytes]byte
+	whole := fsm.SumHashes(parts...)
 	for j, p := range parts {
 		name := "dense"
 		if j < len(r.layout.tables) {
 			name = r.layout.tables[j].Name
 		}
 		m.Parts = append(m.Parts, checkpoint.Part{Name: name, Hash: hex.EncodeToString(p[:])})
-		whole = fsm.SumHashes(whole, p)
 	}
 	m.StateHash = hex.EncodeToString(whole[:])
 	return m, nil

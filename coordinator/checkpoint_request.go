@@ -39,8 +39,7 @@ func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	ended := time.NewTicker(tick)
-	defer ended.Stop()
+	ended := time.Tick(tick)
 	for {
 		select {
 		case a := <-result:
@@ -48,7 +47,7 @@ func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*
 				return nil, status.Error(codes.Internal, a.err.Error())
 			}
 			return a.info, nil
-		case <-ended.C:
+		case <-ended:
 			l.mu.Lock()
 			over := e.ended()
 			l.mu.Unlock()

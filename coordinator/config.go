@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net"
@@ -54,18 +55,10 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.Cluster == "" {
-		c.Cluster = "fathom"
-	}
-	if c.ReplaceAfter == 0 {
-		c.ReplaceAfter = time.Minute
-	}
-	if c.ChainedRows == 0 {
-		c.ChainedRows = chainedRowsDefault
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Cluster = cmp.Or(c.Cluster, "fathom")
+	c.ReplaceAfter = cmp.Or(c.ReplaceAfter, time.Minute)
+	c.ChainedRows = cmp.Or(c.ChainedRows, chainedRowsDefault)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c
 }
 

@@ -197,13 +197,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 	}
 	return &write{of: e, ops: ops, apply: func() {
 		stored()
-		kept := l.entries[:0:0]
-		for _, old := range l.entries {
-			if !removed[old] {
-				kept = append(kept, old)
-			}
-		}
-		l.entries = append(kept, e)
+		l.entries = append(slices.DeleteFunc(slices.Clone(l.entries), func(old *entry) bool { return removed[old] }), e)
 		l.log.Info("job is submitted", "job", e.name, "run", fmt.Sprintf("%016x", e.run))
 	}}, nil
 }
@@ -251,8 +245,7 @@ func (c *control) List(ctx context.Context, _ *proto.ListRequest) (*proto.ListRe
 // Status returns one job.
 func (c *control) Status(ctx context.Context, r *proto.StatusRequest) (*proto.JobStatus, error) {
 	var s *proto.JobStatus
-	look := time.NewTicker(tick)
-	defer look.Stop()
+	look := time.Tick(tick)
 	for {
 		_, _, err := c.lookAt(ctx, r.GetJob(), func(l *leader, e *entry) error {
 			if now := time.Now(); l.informed(e, now) {
@@ -264,7 +257,7 @@ func (c *control) Status(ctx context.Context, r *proto.StatusRequest) (*proto.Jo
 			return s, err
 		}
 		select {
-		case <-look.C:
+		case <-look:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -291,8 +284,7 @@ func (c *control) Watch(r *proto.StatusRequest, stream grpc.ServerStreamingServe
 	if err != nil {
 		return err
 	}
-	look := time.NewTicker(watchInterval)
-	defer look.Stop()
+	look := time.Tick(watchInterval)
 	var last *proto.JobStatus
 	for {
 		now := time.Now()
@@ -309,7 +301,7 @@ func (c *control) Watch(r *proto.StatusRequest, stream grpc.ServerStreamingServe
 			return nil
 		}
 		select {
-		case <-look.C:
+		case <-look:
 		case <-moved:
 		case <-stream.Context().Done():
 			return stream.Context().Err()

@@ -271,16 +271,13 @@ func (l *leader) move(r *run, now time.Time, changes ...func(p *position)) *writ
 			change(p)
 		}
 	})
-	install := w.apply
-	w.apply = func() {
-		install()
+	return w.and(&write{apply: func() {
 		r.beginPhase()
 		r.progress.restart()
 		if r.located() {
 			r.progress.noteSamples(time.Now(), r.samples(r.step()))
 		}
-	}
-	return w
+	}})
 }
 
 // end is the move into a last phase.

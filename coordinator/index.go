@@ -70,8 +70,7 @@ func (x *indexing) Share(stream grpc.BidiStreamingServer[proto.IndexMessage, pro
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())
 	}
-	look := time.NewTicker(tick)
-	defer look.Stop()
+	look := time.Tick(tick)
 	for stored == nil {
 		var step *indexStep
 		if step, stored = l.nextIndexStep(r, pass, join, x.service); step != nil {
@@ -80,7 +79,7 @@ func (x *indexing) Share(stream grpc.BidiStreamingServer[proto.IndexMessage, pro
 			}
 		} else if stored == nil {
 			select {
-			case <-look.C:
+			case <-look:
 			case <-ctx.Done():
 				return ctx.Err()
 			case <-l.done:

@@ -164,8 +164,7 @@ func (l *leader) lead(ctx context.Context) error {
 	if l.publication.Models != "" {
 		l.side.Go(func() { l.publication.Run(ctx) })
 	}
-	look := time.NewTicker(tick)
-	defer look.Stop()
+	look := time.Tick(tick)
 	for {
 		if err := l.reconcile(ctx); err != nil {
 			return err
@@ -178,7 +177,7 @@ func (l *leader) lead(ctx context.Context) error {
 		case err := <-l.failed:
 			return err
 		case <-l.wake:
-		case <-look.C:
+		case <-look:
 		}
 	}
 }

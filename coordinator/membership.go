@@ -52,12 +52,11 @@ func (m *membership) Join(stream grpc.BidiStreamingServer[proto.NodeReport, prot
 			}
 		}
 	})
-	echo := time.NewTicker(client.EchoInterval)
-	defer echo.Stop()
+	echo := time.Tick(client.EchoInterval)
 	for {
 		select {
 		case <-k.changed:
-		case <-echo.C:
+		case <-echo:
 		case <-k.closed:
 			return status.Error(codes.Aborted, "another process of this node has joined")
 		case err := <-broken:

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
 // metrics of one coordinator; those of jobs and nodes exist only while it leads. That is why
@@ -32,20 +33,20 @@ type metrics struct {
 
 func newMetrics(reg prometheus.Registerer) *metrics {
 	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
-		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_coordinator_" + name, Help: help}, labels)
+		return promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_coordinator_" + name, Help: help}, labels)
 	}
 	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Name: "fathom_coordinator_" + name, Help: help})
+		return promauto.With(reg).NewCounter(prometheus.CounterOpts{Name: "fathom_coordinator_" + name, Help: help})
 	}
 	m := &metrics{
-		leads:         prometheus.NewGauge(prometheus.GaugeOpts{Name: "fathom_coordinator_leader", Help: "1 while this coordinator leads."}),
+		leads:         promauto.With(reg).NewGauge(prometheus.GaugeOpts{Name: "fathom_coordinator_leader", Help: "1 while this coordinator leads."}),
 		nodes:         gauge("nodes", "Living members.", "role"),
-		reports:       prometheus.NewCounterVec(prometheus.CounterOpts{Name: "fathom_coordinator_reports_total", Help: "Reports of members."}, []string{"role"}),
+		reports:       promauto.With(reg).NewCounterVec(prometheus.CounterOpts{Name: "fathom_coordinator_reports_total", Help: "Reports of members."}, []string{"role"}),
 		orders:        counter("orders_total", "Orders whose content was new."),
 		reassignments: counter("reassignments_total", "Times lanes or blocks moved between workers."),
 		overtaken:     counter("lanes_overtaken_total", "Lanes given to a second worker because the first fell behind."),
-		phaseChanges:  prometheus.NewCounterVec(prometheus.CounterOpts{Name: "fathom_coordinator_phase_changes_total", Help: "Phases entered by jobs."}, []string{"phase"}),
-		writeSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "fathom_coordinator_store_write_seconds",
+		phaseChanges:  promauto.With(reg).NewCounterVec(prometheus.CounterOpts{Name: "fathom_coordinator_phase_changes_total", Help: "Phases entered by jobs."}, []string{"phase"}),
+		writeSeconds: promauto.With(reg).NewHistogram(prometheus.HistogramOpts{Name: "fathom_coordinator_store_write_seconds",
 			Help: "Duration of writes to the store.", Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14)}),
 		step:             gauge("job_step", "Last global step applied by every shard of the active job."),
 		samplesPerSecond: gauge("job_samples_per_second", "Training speed of the active job."),
@@ -53,17 +54,14 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		outage:           gauge("storage_wait_seconds", "How long training or publishing has stood still because an object store or a volume is away."),
 		scores:           gauge("job_score", "Newest scores of the active job.", "split", "score"),
 		concentrated:     gauge("job_concentrated_shards", "Replicated shards of the active job that have most of their replicas on one host, or in one of several zones.", "domain"),
-		filesWaiting:     prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_follow_files_waiting", Help: "Files that have arrived and wait to be trained on or published."}, nil),
-		filesHeldBack:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_follow_files_held_back", Help: "Files that wait for a person, because they failed the publishing gate or their job failed."}, nil),
-		checkpoints:      prometheus.NewCounterVec(prometheus.CounterOpts{Name: "fathom_coordinator_checkpoints_total", Help: "Checkpoints by outcome."}, []string{"outcome"}),
-		checkpointSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "fathom_coordinator_checkpoint_seconds",
+		filesWaiting:     promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_follow_files_waiting", Help: "Files that have arrived and wait to be trained on or published."}, nil),
+		filesHeldBack:    promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_follow_files_held_back", Help: "Files that wait for a person, because they failed the publishing gate or their job failed."}, nil),
+		checkpoints:      promauto.With(reg).NewCounterVec(prometheus.CounterOpts{Name: "fathom_coordinator_checkpoints_total", Help: "Checkpoints by outcome."}, []string{"outcome"}),
+		checkpointSeconds: promauto.With(reg).NewHistogram(prometheus.HistogramOpts{Name: "fathom_coordinator_checkpoint_seconds",
 			Help: "Time from the order to the manifest.", Buckets: prometheus.ExponentialBuckets(0.1, 2, 15)}),
 	}
 	for _, outcome := range []string{"done", "failed"} { // a rate begins with a 0
 		m.checkpoints.WithLabelValues(outcome)
-	}
-	if reg != nil {
-		reg.MustRegister(m.leads, m.nodes, m.reports, m.orders, m.reassignments, m.overtaken, m.phaseChanges, m.writeSeconds, m.step, m.samplesPerSecond, m.loss, m.outage, m.scores, m.concentrated, m.filesWaiting, m.filesHeldBack, m.checkpoints, m.checkpointSeconds)
 	}
 	return m
 }

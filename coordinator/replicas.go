@@ -93,14 +93,11 @@ func (l *leader) moveReplicas(r *run, now time.Time) *write {
 	}
 	next.MapVersion++
 	w := l.setPlace(r, next)
-	install := w.apply
-	w.apply = func() {
-		install()
+	return w.and(&write{apply: func() {
 		for _, n := range news {
 			l.log.Info("replicas change", "job", r.name, "change", n)
 		}
-	}
-	return w
+	}})
 }
 
 // advance goes on with a change that is under way.

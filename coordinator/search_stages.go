@@ -199,14 +199,11 @@ func (s *widthSearch) surveyed(now time.Time) *write {
 	record := &searchRecord{Survey: counts.all, CPUSeconds: map[string]float64{stageSupernet: r.cpuSeconds()}}
 	w := s.leader.move(r, now, func(p *position) { p.status.Phase, p.split = proto.Phase_PHASE_SEARCHING, splitValid })
 	w = s.withRecord(w, record)
-	install := w.apply
-	w.apply = func() {
-		install()
+	return w.and(&write{apply: func() {
 		if err := s.resume(r.job); err != nil {
 			r.fail(false, "%v", err)
 		}
-	}
-	return w
+	}})
 }
 
 // retrain forms the tables anew at the winner's widths. A winner that cannot be trained ends the job before it is
@@ -227,14 +224,11 @@ func (s *widthSearch) retrain(now time.Time) *write {
 		p.lastStep = p.start
 	})
 	w = s.withRecord(w, &record)
-	install := w.apply
-	w.apply = func() {
-		install()
+	return w.and(&write{apply: func() {
 		if err := r.setStage(); err != nil {
 			r.fail(false, "%v", err)
 		}
-	}
-	return w
+	}})
 }
 
 // reshaped begins the retraining once all shards have their new tables.

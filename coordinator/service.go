@@ -26,6 +26,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -133,9 +134,7 @@ func New(cfg Config) (*Service, error) {
 		s.owned = true
 	}
 	s.self = store.Candidate{Node: cfg.Node, Address: cfg.Advertise}
-	if s.self.Address == "" {
-		s.self.Address = s.Addr()
-	}
+	s.self.Address = cmp.Or(s.self.Address, s.Addr())
 	s.metrics = newMetrics(cfg.Registerer)
 	s.server = grpc.NewServer(append(cfg.Identity.Interceptors(cfg.Logger),
 		grpc.Creds(cfg.Identity.Listener()),
@@ -242,10 +241,8 @@ func (s *Service) pause(ctx context.Context, what string, err error) {
 	}
 	s.log.Error(what, "error", err)
 	s.setObstacle(fmt.Errorf("it %s: %w", what, err))
-	t := time.NewTimer(campaignPause)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(campaignPause):
 	case <-ctx.Done():
 	}
 }

@@ -310,10 +310,7 @@ func (l *leader) nodeStatuses(now time.Time) []*proto.NodeStatus {
 		all = append(all, s)
 	}
 	slices.SortFunc(all, func(a, b *proto.NodeStatus) int {
-		if a.GetRole() != b.GetRole() {
-			return strings.Compare(a.GetRole(), b.GetRole())
-		}
-		return strings.Compare(a.GetNode(), b.GetNode())
+		return cmp.Or(strings.Compare(a.GetRole(), b.GetRole()), strings.Compare(a.GetNode(), b.GetNode()))
 	})
 	return all
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -17,11 +18,11 @@ import (
 // order names its step before the shards reach it: the state machine takes a view
 // when it is there, and steps go on while the view is written.
 type capturer struct {
-	hosted *hostedGroup
-	group  *replica.Group
-	id     string // of the order obeyed; empty: none
-	cancel context.CancelFunc
-	done   chan struct{}
+	hosted  *hostedGroup
+	group   *replica.Group
+	id      string // of the order obeyed; empty: none
+	cancel  context.CancelFunc
+	writing sync.WaitGroup
 }
 
 // follow obeys the newest order. A withdrawn one is given up, whatever it has
@@ -37,21 +38,18 @@ func (c *capturer) follow(ctx context.Context, o *proto.CheckpointOrder) {
 		return
 	}
 	ctx, c.cancel = context.WithCancel(ctx)
-	done := make(chan struct{})
-	c.done = done
-	go func() {
-		defer close(done)
+	c.writing.Go(func() {
 		report := c.capture(ctx, o)
 		if ctx.Err() == nil {
 			c.hosted.setCheckpoint(report)
 		}
-	}()
+	})
 }
 
 func (c *capturer) stop() {
 	if c.cancel != nil {
 		c.cancel()
-		<-c.done
+		c.writing.Wait()
 		c.cancel = nil
 	}
 }

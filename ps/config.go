@@ -1,6 +1,7 @@
 package ps
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -91,14 +92,12 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	setDefault(&c.PullWait, 10*time.Second)
-	setDefault(&c.PushWait, 10*time.Second)
-	setDefault(&c.InFlightBytes, 512<<20)
-	setDefault(&c.DeleteAfter, 10*time.Second)
-	setDefault(&c.RetryAfter, 5*time.Second)
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.PullWait = cmp.Or(c.PullWait, 10*time.Second)
+	c.PushWait = cmp.Or(c.PushWait, 10*time.Second)
+	c.InFlightBytes = cmp.Or(c.InFlightBytes, 512<<20)
+	c.DeleteAfter = cmp.Or(c.DeleteAfter, 10*time.Second)
+	c.RetryAfter = cmp.Or(c.RetryAfter, 5*time.Second)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c
 }
 
@@ -106,13 +105,6 @@ func (c Config) withDefaults() Config {
 func (c Config) dialOptions() []grpc.DialOption {
 	secure := grpc.WithTransportCredentials(c.Identity.Dialer(identity.Coordinator))
 	return append([]grpc.DialOption{secure}, c.DialOptions...)
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 // domainBytesMax is the longest name of a host or a zone that coordinators accept.

@@ -1,6 +1,7 @@
 package ps
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -164,9 +165,7 @@ func (s *Server) inheritVectors(ctx context.Context, spec []byte, h *fsm.Heir) e
 		return err
 	}
 	d := j.Spec.Data
-	if s.cfg.DataRoot != "" {
-		d.Root = s.cfg.DataRoot
-	}
+	d.Root = cmp.Or(s.cfg.DataRoot, d.Root)
 	for i, f := range d.Fields {
 		if f.Vectors == nil {
 			continue

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -58,13 +59,12 @@ func folderOf(o *proto.GroupOrder) string {
 
 // host carries out orders until ctx ends. It alone opens and closes groups.
 func (s *Server) host(ctx context.Context) error {
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
+	ticker := time.Tick(tick)
 	absent := map[string]time.Time{} // folders no order names, since when
 	for {
 		select {
 		case <-s.wake:
-		case <-ticker.C:
+		case <-ticker:
 		case <-ctx.Done():
 			return nil
 		}
@@ -134,9 +134,7 @@ func (s *Server) hostAll(ctx context.Context, wanted map[groupKey]*proto.GroupOr
 // hostOne makes one group as its order says: opens it, or opens it again after
 // a failure, or gives it a newer order.
 func (s *Server) hostOne(ctx context.Context, key groupKey, o *proto.GroupOrder) {
-	s.mu.RLock()
-	h := s.groups[key]
-	s.mu.RUnlock()
+	h := s.lookup(key)
 	if h != nil && h.ordered().GetReplica() != o.GetReplica() {
 		// The one that is here was given up: it is damaged, or differs.
 		if err := h.close(); err != nil {
@@ -223,11 +221,7 @@ func (s *Server) deleteUnwanted(order *proto.NodeOrder, absent map[string]time.T
 		_ = os.Remove(filepath.Dir(path)) // fails while other shards are there
 		s.cfg.Logger.Info("deleted data of a group that is not assigned here", "dir", path)
 	}
-	for folder := range absent {
-		if !seen[folder] {
-			delete(absent, folder)
-		}
-	}
+	maps.DeleteFunc(absent, func(folder string, _ time.Time) bool { return !seen[folder] })
 }
 
 // isGroupFolder keeps the server from deleting what it did not make.
@@ -245,11 +239,7 @@ func isGroupFolder(folder string) bool {
 func (s *Server) all() map[groupKey]*hostedGroup {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	groups := make(map[groupKey]*hostedGroup, len(s.groups))
-	for key, h := range s.groups {
-		groups[key] = h
-	}
-	return groups
+	return maps.Clone(s.groups)
 }
 
 // lookup returns the group a request names.
@@ -269,30 +259,19 @@ func (s *Server) byJob(job string, shard uint32) *hostedGroup {
 	return nil
 }
 
-// sizes sums up rows and bytes over all groups, for the metrics.
-func (s *Server) sizes() (rows, bytes uint64, groups int) {
-	all := s.all()
-	for _, h := range all {
-		h.inspect(func(state *fsm.State) {
-			stats := state.Stats()
-			bytes += stats.Dense.StateBytes
-			for _, t := range stats.Tables {
-				rows += t.Rows
-				bytes += t.MemoryBytes
-			}
-		})
-	}
-	return rows, bytes, len(all)
-}
-
-// ids sums up the values that wait for a row, and the rows that have left, over all groups.
-func (s *Server) ids() (waiting, expired uint64) {
+// totals sums up the tables of all groups, for the metrics. The memory includes that of the dense tensors.
+func (s *Server) totals() (sum fsm.TableStats) {
 	for _, h := range s.all() {
 		h.inspect(func(state *fsm.State) {
-			for _, t := range state.Stats().Tables {
-				waiting, expired = waiting+t.Waiting, expired+t.Expired
+			stats := state.Stats()
+			sum.MemoryBytes += stats.Dense.StateBytes
+			for _, t := range stats.Tables {
+				sum.Rows += t.Rows
+				sum.MemoryBytes += t.MemoryBytes
+				sum.Waiting += t.Waiting
+				sum.Expired += t.Expired
 			}
 		})
 	}
-	return waiting, expired
+	return sum
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/ps/wire"
@@ -16,9 +17,6 @@ type metrics struct {
 	relayed                       prometheus.Counter
 	pullSeconds, pushSeconds      prometheus.Histogram
 	refusals                      *prometheus.CounterVec
-	stateBytes, diskFree, cpuUse  prometheus.Collector
-	sizes                         []prometheus.Collector
-	waiting, expired              prometheus.Collector
 }
 
 func newMetrics(reg prometheus.Registerer, s *Server) *metrics {
@@ -26,20 +24,32 @@ func newMetrics(reg prometheus.Registerer, s *Server) *metrics {
 		return prometheus.Opts{Namespace: "fathom", Subsystem: "ps", Name: name, Help: help}
 	}
 	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts(opts(name, help)))
+		return promauto.With(reg).NewCounter(prometheus.CounterOpts(opts(name, help)))
 	}
-	gauge := func(name, help string, f func() float64) prometheus.Collector {
-		return prometheus.NewGaugeFunc(prometheus.GaugeOpts(opts(name, help)), f)
+	gauge := func(name, help string, f func() float64) {
+		promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts(opts(name, help)), f)
 	}
 	seconds := func(name, help string) prometheus.Histogram {
-		return prometheus.NewHistogram(prometheus.HistogramOpts{
+		return promauto.With(reg).NewHistogram(prometheus.HistogramOpts{
 			Namespace: "fathom", Subsystem: "ps", Name: name, Help: help,
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
 		})
 	}
-	groups := func() float64 { _, _, n := s.sizes(); return float64(n) }
-	rows := func() float64 { n, _, _ := s.sizes(); return float64(n) }
-	m := &metrics{
+	groups := func() float64 { return float64(len(s.all())) }
+	rows := func() float64 { return float64(s.totals().Rows) }
+	gauge("groups", "Groups hosted.", groups)
+	gauge("groups_count", "The same as fathom_ps_groups.", groups)
+	gauge("rows", "Rows held by all groups.", rows)
+	gauge("rows_count", "The same as fathom_ps_rows.", rows)
+	gauge("waiting_values", "Values that have not occurred often enough for a row.", func() float64 { return float64(s.totals().Waiting) })
+	gauge("expired_rows", "Rows that have left the groups held, whose values were not seen any more.",
+		func() float64 { return float64(s.totals().Expired) })
+	gauge("state_bytes", "Memory of rows, indexes and dense tensors.",
+		func() float64 { return float64(s.totals().MemoryBytes) })
+	gauge("disk_free_bytes", "Room on the disk of the logs and snapshots; 0 where it is not known.",
+		func() float64 { left, _ := s.disk.look(); return float64(left) })
+	promauto.With(reg).NewCounterFunc(prometheus.CounterOpts(opts("cpu_seconds_total", "Processor time used.")), client.CPUSeconds)
+	return &metrics{
 		pulls:       counter("pulls_total", "Pulls answered."),
 		pullRows:    counter("pull_rows_total", "Rows read by pulls."),
 		pullBytes:   counter("pull_bytes_total", "Bytes of the answers to pulls, and of the dense tensors that workers took from relays."),
@@ -49,27 +59,9 @@ func newMetrics(reg prometheus.Registerer, s *Server) *metrics {
 		duplicates:  counter("push_duplicates_total", "Pushes that had been applied before."),
 		pullSeconds: seconds("pull_seconds", "Time to answer a pull, waiting for its version included."),
 		pushSeconds: seconds("push_seconds", "Time to commit and apply a push, waiting for those it is added to included."),
-		refusals: prometheus.NewCounterVec(prometheus.CounterOpts(
+		refusals: promauto.With(reg).NewCounterVec(prometheus.CounterOpts(
 			opts("refusals_total", "Requests refused, by reason.")), []string{"reason"}),
-		sizes: []prometheus.Collector{
-			gauge("groups", "Groups hosted.", groups), gauge("groups_count", "The same as fathom_ps_groups.", groups),
-			gauge("rows", "Rows held by all groups.", rows), gauge("rows_count", "The same as fathom_ps_rows.", rows),
-		},
-		waiting: gauge("waiting_values", "Values that have not occurred often enough for a row.", func() float64 { n, _ := s.ids(); return float64(n) }),
-		expired: gauge("expired_rows", "Rows that have left the groups held, whose values were not seen any more.",
-			func() float64 { _, n := s.ids(); return float64(n) }),
-		stateBytes: gauge("state_bytes", "Memory of rows, indexes and dense tensors.",
-			func() float64 { _, n, _ := s.sizes(); return float64(n) }),
-		diskFree: gauge("disk_free_bytes", "Room on the disk of the logs and snapshots; 0 where it is not known.",
-			func() float64 { left, _ := s.disk.look(); return float64(left) }),
-		cpuUse: prometheus.NewCounterFunc(prometheus.CounterOpts(opts("cpu_seconds_total", "Processor time used.")), client.CPUSeconds),
 	}
-	if reg != nil {
-		reg.MustRegister(m.pulls, m.pullRows, m.pullBytes, m.pushes, m.pushBytes, m.duplicates, m.relayed,
-			m.pullSeconds, m.pushSeconds, m.refusals, m.stateBytes, m.diskFree, m.cpuUse, m.waiting, m.expired)
-		reg.MustRegister(m.sizes...)
-	}
-	return m
 }
 
 func (m *metrics) pulled(req *wire.PullRequest, bytes int, took time.Duration) {

@@ -16,10 +16,8 @@ import (
 
 // refusal is an error with what the client needs to go on.
 type refusal struct {
-	reason  proto.Reason
-	leader  string
-	version uint64
-	err     error
+	reason proto.Reason
+	err    error
 }
 
 func (r *refusal) Error() string { return r.err.Error() }
@@ -80,7 +78,7 @@ func (s *Server) statusOf(h *hostedGroup, err error) error {
 			}
 		}
 	}
-	detail := &proto.Refusal{Reason: r.reason, LeaderNode: r.leader, Version: r.version}
+	detail := &proto.Refusal{Reason: r.reason}
 	if h != nil {
 		if g, err := h.replica(); err == nil {
 			if leader, own := g.Leader(); !own {

@@ -1,11 +1,14 @@
 package ps
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -82,9 +85,7 @@ func New(cfg Config) (*Server, error) {
 	} else if mux, err = replica.ListenMux(cfg.Listen, cfg.Identity); err != nil {
 		return nil, errors.Join(err, unlock())
 	}
-	if cfg.Advertise == "" {
-		cfg.Advertise = mux.Addr()
-	}
+	cfg.Advertise = cmp.Or(cfg.Advertise, mux.Addr())
 	session := client.NewSession(cfg.Coordinators, cfg.Logger, cfg.dialOptions()...)
 	session.RunErrands(cfg.Errands)
 	s := &Server{
@@ -182,11 +183,9 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) stopServing() {
 	done := make(chan struct{})
 	go func() { s.grpc.GracefulStop(); close(done) }()
-	timer := time.NewTimer(stopTimeout)
-	defer timer.Stop()
 	select {
 	case <-done:
-	case <-timer.C:
+	case <-time.After(stopTimeout):
 		s.grpc.Stop()
 		<-done
 	}
@@ -195,11 +194,8 @@ func (s *Server) stopServing() {
 // shut closes the groups, the port and the directory.
 func (s *Server) shut() error {
 	s.mu.Lock()
-	open := make([]*hostedGroup, 0, len(s.groups))
-	for key, h := range s.groups {
-		open = append(open, h)
-		delete(s.groups, key)
-	}
+	open := slices.Collect(maps.Values(s.groups))
+	clear(s.groups)
 	s.mu.Unlock()
 	var wg sync.WaitGroup
 	errs := make([]error, len(open))

@@ -40,17 +40,15 @@ func (v *service) Pull(ctx context.Context, in *proto.Frame) (*proto.Frame, erro
 	if err := wire.ParsePullRequest(in.GetBody(), &req); err != nil {
 		return nil, v.server.statusOf(nil, err)
 	}
-	h, err := v.find(groupKey{req.Run, req.Shard})
-	if err != nil {
-		return nil, v.server.statusOf(nil, err)
-	}
-	body, err := v.pull(ctx, h, &req)
-	if err != nil {
-		return nil, v.server.statusOf(h, err)
-	}
-	v.server.metrics.pulled(&req, len(body), time.Since(start))
-	giveBack(in)
-	return &proto.Frame{Body: body}, nil
+	return fromReplica(v, groupKey{req.Run, req.Shard}, func(h *hostedGroup, g *replica.Group) (*proto.Frame, error) {
+		body, err := v.pull(ctx, h, g, &req)
+		if err != nil {
+			return nil, err
+		}
+		v.server.metrics.pulled(&req, len(body), time.Since(start))
+		giveBack(in)
+		return &proto.Frame{Body: body}, nil
+	})
 }
 
 // giveBack recycles the body of a request that nothing refers to any more.
@@ -60,11 +58,7 @@ func giveBack(in *proto.Frame) {
 	frame.Put(&body)
 }
 
-func (v *service) pull(ctx context.Context, h *hostedGroup, req *wire.PullRequest) (body []byte, err error) {
-	g, err := h.replica()
-	if err != nil {
-		return nil, err
-	}
+func (v *service) pull(ctx context.Context, h *hostedGroup, g *replica.Group, req *wire.PullRequest) (body []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, v.server.cfg.PullWait)
 	defer cancel()
 	h.served.Store(true)

@@ -80,9 +80,7 @@ func New(cfg Config) (*Agent, error) {
 	if cfg.Node == "" || len(cfg.Coordinators) == 0 {
 		return nil, errors.New("a worker needs a name and the address of a coordinator")
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	gemm.SetThreads(max(1, cfg.Threads))
 	a := &Agent{
 		cfg:         cfg,

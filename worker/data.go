@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,9 +21,7 @@ type openData struct {
 // open opens the data of the job that the coordinator calls id.
 func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, error) {
 	d := j.Spec.Data
-	if a.cfg.DataRoot != "" {
-		d.Root = a.cfg.DataRoot
-	}
+	d.Root = cmp.Or(a.cfg.DataRoot, d.Root)
 	if limit := a.cfg.CacheBytesMax; limit > 0 {
 		d.CacheBytes = min(d.CacheBytes, limit)
 	}

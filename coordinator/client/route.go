@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -168,17 +167,8 @@ func (b *backoff) reset() { b.wait = 0 }
 // sleep waits before the next attempt; it returns early when ctx ends.
 func (b *backoff) sleep(ctx context.Context) {
 	b.wait = min(max(b.wait*5/4, backoffMin), backoffMax)
-	t := time.NewTimer(b.wait/2 + rand.N(b.wait/2))
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(b.wait/2 + rand.N(b.wait/2)):
 	case <-ctx.Done():
 	}
-}
-
-func discardIfNil(log *slog.Logger) *slog.Logger {
-	if log == nil {
-		return slog.New(slog.DiscardHandler)
-	}
-	return log
 }

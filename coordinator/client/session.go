@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ type Session struct {
 // dialled before Run or ReportEvaluation. The options are added to those of
 // every connection.
 func NewSession(addrs []string, log *slog.Logger, options ...grpc.DialOption) *Session {
-	return &Session{log: discardIfNil(log), route: newRoute(addrs, options), poke: make(chan struct{}, 1)}
+	return &Session{log: cmp.Or(log, slog.New(slog.DiscardHandler)), route: newRoute(addrs, options), poke: make(chan struct{}, 1)}
 }
 
 // Run keeps the session until ctx ends and returns ctx's error: it reports at
@@ -140,15 +141,14 @@ func (s *Session) receive(stream grpc.BidiStreamingClient[proto.NodeReport, prot
 
 // send reports until ctx ends or the stream breaks.
 func (s *Session) send(ctx context.Context, stream grpc.BidiStreamingClient[proto.NodeReport, proto.NodeOrder], report func() *proto.NodeReport) {
-	heartbeat := time.NewTicker(HeartbeatInterval)
-	defer heartbeat.Stop()
+	heartbeat := time.Tick(HeartbeatInterval)
 	for {
 		if stream.Send(report()) != nil {
 			<-ctx.Done() // the receiver gets the reason
 			return
 		}
 		select {
-		case <-heartbeat.C:
+		case <-heartbeat:
 		case <-s.poke:
 		case <-ctx.Done():
 			return

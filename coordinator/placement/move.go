@@ -288,10 +288,7 @@ func (p *planner) balance() (Move, bool) {
 		}
 	}
 	slices.SortFunc(byLoad, func(a, b string) int {
-		if p.load(a) != p.load(b) {
-			return p.load(a) - p.load(b)
-		}
-		return strings.Compare(a, b)
+		return cmp.Or(p.load(a)-p.load(b), strings.Compare(a, b))
 	})
 	for _, from := range slices.Backward(byLoad) {
 		for _, to := range byLoad {

@@ -190,10 +190,7 @@ func embeddedConfig(cfg EmbeddedConfig) (*embed.Config, error) {
 	c.Name, c.Dir = cfg.Name, cfg.DataDir
 	c.ListenClientUrls, c.AdvertiseClientUrls = []url.URL{*client}, advertised[:1]
 	c.ListenPeerUrls, c.AdvertisePeerUrls = []url.URL{*peer}, advertised[1:]
-	c.InitialCluster = cfg.InitialCluster
-	if c.InitialCluster == "" {
-		c.InitialCluster = c.InitialClusterFromName(cfg.Name)
-	}
+	c.InitialCluster = cmp.Or(cfg.InitialCluster, c.InitialClusterFromName(cfg.Name))
 	c.InitialClusterToken = "fathom"
 	c.QuotaBackendBytes = cmp.Or(cfg.quota, embeddedQuotaBytes)
 	c.AutoCompactionMode, c.AutoCompactionRetention = embed.CompactorModeRevision, embeddedHistory

@@ -197,13 +197,11 @@ func (l *etcdLeadership) keep() error {
 func (l *etcdLeadership) win(ctx context.Context, election string, c Candidate) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stop := make(chan struct{})
-	defer close(stop)
 	go func() {
 		select {
 		case <-l.done:
 			cancel(ErrFenced)
-		case <-stop:
+		case <-ctx.Done():
 		}
 	}()
 	value, err := json.Marshal(c)

@@ -42,8 +42,7 @@ type upkeep struct {
 // tend looks after the server until ctx ends or the server fails.
 func (e *Embedded) tend(ctx context.Context) {
 	u := upkeep{quota: e.config.QuotaBackendBytes, authorities: e.readAuthorities()}
-	look := time.NewTicker(upkeepEvery)
-	defer look.Stop()
+	look := time.Tick(upkeepEvery)
 	for {
 		if err := e.tendData(ctx, &u, time.Now()); err != nil && ctx.Err() == nil {
 			e.log.Error("etcd's data cannot be compacted", "error", err, "again_in", upkeepPause)
@@ -62,7 +61,7 @@ func (e *Embedded) tend(ctx context.Context) {
 		case <-e.server.Server.StopNotify():
 			e.failed <- errStopped
 			return
-		case <-look.C:
+		case <-look:
 		}
 	}
 }

@@ -176,8 +176,7 @@ func (r *remote) pullOnce(ctx context.Context, i int, buf *request) (reply []byt
 	}
 	first, patience := s.choose(route.Members, -1)
 	go ask(first)
-	late := time.NewTimer(patience)
-	defer late.Stop()
+	late := time.After(patience)
 	under := 1
 	for {
 		select {
@@ -186,7 +185,7 @@ func (r *remote) pullOnce(ctx context.Context, i int, buf *request) (reply []byt
 			if a.err == nil || final(a.err) || under == 0 {
 				return a.reply.Body, under == 0 && a.err == nil, a.err
 			}
-		case <-late.C:
+		case <-late:
 			if second, _ := s.choose(route.Members, first); second >= 0 {
 				under++
 				go ask(second)

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -158,12 +159,7 @@ func (c *combiner) add(lower, upper [][]byte) ([][]byte, error) {
 }
 
 func refused(results []fsm.Result) bool {
-	for _, r := range results {
-		if r.Err != nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(results, func(r fsm.Result) bool { return r.Err != nil })
 }
 
 // detached keeps the time limit of a call but does not end with it: a sum is that of other
@@ -248,12 +244,10 @@ func (c *combiner) wait(ctx context.Context, id wire.PushID, mine *waiting) outc
 	if id.Phase == wire.PhaseRelayed {
 		limit = relayedWait
 	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case end := <-mine.end:
 		return end
-	case <-timer.C:
+	case <-time.After(limit):
 	case <-ctx.Done():
 	}
 	c.mu.Lock()

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -148,19 +149,17 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	setDefault(&c.Heartbeat, 500*time.Millisecond)
-	setDefault(&c.CommitTimeout, 500*time.Millisecond)
-	setDefault(&c.OutstandingBytes, 8<<20)
-	setDefault(&c.OutstandingEntries, 256)
-	setDefault(&c.TrailingEntries, uint64(2*c.OutstandingEntries))
-	setDefault(&c.SnapshotBytes, 128<<20)
-	setDefault(&c.SegmentBytes, 16<<20)
-	setDefault(&c.CachedEntries, 64)
-	setDefault(&c.DiskTimeout, 5*time.Second)
-	setDefault(&c.RestoresMax, 5)
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Heartbeat = cmp.Or(c.Heartbeat, 500*time.Millisecond)
+	c.CommitTimeout = cmp.Or(c.CommitTimeout, 500*time.Millisecond)
+	c.OutstandingBytes = cmp.Or(c.OutstandingBytes, 8<<20)
+	c.OutstandingEntries = cmp.Or(c.OutstandingEntries, 256)
+	c.TrailingEntries = cmp.Or(c.TrailingEntries, uint64(2*c.OutstandingEntries))
+	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 128<<20)
+	c.SegmentBytes = cmp.Or(c.SegmentBytes, 16<<20)
+	c.CachedEntries = cmp.Or(c.CachedEntries, 64)
+	c.DiskTimeout = cmp.Or(c.DiskTimeout, 5*time.Second)
+	c.RestoresMax = cmp.Or(c.RestoresMax, 5)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Metrics == nil {
 		c.Metrics = NewMetrics(nil)
 	}
@@ -177,13 +176,6 @@ func (c Config) withDefaults() Config {
 		c.OnChange = func() {}
 	}
 	return c
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 // Validate reports all faults of the configuration.

@@ -316,11 +316,9 @@ func (g *Group) close() error {
 	g.drain(time.Second)
 	g.fail(fmt.Errorf("group %s: %w", g.cfg.Group, ErrClosed))
 	g.stopRaft()
-	timeout := time.NewTimer(shutdownTimeout)
-	defer timeout.Stop()
 	select {
 	case <-g.down:
-	case <-timeout.C:
+	case <-time.After(shutdownTimeout):
 		closeTransport(g.trans)
 		return fmt.Errorf("close group %s: raft does not stop, its disk may hang", g.cfg.Group)
 	}

@@ -38,10 +38,8 @@ func (t *transport) awaitBeat() {
 		return
 	}
 	next := time.Now().Truncate(t.beat).Add(t.beat)
-	timer := time.NewTimer(min(time.Until(next), t.beat))
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(min(time.Until(next), t.beat)):
 	case <-t.closed:
 	}
 }

@@ -20,11 +20,10 @@ const leavingPause = 4
 
 // watchLeaving stands for election on the way out of a group without a leader.
 func (g *Group) watchLeaving() {
-	tick := time.NewTicker(leavingPause * g.cfg.Heartbeat)
-	defer tick.Stop()
+	tick := time.Tick(leavingPause * g.cfg.Heartbeat)
 	for {
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-g.life.Done():
 			return
 		}
@@ -74,8 +73,7 @@ func (g *Group) wouldBeElected(voters []raft.Server) bool {
 			answers <- err == nil && reply.Granted
 		}()
 	}
-	limit := time.NewTimer(g.cfg.Heartbeat)
-	defer limit.Stop()
+	limit := time.After(g.cfg.Heartbeat)
 	granted := 0
 	for range voters {
 		select {
@@ -83,7 +81,7 @@ func (g *Group) wouldBeElected(voters []raft.Server) bool {
 			if yes {
 				granted++
 			}
-		case <-limit.C:
+		case <-limit:
 			return 2*granted > len(voters)
 		case <-g.life.Done():
 			return false

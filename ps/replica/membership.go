@@ -262,17 +262,15 @@ func (g *Group) handTo(ctx context.Context, s raft.Server) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	limit := time.NewTimer(g.cfg.Heartbeat)
-	defer limit.Stop()
-	look := time.NewTicker(handOverLook)
-	defer look.Stop()
+	limit := time.After(g.cfg.Heartbeat)
+	look := time.Tick(handOverLook)
 	for {
 		if _, id := g.raft.LeaderWithID(); g.raft.State() != raft.Leader && id != "" && id != self {
 			return nil
 		}
 		select {
-		case <-look.C:
-		case <-limit.C:
+		case <-look:
+		case <-limit:
 			return fmt.Errorf("%s was not elected", s.ID)
 		case <-ctx.Done():
 			return ctx.Err()
@@ -285,18 +283,16 @@ func (g *Group) handTo(ctx context.Context, s raft.Server) error {
 // awaitCaughtUp waits until a voter has the whole log, while nothing new is
 // accepted.
 func (g *Group) awaitCaughtUp(ctx context.Context, s raft.Server) error {
-	limit := time.NewTimer(g.cfg.Heartbeat / 2)
-	defer limit.Stop()
-	look := time.NewTicker(handOverLook)
-	defer look.Stop()
+	limit := time.After(g.cfg.Heartbeat / 2)
+	look := time.Tick(handOverLook)
 	for {
 		behind, err := g.behind(ctx, s)
 		if behind == 0 || err != nil {
 			return err
 		}
 		select {
-		case <-look.C:
-		case <-limit.C:
+		case <-look:
+		case <-limit:
 			return fmt.Errorf("%s is %d entries behind", s.ID, behind)
 		case <-ctx.Done():
 			return ctx.Err()

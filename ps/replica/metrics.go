@@ -2,6 +2,7 @@ package replica
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/fathom-train/fathom/ps/fsm"
 )
@@ -23,12 +24,12 @@ type Metrics struct {
 // NewMetrics makes the metrics and registers them; a nil registry is allowed.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Namespace: "fathom", Subsystem: "replica", Name: name, Help: help})
+		return promauto.With(reg).NewCounter(prometheus.CounterOpts{Namespace: "fathom", Subsystem: "replica", Name: name, Help: help})
 	}
 	gauge := func(name, help string) prometheus.Gauge {
-		return prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "fathom", Subsystem: "replica", Name: name, Help: help})
+		return promauto.With(reg).NewGauge(prometheus.GaugeOpts{Namespace: "fathom", Subsystem: "replica", Name: name, Help: help})
 	}
-	m := &Metrics{
+	return &Metrics{
 		Entries:          counter("applied_entries_total", "Commands applied by the state machines."),
 		Duplicates:       counter("duplicate_entries_total", "Commands recognised as copies and dropped."),
 		Bytes:            counter("applied_bytes_total", "Bytes of the commands applied."),
@@ -42,11 +43,6 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		DiskStall:        gauge("disk_stall_seconds", "Age of the oldest disk operation under way."),
 		OutstandingBytes: gauge("outstanding_bytes", "Bytes proposed and not yet committed."),
 	}
-	if reg != nil {
-		reg.MustRegister(m.Entries, m.Duplicates, m.Bytes, m.ApplySeconds, m.Snapshots, m.Restores,
-			m.CRCErrors, m.LeaderChanges, m.Leaders, m.leaders, m.DiskStall, m.OutstandingBytes)
-	}
-	return m
 }
 
 // led notes that this node leads more groups, or fewer.

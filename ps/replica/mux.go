@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,9 +103,7 @@ func (m *Mux) Group(name, advertise string, onHungUp func()) (*layer, error) {
 	if name == "" || len(name) > 255 {
 		return nil, fmt.Errorf("group name %q must have 1 to 255 bytes", name)
 	}
-	if advertise == "" {
-		advertise = m.Addr()
-	}
+	advertise = cmp.Or(advertise, m.Addr())
 	if onHungUp == nil {
 		onHungUp = func() {}
 	}

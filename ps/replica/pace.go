@@ -52,10 +52,8 @@ func (p *pacedWriter) Write(b []byte) (int, error) {
 	if p.hurrying.Load() > 0 {
 		return n, nil
 	}
-	rest := time.NewTimer(min(paceRest*time.Since(p.begun), paceRestMax))
-	defer rest.Stop()
 	select {
-	case <-rest.C:
+	case <-time.After(min(paceRest*time.Since(p.begun), paceRestMax)):
 	case <-p.stop:
 	}
 	return n, nil

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"maps"
 	"unsafe"
 	"weak"
 
@@ -49,11 +50,7 @@ func (c *recent) lend(data []byte, users int) {
 		c.uses = map[command]use{}
 	}
 	if len(c.uses) > c.usesBefore+usesMax {
-		for of := range c.uses {
-			if of.Value() == nil {
-				delete(c.uses, of)
-			}
-		}
+		maps.DeleteFunc(c.uses, func(of command, _ use) bool { return of.Value() == nil })
 		c.usesBefore = len(c.uses)
 	}
 	if len(data) > 0 {

@@ -103,10 +103,8 @@ func (g *Group) outdo(candidate string) {
 // awaitTurn leaves some time to every voter before this one. It is not this one's
 // turn if the group ends, or one of the others has stood in vain.
 func (g *Group) awaitTurn(before int) bool {
-	turn := time.NewTimer(time.Duration(before) * g.cfg.Heartbeat / successionShare)
-	defer turn.Stop()
 	select {
-	case <-turn.C:
+	case <-time.After(time.Duration(before) * g.cfg.Heartbeat / successionShare):
 		return true
 	case candidate := <-g.shorter:
 		g.tellShorter(candidate) // it is looked at next
@@ -164,10 +162,8 @@ func (g *Group) standFirst() {
 	if g.alone() {
 		wait = 0
 	}
-	opened := time.NewTimer(wait)
-	defer opened.Stop()
 	select {
-	case <-opened.C:
+	case <-time.After(wait):
 	case <-g.life.Done():
 		return
 	}

@@ -66,11 +66,10 @@ func (g *Group) lead(leads bool) {
 // while heartbeats go on, so the group would keep this leader for ever
 // (hashicorp/raft #503): the process has to end.
 func (g *Group) watchDisk() {
-	ticker := time.NewTicker(g.cfg.DiskTimeout / 8)
-	defer ticker.Stop()
+	ticker := time.Tick(g.cfg.DiskTimeout / 8)
 	for {
 		select {
-		case <-ticker.C:
+		case <-ticker:
 		case <-g.life.Done():
 			return
 		}

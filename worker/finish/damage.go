@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
@@ -47,14 +48,12 @@ func (h *Shelf) Broken(ctx context.Context, models, name string) (bool, error) {
 func hashAt(ctx context.Context, location string) (hash string, err error) {
 	err = artifact.WithBucket(ctx, location, func(b checkpoint.Bucket) error {
 		names, err := b.List(ctx, "")
-		for _, name := range names {
-			if name == export.ManifestName {
-				m, err := checkpoint.ReadSource(ctx, b)
-				if err != nil {
-					return err
-				}
-				hash = m.StateHash
+		if slices.Contains(names, export.ManifestName) {
+			m, err := checkpoint.ReadSource(ctx, b)
+			if err != nil {
+				return err
 			}
+			hash = m.StateHash
 		}
 		return err
 	})

@@ -2,6 +2,7 @@ package continuous
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -87,9 +88,7 @@ func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error 
 // newFollower checks what is to be followed.
 func newFollower(r *proto.FollowJob) (*follower, error) {
 	f := &follower{record: record{File: r.GetFile(), Text: string(r.GetText()), Sets: slices.Clone(r.GetSets()), Models: r.GetModels(), Keep: int(r.GetKeep())}}
-	if f.record.Keep == 0 {
-		f.record.Keep = keepDefault
-	}
+	f.record.Keep = cmp.Or(f.record.Keep, keepDefault)
 	if err := f.decode(encode(f.record)); err != nil {
 		return nil, err
 	}

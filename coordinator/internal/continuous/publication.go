@@ -1,6 +1,7 @@
 package continuous
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,9 +60,7 @@ func (p *Publication) Prepare(ctx context.Context, j *job.Job) error {
 	if models == "" {
 		return nil
 	}
-	if j.Spec.Checkpoint.Dir == "" {
-		j.Spec.Checkpoint.Dir = checkpoint.Join(models, checkpointsFolder)
-	}
+	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, checkpoint.Join(models, checkpointsFolder))
 	j.Spec.Checkpoint.AtEnd = true
 	return CheckModels(ctx, models)
 }
