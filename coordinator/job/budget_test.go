@@ -31,7 +31,7 @@ func TestAWarmStartKeepsTheBudgetsThatItLeavesOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for set, want := range map[string]Budget{"{}": {"5%", "1GB"}, "{serving: 1MB}": {"1MB", "1GB"}, "{training: none}": {"5%", NoBudget}} {
+	for set, want := range map[string]Budget{"{}": {Serving: "5%", Training: "1GB"}, "{serving: 1MB}": {Serving: "1MB", Training: "1GB"}, "{training: none}": {Serving: "5%", Training: NoBudget}} {
 		j, err := budgeted("spec.from.model=/yesterday", "spec.budget="+set)
 		if err == nil {
 			j, err = j.GoOn(before.ForRows(1000), 10, strings.Repeat("0", 32))
