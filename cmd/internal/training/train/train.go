@@ -88,7 +88,7 @@ func (s *Session) finish(ctx context.Context, last *proto.JobStatus, to string) 
 		return nil, err
 	}
 	if to != "" {
-		if b := m.Job.Spec.Budget; b.Serves() && s.Begin.Tell != nil {
+		if b := m.Job.Spec.Budget; b.Serves() && m.Result.Frontier == nil && s.Begin.Tell != nil {
 			s.Begin.Tell("%s: fits the model into its budget of %s", last.GetJob(), b.Serving)
 		}
 		err := s.persist(ctx, m.Job, func() error {
