@@ -96,6 +96,9 @@ func (f *manifestFlags) planSpace(j *job.Job, o *manifest.Options) error {
 	case o.Publish.Models != "": // the workers have ended by then
 		onServer = needs.Export
 	}
+	if j.Spec.Budget.Serves() { // a worker searches in the full model
+		onWorker = needs.Export
+	}
 	o.WorkerScratch, o.ServerScratch = scratch(f.workerScratch, onWorker), scratch(f.serverScratch, onServer)
 	return nil
 }
