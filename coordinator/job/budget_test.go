@@ -44,3 +44,19 @@ func TestAWarmStartKeepsTheBudgetsThatItLeavesOut(t *testing.T) {
 		}
 	}
 }
+
+func TestAFoundShapeReplacesTheSizesOfEveryLaterDay(t *testing.T) {
+	before, err := budgeted("spec.budget={serving: auto, cost: 50%, keep_shape: true}", "spec.model={name: dnn, hidden: [4], embedding_dim: 2, narrow_inputs: true}")
+	for day := 0; day < 2 && err == nil; day++ {
+		var j *Job
+		if j, err = budgeted("spec.from.model=/yesterday", "spec.model={name: dnn, hidden: [64], embedding_dim: 8, dropout: 0.2}"); err == nil {
+			before, err = j.GoOn(before, 10, strings.Repeat("0", 32))
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m := before.Spec.Model; m.Hidden[0] != 4 || m.EmbeddingDim != 2 || m.Dropout != 0 || before.Spec.Budget.CostShare() != 0 {
+		t.Errorf("the third day has %+v and %+v", m, before.Spec.Budget)
+	}
+}

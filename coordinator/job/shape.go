@@ -71,6 +71,9 @@ func (j *Job) keepShape(before *Job) {
 	}
 	if j.Spec.Model.NarrowInputs = true; before.Spec.Budget.KeepShape {
 		j.takeShape(before)
+		if m := &j.Spec.Model; len(m.Hidden) > 0 { // no spare units are left to make up for dropped ones
+			m.Dropout, m.Dropout2, j.Spec.Auto = 0, 0, j.without("model.dropout").Spec.Auto
+		}
 		j.Spec.Budget.Cost = NoBudget // it was a share of the full model's
 		j.Spec.Embedding.Fields = nil // keepWidths fills them in
 	}
