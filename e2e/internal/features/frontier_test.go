@@ -39,7 +39,7 @@ func TestABudgetFindsTheShapeOfTheDataAndKeepsIt(t *testing.T) {
 	resultOf := func(r *process.Run) (result report.Result) {
 		t.Helper()
 		r.Result(limit)
-		if err := json.Unmarshal([]byte(r.Stdout.String()), &result); err != nil || strings.Contains(r.Stdout.String(), "so the export does it") {
+		if err := json.Unmarshal(r.Stdout.Bytes(), &result); err != nil || strings.Contains(r.Stdout.String(), "so the export does it") {
 			t.Fatal(err, result.Notices)
 		}
 		return result
