@@ -63,7 +63,7 @@ func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err
 	if err != nil {
 		return nil, 0, err
 	}
-	if split == "valid" && m.net.Uncut() {
+	if split == "valid" && m.whole {
 		err = m.leaveOut(ctx, tables, pieces, score)
 	}
 	return tables, score.LogLoss, err

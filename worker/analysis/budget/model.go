@@ -32,6 +32,8 @@ type full struct {
 	// frequencies has the artifact's keys, each with the occurrences of its value per step.
 	frequencies *export.Artifact
 	*samples
+	// whole says that it is not cut.
+	whole bool
 }
 
 // openFull opens the model of a checkpoint. root is where its data are, unless it is empty.
@@ -65,7 +67,7 @@ func openCounted(ctx context.Context, dir, frequencies, root string) (*full, err
 	if err != nil {
 		return nil, err
 	}
-	m := &full{samples: samplesOf(j, root)}
+	m := &full{samples: samplesOf(j, root), whole: true}
 	if m.Model, err = probe.Open(a, j); err == nil {
 		m.net, err = distill.Whole(j, m.Dense)
 	}
@@ -91,7 +93,7 @@ func withFull(ctx context.Context, location, root string, do func(*full) error) 
 // shaped returns the trained model in another shape.
 func (m *full) shaped(n *distill.Net) *full {
 	rows := probe.NewRows(projected{m, n}, len(n.Sources))
-	return &full{&probe.Model{Artifact: m.Artifact, Job: n.Job, Plan: n.Plan, Rows: rows, Dense: n.Dense}, n, m.frequencies, m.samples}
+	return &full{&probe.Model{Artifact: m.Artifact, Job: n.Job, Plan: n.Plan, Rows: rows, Dense: n.Dense}, n, m.frequencies, m.samples, false}
 }
 
 // projected are the rows of a shape.

@@ -16,6 +16,9 @@ type edit func(*job.Spec)
 
 // Cut returns a smaller model of one of the kinds of package frontier, or nil if there is none. The seed draws its lessons.
 func (t *Teacher) Cut(ctx context.Context, from *Net, kind byte, seed uint64) (*Net, error) {
+	if t.scant {
+		return nil, nil
+	}
 	var edits []edit
 	switch kind {
 	case frontier.Layers:

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
@@ -107,6 +108,28 @@ func TestTheOtherInputsStandInForCopiesAndConstantsWithoutTraining(t *testing.T)
 	free, all := distance(without(1), without(2), without(5), withWidth([]int{0}, 3)), distance(without(1), without(2), without(5), without(0))
 	if !(free < all/500) {
 		t.Errorf("the distance is %g with field a, and %g without", free, all)
+	}
+}
+
+func TestOneDayOfAWarmStartCutsNothingThatItCannotJudge(t *testing.T) {
+	m := teacherOf(t, deep+"dnn", "").Model
+	m.Job.Spec.From, m.Job.Spec.Data.Root = &job.From{}, t.TempDir()
+	for records, cuts := range map[int]bool{500: false, 3000: true} {
+		day := []byte("label,a,copy,one,item,past\n")
+		for i := range records {
+			day = fmt.Appendf(day, "%d,0,%d,x,%d,1\n", i%7%2, i%4, i%9)
+		}
+		must(0, os.WriteFile(m.Job.Spec.Data.Root+"/a.csv", day, 0o600))
+		set := must(dataset.Open(t.Context(), m.Job.Spec.Data, slog.New(slog.DiscardHandler)))
+		teacher := must(NewTeacher(t.Context(), m, set))
+		must(0, set.Close())
+		n := must(teacher.Supernet())
+		for next := n; next != nil; next = must(teacher.Cut(t.Context(), n, frontier.Fields, 1)) {
+			n = next
+		}
+		if f := n.Job.Spec.Data.Fields; f[0].Unused || f[5].Unused || f[2].Unused != cuts {
+			t.Errorf("field a is constant only in today's %d records, and the cuts leave %+v", records, f)
+		}
 	}
 }
 

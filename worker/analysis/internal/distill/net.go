@@ -55,11 +55,6 @@ func Whole(j *job.Job, dense [][]float32) (*Net, error) {
 	return n, nil
 }
 
-// Uncut reports whether it is a result of Whole.
-func (n *Net) Uncut() bool {
-	return !slices.ContainsFunc(n.Maps, func(m []float32) bool { return len(m) > 0 })
-}
-
 // Project returns the rows of a table, given those of its source. They are in the memory of dst unless the two are the same.
 func (n *Net) Project(dst []float32, table int, rows []float32) []float32 {
 	m := n.Maps[table]

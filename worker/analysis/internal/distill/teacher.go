@@ -29,6 +29,10 @@ type Teacher struct {
 	unit float64
 	// steps is the length of the training after a cut.
 	steps int
+	// values has, by table, the keys that the records read, unless the table is large.
+	values map[int]map[shard.Key]bool
+	// scant says that the records are too few to cut anything: a cut would fit them, and no others.
+	scant bool
 }
 
 // batch is some records with the full model's rows and logits.
@@ -44,13 +48,17 @@ const (
 	// There are at most so many batches of lessons and of exams. floatsMax bounds the memory of each kind.
 	lessonsMax, examsMax = 768, 64
 	floatsMax            = 64 << 20
+	// Without a validation split, one of so many lessons becomes an exam.
+	heldPart = 8
+	// smallTable is the number of rows up to which a fair sample reads most of them.
+	smallTable = 512
 	// halfTrusted is the number of held-out records whose labels count half as much as they can.
 	halfTrusted = 5000
 )
 
 // NewTeacher reads the samples from the data that a model was trained on.
 func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set) (t *Teacher, err error) {
-	t = &Teacher{Model: m, head: m.Job.Head()}
+	t = &Teacher{Model: m, head: m.Job.Head(), values: map[int]map[shard.Key]bool{}}
 	if t.whole, err = Whole(m.Job, m.Dense); err != nil {
 		return nil, err
 	}
@@ -64,12 +72,13 @@ func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set) (t *Teac
 	if err := t.readLessons(ctx, train); err != nil {
 		return nil, err
 	}
+	t.scant = len(t.lessons) < heldPart && (t.partial() || !m.Job.Spec.Data.Has("valid"))
 	if valid, ok := data.Split("valid"); ok && valid.Rows() > 0 {
 		if err := t.readExams(ctx, valid); err != nil {
 			return nil, err
 		}
 	} else { // the model has seen these labels, so they get no trust
-		held := min(examsMax, len(t.lessons)/8)
+		held := min(examsMax, len(t.lessons)/heldPart)
 		t.exams, t.lessons = t.lessons[:max(1, held)], t.lessons[held:]
 	}
 	t.steps = int(min(max(2*train.Rows()/batchRecords, stepsMin), stepsMax))
@@ -165,11 +174,37 @@ func (t *Teacher) pull(ctx context.Context, first int, keys [][]shard.Key) ([]em
 			index[o] = at
 		}
 		clear(places)
+		t.note(first+i, w.Keys)
 		w.Table, w.Width = uint16(first+i), t.Artifact.Manifest.Tables[first+i].Schema.Width()
 		w.Values = make([]float32, len(w.Keys)*w.Width)
 		tables[i] = embedding.TableRows{Values: w.Values, Index: index}
 	}
 	return tables, t.Rows.Pull(ctx, 0, wanted, nil)
+}
+
+// partial reports whether the records are only the newest of those that the model has learned from.
+func (t *Teacher) partial() bool { return t.Job.Spec.From != nil || t.Job.Spec.Data.InTime() }
+
+func (t *Teacher) note(table int, keys []shard.Key) {
+	if !t.partial() || t.Artifact.Manifest.Tables[table].Rows > smallTable {
+		return
+	}
+	if t.values[table] == nil {
+		t.values[table] = map[shard.Key]bool{}
+	}
+	for _, k := range keys {
+		t.values[table][k] = true
+	}
+}
+
+// unseen reports whether the records have at most half of a field's few values. The weekday is constant in one day's
+// records, and matters again tomorrow.
+func (t *Teacher) unseen(field int) bool {
+	tables, _ := t.Plan.Holders(field)
+	return slices.ContainsFunc(tables, func(i int) bool {
+		read, rows := len(t.values[i]), int(t.Artifact.Manifest.Tables[i].Rows)
+		return read > 0 && read < rows && 2*(read-1) <= rows-1 // one may be the common row, or the total
+	})
 }
 
 // floats is about the memory of a batch.
