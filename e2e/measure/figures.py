@@ -42,12 +42,12 @@ class Shell:
 
 
 def budgets(sh: Shell) -> Iterator[Result]:
-    for name in "amazon", "movielens", "frappe", "anime", "criteo-shaped":
+    for name in "amazon", "movielens", "frappe", "anime":
         d, runs = ALL[name], []
         (here := Shell(sh.places, sh.work / name)).work.mkdir()
         here.link(name)
         here(f"fathom init train.csv --label {d.label} --positive-label {d.positive}")
-        command = "fathom run job.yaml --budget auto" + " --set spec.train.epochs=1" * d.one_pass
+        command = "fathom run job.yaml --budget auto"
         for seed in 1, 2, 3:
             found = json.loads(here(f"{command} --set spec.train.seed={seed} --workdir small{seed} -o json"))["frontier"]
             here(f"fathom export --model small{seed} --point 1 --out full{seed}")

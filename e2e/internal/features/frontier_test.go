@@ -56,9 +56,9 @@ func TestABudgetFindsTheShapeOfTheDataAndKeepsIt(t *testing.T) {
 	for _, number := range []int{1, full.Frontier.Chosen, len(points)} {
 		dir := filepath.Join(t.TempDir(), "point")
 		process.CLI(t, 0, "export", "--model", first.Workdir, "--point", fmt.Sprint(number), "--out", dir)
-		_, said := process.CLI(t, 0, "predict", "--model", dir, "--split", "test", "--out", dir+".csv", "-o", "json")
+		said, _ := process.CLI(t, 0, "predict", "--model", dir, "--split", "test", "-o", "json")
 		if want := fmt.Sprint(points[number-1].Score.Value); !strings.Contains(said, want) {
-			t.Errorf("point %d has the AUC %s, and predict says %s", number, want, said)
+			t.Errorf("point %d has the AUC %s, and predict says %s", number, want, process.Tail(said, 2000))
 		}
 	}
 
