@@ -70,7 +70,7 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 	for k, full := range j.valid.full.EachTask() {
 		for _, name := range []string{mainMetric(full), j.monitor.Metric} {
 			if c := j.valid.compare(s, k, name); c.Tolerance() > 0 {
-				shortfalls = append(shortfalls, (c.Worse()+float64(oneSided/sigmas*c.Margin))/c.Tolerance())
+				shortfalls = append(shortfalls, shortfall(c))
 			}
 		}
 	}
@@ -88,6 +88,13 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 
 // sigmas is how many standard errors a 95 % interval reaches to either side, and oneSided is the same for a 95 % bound.
 const sigmas, oneSided = 1.96, 1.645
+
+// shortfall is the bound of what a score loses, in tolerances. Some of the many candidates are lucky on these records, so a
+// gain counts only as far as it exceeds chance.
+func shortfall(s frontier.Score) float64 {
+	chance := float64(oneSided / sigmas * s.Margin)
+	return (max(s.Worse(), min(0, s.Worse()+chance)) + chance) / s.Tolerance()
+}
 
 // reported returns the main metric of the monitored task, or else of the first.
 func (j *judge) reported(s *probe.Score) frontier.Score {
