@@ -327,3 +327,15 @@ func TestScreeningSparesTheHopeless(t *testing.T) {
 		}
 	}
 }
+
+func TestAToleranceIsRelativeForErrorsOnly(t *testing.T) {
+	for metric, values := range map[string][]float64{"rmse": {900, 905, 920}, "log_loss": {0.009, 0.00905, 0.0092}, "recall": {0.06, 0.055, 0.04}} {
+		var trials []Trial
+		for i, v := range values { // the AUC prefers the worst
+			trials = append(trials, Trial{Parameters: int64(3 - i), Score: Score{AUC: float64(i) / 3, Metric: metric, Value: v}})
+		}
+		if best, small := smallestWithin(trials, 0), smallestWithin(trials, 0.01); best != trials[0] || small != trials[1] || len(Front(trials)) != 3 {
+			t.Errorf("%s: the best is %+v, and within the tolerance %+v", metric, best, small)
+		}
+	}
+}

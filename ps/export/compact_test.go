@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -197,4 +198,27 @@ func FuzzCompactModel(f *testing.F) {
 			t.Errorf("the tensors %v are read as %v", m.Tensors, values)
 		}
 	})
+}
+
+func TestCompactTablesInFilesOfTheirOwnStillOpen(t *testing.T) {
+	c, dir := compactModel(t), filepath.Join(t.TempDir(), "a")
+	m, err := c.Write(dir)
+	for i := 0; i < len(c.Tables) && err == nil; i++ {
+		m.Tables[i].File, err = writeFile(dir, fmt.Sprintf("table-%04d.bits", i), c.Tables[i].file)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Format = 4
+	if err := errors.Join(os.Remove(filepath.Join(dir, ManifestName)), (&writer{dir: dir}).manifest(m)); err != nil {
+		t.Fatal(err)
+	}
+	a, err := Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	if !reflect.DeepEqual(a.CompactModel().Tables, c.Tables) {
+		t.Error("the tables have changed")
+	}
 }
