@@ -44,7 +44,7 @@ func newLayout(j *job.Job) (*layout, error) {
 			w.Columns = append(w.Columns, table.Column(c))
 		}
 		if !w.Sums() {
-			w.Boost, w.Frequent = j.Spec.Train.NewRowBoost, j.FrequentCount()
+			w.Boost, w.Frequent, w.Growth = j.Spec.Train.NewRowBoost, j.FrequentCount(), j.Growth()
 		}
 		l.tables, l.precisions[t.Name] = append(l.tables, w), t.Precision
 	}

@@ -164,6 +164,11 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 			return nil
 		}
 	}
+	steps := sequence(stage, int64(rows), agreed.GetParts())
+	if err := steps.Check(); err != nil {
+		r.fail(true, "%v", err)
+		return nil
+	}
 	w := l.setPosition(r.entry, now, func(p *position) {
 		l.note(r, p, now)
 		p.digest = agreed.GetDigest()
@@ -173,7 +178,7 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 			p.status.Fields = fields
 		}
 		p.status.Parts = agreed.GetParts()
-		p.status.Steps = p.start + uint64(sequence(stage, int64(rows), p.status.Parts).Steps())
+		p.status.Steps = p.start + uint64(steps.Steps())
 		if full != nil {
 			p.status.Epochs, p.status.SpecDigest = uint64(stage.Spec.Train.Epochs), full.Digest()
 		}

@@ -172,6 +172,7 @@ func (r *run) earliestEnd() uint64 {
 	if t.EarlyStopping == nil || s.GetEpochs() == 0 || s.GetSteps() <= first || r.job.Spec.Data.InTime() {
 		return 0
 	}
+	first += uint64(r.job.Growth().ExtraSteps())
 	epoch := (s.GetSteps() - first) / s.GetEpochs()
 	steps := func(validations int) uint64 { return epoch * uint64(validations) / uint64(max(t.Monitor.PerEpoch, 1)) }
 	best := max(first+steps(1), first+epoch*uint64(t.Monitor.MinEpochs))

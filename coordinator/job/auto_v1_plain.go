@@ -81,7 +81,7 @@ func (j *Job) settlePlain(open func(path string) bool, plain, decays bool) {
 		if open(rowOptimizer + autoEveryRow) {
 			everyRow = decays
 		}
-		t.AverageWeights = plain && everyRow && j.cannotAverage() == "" && t.Monitor.PerEpoch == 1 &&
+		t.AverageWeights = plain && everyRow && j.cannotAverage() == "" && t.Monitor.PerEpoch == 1 && t.BatchDoublings == 0 &&
 			t.NewRowBoost == 0 && (t.FrequentShare == 0 || t.Optimizer.LookAhead > 0 || open(rowOptimizer+autoLookAhead)) // as released
 	}
 	if (plain || j.averages()) && open(autoMetric) && t.PositiveWeight == 1 {

@@ -112,6 +112,16 @@ func (j *Job) summary(w io.Writer, size Size, idle []string) error {
 		fmt.Fprintf(w, "# steps: known once the rows are counted; rows / %s per epoch, rounded up, and %d epochs\n",
 			group(int64(t.BatchSize)), t.Epochs)
 	}
+	if j.Growth().Doublings > 0 && trainRows > 0 {
+		if err := j.Sequence(trainRows).Check(); err != nil {
+			return err
+		}
+		var stages []string
+		for _, s := range j.BatchStages(trainRows) {
+			stages = append(stages, group(s.Steps)+" steps of "+group(int64(s.Batch)))
+		}
+		fmt.Fprintf(w, "# the batch grows: %s\n", strings.Join(stages, ", "))
+	}
 	if j.Spec.Search != nil && trainRows > 0 {
 		j.explainSupernet(w, trainRows)
 	}

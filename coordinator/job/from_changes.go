@@ -87,6 +87,7 @@ var effects = map[string]string{
 	"spec.train.epochs": harmless, "spec.train.batch_size": harmless, "spec.train.lanes": harmless, "spec.train.seed": harmless,
 	"spec.train.seeds": harmless, "spec.train.monitor": harmless, "spec.train.plateau": harmless, "spec.train.early_stopping": harmless,
 	"spec.train.restore_best": harmless, "spec.train.mode": harmless, "spec.train.pipeline_depth": harmless, "spec.train.staleness": harmless,
+	"spec.train.batch_doublings": harmless, "spec.train.batch_doubling_steps": harmless,
 	"spec.train.transfer": harmless, "spec.train.scale_rule": harmless, "spec.train.base_batch_size": harmless, "spec.train.clip_norm": harmless,
 	"spec.train.noise_scale": harmless, "spec.train.freeze": harmless, "spec.train.embedding_init": harmless,
 	"spec.train.average_weights": harmless, "spec.train.linear_weight_decay": harmless, "spec.train.bias_init": harmless, "spec.train.bias_learning_rate": harmless, "spec.train.new_row_boost": harmless, "spec.train.frequent_share": harmless,

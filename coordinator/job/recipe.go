@@ -161,10 +161,10 @@ var regularizationRules = []defaultRule{
 				return round(4 / math.Sqrt(pairs(n)))
 			}
 		}},
-	{autoAverage, "`true` with `every_row`, except in a search, in time order and with `freeze`.",
+	{autoAverage, "`true` with `every_row`, except in a search, in time order, and with `freeze` or `batch_doublings`.",
 		"The average removes the noise of a high learning rate.",
 		func(r resolver) any {
-			return r.Train.Optimizer.EveryRow && r.From == nil && r.job.cannotAverage() == ""
+			return r.Train.Optimizer.EveryRow && r.From == nil && r.job.cannotAverage() == "" && r.Train.BatchDoublings == 0
 		}},
 	{autoPeriod, "The steps of an epoch, with `average_weights`.", "The average is the model at each validation.",
 		func(r resolver) any { return only(r.job.averages(), r.job.StepsPerEpoch(r.Records)) }},

@@ -151,7 +151,7 @@ func (j *Job) Tables() ([]Table, error) {
 	return tables, nil
 }
 
-// FrequentCount is Train.FrequentShare in occurrences per update.
+// FrequentCount is Train.FrequentShare in occurrences per update, at the full batch size.
 func (j *Job) FrequentCount() uint32 {
 	t := &j.Spec.Train
 	records := float64(t.BatchSize)

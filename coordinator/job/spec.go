@@ -232,6 +232,9 @@ type Synthetic struct {
 type Train struct {
 	Epochs    int `json:"epochs"`     // default 1
 	BatchSize int `json:"batch_size"` // samples of one global step, default 4096
+	// BatchDoublings is how often the batch doubles until it has BatchSize, and BatchDoublingSteps how fast: see Job.Growth.
+	BatchDoublings     int64 `json:"batch_doublings,omitempty"`
+	BatchDoublingSteps int64 `json:"batch_doubling_steps,omitempty"`
 	// Lanes is the number of slices of every batch (default: by the data). It affects the model,
 	// because it fixes the order of every sum.
 	Lanes int    `json:"lanes"`

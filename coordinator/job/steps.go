@@ -7,7 +7,7 @@ const EvaluationBlockRows = 16384
 
 // What follows is of a training split that is one part; see Sequence.
 
-// StepsPerEpoch returns how many global steps one pass over trainRows takes.
+// StepsPerEpoch returns how many global steps one pass over trainRows takes at the full batch size.
 func (j *Job) StepsPerEpoch(trainRows int64) int64 { return j.Sequence(trainRows).PerEpoch() }
 
 // Steps returns how many global steps the whole job takes.

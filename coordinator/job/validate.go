@@ -45,6 +45,7 @@ func (j *Job) Validate() error {
 	c.from(j)
 	c.calibration(j)
 	c.average(j)
+	c.growth(j)
 	c.gate(j.Spec.Gate.Filled())
 	c.order(j)
 	c.auto(j)

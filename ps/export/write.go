@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/ps/table"
@@ -43,7 +44,7 @@ func trained(h Head) Head {
 	h.Schema.Tables = slices.Clone(h.Schema.Tables)
 	for i := range h.Schema.Tables {
 		t := &h.Schema.Tables[i]
-		t.Uses, t.State = false, ""
+		t.Uses, t.State, t.Growth = false, "", optim.Growth{}
 		if t.Boost, t.Frequent = 0, 0; len(t.Common) == 0 {
 			t.Closed, t.MinCount, t.ExpireSteps = true, 0, 0
 		}

@@ -1,6 +1,9 @@
 package table
 
-import "github.com/fathom-train/fathom/compute/kernel"
+import (
+	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/optim"
+)
 
 // No single learning rate suits all rows in a warm start. It has to be low, so that a day's few records
 // do not undo what the rows have learned. A new row has nothing to lose, and would need many days at
@@ -10,15 +13,16 @@ import "github.com/fathom-train/fathom/compute/kernel"
 // boostEnd is the number of updates after which a row is no longer new.
 const boostEnd = 16
 
-// pace counts an update of a row with so many occurrences, and returns the factor for it.
-func (t *Table) pace(row []float32, count uint32) float32 {
+// pace counts an update of a row, and returns the factor for it.
+func (t *Table) pace(row []float32, step optim.Step) float32 {
 	if t.age > 0 && row[t.age] < boostEnd {
 		if row[t.age]++; row[t.age] == 1 {
 			return 1 // a single record says little, and most new values never get a second
 		}
 		return t.schema.Boost
 	}
-	if most := t.schema.Frequent; most > 0 && count > most {
+	count := uint64(step.Count) << t.schema.Growth.Halvings(int64(step.T))
+	if most := uint64(t.schema.Frequent); most > 0 && count > most {
 		return float32(most) / float32(count)
 	}
 	return 1

@@ -41,6 +41,18 @@ func TestUpdatesOfFrequentRowsAreScaledDown(t *testing.T) {
 	}
 }
 
+func TestWhatIsFrequentFollowsAGrowingBatch(t *testing.T) {
+	table := oneWeight(t, 0, random.Init{}, optim.Config{Name: optim.SGD, LearningRate: 1})
+	table.schema.Growth = optim.Growth{Doublings: 2, Steps: 1}
+	keys, got := []shard.Key{1}, make([]float32, 1)
+	for i, count := range []uint32{10, 10, 20, 40, 40} {
+		table.UpdateRows(nil, keys, []uint32{count}, []float32{-1}, optim.At(uint64(i+1)))
+		if table.Gather(got, keys); got[0] != float32(i+1)/4 {
+			t.Fatalf("after %d steps, a row with a constant share of the batch is at %v", i+1, got[0])
+		}
+	}
+}
+
 func TestKeysWithoutARowScoreAsZeros(t *testing.T) {
 	for _, everyRow := range []bool{false, true} {
 		table := oneWeight(t, 0, random.Init{Kind: random.Constant, Scale: 5}, optim.Config{Name: optim.SGD, LearningRate: 1, EveryRow: everyRow})

@@ -265,7 +265,7 @@ func (t *Table) update(before, led []float32, k shard.Key, h uint64, row uint32,
 	}
 	t.see(f, step.T)
 	t.use(f, step.T, step.Count)
-	pace := t.pace(f, step.Count)
+	pace := t.pace(f, step)
 	if t.schema.Columns[0].Optimizer.AverageSteps > 0 { // the weights may change places with their average, which is no update
 		step.Rate, pace = step.Rate*pace, 1
 	}
