@@ -1,6 +1,7 @@
 package job
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -67,6 +68,30 @@ func TestWhatAGrowingBatchExcludes(t *testing.T) {
 		_, err := Parse("f", []byte(bare), []string{newest, "spec.train.batch_doublings=3", "spec.train.batch_doubling_steps=5", "spec.train." + set})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", set, err)
+		}
+	}
+}
+
+func TestTheDefaultsOfALargeJob(t *testing.T) {
+	const records = 1_000_000_000
+	wide := []string{newest, "spec.model.hidden=[400, 400, 400]", withPlace}
+	j := mustParse(t, "f", bare, wide...).ForRows(records)
+	want := []BatchStage{{16384, 128}, {32768, 64}, {65536, 64}, {131072, 64}, {262144, 3751}}
+	if got, train := j.BatchStages(records), j.Spec.Train; !slices.Equal(got, want) || train.Lanes != 64 || j.Depth() != 2 || train.Transfer != "bf16" {
+		t.Errorf("stages %v of %+v", got, train)
+	}
+	for _, epochs := range []int{1, 3} {
+		longer := j.ForEpochs(epochs)
+		if o := longer.Spec.Train.Optimizer; o.WarmupSteps+o.DecaySteps != longer.Steps(records)+int64(epochs) {
+			t.Errorf("%d steps have the schedule %+v", longer.Steps(records), o)
+		}
+	}
+	for set, grows := range map[string]bool{"train.noise_scale=1": true, "train.batch_size=1048576": true, "train.batch_doublings=0": false, "train.mode=async": false,
+		"train.optimizer.every_row=true": false, "train.optimizer.name=adagrad": false, "data.order=time": false, "from.model=m": false, "defaults=1": false} {
+		const least = denseRowsMax + 1
+		j := mustParse(t, "f", bare, append(wide, "spec."+set)...).ForRows(least)
+		if err := errors.Join(j.Validate(), j.Sequence(least).Check()); err != nil || grows != (j.Growth().Doublings > 0) {
+			t.Errorf("%s: %+v, %v", set, j.Growth(), err)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 // recipe has the defaults of version 2, in the order in which they are worked out. A rule may read the facts, the settings
 // above it and those that have no rule. It cannot see which of them the job has written, so writing one out changes
 // nothing. The numbers were chosen with the quality suite in e2e/measure.
-var recipe = slices.Concat(lengthRules, stoppingRules, networkRules, regularizationRules,
+var recipe = slices.Concat(lengthRules, stoppingRules, networkRules, regularizationRules, growthRules,
 	learningRules(rowOptimizer, 0.15, func(t *Train) *optim.Config { return &t.Optimizer }),
 	learningRules(denseOptimizer, 0.06, func(t *Train) *optim.Config { return t.DenseOptimizer }),
 	lastRules)
@@ -26,6 +26,10 @@ const (
 	denseRowsMax = 20_000_000
 	// idValues is above how many values a field is an id. Counts this small are exact, however the data are read.
 	idValues = 50
+	// largeSteps is how many full batches an epoch of a large job keeps, and largestBatch the most records that they get.
+	largeSteps, largestBatch = 1500, 1 << 18
+	// startSteps is how long its learning rates warm up, and how long its batch keeps one size.
+	startSteps = 64
 )
 
 var lengthRules = []defaultRule{
@@ -46,18 +50,25 @@ var lengthRules = []defaultRule{
 		}},
 	{autoSearchEpochs, "As `epochs`.", "The supernet needs as much training as the final model.",
 		func(r resolver) any { return r.Train.Epochs }},
-	{autoBatchSize, "A power of two from 32 to 16,384 that gives 40 to 150 steps per epoch. It is halved, down to 256, until there are 600 steps in all. Above 12.5 million records it is at least 1,024 per lane. 2,048 for retrieval.",
+	{autoBatchSize, "A power of two from 32 to 16,384 that gives 40 to 150 steps per epoch. It is halved, down to 256, until there are 600 steps in all. Above 12.5 million records it is at least 1,024 per lane. In a large job it is doubled, up to 262,144, as long as an epoch keeps 1,500 steps. 2,048 for retrieval.",
 		"Large batches are cheaper, but a model learns by the step.", func(r resolver) any {
 			if r.retrieves() {
 				return 2 * retrievalLane
 			}
 			batch := halved(max(1024, autoBatch(r.Records, leastLanes)), 32, r.Records, epochSteps)
 			batch = halved(batch, 256, r.Records*int64(r.Train.Epochs), leastSteps)
+			if r.large() {
+				batch = halved(largestBatch, batch, r.Records, largeSteps)
+			}
 			if lanes := r.job.lanesOfData(r.Records); lanes > leastLanes {
 				return max(batch, lanes*laneRecords)
 			}
 			return max(batch, 8*r.Train.Lanes) // which matters only for more lanes than the next rule gives
 		}},
+	{"train.pipeline_depth", "2 in a large job, and otherwise 1.", "Many workers compute a step faster than the servers commit it.",
+		func(r resolver) any { return only(r.large(), new(2)) }},
+	{"train.transfer", "`bf16` in a large job without `noise_scale`, and otherwise `f32`.", "The network's gradients are most of the traffic of many workers.",
+		func(r resolver) any { return only(r.large() && r.Train.NoiseScale == 0, model.BF16) }},
 	{autoLanes, "4 up to 12.5 million records, and [up to 64 for more](scaling.md#lanes). For retrieval, one for every 1,024 records of a batch.",
 		"Each lane can occupy a worker, and costs one gradient of the network.", func(r resolver) any {
 			if r.retrieves() { // a lane supplies the negatives
@@ -174,6 +185,22 @@ var regularizationRules = []defaultRule{
 		}},
 }
 
+var growthRules = []defaultRule{
+	{autoDoublings, "In a large job without `average_weights`, up to 4, so that a lane starts with at least 256 records.",
+		"An untrained model gains more from many steps than from exact gradients.", func(r resolver) any {
+			doublings := 4
+			for doublings > 0 && r.Train.BatchSize>>doublings < r.Train.Lanes*laneRecordsMin {
+				doublings--
+			}
+			return only(r.large() && !r.job.averages(), doublings)
+		}},
+	{autoDoublingSteps, "64 with `batch_doublings`, or fewer so that the batch grows for at most a third of an epoch, or of an average file in time order.",
+		"Most records are then trained in full batches.", func(r resolver) any {
+			third := r.job.StepsPerEpoch(r.Records/int64(max(1, r.Parts))) / 3
+			return only(r.Train.BatchDoublings > 0, max(1, min(startSteps, third)))
+		}},
+}
+
 // learningRules are those of one of the two optimizers.
 func learningRules(path string, rate float64, of func(*Train) *optim.Config) []defaultRule {
 	lamb := func(value float32) func(resolver) any {
@@ -182,7 +209,7 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 	return []defaultRule{
 		{path + ".trust_floor", "1 for LAMB.", "Weights near zero must be able to move.", lamb(1)},
 		{path + ".trust_max", "0.1 for LAMB.", "Large weights must not take large steps.", lamb(0.1)},
-		{path + autoRate, number(rate) + " for LAMB, and a tenth of that for Adam. It is multiplied by √(`batch_size` / 512) for smaller batches, and by 0.2 in a warm start or else by 0.4 without `average_weights`. 0.005 for Adam in retrieval.",
+		{path + autoRate, number(rate) + " for LAMB, and a tenth of that for Adam. It is multiplied by √(`batch_size` / 512) for smaller batches, and by 0.2 in a warm start or else by 0.4 without `average_weights`. A large job has √(1,200 / steps), from 0.4 to 1.6, in place of that 0.4. 0.005 for Adam in retrieval.",
 			"A rate can be as high as large batches and averaging keep the noise low.", func(r resolver) any {
 				o, rate := of(&r.Train), rate*math.Sqrt(min(1, float64(r.baseBatch())/512))
 				if !r.tunes(o) {
@@ -190,6 +217,8 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 				}
 				if r.From != nil && !r.From.NewLayers {
 					rate *= 0.2
+				} else if r.large() && !r.job.averages() { // fewer steps must go as far
+					rate *= min(max(0.4, math.Sqrt(1200/float64(r.job.Steps(r.Records)))), 1.6)
 				} else if !r.job.averages() {
 					rate *= 0.4
 				}
@@ -198,6 +227,12 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 				}
 				return round(rate)
 			}},
+		{path + ".warmup_steps", "64 in a large job, but at most a quarter of the steps.", "A high learning rate is safe only once the moments are estimated.",
+			func(r resolver) any { return only(r.large(), min(startSteps, r.job.Steps(r.Records)/4)) }},
+		{path + ".beta2", "0.9 in a large job, and otherwise 0.999.", "Gradients shrink as the model learns and the batch grows, and the early ones must not slow the later steps.",
+			func(r resolver) any { return only(r.large(), 0.9) }},
+		{path + ".epsilon", "1e-8 in a large job, and otherwise as in version 1.", "It must stay below the gradient of a value that occurs once in a batch.",
+			func(r resolver) any { return only(r.large(), 1e-8) }},
 		{path + autoLookAhead, "`pipeline_depth` + 1 for LAMB and Adam, at most 4.", "Stale gradients and momentum together make the weights oscillate.",
 			func(r resolver) any { return only(r.tunes(of(&r.Train)), r.job.lookAhead()) }},
 		{path + ".schedule", "`linear` for LAMB and Adam, except over several files in time order.", "The last steps must be small, but the newest file must still count.",
@@ -241,6 +276,14 @@ func (r resolver) ids() (names []string) {
 }
 
 func (r resolver) retrieves() bool { return r.Data.Retrieval() != nil }
+
+// large reports whether the job gets the settings for large batches on many workers. They were measured for the recipe's
+// optimizers, in a training from scratch whose learning rates fall to 0.
+func (r resolver) large() bool {
+	t := &r.Train
+	special := r.From != nil || r.Search != nil || r.Data.InTime() || r.retrieves() || r.job.Async() || t.ScaleRule != ScaleNone
+	return r.Records > denseRowsMax && r.tunes(&t.Optimizer) && r.tunes(t.DenseOptimizer) && !special
+}
 
 // judged reports whether validations can decide about the training.
 func (r resolver) judged() bool { return r.Data.validates() && !r.Data.InTime() }

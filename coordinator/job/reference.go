@@ -264,7 +264,7 @@ var embeddingRules = map[string]rule{
 var trainRules = map[string]rule{
 	"spec.train":                         means("The training schedule and the optimizers."),
 	"spec.train.epochs":                  means("The maximum number of passes over the training split.").in(1, 10000).byDefault("[depends on the data](defaults.md#version-1)"),
-	"spec.train.batch_size":              means("The global batch size: the number of records in one step, regardless of the number of workers.").in(1, 1<<20).byDefault("[depends on the data](defaults.md#version-1), up to 65536"),
+	"spec.train.batch_size":              means("The global batch size: the number of records in one step, regardless of the number of workers.").in(1, 1<<20).byDefault("[depends on the data](defaults.md#version-1), up to 262144"),
 	"spec.train.batch_doublings":         means("Starts the training with a [smaller batch](optimizers.md#large-batches), which doubles this many times until it has `batch_size`. With 0 the batch is constant. A warm start ignores it.").in(0, doublingsMax),
 	"spec.train.batch_doubling_steps":    means("The number of steps between two doublings of the batch. The first size lasts twice as long.").in(0, 1<<20),
 	"spec.train.lanes":                   means("The number of slices that each batch is divided into. One worker computes each slice, so workers beyond this number stay idle. Lanes fix the order in which gradients are summed, so changing their number changes the model. A power of two works best.").in(1, 256).byDefault("[depends on the data](defaults.md#version-1), 4 to 64"),

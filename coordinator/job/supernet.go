@@ -113,7 +113,11 @@ func (j *Job) Stretched(epochs int) *Job {
 	s := *j
 	t := &s.Spec.Train
 	stretch := func(o *optim.Config) {
-		o.DecaySteps = min((o.DecaySteps*int64(epochs)+int64(t.Epochs)-1)/int64(t.Epochs), optim.StepsMax)
+		once := int64(0) // the steps of the schedule that do not come with every epoch
+		if extra := j.Growth().ExtraSteps(); extra > 0 && o.DecaySteps > extra {
+			once = extra - o.WarmupSteps
+		}
+		o.DecaySteps = min(once+((o.DecaySteps-once)*int64(epochs)+int64(t.Epochs)-1)/int64(t.Epochs), optim.StepsMax)
 	}
 	stretch(&t.Optimizer)
 	if t.DenseOptimizer != nil {

@@ -2,17 +2,20 @@
 
 import json
 import os
+import re
 import shlex
 import subprocess
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from math import ceil
 from pathlib import Path
 from statistics import mean, median
 
+import generated
 import pandas as pd
 from programs import Result, call
-from suite import ALL, ROOT, Places, read
+from suite import ALL, ROOT, DataSet, Places, drawn, read
 
 PAIRS = 3
 
@@ -83,6 +86,33 @@ def published(sh: Shell) -> Iterator[Result]:
         yield {"model": model, "AUC": sh.auc("frappe", f"{model}/artifact"), "AUC in BARS": bars, "command": command}
 
 
+def batches(sh: Shell) -> Iterator[Result]:
+    """Train one pass with each batch setting. A curve has the steps, the records and the AUC of each validation."""
+    records, validations, target = 50_000_000, 24, 0.0
+    files = DataSet("clicks-50m", drawn(generated.clicks, records, 200_000, 1_000_000), suffix="parquet").prepare(sh.places)
+    data = {"format": "parquet", "fields": [{"name": f"c{i}"} for i in range(6)]} | {split: [str(file)] for split, file in files.items()}
+    job = {"apiVersion": "fathom.dev/v1alpha1", "kind": "TrainingJob", "metadata": {"name": "batches"}}
+    spec = {"defaults": 2, "data": data, "model": {"embedding_dim": 8, "hidden": [32]}, "cluster": {"workers": 1, "ps": 1, "shards": 1}}
+    (sh.work / "job.yaml").write_text(json.dumps(job | {"spec": spec | {"train": {"monitor": {"per_epoch": validations}}}}))
+    for name, settings in {
+        "small": "batch_size=4096 lanes=4 batch_doublings=0 pipeline_depth=1 transfer=f32",
+        "default": "",
+        "largest": "batch_size=262144 lanes=64",
+        "largest, constant": "batch_size=262144 lanes=64 batch_doublings=0",
+    }.items():
+        flags = "".join(f" --set spec.train.{one}" for one in settings.split())
+        batch = int(re.findall(r"batch_size: (\d+)", sh(f"fathom job explain job.yaml{flags} --train-rows {records}"))[0])
+        command = f"fathom run job.yaml{flags}"
+        r = json.loads(sh(f"{command} --no-export --workdir '{name}' -o json"))
+        seen = [min(records, batch * ceil(ceil(records / batch) * (i + 1) / validations)) for i in range(validations)]
+        curve = [(at["step"], n, round(at["valid"]["auc"], 5)) for at, n in zip(r["epochs"], seen, strict=True)]
+        target = target or round(curve[-1][2] - 0.003, 3)
+        reached = next((at for at in curve if at[2] >= target), ("never", "never"))
+        needs = {f"steps to {target}": reached[0], f"records to {target}": reached[1]}
+        row = {"batch": name, "size": batch, "steps": curve[-1][0], "test AUC": r["metrics"]["test"]["auc"]}
+        yield row | needs | {"command": command, "curve": curve}
+
+
 def training(sh: Shell) -> Iterator[Result]:
     python = subprocess.check_output([ROOT / ".ci/tools", "torch"], text=True).strip() + "/bin/python"
     # PyTorch is much faster if malloc keeps what was freed.
@@ -140,4 +170,4 @@ def require_idle_cores() -> None:
 
 
 TIMED = (training, serving, failures)
-FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, *TIMED)}
+FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, batches, *TIMED)}

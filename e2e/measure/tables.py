@@ -56,7 +56,7 @@ def figure(stored: Result) -> str:
             return f"`{value}`" if column == "command" else value
         return format(value, "," if isinstance(value, int) else ".4f" if "AUC" in column else ".2f")
 
-    first, *numbers = (column for column in stored["rows"][0] if column != "command")
+    first, *numbers = (column for column in stored["rows"][0] if column not in ("command", "curve"))
     columns = [first, "command", *numbers]
     table = _markdown([columns, *([cell(column, row[column]) for column in columns] for row in stored["rows"])], 2)
     return table + "\nMeasured at commit {commit}, on {cores} cores ({processor}, {simd}).\n".format_map(stored)

@@ -84,15 +84,15 @@ spec:
     restore_best: false
     average_weights: true # default for 1,500,000 rows
     mode: sync # default
-    pipeline_depth: 1 # default
+    pipeline_depth: 1 # default for 1,500,000 rows
     compute: f32 # default
     positive_weight: 1 # default
     optimizer:
       name: lamb # default
       learning_rate: 0.15 # default for 1,500,000 rows
       beta1: 0.9 # default for 1,500,000 rows
-      beta2: 0.999 # default
-      epsilon: 0.000001 # default
+      beta2: 0.999 # default for 1,500,000 rows
+      epsilon: 0.000001 # default for 1,500,000 rows
       look_ahead: 2 # default for 1,500,000 rows
       every_row: true # default for 1,500,000 rows
       granularity: row # default
@@ -107,8 +107,8 @@ spec:
       name: lamb # default
       learning_rate: 0.06 # default for 1,500,000 rows
       beta1: 0.9 # default
-      beta2: 0.999 # default
-      epsilon: 0.000001 # default
+      beta2: 0.999 # default for 1,500,000 rows
+      epsilon: 0.000001 # default for 1,500,000 rows
       look_ahead: 2 # default for 1,500,000 rows
       granularity: row # default
       convention: tfa # default
@@ -151,6 +151,8 @@ spec:
 # the defaults and their reasons; those with ~ are guesses until the data are read, and are not in the job above:
 #   train.batch_size: 2048
 #       Large batches are cheaper, but a model learns by the step.
+#   train.pipeline_depth: 1
+#       Many workers compute a step faster than the servers commit it.
 #   train.lanes: 4
 #       Each lane can occupy a worker, and costs one gradient of the network.
 #   train.monitor.metric: "log_loss"
@@ -189,6 +191,10 @@ spec:
 #       Large weights must not take large steps.
 #   train.optimizer.learning_rate: 0.15
 #       A rate can be as high as large batches and averaging keep the noise low.
+#   train.optimizer.beta2: 0.999
+#       Gradients shrink as the model learns and the batch grows, and the early ones must not slow the later steps.
+#   train.optimizer.epsilon: 0.000001
+#       It must stay below the gradient of a value that occurs once in a batch.
 #   train.optimizer.look_ahead: 2
 #       Stale gradients and momentum together make the weights oscillate.
 #   train.optimizer.schedule: "linear"
@@ -201,6 +207,10 @@ spec:
 #       Large weights must not take large steps.
 #   train.dense_optimizer.learning_rate: 0.06
 #       A rate can be as high as large batches and averaging keep the noise low.
+#   train.dense_optimizer.beta2: 0.999
+#       Gradients shrink as the model learns and the batch grows, and the early ones must not slow the later steps.
+#   train.dense_optimizer.epsilon: 0.000001
+#       It must stay below the gradient of a value that occurs once in a batch.
 #   train.dense_optimizer.look_ahead: 2
 #       Stale gradients and momentum together make the weights oscillate.
 #   train.dense_optimizer.schedule: "linear"
