@@ -184,6 +184,11 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	if f.profile, err = profile.MakeDir(f.profile); err != nil {
 		return err
 	}
+	stopProfile, err := profile.Start(f.profile, train.CommandRole)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stopProfile()) }()
 	baselines := filepath.Join(dir, train.BaselinesDir)
 	if f.compare {
 		if err := os.MkdirAll(baselines, 0o755); err != nil {
@@ -256,7 +261,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		m.Explain(ctx)
 		results = append(results, m.Result)
 	}
-	told := train.Outcome(j, results, cpu, training.Cluster.Restarts(), times)
+	told := train.Outcome(j, results, train.WithCommand(cpu), training.Cluster.Restarts(), times)
 	if err := report.WriteFile(filepath.Join(dir, train.ResultFile), told); err != nil {
 		return err
 	}

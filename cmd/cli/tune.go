@@ -252,7 +252,7 @@ func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tu
 	if r, err = t.Finish(ctx); err != nil {
 		return nil, err
 	}
-	r.CPUSeconds = cpu
+	r.CPUSeconds = train.WithCommand(cpu)
 	if err := report.WriteFile(filepath.Join(t.Dir, train.ResultFile), r); err != nil {
 		return nil, err
 	}

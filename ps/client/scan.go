@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/fathom-train/fathom/proto"
@@ -17,6 +18,21 @@ const scanRows = 1 << 14
 // holds, in the order of their creation, part by part. The shard must stand at
 // the version: earlier ones are not kept whole. f must not keep its arguments.
 func (c *Client) Scan(ctx context.Context, i int, version uint64, table uint16, f func(keys []shard.Key, weights []float32) error) error {
+	return c.ScanBy(ctx, false, i, version, table, f)
+}
+
+// Sort has shard i prepare a table for ScanBy, and reports whether its server can.
+func (c *Client) Sort(ctx context.Context, i int, version uint64, table uint16) (bool, error) {
+	id := c.current()[i].Shard
+	reply, err := c.transport.scan(ctx, i, &proto.ScanRequest{Run: c.run, Shard: uint32(id), Version: version, Table: uint32(table), Rows: 1, Sorted: true})
+	if err != nil {
+		return false, fmt.Errorf("sort table %d of shard %d at version %d: %w", table, id, version, err)
+	}
+	return reply.GetSorted(), nil
+}
+
+// ScanBy is Scan, but with byKey the rows come by ascending key.
+func (c *Client) ScanBy(ctx context.Context, byKey bool, i int, version uint64, table uint16, f func(keys []shard.Key, weights []float32) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	route := c.current()[i]
@@ -26,8 +42,11 @@ func (c *Client) Scan(ctx context.Context, i int, version uint64, table uint16, 
 	}
 	answers := make(chan answer, 1)
 	ask := func(from uint64) {
-		req := &proto.ScanRequest{Run: c.run, Shard: uint32(route.Shard), Version: version, Table: uint32(table), From: from, Rows: scanRows}
+		req := &proto.ScanRequest{Run: c.run, Shard: uint32(route.Shard), Version: version, Table: uint32(table), From: from, Rows: scanRows, Sorted: byKey}
 		reply, err := c.transport.scan(ctx, i, req)
+		if err == nil && reply.GetSorted() != byKey {
+			err = errors.New("its servers have different versions of fathom: try again when all are upgraded")
+		}
 		answers <- answer{reply, err}
 	}
 	go ask(0)
@@ -92,11 +111,11 @@ func (l *local) scan(_ context.Context, i int, req *proto.ScanRequest) (*proto.S
 		schema, factors, err := l.states[i].Describe(req.GetRun())
 		return &proto.ScanReply{Schema: schema, Factors: factors}, err
 	}
-	keys, weights, total, err := l.states[i].Scan(req.GetRun(), req.GetVersion(), uint16(req.GetTable()), int(req.GetFrom()), int(req.GetRows()))
+	keys, weights, total, err := l.states[i].ScanBy(req.GetSorted(), req.GetRun(), req.GetVersion(), uint16(req.GetTable()), int(req.GetFrom()), int(req.GetRows()))
 	if err != nil {
 		return nil, err
 	}
-	reply := &proto.ScanReply{Total: uint64(total), Weights: weights}
+	reply := &proto.ScanReply{Total: uint64(total), Weights: weights, Sorted: req.GetSorted()}
 	for _, k := range keys {
 		reply.Keys = append(reply.Keys, uint64(k))
 	}

@@ -8,6 +8,8 @@ import (
 	"io"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/fsm"
@@ -125,6 +127,7 @@ type live struct {
 	version uint64
 	tensors []Tensor
 	tables  int
+	sorted  bool
 }
 
 func (l *live) Shards() int { return len(l.routes) }
@@ -135,12 +138,29 @@ func (l *live) Head(ctx context.Context) (Head, error) {
 		return Head{}, err
 	}
 	l.tables = len(schema.Tables)
-	return trained(Head{Version: l.version, Schema: schema, Factors: factors}), nil
+	l.sorted, err = l.sort(ctx)
+	return trained(Head{Version: l.version, Schema: schema, Factors: factors, Sorted: l.sorted}), err
+}
+
+// sort has all shards sort their keys at the same time, and reports whether all can.
+func (l *live) sort(ctx context.Context) (bool, error) {
+	able := make([]bool, len(l.routes))
+	all, ctx := errgroup.WithContext(ctx)
+	for i := range able {
+		all.Go(func() (err error) {
+			for t := 0; t < l.tables && err == nil; t++ {
+				able[i], err = l.client.Sort(ctx, i, l.version, uint16(t))
+			}
+			return err
+		})
+	}
+	err := all.Wait()
+	return !slices.Contains(able, false), err
 }
 
 func (l *live) Read(ctx context.Context, i int, rows func(int, []shard.Key, []float32) error, dense func(uint16, []float32) error) error {
 	for t := range l.tables {
-		err := l.client.Scan(ctx, i, l.version, uint16(t), func(keys []shard.Key, weights []float32) error { return rows(t, keys, weights) })
+		err := l.client.ScanBy(ctx, l.sorted, i, l.version, uint16(t), func(keys []shard.Key, weights []float32) error { return rows(t, keys, weights) })
 		if err != nil {
 			return err
 		}

@@ -36,6 +36,8 @@ type Head struct {
 	Version uint64
 	Schema  fsm.Schema
 	Factors []table.Factor
+	// Sorted says that Read hands over the rows of a table by ascending key.
+	Sorted bool
 }
 
 // trained returns the head of a model whose training is over. Its tables are closed: a key without a
@@ -166,9 +168,13 @@ func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
 		}
 		w.tables = append(w.tables, t)
 	}
+	rows := w.rows
+	if head.Sorted {
+		rows = w.ascending
+	}
 	for i := range src.Shards() {
 		w.at = -1
-		err := src.Read(ctx, i, w.rows, w.tensor)
+		err := src.Read(ctx, i, rows, w.tensor)
 		if err == nil {
 			err = w.sorted()
 		}
@@ -198,6 +204,21 @@ func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
 		return nil, err
 	}
 	return m, w.manifest(m)
+}
+
+// ascending writes rows that their shard has sorted.
+func (w *writer) ascending(at int, keys []shard.Key, weights []float32) error {
+	t := w.tables[at]
+	width := t.schema.Width()
+	if len(weights) != len(keys)*width {
+		return damaged("%d weights of %d rows, want %d of each", len(weights), len(keys), width)
+	}
+	for i, k := range keys {
+		if err := t.add(k, weights[i*width:][:width]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // rows takes rows of the shard that is read.

@@ -19,6 +19,7 @@ type tableState struct {
 	width int
 	// before is what an image holds of a row: its weights, or all of a lazy one.
 	before int
+	sorted sortedKeys
 }
 
 // tensor is a dense tensor: its values followed by its slots.

@@ -240,37 +240,6 @@ func (s *State) Width(id uint16) int {
 	return 0
 }
 
-// Scan copies the keys and weights of at most n rows of a table, from row number
-// from on, in the order of their creation; total is the number of all. version
-// must be the current one: earlier versions are not kept whole.
-func (s *State) Scan(run, version uint64, id uint16, from, n int) (keys []shard.Key, weights []float32, total int, err error) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	m := s.model
-	switch {
-	case m == nil:
-		return nil, nil, 0, ErrUnconfigured
-	case run != m.schema.Run:
-		return nil, nil, 0, fmt.Errorf("%w: run %#x, the shard is of run %#x", ErrWrongRun, run, m.schema.Run)
-	case version > m.version:
-		return nil, nil, 0, fmt.Errorf("%w: version %d, the shard is at %d", ErrNotReached, version, m.version)
-	case version < m.version:
-		return nil, nil, 0, fmt.Errorf("%w: version %d, the shard is at %d", ErrVersionGone, version, m.version)
-	}
-	i := m.tableIndex(id)
-	if i < 0 {
-		return nil, nil, 0, fmt.Errorf("%w %d", ErrUnknownTable, id)
-	}
-	t := m.tables[i].table
-	rows := max(0, min(n, t.Rows()-from))
-	keys, weights = make([]shard.Key, 0, rows), make([]float32, 0, rows*t.Width())
-	t.Scan(from, from+n, func(k shard.Key, w []float32) {
-		keys = append(keys, k)
-		weights = append(weights, w...)
-	})
-	return keys, weights, t.Rows(), nil
-}
-
 // Describe returns what an exported model must know beside the weights: the
 // schema, as MarshalSchema wrote it, and the factors that the rows of lazy tables
 // were updated with (ParseFactors).

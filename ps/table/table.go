@@ -342,26 +342,6 @@ func (t *Table) Part(column int, row []float32) Part {
 	return Part{row[c.weights : c.weights+c.width], row[c.slots : c.slots+c.slotsWidth]}
 }
 
-// Scan calls f for the rows from number lo to before hi, in the order of their
-// creation. A row is the weights only, and must not be kept or changed.
-func (t *Table) Scan(lo, hi int, f func(k shard.Key, weights []float32)) {
-	var led []float32
-	for n, hi := lo, min(hi, t.rows); n < hi; n++ {
-		row := t.Whole(t.floats(t.at(uint32(n))))
-		if at := (n - lo) % ledRows; t.lazy {
-			if at == 0 {
-				led = led[:0]
-				for i := n; i < min(n+ledRows, hi); i++ {
-					led = append(led, t.floats(t.at(uint32(i)))...)
-				}
-				t.LeadRows(led, t.now)
-			}
-			row = led[at*t.rowFloats:]
-		}
-		f(*t.key(uint32(n)), row[:t.width:t.width])
-	}
-}
-
 // create appends a row of zeros for a key that has none.
 func (t *Table) create(k shard.Key, h uint64) unsafe.Pointer {
 	if t.rows >= rowsMax {

@@ -14,6 +14,9 @@ import (
 // depend on it.
 const evalRows = 2048
 
+// pullsAhead is how many pieces are read and pulled while one is scored.
+const pullsAhead = 2
+
 // Evaluate scores rows [lo, hi) of a split, in the order of the files, with
 // the model as it was at the version. The training split is scored as it is, with the share
 // of the negatives that it has.
@@ -97,24 +100,49 @@ func (t *Trainer) scan(ctx context.Context, split string, version uint64, ranges
 	if !ok {
 		return fmt.Errorf("the data have no %s split", split)
 	}
-	s := t.scanned.take(func() *slot { return new(slot) })
-	defer t.scanned.give(s)
-	s.dense = &denseSet{values: t.takeDense()}
-	defer t.giveDense(s.dense.values)
-	dense := s.dense.values
+	dense := &denseSet{values: t.takeDense()}
+	defer t.giveDense(dense.values)
+	type piece struct {
+		*slot
+		first  int64
+		pulled chan error
+	}
+	var waiting []piece
+	ctx, cancel := context.WithCancel(ctx)
+	defer func() {
+		cancel()
+		for _, p := range waiting {
+			<-p.pulled
+			t.scanned.give(p.slot)
+		}
+	}()
+	scoreUntil := func(left int) (err error) {
+		for ; len(waiting) > left && err == nil; waiting = waiting[1:] {
+			p := waiting[0]
+			if err = <-p.pulled; err == nil {
+				err = f(p.slot, p.first)
+			}
+			t.scanned.give(p.slot)
+		}
+		return err
+	}
+	tensors := dense.values
 	for lo, end := range ranges {
-		if err := data.Read(ctx, &s.data, lo, end); err != nil {
-			return fmt.Errorf("read rows %d to %d of the %s split: %w", lo, end, split, err)
-		}
-		if err := t.pullToScore(ctx, s, version, dense); err != nil {
-			return err
-		}
-		dense = nil // once is enough
-		if err := f(s, lo); err != nil {
+		p := piece{t.scanned.take(func() *slot { return new(slot) }), lo, make(chan error, 1)}
+		p.dense, waiting = dense, append(waiting, p)
+		go func(tensors [][]float32) {
+			if err := data.Read(ctx, &p.data, lo, end); err != nil {
+				p.pulled <- fmt.Errorf("read rows %d to %d of the %s split: %w", lo, end, split, err)
+			} else {
+				p.pulled <- t.pullToScore(ctx, p.slot, version, tensors)
+			}
+		}(tensors)
+		tensors = nil // once is enough
+		if err := scoreUntil(pullsAhead); err != nil {
 			return err
 		}
 	}
-	return nil
+	return scoreUntil(0)
 }
 
 // pullToScore reads the rows of a slot's samples, and the dense tensors unless dense is nil.

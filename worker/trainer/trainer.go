@@ -46,7 +46,7 @@ type Config struct {
 	Fields func(FieldMeasures)
 }
 
-// Weights is a model that can be read.
+// Weights is a model that can be read. A Trainer has several pulls under way at a time.
 type Weights interface {
 	// Pull fills the values of rows and of the dense tensors that are not nil, by id,
 	// as they are at a version.

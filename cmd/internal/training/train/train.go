@@ -159,6 +159,17 @@ func Ended(s *proto.JobStatus) error {
 	return err
 }
 
+// CommandRole names the process of the command, which exports, judges and explains the model.
+const CommandRole = "command"
+
+// WithCommand adds the CPU time of this process to that of its local cluster, if it had one.
+func WithCommand(cpu map[string]float64) map[string]float64 {
+	if cpu != nil {
+		cpu[CommandRole] = client.CPUSeconds()
+	}
+	return cpu
+}
+
 // Outcome is what a run tells: the result of its job, or the sweep of its seeds. What
 // the processes used in their whole lives belongs to all of it.
 func Outcome(j *job.Job, results []*report.Result, cpu map[string]float64, restarts map[string]int, times *report.Profile) report.Outcome {

@@ -36,7 +36,7 @@ type Result struct {
 	Artifact    string   `json:"artifact"`
 	Notes       []string `json:"notes,omitempty"`
 	WallSeconds float64  `json:"wall_seconds"`
-	// CPUSeconds is by role, of the local cluster since the tuning began or was resumed.
+	// CPUSeconds is by role, of the command and its local cluster since the tuning began or was resumed.
 	CPUSeconds map[string]float64 `json:"cpu_seconds,omitempty"`
 
 	ranked []*Trial
