@@ -106,7 +106,7 @@ func TestRunTrainsAndReports(t *testing.T) {
 	if d := cmp.Diff(printed, written); d != "" {
 		t.Errorf("printed and written results differ:\n%s", d)
 	}
-	if d := cmp.Diff(map[string]float64{"etcd": 1, "ps": 3, "worker": 4}, written.CPUSeconds); d != "" || written.Restarts["ps-1"] != 1 {
+	if d := cmp.Diff(map[string]float64{"etcd": 1, "ps": 3, "worker": 4, "command": max(written.CPUSeconds["command"], 1e-9)}, written.CPUSeconds); d != "" || written.Restarts["ps-1"] != 1 {
 		t.Errorf("restarts %v, cpu seconds (-want +got):\n%s", written.Restarts, d)
 	}
 	for line := range strings.Lines(errs.String()) {

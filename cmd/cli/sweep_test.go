@@ -46,7 +46,7 @@ func TestRunTrainsEverySeedAndTellsTheSpread(t *testing.T) {
 			t.Errorf("seed %d: restarts %v, cpu seconds (-want +got):\n%s", one.Seed, one.Result.Restarts, d)
 		}
 	}
-	if d := cmp.Diff(map[string]float64{"etcd": 1, "ps": 3}, s.CPUSeconds); d != "" || s.Restarts["ps-1"] != 1 {
+	if d := cmp.Diff(map[string]float64{"etcd": 1, "ps": 3, "command": max(s.CPUSeconds["command"], 1e-9)}, s.CPUSeconds); d != "" || s.Restarts["ps-1"] != 1 {
 		t.Errorf("restarts %v, cpu seconds of all (-want +got):\n%s", s.Restarts, d)
 	}
 	// Three times 2 epochs of 1,000 samples in the 4 seconds of all processes.

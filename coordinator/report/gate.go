@@ -49,6 +49,8 @@ type FileStats struct {
 	Duplicates float64 `json:"duplicates"`
 	// Digest identifies the records, whatever their order and format.
 	Digest string `json:"digest"`
+	// DigestVersion is 0 in older records, whose digests were computed in another way.
+	DigestVersion int `json:"digest_version,omitempty"`
 	// Missing and Unknown are shares by field. Unknown lacks the fields for which it cannot be measured.
 	Missing map[string]float64 `json:"missing"`
 	Unknown map[string]float64 `json:"unknown,omitempty"`

@@ -10,6 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
@@ -140,6 +141,10 @@ type unit struct {
 	// split and number name the unit: the number-th of its split.
 	split  string
 	number int
+	// fileRecords are those of its file. census is set while it is counted, and counted are the Rows of that.
+	fileRecords int64
+	census      *encode.Census
+	counted     int
 
 	// What follows is known after indexing.
 

@@ -54,6 +54,15 @@ type Set struct {
 	uncatalogued []Notice
 	log          *slog.Logger
 	visit        func(*Batch) // see VisitTest
+	// glanced says that only a few units are read after opening, so that none gets a checksum or is kept on disk.
+	glanced bool
+	// counted, unless it is nil, gets the counts of the files that are indexed, and entries their units.
+	counted *censuses
+	entries map[string][]unitEntry
+	// inventory saves the scans, and recalled says that it has saved the decoding, too.
+	inventory Inventory
+	recalled  bool
+	enough    int // see OpenSome; 0: all rows
 
 	// What follows is nil unless the set is of a Pass. told is what its index says.
 	parked     *source.Parked
@@ -74,15 +83,16 @@ type Set struct {
 // A fault in the data or in its description is an *InputError (inside the
 // error), a bad record beyond MaxBadRecords one with its line.
 func Open(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
-	return choosingIdentity(d, func(d job.Data) (*Set, error) { return openIdentified(ctx, d, log) })
+	return choosingIdentity(d, func(d job.Data) (*Set, error) { return openIdentified(ctx, d, log, nil) })
 }
 
 // openIdentified is Open with one way to identify the records.
-func openIdentified(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
+func openIdentified(ctx context.Context, d job.Data, log *slog.Logger, counted *censuses) (*Set, error) {
 	s, sources, err := prepare(ctx, d, false, true, log)
 	if err != nil {
 		return nil, err
 	}
+	s.counted = counted
 	if err := s.readVectors(ctx, d); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -153,6 +163,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	}
 	s := &Set{files: source.NewFiles(log), schema: sc, fields: fields, numbers: numbersOf(d), format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
 	s.chooses = d.ChoosesIdentity() && !scoring
+	s.entries = map[string][]unitEntry{}
 	s.cache = newCache(d.CacheBytes, s.read)
 	s.spill = &spill{files: s.files, log: log}
 	s.encoders.New = func() any { return encode.New(sc) }
@@ -222,7 +233,7 @@ func (s *Set) read(ctx context.Context, u *unit) (*block.Block, error) {
 		}
 	}
 	b, err := s.decode(ctx, u)
-	if err == nil && s.visit == nil && (!s.shared() || u.decoded) { // most units of a shared set are wanted once, or stay in memory
+	if err == nil && !s.glanced && (!s.shared() || u.decoded) { // most units of a shared set are wanted once, or stay in memory
 		u.disk = s.spill.keep(b)
 	}
 	u.decoded = true
@@ -233,7 +244,7 @@ func (s *Set) read(ctx context.Context, u *unit) (*block.Block, error) {
 // opened.
 func (s *Set) decode(ctx context.Context, u *unit) (*block.Block, error) {
 	b, err := s.load(ctx, u, func(*encode.Encoder, []fault.Record, *cells.Records) {})
-	if err == nil && b.Sum() != u.sum {
+	if err == nil && (b.Rows != u.rows || !s.glanced && b.Sum() != u.sum) {
 		if s.shared() {
 			return nil, fmt.Errorf("%s: %w: it has other records than when it was indexed. Every worker must see the same files, and a file that is rewritten must get a new modification time", u.Src.Name(), ErrChanged)
 		}
@@ -252,6 +263,7 @@ func (s *Set) load(ctx context.Context, u *unit, found func(*encode.Encoder, []f
 	defer s.encoders.Put(e)
 	e.Begin(u.split, u.number, u.Records)
 	e.Surveys = u.rows == 0 && (s.chooses || !s.schema.Scoring) && !s.schema.HeldOut(u.split) // while it is indexed
+	e.Census = u.census
 	if err := encodeUnit(ctx, e, u.Unit, found); err != nil {
 		return nil, err
 	}

@@ -39,19 +39,42 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 	defer context.AfterFunc(ctx, s.files.Stop)()
 	var units []*unit
 	for _, src := range sources {
-		cut, err := src.Scan(ctx)
+		cut, err := s.inventory.scan(ctx, src)
 		if err != nil {
 			return err
 		}
+		var records int64
 		for _, u := range cut {
-			units = append(units, &unit{Unit: u, split: name, number: len(units)})
+			records += int64(u.Records)
+		}
+		for _, u := range cut {
+			units = append(units, &unit{Unit: u, split: name, number: len(units), fileRecords: records})
 		}
 		if !s.schema.HeldOut(name) {
 			s.found.merge(source.Oddities(src))
 		}
 	}
 	s.noteStructs(sources)
-	faults := &faultLog{set: s, max: badMax}
+	if len(sources) > 1 || !s.recall(sources[0], units) {
+		if err := s.indexUnits(ctx, units, &faultLog{set: s, max: badMax}); err != nil {
+			return err
+		}
+	}
+	if name == "train" && s.mustRetry(&s.found.Survey) {
+		return errNatural
+	}
+	if s.counted != nil && !s.schema.HeldOut(name) {
+		for _, u := range units {
+			s.entries[u.Src.Name()] = append(s.entries[u.Src.Name()], entryOf(u.Unit, 0, u.counted))
+		}
+	}
+	return s.checkSplit(name, units, sources)
+}
+
+func (s *Set) indexUnits(ctx context.Context, units []*unit, faults *faultLog) error {
+	if s.enough > 0 {
+		return s.indexSome(ctx, units, faults)
+	}
 	runs := 2 * runtime.GOMAXPROCS(0)
 	run := min(max(len(units)/(2*runs), 1), unitsRun)
 	for wave := range slices.Chunk(units, runs*run) {
@@ -59,10 +82,7 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 			return err
 		}
 	}
-	if name == "train" && s.mustRetry(&s.found.Survey) {
-		return errNatural
-	}
-	return s.checkSplit(name, units, sources)
+	return nil
 }
 
 // noteStructs notes the doubts about the objects in the JSON of a split.
@@ -176,9 +196,16 @@ func (s *Set) examine(ctx context.Context, u *unit, samples int64) (*indexed, *b
 
 // indexUnit examines a unit, notes what there is to know about it, and offers the block to the cache.
 func (s *Set) indexUnit(ctx context.Context, u *unit, samples int64) (*indexed, error) {
+	if s.counted != nil && (u.split == schema.SplitNames[0] || s.schema.Scoring) {
+		u.census = new(encode.Census)
+	}
 	found, b, err := s.examine(ctx, u, samples)
 	if err != nil {
 		return nil, err
+	}
+	if u.census != nil {
+		s.counted.add(u.Src.Name(), u.census, u.Records, u.fileRecords)
+		u.counted, u.census = u.census.Rows, nil
 	}
 	if u.split == schema.SplitNames[0] || !s.schema.Scoring { // else there is no training split to compare with
 		s.vocabulary.add(u.split, b)
@@ -186,8 +213,10 @@ func (s *Set) indexUnit(ctx context.Context, u *unit, samples int64) (*indexed, 
 	if u.split == schema.SplitNames[0] && !s.schema.Scoring {
 		u.marks = b.Marks()
 	}
-	u.rows, u.positives, u.bytes, u.sum = b.Rows, b.Positives(), b.Bytes(), b.Sum()
-	if b.Rows > 0 && !s.cache.offer(u, b) && s.visit == nil {
+	if u.rows, u.positives, u.bytes = b.Rows, b.Positives(), b.Bytes(); !s.glanced {
+		u.sum = b.Sum()
+	}
+	if b.Rows > 0 && !s.cache.offer(u, b) && !s.glanced {
 		u.disk = s.spill.keep(b)
 	}
 	if s.visit != nil {

@@ -29,6 +29,7 @@ type Pass struct {
 	data       job.Data
 	files      []passFile // split after split; those that are held out have none
 	kept       source.Kept
+	decoded    decodedBlocks
 	key, shape string
 	firstBy    string // how records are identified unless errNatural follows
 }
@@ -167,12 +168,13 @@ func (p *Pass) Close() error { return p.set.Close() }
 type index struct {
 	// Key is empty if workers with different ones have made it.
 	Key string
-	// Small says that the data fit a shuffle window, and nothing else: every worker needs all of them anyway.
-	Small  bool
-	By     string          // see schema.Identity
-	Habits []source.Habits // by file
-	Units  []unitEntry
-	Report report
+	// Small says that the data fit a shuffle window, and only Habits follow: every worker needs all of them anyway.
+	Small   bool
+	By      string          // see schema.Identity
+	Habits  []source.Habits // by file
+	Units   []unitEntry
+	Report  report
+	Counted map[string]*fileCensus
 }
 
 // unitEntry is a unit of a file, with what it has of each split.
@@ -181,6 +183,15 @@ type unitEntry struct {
 	Lo, Hi, Bad         int64
 	Torn                []int64
 	Of                  []unitPortion
+	Counted             int // see encode.Census.Rows
+}
+
+func entryOf(u *source.Unit, file, counted int) unitEntry {
+	return unitEntry{File: file, Line: u.Line, Records: u.Records, Lo: u.Lo, Hi: u.Hi, Torn: u.Torn, Counted: counted}
+}
+
+func (e *unitEntry) unit(of source.Source) *source.Unit {
+	return &source.Unit{Src: of, Lo: e.Lo, Hi: e.Hi, Line: e.Line, Torn: e.Torn, Records: e.Records}
 }
 
 type unitPortion struct {
@@ -210,23 +221,33 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 	if err := decodeGob(encoded, &x); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
+	p.kept.Reset(0)
 	if x.Small {
 		if err := p.Close(); err != nil {
 			return nil, err
 		}
-		return Open(ctx, p.data, s.log)
+		s, err := choosingIdentity(p.data, func(d job.Data) (*Set, error) { return openIdentified(ctx, d, s.log, newCensuses()) })
+		if err == nil {
+			p.keepInventory(ctx, s, x.Habits, s.entries, s.counted.files)
+		}
+		return s, err
 	}
 	s.schema.Identity.By, s.weighing = x.By, x.Report.Weighing
-	p.kept.Reset(0)
 	s.parked.Clear()
 	for i, h := range x.Habits {
 		p.files[i].Follow(h)
 	}
 	for split, units := range p.units(x.Units) {
+		for _, u := range units {
+			if b := p.decoded.bySum[u.sum]; b != nil {
+				s.cache.offer(u, b)
+			}
+		}
 		if len(units) > 0 {
 			s.addSplit(schema.SplitNames[split], units)
 		}
 	}
+	p.decoded.bySum = nil
 	s.digest, s.badRecords, s.found.Labelled, s.told = x.Report.Digest, x.Report.BadRecords, x.Report.Labelled, &x.Report
 	for _, v := range x.Report.Vectors {
 		s.begun = append(s.begun, begun{FoundVectors: v})
@@ -244,6 +265,13 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 		if err := s.files.Keep(ctx, p.key, encoded); err != nil {
 			s.log.Warn("the index of the data is not kept in the disk cache", "error", err)
 		}
+		units := map[string][]unitEntry{}
+		for _, e := range x.Units {
+			name := p.files[e.File].Name()
+			e.Of = nil
+			units[name] = append(units[name], e)
+		}
+		p.keepInventory(ctx, s, x.Habits, units, x.Counted)
 	}
 	return s, nil
 }
@@ -251,7 +279,7 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 // units makes the units of every split, with those that have no rows.
 func (p *Pass) units(entries []unitEntry) (all [len(schema.SplitNames)][]*unit) {
 	for _, e := range entries {
-		of := &source.Unit{Src: p.files[e.File].Lazy, Lo: e.Lo, Hi: e.Hi, Line: e.Line, Torn: e.Torn, Records: e.Records}
+		of := e.unit(p.files[e.File].Lazy)
 		for _, o := range e.Of {
 			all[o.Split] = append(all[o.Split], &unit{Unit: of, split: schema.SplitNames[o.Split], number: len(all[o.Split]),
 				rows: o.Rows, positives: o.Positives, bytes: o.Bytes, sum: o.Sum, marks: o.Marks})
@@ -265,6 +293,8 @@ type task struct {
 	Scans []scan
 	Runs  []run
 	By    string // see schema.Identity
+	// Alone says that there is only one worker, which will train on all that it decodes.
+	Alone bool
 }
 
 // scan is the bytes [Lo, Hi) of a file, or the Whole of it.
@@ -288,6 +318,7 @@ type result struct {
 	Findings [len(schema.SplitNames)]findings
 	Values   []valueFacts // by field
 	Numbers  numberFacts
+	Counted  map[string]*fileCensus
 	Seen     []bool // see source.Seen
 	// Fault is in a file of FaultSplit.
 	Fault      *fault.InputError

@@ -23,10 +23,17 @@ type Round struct {
 
 // passState is what the rounds so far have found.
 type passState struct {
-	Key, By  string
-	Pieces   int
-	Decoding bool
-	Files    []struct{ Layout *source.Layout }
+	Key, By         string
+	Pieces          int
+	Decoding, Alone bool
+	Files           []struct{ Layout *source.Layout }
+}
+
+func (st *passState) habits() (all []source.Habits) {
+	for _, f := range st.Files {
+		all = append(all, f.Layout.Habits)
+	}
+	return all
 }
 
 const (
@@ -83,7 +90,7 @@ func (p *Pass) begin(workers int, by string) (Round, error) {
 	}
 	total := p.bytes()
 	each := min(max(total/int64(workers)/pieceBytes, 1), piecesEach, int64(max(1, piecesMax/workers)))
-	st := &passState{Key: p.key, By: by, Pieces: workers * int(each), Files: make([]struct{ Layout *source.Layout }, len(p.files))}
+	st := &passState{Key: p.key, By: by, Alone: workers == 1, Pieces: workers * int(each), Files: make([]struct{ Layout *source.Layout }, len(p.files))}
 	tasks := make([]task, st.Pieces)
 	size := (total + int64(st.Pieces)) / int64(st.Pieces)
 	var before int64
@@ -102,7 +109,7 @@ func (p *Pass) begin(workers int, by string) (Round, error) {
 func round(st *passState, tasks []task) Round {
 	r := Round{State: encodeGob(st)}
 	for _, t := range tasks {
-		if t.By = st.By; len(t.Scans)+len(t.Runs) > 0 {
+		if t.By, t.Alone = st.By, st.Alone; len(t.Scans)+len(t.Runs) > 0 {
 			r.Pieces = append(r.Pieces, encodeGob(t))
 		}
 	}
@@ -141,7 +148,7 @@ func (p *Pass) scanned(st *passState, found []*result) (Round, error) {
 		return round(st, tasks), nil
 	}
 	if slices.Max(records[:]) <= p.set.windowRows {
-		return Round{Index: encodeGob(index{Small: true})}, nil
+		return Round{Index: encodeGob(index{Small: true, Habits: st.habits()})}, nil
 	}
 	st.Decoding = true
 	var before int
@@ -168,10 +175,10 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 	if err := s.readVectors(ctx, p.data); err != nil {
 		return Round{}, err
 	}
-	x := index{Key: st.Key, By: st.By}
+	counted := newCensuses()
+	x := index{Key: st.Key, By: st.By, Habits: st.habits(), Counted: counted.files}
 	sources := map[string][]source.Source{}
 	for i, f := range p.files {
-		x.Habits = append(x.Habits, st.Files[i].Layout.Habits)
 		f.Follow(x.Habits[i])
 		for split, name := range schema.SplitNames {
 			if split == f.split || f.split == 0 && s.schema.HeldOut(name) {
@@ -182,6 +189,9 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 	seen := make([]bool, 1+len(s.schema.Columns))
 	for _, r := range found {
 		x.Units = append(x.Units, r.Units...)
+		for file, c := range r.Counted {
+			counted.merge(file, c)
+		}
 		s.vocabulary.merge(r.Values)
 		s.vocabulary.numbers.merge(&r.Numbers)
 		for c, is := range r.Seen {

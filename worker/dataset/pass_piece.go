@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -28,6 +30,12 @@ func (p *Pass) Piece(ctx context.Context, piece []byte) (found []byte, failed bo
 	}
 	r := &result{Key: p.key}
 	p.set.schema.Identity.By = t.By
+	if t.Alone && !slices.ContainsFunc(p.files, passFile.remote) {
+		p.kept.Reset(0) // the page cache has the text, so the memory goes to decoded records
+		if len(t.Scans) > 0 {
+			p.decoded.room, p.decoded.bySum = p.set.cache.capacity, map[xxh3.Uint128]*block.Block{}
+		}
+	}
 	if len(t.Runs) > 0 {
 		failed, err = p.decodeRuns(ctx, t.Runs, r)
 	} else {
@@ -37,6 +45,23 @@ func (p *Pass) Piece(ctx context.Context, piece []byte) (found []byte, failed bo
 		r.Fault, failed, err = (*fault.InputError)(bad), true, nil
 	}
 	return encodeGob(r), failed, err
+}
+
+func (f passFile) remote() bool { return f.found != nil && f.found.Remote() }
+
+// decodedBlocks are those that training need not decode again.
+type decodedBlocks struct {
+	mu    sync.Mutex // guards what follows during a piece
+	room  int64
+	bySum map[xxh3.Uint128]*block.Block
+}
+
+func (d *decodedBlocks) offer(b *block.Block, sum xxh3.Uint128) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if b.Bytes() <= d.room {
+		d.room, d.bySum[sum] = d.room-b.Bytes(), b
+	}
 }
 
 // scansAtOnce is how many files a piece opens at a time. Most of that is waiting for a store.
@@ -90,13 +115,13 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 	for _, run := range runs {
 		p.files[run.File].Follow(run.Habits)
 	}
-	values := newSampledVocabulary(p.set)
+	values, counted := newSampledVocabulary(p.set), newCensuses()
 	decoders, errs := make([]*runDecoder, groups), make([]error, groups)
 	var failed atomic.Int64 // a group that has
 	failed.Store(int64(groups))
 	var all sync.WaitGroup
 	for g := range groups {
-		d := &runDecoder{pass: p, values: values, wanted: func() bool { return failed.Load() >= int64(g) }}
+		d := &runDecoder{pass: p, values: values, counted: counted, wanted: func() bool { return failed.Load() >= int64(g) }}
 		decoders[g] = d
 		all.Go(func() {
 			for _, run := range runs[g*len(runs)/groups : (g+1)*len(runs)/groups] {
@@ -130,6 +155,7 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 			read = append(read, src)
 		}
 	}
+	r.Counted = counted.files
 	r.Values, r.Numbers, r.Seen = values.facts(), values.numbers.numberFacts, source.Seen(slices.Compact(read), p.set.schema)
 	return false, nil
 }
@@ -138,6 +164,7 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 type runDecoder struct {
 	pass     *Pass
 	values   *vocabulary
+	counted  *censuses
 	wanted   func() bool
 	split    int // of the last run
 	units    []unitEntry
@@ -175,7 +202,10 @@ func (d *runDecoder) run(ctx context.Context, r run) error {
 			encoders[i].Begin(schema.SplitNames[split], number, u.Records)
 		}
 		number, e.Surveys = number+1, true
-		entry := unitEntry{File: r.File, Line: u.Line, Records: u.Records, Lo: u.Lo, Hi: u.Hi, Torn: u.Torn}
+		if file.split == 0 && file.found != nil && r.Records >= countedRecordsMin {
+			e.Census = new(encode.Census)
+		}
+		entry := entryOf(u, r.File, 0)
 		var found findings
 		err := encodeUnit(ctx, e, u, func(e *encode.Encoder, faults []fault.Record, records *cells.Records) {
 			found.take(e, records)
@@ -186,6 +216,10 @@ func (d *runDecoder) run(ctx context.Context, r run) error {
 		}
 		for i, split := range splits {
 			entry.Of = append(entry.Of, d.portion(split, encoders[i].Out.Block()))
+		}
+		if e.Census != nil {
+			entry.Counted = e.Census.Rows
+			d.counted.add(file.Name(), e.Census, u.Records, r.Records)
 		}
 		d.units = append(d.units, entry)
 		d.findings[file.split].add(&found)
@@ -202,5 +236,6 @@ func (d *runDecoder) portion(split int, b *block.Block) unitPortion {
 	if split == 0 {
 		o.Marks = b.Marks()
 	}
+	d.pass.decoded.offer(b, o.Sum)
 	return o
 }

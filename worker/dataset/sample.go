@@ -25,6 +25,9 @@ const (
 
 // Sampler draws records from the splits of a job that has been trained. Unlike Open, it decodes only what it needs.
 type Sampler struct {
+	// Inventory may be set before the first sample.
+	Inventory Inventory
+
 	set   *Set
 	data  job.Data
 	units map[string][]*source.Unit // by the split whose files they are
@@ -40,7 +43,7 @@ func NewSampler(d job.Data) (*Sampler, error) {
 	if err := s.fit(nil); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	return &Sampler{s, d, map[string][]*source.Unit{}}, nil
+	return &Sampler{set: s, data: d, units: map[string][]*source.Unit{}}, nil
 }
 
 // Close lets go of the files. Samples stay usable.
@@ -64,6 +67,10 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	for _, u := range units {
 		records += int64(u.Records)
 	}
+	fields := len(s.set.schema.Fields)
+	for min(rows, want)*int64(fields) > sampleValues {
+		want = min(rows, want) / 2
+	}
 	share := 1.0
 	if rows > want {
 		share = float64(want) / float64(min(rows, records))
@@ -72,7 +79,8 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	keep := share * float64(len(units)) / float64(taken)
 
 	out := &Sample{set: s.set, Whole: rows <= want}
-	block.Reset(&out.raw, 0, len(s.set.schema.Fields))
+	block.Reset(&out.raw, int(min(rows, want+want/16)), fields)
+	out.raw.N = 0
 	for i := range taken {
 		at := (2*i + 1) * len(units) / (2 * taken)
 		b, err := s.set.load(ctx, &unit{Unit: units[at], split: split, number: at}, func(*encode.Encoder, []fault.Record, *cells.Records) {})
@@ -124,7 +132,7 @@ func (s *Sampler) unitsOf(ctx context.Context, split string, some bool) (all []*
 		}
 	}
 	for _, src := range sources[split] {
-		units, err := src.Scan(ctx)
+		units, err := s.Inventory.scan(ctx, src)
 		if err != nil {
 			return nil, err
 		}
@@ -161,6 +169,18 @@ func (s *Sample) lead(field int) int {
 		}
 	}
 	return field
+}
+
+// All is Batch of all records. The result must not be changed.
+func (s *Sample) All() *Batch {
+	if s.set.derived == nil && len(s.raw.Targets)+len(s.raw.Dense) == 0 {
+		return (*Batch)(&s.raw)
+	}
+	rows := make([]int, s.raw.N)
+	for r := range rows {
+		rows[r] = r
+	}
+	return s.Batch(rows)
 }
 
 // Batch returns some of the records as the model sees them.

@@ -20,9 +20,11 @@ const scoringCacheBytes = 64 << 20
 // no label, weight or group; see Labelled. Records of weight 0 are kept.
 func OpenScoring(ctx context.Context, d job.Data, split string, log *slog.Logger) (*Set, error) {
 	if d.ChoosesIdentity() && d.Identity.Chosen == "" { // the job has not been trained
-		return choosingIdentity(d, func(d job.Data) (*Set, error) { return openScoring(ctx, d, split, log, nil, true) })
+		return choosingIdentity(d, func(d job.Data) (*Set, error) {
+			return openScoring(ctx, d, split, log, func(s *Set) { s.chooses = true })
+		})
 	}
-	return openScoring(ctx, d, split, log, nil, false)
+	return openScoring(ctx, d, split, log, func(*Set) {})
 }
 
 // visitRows is the most records that VisitTest shows at a time. They stay in the processor's cache.
@@ -31,7 +33,7 @@ const visitRows = 128
 // VisitTest is OpenScoring of the test split for a caller that needs every record once, and only a few later. It shows the
 // records to visit as they are checked, in any order and on several goroutines at once. visit must not keep the batch.
 func VisitTest(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, error) {
-	return openScoring(ctx, d, "test", log, visit, false)
+	return openScoring(ctx, d, "test", log, func(s *Set) { s.visit, s.glanced = visit, true })
 }
 
 // show hands the records of a block to the set's visitor.
@@ -53,7 +55,7 @@ func (s *Set) show(b *block.Block) error {
 	return nil
 }
 
-func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger, visit func(*Batch), chooses bool) (*Set, error) {
+func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger, configure func(*Set)) (*Set, error) {
 	if !slices.Contains(schema.SplitNames[:], split) {
 		return nil, &InputError{Msg: fault.Unknown("split", split, schema.SplitNames[:])}
 	}
@@ -89,7 +91,7 @@ func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	if err != nil {
 		return nil, err
 	}
-	s.visit, s.chooses = visit, chooses
+	configure(s)
 	if len(sources[split]) == 0 {
 		err = noSplit(split)
 	} else if split != "train" {
@@ -98,7 +100,7 @@ func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	if err == nil {
 		err = s.index(ctx, split, sources[split], d.MaxBadRecords)
 	}
-	if err == nil {
+	if err == nil && !s.recalled {
 		err = s.noteAbsent(sources[split])
 	}
 	if err == nil && split == "train" {

@@ -23,9 +23,14 @@ var errFound = errors.New("found")
 // the files: what stands beside the rows of OpenScoring. A missing value is empty; the
 // slice is reused.
 func Texts(ctx context.Context, d job.Data, columns []string) iter.Seq2[[]string, error] {
+	return Inventory{}.Texts(ctx, d, columns)
+}
+
+// Texts is that of the package.
+func (v Inventory) Texts(ctx context.Context, d job.Data, columns []string) iter.Seq2[[]string, error] {
 	return func(yield func([]string, error) bool) {
 		row := make([]string, len(columns))
-		for batch, err := range columnBatches(ctx, d, columns, func(*Set, []source.Source) {}) {
+		for batch, err := range v.columnBatches(ctx, d, columns, func(*Set, []source.Source) {}) {
 			if err != nil {
 				yield(nil, err)
 				return
@@ -43,7 +48,7 @@ func Texts(ctx context.Context, d job.Data, columns []string) iter.Seq2[[]string
 }
 
 // columnBatches reads columns of the test files of d, some records at a time. It calls opened before the first ones.
-func columnBatches(ctx context.Context, d job.Data, columns []string, opened func(*Set, []source.Source)) iter.Seq2[[]arrow.Array, error] {
+func (v Inventory) columnBatches(ctx context.Context, d job.Data, columns []string, opened func(*Set, []source.Source)) iter.Seq2[[]arrow.Array, error] {
 	return func(yield func([]arrow.Array, error) bool) {
 		in := source.NewFiles(slog.New(slog.DiscardHandler))
 		defer in.Close() // read only
@@ -73,7 +78,11 @@ func columnBatches(ctx context.Context, d job.Data, columns []string, opened fun
 			return nil
 		}
 		for _, src := range sources {
-			if err := source.ReadAll(ctx, src, deliver); err != nil {
+			units, err := v.scan(ctx, src)
+			if err == nil {
+				err = source.LoadAll(ctx, units, deliver)
+			}
+			if err != nil {
 				if !errors.Is(err, errFound) {
 					yield(nil, err)
 				}

@@ -93,7 +93,7 @@ func (m *Model) explain(ctx context.Context, a *export.Artifact) error {
 	}
 	trained.Spec.Data.Root, trained.Spec.Data.CacheBytes = m.Job.Spec.Data.Root, m.Job.Spec.Data.CacheBytes
 	r := m.Result
-	return cmp.Or(r.CountKept(ctx, m.Job, a, trained), explain.AddSegments(ctx, r, a, trained), explain.Add(ctx, r, m.Job, a, trained))
+	return cmp.Or(r.CountKept(ctx, m.Job, a, trained), explain.Add(ctx, r, m.Job, a, trained))
 }
 
 // Unexplained adds a warning with the reason why the explanation is incomplete, unless that is nil.

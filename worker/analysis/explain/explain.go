@@ -1,6 +1,6 @@
 // Package explain adds to the result of a run what tells whether its model is any good, and why: the scores of a logistic
-// regression on the same fields, and the importance of every column. Both take a bounded sample of the data, and read only
-// the model's rows that the sample needs.
+// regression on the same fields, the importance of every column, and the miscalibrated segments. All take a bounded sample
+// of the data, and read only the model's rows that the sample needs.
 package explain
 
 import (
@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
@@ -24,34 +25,67 @@ const (
 	trainMin, trainMax = 30_000, 500_000
 	// scoredRecords is the most records of a split on which the models are compared.
 	scoredRecords = 200_000
+	// To find held-out records, the others must be decoded, too. At most a decodedShare of the trained samples are, unless that
+	// is less than decodedMin or yields less than heldMin.
+	decodedShare, decodedMin, heldMin = 8, 300_000, 20_000
 )
 
 // Add explains the result of the job j with its exported model, whose job says where the data are. It needs a validation or a test split.
-func Add(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, trained *job.Job) (err error) {
+func Add(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, trained *job.Job) error {
+	if j.Spec.Data.Retrieval() != nil || r.Splits["valid"]+r.Splits["test"] == 0 { // the baseline of retrieval is popularity
+		return nil
+	}
+	data, err := dataset.NewSampler(trained.Spec.Data)
+	if err != nil {
+		return err
+	}
+	data.Inventory = dataset.FindInventory(ctx, j.Spec.Data, client.Build())
+	s := &samples{data, r.Splits, trained.Spec.Data.Holdout, map[string]*dataset.Sample{}, int64(math.Round(r.SamplesPerSecond * r.TrainSeconds))}
+	if j.Spec.From != nil {
+		s.work = int64(r.Splits["train"])
+	}
+	return errors.Join(cmp.Or(addSegments(ctx, r, a, trained, s), compare(ctx, r, j, a, trained, s)), data.Close())
+}
+
+// samples draws from the data of a result.
+type samples struct {
+	*dataset.Sampler
+	rows    map[string]uint64
+	holdout *job.Holdout
+	drawn   map[string]*dataset.Sample
+	// work is how many samples were trained on.
+	work int64
+}
+
+// held returns the sample of the validation or the test split.
+func (s *samples) held(ctx context.Context, split string) (_ *dataset.Sample, err error) {
+	rows, want := int64(s.rows[split]), int64(scoredRecords)
+	if split == "valid" && s.holdout.Validates() || split == "test" && s.holdout.Tests() {
+		share := float64(rows) / float64(s.rows["train"]+s.rows[split])
+		want = min(want, max(heldMin, int64(share*float64(max(decodedMin, s.work/decodedShare)))))
+	}
+	if s.drawn[split] == nil {
+		s.drawn[split], err = s.Sample(ctx, split, rows, want)
+	}
+	return s.drawn[split], err
+}
+
+// compare adds the feature importance and the linear baseline.
+func compare(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, trained *job.Job, data *samples) (err error) {
 	splits := slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Metrics[split]; return !ok || !q.Informative() })
-	if len(splits) == 0 || j.Spec.Data.Retrieval() != nil { // whose baseline is popularity
+	if len(splits) == 0 {
 		return nil
 	}
 	m, err := probe.Open(a, trained)
 	if err != nil {
 		return err
 	}
-	d := trained.Spec.Data
-	data, err := dataset.NewSampler(d)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, data.Close()) }()
-
+	d, work := trained.Spec.Data, data.work
 	held := map[string]*dataset.Sample{}
 	for _, split := range splits {
-		if held[split], err = data.Sample(ctx, split, int64(r.Splits[split]), scoredRecords); err != nil {
+		if held[split], err = data.held(ctx, split); err != nil {
 			return err
 		}
-	}
-	work := int64(math.Round(r.SamplesPerSecond * r.TrainSeconds)) // the samples that were trained on
-	if j.Spec.From != nil {
-		work = int64(r.Splits["train"])
 	}
 	// The baseline uses one core, so the two go side by side.
 	measured := make(chan error)
@@ -77,11 +111,11 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 	if !bothLabels(train.Labels()) {
 		return nil
 	}
-	l := newBaseline(train.Batch(first(len(train.Labels()))))
+	l := newBaseline(train.All())
 	scorers := map[string]func() eval.Result{}
 	for split, s := range held {
 		if bothLabels(s.Labels()) {
-			scorers[split] = l.scorer(s.Batch(first(len(s.Labels()))))
+			scorers[split] = l.scorer(s.All())
 		}
 	}
 	penalty, err := l.fit(ctx, scorers["valid"])

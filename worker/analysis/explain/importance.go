@@ -16,7 +16,7 @@ const (
 	// Every column costs one scoring of between so many records.
 	permutedMin, permutedMax = 200, 20_000
 	// workShare is how many samples were trained on for each that is scored here. Scoring one takes a small part of the time of training on it.
-	workShare = 4
+	workShare = 12
 )
 
 // importance measures how much worse the model is when a column has the values of other records. work is how many samples it was

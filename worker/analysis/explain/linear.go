@@ -22,23 +22,53 @@ const (
 	stepsMax, settled = 16, 1e-3
 )
 
-// baseline is a logistic regression with one weight per key.
+// baseline is a logistic regression with one weight per key. Unknown keys have the first one, which stays 0.
 type baseline struct {
 	*linear.Regression
-	feature       map[shard.Key]int32
+	feature       numbering
 	keys, ones    linear.Features
 	weights, bias []float32
 }
 
-func newBaseline(b *dataset.Batch) *baseline {
-	l, codes := &baseline{feature: map[shard.Key]int32{}}, make([]int32, len(b.Keys))
-	for i, k := range b.Keys {
-		f, ok := l.feature[k]
-		if !ok {
-			f = int32(len(l.feature))
-			l.feature[k] = f
+// numbering numbers keys from 1. It is several times as fast as a map, because keys are hashes already.
+type numbering struct {
+	slots []numbered // at most half full
+	n     int
+}
+
+type numbered struct {
+	key    shard.Key
+	number int32 // 0 in a free slot
+}
+
+func (m *numbering) find(k shard.Key) *numbered {
+	for at := int(k); ; at++ {
+		if s := &m.slots[at&(len(m.slots)-1)]; s.key == k || s.number == 0 {
+			return s
 		}
-		codes[i] = f
+	}
+}
+
+func (m *numbering) add(k shard.Key) int32 {
+	if m.n++; 2*m.n > len(m.slots) {
+		before := m.slots
+		m.slots = make([]numbered, 4*len(before))
+		for _, s := range before {
+			if s.number != 0 {
+				*m.find(s.key) = s
+			}
+		}
+	}
+	*m.find(k) = numbered{k, int32(m.n)}
+	return int32(m.n)
+}
+
+func newBaseline(b *dataset.Batch) *baseline {
+	l, codes := &baseline{feature: numbering{slots: make([]numbered, 1<<10)}}, make([]int32, len(b.Keys))
+	for i, k := range b.Keys {
+		if codes[i] = l.feature.find(k).number; codes[i] == 0 {
+			codes[i] = l.feature.add(k)
+		}
 	}
 	var positives, total float64
 	starts, counts := make([]int32, b.N+1), make([]float32, b.N)
@@ -48,7 +78,7 @@ func newBaseline(b *dataset.Batch) *baseline {
 	for r := range counts { // with a mean of 1, as the penalties expect
 		counts[r] = float32(float64(b.Weight(r)) * float64(b.N) / max(total, 1e-30))
 	}
-	l.keys, l.weights = linear.NewFeatures(len(l.feature), codes, starts, b.Weights), make([]float32, len(l.feature))
+	l.keys, l.weights = linear.NewFeatures(l.feature.n+1, codes, starts, b.Weights), make([]float32, l.feature.n+1)
 	l.ones, l.bias = linear.NewFeatures(1, make([]int32, b.N), nil, nil), []float32{float32(kernel.Ln(positives / (float64(b.N) - positives)))}
 	l.Regression = linear.New(linear.Target{Labels: b.Labels, Weights: counts}, l.bias[0], nil)
 	return l
@@ -89,14 +119,11 @@ func (l *baseline) fit(ctx context.Context, valid func() eval.Result) (penalty f
 
 func sigmoid(z float64) float64 { return 1 / (1 + kernel.Exp64(-min(max(z, -30), 30))) }
 
-// scorer returns a function that scores records with the weights of that moment. It sets the values of unknown keys to 0.
+// scorer returns a function that scores records with the weights of that moment.
 func (l *baseline) scorer(b *dataset.Batch) func() eval.Result {
 	codes := make([]int32, len(b.Keys))
 	for i, k := range b.Keys {
-		f, known := l.feature[k]
-		if codes[i] = f; !known {
-			b.Weights[i] = 0
-		}
+		codes[i] = l.feature.find(k).number
 	}
 	return func() eval.Result {
 		all := &eval.Accumulator{}

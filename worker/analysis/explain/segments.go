@@ -3,19 +3,19 @@ package explain
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"runtime"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
@@ -29,8 +29,8 @@ const (
 	valuesWatched = 1000
 	// namingRecords is in how many records the texts of values are looked for.
 	namingRecords = 50_000
-	// rereadMax is how many records a run reads again for the segments of its report.
-	rereadMax = 3_000_000
+	// The segments of a report are measured on one record for so many trained samples, and on at least segmentedMin.
+	segmentedShare, segmentedMin = 32, 50_000
 )
 
 // Segments finds the groups of records on which a model is miscalibrated.
@@ -38,8 +38,9 @@ type Segments struct {
 	Data  job.Data
 	Split string
 	// Unknown must see each batch before Add does.
-	Unknown *trainer.Unknown
-	fields  []tallies
+	Unknown   *trainer.Unknown
+	fields    []tallies
+	inventory dataset.Inventory
 }
 
 // tallies has the means of one categorical field: by value, and of all values without a row.
@@ -137,7 +138,7 @@ func (g *Segments) textOf(ctx context.Context, f job.Field, key shard.Key, other
 	}
 	var read dataset.Records
 	left := namingRecords
-	for row, err := range dataset.Texts(ctx, d, []string{f.Column}) {
+	for row, err := range g.inventory.Texts(ctx, d, []string{f.Column}) {
 		if left--; err != nil || left < 0 {
 			break // the name is a comfort: a record that the job may skip must not fail the scores
 		}
@@ -152,43 +153,38 @@ func (g *Segments) textOf(ctx context.Context, f job.Field, key shard.Key, other
 	return otherwise, nil
 }
 
-// AddSegments adds the calibration by segment to a result. j is the job of the exported model.
-func AddSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *job.Job) (err error) {
+// addSegments adds the calibration by segment to a result. j is the job of the exported model.
+func addSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *job.Job, data *samples) error {
 	if r.Calibration == nil || !j.Head().Plain {
 		return nil
 	}
 	split := r.Calibration.Split
-	reread := r.Splits[split]
-	if j.Spec.Data.Holdout != nil {
-		reread += r.Splits["train"]
-	}
-	if reread > rereadMax {
-		return nil // the report names the command
-	}
-	data, err := dataset.OpenScoring(ctx, j.Spec.Data, split, slog.New(slog.DiscardHandler))
+	sample, err := data.held(ctx, split)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, data.Close()) }()
 	gemm.SetThreads(runtime.GOMAXPROCS(0))
 	scorer, err := artifact.Single(a, j).Scorer()
 	if err != nil {
 		return err
 	}
-	g := Segments{Data: j.Spec.Data, Split: split}
+	g := Segments{Data: j.Spec.Data, Split: split, inventory: data.Inventory}
 	if g.Unknown, err = trainer.NewUnknown(j, split, a.Has); err != nil {
 		return err
 	}
-	records, _ := data.Split(split) // OpenScoring has opened it
-	err = scorer.Scan(ctx, records, 0, records.Rows(), func(_ int64, scores []float32, b *dataset.Batch) error {
-		err := g.Unknown.Add(b)
-		if err == nil {
-			g.Add(scores, b)
-		}
-		return err
-	})
-	if err == nil {
-		r.Calibration.Segments, err = g.Worst(ctx, r.Metrics[split].Samples)
+	rows := make([]int, min(len(sample.Labels()), max(segmentedMin, int(data.work/segmentedShare))))
+	for i := range rows {
+		rows[i] = int(random.Permute(0, uint64(len(sample.Labels())), uint64(i)))
 	}
+	slices.Sort(rows)
+	for some := range slices.Chunk(rows, probe.PieceRows) {
+		b := sample.Batch(some)
+		scores, err := scorer.Score(ctx, &dataset.Records{Batch: *b})
+		if err = cmp.Or(err, g.Unknown.Add(b)); err != nil {
+			return err
+		}
+		g.Add(scores, b)
+	}
+	r.Calibration.Segments, err = g.Worst(ctx, uint64(len(rows)))
 	return err
 }

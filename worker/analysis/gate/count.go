@@ -1,138 +1,109 @@
 package gate
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	network "github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// counts are what is measured on all records of a file. They do not depend on the order of the records.
-type counts struct {
-	fields []job.Field
-	dense  []job.DenseInput
-	absent []shard.Key
-
-	mu              sync.Mutex // guards what follows
-	records, digest uint64
-	totals
-	tasks []labelCounts
-	// sampled are the hashes that were small when they came.
-	sampled []uint64
-}
-
-// The sums of a file. The last are those of the records that lack each field, and then each dense input.
-const (
-	ofRecords = iota
-	ofOnes
-	ofMissing
-)
-
-func newCounts(d job.Data, h history) *counts {
-	fields := d.ResolvedFields()
-	c := &counts{fields: fields, dense: d.Dense, absent: missingKeys(fields), totals: make(totals, ofMissing+len(fields)+len(d.Dense))}
+// count opens the test file of d, and fills in what is measured on all of its records. The first pass has counted everything
+// but classes and numeric labels, whose statistics depend on what is fitted and on the recent files.
+func count(ctx context.Context, known dataset.Inventory, d job.Data, h history, to *report.FileStats) (*dataset.Set, error) {
+	var tasks []labelCounts
 	for _, t := range d.Tasks {
-		c.tasks = append(c.tasks, newLabelCounts(t, h))
+		tasks = append(tasks, newLabelCounts(t, h))
 	}
-	return c
-}
-
-// small bounds the hashes of the records among which duplicates are counted, so that all copies of a record are in or out.
-func (c *counts) small() uint64 { return math.MaxUint64 / (1 + c.records/sampleRecords) }
-
-// add counts a batch. Several goroutines may call it.
-func (c *counts) add(b *dataset.Batch) {
-	hashes, s := make([]uint64, b.N), make([]sums, len(c.totals))
-	for r, label := range b.Labels {
-		if len(c.tasks) > 0 { // as in the digests of older records
-			label = c.tasks[0].Binarized(b.Truth(r, r+1)[0])
-		}
-		if s[ofRecords].count(float64(b.Weight(r))); label == 1 {
-			s[ofOnes].count(float64(b.Weight(r)))
-			hashes[r] = 1
-		}
-	}
-	for f := range c.fields {
-		s[ofMissing+f] = hashField(hashes, b, f, c.absent[f])
-	}
-	c.hashNumbers(hashes, b, s[ofMissing+len(c.fields):])
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.totals.add(s)
-	for k := range c.tasks {
-		c.tasks[k].add(b, k)
-	}
-	small := c.small()
-	for r, hash := range hashes {
-		if b.Weight(r) == 0 {
-			continue
-		}
-		if c.records, c.digest = c.records+1, c.digest+hash; len(b.RawNumbers) > 0 {
-			hash = random.Word(hash, b.RawNumbers[r])
-		}
-		if hash <= small {
-			c.sampled = append(c.sampled, hash)
-		}
-	}
-}
-
-// hashNumbers is hashField for the labels of the tasks and for the dense inputs.
-func (c *counts) hashNumbers(hashes []uint64, b *dataset.Batch, missing []sums) {
-	for r := range hashes {
-		dense := b.DenseOf(r, r+1)
-		for _, numbers := range [][]float32{b.Truth(r, r+1)[:len(c.tasks)], dense} {
-			for _, x := range numbers {
-				hashes[r] = random.Word(hashes[r], uint64(math.Float32bits(x)))
+	var visit func(*dataset.Batch)
+	if slices.ContainsFunc(d.Tasks, func(t job.Task) bool { return t.Type == network.Regression || t.Type == network.Multiclass }) {
+		var mu sync.Mutex
+		visit = func(b *dataset.Batch) {
+			mu.Lock()
+			defer mu.Unlock()
+			for k := range tasks {
+				tasks[k].add(b, k)
 			}
 		}
-		for k, in := range c.dense {
-			if !slices.ContainsFunc(dense[:in.Size], func(x float32) bool { return x != 0 }) { // as a missing one is
-				missing[k].count(float64(b.Weight(r)))
-			}
-			dense = dense[in.Size:]
-		}
 	}
+	data, c, err := known.Count(ctx, d, unlogged, visit)
+	if err != nil {
+		return nil, err
+	}
+	for k := 0; k < len(tasks) && visit == nil; k++ {
+		tasks[k].labels = int64(c.Tasks[k].Labels.Records)
+		tasks[k].totals.add([]sums{ofLabels: sumsOf(c.Tasks[k].Labels), ofPositives: sumsOf(c.Tasks[k].Positives)})
+	}
+	setCounts(to, d, c, tasks)
+	return data, nil
 }
 
-// hashField mixes a field into the hash of every record, and counts the records that lack it. Going field by field lets
-// the processor work on many hashes at once.
-func hashField(hashes []uint64, b *dataset.Batch, entry int, absent shard.Key) (missing sums) {
-	keys, weights, offsets := b.Keys, b.Weights[:len(b.Keys)], b.Offsets
-	for r, hash := range hashes {
-		lo, hi := int(offsets[entry]), int(offsets[entry+1])
-		if keys[lo] == absent {
-			missing.count(float64(b.Weight(r)))
-		}
-		for i := lo; i < hi; i++ {
-			hash = random.Word(hash^uint64(keys[i]), uint64(math.Float32bits(weights[i])))
-		}
-		hashes[r], entry = hash, entry+b.Fields
-	}
-	return missing
-}
+func sumsOf(t dataset.Tally) sums { return sums{0: t.Weight, 3: t.Squares} }
 
-func (c *counts) report(to *report.FileStats) {
-	all := c.at(ofRecords)
-	to.Records, to.Weight, to.Size, to.Digest = int64(c.records), all.weight(), all.size(), fmt.Sprintf("%016x", c.digest)
-	rate := c.at(ofOnes).shareOf(all)
-	to.LabelRate, to.LabelRateSize = rate.Mean, rate.Size
-	sampled := slices.DeleteFunc(c.sampled, func(hash uint64) bool { return hash > c.small() })
-	slices.Sort(sampled)
-	to.Duplicates = float64(len(sampled)-len(slices.Compact(sampled))) / float64(max(len(sampled), 1))
-	to.Missing = map[string]float64{}
-	for f, field := range c.fields {
-		to.Missing[field.Name] = c.at(ofMissing + f).shareOf(all).Mean
+func setCounts(to *report.FileStats, d job.Data, c *dataset.Counts, tasks []labelCounts) {
+	all, positives := sumsOf(c.All), sumsOf(c.Positives)
+	if len(tasks) > 0 {
+		positives = tasks[0].at(ofPositives)
 	}
-	for k, in := range c.dense {
-		to.Missing[in.Name] = c.at(ofMissing + len(c.fields) + k).shareOf(all).Mean
+	to.Records, to.Weight, to.Size, to.Duplicates = int64(c.All.Records), all.weight(), all.size(), c.Duplicates
+	to.Digest, to.DigestVersion = fmt.Sprintf("%016x", c.Digest), digestVersion
+	rate := positives.shareOf(all)
+	to.LabelRate, to.LabelRateSize, to.Missing = rate.Mean, rate.Size, map[string]float64{}
+	for _, f := range d.ResolvedFields() {
+		to.Missing[f.Name] = 0 // a cross always has a value
 	}
-	for _, t := range c.tasks {
+	for name, missing := range c.Missing {
+		to.Missing[name] = sumsOf(missing).shareOf(all).Mean
+	}
+	for _, t := range tasks {
 		to.Tasks, to.Missing[t.Name] = append(to.Tasks, t.report()), 1-t.at(ofLabels).shareOf(all).Mean
 	}
+}
+
+// digestVersion is that of dataset.Counts. Digests without a version are of the records after their transforms.
+const digestVersion = 2
+
+// matchOldDigest gives the test file of d a digest without a version, if a recent file has that one. This takes a pass over
+// the file, so it is tried only if the two are alike in their records and labels.
+func matchOldDigest(ctx context.Context, d job.Data, recent []report.FileStats, of *report.FileStats) error {
+	alike := slices.DeleteFunc(slices.Clone(recent), func(f report.FileStats) bool {
+		f.Digest = of.Digest
+		return f.DigestVersion != 0 || f.Records != of.Records || !sameRecords(f, *of)
+	})
+	if len(alike) == 0 {
+		return nil
+	}
+	var sum atomic.Uint64
+	data, err := dataset.VisitTest(ctx, d, unlogged, func(b *dataset.Batch) {
+		for r := range b.N {
+			if b.Weight(r) > 0 {
+				sum.Add(oldHash(b, r, len(d.Tasks)))
+			}
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if old := fmt.Sprintf("%016x", sum.Load()); slices.ContainsFunc(alike, func(f report.FileStats) bool { return f.Digest == old }) {
+		of.Digest, of.DigestVersion = old, 0
+	}
+	return data.Close()
+}
+
+func oldHash(b *dataset.Batch, r, tasks int) uint64 {
+	hash := uint64(indicator(b.Labels[r] == 1))
+	for i := b.Offsets[r*b.Fields]; i < b.Offsets[(r+1)*b.Fields]; i++ {
+		hash = random.Word(hash^uint64(b.Keys[i]), uint64(math.Float32bits(b.Weights[i])))
+	}
+	for _, x := range slices.Concat(b.Truth(r, r+1)[:tasks], b.DenseOf(r, r+1)) {
+		hash = random.Word(hash, uint64(math.Float32bits(x)))
+	}
+	return hash
 }

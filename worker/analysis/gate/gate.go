@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -69,6 +70,9 @@ type examination struct {
 	// history has the recent files, including those of this job that have passed.
 	history history
 	recent  recentValues
+	// learned are the recent files from before this job.
+	learned   []report.FileStats
+	inventory dataset.Inventory
 	// fit is the AUC of a model from scratch on its first training file.
 	fit float64
 }
@@ -153,7 +157,8 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		return fault.Input(errors.New("its training files are gone"))
 	}
 	inOrder, begin := len(e.Parts) == len(files), 0
-	learned, repeated := slices.Clone(e.history.files), 0
+	e.learned, e.inventory = slices.Clone(e.history.files), dataset.FindInventory(ctx, e.Job.Spec.Data, client.Build())
+	repeated := 0
 	if measureOnly {
 		var bytes int64
 		for begin = len(files); begin > max(0, len(files)-window); begin-- {
@@ -174,7 +179,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 			return err
 		}
 		// A job may train on the last days again. Those have been checked, but something must be new.
-		if slices.ContainsFunc(learned, func(f report.FileStats) bool { return f.Name == m.Name && sameRecords(f, m.FileStats) }) {
+		if slices.ContainsFunc(e.learned, func(f report.FileStats) bool { return f.Name == m.Name && sameRecords(f, m.FileStats) }) {
 			if repeated++; repeated == len(files) {
 				e.fail(report.GateFailure{Check: job.CheckDuplicates, File: m.Name}, "the model was trained on it before, and the job has no new file")
 			}
@@ -205,7 +210,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		e.verdict.Files = append(e.verdict.Files, m.FileStats)
 	}
 	if e.current == nil {
-		if e.history.modelAUC = e.fit; begin == 0 { // a holdout takes another pass over all files
+		if e.history.modelAUC = e.fit; begin == 0 { // without an inventory, a holdout takes a scan of all files
 			return e.measureHeldOut(ctx)
 		}
 	}

@@ -81,15 +81,20 @@ func (m *measured) forgetAUC() {
 func (e *examination) measure(ctx context.Context, of job.Data, name string, score bool) (*measured, error) {
 	m := &measured{FileStats: report.FileStats{Name: Name(name)}}
 	d, by := asTest(of, name), cmp.Or(e.current, e.trained)
-	all := newCounts(d, e.history)
-	data, err := dataset.VisitTest(ctx, d, unlogged, all.add)
+	var known dataset.Inventory
+	if of.Weight == e.Job.Spec.Data.Weight { // the first pass has counted with the job's weights
+		known = e.inventory
+	}
+	data, err := count(ctx, known, d, e.history, &m.FileStats)
 	if empty := new(dataset.InputError); errors.As(err, &empty) && strings.HasPrefix(empty.Msg, dataset.NoRecords) {
 		return m, nil // a header alone, which training accepts beside other files
 	}
 	if err != nil {
 		return nil, err
 	}
-	all.report(&m.FileStats)
+	if err := matchOldDigest(ctx, d, e.learned, &m.FileStats); err != nil {
+		return nil, errors.Join(err, data.Close())
+	}
 	split, _ := data.Split("test")
 	raw, err := split.RawSample(ctx, sampleRecords/probe.PieceRows, probe.PieceRows)
 	if err != nil || m.Records == 0 {
@@ -125,8 +130,8 @@ func asTest(d job.Data, files ...string) job.Data {
 // unlogged is for reading data of which training has logged everything.
 var unlogged = slog.New(slog.DiscardHandler)
 
-func readSample(ctx context.Context, d job.Data, split string) (*probe.Records, error) {
-	data, err := dataset.OpenScoring(ctx, d, split, unlogged)
+func (e *examination) readSample(ctx context.Context, d job.Data, split string) (*probe.Records, error) {
+	data, err := e.inventory.OpenSome(ctx, d, split, sampleRecords, unlogged)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +159,7 @@ func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split s
 	if len(d.Catalog) == 0 {
 		d.Catalog = was.Catalog
 	}
-	own, err := readSample(ctx, d, split)
+	own, err := e.readSample(ctx, d, split)
 	if isInput(err) || err == nil && !sameLabels(own, sample) {
 		return nil, nil
 	}

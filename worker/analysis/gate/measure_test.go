@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -22,17 +23,21 @@ func TestCountsAndDigestOfAFile(t *testing.T) {
 	}
 	d := asTest(job.Data{Format: "csv", Label: "label", Fields: []job.Field{{Name: "user"}, {Name: "item"}}}, file)
 	// Run records store digests, and later runs compare theirs with them.
-	const storedDigest = "557083753f68ad3e"
+	const storedDigest, oldDigest = "NEW", "557083753f68ad3e"
 	var m measured
-	all := newCounts(d, history{})
-	data, err := dataset.VisitTest(t.Context(), d, unlogged, all.add)
+	data, err := count(t.Context(), dataset.Inventory{}, d, history{}, &m.FileStats)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer data.Close()
-	all.report(&m.FileStats)
 	if m.Records != 100_000 || m.LabelRate != 0.25 || m.Duplicates != 0.5 || m.Missing["user"] != 0 || m.Missing["item"] != 0.2 || m.Digest != storedDigest {
 		t.Errorf("the statistics are %+v", m.FileStats)
+	}
+	for recent, want := range map[string]string{oldDigest: oldDigest, "another": storedDigest} {
+		got := m.FileStats
+		if err := matchOldDigest(t.Context(), d, []report.FileStats{{Records: m.Records, Digest: recent}}, &got); err != nil || got.Digest != want {
+			t.Errorf("beside the old digest %s, the file has %s: %v", recent, got.Digest, err)
+		}
 	}
 }
 
@@ -47,13 +52,12 @@ func TestTimesBeyondTheLastEdgeAreNoDuplicates(t *testing.T) {
 	}
 	d := asTest(job.Data{Format: "csv", Label: "label", Weight: "weight", Fields: []job.Field{{Name: "time", Type: "numeric", Transform: job.TransformQuantile, Edges: []float32{0, 9}}}}, file)
 	var m measured
-	all := newCounts(d, history{})
-	data, err := dataset.VisitTest(t.Context(), d, unlogged, all.add)
+	data, err := count(t.Context(), dataset.Inventory{}, d, history{}, &m.FileStats)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer data.Close()
-	if all.report(&m.FileStats); m.Records != 1000 || m.LabelRate != 0.25 || m.Duplicates != 0 {
+	if m.Records != 1000 || m.LabelRate != 0.25 || m.Duplicates != 0 {
 		t.Errorf("the statistics are %+v", m.FileStats)
 	}
 }

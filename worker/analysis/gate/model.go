@@ -121,7 +121,7 @@ func (e *examination) measureHeldOut(ctx context.Context) error {
 	if len(d.Tasks) == 0 || e.retrieval || heldOutSplit(d) == "" {
 		return nil
 	}
-	sample, err := readSample(ctx, d, heldOutSplit(d))
+	sample, err := e.readSample(ctx, d, heldOutSplit(d))
 	if isInput(err) {
 		e.note("the held-out records are no reference for the next file: %v", err)
 		return nil
@@ -168,7 +168,7 @@ func (e *examination) compareModels(ctx context.Context) error {
 
 // compareOn compares the models on a split, if both can read it. name is what the verdict calls it.
 func (e *examination) compareOn(ctx context.Context, d job.Data, split, name string) error {
-	sample, err := readSample(ctx, d, split)
+	sample, err := e.readSample(ctx, d, split)
 	if err != nil {
 		return err
 	}

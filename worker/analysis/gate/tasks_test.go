@@ -131,9 +131,13 @@ func (w world) check(h *history, r *rand.Rand, n int, edits ...edit) []report.Ga
 	}
 	b.Labels, w.task.Name = b.Targets, "y"
 	j := &job.Job{Spec: job.Spec{Data: job.Data{Fields: []job.Field{{Name: "item"}}, Tasks: []job.Task{w.task.WithDefaults()}}}}
-	m, all, s := new(measured), newCounts(j.Spec.Data, *h), newScored(j.Head(), predictions, b.Targets, b.Samples)
-	all.add(b)
-	all.report(&m.FileStats)
+	m, labels, s := new(measured), newLabelCounts(j.Spec.Data.Tasks[0], *h), newScored(j.Head(), predictions, b.Targets, b.Samples)
+	labels.add(b, 0)
+	var all sums
+	for _, w := range b.Samples {
+		all.count(float64(w))
+	}
+	setCounts(&m.FileStats, j.Spec.Data, &dataset.Counts{Digest: rand.Uint64(), All: dataset.Tally{Records: float64(b.N), Weight: all[0], Squares: all[3]}}, []labelCounts{labels})
 	m.setCardinalities([]*dataset.Batch{b}, j.Spec.Data.Fields)
 	if m.First = len(h.files) == 0; m.First {
 		h.heldOut = s.lowerBounds()

@@ -38,6 +38,14 @@ func (c *Column) WriteOut() {
 	c.dict = nil
 }
 
+// key returns that of an occurrence.
+func (c *Column) key(at int) shard.Key {
+	if c.dict != nil {
+		return c.dict.col.Keys[c.codes[at]]
+	}
+	return c.Keys[at]
+}
+
 // weighed makes room for the weights of n rows.
 func (c *Column) weighed(n int) {
 	c.room = slices.Grow(c.room[:0], n)[:n]

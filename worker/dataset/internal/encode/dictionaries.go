@@ -23,6 +23,7 @@ type dictCache struct {
 	used   []int32
 	// repeats says that many entries have the same key.
 	repeats bool
+	mixed   []uint64 // memory of Column.addTo
 }
 
 // place returns the place of an entry that has none yet.

@@ -49,7 +49,9 @@ type Encoder struct {
 	// Surveys may be set after Begin. Sightings then has the good records of the record batch, of all splits.
 	Surveys   bool
 	Sightings []Sighting
-	Out       builder
+	// Census, if it is set after Begin, counts the records of all splits.
+	Census *Census
+	Out    builder
 	// Also are encoders that have begun the same unit for the splits that are held out of it. Encode fills their Out, too.
 	Also []*Encoder
 }
@@ -81,7 +83,7 @@ func (e *Encoder) Begin(split string, number, records int) {
 	for _, h := range e.helpers {
 		h.Begin("", number, records)
 	}
-	e.thin, e.Surveys = newThin(e.Schema, split, number), false
+	e.thin, e.Surveys, e.Census = newThin(e.Schema, split, number), false, nil
 	e.portion.begin(e.Schema, split, number)
 	e.identities = identities{hashes: e.identities.hashes, groups: e.identities.groups}
 }
@@ -119,6 +121,9 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 	}
 	for _, f := range e.Faults {
 		e.Bad[f.Row] = true
+	}
+	if e.Census != nil {
+		e.count(e.Census)
 	}
 	if err := e.identify(r.Rec); err != nil {
 		return nil, err

@@ -46,7 +46,7 @@ func (e *Encoder) identify(rec arrow.Record) error {
 	id.hashes = slices.Grow(id.hashes, len(e.Bad))[:len(e.Bad)]
 	clear(id.hashes)
 	for _, i := range of.Fields {
-		e.Cols[i].addTo(id.hashes, uint64(shard.NewHasher(e.Schema.Fields[i].Column)))
+		e.Cols[i].addTo(id.hashes, uint64(shard.NewHasher(e.Schema.Fields[i].Column)), 0)
 	}
 	for i, f := range slices.Concat(of.Others, of.Removed) {
 		c, err := e.unmodeled(1+i, f, rec)
@@ -57,7 +57,7 @@ func (e *Encoder) identify(rec arrow.Record) error {
 		if i >= len(of.Others) {
 			salt = uint64(shard.NewHasher(f.Column))
 		}
-		c.addTo(id.hashes, salt)
+		c.addTo(id.hashes, salt, 0)
 	}
 	for _, i := range of.Dense {
 		in := &e.Schema.Dense[i]
@@ -94,21 +94,28 @@ func (e *Encoder) unmodeled(i int, f *schema.Field, rec arrow.Record) (*Column, 
 	return &h.Cols[0], nil
 }
 
-// addTo adds a hash of each row's values. A sum does not depend on the order of the columns.
-func (c *Column) addTo(hashes []uint64, salt uint64) {
+// addTo adds a hash of each row's values. A sum does not depend on the order of the columns. The salt grows by step within a list.
+func (c *Column) addTo(hashes []uint64, salt, step uint64) {
+	if d := c.dict; d != nil && c.Weights == nil && len(d.col.Keys) <= len(hashes) {
+		mixed := d.mixed[:0]
+		for _, key := range d.col.Keys {
+			mixed = append(mixed, mix(salt+uint64(key), uint64(math.Float32bits(1))))
+		}
+		for r, code := range c.codes[:len(hashes)] {
+			hashes[r] += mixed[code]
+		}
+		d.mixed = mixed
+		return
+	}
 	for r := range hashes {
+		salt := salt
 		for at, end := c.Span(r); at < end; at++ {
-			var key shard.Key
-			if c.dict != nil {
-				key = c.dict.col.Keys[c.codes[at]]
-			} else {
-				key = c.Keys[at]
-			}
 			weight := float32(1)
 			if c.Weights != nil {
 				weight = c.Weights[at]
 			}
-			hashes[r] += mix(salt+uint64(key), uint64(math.Float32bits(weight)))
+			hashes[r] += mix(salt+uint64(c.key(at)), uint64(math.Float32bits(weight)))
+			salt += step
 		}
 	}
 }

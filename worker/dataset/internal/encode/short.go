@@ -3,6 +3,7 @@ package encode
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -17,6 +18,7 @@ import (
 
 const (
 	shortRowsMin  = 1024
+	shortRowsMax  = 8192
 	shortSlotBits = 11
 )
 
@@ -24,6 +26,9 @@ const (
 type shortTexts struct {
 	slots [1 << shortSlotBits]shortSlot
 	rows  []int32
+	// byKey is a hash table of 1 + an entry, and same has the first entry with the key of each.
+	byKey [4 * shortRowsMax]uint16
+	same  []int32
 }
 
 type shortSlot struct {
@@ -37,20 +42,43 @@ func (s *shortTexts) number(codes []int32, a *array.Binary) []int32 {
 	clear(s.slots[:])
 	s.rows = slices.Grow(s.rows[:0], len(codes))[:len(codes)]
 	offsets, data, n := a.ValueOffsets()[:len(codes)+1], a.ValueBytes(), int32(0)
+	rows, first := s.rows, offsets[0]
 	for r := range codes {
-		if at, size := int(offsets[r]-offsets[0]), offsets[r+1]-offsets[r]; size <= 8 && at+8 <= len(data) {
+		code, isNew := n, int32(1)
+		if at, size := int(offsets[r]-first), offsets[r+1]-offsets[r]; size <= 8 && at+8 <= len(data) {
 			text := binary.LittleEndian.Uint64(data[at:at+8:at+8]) & (1<<(8*uint(size)) - 1)
 			slot := &s.slots[text*0x9e3779b97f4a7c15>>(64-shortSlotBits)]
-			if slot.text == text && slot.size == size+1 {
-				codes[r] = slot.code
-				continue
-			}
-			*slot = shortSlot{text, size + 1, n}
+			differs := (slot.text ^ text) | uint64(slot.size^(size+1))
+			isNew = int32((differs | -differs) >> 63) // a branch would often be mispredicted
+			code = slot.code ^ (slot.code^n)&-isNew
+			*slot = shortSlot{text, size + 1, code}
 		}
-		codes[r], s.rows[n] = n, int32(r)
-		n++
+		codes[r], rows[n] = code, int32(r)
+		n += isNew
 	}
 	return s.rows[:n]
+}
+
+// unite gives one code to all entries with the same key. That is cheaper here than in the builder, which has a hash table for
+// each field and so finds none in the processor's cache.
+func (s *shortTexts) unite(codes []int32, keys []shard.Key) {
+	slots := s.byKey[:min(len(s.byKey), 8<<bits.Len(uint(len(keys))))]
+	clear(slots)
+	same := slices.Grow(s.same[:0], len(keys))[:len(keys)]
+	for n, k := range keys {
+		at := int(k) & (len(slots) - 1)
+		for slots[at] != 0 && keys[slots[at]-1] != k {
+			at = (at + 1) & (len(slots) - 1)
+		}
+		if slots[at] == 0 {
+			slots[at] = uint16(n + 1)
+		}
+		same[n] = int32(slots[at] - 1)
+	}
+	for r, code := range codes {
+		codes[r] = same[code]
+	}
+	s.same = same
 }
 
 // encodeShort is encodeNumbers or encodeCategories for a long column of a text file. It reports false for any other, and
@@ -83,6 +111,10 @@ func (e *Encoder) encodeShort(i int, f *schema.Field, c *Column, column arrow.Ar
 	}
 	c.codes = c.ownCodes
 	d.attach(c)
+	if len(e.Out.labels) == 0 && len(entries) <= shortRowsMax { // no earlier record batch of the unit has the same keys
+		e.short.unite(c.codes, d.col.Keys)
+		d.repeats = false
+	}
 	return true
 }
 

@@ -40,6 +40,9 @@ type File struct {
 	inTable string
 }
 
+// Remote reports whether the file is in an object store.
+func (f *File) Remote() bool { return f.at.Bucket != "" }
+
 // Partition is a column with one value for the whole file.
 type Partition struct {
 	Column, Value string

@@ -1,6 +1,7 @@
 package place
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"os"
@@ -27,7 +28,7 @@ func (f *Files) Keep(ctx context.Context, name string, note []byte) error {
 	if err != nil {
 		return err
 	}
-	if f.Note(name) != nil {
+	if bytes.Equal(f.Note(name), note) {
 		return nil
 	}
 	if ok, err := f.cache.room(int64(len(note))); !ok || err != nil {

@@ -33,7 +33,8 @@ type Task struct {
 // Dense reads a dense input, whose Size numbers are At some place among those of a record.
 type Dense struct {
 	Field
-	At, Size int
+	At, Size     int
+	Standardized bool
 }
 
 // addTasks enters the tasks; read returns the place of a column.
@@ -77,6 +78,6 @@ func (s *Schema) addDense(d job.Data, read func(column string) int) {
 		if in.Transform == "log" {
 			f.Transform = TransformLog
 		}
-		s.Dense, s.DenseSize = append(s.Dense, Dense{f, s.DenseSize, in.Size}), s.DenseSize+in.Size
+		s.Dense, s.DenseSize = append(s.Dense, Dense{f, s.DenseSize, in.Size, in.Standardized()}), s.DenseSize+in.Size
 	}
 }

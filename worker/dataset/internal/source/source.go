@@ -45,9 +45,17 @@ func OpenAll(files []File, d job.Data, s *schema.Schema) (sources []Source, err 
 // ReadAll calls consume for all record batches of a source, in order.
 func ReadAll(ctx context.Context, src Source, consume func(*cells.Records) error) error {
 	units, err := src.Scan(ctx)
+	if err != nil {
+		return err
+	}
+	return LoadAll(ctx, units, consume)
+}
+
+// LoadAll is ReadAll for some units.
+func LoadAll(ctx context.Context, units []*Unit, consume func(*cells.Records) error) (err error) {
 	for i := 0; i < len(units) && err == nil; i++ {
 		if err = context.Cause(ctx); err == nil {
-			err = src.Load(ctx, units[i], consume)
+			err = units[i].Src.Load(ctx, units[i], consume)
 		}
 	}
 	return err

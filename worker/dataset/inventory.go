@@ -1,0 +1,128 @@
+package dataset
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+)
+
+// Inventory is what the first pass leaves in the disk cache of every worker for the steps after training: where the units of
+// each file are, and the gate's counts. It only saves time. An empty one reads the files again, with the same results.
+type Inventory struct {
+	files map[string]*inventoried // by name
+}
+
+type inventoried struct {
+	Habits source.Habits
+	Units  []unitEntry
+	Census *fileCensus // nil unless it is complete, and the one that scoring would take
+}
+
+// countedRecordsMin is the size from which a shared pass counts a file. The gate's sample takes all units of a smaller one.
+const countedRecordsMin = 16 * source.BlockRows
+
+const inventoryNote = "inventory 1 "
+
+// keepInventory stores that of an opened set. units are by the names of the files.
+func (p *Pass) keepInventory(ctx context.Context, s *Set, habits []source.Habits, units map[string][]unitEntry, counted map[string]*fileCensus) {
+	if p.key == "" || s.teacher != nil {
+		return
+	}
+	files := map[string]*inventoried{}
+	for i, h := range habits {
+		name := p.files[i].Name()
+		if files[name] != nil {
+			return // its units are listed twice
+		}
+		files[name] = &inventoried{Habits: h, Units: units[name]}
+		if c := counted[name]; c != nil && c.Seen == c.Total && !c.Strict {
+			files[name].Census = c
+		}
+	}
+	if err := s.files.Keep(ctx, inventoryNote+p.key, encodeGob(files)); err != nil {
+		s.log.Warn("the counts of the first pass are not kept in the disk cache, so the publishing gate reads the files again", "error", err)
+	}
+}
+
+// FindInventory returns that of a job's data as they are now, or an empty one. build is as for NewPass.
+func FindInventory(ctx context.Context, d job.Data, build string) (v Inventory) {
+	if d.Format == job.FormatSynthetic {
+		return v
+	}
+	p, _ := NewPass(ctx, d, build, slog.New(slog.DiscardHandler)) // whoever reads the files meets the error again
+	if p == nil {
+		return v
+	}
+	defer p.Close() // read only
+	if decodeGob(p.set.files.Note(inventoryNote+p.key), &v.files) != nil {
+		return Inventory{}
+	}
+	return v
+}
+
+// scan is src.Scan.
+func (v Inventory) scan(ctx context.Context, src source.Source) (units []*source.Unit, err error) {
+	known := v.files[src.Name()]
+	if known == nil {
+		return src.Scan(ctx)
+	}
+	source.Ready(src, 0).Follow(known.Habits)
+	for _, e := range known.Units {
+		units = append(units, e.unit(src))
+	}
+	return units, nil
+}
+
+// Count is OpenScoring of a test split that is one of the job's training files, and returns its counts. If visit is not nil,
+// the file is read in any case, as by VisitTest.
+func (v Inventory) Count(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, *Counts, error) {
+	s, err := openScoring(ctx, d, "test", log, func(s *Set) { s.inventory, s.visit, s.glanced, s.counted = v, visit, true, newCensuses() })
+	if err != nil {
+		return nil, nil, err
+	}
+	return s, s.counts(s.counted.files[s.splits["test"].units[0].Src.Name()]), nil
+}
+
+// recall takes the rows and the counts of a file's units from the inventory, and reports whether it could.
+func (s *Set) recall(file source.Source, units []*unit) bool {
+	known := s.inventory.files[file.Name()]
+	if s.counted == nil || s.visit != nil || known == nil || known.Census == nil {
+		return false
+	}
+	for i, u := range units {
+		u.rows = known.Units[i].Counted
+	}
+	s.counted.files[file.Name()], s.found.Labelled, s.recalled = known.Census, true, true
+	return true
+}
+
+// OpenSome is OpenScoring of a split of which about so many rows are enough. They come from units that are drawn
+// at random, the same every time.
+func (v Inventory) OpenSome(ctx context.Context, d job.Data, split string, rows int, log *slog.Logger) (*Set, error) {
+	if d.ChoosesIdentity() && d.Identity.Chosen == "" { // which takes all records
+		return OpenScoring(ctx, d, split, log)
+	}
+	return openScoring(ctx, d, split, log, func(s *Set) { s.inventory, s.glanced, s.enough = v, true, rows })
+}
+
+// indexSome indexes sampleUnits at a time, until they have enough rows. The others keep none.
+func (s *Set) indexSome(ctx context.Context, units []*unit, faults *faultLog) error {
+	for next, rows := 0, 0; next < len(units) && rows < s.enough; {
+		var wave []*unit
+		for ; next < len(units) && len(wave) < sampleUnits; next++ {
+			wave = append(wave, units[random.Permute(0, uint64(len(units)), uint64(next))])
+		}
+		slices.SortFunc(wave, func(a, b *unit) int { return a.number - b.number })
+		if err := s.indexWave(ctx, wave, 1, faults); err != nil {
+			return err
+		}
+		for _, u := range wave {
+			rows += u.rows
+		}
+	}
+	return nil
+}

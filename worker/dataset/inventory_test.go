@@ -1,0 +1,77 @@
+package dataset
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+)
+
+func TestTheFirstPassCountsWhatASecondOneWould(t *testing.T) {
+	const records = countedRecordsMin + 5000
+	for name, c := range map[string]struct {
+		workers int
+		window  int64
+		last    string
+		again   bool
+	}{
+		"three workers":   {3, 1000, "1,broken\n", false},
+		"one window":      {1, records + 1, "", false},
+		"a missing label": {1, 1000, ",u,v,1\n", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := filesOf(t, "csv", map[string]string{"train.csv": "label,a,b,w\n" + lines(records, func(i int) string {
+				return fmt.Sprintf("%d,u%d,%s,0.%d\n", i%4/3, i%100_000, []string{"", "v"}[i%2], i%5)
+			}) + c.last})
+			d.ShuffleWindowRows, d.Weight, d.MaxBadRecords, d.NegativeRate, d.Holdout = c.window, "w", 1, 0.5, &job.Holdout{Valid: 0.1}
+			last, _, err := indexShared(t, d, c.workers)
+			if err != nil {
+				t.Fatal(err)
+			}
+			trained, err := newPass(t, d).Open(t.Context(), last.Index)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer trained.Close()
+			file := d
+			file.Train, file.Test, file.Holdout = nil, d.Train, nil
+			var counts [2]*Counts
+			var tails [2]Batch
+			for i, v := range []Inventory{{}, FindInventory(t.Context(), d, t.Name())} {
+				var s *Set
+				if s, counts[i], err = v.Count(t.Context(), file, quiet(), nil); err != nil {
+					t.Fatal(err)
+				}
+				defer s.Close()
+				if decoded := s.cache.used > 0; decoded != (i == 0 || c.again) {
+					t.Errorf("with %d known files, records were decoded: %v", len(v.files), decoded)
+				}
+				if err := s.splits["test"].Read(t.Context(), &tails[i], records-9, s.splits["test"].Rows()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if diff := cmp.Diff(counts[0], counts[1]) + cmp.Diff(tails[0].Keys, tails[1].Keys); diff != "" || counts[1].Duplicates < 0.2 || counts[1].Missing["b"].Records == 0 {
+				t.Errorf("the first pass has %+v:\n%s", counts[1], diff)
+			}
+			if err := os.Truncate(filepath.Join(d.Root, "train.csv"), 1<<20); err != nil || FindInventory(t.Context(), d, t.Name()).files != nil {
+				t.Errorf("a changed file has its old counts: %v", err)
+			}
+		})
+	}
+}
+
+func TestOpenSomeDecodesOnlyWhatItNeeds(t *testing.T) {
+	d := filesOf(t, "csv", map[string]string{"test.csv": "label,a,b\n" + lines(40*8192, func(int) string { return "1,u,v\n" })})
+	s, err := Inventory{}.OpenSome(t.Context(), d, "test", 1000, quiet())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if units := s.splits["test"].units; len(units) != sampleUnits || units[len(units)-1].number < sampleUnits {
+		t.Errorf("it has %d units, up to number %d", len(units), units[len(units)-1].number)
+	}
+}
