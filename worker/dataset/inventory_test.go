@@ -65,13 +65,13 @@ func TestTheFirstPassCountsWhatASecondOneWould(t *testing.T) {
 }
 
 func TestOpenSomeDecodesOnlyWhatItNeeds(t *testing.T) {
-	d := filesOf(t, "csv", map[string]string{"test.csv": "label,a,b\n" + lines(40*8192, func(int) string { return "1,u,v\n" })})
-	s, err := Inventory{}.OpenSome(t.Context(), d, "test", 1000, quiet())
+	d := filesOf(t, "csv", map[string]string{"train.csv": "label,a,b\n" + lines(40*8192, func(int) string { return "1,u,v\n" })})
+	s, err := Inventory{}.OpenSome(t.Context(), d, "train", 1000, quiet())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if units := s.splits["test"].units; len(units) != sampleUnits || units[len(units)-1].number < sampleUnits {
+	if units := s.splits["train"].units; len(units) != sampleUnits || units[len(units)-1].number < sampleUnits {
 		t.Errorf("it has %d units, up to number %d", len(units), units[len(units)-1].number)
 	}
 }

@@ -23,7 +23,7 @@ func TestCountsAndDigestOfAFile(t *testing.T) {
 	}
 	d := asTest(job.Data{Format: "csv", Label: "label", Fields: []job.Field{{Name: "user"}, {Name: "item"}}}, file)
 	// Run records store digests, and later runs compare theirs with them.
-	const storedDigest, oldDigest = "NEW", "557083753f68ad3e"
+	const storedDigest, oldDigest = "d376a765c82d550e", "557083753f68ad3e"
 	var m measured
 	data, err := count(t.Context(), dataset.Inventory{}, d, history{}, &m.FileStats)
 	if err != nil {
