@@ -4,17 +4,23 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
+import textwrap
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import islice
 from math import ceil
 from pathlib import Path
 from statistics import mean, median
 
 import generated
+import numpy as np
 import pandas as pd
+import race
 from programs import Result, call
+from sklearn.metrics import roc_auc_score
 from suite import ALL, ROOT, DataSet, Places, drawn, read
 
 PAIRS = 3
@@ -114,9 +120,7 @@ def batches(sh: Shell) -> Iterator[Result]:
 
 
 def training(sh: Shell) -> Iterator[Result]:
-    python = subprocess.check_output([ROOT / ".ci/tools", "torch"], text=True).strip() + "/bin/python"
-    # PyTorch is much faster if malloc keeps what was freed.
-    env = os.environ | {"MALLOC_MMAP_THRESHOLD_": str(32 << 20), "MALLOC_TRIM_THRESHOLD_": str(8 << 30), "MALLOC_TOP_PAD_": str(256 << 20)}
+    python, env = race.python_of("torch"), race.TORCH_ENV
     step, cluster = "step --threads 1 --reps 3", "cluster --epoch-batches 24 --reps 1"
     with subprocess.Popen(
         [python, ROOT / "e2e/measure/pytorch.py"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env
@@ -137,6 +141,82 @@ def training(sh: Shell) -> Iterator[Result]:
             ratios = [a / b for a, b in zip(ours, theirs, strict=True)]
             rates = {"fathom": round(median(ours)), f"PyTorch {version}": round(median(theirs))}
             yield {"training": name, **rates, "ratio": median(ratios), "lowest": min(ratios), "highest": max(ratios), "command": command}
+
+
+def criteo(sh: Shell, records: int) -> None:
+    """Write Criteo-shaped files, and a job for one pass over them that has no other settings."""
+    sh(f"fathom data synth . --train-rows {records} --valid-rows 100000 --test-rows 100000 --vocabulary 10000000")
+    head = "apiVersion: fathom.dev/v1alpha1\nkind: TrainingJob\nmetadata: {name: clicks}\nspec:\n  train: {epochs: 1}\n  data:\n"
+    job = head + textwrap.indent((sh.work / "data.yaml").read_text(), "    ")
+    (sh.work / "validated.yaml").write_text(job)
+    (sh.work / "job.yaml").write_text(job.replace("valid: [valid.csv]", "").replace("test: [test.csv]", ""))
+
+
+def timed(sh: Shell, command: str) -> tuple[float, float]:
+    """Return the CPU seconds of all processes of a run, and its elapsed seconds."""
+    shutil.rmtree(sh.work / "run", ignore_errors=True)
+    (sh.work / "train.csv").touch()  # or the disk cache would save the first pass
+    cpu, clock = sum(os.times()[2:4]), time.perf_counter()
+    sh(f"{command} --workdir run")
+    return sum(os.times()[2:4]) - cpu, time.perf_counter() - clock
+
+
+def predicted(sh: Shell) -> np.ndarray:
+    sh("fathom predict --model run --data test.csv --out run/scores.csv")
+    return np.asarray(pd.read_csv(sh.work / "run/scores.csv")["prediction"])
+
+
+def seconds_to(target: float, curve: list[tuple[float, float]]) -> float | str:
+    """Interpolate between the first run that reaches an AUC and the one before, in the logarithm of the time."""
+    for i, (auc, _) in enumerate(curve):
+        if auc >= target:
+            aucs, seconds = zip(*curve[max(0, i - 1) : i + 1], strict=True)
+            return float(np.exp(np.interp(target, aucs, np.log(seconds))))
+    return "not reached"
+
+
+def headline(sh: Shell) -> Iterator[Result]:
+    def fathom(train: Path, test: Path) -> race.Run:
+        return timed(sh, "fathom run job.yaml")[0], predicted(sh), ""
+
+    criteo(sh, 1_000_000)
+    train, test = sh.work / "train.csv", sh.work / "test.csv"
+    whole, labels = train.rename(sh.work / "whole.csv"), pd.read_csv(test)["label"]
+    for name, program, command in (
+        ("fathom", fathom, "fathom run job.yaml"),
+        ("PyTorch", race.pytorch, "race.pytorch"),
+        ("LightGBM", race.lightgbm, "race.lightgbm"),
+        ("Vowpal Wabbit", race.vowpalwabbit, f"vw {race.VW_TRAINING}"),
+    ):
+        curve = []
+        for records in 100_000, 300_000, 1_000_000:
+            with whole.open("rb") as lines:
+                train.write_bytes(b"".join(islice(lines, 1 + records)))
+            train.with_suffix(".vw").unlink(missing_ok=True)
+            seconds, scores, version = program(train, test)
+            curve.append((float(roc_auc_score(labels, scores)), seconds))
+        times, (best, seconds) = {f"CPU s to {auc:.2f}": seconds_to(auc, curve) for auc in (0.78, 0.80)}, max(curve)
+        yield {"program": f"{name} {version}".strip(), **times, "best AUC": best, "CPU s to the best": seconds, "command": command}
+
+
+def text(sh: Shell) -> Iterator[Result]:
+    criteo(sh, 1_000_000)
+    train, test = sh.work / "train.csv", sh.work / "test.csv"
+    labels, (_, scores, version) = pd.read_csv(test)["label"], race.vowpalwabbit(train, test)
+    for name, flags in ("defaults", ""), ("large batches", " --set spec.train.batch_size=16384"):
+        command = "fathom run job.yaml --set spec.model.name=lr" + flags
+        pairs = [(timed(sh, command)[1], race.vw(train, *race.VW_TRAINING.split())[1]) for _ in range(PAIRS)]
+        ratios, (ours, theirs) = [b / a for a, b in pairs], map(median, zip(*pairs, strict=True))
+        times = {"fathom, s": ours, f"VW {version}, s": theirs, "ratio": median(ratios), "lowest": min(ratios), "highest": max(ratios)}
+        aucs = {"AUC": float(roc_auc_score(labels, predicted(sh))), "AUC of VW": float(roc_auc_score(labels, scores))}
+        yield {"settings": name, **times, **aucs, "command": command}
+
+
+def processes(sh: Shell) -> Iterator[Result]:
+    criteo(sh, 1_500_000)
+    total, _ = timed(sh, command := "fathom run validated.yaml")
+    spent = json.loads((sh.work / "run/result.json").read_text())["cpu_seconds"]
+    yield {"records": 1_500_000, "CPU s": total, **{f"{role}, %": round(100 * spent[role] / total) for role in spent}, "command": command}
 
 
 def serving(sh: Shell) -> Iterator[Result]:
@@ -169,5 +249,5 @@ def require_idle_cores() -> None:
         raise SystemExit(f"other processes use {busy:.1f} cores, so this timing is not stored: stop them, or leave out --store")
 
 
-TIMED = (training, serving, failures)
+TIMED = (headline, text, processes, training, serving, failures)
 FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, batches, *TIMED)}

@@ -1,4 +1,4 @@
-"""One pass of fathom's default DeepFM over train.npy, in PyTorch. It prints its CPU seconds, and scores test.npy. race.py runs it."""
+"""One pass of a DeepFM of fathom's default size over train.npy, in PyTorch. It prints its CPU seconds, and scores test.npy. race.py runs it."""
 
 import time
 from typing import Any
@@ -8,7 +8,7 @@ import torch
 from pytorch import pairs
 from torch import nn
 
-DIM, BATCH, RATE = 10, 1024, 0.005
+DIM, BATCH, RATE = 10, 1024, 0.01
 
 
 def main() -> None:

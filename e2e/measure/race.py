@@ -19,7 +19,11 @@ vw.Workspace(arg_list=["--quiet", *sys.argv[1:]]).finish()
 print(time.process_time() - cpu, time.perf_counter() - clock, vw.__version__)"""
 
 # PyTorch is much faster if malloc keeps what was freed.
-TORCH_ENV = os.environ | {"MALLOC_MMAP_THRESHOLD_": str(32 << 20), "MALLOC_TRIM_THRESHOLD_": str(8 << 30), "MALLOC_TOP_PAD_": str(256 << 20)}
+TORCH_ENV = os.environ | {
+    "MALLOC_MMAP_THRESHOLD_": str(32 << 20),
+    "MALLOC_TRIM_THRESHOLD_": str(8 << 30),
+    "MALLOC_TOP_PAD_": str(256 << 20),
+}
 
 # The CPU seconds, the predictions, and the version of the program.
 Run = tuple[float, np.ndarray, str]
@@ -44,7 +48,9 @@ def pytorch(train: Path, test: Path) -> Run:
     reading = time.process_time() - began
     np.save(train.with_name("train.npy"), records)
     np.save(train.with_name("test.npy"), pl.read_csv(test).with_columns(BINS).fill_null(-1).select(codes).to_numpy(order="c"))
-    seconds, version = subprocess.check_output([python_of("torch"), "-B", ROOT / "e2e/measure/pytorch_pass.py"], cwd=train.parent, env=TORCH_ENV, text=True).split()
+    seconds, version = subprocess.check_output(
+        [python_of("torch"), "-B", ROOT / "e2e/measure/pytorch_pass.py"], cwd=train.parent, env=TORCH_ENV, text=True
+    ).split()
     return reading + float(seconds), np.load(train.with_name("scores.npy")), version
 
 
@@ -55,8 +61,9 @@ def lightgbm(train: Path, test: Path) -> Run:
     table = pl.read_csv(train)
     codes = frequent(table.select(IDS), 200)
     x = table.select(*codes, NUMBERS).cast(pl.Float32).to_numpy()
-    settings = {"objective": "binary", "learning_rate": 0.2, "feature_fraction": 0.3, "cat_smooth": 100, "num_threads": 1, "verbose": -1}
-    model = peer.train(settings, peer.Dataset(x, table["label"].to_numpy(), categorical_feature=list(range(len(codes)))), 150)
+    settings = {"objective": "binary", "learning_rate": 0.3, "feature_fraction": 0.3, "cat_smooth": 100, "max_cat_threshold": 4}
+    settings |= {"num_threads": 1, "verbose": -1}
+    model = peer.train(settings, peer.Dataset(x, table["label"].to_numpy(), categorical_feature=list(range(len(codes)))), 120)
     seconds = time.process_time() - began
     return seconds, np.asarray(model.predict(pl.read_csv(test).select(*codes, NUMBERS).to_numpy(), num_threads=1)), peer.__version__
 

@@ -63,9 +63,11 @@ func (b *Batch) AppendMixed(from *Batch, sample int, donor *Batch, donorSample i
 // appendFields appends the values of the fields [lo, hi) of a record.
 func appendFields(to, from *Batch, record, lo, hi int) {
 	offsets := from.Offsets[record*from.Fields:]
+	ends, shift := to.Offsets, int32(len(to.Keys))-offsets[lo]
 	for _, end := range offsets[lo+1 : hi+1] {
-		to.Offsets = append(to.Offsets, int32(len(to.Keys))+end-offsets[lo])
+		ends = append(ends, end+shift)
 	}
+	to.Offsets = ends
 	to.Keys = append(to.Keys, from.Keys[offsets[lo]:offsets[hi]]...)
 	to.Weights = append(to.Weights, from.Weights[offsets[lo]:offsets[hi]]...)
 }

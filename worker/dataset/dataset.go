@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
 
@@ -59,6 +60,9 @@ type Set struct {
 	// counted, unless it is nil, gets the counts of the files that are indexed, and entries their units.
 	counted *censuses
 	entries map[string][]unitEntry
+	// held has, by unitName, the held-out rows of units that were counted, so that they are not decoded again to be indexed.
+	held      sync.Map
+	heldBytes atomic.Int64
 	// inventory saves the scans, and recalled says that it has saved the decoding, too.
 	inventory Inventory
 	recalled  bool
@@ -264,10 +268,30 @@ func (s *Set) load(ctx context.Context, u *unit, found func(*encode.Encoder, []f
 	e.Begin(u.split, u.number, u.Records)
 	e.Surveys = u.rows == 0 && (s.chooses || !s.schema.Scoring) && !s.schema.HeldOut(u.split) // while it is indexed
 	e.Census = u.census
+	var held []string
+	defer func() { e.Also = nil }()
+	for _, split := range schema.SplitNames[1:] {
+		if u.census != nil && s.schema.HeldOut(split) && s.heldBytes.Load() < s.cache.capacity/4 {
+			other := s.encoders.Get().(*encode.Encoder)
+			defer s.encoders.Put(other)
+			other.Begin(split, u.number, u.Records)
+			held, e.Also = append(held, split), append(e.Also, other)
+		}
+	}
 	if err := encodeUnit(ctx, e, u.Unit, found); err != nil {
 		return nil, err
 	}
+	for i, split := range held {
+		b := e.Also[i].Out.Block()
+		s.held.Store(unitName{split, u.number}, b)
+		s.heldBytes.Add(b.Bytes())
+	}
 	return e.Out.Block(), nil
+}
+
+type unitName struct {
+	split  string
+	number int
 }
 
 // encodeUnit is load with an encoder that has begun the unit.

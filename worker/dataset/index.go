@@ -177,6 +177,10 @@ type indexed struct {
 // examine decodes a unit and returns what it has found. It keeps at most samples bad records.
 func (s *Set) examine(ctx context.Context, u *unit, samples int64) (*indexed, *block.Block, error) {
 	found := &indexed{}
+	if b, ok := s.held.LoadAndDelete(unitName{u.split, u.number}); ok {
+		found.odd.Labelled = true
+		return found, b.(*block.Block), nil
+	}
 	b, err := s.load(ctx, u, func(e *encode.Encoder, faults []fault.Record, r *cells.Records) {
 		if s.schema.HeldOut(u.split) {
 			found.odd.Labelled = true

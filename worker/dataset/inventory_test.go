@@ -37,6 +37,10 @@ func TestTheFirstPassCountsWhatASecondOneWould(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer trained.Close()
+			alone, err := Open(t.Context(), d, quiet())
+			if err != nil || alone.Digest() != trained.Digest() || alone.Close() != nil {
+				t.Fatalf("the pass has other records than Open: %v", err)
+			}
 			file := d
 			file.Train, file.Test, file.Holdout = nil, d.Train, nil
 			var counts [2]*Counts
@@ -73,5 +77,26 @@ func TestOpenSomeDecodesOnlyWhatItNeeds(t *testing.T) {
 	defer s.Close()
 	if units := s.splits["train"].units; len(units) != sampleUnits || units[len(units)-1].number < sampleUnits {
 		t.Errorf("it has %d units, up to number %d", len(units), units[len(units)-1].number)
+	}
+}
+
+func TestASoleWorkerDecodesItsRecordsOnce(t *testing.T) {
+	p := newPass(t, filesOf(t, "csv", map[string]string{"train.csv": "label,a,b\n" + lines(20_000, func(i int) string { return fmt.Sprintf("1,u%d,v\n", i) })}))
+	round, err := p.Merge(t.Context(), nil, nil, 1)
+	for err == nil && round.Index == nil {
+		var found []byte
+		if found, _, err = p.Piece(t.Context(), round.Pieces[0]); err == nil {
+			round, err = p.Merge(t.Context(), round.State, [][]byte{found}, 1)
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := p.Open(t.Context(), round.Index)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.splits["train"].Read(t.Context(), new(Batch), 0, 20_000); err != nil || s.cache.misses.Load() > 0 {
+		t.Errorf("%d units were decoded again: %v", s.cache.misses.Load(), err)
 	}
 }

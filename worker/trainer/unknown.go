@@ -22,6 +22,7 @@ type Unknown struct {
 	spec     embedding.Spec
 	of, lack []int64 // by field
 	keys     []shard.Key
+	unique   dedup
 	lacking  [][]shard.Key // by field: the keys of the last batch that have no row, ascending
 }
 
@@ -63,21 +64,16 @@ func (m *Unknown) Add(b *dataset.Batch) error {
 		for r := range b.N {
 			m.keys = append(m.keys, b.Values(r, i)...)
 		}
-		slices.Sort(m.keys)
-		different := slices.Compact(slices.Clone(m.keys))
-		known, err := Known(m.plan, m.has, i, different)
+		m.unique.Build(m.keys)
+		known, err := Known(m.plan, m.has, i, m.unique.Keys)
 		if err != nil {
 			return err
 		}
 		m.of[i] += int64(len(m.keys))
 		m.lacking[i] = m.lacking[i][:0]
-		at := 0
-		for _, k := range m.keys {
-			if different[at] != k {
-				at++
-			}
+		for at, k := range m.unique.Keys {
 			if !known[at] {
-				m.lack[i]++
+				m.lack[i] += int64(m.unique.Counts[at])
 				m.lacking[i] = append(m.lacking[i], k)
 			}
 		}

@@ -25,7 +25,7 @@ const (
 	trainMin, trainMax = 30_000, 500_000
 	// scoredRecords is the most records of a split on which the models are compared.
 	scoredRecords = 200_000
-	// To find held-out records, the others must be decoded, too. At most a decodedShare of the trained samples are, unless that
+	// To find held-out records, the others must be decoded, too. About a decodedShare of the trained samples are, unless that
 	// is less than decodedMin or yields less than heldMin.
 	decodedShare, decodedMin, heldMin = 8, 300_000, 20_000
 )
@@ -62,7 +62,9 @@ func (s *samples) held(ctx context.Context, split string) (_ *dataset.Sample, er
 	rows, want := int64(s.rows[split]), int64(scoredRecords)
 	if split == "valid" && s.holdout.Validates() || split == "test" && s.holdout.Tests() {
 		share := float64(rows) / float64(s.rows["train"]+s.rows[split])
-		want = min(want, max(heldMin, int64(share*float64(max(decodedMin, s.work/decodedShare)))))
+		if some := max(heldMin, int64(share*float64(max(decodedMin, s.work/decodedShare)))); 2*some < rows { // else a sample saves too little
+			want = min(want, some)
+		}
 	}
 	if s.drawn[split] == nil {
 		s.drawn[split], err = s.Sample(ctx, split, rows, want)

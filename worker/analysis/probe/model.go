@@ -7,9 +7,11 @@ import (
 	"context"
 	"runtime"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/gemm"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
@@ -45,8 +47,16 @@ func Open(a *export.Artifact, j *job.Job) (*Model, error) {
 // Importances measures permutation importance: for each of n features it scores the records in which that one is shuffled, and
 // returns what judge makes of the score. rows are the model's, and atOnce goroutines read them.
 func Importances[T any](ctx context.Context, m *Model, rows trainer.Weights, n, atOnce int, shuffled func(int) []*dataset.Batch, judge func(int, *Score) T) ([]T, error) {
-	return parallel.Map(n, atOnce, func(i int) (none T, _ error) {
-		after, err := ScoreOf(ctx, m.Job, rows, m.Dense, shuffled(i))
+	var idle sync.Pool // of scorers, with their buffers and packed weights
+	return parallel.Map(n, atOnce, func(i int) (none T, err error) {
+		scorer, ok := idle.Get().(*trainer.Scorer)
+		if !ok {
+			if scorer, err = trainer.NewScorer(m.Job, rows, m.Dense, model.Weights{}); err != nil {
+				return none, err
+			}
+		}
+		defer idle.Put(scorer)
+		after, err := scoreBy(ctx, scorer, m.Job, shuffled(i))
 		if err != nil {
 			return none, err
 		}

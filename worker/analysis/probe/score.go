@@ -38,6 +38,10 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 	if err != nil {
 		return nil, err
 	}
+	return scoreBy(ctx, scorer, j, records)
+}
+
+func scoreBy(ctx context.Context, scorer *trainer.Scorer, j *job.Job, records []*dataset.Batch) (*Score, error) {
 	var scores, labels, weights []float32
 	for _, b := range records {
 		some, err := scorer.Measured(ctx, b)
