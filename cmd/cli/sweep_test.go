@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 func TestRunTrainsEverySeedAndTellsTheSpread(t *testing.T) {
@@ -49,8 +50,8 @@ func TestRunTrainsEverySeedAndTellsTheSpread(t *testing.T) {
 	if d := cmp.Diff(map[string]float64{"etcd": 1, "ps": 3, "command": max(s.CPUSeconds["command"], 1e-9)}, s.CPUSeconds); d != "" || s.Restarts["ps-1"] != 1 {
 		t.Errorf("restarts %v, cpu seconds of all (-want +got):\n%s", s.Restarts, d)
 	}
-	// Three times 2 epochs of 1,000 samples in the 4 seconds of all processes.
-	for _, told := range []string{"0.7000 +- 0.0000", "1,235 parameters, 1,500 samples per second of processor time"} {
+	// Three times 2 epochs of 1,000 samples in the 4 seconds of the cluster, and those of the command.
+	for _, told := range []string{"0.7000 +- 0.0000", "1,235 parameters, " + show.Rate(6000/(4+s.CPUSeconds["command"])) + " samples per second of processor time"} {
 		if !strings.Contains(out.String(), told) {
 			t.Errorf("no %q in:\n%s", told, out.String())
 		}
