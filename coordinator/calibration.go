@@ -46,7 +46,7 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 
 // scoresAt are the scores of the model of a step, with the one that is complete but not stored yet.
 func (r *run) scoresAt(step uint64) []*proto.Score {
-	return slices.DeleteFunc(append(r.position.stageScores(), r.score()), func(s *proto.Score) bool { return s == nil || s.GetVersion() != step })
+	return slices.DeleteFunc(append(r.position.stageScores(), r.score()), func(s *proto.Score) bool { return s == nil || s.GetVersion() != step || r.position.onNewest() })
 }
 
 // calibrationAt is what was fitted for the model of a step; nil: nothing.
@@ -67,8 +67,12 @@ func (r *run) awaitsCalibration(step uint64) bool {
 }
 
 // trainedSpec is the job of the model of a step where it differs from the submitted one: that of a search's winner,
-// or one with a fitted calibration.
+// or one with a fitted calibration or blend.
 func (r *run) trainedSpec(step uint64) []byte {
+	if r.position.onNewest() {
+		weights, _ := blendOf(r.position.status.GetRecommender()) // it was checked when it came
+		return r.job.WithBlend(weights).JSON()
+	}
 	if c := r.calibrationAt(step); c != nil {
 		return r.job.WithCalibration(c.Of).JSON()
 	}

@@ -50,6 +50,10 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 func (r *run) trainingAt(p *position, step uint64) {
 	s := p.status
 	s.Phase, p.split = proto.Phase_PHASE_TRAINING, ""
+	r.trainTo(p, uint64(r.sequence().Stop(int64(max(step-p.start, 1))-1)))
+	if p.onNewest() { // all scores are older
+		return
+	}
 	scores := s.Scores
 	s.Scores = nil
 	for _, score := range scores {
@@ -57,7 +61,6 @@ func (r *run) trainingAt(p *position, step uint64) {
 			s.Scores = append(s.Scores, score)
 		}
 	}
-	r.trainTo(p, uint64(r.sequence().Stop(int64(max(step-p.start, 1))-1)))
 	p.factor = monitor.Judge(&r.job.Spec.Train, p.stageScores()).Factor
 	s.LearningRateFactor, s.Stopped = p.factor, ""
 }
@@ -166,7 +169,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	if d := checkpoint.Differences(m.Schema, r.layout.checkpointSchema()); len(d) > 0 {
 		return nil, fmt.Errorf("the job cannot continue from this checkpoint:\n  %s", strings.Join(d, "\n  "))
 	}
-	s := &manifestSource{job: j, position: p, search: search, restoresBest: r.restoresBest(),
+	s := &manifestSource{job: j, position: p, search: search, restoresBest: r.restoresBest() && !p.onNewest(),
 		origin: origin{Location: location, Step: m.Step, Hash: m.StateHash, DataDigest: m.DataDigest}}
 	return s, s.pinBest(ctx, m)
 }

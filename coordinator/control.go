@@ -133,6 +133,8 @@ func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admi
 	spec := &a.job.Spec
 	if spec.Checkpoint.Dir == "" {
 		switch {
+		case spec.Data.Events != nil:
+			return nil, fmt.Errorf("spec.data.events: the workers write the records beside the checkpoints, and %w", errNoPlace)
 		case spec.Train.RestoreBest:
 			return nil, fmt.Errorf("spec.train.restore_best: %w; or set restore_best: false to end with the last model", errNoPlace)
 		case spec.Budget.Serves():

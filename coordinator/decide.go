@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/monitor"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -45,6 +46,9 @@ func (l *leader) decide(now time.Time) *write {
 		}
 		return l.next(r, now, nil)
 	case proto.Phase_PHASE_EVALUATING:
+		if r.position.split == job.SplitBlend {
+			return l.blended(r, now)
+		}
 		return l.evaluated(r, now)
 	case proto.Phase_PHASE_SURVEYING:
 		return r.search.surveyed(now)
@@ -115,7 +119,9 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 		}
 	}
 	switch {
-	case r.position.split == splitTrain:
+	case r.position.onNewest() && !more:
+		return l.finish(r, now)
+	case r.position.split == splitTrain || r.position.onNewest():
 		return l.move(r, now, keep, r.train)
 	case training && r.rows(splitValid) > 0 && !(more && r.job.Spec.Data.InTime()):
 		return l.move(r, now, keep, func(p *position) { r.evaluate(p, splitValid) })
@@ -149,6 +155,8 @@ func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *p
 		then.LastStep = best.GetStep()
 	}
 	switch {
+	case r.job.Spec.Data.Events != nil:
+		then.Split = job.SplitBlend
 	case !r.position.closing() && r.calibrationAt(then.LastStep) != nil:
 		then.Split = splitCalibrated
 	case r.position.split != splitTest && r.rows(splitTest) > 0:
@@ -231,6 +239,10 @@ func (p *position) pin(step uint64) {
 // goOn begins what follows a step: in the order of time the next part is scored, then trained
 // on.
 func (r *run) goOn(p *position) {
+	if e := r.job.Spec.Data.Events; e != nil && e.Continues {
+		r.evaluate(p, job.SplitBlend)
+		return
+	}
 	if !r.job.Spec.Data.InTime() {
 		r.train(p)
 		return
@@ -254,6 +266,9 @@ func (r *run) trainTo(p *position, step uint64) {
 
 // locate notes the epoch, and in the order of time the part, that a step belongs to.
 func (r *run) locate(p *position, step uint64) {
+	if p.onNewest() {
+		return
+	}
 	epoch, part := r.sequence().Place(int64(step - p.start))
 	p.status.Epoch = uint64(epoch)
 	if r.job.Spec.Data.InTime() {

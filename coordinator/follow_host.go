@@ -104,6 +104,9 @@ func (e *entry) exported() *continuous.Job {
 
 // runs are the folders of a job's checkpoints.
 func (e *entry) runs() (all []string) {
+	if j, err := job.FromJSON(e.spec); err == nil && j.Spec.Data.Events != nil { // a job that cannot be read has written nothing
+		all = append(all, j.EventsFolder())
+	}
 	for generation := range e.position.generation + 1 {
 		all = append(all, (&entry{name: e.name, run: e.run, position: &position{generation: generation}}).groupJob())
 	}

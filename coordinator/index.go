@@ -3,6 +3,8 @@ package coordinator
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -173,10 +175,11 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 	}}, nil
 }
 
-// detail says how far the pass is; "" unless exactly one is under way.
+// detail says how far the pass is; "" unless one is under way.
 func (all *firstPasses) detail() string {
-	for _, pass := range all.byShape {
-		if done, pieces := pass.round.Progress(); len(all.byShape) == 1 && pieces > 0 {
+	for _, shape := range slices.Sorted(maps.Keys(all.byShape)) {
+		pass := all.byShape[shape]
+		if done, pieces := pass.round.Progress(); pieces > 0 {
 			return fmt.Sprintf("inspects the data: %d of %d pieces of round %d are done", done, pieces, pass.rounds)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -143,6 +144,9 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 	case proto.Phase_PHASE_TRAINING:
 		w.Task, w.Epoch, w.LastStep = proto.Task_TASK_TRAIN, r.position.status.GetEpoch(), r.orderedStep()
 		w.LearningRateFactor, w.Relayed = r.position.factor, r.place.Relayed
+		if r.position.onNewest() {
+			w.Split = job.SplitNewest
+		}
 		for _, lane := range r.lanes.Of(n.name) {
 			w.Lanes = append(w.Lanes, uint32(lane))
 		}

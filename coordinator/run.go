@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -147,7 +148,9 @@ func (r *run) beginPhase() {
 		n := r.job.Spec.Cluster.Shards
 		r.evaluation = r.newEvaluation(splitSurvey, 0, n, &rowCounts{shards: make([]*search.Survey, n)})
 	}
-	if r.phase() == proto.Phase_PHASE_EVALUATING {
+	if r.position.split == job.SplitBlend {
+		r.evaluation = r.newEvaluation(job.SplitBlend, 0, 1, &fittedBlend{})
+	} else if r.phase() == proto.Phase_PHASE_EVALUATING {
 		lo, hi := r.scored()
 		n := blocks(hi - lo)
 		r.evaluation = r.newEvaluation(r.position.split, 0, n, &splitScores{blocks: r.newCollector(1), fit: r.fitter()})
@@ -175,8 +178,10 @@ func (r *run) scored() (lo, hi int64) {
 }
 
 // rows of a split as the workers counted them; 0 when there is none.
-func (r *run) rows(split string) int64 {
-	for _, s := range r.position.status.GetSplits() {
+func (r *run) rows(split string) int64 { return r.position.rows(split) }
+
+func (p *position) rows(split string) int64 {
+	for _, s := range p.status.GetSplits() {
 		if s.GetSplit() == split {
 			return int64(s.GetRows())
 		}
@@ -186,8 +191,14 @@ func (r *run) rows(split string) int64 {
 
 // sequence is what the steps of the stage under way consist of. It is known once the data
 // have been inspected.
-func (r *run) sequence() *job.Sequence {
-	return sequence(r.job, r.rows(splitTrain), r.position.status.GetParts())
+func (r *run) sequence() *job.Sequence { return r.position.sequence(r.job) }
+
+func (p *position) sequence(j *job.Job) *job.Sequence {
+	rows := p.rows(splitTrain)
+	if p.onNewest() {
+		return j.OnNewest().Sequence(cmp.Or(p.rows(job.SplitNewest), rows))
+	}
+	return sequence(j, rows, p.status.GetParts())
 }
 
 func sequence(j *job.Job, rows int64, parts []*proto.Part) *job.Sequence {

@@ -178,7 +178,7 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 			p.status.Fields = fields
 		}
 		p.status.Parts = agreed.GetParts()
-		p.status.Steps = p.start + uint64(steps.Steps())
+		p.status.Steps = p.start + uint64(p.sequence(stage).Steps())
 		if full != nil {
 			p.status.Epochs, p.status.SpecDigest = uint64(stage.Spec.Train.Epochs), full.Digest()
 		}

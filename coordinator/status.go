@@ -12,6 +12,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -145,6 +146,9 @@ func (l *leader) does(r *run, now time.Time) string {
 	if r.phase() != proto.Phase_PHASE_EVALUATING {
 		return r.search.detail()
 	}
+	if r.position.split == job.SplitBlend {
+		return "fits the blend on the newest events"
+	}
 	e := r.evaluation
 	what := "scores the " + e.split + " split"
 	if r.position.split == splitTrain {
@@ -155,6 +159,9 @@ func (l *leader) does(r *run, now time.Time) string {
 
 // whereabouts names the epoch that is under way, or in the order of time the part.
 func (r *run) whereabouts() string {
+	if r.position.onNewest() {
+		return "trains on the newest events"
+	}
 	s := r.position.status
 	if n := s.GetPart(); n > 0 && int(n) <= len(s.GetParts()) {
 		return fmt.Sprintf("part %d of %d, %s", n, len(s.GetParts()), s.GetParts()[n-1].GetName())
@@ -169,7 +176,7 @@ func (r *run) whereabouts() string {
 // ends it anyway.
 func (r *run) earliestEnd() uint64 {
 	s, t, first := r.position.status, &r.job.Spec.Train, r.position.start
-	if t.EarlyStopping == nil || s.GetEpochs() == 0 || s.GetSteps() <= first || r.job.Spec.Data.InTime() {
+	if t.EarlyStopping == nil || s.GetEpochs() == 0 || s.GetSteps() <= first || r.position.onNewest() || r.job.Spec.Data.InTime() {
 		return 0
 	}
 	first += uint64(r.job.Growth().ExtraSteps())

@@ -121,10 +121,13 @@ var layers = map[string][]string{
 	"worker/dataset/internal/synthetic": {"compute/eval", "compute/kernel", "compute/random", "coordinator/job", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/schema", "worker/dataset/internal/source"},
 	"worker/trainer": {"compute/gemm", "ps/tracing", "shard", "compute/exact", "compute/supernet", "coordinator/search", "compute/random", "compute/kernel", "compute/optim", "compute/layer", "compute/model", "compute/eval",
 		"compute/embedding", "ps/wire", "ps/client", "coordinator/job", "worker/dataset"},
-	"worker": {"ps/bucket", "ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
+	"worker": {"worker/artifact", "worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "coordinator/report", "compute/kernel", "ps/bucket", "ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
 		"ps/wire", "ps/client", "coordinator/job", "coordinator/search", "coordinator/client", "worker/dataset", "worker/trainer"},
 
 	"worker/scoring":                   {"worker/scoring/engine", "worker/dataset"},
+	"worker/internal/blend":            {"worker/internal/nearest", "worker/internal/events", "worker/dataset", "coordinator/job", "compute/random", "compute/kernel"},
+	"worker/internal/events":           {"proto/text/show", "compute/random", "ps/export", "ps/checkpoint", "worker/dataset", "coordinator/job", "compute/kernel"},
+	"worker/internal/nearest":          {"compute/kernel"},
 	"worker/internal/parallel":         {},
 	"coordinator/frontier":             {"compute/kernel", "ps/checkpoint", "compute/eval", "coordinator/job"},
 	"worker/analysis/internal/distill": {"worker/artifact", "worker/artifact/untrained", "shard", "compute/embedding", "worker/dataset", "coordinator/job", "compute/optim", "compute/gemm", "compute/kernel", "coordinator/frontier", "worker/trainer", "worker/analysis/probe", "ps/client", "compute/model", "compute/random"},
@@ -159,7 +162,7 @@ var layers = map[string][]string{
 	// of a run's steps, and artifact joins a model's tables and its job.
 	"proto/version":                {"compute/kernel"},
 	"cmd/internal/training/hashes": {"proto/fault", "coordinator/client", "proto", "proto/identity", "ps/fsm"},
-	"worker/artifact": {"worker/trainer", "ps/bucket", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "compute/model", "coordinator/client", "coordinator/job",
+	"worker/artifact": {"worker/internal/events", "worker/trainer", "ps/bucket", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "compute/model", "coordinator/client", "coordinator/job",
 		"proto", "proto/identity", "ps/checkpoint", "ps/client", "ps/export", "ps/fsm", "ps/table", "shard"},
 	// onnx writes an exported model for other people's runtimes; artifact, graphtest and trainer are for its tests.
 	"cmd/internal/inference/onnx": {"worker/artifact", "compute/embedding", "compute/graph", "compute/graph/graphtest", "compute/model", "compute/random", "compute/supernet", "coordinator/job", "ps/table",
@@ -190,13 +193,13 @@ var layers = map[string][]string{
 	"cmd/internal/analysis/quantize": {"worker/analysis/budget", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"worker/analysis/linear", "coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
 		"worker/dataset", "worker/trainer"},
-	"cmd/internal/inference/predict": {"worker/analysis/probe", "worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
+	"cmd/internal/inference/predict": {"compute/kernel", "worker/analysis/probe", "worker/analysis/explain", "worker/scoring/engine", "proto/fault", "ps/newfile", "worker/artifact", "coordinator/report", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/model", "coordinator/job", "ps/checkpoint", "ps/client", "ps/export", "shard",
 		"worker/dataset", "worker/trainer"},
 	// untrained writes models with random weights, for tests and measurements.
 	"worker/artifact/untrained": {"worker/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},
 	// serve reads requests and writes answers; its engine scores between.
 	"worker/scoring/internal/nearest":     {"compute/kernel"},
-	"worker/scoring/engine":               {"worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"worker/scoring/engine":               {"worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "compute/random", "worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/inference/serve/triton": {},
 	"cmd/internal/inference/serve":        {"compute/model", "worker/artifact", "worker/scoring/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
@@ -207,7 +210,7 @@ var layers = map[string][]string{
 		"cmd/internal/reporting/live", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/training/train", "compute/eval", "compute/gemm", "compute/model",
 		"coordinator/client", "coordinator/job", "proto", "proto/text", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "worker/trainer"},
 	// gate decides whether the model of a job may be published.
-	"worker/analysis/gate": {"coordinator/client", "compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
+	"worker/analysis/gate": {"worker/internal/events", "coordinator/client", "compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
 	"worker/finish": {"coordinator/frontier", "compute/gemm", "coordinator/job", "coordinator/report", "proto", "proto/fault", "proto/text",
@@ -239,7 +242,7 @@ var layers = map[string][]string{
 	// manual runs the examples of the documentation.
 	"e2e/internal/arm64":    {"e2e/internal/drawn", "e2e/process"},
 	"e2e/internal/manual":   {"e2e/process"},
-	"e2e/internal/features": {"e2e/process"},
+	"e2e/internal/features": {"worker/scoring", "coordinator/report", "e2e/process"},
 	"e2e/search":            {}, // has nothing any more
 	"e2e/security":          {"proto", "proto/identity", "e2e/process"},
 	"e2e/scale":             {"coordinator/job", "e2e/process"},

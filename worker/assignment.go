@@ -123,7 +123,11 @@ func (s *assignment) stop() {
 // run makes one attempt at the task, with the data open.
 func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 	if s.order.GetTask() == proto.Task_TASK_INSPECT {
-		s.agent.reportData(describe(s.data.Set, spec))
+		r := describe(s.data.Set, spec)
+		if s.data.events != nil {
+			s.data.describeEvents(r, spec.Spec.Data)
+		}
+		s.agent.reportData(r)
 		return nil
 	}
 	if want, got := s.order.GetDataDigest(), s.data.Digest(); want != "" && want != got {
@@ -131,6 +135,12 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 	}
 	if c := s.order.GetCalibration(); c != nil {
 		spec = spec.WithCalibration(c.Of)
+	}
+	if s.order.GetSplit() == job.SplitNewest {
+		spec = spec.OnNewest()
+		if err := s.data.TrainOnTest(ctx, spec.Spec.Data); err != nil {
+			return err
+		}
 	}
 	t, err := trainer.New(trainer.Config{Job: spec, Run: s.order.GetRun(), Data: s.data.Set, Client: s.ps, Base: s.order.GetStart(), Start: s.order.GetStart(), Factor: s.order.GetLearningRateFactor(), Relayed: s.order.GetRelayed(), Statistics: &s.agent.statistics, Metrics: s.agent.metrics, Tracer: s.agent.cfg.Tracer, Fields: s.agent.noteFields})
 	if err != nil {
@@ -141,6 +151,10 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 		work := s.evaluate
 		if s.order.GetTask() == proto.Task_TASK_SURVEY {
 			work = s.survey
+		} else if s.order.GetSplit() == job.SplitBlend && len(s.order.GetBlocks()) > 0 {
+			work = func(ctx context.Context, t *trainer.Trainer) error { return s.fitBlend(ctx, t, spec) }
+		} else if s.order.GetSplit() == job.SplitBlend {
+			return nil
 		}
 		for {
 			if err := work(ctx, t); err != nil || !s.repeats() {

@@ -5,17 +5,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/events"
 )
 
 // openData is the data of one run, shown in the metrics while it is open.
 type openData struct {
 	*dataset.Set
 	unregister func()
+	// events is the folder of an event log, or nil.
+	events *events.Folder
 }
 
 // open opens the data of the job that the coordinator calls id.
@@ -28,6 +34,13 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	var pass *dataset.Pass
 	var set *dataset.Set
 	var err error
+	var folder *events.Folder
+	if d.Events != nil {
+		if folder, err = a.prepare(ctx, id, *j, d); err != nil {
+			return nil, err
+		}
+		d = d.Records(folder.Location)
+	}
 	if j.SharesData() {
 		pass, err = dataset.NewPass(ctx, d, client.Build(), a.log)
 	}
@@ -39,7 +52,7 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	if err != nil {
 		return nil, err
 	}
-	o := &openData{Set: set, unregister: func() {}}
+	o := &openData{Set: set, events: folder, unregister: func() {}}
 	if a.cfg.Registerer != nil {
 		if o.unregister, err = set.Register(a.cfg.Registerer); err != nil {
 			return nil, errors.Join(err, set.Close())
@@ -56,8 +69,43 @@ func (o *openData) close() error {
 
 // share does this worker's part of the first pass, if there is any left, and opens the data by their index.
 func (a *Agent) share(ctx context.Context, id string, pass *dataset.Pass) (*dataset.Set, error) {
-	join := &proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_JOIN, Job: id, Node: a.cfg.Node, Key: pass.Key(), Shape: pass.Shape()}
-	index, err := a.session.ShareIndex(ctx, join, func(ctx context.Context, step *proto.IndexMessage, blobs [][]byte) (*proto.IndexMessage, [][]byte, error) {
+	index, err := a.takePart(ctx, id, pass.Key(), pass.Shape(), pass)
+	if err != nil {
+		return nil, errors.Join(err, pass.Close())
+	}
+	return pass.Open(ctx, index)
+}
+
+// prepare does this worker's part in building the records of an event log, unless they are there.
+func (a *Agent) prepare(ctx context.Context, id string, j job.Job, d job.Data) (f *events.Folder, err error) {
+	if j.Spec.Data = d; d.Events.Digest != "" {
+		if f, err = events.OpenFolder(ctx, events.Location(&j, "")); !errors.Is(err, fs.ErrNotExist) {
+			return f, err
+		}
+	}
+	pass := &events.Pass{Job: &j}
+	if j.Spec.From != nil {
+		if pass.Earlier, err = artifact.EarlierEvents(ctx, j.Spec.From); err != nil {
+			return nil, err
+		}
+	}
+	digest, err := a.takePart(ctx, id, "", "events", pass)
+	if err != nil {
+		return nil, err
+	}
+	return events.OpenFolder(ctx, events.Location(&j, string(digest)))
+}
+
+// rounds is work that the coordinator divides among the workers. See dataset.Pass.
+type rounds interface {
+	Piece(ctx context.Context, work []byte) (found []byte, failed bool, err error)
+	Merge(ctx context.Context, state []byte, results [][]byte, workers int) (dataset.Round, error)
+}
+
+// takePart returns the index that the last round makes.
+func (a *Agent) takePart(ctx context.Context, id, key, shape string, pass rounds) ([]byte, error) {
+	join := &proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_JOIN, Job: id, Node: a.cfg.Node, Key: key, Shape: shape}
+	return a.session.ShareIndex(ctx, join, func(ctx context.Context, step *proto.IndexMessage, blobs [][]byte) (*proto.IndexMessage, [][]byte, error) {
 		switch kind := step.GetStep(); {
 		case kind == proto.IndexStep_INDEX_STEP_PIECE && len(blobs) == 1:
 			found, failed, err := pass.Piece(ctx, blobs[0])
@@ -71,8 +119,18 @@ func (a *Agent) share(ctx context.Context, id string, pass *dataset.Pass) (*data
 		}
 		return nil, nil, fmt.Errorf("the coordinator asks for %s of the first pass, which this version of fathom does not know", step.GetStep())
 	})
-	if err != nil {
-		return nil, errors.Join(err, pass.Close())
+}
+
+// describeEvents corrects a report for an event log. What else stands out in the records is how they were built.
+func (o *openData) describeEvents(r *proto.DataReport, d job.Data) {
+	r.Fits = append(r.Fits, &proto.FieldFit{Events: o.events.Digest})
+	if last := r.Splits[len(r.Splits)-1]; last.Split == "test" {
+		last.Split = job.SplitNewest
 	}
-	return pass.Open(ctx, index)
+	r.Notices = slices.DeleteFunc(r.Notices, func(n *proto.Notice) bool {
+		return n.GetSplit() != "" || !slices.Contains(d.Retrieval().Item, n.GetField())
+	})
+	for _, text := range o.events.Notices {
+		r.Notices = append(r.Notices, &proto.Notice{Text: text})
+	}
 }

@@ -25,6 +25,8 @@ type initFlags struct {
 	out, positive, example     string
 	weight, group              string
 	labels, valid, test, types []string
+	events                     bool
+	catalog, columns           []string
 	reading                    reading
 }
 
@@ -41,6 +43,9 @@ train. A comment explains each guess: the label, the type of every column, the c
 that are left out, and which records are held out. If the label is not clear, fathom
 lists the candidates and asks for --label. A label with many different numbers makes a
 regression, and one with more than two texts a multiclass task.
+
+A log of users, items and times without a label makes a recommender
+(docs/recommender.md). --events, --catalog and --column ask for one in any case.
 
 Files named train, valid and test become these splits. Name all of them, their folder,
 or only the training file.
@@ -68,6 +73,9 @@ With --example, fathom writes a job for generated data or a public data set inst
 	cmd.Flags().StringVar(&f.group, "group", "", "`COLUMN` of groups, such as users, that a random holdout keeps whole; it is a feature only with --type")
 	cmd.Flags().StringSliceVar(&f.valid, "valid", nil, "files of the validation split (default: held out of DATA)")
 	cmd.Flags().StringSliceVar(&f.test, "test", nil, "files of the test split (default: held out of DATA)")
+	cmd.Flags().BoolVar(&f.events, "events", false, "the data are an event log, even if a column looks like a label: write a job that recommends items")
+	cmd.Flags().StringArrayVar(&f.catalog, "catalog", nil, "`FILE` with one record for each item of an event log that may be recommended (repeatable; default: the items of the log)")
+	cmd.Flags().StringArrayVar(&f.columns, "column", nil, "`ROLE=COLUMN` names a column of an event log: "+strings.Join(draft.Roles(), ", ")+" (repeatable; default: found by its name)")
 	cmd.Flags().StringVar(&f.example, "example", "", "write this example: "+strings.Join(exampleNames(), ", "))
 	f.reading.add(cmd)
 	return cmd
@@ -101,14 +109,23 @@ func (a *app) writeExample(f *initFlags) error {
 // initJob looks at the data and writes the job.
 func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	out := cmp.Or(f.out, "job.yaml")
-	d := job.Data{Rules: job.RulesDefault, Train: files, Valid: f.valid, Test: f.test, Root: ".", Weight: f.weight, Group: f.group}
+	d := job.Data{Rules: job.RulesDefault, Train: files, Valid: f.valid, Test: f.test, Catalog: f.catalog, Root: ".", Weight: f.weight, Group: f.group}
 	f.reading.apply(&d)
-	draft.FindSplits(&d)
+	events := f.events || len(f.catalog)+len(f.columns) > 0
+	if !events {
+		draft.FindSplits(&d)
+	}
 	types, err := columnTypes(f.types)
 	if err != nil {
 		return err
 	}
-	o := draft.Options{Data: d, Positive: f.positive, Types: types}
+	o := draft.Options{Data: d, Positive: f.positive, Types: types, Events: events, Columns: map[string]string{}}
+	for _, flag := range f.columns {
+		role, name, _ := strings.Cut(flag, "=")
+		if o.Columns[role] = name; !slices.Contains(draft.Roles(), role) {
+			return fault.Input(fmt.Errorf("--column %q is not ROLE=COLUMN with one of the roles %s", flag, strings.Join(draft.Roles(), ", ")))
+		}
+	}
 	if len(f.labels) > 0 {
 		o.Label, o.MoreLabels = f.labels[0], f.labels[1:]
 	}

@@ -19,22 +19,26 @@ import (
 // recommendFlags are the flags of fathom recommend.
 type recommendFlags struct {
 	predictFlags
-	query           engine.Query
-	catalog, filter []string
-	rank            string
-	resident        *resident
+	query            engine.Query
+	catalog, filter  []string
+	rank             string
+	similar, measure bool
+	resident         *resident
 }
 
 func (a *app) newRecommend() *cobra.Command {
 	f := recommendFlags{resident: a.resident}
 	cmd := &cobra.Command{
-		Use:   "recommend --model DIR --catalog FILE --data FILE...",
+		Use:   "recommend --model DIR [--catalog FILE] --data FILE...",
 		Short: "Find the best items of a catalog for each user",
 		Long: `Find the best items of a catalog for each user, with a two-tower model.
 
 The catalog has one record for each item, and the data have one for each user, with
 the user's fields and history. The search is exact. Items of the history are left
 out, unless the model's task allows repeats.
+
+The model of an event log has its own catalog. Its data need only the log's user
+column, or hist_item instead of the stored history (docs/event-logs.md).
 
 With --rank, a ranking model scores the best candidates and decides their order. It
 takes the item's columns from the catalog, and all others from the data.
@@ -61,6 +65,11 @@ docs/retrieval.md.`,
 	flags.IntVarP(&f.query.K, "top", "k", 10, "how many items each user gets")
 	flags.StringSliceVar(&f.query.Exclude, "exclude", nil, "ids of items that nobody gets")
 	flags.StringArrayVar(&f.filter, "filter", nil, "COLUMN=VALUE: only items with this value; repeat it for more columns, or for alternatives in one")
+	flags.StringVar(&f.query.Seen, "seen", "", "the items of a user's history: exclude, allow or only (default: allow if the task has repeats, else exclude)")
+	flags.IntVar(&f.query.Explore, "explore", 0, "with the model of an event log: how many of the last places go to new items")
+	flags.BoolVar(&f.similar, "similar", false, "the data have items instead of users: find the most similar ones")
+	flags.BoolVar(&f.measure, "measure", false, "the data also have the item that each user chose next: write the recall and NDCG of the lists, with --rank before and after ranking")
+	cmd.MarkFlagsMutuallyExclusive("similar", "measure")
 	flags.StringVar(&f.rank, "rank", "", "directory or URL of a ranking model that reorders the candidates")
 	flags.IntVar(&f.query.Candidates, "candidates", 0, "with --rank: how many candidates it scores (default 100)")
 	flags.StringVar(&f.query.Output, "rank-by", "", "with --rank: the task that decides the order (default the first)")
@@ -76,7 +85,7 @@ docs/retrieval.md.`,
 // check also completes the query.
 func (f *recommendFlags) check() error {
 	switch q := &f.query; {
-	case f.model == "" || len(f.catalog) == 0 || len(f.files) == 0:
+	case f.model == "" || len(f.files) == 0:
 		return errors.New("name the model, the items and the users: fathom recommend --model DIR --catalog FILE --data FILE")
 	case f.format != "csv" && f.format != "json":
 		return fmt.Errorf("-o %s: want csv or json", f.format)
@@ -107,6 +116,12 @@ func (f *recommendFlags) write(ctx context.Context, r *predict.Retrieval, to *bu
 	text := engine.CatalogText{Delimiter: f.reading.delimiter, Quotes: f.reading.quotes, Decimal: f.reading.decimal, Encoding: f.reading.encoding}
 	if err := cmp.Or(f.resident, &resident{}).loadCatalog(ctx, r.Model, r.Data.Root, f.catalog, text); err != nil {
 		return err
+	}
+	if warning := r.Model.Catalog.Warning(); warning != "" {
+		r.Warnings = append(r.Warnings, warning)
+	}
+	if r.Similar = f.similar; f.measure {
+		return r.WriteRecall(ctx, to, f.query)
 	}
 	return r.WriteItems(ctx, to, f.query)
 }
@@ -139,5 +154,11 @@ func (a *app) retrieve(ctx context.Context, f *predictFlags, write func(context.
 		return err
 	}
 	fmt.Fprintln(a.err, strings.TrimSpace(fmt.Sprintf("%s: %s records\n%s", r.Model.Name, show.Grouped(r.Records), r.Formulas.Warning())))
+	if r.Strangers > 0 {
+		fmt.Fprintf(a.err, "%s of them got popular items, because the model knows neither their id nor an item of their history\n", show.Grouped(r.Strangers))
+	}
+	for _, w := range r.Warnings {
+		fmt.Fprintln(a.err, "warning:", w)
+	}
 	return nil
 }

@@ -92,7 +92,7 @@ func openKept[M io.Closer](ctx context.Context, r *resident, open func(context.C
 // loadCatalog gives a model its catalog, unless that is one local file which has not changed since the last call.
 func (r *resident) loadCatalog(ctx context.Context, m *engine.Model, root string, files []string, text engine.CatalogText) error {
 	state := ""
-	if info, err := os.Stat(files[0]); err == nil && len(files) == 1 && filepath.IsAbs(files[0]) && info.Mode().IsRegular() {
+	if info, err := os.Stat(append(files, "")[0]); err == nil && len(files) == 1 && filepath.IsAbs(files[0]) && info.Mode().IsRegular() {
 		state = fmt.Sprintf("%p %s %d %s %q", m, files[0], info.Size(), info.ModTime(), text)
 	}
 	if state == "" || state != r.catalog {

@@ -141,6 +141,9 @@ func (j *Job) Like(of *Job) *Job {
 		}
 	}
 	setDefault(&s.Spec.Data.Identity.Chosen, of.Spec.Data.Identity.Chosen)
+	if e, was := s.Spec.Data.Events, of.Spec.Data.Events; e != nil && was != nil {
+		setDefault(&e.Digest, was.Digest)
+	}
 	s.vectorsLike(of, true)
 	s.Spec.Data = s.Spec.Data.FittedLike(of.Spec.Data)
 	return s

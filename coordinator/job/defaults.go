@@ -22,6 +22,7 @@ const (
 func (j Job) WithDefaults() Job {
 	setDefault(&j.APIVersion, APIVersion)
 	setDefault(&j.Kind, Kind)
+	j.eventDefaults()
 	j.Spec.Data = j.Spec.Data.withDefaults()
 	setDefault(&j.Spec.Model.Name, j.defaultModel())
 	j.Spec.Model = j.Spec.Model.WithDefaults()

@@ -96,7 +96,7 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	next.keepNetwork(before)
 	next.keepShape(before)
 	next.vectorsLike(before, false)
-	err := cmp.Or(next.keepTasks(before), next.keepWidths(before))
+	err := cmp.Or(next.keepTasks(before), next.keepWidths(before), next.Spec.Data.keepEvents(&before.Spec.Data))
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +107,8 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	from.ZeroRows = l.trained()
+	// The towers scale a vector to length 1, so from zero a single step would point a new item right at its user.
+	from.ZeroRows = l.trained() && next.Spec.Data.Retrieval() == nil
 	random, grown, err := next.newWeights(before)
 	from.NewLayers = len(random) > 0 || grown
 	return next, err

@@ -42,6 +42,7 @@ var effects = map[string]string{
 	"spec.data.cache_bytes": harmless, "spec.data.rules": harmless, // GoOn keeps the earlier rules
 	"spec.data.label": otherTarget,
 	"spec.data.tasks": otherTarget, "spec.data.tasks[].weight": harmless, "spec.data.tasks[].slope": harmless, "spec.data.tasks[].offset": harmless,
+	"spec.data.events":  harmless,
 	"spec.data.catalog": harmless, "spec.data.tasks[].k": harmless, "spec.data.tasks[].temperature": harmless,
 	"spec.data.tasks[].uncorrected": harmless, "spec.data.tasks[].repeats": harmless,
 	"spec.data.tasks[].classes": compared, "spec.data.tasks[].shares": compared,

@@ -26,7 +26,7 @@ func (h *Holdout) Random() bool { return h != nil && h.Column == "" }
 
 // validates reports whether there is a validation split.
 func (d *Data) validates() bool {
-	return len(d.Valid) > 0 || d.Holdout.Validates() || d.Synthetic != nil && d.Synthetic.ValidRows > 0
+	return len(d.Valid) > 0 || d.Holdout.Validates() || d.Synthetic != nil && d.Synthetic.ValidRows > 0 || d.Events != nil
 }
 
 // holdout checks that every split comes from one place.
@@ -70,7 +70,7 @@ func (c *checker) holdout(d *Data) {
 // Has reports whether the data have the split valid or test.
 func (d Data) Has(split string) bool {
 	if split == "valid" {
-		return d.validates()
+		return d.validates() && (d.Events == nil || !d.Events.Continues)
 	}
 	return len(d.Test) > 0 || d.Holdout.Tests() || d.Synthetic != nil && d.Synthetic.TestRows > 0
 }

@@ -33,7 +33,7 @@ const (
 )
 
 var lengthRules = []defaultRule{
-	{autoEpochs, "As many as fit into 20 million records, from 1 to 30. Without validation data, as many as fit into 2 million, from 1 to 5, and more below 800 records. 1 in time order. In a warm start 1, or with validation data as many as fit into 400,000 records, up to 4.",
+	{autoEpochs, "As many as fit into 20 million records, from 1 to 30. Without validation data, as many as fit into 2 million, from 1 to 5, and more below 800 records. For an event log at most 5, or as many as fit into 400,000 records. 1 in time order. In a warm start 1, or with validation data as many as fit into 400,000 records, up to 4.",
 		"Early stopping usually ends the training before.", func(r resolver) any {
 			fitting := func(records, most int64) int {
 				return max(int(min(records/r.Records, most)), 1, r.Train.Monitor.MinEpochs)
@@ -43,6 +43,8 @@ var lengthRules = []defaultRule{
 				return 1
 			case r.From != nil:
 				return fitting(400_000, 4)
+			case r.Data.Events != nil: // the blend gains little from the later epochs
+				return max(fitting(20_000_000, 5), fitting(400_000, 30))
 			case r.Data.validates():
 				return fitting(20_000_000, 30)
 			}

@@ -35,9 +35,17 @@ func (d Data) ofItem(name string) bool {
 func (d Data) ItemID() int { return fieldNamed(d.Fields, d.Retrieval().Item[0]) }
 
 // SeenItems returns the numbers of the fields whose values are not recommended again: the sequences of item ids.
-func (d Data) SeenItems() (fields []int) {
+func (d Data) SeenItems() []int {
+	if d.Retrieval().Repeats {
+		return nil
+	}
+	return d.ItemSequences()
+}
+
+// ItemSequences is SeenItems, whether the task allows repeats or not.
+func (d Data) ItemSequences() (fields []int) {
 	for i, f := range d.Fields {
-		if f.Sequence != "" && f.KeyName() == d.Fields[d.ItemID()].KeyName() && !d.Retrieval().Repeats {
+		if f.Sequence != "" && f.KeyName() == d.Fields[d.ItemID()].KeyName() {
 			fields = append(fields, i)
 		}
 	}
@@ -63,7 +71,7 @@ func (d Data) TowerColumns(item bool) (columns []string) {
 func (c *checker) retrieval(j *Job) {
 	const path = "spec.data.tasks[0].item"
 	d := &j.Spec.Data
-	if (d.Retrieval() != nil) != (len(d.Catalog) > 0) {
+	if (d.Retrieval() != nil) != (len(d.Catalog) > 0) && d.Events == nil {
 		c.fault("spec.data.catalog", "a task of type retrieval, and no other, needs a file with one record for each item")
 	}
 	if d.Retrieval() == nil || len(d.Fields) > fieldsMax {

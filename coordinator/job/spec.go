@@ -79,6 +79,8 @@ type Data struct {
 	Test  []string `json:"test,omitempty"`
 	// Catalog lists the files with the items of a retrieval task.
 	Catalog []string `json:"catalog,omitempty"`
+	// Events makes the training files an event log.
+	Events *Events `json:"events,omitempty"`
 	// Order is OrderTime, or empty: the records of all training files are shuffled together.
 	Order string `json:"order,omitempty"`
 	// Holdout takes the splits that name no files out of the training files.

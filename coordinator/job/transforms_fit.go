@@ -14,6 +14,8 @@ type Fit struct {
 	Shares          []float32 `json:",omitempty"`
 	// Identity is Identity.Chosen, in a fit without a field.
 	Identity string `json:",omitempty"`
+	// Events is Events.Digest, likewise.
+	Events string `json:",omitempty"`
 }
 
 // NeedsFit reports whether the field's transform still lacks its edges, or its mean and deviation.
@@ -23,7 +25,7 @@ func (f Field) NeedsFit() bool {
 
 // NeedsFit reports whether any field, task or dense input does, or the identity of the records.
 func (d Data) NeedsFit() bool {
-	return d.ChoosesIdentity() && d.Identity.Chosen == "" ||
+	return d.ChoosesIdentity() && d.Identity.Chosen == "" || d.Events != nil && d.Events.Digest == "" ||
 		slices.ContainsFunc(d.Fields, Field.NeedsFit) || slices.ContainsFunc(d.moments(), func(m moments) bool { return *m.deviation == 0 })
 }
 
@@ -50,6 +52,9 @@ func (d Data) moments() (all []moments) {
 // apart returns a copy whose fields, tasks and dense inputs may be changed.
 func (d Data) apart() Data {
 	d.Fields, d.Tasks, d.Dense = slices.Clone(d.Fields), slices.Clone(d.Tasks), slices.Clone(d.Dense)
+	if d.Events != nil {
+		d.Events = new(*d.Events)
+	}
 	return d
 }
 
@@ -57,6 +62,9 @@ func (d Data) apart() Data {
 func (d Data) WithFits(fits []Fit) Data {
 	d = d.apart()
 	for _, fit := range fits {
+		if d.Events != nil {
+			setDefault(&d.Events.Digest, fit.Events)
+		}
 		if fit.Identity != "" {
 			d.Identity.Chosen = fit.Identity
 		}

@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -149,7 +151,7 @@ func (p *Publisher) prune(ctx context.Context, models string) error {
 			if c := r.Checkpoints; c != nil && c.Newest != nil {
 				_, below := checkpoint.Split(c.Newest.Location, 2)
 				run, _, _ := strings.Cut(below, "/")
-				if err := checkpoint.Delete(ctx, b, artifact.CheckpointsDir+"/"+run); err != nil {
+				if err := deleteRun(ctx, b, run); err != nil {
 					return err
 				}
 			}
@@ -160,4 +162,26 @@ func (p *Publisher) prune(ctx context.Context, models string) error {
 		}
 	}
 	return nil
+}
+
+// deleteRun deletes the checkpoints of a run in a store, and the records of its event log unless a later job has the same.
+func deleteRun(ctx context.Context, b checkpoint.Bucket, run string) error {
+	all, err := checkpoint.List(ctx, b)
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(e checkpoint.Entry) bool { return e.Manifest == nil })
+	slices.SortFunc(all, func(x, y checkpoint.Entry) int { return x.Manifest.Created.Compare(y.Manifest.Created) })
+	last := map[string]string{} // the run that has used a folder last
+	for _, e := range all {
+		if j, err := job.FromJSON(e.Manifest.Spec); err == nil && j.Spec.Data.Events != nil { // what cannot be read stays
+			last[j.EventsFolder()] = e.Manifest.Job + "-" + e.Manifest.Run
+		}
+	}
+	for folder, user := range last {
+		if user == run {
+			err = errors.Join(err, checkpoint.Delete(ctx, b, artifact.CheckpointsDir+"/"+folder))
+		}
+	}
+	return errors.Join(err, checkpoint.Delete(ctx, b, artifact.CheckpointsDir+"/"+run))
 }

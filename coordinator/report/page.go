@@ -166,6 +166,9 @@ func newSection(run *Run) section {
 	if run.state == nil {
 		s.Simple, s.SimpleNotes, s.Importance = r.comparisonRows(), r.comparisonNotes(), r.Importance.chart(featuresShown)
 	}
+	if c := r.Recommender; c != nil {
+		s.Scores, s.Tasks, s.SimpleNotes = nil, [][][]string{c.rows()}, append(c.notes(), "the curves are those of the towers alone")
+	}
 	if b := r.Budget; b != nil {
 		s.Small, s.SmallNotes = [][][]string{b.modelRows(), b.tableRows()}, append(b.notes(), "All other scores on this page are those of the full model.")
 	}
@@ -210,6 +213,10 @@ func (r *Run) tiles() (all []tile) {
 		}
 	}
 	for _, split := range splitOrder {
+		if c := r.Result.Recommender; c != nil {
+			add(true, fmt.Sprint("recall@", c.K), "%.4f", c.Methods[0].Recall)
+			break
+		}
 		q, ok := r.Result.Metrics[split]
 		for _, t := range q.Tasks[:min(len(q.Tasks), 3)] {
 			metric, v := t.Headline()

@@ -35,6 +35,8 @@ type Result struct {
 	// Compared has the model beside the simple baselines, by split. Linear describes one of them, if it was trained.
 	Compared map[string]Comparison `json:"baseline_scores,omitempty"`
 	Linear   *Linear               `json:"linear_baseline,omitempty"`
+	// Recommender is there for an event log. Metrics and Epochs are then those of the towers alone.
+	Recommender *Recommender `json:"recommender,omitempty"`
 	// Importance is there once the model is exported.
 	Importance *Importance `json:"feature_importance,omitempty"`
 	// Calibration is there when the job has held-out records.
@@ -138,7 +140,16 @@ func New(s *proto.JobStatus) (*Result, error) {
 	r.addScores(s.GetScores(), s.GetStage(), j.Spec.Train.RestoreBest)
 	r.Notices = NoticesOf(s)
 	r.addDivergence(j)
-	r.addConstant()
+	if r.Recommender, err = RecommenderOf(s); err != nil {
+		return nil, err
+	} else if r.Recommender != nil {
+		r.Warnings = append(r.Warnings, r.Recommender.Warnings()...)
+		if j.Spec.Budget.Serves() {
+			r.Warnings = append(r.Warnings, "the scores of the budget are those of the towers on events that they have trained on: compare them only with each other")
+		}
+	} else {
+		r.addConstant()
+	}
 	r.addCalibration(s, j)
 	if text := s.GetSearch(); len(text) > 0 {
 		r.Search = new(search.Report)
@@ -166,6 +177,9 @@ func New(s *proto.JobStatus) (*Result, error) {
 	trained := j.Samples(int64(r.Splits["train"]), int64(r.Steps))
 	if j.Spec.Data.InTime() {
 		trained = int64(r.Splits["train"])
+	}
+	if n := len(r.Epochs); r.Recommender != nil && n > 0 {
+		trained = j.Samples(int64(r.Splits["train"]), int64(r.Epochs[n-1].Step)) + int64(r.Splits[job.SplitNewest])*int64(j.Spec.Data.Events.FinalEpochs)
 	}
 	if trained > 0 && r.TrainSeconds > 0 && j.Spec.From == nil { // else steps are counted on from those of the model before
 		r.SamplesPerSecond = float64(trained) / r.TrainSeconds

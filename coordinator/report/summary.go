@@ -26,7 +26,7 @@ func (r *Result) WriteSummary(w io.Writer) {
 	if len(r.Parts) == 0 || len(r.Metrics) > 0 {
 		lines = append(lines, r.scoreLines()...)
 	}
-	if r.Stopped != "" {
+	if r.Stopped != "" && r.Recommender == nil {
 		lines = append(lines, fmt.Sprintf("stopped early after step %s: %s", show.Grouped(r.Steps), r.Stopped))
 	}
 	if share, ok := r.teacherShare(); ok {
@@ -57,6 +57,9 @@ func (r *Result) WriteSummary(w io.Writer) {
 }
 
 func (r *Result) scoreLines() []string {
+	if r.Recommender != nil {
+		return r.Recommender.lines()
+	}
 	if tables := r.taskTables(); len(tables) > 0 {
 		var rows [][]string
 		for _, table := range tables {

@@ -6,9 +6,10 @@ SELECT item, min(time) AS first_time, row_number() OVER (ORDER BY item) - 1 AS n
 FROM events GROUP BY item;
 
 -- rank() counts only strictly earlier events, so those of one basket do not see each other.
+-- A hash orders each basket, so that cutting it favors no ids.
 CREATE TEMPORARY VIEW positives AS
 WITH users AS (
-  SELECT user_id, array_sort(collect_list(struct(time, item))) AS all_events FROM events GROUP BY user_id
+  SELECT user_id, array_sort(collect_list(struct(time, xxhash64(user_id, item) AS tie, item))) AS all_events FROM events GROUP BY user_id
 ), counted AS (
   SELECT user_id, item, time, rank() OVER (PARTITION BY user_id ORDER BY time) - 1 AS earlier FROM events
 ), sliced AS (
@@ -18,9 +19,13 @@ WITH users AS (
 SELECT user_id, item, time, history.item AS hist_item, transform(history, e -> time - e.time) AS hist_age FROM sliced;
 
 -- One random item for each event. It is dropped if it did not exist yet, or if the user has had it by then.
+-- The number is drawn before the join, which otherwise compares every event with every item.
 CREATE TEMPORARY VIEW negatives AS
+WITH drawn AS (
+  SELECT *, pmod(xxhash64(user_id, item, time), (SELECT count(*) FROM items)) AS number FROM positives
+)
 SELECT p.user_id, i.item, p.time, p.hist_item, p.hist_age
-FROM positives p JOIN items i ON i.number = pmod(xxhash64(p.user_id, p.item, p.time), (SELECT count(*) FROM items))
+FROM drawn p JOIN items i ON i.number = p.number
 ANTI JOIN events e ON e.user_id = p.user_id AND e.item = i.item AND e.time <= p.time
 WHERE i.first_time <= p.time;
 

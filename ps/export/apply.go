@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,7 +86,7 @@ func (c *Changes) apply(ctx context.Context, dir string, since *Artifact, change
 			return fmt.Errorf("%s: %w", t.File.Name, err)
 		}
 	}
-	if err := copyFile(dir, changes, c.Model.Dense); err != nil {
+	if err := cmp.Or(copyFile(dir, changes, c.Model.Dense), c.Model.attach(ctx, dir, changes)); err != nil {
 		return err
 	}
 	text, err := c.Model.encode()

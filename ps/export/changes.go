@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -51,7 +52,7 @@ type TableChanges struct {
 
 // files are all but the manifest.
 func (c *Changes) files() []File {
-	all := []File{c.Model.Dense}
+	all := append([]File{c.Model.Dense}, c.Model.Attached...)
 	for _, t := range c.Tables {
 		all = append(all, t.File, t.GoneFile)
 	}
@@ -101,7 +102,7 @@ func WriteChanges(ctx context.Context, dir string, since, to *Artifact) (c *Chan
 				return fmt.Errorf("table %q: %w", t.schema.Name, err)
 			}
 		}
-		if err := copyFile(temporary, to.dir, to.Manifest.Dense); err != nil {
+		if err := cmp.Or(copyFile(temporary, to.dir, to.Manifest.Dense), c.Model.attach(ctx, temporary, to.dir)); err != nil {
 			return err
 		}
 		text, err := seal(c)

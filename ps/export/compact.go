@@ -1,6 +1,7 @@
 package export
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -57,6 +58,9 @@ func (a *Artifact) CompactModel() CompactModel {
 // Write writes the artifact to dir, which must not exist.
 func (c CompactModel) Write(dir string) (m *Manifest, err error) {
 	err = inOneStep(dir, func(temporary string) error {
+		if err := c.Manifest.attach(context.Background(), temporary, c.Manifest.AttachedAt); err != nil {
+			return err
+		}
 		m, err = c.write(&writer{dir: temporary, about: c.Manifest.About, dense: c.Dense, int8: c.Int8})
 		return err
 	})

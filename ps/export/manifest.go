@@ -73,6 +73,9 @@ type About struct {
 	Precision string `json:"precision,omitempty"`
 	// Tensors are the dense tensors, by id.
 	Tensors []Tensor `json:"tensors"`
+	// Attached are further files, which are copied from the location AttachedAt when the artifact is written.
+	Attached   []File `json:"attached,omitempty"`
+	AttachedAt string `json:"-"`
 }
 
 // PrecisionOf is the format of the embedding weights of a table.
@@ -176,12 +179,12 @@ type File struct {
 func (m *Manifest) files() []File {
 	all := []File{m.Dense}
 	if m.Format == formatCompact && len(m.Tables) > 0 {
-		return append(all, m.brief().TablesFile)
+		return append(append(all, m.brief().TablesFile), m.Attached...)
 	}
 	for _, t := range m.Tables {
 		all = append(all, t.layers()[0].Files()...)
 	}
-	return all
+	return append(all, m.Attached...)
 }
 
 func bytesOf(files []File) (n int64) {
@@ -394,6 +397,11 @@ func (m *Manifest) check() error {
 	}
 	if slices.ContainsFunc(m.Scores, func(s checkpoint.Score) bool { return s.Split == "" }) {
 		return damaged("a score is of no split")
+	}
+	for _, f := range m.Attached {
+		if err := file(f); err != nil {
+			return err
+		}
 	}
 	return file(m.Dense)
 }

@@ -91,7 +91,7 @@ func open(dir string, other *Artifact) (a *Artifact, err error) {
 	if a.dense, err = parseTensors(text, m.Tensors); err != nil {
 		return a, fmt.Errorf("%s: %w", m.Dense.Name, err)
 	}
-	return a, nil
+	return a, a.openAttached()
 }
 
 // verify opens a file and compares it with what the manifest says of it.

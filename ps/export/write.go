@@ -66,6 +66,9 @@ func Write(ctx context.Context, dir string, about About, src Source) (*Manifest,
 
 func write(ctx context.Context, dir string, about About, src Source, memory int64) (m *Manifest, err error) {
 	err = inOneStep(dir, func(temporary string) error {
+		if err := about.attach(ctx, temporary, about.AttachedAt); err != nil {
+			return err
+		}
 		w := &writer{dir: temporary, about: about, dense: make([][]float32, len(about.Tensors)),
 			sorter: &sorter{dir: temporary, name: "a", memory: memory}, other: &sorter{dir: temporary, name: "b", memory: memory}}
 		m, err = w.write(ctx, src)

@@ -1,6 +1,7 @@
 package artifact
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,6 +64,9 @@ func (m *Models) Add(ctx context.Context, location string) error {
 		return asInput(err)
 	}
 	j, err := JobOf(a)
+	if len(a.Manifest.Attached) > 0 { // unless they were copied with the tables
+		a.Manifest.AttachedAt = cmp.Or(a.Manifest.AttachedAt, location)
+	}
 	if err == nil && len(m.Members) > 0 && !ReadAlike(m.Members[0].Job, j) {
 		err = errors.New("it reads other data or fields than the first member")
 	}

@@ -191,3 +191,16 @@ func CheckpointOf(ctx context.Context, place, hash string) (of string, err error
 	})
 	return of, err
 }
+
+// Earlier returns the checkpoint or artifact that a job has continued from. The job may name a model store, whose
+// newest model may be another one by now.
+func Earlier(ctx context.Context, from *job.From) (string, error) {
+	w, err := ResolveWarmStart(ctx, from.Model)
+	if w.Home == "" {
+		return cmp.Or(w.Artifact, from.Model), nil // what is wrong shows when it is read
+	} else if err != nil {
+		return "", err
+	}
+	same, err := CheckpointOf(ctx, w.Home, from.StateHash)
+	return cmp.Or(same, w.Checkpoint, w.Artifact), err
+}

@@ -67,12 +67,15 @@ func FromServers(ctx context.Context, c client.API, self *identity.Source, s *pr
 		return nil, err
 	}
 	about, err := About(j, s.GetTrainedSpec(), schema.Tables, schema.Phase)
+	if err == nil {
+		err = Attach(ctx, &about, j, "")
+	}
 	if err != nil {
 		return nil, err
 	}
 	about.SpecDigest, about.StateHash, about.Fields = s.GetSpecDigest(), s.GetModelHash(), checkpoint.FieldsOf(s)
 	for _, score := range s.GetScores() {
-		if score.GetStage() == s.GetStage() && score.GetVersion() == version && score.GetCalibration() == nil { // else it is from before the calibration
+		if score.GetStage() == s.GetStage() && score.GetVersion() == version && score.GetCalibration() == nil && len(s.GetRecommender()) == 0 { // else the model has changed since
 			about.Scores = append(about.Scores, checkpoint.ScoreOf(score))
 		}
 	}
@@ -143,7 +146,7 @@ func FromCheckpoint(ctx context.Context, location, dir string) (*export.Manifest
 // Incrementally is FromCheckpoint, but writes an incremental artifact if the checkpoint has the changes to a store's model
 // of a name, whose manifest is since. That may be nil.
 func Incrementally(ctx context.Context, location, dir, name string, since *export.Manifest) (m *export.Manifest, err error) {
-	err = WithCheckpoint(ctx, location, func(_ string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
+	err = WithCheckpoint(ctx, location, func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
 		j, err := CheckpointJob(from, nil)
 		if err != nil {
 			return err
@@ -154,6 +157,9 @@ func Incrementally(ctx context.Context, location, dir, name string, since *expor
 			return err
 		}
 		about, err := About(j, from.TrainedSpec, head.Schema.Tables, head.Schema.Phase)
+		if err == nil {
+			err = Attach(ctx, &about, j, location)
+		}
 		if err != nil {
 			return err
 		}

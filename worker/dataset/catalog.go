@@ -1,11 +1,13 @@
 package dataset
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -44,6 +46,9 @@ const catalogPiece = 2048
 func ReadCatalog(ctx context.Context, d job.Data, all bool) (*Catalog, error) {
 	c := &Catalog{Items: Items{Places: map[shard.Key]int32{}}, starts: []int{0}}
 	err := c.read(ctx, d, all)
+	if err == nil {
+		c.values, err = NewValues(d)
+	}
 	if err == nil {
 		err = c.encode()
 	}
@@ -90,8 +95,7 @@ func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 			c.starts = append(c.starts, len(c.text))
 		}
 	}
-	c.values, err = NewValues(d)
-	return err
+	return nil
 }
 
 // isUTF8 reports whether a catalog is clearly UTF-8, whatever the encoding of the other data is. Reading it reports any errors.
@@ -206,6 +210,8 @@ func (v *Values) AddCell(column int, cell, format string) error {
 	return v.AddList(column, items, nil)
 }
 
+var decimal = regexp.MustCompile(`^-?\d+\.\d+$`)
+
 // Having returns a test of whether an item has one of some values in a column, or in its list. It is for one goroutine.
 func (c *Catalog) Having(name string, values []string) (func(item int) bool, error) {
 	column, err := schema.FindColumn(c.Columns, name)
@@ -214,10 +220,17 @@ func (c *Catalog) Having(name string, values []string) (func(item int) bool, err
 	}
 	s, wanted := c.values.e.Schema, map[string]bool{}
 	var scratch []byte
-	for _, v := range values {
-		wanted[string(s.Normal.Value(&scratch, []byte(v)))] = true
+	form := func(v string) []byte {
+		text := s.Normal.Value(&scratch, cells.UnsafeBytes(v))
+		if column > 0 && bytes.HasSuffix(text, []byte("0")) && decimal.Match(text) { // JSON sends the price 9.90 as 9.9
+			return bytes.TrimRight(text, "0")
+		}
+		return text
 	}
-	is := func(v string) bool { return wanted[string(s.Normal.Value(&scratch, cells.UnsafeBytes(v)))] }
+	for _, v := range values {
+		wanted[string(form(v))] = true
+	}
+	is := func(v string) bool { return wanted[string(form(v))] }
 	_, separator := s.Reads(c.Columns[column])
 	return func(item int) bool {
 		cell := c.Cell(item, column)

@@ -53,6 +53,7 @@ type Set struct {
 	begun        []begun
 	items        *Items
 	uncatalogued []Notice
+	onTest       bool // see TrainOnTest
 	log          *slog.Logger
 	visit        func(*Batch) // see VisitTest
 	// glanced says that only a few units are read after opening, so that none gets a checksum or is kept on disk.
@@ -138,6 +139,9 @@ func prepare(ctx context.Context, d job.Data, scoring, labelled bool, log *slog.
 func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) {
 	if d.ShuffleWindowRows <= 0 {
 		d.ShuffleWindowRows = job.DefaultShuffleWindowRows
+	}
+	if d.Events != nil && len(d.Train) > 0 {
+		return nil, errEventLog
 	}
 	if d.CacheBytes <= 0 {
 		d.CacheBytes = job.DefaultCacheBytes
@@ -326,6 +330,9 @@ func (s *Set) Fields() int { return len(s.fields) }
 // Split returns the split "train", "valid" or "test"; false when the job names
 // no data for it.
 func (s *Set) Split(name string) (*Split, bool) {
+	if s.onTest && name == "train" {
+		name = "test"
+	}
 	p, ok := s.splits[name]
 	return p, ok
 }

@@ -35,6 +35,9 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 	defer in.Close() // read only
 	taken := map[string]bool{}
 	others := slices.Concat(d.Valid, d.Test, d.Catalog)
+	if d.Events != nil {
+		others = append(others, d.Events.Forget...)
+	}
 	var all []Arrived
 	for i, p := range slices.Concat(others, d.Train) {
 		found, err := in.Find(ctx, d.Root, p, d.Rules < job.RulesNormal)

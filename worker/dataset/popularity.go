@@ -1,11 +1,11 @@
 package dataset
 
 import (
-	"encoding/hex"
-	"math"
-
 	"context"
+	"encoding/hex"
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/zeebo/xxh3"
 
@@ -30,7 +30,7 @@ func (s *Set) readItems(ctx context.Context, d job.Data) error {
 	if s.splits["train"] == nil {
 		return nil
 	}
-	lacking, err := s.countItems(ctx, s.splits["train"], d.ItemID())
+	lacking, repeated, err := s.countItems(ctx, s.splits["train"], d)
 	switch {
 	case err != nil:
 	case lacking > 0 && lacking == s.items.Counted:
@@ -39,29 +39,37 @@ func (s *Set) readItems(ctx context.Context, d job.Data) error {
 		s.uncatalogued = []Notice{{Field: d.Retrieval().Item[0], Text: fmt.Sprintf(
 			"%d %% of the training records have an item that the catalog lacks; evaluations count such records as misses", 100*lacking/s.items.Counted)}}
 	}
+	if repeated > s.items.Counted/100 {
+		s.uncatalogued = append(s.uncatalogued, Notice{Field: d.Retrieval().Item[0], Text: fmt.Sprintf(
+			"%d %% of the training records repeat an item of their history, which is never recommended; to allow that, give the task repeats: true", 100*repeated/s.items.Counted)})
+	}
 	return err
 }
 
-// countItems also returns how many of the counted records have an item that is not in the catalog.
-func (s *Set) countItems(ctx context.Context, train *Split, field int) (lacking int64, err error) {
-	s.items.Counts = map[shard.Key]int32{}
+// countItems also returns how many of the counted records have an item that is not in the catalog, and one that their history excludes.
+func (s *Set) countItems(ctx context.Context, train *Split, d job.Data) (lacking, repeated int64, err error) {
+	s.items.Counts, s.items.Counted = map[shard.Key]int32{}, 0
+	field, seen := d.ItemID(), d.SeenItems()
 	var b Batch
 	for run := int64(0); run < train.Rows(); run += max(countedRun, train.Rows()/countedRuns) {
 		for lo, end := run, min(run+countedRun, train.Rows()); lo < end; lo += catalogPiece {
 			if err := train.Read(ctx, &b, lo, min(lo+catalogPiece, end)); err != nil {
-				return 0, err
+				return 0, 0, err
 			}
 			for i := range b.N {
 				id := b.Values(i, field)[0]
 				if _, listed := s.items.Places[id]; !listed {
 					lacking++
 				}
+				if slices.ContainsFunc(seen, func(f int) bool { return slices.Contains(b.Values(i, f), id) }) {
+					repeated++
+				}
 				s.items.Counts[id]++
 			}
 			s.items.Counted += int64(b.N)
 		}
 	}
-	return lacking, nil
+	return lacking, repeated, nil
 }
 
 // Rankable returns how many records can rank the whole catalog within so many comparisons. Without a catalog, all can.

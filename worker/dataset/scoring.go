@@ -56,6 +56,9 @@ func (s *Set) show(b *block.Block) error {
 }
 
 func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger, configure func(*Set)) (*Set, error) {
+	if d.Events != nil && len(d.Train) > 0 {
+		return nil, errEventLog
+	}
 	if !slices.Contains(schema.SplitNames[:], split) {
 		return nil, &InputError{Msg: fault.Unknown("split", split, schema.SplitNames[:])}
 	}

@@ -92,6 +92,18 @@ func (v Inventory) columnBatches(ctx context.Context, d job.Data, columns []stri
 	}
 }
 
+// ColumnsAmong returns those of some columns that the first test file of d has.
+func ColumnsAmong(ctx context.Context, d job.Data, columns ...string) ([]string, error) {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	files, err := someFiles(ctx, in, d, schema.SplitNames[2], d.Test, 1)
+	if err != nil || len(files) == 0 {
+		return nil, err
+	}
+	names, err := source.ColumnNames(files[0], d)
+	return slices.DeleteFunc(slices.Clone(columns), func(c string) bool { _, absent := schema.FindColumn(names, c); return absent != nil }), err
+}
+
 // checkMembers refuses a column that none of some files of JSON Lines lists. Other formats refuse it when they are opened.
 func checkMembers(d job.Data, columns []string, files []source.File) (unknown error) {
 	for i := 0; i < len(files) && d.Format == job.FormatJSONL; i++ {

@@ -2,6 +2,9 @@ package dataset
 
 import (
 	"fmt"
+	"slices"
+
+	"github.com/fathom-train/fathom/shard"
 )
 
 // addEvents adds a record with a list of events to field i.
@@ -16,6 +19,17 @@ func (v *Values) addEvents(i int, events ...Value) {
 		}
 	}
 	c.EndRow()
+}
+
+// Events returns all of a record in a sequence. Take keeps only the field's max_values.
+func (v *Values) Events(field string, record int) []shard.Key {
+	for i := range v.e.Schema.Fields {
+		if f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]; f.Name == field && len(c.Ends) > 0 {
+			lo, hi := c.Span(min(record, len(c.Ends)-1))
+			return slices.DeleteFunc(slices.Clone(c.Keys[lo:hi]), func(k shard.Key) bool { return k == f.Padding })
+		}
+	}
+	return nil
 }
 
 // align matches up the lists of each sequence.

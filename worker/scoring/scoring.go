@@ -24,7 +24,8 @@ type Model struct {
 
 // Options are the optional settings of Open.
 type Options struct {
-	// Catalog names the files, globs, folders or URLs with the items that a two-tower model recommends.
+	// Catalog names the files, globs, folders or URLs with the items that a two-tower model recommends. The model of an
+	// event log has its own, which this replaces.
 	Catalog []string
 }
 
@@ -109,6 +110,12 @@ type Query struct {
 	Candidates int
 	// RankBy is the output of the Ranker that decides. The default is its first.
 	RankBy string
+	// Seen says what becomes of the items of the user's history: "exclude", "allow" or "only".
+	Seen string
+	// Events are appended to the user's history, and Explore is how many of the last places go to new items. Both need the
+	// model of an event log.
+	Events  []Event
+	Explore int
 }
 
 // Item is a recommended item. Its ID is written as in the catalog.
@@ -119,7 +126,42 @@ type Item struct {
 
 // Recommend returns the best items of the catalog for a user, the best first. It needs a two-tower model that was opened with
 // a catalog. Items of the user's history are left out, unless the model's task allows repeats.
+//
+// For the model of an event log, the user has the id in the log's user column, or hist_item instead of the stored history.
 func (m *Model) Recommend(ctx context.Context, user Record, q Query) ([]Item, error) {
+	return m.items(ctx, q, func(r *engine.Request, query engine.Query) ([]engine.Hit, error) {
+		u, err := addUser(r, user, q.Events)
+		if err != nil {
+			return nil, fmt.Errorf("the user: %w", err)
+		}
+		hits, err := r.Recommend(ctx, query)
+		if err != nil {
+			return nil, err
+		} else if q.Ranker == nil {
+			return hits[0], nil
+		}
+		ranker, err := q.Ranker.begin(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer ranker.Close() // read only
+		columns := slices.DeleteFunc(ranker.Model().UserColumns(r.Model().Catalog), r.Model().Supplies)
+		if err := cmp.Or(addRecord(ranker, columns, user), u.Describe(r.Model(), ranker)); err != nil {
+			return nil, fmt.Errorf("the user: %w", err)
+		}
+		return ranker.Rank(ctx, r.Model().Catalog, hits[0], query)
+	})
+}
+
+// Similar returns the items that are most like one of the catalog. The query may have K, Exclude and Filter.
+func (m *Model) Similar(ctx context.Context, item string, q Query) ([]Item, error) {
+	return m.items(ctx, q, func(r *engine.Request, query engine.Query) ([]engine.Hit, error) {
+		return r.Model().Similar(ctx, item, query)
+	})
+}
+
+// items returns those that find chooses from the catalog.
+func (m *Model) items(ctx context.Context, q Query, find func(*engine.Request, engine.Query) ([]engine.Hit, error)) ([]Item, error) {
 	r, err := m.begin(ctx)
 	if err != nil {
 		return nil, err
@@ -129,30 +171,18 @@ func (m *Model) Recommend(ctx context.Context, user Record, q Query) ([]Item, er
 	if catalog == nil {
 		return nil, cmp.Or(r.Model().Retrieves(), errors.New("the model has no items to recommend: open it with Options.Catalog"))
 	}
-	query := engine.Query{K: cmp.Or(q.K, 10), Exclude: q.Exclude, Filter: q.Filter, Output: q.RankBy}
-	var ranker *engine.Request
+	query := engine.Query{K: cmp.Or(q.K, 10), Exclude: q.Exclude, Filter: q.Filter, Output: q.RankBy, Seen: q.Seen, Explore: q.Explore}
 	if q.Ranker != nil {
-		if ranker, err = q.Ranker.begin(ctx); err != nil {
-			return nil, err
-		}
-		defer ranker.Close() // read only
 		query.Candidates = cmp.Or(q.Candidates, engine.DefaultCandidates(query.K))
-		err = addRecord(ranker, ranker.Model().UserColumns(catalog), user)
 	} else if q.Candidates != 0 || q.RankBy != "" {
 		return nil, errors.New("a query with Candidates or RankBy needs a Ranker")
 	}
-	if err = cmp.Or(addRecord(r, r.Model().UserColumns(catalog), user), err); err != nil {
-		return nil, fmt.Errorf("the user: %w", err)
-	}
-	hits, err := r.Recommend(ctx, query)
-	if err == nil && ranker != nil {
-		hits[0], err = ranker.Rank(ctx, catalog, hits[0], query)
-	}
+	hits, err := find(r, query)
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return nil, err
 	}
-	items := make([]Item, len(hits[0]))
-	for i, item := range catalog.Named(hits[0]) {
+	items := make([]Item, len(hits))
+	for i, item := range catalog.Named(hits) {
 		items[i] = Item{item.Item, item.Score}
 	}
 	return items, nil

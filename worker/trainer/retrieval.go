@@ -48,8 +48,8 @@ type ranker struct {
 	scores, ranks []float32
 }
 
-// itemVectors returns those of a catalog. towers runs the network on a piece of it.
-func itemVectors(items *dataset.Items, towers func(*dataset.Batch) ([]float32, error)) (all []float32, err error) {
+// ItemVectors returns those of a catalog. towers runs the network on a piece of it.
+func ItemVectors(items *dataset.Items, towers func(*dataset.Batch) ([]float32, error)) (all []float32, err error) {
 	for _, piece := range items.Pieces {
 		both, err := towers((*dataset.Batch)(piece))
 		if err != nil {
@@ -68,7 +68,7 @@ func newRanker(d *job.Data, items *dataset.Items, towers func(*dataset.Batch) ([
 	if items == nil {
 		return nil, &dataset.InputError{Msg: "a retrieval model cannot be measured without a catalog"}
 	}
-	vectors, err := itemVectors(items, towers)
+	vectors, err := ItemVectors(items, towers)
 	if err != nil {
 		return nil, err
 	}
@@ -155,6 +155,19 @@ func (t *Trainer) evaluateRanks(ctx context.Context, acc *eval.Accumulator, spli
 	})
 }
 
+// TowersAt returns what runs the network of a retrieval task on batches, with the weights of a version.
+func (t *Trainer) TowersAt(ctx context.Context, version uint64) func(*dataset.Batch) ([]float32, error) {
+	dense := &denseSet{values: t.newDense()}
+	return func(b *dataset.Batch) ([]float32, error) {
+		s := &slot{dense: dense, data: *b}
+		if err := t.pullToScore(ctx, s, version, dense.values); err != nil {
+			return nil, err
+		}
+		t.gather(s, false)
+		return t.towers(s)
+	}
+}
+
 // towers runs the network of a retrieval task on what has been gathered.
 func (t *Trainer) towers(s *slot) ([]float32, error) {
 	vectors := t.forward(s, false)
@@ -178,7 +191,7 @@ func (s *Scorer) onBatches(ctx context.Context) func(*dataset.Batch) ([]float32,
 
 // ItemVectors returns those of a catalog.
 func (s *Scorer) ItemVectors(ctx context.Context, items *dataset.Items) ([]float32, error) {
-	return itemVectors(items, s.onBatches(ctx))
+	return ItemVectors(items, s.onBatches(ctx))
 }
 
 // Measured returns what model.Head.Measure takes: the predictions, or for a retrieval task the ranks.

@@ -1,5 +1,6 @@
 """DuckDB builds histories. NumPy and ONNX Runtime check what fathom computes from them."""
 
+import collections
 import contextlib
 import io
 import json
@@ -43,7 +44,9 @@ def check_records(records, events):
     users = {user: sorted(zip(own.time, own["item"])) for user, own in events.groupby("user_id")}
     first = events.groupby("item").time.min()
     for r in records.itertuples():
-        assert list(zip(r.hist_age, r.hist_item, strict=True)) == [(r.time - t, item) for t, item in users[r.user_id] if t < r.time][-50:]
+        earlier = [(r.time - t, item) for t, item in users[r.user_id] if t < r.time]
+        assert list(r.hist_age) == [age for age, _ in earlier[-50:]]
+        assert collections.Counter(zip(r.hist_age, r.hist_item, strict=True)) <= collections.Counter(earlier)  # a basket has no order
         assert r.label == any(item == r.item and t <= r.time for t, item in users[r.user_id])
         assert first[r.item] <= r.time
 

@@ -30,7 +30,6 @@ var notRun = map[string]string{
 	"upgrading.md":     "e2e/kubernetes upgrades a cluster",
 	"quality.md":       "the step quality of .ci/run runs its quick part",
 	"datasets.md":      "its commands download data",
-	"recommender.md":   "it needs DuckDB and downloaded data",
 	"event-logs.md":    "e2e/internal/interop runs its SQL in DuckDB",
 	"python.md":        "deploy/python/tests runs its examples",
 	"go.md":            "worker/scoring has its example as a test",

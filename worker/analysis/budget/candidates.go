@@ -19,8 +19,10 @@ import (
 // candidates computes those of one trained model. Each is a pure function of the model, its data and the candidate, so
 // all that is kept here and in the store only saves time.
 type candidates struct {
-	store frontier.Store
-	open  func(context.Context) (*full, error)
+	// attached has the files that the exported model gets beside its weights.
+	attached export.About
+	store    frontier.Store
+	open     func(context.Context) (*full, error)
 
 	// The rest is filled in when it is first needed.
 	full    *full

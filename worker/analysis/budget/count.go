@@ -34,7 +34,7 @@ func counted(ctx context.Context, model, root, scratch string) (fullDir, frequen
 		if err != nil {
 			return err
 		}
-		if err := c.addTraining(ctx, m.Job.Spec.Data, root); err != nil {
+		if err := c.addTraining(ctx, samplesOf(m.Job, root).data); err != nil {
 			return fmt.Errorf("count the values in the model's training data (--root says where they are): %w", err)
 		}
 		src, about := censusSource{census: c}, m.Artifact.Manifest.About
@@ -52,8 +52,7 @@ func counted(ctx context.Context, model, root, scratch string) (fullDir, frequen
 	})
 }
 
-func (c *census) addTraining(ctx context.Context, d job.Data, root string) (err error) {
-	d.Root = root
+func (c *census) addTraining(ctx context.Context, d job.Data) (err error) {
 	data, err := dataset.OpenScoring(ctx, d, "train", quiet)
 	if err != nil {
 		return err

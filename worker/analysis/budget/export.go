@@ -50,6 +50,9 @@ func Export(ctx context.Context, location, dir string, o Options) (written *expo
 		}
 		c := &candidates{store: frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: from.StateHash},
 			open: func(ctx context.Context) (*full, error) { return openFull(ctx, location, o.Root) }}
+		if err := artifact.Attach(ctx, &c.attached, j, location); err != nil {
+			return err
+		}
 		if written, err = c.export(ctx, j, dir, o); err == nil && written == nil {
 			written, err = artifact.FromCheckpoint(ctx, location, dir)
 		}
@@ -126,6 +129,7 @@ func (c *candidates) unpack(ctx context.Context, of frontier.Candidate, dir stri
 		if err != nil {
 			return err
 		}
+		a.Manifest.Attached, a.Manifest.AttachedAt = c.attached.Attached, c.attached.AttachedAt
 		written, err = a.Copy(ctx, dir)
 		return errors.Join(err, a.Close())
 	})

@@ -43,6 +43,9 @@ func openFull(ctx context.Context, location, root string) (m *full, err error) {
 		if err != nil {
 			return err
 		}
+		if trained.Spec.Data.Events != nil {
+			root = artifact.EventsBeside(trained, location)
+		}
 		return artifact.InScratch(func(dir string) (err error) {
 			if _, err := artifact.FromCheckpoint(ctx, location, dir); err != nil {
 				return err
@@ -67,6 +70,7 @@ func openCounted(ctx context.Context, dir, frequencies, root string) (*full, err
 	if err != nil {
 		return nil, err
 	}
+	a.Manifest.Attached = nil // they are outside the budget, and only the chosen model gets them
 	m := &full{samples: samplesOf(j, root), whole: true}
 	if m.Model, err = probe.Open(a, j); err == nil {
 		m.net, err = distill.Whole(j, m.Dense)

@@ -19,8 +19,10 @@ type samples struct {
 }
 
 func samplesOf(j *job.Job, root string) *samples {
-	s := &samples{j.Spec.Data, map[string]*probe.Records{}}
-	s.data.Root = root
+	s := &samples{j.Spec.Data.Records(root), map[string]*probe.Records{}}
+	if j.Spec.Data.Events != nil && len(s.data.Test) > 0 { // the model has trained on the newest events too
+		s.data.Train, s.data.Test = append(s.data.Train, s.data.Test...), nil
+	}
 	return s
 }
 

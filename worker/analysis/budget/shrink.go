@@ -3,6 +3,7 @@ package budget
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -23,6 +24,9 @@ func Shrink(ctx context.Context, location, dir string, o Options) (written *expo
 	err = withModel(ctx, from.Artifact, func(m *probe.Model) error {
 		if m.Artifact.Manifest.Compact() {
 			return fault.Input(export.ErrCompact)
+		}
+		if m.Job.Spec.Data.Events != nil {
+			return fault.Input(errors.New("a budget needs the records of the event log, which lie beside the checkpoints: name the working directory or the model store"))
 		}
 		c := &candidates{store: frontier.Store{Hash: m.Artifact.Manifest.StateHash}, open: func(ctx context.Context) (*full, error) {
 			return openUncounted(ctx, from.Artifact, cmp.Or(o.Root, artifact.DataRoot(ctx, from.Artifact)))

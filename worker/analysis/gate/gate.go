@@ -18,7 +18,9 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/events"
 )
 
 // Unreadable is the check that fails when a file or a model cannot be read for checking. It cannot be skipped.
@@ -75,15 +77,28 @@ type examination struct {
 	inventory dataset.Inventory
 	// fit is the AUC of a model from scratch on its first training file.
 	fit float64
+	// log has the files of an event log. The Job then has the records of their newest events instead, which count as one file.
+	log []dataset.Arrived
 }
 
 func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, error) {
 	e := &examination{Candidate: c, checks: checks{Gate: c.Job.Spec.Gate.Filled(), verdict: &report.Verdict{}, retrieval: c.Job.Spec.Data.Retrieval() != nil}}
+	if j := *c.Job; j.Spec.Data.Events != nil {
+		var err error
+		if e.log, err = dataset.Arrivals(ctx, j.Spec.Data); err != nil {
+			return nil, err
+		}
+		d := j.Spec.Data.Records(events.Location(&j, ""))
+		d.Train, d.Valid, d.Test = events.Last(append(d.Train, d.Test...), 1), nil, nil
+		if j.Spec.Data, e.Job = d, &j; len(e.log) > 1 {
+			e.Skip = append(slices.Clip(e.Skip), job.CheckRecords)
+		}
+	}
 	before := &record{}
 	var earlier string
 	if from := c.Job.Spec.From; from != nil {
 		var err error
-		if earlier, err = locate(ctx, from); err != nil {
+		if earlier, err = artifact.Earlier(ctx, from); err != nil {
 			return nil, err
 		}
 		found, err := load(ctx, earlier)
@@ -156,6 +171,10 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 	if len(files) == 0 {
 		return fault.Input(errors.New("its training files are gone"))
 	}
+	ranges := int64(len(files))
+	if len(e.log) > 0 {
+		files = files[:1] // a random share of the users
+	}
 	inOrder, begin := len(e.Parts) == len(files), 0
 	e.learned, e.inventory = slices.Clone(e.history.files), dataset.FindInventory(ctx, e.Job.Spec.Data, client.Build())
 	repeated := 0
@@ -178,6 +197,11 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		} else if err != nil {
 			return err
 		}
+		if n := len(e.log); n > 0 {
+			if m.Name, m.Records = Name(e.log[0].Name), m.Records*ranges; n > 1 { // a follower then tries halves of them
+				m.Name += fmt.Sprintf(" and %d more", n-1)
+			}
+		}
 		// A job may train on the last days again. Those have been checked, but something must be new.
 		if slices.ContainsFunc(e.learned, func(f report.FileStats) bool { return f.Name == m.Name && sameRecords(f, m.FileStats) }) {
 			if repeated++; repeated == len(files) {
@@ -185,7 +209,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 			}
 			continue
 		}
-		m.First = e.current == nil && i == 0
+		m.First = e.current == nil && i == 0 || len(e.log) > 1
 		switch {
 		case progressive && e.Parts[i].Quality != nil && (measureOnly || len(e.verdict.Failures) == 0):
 			m.setQuality(*e.Parts[i].Quality, int64(e.Parts[i].Records))

@@ -23,19 +23,6 @@ import (
 // model is an exported model, which scores records as a server would.
 type model struct{ *probe.Model }
 
-// locate returns the checkpoint or artifact that a job has continued from. The job may name a model store, whose
-// newest model may be another one by now.
-func locate(ctx context.Context, from *job.From) (string, error) {
-	w, err := artifact.ResolveWarmStart(ctx, from.Model)
-	if w.Home == "" {
-		return cmp.Or(w.Artifact, from.Model), nil // what is wrong shows when it is read
-	} else if err != nil {
-		return "", err
-	}
-	same, err := artifact.CheckpointOf(ctx, w.Home, from.StateHash)
-	return cmp.Or(same, w.Checkpoint, w.Artifact), err
-}
-
 // withModel opens the artifact or checkpoint at a location. do gets nil for "".
 func (c Candidate) withModel(ctx context.Context, location string, do func(*model) error) error {
 	if location == "" {

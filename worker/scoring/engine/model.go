@@ -27,7 +27,7 @@ type Model struct {
 	Name string
 	// Head names the predictions.
 	Head *model.Head
-	// Data says how it reads records, and Catalog is nil until LoadCatalog.
+	// Data says how it reads records, and Catalog is nil until LoadCatalog, unless the artifact has its own.
 	Data    job.Data
 	Catalog *Catalog
 	// Version is how its server names it. The engine does not use it.
@@ -47,6 +47,9 @@ type Model struct {
 	scorers  chan *trainer.Scorer
 	waiting  atomic.Int64
 	small    together
+	// log and own are those of the model of an event log.
+	log eventLog
+	own *Catalog
 	// users is a reference count: one for the opener, and one for each open request.
 	users atomic.Int64
 }
@@ -84,6 +87,9 @@ func newModel(ctx context.Context, location string, all *artifact.Models, before
 	err := m.load(ctx, before)
 	if err == nil {
 		err = m.prepareRequests(j)
+	}
+	if err == nil && m.Data.Events != nil {
+		err = m.loadEvents(ctx, j)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("model %s: %w", location, err), m.Close())
@@ -160,7 +166,7 @@ func (m *Model) Close() error {
 	for _, t := range m.tables {
 		t.close()
 	}
-	return m.members.Close()
+	return errors.Join(m.members.Close(), m.log.close())
 }
 
 // take adds a reference, unless the model is already freed.

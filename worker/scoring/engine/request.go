@@ -29,6 +29,7 @@ type Request struct {
 	records dataset.Records
 	scores  []float32
 	tally   tally
+	users   []*User // by record, if the model is of an event log
 
 	scored chan error // receives the outcome when the request has been scored in a batch
 }
@@ -42,6 +43,7 @@ func (r *Request) Scores() []float32 { return r.scores }
 // Reset forgets all records.
 func (r *Request) Reset() {
 	r.Values.Reset()
+	r.users = nil
 	r.N, r.Strict, r.Fault, r.Stages = 0, false, nil, Stages{Begun: time.Now()}
 }
 

@@ -4,11 +4,9 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -26,8 +24,11 @@ type Retrieval struct {
 	Keep     []string
 	Format   string
 	Formulas Formulas
-	// Records counts those that are done.
-	Records int64
+	// Similar says that the records are items, and not users.
+	Similar bool
+	// Records counts those that are done, and Strangers the users of whose id or items the model knows nothing.
+	Records, Strangers int64
+	Warnings           []string
 
 	columns []string // that are read
 }
@@ -119,47 +120,4 @@ func (r *Retrieval) kept(row []string) (values []string) {
 		values = append(values, r.cell(row, name))
 	}
 	return values
-}
-
-// WriteItems writes the best items for each record: in CSV one line for each item, and in JSON one for each record.
-func (r *Retrieval) WriteItems(ctx context.Context, to *bufio.Writer, query engine.Query) error {
-	catalog, w := r.Model.Catalog, csv.NewWriter(to)
-	own, ranker := r.Model.UserColumns(catalog), cmp.Or(r.Ranker, r.Model).UserColumns(catalog)
-	if r.Format == "csv" {
-		w.Write(slices.Concat([]string{recordColumn}, r.Formulas.cells(r.Keep), []string{"rank", "recommended", "score"})) // Flush tells its error
-	}
-	err := r.each(ctx, slices.Concat(own, ranker), func(rows [][]string) error {
-		var hits [][]engine.Hit
-		err := r.ask(r.Model, own, rows, func(q *engine.Request) (err error) { hits, err = q.Recommend(ctx, query); return err })
-		for i := 0; i < len(rows) && err == nil; i++ {
-			if r.Ranker != nil {
-				err = r.ask(r.Ranker, ranker, rows[i:i+1], func(q *engine.Request) (err error) { hits[i], err = q.Rank(ctx, catalog, hits[i], query); return err })
-			}
-			if err == nil {
-				err = r.writeItems(to, w, r.kept(rows[i]), catalog.Named(hits[i]))
-			}
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	w.Flush()
-	return cmp.Or(w.Error(), to.Flush())
-}
-
-func (r *Retrieval) writeItems(to *bufio.Writer, w *csv.Writer, kept []string, items []engine.Item) (err error) {
-	if r.Records++; r.Format == "json" {
-		_, err = to.Write(append(appendJSON(nil, struct {
-			Record int64             `json:"record"`
-			Keep   map[string]string `json:"keep,omitempty"`
-			Items  []engine.Item     `json:"items"`
-		}{r.Records, byName(r.Keep, kept), items}), '\n'))
-		return err
-	}
-	line := append([]string{fmt.Sprint(r.Records)}, r.Formulas.cells(kept)...)
-	for i := 0; i < len(items) && err == nil; i++ {
-		err = w.Write(append(line, strconv.Itoa(i+1), r.Formulas.cell(items[i].Item), string(appendNumber(nil, items[i].Score))))
-	}
-	return err
 }

@@ -190,6 +190,9 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 	if err = m.Try(ctx); err == nil && len(f.catalog) > 0 && m.Head.Retrieval != nil {
 		err = m.LoadCatalog(ctx, "", f.catalog, engine.CatalogText{Decimal: f.decimal})
 	}
+	if warning := m.Catalog.Warning(); warning != "" {
+		f.log.Warn(warning, "model", f.name)
+	}
 	if err == nil {
 		v.published, err = export.PublishedAt(ctx, r.at)
 	}

@@ -38,6 +38,8 @@ type Event struct {
 	StateHash string `json:"state_hash,omitempty"`
 	// Parts have, in the order of time, the scores of the files before the model was trained on them.
 	Parts []report.Part `json:"parts,omitempty"`
+	// Recommender has those of an event log.
+	Recommender *report.Recommender `json:"recommender,omitempty"`
 	// Budget compares the model with the full one, if it has a serving budget.
 	Budget *report.Budget `json:"budget,omitempty"`
 	// Earlier: it was trained before anybody looked, and its scores have been told.
@@ -74,6 +76,9 @@ func (e Event) what() string {
 				before += fmt.Sprintf("%s: %s before it was trained on: AUC %s, log loss %.4f\n", e.Job, text.Line(p.Name), p.Quality.AUC, p.Quality.LogLoss)
 			}
 		}
+		if r := e.Recommender; r != nil {
+			before += fmt.Sprintf("%s: the newest events before they were trained on: recall@%d %.4f\n", e.Job, r.K, r.Methods[0].Recall)
+		}
 		if e.Budget != nil {
 			before += fmt.Sprintf("%s: %s\n", e.Job, e.Budget)
 		}
@@ -107,6 +112,11 @@ type Events struct {
 func (s *Events) Describe(e *Event, of *proto.JobStatus) {
 	if e.Kind == Model {
 		e.Parts = report.PartsOf(of)
+		if r, err := report.RecommenderOf(of); err != nil {
+			e.Notices = append(e.Notices, err.Error())
+		} else if r != nil {
+			e.Recommender, e.Notices = r, append(e.Notices, r.Warnings()...)
+		}
 	}
 	if s.noticing != e.Job {
 		s.noticing, s.noticed = e.Job, 0

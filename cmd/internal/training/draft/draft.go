@@ -25,6 +25,9 @@ type Options struct {
 	Types map[string]string
 	// Data has the files, how to read them, and the columns of the weights and groups.
 	Data job.Data
+	// Events says that the data are an event log, and Columns names those of some Roles.
+	Events  bool
+	Columns map[string]string
 }
 
 // Tables are looks at the files of the splits. Valid and Test are nil if those have none.
@@ -40,6 +43,7 @@ type Draft struct {
 	taken   map[string]bool // the names of columns and fields
 	holdout string          // why the splits are as they are
 	remarks []string        // what the user should check
+	repeats float64         // the share of an event log's events that repeat an item of their user
 }
 
 func columnsOf(t *dataset.Table, format string) []*column {

@@ -22,7 +22,7 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 		return nil, err
 	}
 	d := o.Data
-	if job.FormatNamed(d.Format).Sparse() {
+	if job.FormatNamed(d.Format).Sparse() && !o.Events {
 		if len(o.Types) > 0 || d.Weight != "" || d.Group != "" {
 			return nil, fault.Input(fmt.Errorf("--type, --weight and --group name columns, and %s files have none: edit the job's fields", d.Format))
 		}
@@ -44,9 +44,17 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 	if err != nil {
 		return nil, err
 	}
-	made, err := New(t, o)
-	if err != nil {
+	made, couldBeEvents, err := proposeEvents(ctx, t.Train, o)
+	if made != nil || err != nil {
+		return made, err
+	}
+	if made, err = New(t, o); err != nil && couldBeEvents {
+		return nil, fault.Input(fmt.Errorf("%w; %s", err, eventsHint))
+	} else if err != nil {
 		return nil, fault.Input(err)
+	}
+	if couldBeEvents && !made.label.flag() {
+		made.remarks = append(made.remarks, eventsHint)
 	}
 	for _, l := range made.labels {
 		if !l.multiclass() {
@@ -61,7 +69,7 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 
 // WriteIn makes the draft find its files, whose names start at the current directory, from a job file in dir.
 func (d *Draft) WriteIn(dir string) error {
-	if !slices.ContainsFunc(slices.Concat(d.data.Train, d.data.Valid, d.data.Test), func(f string) bool { return !filepath.IsAbs(f) && !bucket.IsURL(f) }) {
+	if !slices.ContainsFunc(slices.Concat(d.data.Train, d.data.Valid, d.data.Test, d.data.Catalog), func(f string) bool { return !filepath.IsAbs(f) && !bucket.IsURL(f) }) {
 		return nil
 	}
 	here, err := os.Getwd()

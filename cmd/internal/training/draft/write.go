@@ -14,7 +14,11 @@ import (
 func (d *Draft) YAML(name string) []byte {
 	w := &writer{}
 	w.line(0, "# A first job, made by fathom init. Change what is wrong; \"fathom job explain\" shows all")
-	w.line(0, "# settings, \"fathom data inspect\" the data, and \"fathom run\" trains.")
+	if d.data.Events != nil {
+		w.line(0, "# settings, and \"fathom run\" trains.")
+	} else {
+		w.line(0, "# settings, \"fathom data inspect\" the data, and \"fathom run\" trains.")
+	}
 	for _, remark := range d.remarks {
 		w.line(0, "# "+comment(remark))
 	}
@@ -25,6 +29,10 @@ func (d *Draft) YAML(name string) []byte {
 	w.line(0, "spec:")
 	w.line(1, fmt.Sprintf("defaults: %d  # the version of the rules for all settings that are left out", job.DefaultsNewest))
 	w.line(1, "data:")
+	if d.data.Events != nil {
+		d.writeEvents(w)
+		return w.b.Bytes()
+	}
 	w.b.Write(d.Data())
 	w.line(1, "model: {name: "+d.modelName()+d.historySetting()+"}")
 	w.line(1, "train:")
@@ -134,6 +142,9 @@ func settings(f job.Field) string {
 			parts = append(parts, s.name+": "+quote(s.value))
 		}
 	}
+	if f.MinCount != 0 {
+		parts = append(parts, fmt.Sprint("min_count: ", f.MinCount))
+	}
 	if f.Bins != 0 {
 		parts = append(parts, "bins: "+strconv.Itoa(f.Bins))
 	}
@@ -190,6 +201,9 @@ func (d *Draft) Data() []byte {
 
 // Summary says in a few lines what was guessed.
 func (d *Draft) Summary() (lines []string) {
+	if d.data.Events != nil {
+		lines = []string{"event log with " + d.roles(), "repeats: " + d.repeatsRemark()}
+	}
 	for _, l := range d.labels {
 		lines = append(lines, l.summary()...)
 	}

@@ -49,9 +49,14 @@ class Client:
         body = {"records": records} if context is None else {"context": dict(context), "candidates": records}
         return list(self._post("predict", body)["predictions"])
 
-    def recommend(self, context: Mapping[str, Any], k: int = 10, **options: Any) -> list[Json]:
-        """Return the best items for one user, each with item and score. The options are exclude, filter and rank."""
-        return list(self._post("recommend", {"context": dict(context), "k": k, **options})["items"])
+    def recommend(self, context: Any = None, k: int = 10, **options: Any) -> list[Json]:
+        """Return the best items for one user, each with item and score.
+
+        `context` has the user's columns, or is the id for the model of an event log. The options are the other members of
+        the request, such as events, exclude, filter and rank, or item for similar items.
+        """
+        user: Json = {"context": dict(context)} if hasattr(context, "keys") else {"user": context}
+        return list(self._post("recommend", {**user, "k": k, **options})["items"])
 
     def _post(self, route: str, body: Json) -> Any:
         text = json.dumps(body, default=plain).encode()

@@ -58,6 +58,8 @@ def _correction(column: pa.ChunkedArray, fields: list[Json], every_column: bool)
 def _doubts(summary: str) -> str:
     """Return what a user must know of the output of init: which columns it left out, and which label it took for positive."""
     lines = summary.split("\n\n")[0].splitlines()
+    if summary.startswith("event log"):
+        return "\n".join(line for line in lines if line.startswith("warning"))
     usual = ("numbers:", "categories:", "vectors:", "crosses", "validation", "test split", *([] if "is a guess" in summary else ["label "]))
     return "\n".join(line for line in lines if not line.startswith(usual) and not line.endswith("by --type"))
 
@@ -84,6 +86,8 @@ def write_job(
         if not every_column or not features:
             raise
         summary, made = "", {}  # init may have left out all columns; any other error comes again
+    if summary.startswith("event log"):  # its columns are no features
+        features = {}
     if more := {name: kind for name, column in features.items() if (kind := _correction(column, made.get(name, []), every_column))}:
         summary, made = init(more)
     if every_column and (lost := [name for name in features if name not in made]):

@@ -108,6 +108,8 @@ def _draft(file: Path, splits: Json, table: pa.Table | None, settings: Json, eve
             types.setdefault(name, "categorical")
     features = {name: column for name, column in columns.items() if name not in (*types, *labels, weight, guesses["group"])}
     others = {name: [quoted(path) for path in splits.pop(name, [])] for name in ("valid", "test")}
+    if label is None:  # only an event log has a catalog and no label
+        others["catalog"] = splits.pop("catalog", [])
     write_job(file, [*splits.pop("train"), *flags(weight=weight, **others, **guesses)], types, features, every_column)
 
 
@@ -148,7 +150,8 @@ def prepare(
     table = _data.to_arrow(data, lambda name: job is None and name not in (*(types or {}), group)) if _data.in_memory(data) else None
     given = {"train": data if table is None else table, "valid": valid, "test": test, "catalog": catalog}
     splits = {name: _data.files(split, tables / f"{name}.arrow") for name, split in given.items() if split is not None}
-    guesses = {"label": label, "type": types, "group": group} | {name: options.pop(name, None) for name in READING}
+    guesses = {"label": label, "type": types, "group": group} | {name: options.pop(name, None) for name in (*READING, "events")}
+    guesses["column"] = options.pop("columns", None)
     named = {"data.weight": weight, "train.epochs": epochs, "train.seed": seed}
     if isinstance(holdout := merged(settings).get("spec.data.holdout"), Mapping) and not holdout.keys() & {"column", "group"}:
         named["data.holdout.group"] = group  # this holdout replaces the one that init writes

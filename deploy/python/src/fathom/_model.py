@@ -129,7 +129,7 @@ class Model:
                     raise
                 table = _recommended(out) if command == "recommend" else _data.read(out)
                 break
-        notices = [line.removeprefix("data: ") for line in messages if line.startswith("data: ")]
+        notices = [line.split(": ", 1)[1] for line in messages if line.startswith(("data: ", "warning: "))]
         if notices and not (empty or quiet):
             warn("\n".join(notices).replace(str(given), "the table"))
         return table.slice(0, 0) if empty else table
@@ -151,7 +151,7 @@ class Model:
     def recommend(
         self,
         users: Data,
-        catalog: Data,
+        catalog: Data = None,
         k: int = 10,
         *,
         exclude: Iterable[object] = (),
@@ -163,8 +163,12 @@ class Model:
 
         The result has the columns row (the user's position, from 0), rank (from 1), item (its id as text) and score. `rank` is
         a model that reorders the candidates, and `keep` names columns of the users to copy.
-        Options are flags, such as filter={"genre": ["Drama", "Comedy"]}.
+        Options are flags, such as filter={"genre": ["Drama", "Comedy"]}, seen="exclude" or similar=True.
+
+        The model of an event log needs no catalog, and adds the column known_user. For it, a list has ids of users, and not paths.
         """
+        if (events := self.spec["data"].get("events")) and isinstance(users, list | tuple):
+            users = pa.table({events["item" if options.get("similar") else "user"]: pa.array(map(str, users), pa.string())})
         with self._exchange() as (given, _):
             items = _data.files(catalog, given)
             if given.exists():  # the vectors of a file are computed only once, so equal tables must be one file
@@ -346,8 +350,12 @@ def _beside(kept: Mapping[str, Any], table: pa.Table) -> pa.Table:
 def _recommended(path: Path) -> pa.Table:
     """Read the output of `fathom recommend -o json`."""
     answers = [json.loads(line) for line in path.read_bytes().splitlines()]
+    if answers and "stage" in answers[0]:  # of measure=True
+        return pa.Table.from_pylist(answers)
     rows = [{"row": row, "rank": place, **item} for row, found in enumerate(answers) for place, item in enumerate(found["items"] or [], 1)]
     table = pa.Table.from_pylist(rows, pa.schema({"row": pa.int64(), "rank": pa.int64(), "item": pa.string(), "score": pa.float32()}))
+    if answers and "known_user" in answers[0]:
+        table = table.append_column("known_user", pa.array([found["known_user"] for found in answers]).take(table["row"]))
     kept = pa.Table.from_pylist([found.get("keep", {}) for found in answers])
     return _beside({name: kept[name].take(table["row"]) for name in kept.column_names}, table)
 

@@ -46,7 +46,8 @@ def train(
         progress: Whether to show a progress bar in a notebook or on a terminal.
         **options: `types` overrides the types of columns, as in {"zip": "categorical"}. `budget` is a size for the model, such
             as "5%". `job` is a job file or its spec as a dictionary, instead of the guesses of init. `catalog` has the items
-            of a retrieval job. All other options are flags of the two commands, such as positive_label="yes" or workers=4.
+            of a recommender. `events=True` says that the data are an event log, and `columns` names its columns, as in
+            {"user": "buyer"}. All other options are flags of the two commands, such as positive_label="yes" or workers=4.
     """
     if isinstance(warm_start, Model):
         options["from_"] = warm_start._origin()

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"unsafe"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
@@ -37,13 +38,17 @@ func (s *sink) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// NewWriter begins a file.
-func NewWriter(to io.Writer, s *arrow.Schema) *Writer {
+// NewWriter begins a file. The plain columns of lists get no dictionary, which is slow for many different values.
+func NewWriter(to io.Writer, s *arrow.Schema, plain ...string) *Writer {
 	settings := []pq.WriterProperty{pq.WithCompression(compress.Codecs.Snappy)}
 	for _, f := range s.Fields() {
 		if f.Type.ID() == arrow.FLOAT32 { // scores hardly repeat
 			settings = append(settings, pq.WithDictionaryFor(f.Name, false))
 		}
+	}
+	for _, name := range plain {
+		path := name + ".list.element"
+		settings = append(settings, pq.WithDictionaryFor(path, false), pq.WithStatsFor(path, false))
 	}
 	w := &Writer{to: &sink{to: to}}
 	w.file = file.NewParquetWriter(w.to, groupNode("schema", pq.Repetitions.Required, s.Fields()...), file.WithWriterProps(pq.NewWriterProperties(settings...)))
@@ -136,7 +141,11 @@ func (w *Writer) Write(rec arrow.Record) error {
 // writeArray writes the leaves below an array, which lead through one list at most.
 func writeArray(group file.SerialRowGroupWriter, a arrow.Array, nullable bool, outer []slot) error {
 	list, _ := a.(array.ListLike)
-	slots := make([]slot, 0, len(outer))
+	n := len(outer)
+	if list != nil {
+		n += list.ListValues().Len()
+	}
+	slots := make([]slot, 0, n)
 	for _, s := range outer {
 		if nullable && s.at >= 0 && a.IsValid(int(s.at)) {
 			s.definition++
@@ -180,7 +189,7 @@ func writeArray(group file.SerialRowGroupWriter, a arrow.Array, nullable bool, o
 	case *array.Binary:
 		return writeLeaf(group, slots, func(i int) pq.ByteArray { return a.Value(i) })
 	case *array.String:
-		return writeLeaf(group, slots, func(i int) pq.ByteArray { return pq.ByteArray(a.Value(i)) })
+		return writeLeaf(group, slots, func(i int) pq.ByteArray { v := a.Value(i); return unsafe.Slice(unsafe.StringData(v), len(v)) })
 	case *array.Float32:
 		return writeLeaf(group, slots, a.Value)
 	case *array.Float64:

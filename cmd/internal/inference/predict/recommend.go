@@ -1,0 +1,216 @@
+package predict
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
+)
+
+// listed is the answer for a record.
+type listed struct {
+	hits []engine.Hit
+	// user is nil unless the model is of an event log.
+	user *engine.User
+}
+
+// userColumns lists those that the model reads from the files. For an event log, they may have ids, histories or both.
+func (r *Retrieval) userColumns(ctx context.Context) ([]string, error) {
+	e := r.Model.Data.Events
+	if e == nil {
+		return r.Model.UserColumns(r.Model.Catalog), nil
+	}
+	has, err := dataset.ColumnsAmong(ctx, r.Data, e.User, job.HistoryItems, job.HistoryActions)
+	if err != nil || slices.Contains(has, job.HistoryItems) {
+		return has, err
+	}
+	if !*e.Histories {
+		return nil, fault.Input(fmt.Errorf("the model was trained with histories: false, so the data need the column %s", job.HistoryItems))
+	}
+	return []string{e.User}, nil
+}
+
+// itemColumn names the one in which the files have items.
+func (r *Retrieval) itemColumn(ctx context.Context) ([]string, error) {
+	names := []string{r.Model.Catalog.Columns[0]}
+	if e := r.Model.Data.Events; e != nil {
+		names = append(names, e.Item)
+	}
+	has, err := dataset.ColumnsAmong(ctx, r.Data, names...)
+	return append(has, names...)[:1], err
+}
+
+// retrieve finds the items of some records.
+func (r *Retrieval) retrieve(ctx context.Context, own []string, rows [][]string, query engine.Query) (all []listed, err error) {
+	all, read := make([]listed, len(rows)), own
+	if r.Similar {
+		for i, row := range rows {
+			if all[i].hits, err = r.Model.Similar(ctx, r.cell(row, own[0]), query); err != nil {
+				return nil, err
+			}
+		}
+		return all, nil
+	}
+	if r.Model.Data.Events != nil {
+		read = nil
+	}
+	return all, r.ask(r.Model, read, rows, func(q *engine.Request) (err error) {
+		for i := 0; i < len(rows) && r.Model.Data.Events != nil; i++ {
+			if all[i].user, err = r.addUser(q, own, rows[i]); err != nil {
+				return &dataset.RecordError{Record: i, Msg: err.Error()}
+			}
+		}
+		hits, err := q.Recommend(ctx, query)
+		for i := range hits {
+			all[i].hits = hits[i]
+		}
+		return err
+	})
+}
+
+func (r *Retrieval) addUser(q *engine.Request, own, row []string) (*engine.User, error) {
+	u, err := r.Model.UserOf(func(name string) ([]string, bool, error) {
+		if !slices.Contains(own, name) {
+			return nil, false, nil
+		} else if name == r.Model.Data.Events.User {
+			return []string{r.cell(row, name)}, true, nil
+		}
+		values, err := dataset.SplitList(r.cell(row, name))
+		return values, true, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err = q.AddUser(u); len(u.Unknown) == len(u.Items) && (len(u.Items) > 0 || !u.Whole && !u.Known) {
+		r.Strangers++
+	}
+	return u, err
+}
+
+// eachList calls f with the final list of each record, and with the one before the ranker. The record also has more columns.
+func (r *Retrieval) eachList(ctx context.Context, query engine.Query, more []string, f func(row []string, l listed, retrieved []engine.Hit) error) error {
+	columns, catalog := r.userColumns, r.Model.Catalog
+	if r.Similar {
+		columns = r.itemColumn
+	}
+	own, err := columns(ctx)
+	if err != nil {
+		return err
+	}
+	var ranker []string
+	if r.Ranker != nil {
+		ranker = slices.DeleteFunc(r.Ranker.UserColumns(catalog), r.Model.Supplies)
+	}
+	return r.each(ctx, slices.Concat(own, ranker, more), func(rows [][]string) error {
+		all, err := r.retrieve(ctx, own, rows, query)
+		for i := 0; i < len(rows) && err == nil; i++ {
+			l := all[i]
+			if r.Ranker != nil {
+				err = r.ask(r.Ranker, ranker, rows[i:i+1], func(q *engine.Request) (err error) {
+					if err = l.user.Describe(r.Model, q); err == nil {
+						l.hits, err = q.Rank(ctx, catalog, slices.Clone(l.hits), query)
+					}
+					return err
+				})
+			}
+			if err == nil {
+				r.Records++
+				err = f(rows[i], l, all[i].hits)
+			}
+		}
+		return err
+	})
+}
+
+// WriteItems writes the best items for each record: in CSV one line for each item, and in JSON one for each record.
+func (r *Retrieval) WriteItems(ctx context.Context, to *bufio.Writer, query engine.Query) error {
+	w, head := csv.NewWriter(to), slices.Concat([]string{recordColumn}, r.Formulas.cells(r.Keep), []string{"rank", "recommended", "score"})
+	if r.Model.Data.Events != nil && !r.Similar {
+		head = append(head, "known_user")
+	}
+	if r.Format == "csv" {
+		w.Write(head) // Flush tells its error
+	}
+	err := r.eachList(ctx, query, nil, func(row []string, l listed, _ []engine.Hit) error { return r.writeItems(to, w, r.kept(row), l) })
+	if err != nil {
+		return err
+	}
+	w.Flush()
+	return cmp.Or(w.Error(), to.Flush())
+}
+
+func (r *Retrieval) writeItems(to *bufio.Writer, w *csv.Writer, kept []string, l listed) (err error) {
+	items, known, last := r.Model.Catalog.Named(l.hits), (*bool)(nil), []string(nil)
+	if l.user != nil {
+		known, last = &l.user.Known, []string{strconv.FormatBool(l.user.Known)}
+	}
+	if r.Format == "json" {
+		_, err = to.Write(append(appendJSON(nil, struct {
+			Record int64             `json:"record"`
+			Keep   map[string]string `json:"keep,omitempty"`
+			Items  []engine.Item     `json:"items"`
+			Known  *bool             `json:"known_user,omitempty"`
+		}{r.Records, byName(r.Keep, kept), items, known}), '\n'))
+		return err
+	}
+	line := append([]string{fmt.Sprint(r.Records)}, r.Formulas.cells(kept)...)
+	for i := 0; i < len(items) && err == nil; i++ {
+		err = w.Write(append(append(line, strconv.Itoa(i+1), r.Formulas.cell(items[i].Item), string(appendNumber(nil, items[i].Score))), last...))
+	}
+	return err
+}
+
+// WriteRecall writes how well the lists find the item of each record, before the ranker and after it.
+func (r *Retrieval) WriteRecall(ctx context.Context, to *bufio.Writer, query engine.Query) error {
+	type stage struct {
+		Stage  string  `json:"stage"`
+		K      int     `json:"k"`
+		Recall float64 `json:"recall"`
+		NDCG   float64 `json:"ndcg"`
+	}
+	stages := []stage{{Stage: "retrieved", K: query.K}}
+	if r.Ranker != nil {
+		stages = append(stages, stage{Stage: "candidates", K: query.Candidates}, stage{Stage: "ranked", K: query.K})
+	}
+	item, err := r.itemColumn(ctx)
+	if err != nil {
+		return err
+	}
+	err = r.eachList(ctx, query, item, func(row []string, l listed, retrieved []engine.Hit) error {
+		right, listed := r.Model.Catalog.Place(r.cell(row, item[0]))
+		for i, hits := range [][]engine.Hit{retrieved, retrieved, l.hits}[:len(stages)] {
+			if s, at := &stages[i], slices.IndexFunc(hits, func(h engine.Hit) bool { return h.Item == right }); listed && at >= 0 && at < s.K {
+				s.Recall, s.NDCG = s.Recall+1, s.NDCG+math.Ln2/kernel.Ln(float64(at+2))
+			}
+		}
+		return nil
+	})
+	if err != nil || r.Records == 0 {
+		return cmp.Or(err, fault.Input(errors.New("the data have no record to measure on")))
+	}
+	if r.Format == "csv" {
+		fmt.Fprintln(to, "stage,k,recall,ndcg") // Flush tells the errors
+	}
+	for _, s := range stages {
+		if s.Recall, s.NDCG = s.Recall/float64(r.Records), s.NDCG/float64(r.Records); r.Format == "csv" {
+			fmt.Fprintf(to, "%s,%d,%.4f,%.4f\n", s.Stage, s.K, s.Recall, s.NDCG)
+		} else {
+			fmt.Fprintf(to, "%s\n", appendJSON(nil, s))
+		}
+	}
+	if before, after := stages[0].Recall, stages[len(stages)-1].Recall; after < before {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the ranker lowers the recall by %.0f%%: train it on items that were retrieved and shown, or leave it out", 100*(1-after/before)))
+	}
+	return to.Flush()
+}

@@ -1,0 +1,165 @@
+package job
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/optim"
+)
+
+// Events says that the training files are a log of who chose which item when. Workers build the records from it.
+type Events struct {
+	// User, Item, Time and Action name the columns of the log.
+	User   string `json:"user"`
+	Item   string `json:"item"`
+	Time   string `json:"time"`
+	Action string `json:"action,omitempty"`
+	// Holdout is the share of the newest events, which are first measured on and then trained on for FinalEpochs.
+	Holdout     float64 `json:"holdout"`
+	FinalEpochs int     `json:"final_epochs"`
+	// Histories says whether the artifact has those of the users.
+	Histories *bool `json:"histories,omitempty"`
+	// Forget lists files with users whose events are dropped.
+	Forget []string `json:"forget,omitempty"`
+	// Digest identifies what the workers have built, and Blend has the fitted weights of the final order.
+	Digest string    `json:"digest,omitempty"`
+	Blend  []float32 `json:"blend,omitempty"`
+	// Continues says that the job is a warm start, all of whose events are the newest. It is no setting.
+	Continues bool `json:"-"`
+}
+
+// The columns in which the records of an event log have the user's history.
+const (
+	HistoryItems   = "hist_item"
+	HistoryActions = "hist_action"
+)
+
+// The last two stages of a job with events, as orders name their splits.
+const (
+	SplitBlend  = "blend"
+	SplitNewest = "newest"
+)
+
+// EventItems is the file with the catalog, among the records and in the artifact.
+const EventItems = "items.parquet"
+
+// BlendWeights is the length of Events.Blend.
+const BlendWeights = 14
+
+// EventsFolder is where the folder of the checkpoints has the records and the counts.
+func (j *Job) EventsFolder() string { return j.Metadata.Name + "-" + j.Spec.Data.Events.Digest }
+
+// Records returns the data as the trainer reads them, from the files at root. For an event log, that is its EventsFolder.
+// The newest events are then the test split, unless there are no others.
+func (d Data) Records(root string) Data {
+	e := d.Events
+	if d.Root = root; e == nil {
+		return d
+	}
+	d.Events, d.Format, d.Header, d.Delimiter, d.Quotes, d.Decimal, d.Encoding = nil, FormatParquet, nil, "", "", "", ""
+	d.Train, d.Catalog, d.MaxBadRecords = []string{"newest/*.parquet"}, []string{EventItems}, 0
+	if !e.Continues {
+		d.Train, d.Valid, d.Test = []string{"train/*.parquet"}, []string{"valid.parquet"}, d.Train
+	}
+	return d
+}
+
+// OnNewest returns the job of the last stage, which trains on the newest events.
+func (j *Job) OnNewest() *Job {
+	s := *j
+	s.Spec.Train.Epochs, s.Spec.Train.Monitor.PerEpoch = s.Spec.Data.Events.FinalEpochs, 1
+	return &s
+}
+
+// WithBlend returns the job with fitted weights.
+func (j *Job) WithBlend(weights []float32) *Job {
+	s := j.apart()
+	s.Spec.Data.Events.Blend = weights
+	return s
+}
+
+func (j *Job) eventDefaults() {
+	d := &j.Spec.Data
+	if d.Events == nil {
+		return
+	}
+	d.Events = new(*d.Events)
+	d.Events.Continues, j.Spec.Checkpoint.AtEnd = j.Spec.From != nil, true
+	setDefault(&d.Events.Holdout, 0.1)
+	setDefault(&d.Events.FinalEpochs, 3)
+	setDefault(&d.Events.Histories, new(true))
+	// A record with a history is large, and the users are in random order already.
+	setDefault(&d.ShuffleWindowRows, 1<<18)
+	setDefault(&d.CacheBytes, 128<<20)
+}
+
+// keepEvents takes over the blend of the earlier model, which a few new events should move only a little.
+func (d *Data) keepEvents(was *Data) error {
+	if d.Events == nil {
+		return nil
+	}
+	if was.Events == nil {
+		return errors.New("the model was not trained on an event log, so it has no histories to continue: train on the whole log, without --from")
+	}
+	d.Events.Blend = was.Events.Blend
+	return nil
+}
+
+func (c *checker) events(j *Job) {
+	const path = "spec.data.events"
+	d, t, e := &j.Spec.Data, &j.Spec.Train, j.Spec.Data.Events
+	if e == nil {
+		return
+	}
+	if c.needsColumns(path, d); d.Retrieval() == nil {
+		c.fault(path, "needs a task of type retrieval: fathom init --events writes such a job")
+		return
+	}
+	if columns := []string{e.User, e.Item, e.Time, e.Action}; slices.Contains(columns[:3], "") || len(slices.Compact(slices.Sorted(slices.Values(columns)))) < 4 {
+		c.fault(path, "user, item, time and action must be different columns, and only action may be left out")
+	}
+	if e.Digest != "" && !stateHash.MatchString(e.Digest) || len(e.Blend) != 0 && len(e.Blend) != BlendWeights {
+		c.fault(path, "fathom fills in digest and blend: leave them out")
+	}
+	const byTime, alike, goesOn = "the newest events are held out: remove it", "every event counts alike: remove it", "training goes on with the newest events: "
+	ends := func(o *optim.Config) bool {
+		return o != nil && (o.Schedule == optim.Linear || o.Schedule == optim.Cosine)
+	}
+	for _, s := range []struct {
+		given     bool
+		path, why string
+	}{
+		{len(d.Valid) > 0, "data.valid", byTime}, {len(d.Test) > 0, "data.test", byTime}, {d.Holdout != nil, "data.holdout", byTime}, {d.InTime(), "data.order", byTime},
+		{d.Weight != "", "data.weight", alike}, {d.Group != "", "data.group", alike}, {d.Retrieval().Column != "", "data.tasks[0].column", alike},
+		{d.Rules < RulesNormal, "data.rules", "ids need their normal form: remove it"},
+		{d.HasStatistics(), "data.fields", "the blend has the counts: remove the statistics"},
+		{len(d.Begun()) > 0, "data.fields", "pretrained vectors belong into the catalog: make them a dense input"},
+		{j.Spec.Search != nil, "search", goesOn + "use --budget"}, {t.AverageWeights, "train.average_weights", goesOn + "set it to false"},
+		{ends(&t.Optimizer), rowOptimizer + ".schedule", goesOn + "set it to constant"}, {ends(t.DenseOptimizer), denseOptimizer + ".schedule", goesOn + "set it to constant"},
+	} {
+		if s.given {
+			c.fault("spec."+s.path, "with %s, %s", path, s.why)
+		}
+	}
+	user := d.TowerColumns(false)
+	if !slices.Contains(user, HistoryItems) || slices.ContainsFunc(user, func(name string) bool { return name != HistoryItems && (name != HistoryActions || e.Action == "") }) {
+		c.fault("spec.data.fields", "with %s, the user's tower reads the column %s, with an action also %s, and no other; list the item's fields in the task", path, HistoryItems, HistoryActions)
+	}
+	if len(d.Catalog) == 0 && len(d.TowerColumns(true)) > 1 {
+		c.fault("spec.data.catalog", "is required, because the item's tower reads more than the id")
+	}
+}
+
+var eventRules = map[string]rule{
+	"spec.data.events":              means("Says that the training files are an [event log](event-logs.md), from which the workers build the records of a retrieval task.").byDefault("none"),
+	"spec.data.events.user":         means("The column with the id of the user."),
+	"spec.data.events.item":         means("The column with the id of the item."),
+	"spec.data.events.time":         means("The column with the time: timestamps, dates, or numbers that grow with time."),
+	"spec.data.events.action":       means("The column with the kind of event, such as view or purchase. Histories have it as `hist_action`.").byDefault("none"),
+	"spec.data.events.holdout":      means("The share of the newest events, on which the model is measured before it trains on them. In a warm start, these are all new events.").in(0.0001, 0.5).byDefault("`0.1`"),
+	"spec.data.events.final_epochs": means("How many epochs the model trains on the newest events.").in(1, 100).byDefault("`3`"),
+	"spec.data.events.histories":    means("Whether the artifact has the users' histories, which are [personal data](event-logs.md#personal-data).").byDefault("`true`"),
+	"spec.data.events.forget":       means("Files with the user column of the log. The events of these users are dropped, also those that an earlier model has stored.").byDefault("none"),
+	"spec.data.events.digest":       means("Identifies the records that were built. fathom fills it in."),
+	"spec.data.events.blend":        means("The fitted weights of the final order. fathom fills them in."),
+}

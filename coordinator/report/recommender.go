@@ -1,0 +1,86 @@
+package report
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text/show"
+)
+
+// Recommender compares the lists of a model with those of simple methods, on a sample of a log's newest events. The model
+// has trained on these only afterwards.
+type Recommender struct {
+	K      int `json:"k"`
+	Events int `json:"events"`
+	// Methods begin with Served.
+	Methods []Lists   `json:"methods"`
+	Blend   []float32 `json:"blend"`
+}
+
+// Lists are the scores of one method.
+type Lists struct {
+	Method string  `json:"method"`
+	Recall float64 `json:"recall"`
+	NDCG   float64 `json:"ndcg"`
+	// Coverage is the share of the catalog that is in any list.
+	Coverage float64 `json:"coverage"`
+	// RecallOf has that of each kind of event that occurs.
+	RecallOf map[string]float64 `json:"recall_of"`
+}
+
+// Some of the methods, and the kinds of events.
+const (
+	Served, ServedByID, TowersAlone, OwnHistory = "model", "model, bare id", "towers alone", "own history"
+	Repeat, FirstTime, NewUser                  = "repeat", "first time", "new user"
+)
+
+// RecommenderOf returns nil unless the job has measured one.
+func RecommenderOf(s *proto.JobStatus) (r *Recommender, err error) {
+	if text := s.GetRecommender(); len(text) > 0 {
+		if err = json.Unmarshal(text, &r); err != nil {
+			return nil, fmt.Errorf("recommender of job %s from the coordinator: %w", s.GetJob(), err)
+		}
+	}
+	return r, nil
+}
+
+func (r *Recommender) rows() [][]string {
+	kinds := []string{Repeat, FirstTime, NewUser}
+	rows := [][]string{append([]string{"", fmt.Sprint("recall@", r.K), "ndcg", "coverage"}, kinds...)}
+	for _, m := range r.Methods {
+		row := []string{m.Method, fmt.Sprintf("%.4f", m.Recall), fmt.Sprintf("%.4f", m.NDCG), fmt.Sprintf("%.1f%%", 100*m.Coverage), "-", "-", "-"}
+		for i, kind := range kinds {
+			if recall, occurs := m.RecallOf[kind]; occurs {
+				row[4+i] = fmt.Sprintf("%.4f", recall)
+			}
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func (r *Recommender) notes() []string {
+	return []string{
+		fmt.Sprintf("these scores are from before the model trained on the newest events, and were measured on %s of them", show.Grouped(r.Events)),
+		"the last three columns are recalls, and the history of a bare id ends where the newest events begin"}
+}
+
+func (r *Recommender) lines() []string {
+	return append(append(show.Columns("lrrrrrr", r.rows()), ""), show.Wrap(strings.Join(r.notes(), "; "), 80)...)
+}
+
+// Warnings name the simple methods that win.
+func (r *Recommender) Warnings() (all []string) {
+	for _, m := range r.Methods {
+		if own := r.Methods[0]; m.Recall > own.Recall && m.Method != ServedByID && m.Method != TowersAlone {
+			advice := "the log may be too small, or its histories may say little"
+			if m.Method == OwnHistory && own.RecallOf[Repeat] == 0 {
+				advice = "users repeat items, so give the task repeats: true"
+			}
+			all = append(all, fmt.Sprintf("the baseline %q has a higher recall than the model, %.4f against %.4f: %s", m.Method, m.Recall, own.Recall, advice))
+		}
+	}
+	return all
+}

@@ -1,0 +1,137 @@
+package dataset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
+	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
+)
+
+var errEventLog = &InputError{Msg: "this needs training records, and the job has an event log, whose records only a training builds: see docs/event-logs.md#limits"}
+
+// IDs gives all spellings of a user's or an item's id one key. It is safe for concurrent use.
+type IDs struct{ normal *normal.Normalizer }
+
+// IDsOf returns those of a job.
+func IDsOf(d job.Data) IDs { return IDs{normal.New(d.Missing, d.Rules)} }
+
+var idHasher = shard.NewHasher("id")
+
+// Key returns 0 for a missing id.
+func (x IDs) Key(id string) uint64 {
+	if v := x.normal.Value(new([]byte), cells.UnsafeBytes(id)); len(v) > 0 {
+		return uint64(idHasher.Bytes(v))
+	}
+	return 0
+}
+
+// Event is a line of an event log. User and Item are keys of IDs, and Time is in microseconds.
+type Event struct {
+	User, Item     uint64
+	ItemID, Action string
+	Time           int64
+}
+
+// ReadEvents calls f with the events in a share of the training files. It returns how many bad records it has skipped.
+func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) error) (bad int64, err error) {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	columns, ids := []string{d.Events.User, d.Events.Item, d.Events.Time}, IDsOf(d)
+	if d.TestShare = share; d.Events.Action != "" {
+		columns = append(columns, d.Events.Action)
+	}
+	files, err := source.Resolve(ctx, in, d, "test", d.Train)
+	if err = cmp.Or(err, checkMembers(d, columns, files)); err != nil {
+		return 0, err
+	}
+	s, sources, err := openTexts(ctx, d, columns, files)
+	if err != nil {
+		return 0, err
+	}
+	defer s.Close() // read only
+	consume := func(r *cells.Records) (err error) {
+		broken := r.Broken
+		for n := 0; n < int(r.Rec.NumRows()) && err == nil; n++ {
+			var row [4]string
+			for c := range columns {
+				row[c] = cells.Shown(r.Rec.Column(1+s.schema.Fields[c].Col), n)
+			}
+			at, wrong := eventTime(row[2], &d)
+			for ; len(broken) > 0 && broken[0].Row == n; broken = broken[1:] {
+				wrong = errors.New(broken[0].Msg)
+			}
+			if wrong == nil {
+				err = f(Event{ids.Key(row[0]), ids.Key(row[1]), strings.TrimSpace(row[1]), strings.TrimSpace(row[3]), at})
+			} else if bad++; bad > d.MaxBadRecords {
+				where := r.At(n, -1)
+				where.Msg = wrong.Error() + "; correct it, or raise spec.data.max_bad_records"
+				err = &where
+			}
+		}
+		return err
+	}
+	for i := 0; i < len(sources) && err == nil; i++ {
+		err = source.ReadAll(ctx, sources[i], consume)
+	}
+	return bad, err
+}
+
+// eventTime takes a number for seconds, or for a smaller unit if it is too large for that.
+func eventTime(text string, d *job.Data) (int64, error) {
+	if text = strings.TrimSpace(text); d.Decimal == "," && !strings.Contains(text, " ") {
+		text = strings.Replace(text, ",", ".", 1)
+	}
+	if x, err := strconv.ParseFloat(text, 64); err == nil && math.Abs(x) < 1e20 {
+		unit := 1e6
+		for math.Abs(x)*unit >= 1e17 {
+			unit /= 1000
+		}
+		return int64(math.Round(x * unit)), nil
+	}
+	t, err := spelling.ParseTime([]byte(text), "", d.DateOrder)
+	if err != nil {
+		return 0, fmt.Errorf("column %q has the time %s: %w", d.Events.Time, fault.Clip(text), err)
+	}
+	return t.UnixMicro(), nil
+}
+
+// ID returns the value as a text for IDs.Key.
+func (x Value) ID() string {
+	text, _ := x.appendText(nil) // a missing one has none
+	if x.kind == valueText {
+		text = x.text
+	}
+	return string(text)
+}
+
+// SplitList returns the values of a cell that Texts has read, such as [a, b]. Any other text is one value, or none if it is empty.
+func SplitList(cell string) ([]string, error) {
+	values, ok := encode.SplitEvents(cell, "")
+	if !ok {
+		return nil, fmt.Errorf("%s is not a complete list, such as [a, b]", fault.Clip(cell))
+	}
+	return values, nil
+}
+
+// TrainOnTest makes the test split the training split, for good. Nothing may be read meanwhile. See job.Data.Records.
+func (s *Set) TrainOnTest(ctx context.Context, d job.Data) error {
+	if s.splits["test"] == nil || s.onTest {
+		return nil
+	}
+	_, _, err := s.countItems(ctx, s.splits["test"], d)
+	s.onTest = err == nil
+	return err
+}

@@ -1,0 +1,35 @@
+package blend
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+)
+
+func TestFitFindsTheWeightsThatChose(t *testing.T) {
+	r, want := rand.New(rand.NewPCG(1, 1)), Weights{Cosine: 2, Recent: -1, ownLast: 0.5}
+	examples := make([]Example, 3000)
+	for n := range examples {
+		e, best := &examples[n], math.Inf(-1)
+		e.Candidates = make([]Candidate, 8)
+		for k := range e.Candidates {
+			for i, common := 0, r.NormFloat64(); i < inputs; i++ {
+				e.Candidates[k].Inputs[i] = float32(common + r.NormFloat64())
+			}
+			if s := float64(e.Candidates[k].score(&want)) - math.Log(r.ExpFloat64()); s > best {
+				e.Right, best = k, s
+			}
+		}
+	}
+	prior := WeightsOf(&job.Events{})
+	for i, got := range Fit(examples, prior, 1) {
+		if math.Abs(float64(got-want[i])) > 0.15 {
+			t.Errorf("weight %d is %v, want %v", i, got, want[i])
+		}
+	}
+	if got := Fit(nil, prior, 1); got != prior {
+		t.Errorf("without examples, the weights move to %v", got)
+	}
+}
