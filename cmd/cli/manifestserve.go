@@ -14,6 +14,7 @@ func (a *app) newManifestServe() *cobra.Command {
 	var (
 		s           manifest.Serving
 		memory      int64 // GiB
+		cache       int64 // GiB
 		site        siteFlags
 		secretsOnly bool
 	)
@@ -31,7 +32,7 @@ of fathom serve with its Service, autoscaler, disruption budget and NetworkPolic
 If --model is a model store, the pods load each new model without a restart.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) (err error) {
-			s.Name, s.Memory = args[0], memory*gib
+			s.Name, s.Memory, s.TableCache = args[0], memory*gib, cache*gib
 			if secretsOnly {
 				return a.printSecrets(s.Name, s.Namespace, []manifest.Secret{s.Certificate()})
 			}
@@ -60,7 +61,8 @@ If --model is a model store, the pods load each new model without a restart.`,
 	f.IntVar(&s.Least, "least", 2, "minimum number of replicas")
 	f.IntVar(&s.Most, "most", 10, "maximum number of replicas that the autoscaler may start")
 	f.IntVar(&s.CPU, "cpu", 2000, "CPU request of each pod, in millicores")
-	f.Int64Var(&memory, "memory", 4, "memory of each pod in GiB; it must hold two models during an update")
+	f.Int64Var(&memory, "memory", 4, "memory of each pod in GiB; without --table-cache-size it must hold two models during an update")
+	f.Int64Var(&cache, "table-cache-size", 0, "keep the embedding tables on the node's disk instead of in memory, and request this many GiB of it for each pod")
 	f.StringSliceVar(&s.Clients, "allow-namespace", nil, "another namespace whose pods may send requests, such as that of an ingress controller (repeatable)")
 	f.BoolVar(&secretsOnly, "secrets", false, "print the commands that create the certificate and its secret, instead of the manifests")
 	site.add(cmd, &s.CASecret)

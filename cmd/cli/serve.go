@@ -103,6 +103,7 @@ Without --credentials or --plain, only localhost can connect. See docs/serving.m
 	cmd.Flags().StringVar(&cfg.LogRequests, "log-requests", "", "write a sample of the requests to this directory as Parquet files, for use as training data")
 	cmd.Flags().Float64Var(&cfg.LogShare, "log-sample", 0.01, "with --log-requests: the fraction of requests to log, chosen at random")
 	cmd.Flags().StringSliceVar(&cfg.LogKeep, "log-keep", nil, "with --log-requests: also log this column, which the model does not read, such as an impression id (repeatable)")
+	cmd.Flags().StringVar(&cfg.TableCache, "table-cache", "", "map the embedding tables from files in this directory on a local disk, so that they need not fit into memory; servers may share it")
 	cmd.Flags().IntVar(&cfg.Versions, "versions", 1, "how many recent versions of a model store to serve; labelled versions are always served")
 	cmd.Flags().BoolVar(&realtime, "realtime", false, "run at real-time priority, for lower latency at the cost of other processes (needs root or SYS_NICE)")
 	cmd.Flags().BoolVar(&plain, "plain", false, "accept requests from anywhere without TLS or authentication; use it behind a proxy that provides both")

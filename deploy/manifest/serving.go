@@ -33,6 +33,8 @@ type Serving struct {
 	// CPU is requested in thousandths, Memory in bytes: room for two models while they change.
 	CPU    int
 	Memory int64
+	// TableCache is the disk space, in bytes, that a pod requests to map its tables from; 0: they are in memory.
+	TableCache int64
 	// Clients are the namespaces, beside the servers' own, whose pods may send requests.
 	Clients []string
 	// Patches are merged into the objects, in their order.
@@ -78,6 +80,8 @@ func (s Serving) validate() error {
 		return fmt.Errorf("%w: model %q: the pods need a URL, or a claim that has it below %s", ErrOptions, s.Model, modelsPath)
 	case s.Least < 1 || s.Most < s.Least:
 		return fmt.Errorf("%w: %d to %d servers", ErrOptions, s.Least, s.Most)
+	case s.TableCache < 0:
+		return fmt.Errorf("%w: the size of the table cache is negative", ErrOptions)
 	case s.CPU <= 0 || s.Memory <= 0:
 		return fmt.Errorf("%w: the processors and the memory of a server are needed", ErrOptions)
 	}
@@ -96,9 +100,12 @@ func RenderServing(s Serving) ([]Object, error) {
 	meta := func() Object { return r.meta(r.name(compServe), compServe) }
 	selector := Object{"matchLabels": r.labels(compServe)}
 	template := r.template(compServe, r.servingPod(s), "Always")
+	container := template["spec"].(Object)["containers"].([]any)[0].(Object)
 	if s.Plain {
-		plainProbes(template)
+		plainProbes(container)
 	}
+	startup := container["startupProbe"].(Object) // a new pod fills its cache first, and gets one more period for each 256 MiB
+	startup["failureThreshold"] = startup["failureThreshold"].(int) + int(s.TableCache>>28)
 	return r.o.patched([]Object{
 		object("v1", "ServiceAccount", meta(), Object{"automountServiceAccountToken": false}),
 		object("v1", "Service", meta(), Object{"spec": Object{"selector": r.labels(compServe), "ports": servicePorts(compServe)}}),
@@ -142,12 +149,15 @@ func (r render) servingPod(s Serving) *pod {
 		p.mount("models", modelsPath, Object{"persistentVolumeClaim": Object{"claimName": s.Claim, "readOnly": true}})
 	}
 	p.resources(s.CPU, s.Memory, s.Memory)
+	if s.TableCache > 0 {
+		p.args("--table-cache", "/tmp/tables")
+		p.sizeScratch(Scratch{Bytes: s.TableCache})
+	}
 	return p
 }
 
 // plainProbes asks servers without certificates.
-func plainProbes(template Object) {
-	container := template["spec"].(Object)["containers"].([]any)[0].(Object)
+func plainProbes(container Object) {
 	for _, probe := range []string{"startupProbe", "livenessProbe", "readinessProbe"} {
 		container[probe].(Object)["httpGet"].(Object)["scheme"] = "HTTP"
 	}

@@ -32,7 +32,7 @@ func TestServersOnKubernetes(t *testing.T) {
 		t.Fatal(err)
 	}
 	plain := serving()
-	plain.Plain, plain.Claim, plain.Model = true, "models", "/models/clicks"
+	plain.Plain, plain.Claim, plain.Model, plain.TableCache = true, "models", "/models/clicks", 100<<30
 	for name, s := range map[string]manifest.Serving{"serving": serving(), "serving-plain": plain} {
 		objects, err := manifest.RenderServing(s)
 		if err != nil {

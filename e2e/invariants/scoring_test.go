@@ -19,9 +19,10 @@ import (
 	"github.com/fathom-train/fathom/worker/scoring"
 )
 
+// openModel maps the tables, while the servers of these tests have them in memory.
 func openModel(t *testing.T, location string, catalog ...string) *scoring.Model {
 	t.Helper()
-	m, err := scoring.Open(t.Context(), location, &scoring.Options{Catalog: catalog})
+	m, err := scoring.Open(t.Context(), location, &scoring.Options{Catalog: catalog, TableCache: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,13 +39,12 @@ spec:
   gate: {skip: [records, cardinality, unknown, file_auc, model_auc, model_log_loss]}
 `
 
-// follower is a cluster that follows the files in a directory, and an inference server on its store.
+// follower is a cluster that follows the files in a directory, and inference servers on its store.
 type follower struct {
 	*cluster
 	days, store string
 	env         []string
-	serve       *process.Process
-	serves      string
+	serve       map[string]*process.Process // by address
 }
 
 // arrive adds a file whose records have n ids, from the first on.
@@ -64,17 +63,29 @@ func (f *follower) logged(text string, times int) {
 	f.until(fmt.Sprint(times, " times: ", text), func() bool { return strings.Count(f.coordinator.Stderr.String(), text) >= times })
 }
 
-// served waits until the inference server answers with a model.
+func (f *follower) startServing(flags ...string) {
+	address := f.next()
+	serve := exec.Command(process.Binary(f.t), append([]string{"serve", "--model", f.store, "--listen", address, "--grpc", f.next()}, flags...)...)
+	serve.Env = append(serve.Environ(), f.env...)
+	f.serve[address] = process.Start(f.t, serve)
+}
+
+// served waits until the inference servers answer with a model.
 func (f *follower) served(model int) {
 	f.t.Helper()
-	f.until(fmt.Sprint("model ", model, " is served"), func() bool {
-		answer, err := http.Get(fmt.Sprintf("http://%s/v2/models/days/versions/%d/ready", f.serves, model))
-		return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
-	})
+	for address := range f.serve {
+		f.until(fmt.Sprint("model ", model, " is served"), func() bool {
+			answer, err := http.Get(fmt.Sprintf("http://%s/v2/models/days/versions/%d/ready", address, model))
+			return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+		})
+	}
 }
 
 func (f *follower) usages() map[string]usage {
-	all := map[string]usage{"serve": usageOf(f.t, f.serve.Cmd.Process.Pid)}
+	all := map[string]usage{}
+	for address, p := range f.serve {
+		all["serve at "+address] = usageOf(f.t, p.Cmd.Process.Pid)
+	}
 	for _, n := range slices.Concat([]*node{f.coordinator}, f.servers, f.workers) {
 		all[n.name] = n.usage()
 	}
@@ -117,10 +128,9 @@ func newFile(t *testing.T, b *bucket, embedding string) {
 	f.submit(fmt.Sprintf(followedJob, f.days, sized(2000, 8192), cmp.Or(embedding, "{}")), "--follow", "--publish", f.store, "--keep-models", "2",
 		"--set", fmt.Sprintf("spec.data.valid=[%q]", valid))
 	f.logged("a model is published", 1)
-	f.serves = f.next()
-	serve := exec.Command(process.Binary(t), "serve", "--model", f.store, "--listen", f.serves, "--grpc", f.next())
-	serve.Env = append(serve.Environ(), f.env...)
-	f.serve = process.Start(t, serve)
+	f.serve = map[string]*process.Process{}
+	f.startServing()
+	f.startServing("--table-cache", t.TempDir())
 	f.served(1)
 
 	model := int64(ids) * 10 * (8 + 4*17) // keys and weights
@@ -157,7 +167,9 @@ func newFile(t *testing.T, b *bucket, embedding string) {
 			t.Errorf("file %d: more than 5 %% of the model's bytes were read or written", day)
 		}
 	}
-	f.logged("an old model is deleted", last-3) // the fallback stays
+	f.logged("an old model is deleted", last-3)  // the fallback stays
+	f.startServing("--table-cache", t.TempDir()) // it reads all layers at once
+	f.served(last)
 	f.checkNewest(ids - records)
 }
 
@@ -205,9 +217,15 @@ func (f *follower) checkNewest(id int) {
 	if got := predict(f.store); got != want {
 		t.Errorf("the published model scores\n%s\nand the whole one\n%s", got, want)
 	}
+	for address := range f.serve {
+		checkServed(t, address, records, want)
+	}
+}
+
+func checkServed(t *testing.T, address string, records []map[string]string, want string) {
 	body, err := json.Marshal(map[string]any{"instances": records})
 	must(t, err)
-	answer, err := http.Post("http://"+f.serves+"/v1/models/days:predict", "application/json", strings.NewReader(string(body)))
+	answer, err := http.Post("http://"+address+"/v1/models/days:predict", "application/json", strings.NewReader(string(body)))
 	must(t, err)
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)

@@ -21,12 +21,13 @@ type usage struct {
 	read, written  int64 // files and sockets, but not mapped files
 	received, sent int64 // on the TCP connections that are open
 	peak           int64 // of resident memory
+	anonymous      int64 // the resident memory that no file backs
 	cpu            float64
 }
 
 // since is what was used after an earlier look. The peak stays that of the whole life.
 func (u usage) since(before usage) usage {
-	return usage{u.read - before.read, u.written - before.written, u.received - before.received, u.sent - before.sent, u.peak, u.cpu - before.cpu}
+	return usage{u.read - before.read, u.written - before.written, u.received - before.received, u.sent - before.sent, u.peak, u.anonymous, u.cpu - before.cpu}
 }
 
 func (u usage) String() string {
@@ -51,6 +52,7 @@ func usageOf(t *testing.T, pid int) (u usage) {
 		return n
 	}
 	u.read, u.written, u.peak = number("io", "rchar:", 0), number("io", "wchar:", 0), number("status", "VmHWM:", 0)<<10
+	u.anonymous = number("status", "RssAnon:", 0) << 10
 	u.cpu = float64(number("stat", ") ", 11)+number("stat", ") ", 12)) / 100
 
 	child, err := unix.PidfdOpen(pid, 0)

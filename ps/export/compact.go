@@ -95,17 +95,17 @@ func (c CompactModel) write(w *writer) (m *Manifest, err error) {
 	return m, w.manifest(m)
 }
 
-// openCompact reads the tables into memory. A server must not depend on a file that can be overwritten or lost.
-func (a *Artifact) openCompact() (err error) {
+// openCompact opens the tables in the bytes that read returns for each file, given its first table.
+func (a *Artifact) openCompact(read func(*tableFile, File) ([]byte, error)) (err error) {
 	files := a.Manifest.files()[1:]
 	var rest []byte // of the file that was read last
 	for i, of := range a.Manifest.Tables {
 		t := a.tables[i]
 		if len(rest) == 0 {
-			if err := t.readWhole(a.dir, files[0]); err != nil {
+			if rest, err = read(t, files[0]); err != nil {
 				return err
 			}
-			rest, files = t.mapped, files[1:]
+			files = files[1:]
 		}
 		t.compact, err = OpenCompact(rest[:of.Bytes], of.Schema.Width())
 		if err == nil && t.compact.Rows != of.Rows {
@@ -119,14 +119,15 @@ func (a *Artifact) openCompact() (err error) {
 	return nil
 }
 
-func (t *tableFile) readWhole(dir string, file File) error {
-	f, err := verify(dir, file)
+// readWhole reads a file into the memory of a table. A server must not depend on a file that can be overwritten or lost.
+func (a *Artifact) readWhole(t *tableFile, file File) ([]byte, error) {
+	f, err := verify(a.dir, file)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer f.Close() // read only
 	if t.mapped, err = mapMemory(int(file.Bytes)); err == nil {
 		_, err = io.ReadFull(f, t.mapped)
 	}
-	return err
+	return t.mapped, err
 }

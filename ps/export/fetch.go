@@ -90,16 +90,28 @@ func fetch(ctx context.Context, location, dir string, other *Artifact) (err erro
 	if err != nil {
 		return err
 	}
-	store, _ := checkpoint.Split(location, 1)
 	for _, t := range m.Tables {
 		layers, _ := t.unshared(other)
-		for _, l := range layers[1:] {
-			if err := fetchLayer(ctx, checkpoint.Join(store, l.Model), filepath.Join(dir, "..", l.Model), l); err != nil {
-				return err
-			}
+		if err := fetchLayers(ctx, location, dir, layers[1:]); err != nil {
+			return err
 		}
 	}
 	return fetchFiles(ctx, b, dir, m.files())
+}
+
+// fetchLayers copies layers of the artifact at a location into dir, or into the folders beside it.
+func fetchLayers(ctx context.Context, location, dir string, layers []Layer) error {
+	for _, l := range layers {
+		from := location
+		if l.Model != "" {
+			store, _ := checkpoint.Split(location, 1)
+			from = checkpoint.Join(store, l.Model)
+		}
+		if err := fetchLayer(ctx, from, l.dirFrom(dir), l); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func fetchLayer(ctx context.Context, location, dir string, l Layer) error {
@@ -111,7 +123,7 @@ func fetchLayer(ctx context.Context, location, dir string, l Layer) error {
 		return err
 	}
 	defer b.Close() // read only
-	if err = fetchFiles(ctx, b, dir, l.Files()); errors.Is(err, fs.ErrNotExist) {
+	if err = fetchFiles(ctx, b, dir, l.Files()); l.Model != "" && errors.Is(err, fs.ErrNotExist) {
 		return errNoBase(l)
 	}
 	return err

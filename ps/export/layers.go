@@ -104,18 +104,25 @@ func (t Table) unshared(other *Artifact) ([]Layer, *tableFile) {
 	return layers, nil
 }
 
-// openLayers opens and checks the files of a table, of which top is the first, unless another artifact has done so.
-func (top *tableFile) openLayers(dir string, of Table, other *Artifact) error {
-	layers, shared := of.unshared(other)
+// dirFrom returns the folder of a layer, given that of the artifact.
+func (l Layer) dirFrom(own string) string {
+	if l.Model == "" {
+		return own
+	}
+	return filepath.Join(own, "..", l.Model)
+}
+
+// openLayers opens and checks the files of layers, of which top is the first. Below them comes shared, unless that is nil.
+func (top *tableFile) openLayers(dir string, layers []Layer, shared *tableFile) error {
 	t := top
 	for i, l := range layers {
-		at := dir
+		at := l.dirFrom(dir)
 		if i > 0 {
 			t.below = &tableFile{schema: t.schema, precision: t.precision}
-			t, at = t.below, filepath.Join(dir, "..", l.Model)
+			t = t.below
 		}
 		var err error
-		if t.file, err = verify(at, l.File); i > 0 && errors.Is(err, fs.ErrNotExist) {
+		if t.file, err = verify(at, l.File); l.Model != "" && errors.Is(err, fs.ErrNotExist) {
 			return errNoBase(l)
 		} else if err != nil {
 			return err

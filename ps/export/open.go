@@ -38,6 +38,7 @@ type Artifact struct {
 	temporary string
 	tables    []*tableFile
 	dense     [][]float32
+	unread    bool // see OpenUnread; dir may then be a URL
 }
 
 // Open opens the artifact in a directory. It reads everything once and compares
@@ -56,28 +57,15 @@ func open(dir string, other *Artifact) (a *Artifact, err error) {
 			err = errors.Join(fmt.Errorf("open artifact %s: %w", dir, err), a.Close())
 		}
 	}()
-	var factors []table.Factor
-	for _, f := range m.Factors {
-		factors = append(factors, table.Factor{From: f.From, Rate: f.Rate})
+	if err = a.makeTables(); err == nil && m.Compact() {
+		err = a.openCompact(a.readWhole)
 	}
-	for i, d := range m.Tables {
-		t := &tableFile{schema: d.Schema, precision: m.PrecisionOf(i), updates: m.Updates}
-		a.tables = append(a.tables, t)
-		if m.Compact() {
-			continue
-		}
-		if t.absent, err = table.New(d.Schema, m.Seed); err != nil {
-			return a, damaged("%w", err)
-		}
-		t.absent.SetNow(m.Updates, factors)
-		if err := t.openLayers(dir, d, other); err != nil {
-			return a, err
-		}
+	for i := 0; i < len(m.Tables) && err == nil && !m.Compact(); i++ {
+		layers, shared := m.Tables[i].unshared(other)
+		err = a.tables[i].openLayers(dir, layers, shared)
 	}
-	if m.Compact() {
-		if err := a.openCompact(); err != nil {
-			return a, err
-		}
+	if err != nil {
+		return a, err
 	}
 	f, err := verify(dir, m.Dense)
 	if err != nil {
@@ -94,12 +82,44 @@ func open(dir string, other *Artifact) (a *Artifact, err error) {
 	return a, a.openAttached()
 }
 
+// makeTables adds the tables, without their files.
+func (a *Artifact) makeTables() (err error) {
+	m := a.Manifest
+	var factors []table.Factor
+	for _, f := range m.Factors {
+		factors = append(factors, table.Factor{From: f.From, Rate: f.Rate})
+	}
+	for i, d := range m.Tables {
+		t := &tableFile{schema: d.Schema, precision: m.PrecisionOf(i), updates: m.Updates}
+		a.tables = append(a.tables, t)
+		if m.Compact() {
+			continue
+		}
+		if t.absent, err = table.New(d.Schema, m.Seed); err != nil {
+			return damaged("%w", err)
+		}
+		t.absent.SetNow(m.Updates, factors)
+	}
+	return nil
+}
+
 // verify opens a file and compares it with what the manifest says of it.
 func verify(dir string, want File) (*os.File, error) {
 	f, err := os.Open(filepath.Join(dir, want.Name))
 	if err != nil {
 		return nil, err
 	}
+	if err = want.compare(f); err == nil {
+		_, err = f.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// compare reads a file to its end, and checks its size and checksum.
+func (want File) compare(f io.Reader) error {
 	sum := sha256.New()
 	n, err := io.CopyBuffer(sum, struct{ io.Reader }{f}, make([]byte, 256<<10)) // the file itself would choose a small buffer
 	switch got := hex.EncodeToString(sum.Sum(nil)); {
@@ -108,13 +128,8 @@ func verify(dir string, want File) (*os.File, error) {
 		err = damaged("%s has %d bytes, the manifest says %d", want.Name, n, want.Bytes)
 	case got != want.SHA256:
 		err = damaged("the SHA-256 of %s is %s, the manifest says %s", want.Name, got, want.SHA256)
-	default:
-		_, err = f.Seek(0, io.SeekStart)
 	}
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
+	return err
 }
 
 // Close closes the files.

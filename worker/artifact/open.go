@@ -15,6 +15,14 @@ import (
 
 // Open opens the model that a location stands for (see Resolve), and verifies its checksums.
 func Open(ctx context.Context, location string) (*Models, error) {
+	return OpenWith(ctx, location, export.OpenAt)
+}
+
+// Opener opens the artifact of a single model.
+type Opener func(ctx context.Context, location string) (*export.Artifact, error)
+
+// OpenWith is Open with another way to open each member.
+func OpenWith(ctx context.Context, location string, open Opener) (*Models, error) {
 	r, err := Resolve(ctx, location)
 	if err != nil {
 		return nil, err
@@ -23,7 +31,7 @@ func Open(ctx context.Context, location string) (*Models, error) {
 		return nil, asInput(err)
 	}
 	m := new(Models)
-	if err = m.Add(ctx, location); err == nil {
+	if err = m.add(ctx, location, open); err == nil {
 		return Single(m.Members[0].Artifact, m.Members[0].Job), nil
 	} else if !errors.Is(err, export.ErrEnsemble) {
 		return nil, err
@@ -34,7 +42,7 @@ func Open(ctx context.Context, location string) (*Models, error) {
 	}
 	m = &Models{Name: e.Name, Hash: e.StateHash, Scores: e.Scores, notSingle: err}
 	for i := range e.Members {
-		err := m.Add(ctx, checkpoint.Join(location, export.MemberDir(i)))
+		err := m.add(ctx, checkpoint.Join(location, export.MemberDir(i)), open)
 		if err == nil {
 			err = e.Check(i, m.Members[i].Manifest)
 		}
@@ -59,7 +67,11 @@ func OpenSingle(ctx context.Context, location string) (*export.Artifact, *job.Jo
 
 // Add opens an artifact as another member, which must read records as the first one does.
 func (m *Models) Add(ctx context.Context, location string) error {
-	a, err := export.OpenAt(ctx, location)
+	return m.add(ctx, location, export.OpenAt)
+}
+
+func (m *Models) add(ctx context.Context, location string, open Opener) error {
+	a, err := open(ctx, location)
 	if err != nil {
 		return asInput(err)
 	}

@@ -10,12 +10,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"slices"
 
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// Model is a model or an ensemble in memory. It is safe for concurrent use. Up to GOMAXPROCS calls compute at once, and
+// Model is a model or an ensemble. It is safe for concurrent use. Up to GOMAXPROCS calls compute at once, and
 // the others wait for as long as their contexts allow.
 type Model struct {
 	current engine.Current
@@ -27,16 +28,23 @@ type Options struct {
 	// Catalog names the files, globs, folders or URLs with the items that a two-tower model recommends. The model of an
 	// event log has its own, which this replaces.
 	Catalog []string
+	// TableCache is a directory on a local disk. If it is set, the embedding tables are mapped from files there, so they need not
+	// fit into memory. Open builds the missing files, and reports that to slog's default logger. Processes may share the directory.
+	TableCache string
 }
+
+// ErrCacheDamaged is wrapped by the errors of a model whose Options.TableCache is damaged. Open the model again to repair it.
+var ErrCacheDamaged = engine.ErrDamaged
 
 // Open loads a model and verifies its checksums. The location is the path or URL of an artifact, of a model store,
 // of STORE/LABEL, or of the working directory of a run, a tuning or a follower. The options may be nil.
 func Open(ctx context.Context, location string, options *Options) (*Model, error) {
-	e, err := engine.Open(ctx, location)
+	options = cmp.Or(options, new(Options))
+	e, err := engine.OpenCached(ctx, location, options.TableCache, slog.Default())
 	if err != nil {
 		return nil, err
 	}
-	if err = ctx.Err(); err == nil && options != nil && len(options.Catalog) > 0 {
+	if err = ctx.Err(); err == nil && len(options.Catalog) > 0 {
 		err = e.LoadCatalog(ctx, "", options.Catalog, engine.CatalogText{})
 	}
 	if err != nil {

@@ -15,11 +15,15 @@ func (*Fault) Error() string {
 
 // guard returns a panic of score as an error. Otherwise the other requests of the batch would wait forever,
 // and the scorer would be lost.
-func guard(score func() ([]float32, error)) (scores []float32, err error) {
+func (m *Model) guard(score func() ([]float32, error)) (scores []float32, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &Fault{Why: p, Stack: debug.Stack()}
 		}
 	}()
-	return score()
+	err = m.cache.guard(func() (err error) {
+		scores, err = score()
+		return err
+	})
+	return scores, err
 }

@@ -1,11 +1,6 @@
 package engine
 
-import (
-	"context"
-	"sync"
-
-	"github.com/fathom-train/fathom/ps/export"
-)
+import "sync"
 
 // held has the loaded tables of all models, by the checksums of their files, so that models share identical tables.
 var held = heldTables{all: map[string]*heldTable{}}
@@ -21,15 +16,14 @@ type heldTable struct {
 	users int
 }
 
-// get returns the base of a table of an artifact, loading it if necessary. The caller releases it with letGo.
-func (h *heldTables) get(ctx context.Context, a *export.Artifact, at int) (*packed, error) {
-	sum := a.Manifest.Tables[at].Base().File.SHA256
+// get returns the table with a checksum, loading it if necessary. The caller releases it with letGo.
+func (h *heldTables) get(sum string, load func() (*packed, error)) (*packed, error) {
 	h.loading.Lock()
 	defer h.loading.Unlock()
 	if t := h.use(sum); t != nil {
 		return t, nil
 	}
-	p, err := loadTable(ctx, a, at)
+	p, err := load()
 	if err != nil {
 		return nil, err
 	}

@@ -1,8 +1,8 @@
 package engine
 
 import (
+	"context"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/ps/export"
@@ -24,44 +24,49 @@ func changesOf(t export.Table) (rows, gone int64) {
 	return rows, gone
 }
 
-// loadChanges reads the layers above the base. Those that an earlier model has are copied from its memory; before may be nil.
-func (p *layered) loadChanges(a *export.Artifact, at int, before *tables) (err error) {
-	of := a.Manifest.Tables[at]
+// loadChanges reads the layers above the base. Those that an earlier model has are copied from its rows; before may be nil.
+func (t *tables) loadChanges(ctx context.Context, at int, before *tables) error {
+	p, of := t.all[at], t.artifact.Manifest.Tables[at]
 	if len(of.Layers) == 0 {
 		return nil
 	}
-	rows, keys := changesOf(of)
-	if all := rows + int64(p.rows.n); all > math.MaxInt32 {
-		return fmt.Errorf("%d rows with those that have changed: a table in service has up to %d", all, math.MaxInt32)
-	}
-	if p.changed, err = newRows(int(rows), p.rows.width); err != nil {
-		return err
-	}
-	if p.gone, err = newRows(int(keys), 1); err != nil {
-		return err
-	}
-	changed, gone, row := filling{rows: p.changed}, filling{rows: p.gone}, make([]float32, p.rows.width)
-	defer changed.end()
-	defer gone.end()
-	unread, oldChanged, oldGone := len(of.Layers), walk{}, walk{}
+	layers := of.Layers[:len(of.Layers)-1]
+	unread, old, oldCache := len(layers), new(layered), (*cache)(nil)
 	if before != nil && at < len(before.all) {
 		if n, ok := of.Over(before.artifact.Manifest.Tables[at]); ok {
-			unread, oldChanged.rows, oldGone.rows = n, before.all[at].changed, before.all[at].gone
+			unread, old, oldCache = n, before.all[at], before.cache
 		}
 	}
-	err = a.ScanChanges(at, unread, func(k shard.Key, weights []float32) error {
-		oldChanged.copyBelow(&changed, k, false, row)
-		oldGone.copyBelow(&gone, k, false, row)
+	rows, keys := changesOf(of)
+	all, err := t.build(ctx, at, layers, unread, layout{{int(rows), p.rows.width}, {int(keys), 1}}, func(to []*filling) error {
+		return oldCache.guard(func() error { return t.mergeChanges(at, unread, old, to[0], to[1]) })
+	})
+	if err == nil {
+		p.changed, p.gone = all[0], all[1]
+	}
+	return err
+}
+
+// mergeChanges lays the first layers of a table over the changes of an earlier model.
+func (t *tables) mergeChanges(at, layers int, old *layered, changed, gone *filling) error {
+	if old.changed != nil && old.changed.file != nil {
+		old.changed.file.CheckAll()
+		defer old.changed.file.ReadAhead()()
+	}
+	oldChanged, oldGone, row := walk{rows: old.changed}, walk{rows: old.gone}, make([]float32, changed.width)
+	err := t.artifact.ScanChanges(at, layers, func(k shard.Key, weights []float32) error {
+		oldChanged.copyBelow(changed, k, false, row)
+		oldGone.copyBelow(gone, k, false, row)
 		if weights != nil {
-			return p.add(&changed, k, weights, row)
+			return t.all[at].add(changed, k, weights, row)
 		}
 		if !gone.add(k, row) {
 			return fmt.Errorf("the keys that have left do not ascend at %#x", uint64(k))
 		}
 		return nil
 	})
-	oldChanged.copyBelow(&changed, 0, true, row)
-	oldGone.copyBelow(&gone, 0, true, row)
+	oldChanged.copyBelow(changed, 0, true, row)
+	oldGone.copyBelow(gone, 0, true, row)
 	return err
 }
 

@@ -13,24 +13,13 @@ import (
 func TestWalkCopiesTheRowsThatStay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		keys := slices.Sorted(slices.Values(rapid.SliceOfDistinct(rapid.Uint64(), rapid.ID).Draw(t, "keys")))
-		fill := func(add func(*filling)) *rows {
-			r, err := newRows(len(keys), 2)
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(r.close)
-			f := &filling{rows: r}
-			add(f)
-			f.end()
-			return r
-		}
-		w := walk{rows: fill(func(f *filling) {
+		w := walk{rows: filled(t, len(keys), 2, func(f *filling) {
 			for i, k := range keys {
 				f.add(shard.Key(k), []float32{float32(i), -float32(i)})
 			}
 		})}
 		replaced := rapid.SliceOfN(rapid.Bool(), len(keys), len(keys)).Draw(t, "replaced")
-		copied := fill(func(f *filling) {
+		copied := filled(t, len(keys), 2, func(f *filling) {
 			for i, k := range keys {
 				if replaced[i] {
 					w.copyBelow(f, shard.Key(k), false, make([]float32, 2))

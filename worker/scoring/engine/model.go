@@ -1,4 +1,4 @@
-// Package engine keeps an exported model in memory and scores requests with it. The scores are bit-identical to those
+// Package engine keeps an exported model in memory or in mapped files, and scores requests with it. The scores are bit-identical to those
 // of fathom predict, whatever else is scored at the same time.
 // It is shared by fathom serve and package scoring, which is the one for other programs to use.
 package engine
@@ -40,6 +40,7 @@ type Model struct {
 	members  *artifact.Models
 	artifact *export.Artifact // of the first member, by which requests are read and counted
 	tables   []*tables        // by member
+	cache    *cache
 	fields   []field
 	values   *dataset.Values // the pattern of those of requests
 	census   census
@@ -60,11 +61,17 @@ func Open(ctx context.Context, location string) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newModel(ctx, location, all, nil)
+	return newModel(ctx, location, all, nil, nil)
 }
 
 // Next loads the model at a location by applying its delta to this model. See export.OpenNext.
 func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
+	if m.cache != nil { // it keeps no copy of the artifact to which a delta could be applied
+		if next, err := export.ManifestAt(ctx, location); err != nil || !next.Incremental() {
+			return nil, export.ErrNoChanges // opening it as a whole shows what is wrong
+		}
+		return openCached(ctx, location, m.cache.dir, m.tables[0])
+	}
 	if next, err := export.ReadManifest(location); err == nil && !next.Incremental() || errors.Is(err, export.ErrEnsemble) {
 		return nil, export.ErrNoChanges // a whole model on this machine needs no copy
 	}
@@ -76,13 +83,13 @@ func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
 	if err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
-	return newModel(ctx, location, artifact.Single(a, j), m.tables[0])
+	return newModel(ctx, location, artifact.Single(a, j), m.tables[0], nil)
 }
 
-// newModel loads a single model or an ensemble, and takes over its artifacts.
-func newModel(ctx context.Context, location string, all *artifact.Models, before *tables) (*Model, error) {
+// newModel loads a single model or an ensemble, and takes over its artifacts and its cache.
+func newModel(ctx context.Context, location string, all *artifact.Models, before *tables, c *cache) (*Model, error) {
 	a, j := all.Members[0].Artifact, all.Members[0].Job
-	m := &Model{Hash: all.Hash, Step: a.Manifest.Step, Name: all.Name, Head: j.Head(), Data: j.Spec.Data, members: all, artifact: a}
+	m := &Model{Hash: all.Hash, Step: a.Manifest.Step, Name: all.Name, Head: j.Head(), Data: j.Spec.Data, members: all, artifact: a, cache: c}
 	m.users.Store(1)
 	err := m.load(ctx, before)
 	if err == nil {
@@ -104,10 +111,10 @@ var processors = runtime.GOMAXPROCS(0)
 func (m *Model) load(ctx context.Context, before *tables) error {
 	scorers := make([]*trainer.Scorer, processors)
 	for _, member := range m.members.Members {
-		if err := checkRoom(member.Manifest); err != nil {
+		if err := checkRoom(member.Manifest); err != nil && m.cache == nil {
 			return err
 		}
-		t, err := load(ctx, member.Artifact, before)
+		t, err := load(ctx, member.Artifact, before, m.cache)
 		if err != nil {
 			return err
 		}
@@ -166,7 +173,7 @@ func (m *Model) Close() error {
 	for _, t := range m.tables {
 		t.close()
 	}
-	return errors.Join(m.members.Close(), m.log.close())
+	return errors.Join(m.members.Close(), m.log.close(), m.cache.close())
 }
 
 // take adds a reference, unless the model is already freed.

@@ -67,7 +67,7 @@ func (r *Request) take() error {
 		return r.records.Fault
 	}
 	if r.Strict {
-		if err := r.checkKnown(); err != nil {
+		if err := r.model.cache.guard(r.checkKnown); err != nil {
 			return err
 		}
 	}
@@ -91,7 +91,7 @@ func (r *Request) score(ctx context.Context) error {
 // scoreWith scores the request alone.
 func (r *Request) scoreWith(s *trainer.Scorer) error {
 	r.Stages.Taken = time.Now()
-	scores, err := guard(func() ([]float32, error) { return s.Score(context.Background(), &r.records) })
+	scores, err := r.model.guard(func() ([]float32, error) { return s.Score(context.Background(), &r.records) })
 	if err != nil {
 		errors.As(err, &r.Fault)
 		return err
@@ -105,7 +105,7 @@ func (r *Request) scoreWith(s *trainer.Scorer) error {
 func (r *Request) Close() error {
 	m := r.model
 	if !r.Stages.Scored.IsZero() && len(r.scores) > 0 {
-		r.count()
+		_ = m.cache.guard(func() error { r.count(); return nil }) // the next request reports the damage
 	}
 	if m.Done != nil && !r.Stages.Read.IsZero() {
 		m.Done(r)

@@ -78,7 +78,7 @@ func (m *Model) readCatalog(ctx context.Context, d job.Data) error {
 	}
 	s := <-m.scorers
 	defer func() { m.scorers <- s }()
-	vectors, err := s.ItemVectors(ctx, &c.Items)
+	vectors, err := m.guard(func() ([]float32, error) { return s.ItemVectors(ctx, &c.Items) })
 	if err == nil {
 		c.Pieces, m.Catalog = nil, m.newCatalog(c, nearest.New(vectors, m.Head.Logits/2))
 	}
@@ -127,7 +127,7 @@ func (r *Request) Towers(ctx context.Context, use func(vectors []float32) error)
 	}
 	defer func() { r.model.scorers <- s }()
 	r.Stages.Taken, r.scores = time.Now(), r.scores[:0]
-	vectors, err := guard(func() ([]float32, error) { return s.Towers(ctx, &r.records) })
+	vectors, err := r.model.guard(func() ([]float32, error) { return s.Towers(ctx, &r.records) })
 	if errors.As(err, &r.Fault); err != nil {
 		return err
 	}

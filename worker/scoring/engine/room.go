@@ -25,7 +25,7 @@ func checkRoom(m *export.Manifest) error {
 		need += uint64(t.ServedBytes())
 	}
 	if limit > 0 && need+resident > limit {
-		return fault.Input(fmt.Errorf("its tables need %s of memory, this process holds %s of the %s that it may have: give it more, or stop and start it to load the model alone",
+		return fault.Input(fmt.Errorf("its tables need %s of memory, this process holds %s of the %s that it may have: give it more, stop and start it to load the model alone, or keep the tables on disk with fathom serve --table-cache DIR",
 			show.Bytes(need), show.Bytes(resident), show.Bytes(limit)))
 	}
 	return nil

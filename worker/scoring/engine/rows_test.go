@@ -9,6 +9,18 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
+func filled(t interface {
+	Fatal(...any)
+	Cleanup(func())
+}, most, width int, add func(*filling)) *rows {
+	all, err := layout{{most, width}}.inMemory(func(to []*filling) error { add(to[0]); return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(all[0].close)
+	return all[0]
+}
+
 // TestRowsAreFound, and no others, wherever their keys lie: evenly, all at one end, next to each other.
 func TestRowsAreFound(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
@@ -23,23 +35,20 @@ func TestRowsAreFound(t *testing.T) {
 				}
 				slices.Sort(keys)
 				keys = slices.Compact(keys)
-				r, err := newRows(len(keys), width)
-				if err != nil {
-					t.Fatal(err)
-				}
-				f, row := filling{rows: r}, make([]float32, width)
-				for i, k := range keys {
-					for j := range row {
-						row[j] = float32(i*width + j)
+				r := filled(t, len(keys), width, func(f *filling) {
+					row := make([]float32, width)
+					for i, k := range keys {
+						for j := range row {
+							row[j] = float32(i*width + j)
+						}
+						if !f.add(k, row) {
+							t.Fatalf("%s: row %d of %d is refused", name, i, n)
+						}
 					}
-					if !f.add(k, row) {
-						t.Fatalf("%s: row %d of %d is refused", name, i, n)
+					if f.add(math.MaxUint64, row) {
+						t.Errorf("%s: there is room for more than %d rows", name, len(keys))
 					}
-				}
-				if f.add(math.MaxUint64, row) {
-					t.Errorf("%s: there is room for more than %d rows", name, len(keys))
-				}
-				f.end()
+				})
 				ask := []shard.Key{0, math.MaxUint64}
 				for range 500 {
 					ask = append(ask, shard.Key(key()))
@@ -66,7 +75,6 @@ func TestRowsAreFound(t *testing.T) {
 						}
 					}
 				}
-				r.close()
 			}
 		}
 	}

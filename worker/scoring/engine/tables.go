@@ -3,6 +3,8 @@ package engine
 import (
 	"context"
 	"fmt"
+	"io"
+	"math"
 	"sync"
 	"unsafe"
 
@@ -10,12 +12,14 @@ import (
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/scoring/internal/mapped"
 )
 
-// tables are those of a model in memory, every row in the precision that the artifact has it in.
+// tables are those of a model, in memory or mapped, every row in the precision that the artifact has it in.
 // They implement trainer.Weights.
 type tables struct {
 	artifact *export.Artifact
+	cache    *cache
 	all      []*layered // empty for a compact artifact, which is read as it is
 }
 
@@ -45,16 +49,16 @@ func (c packedColumn) words() int {
 }
 
 // load makes the tables of an artifact ready. before are those of an earlier model that is open, or nil.
-func load(ctx context.Context, a *export.Artifact, before *tables) (*tables, error) {
-	t := &tables{artifact: a}
+func load(ctx context.Context, a *export.Artifact, before *tables, c *cache) (*tables, error) {
+	t := &tables{artifact: a, cache: c}
 	if a.Manifest.Compact() {
 		return t, nil
 	}
 	for i, of := range a.Manifest.Tables {
-		p, err := held.get(ctx, a, i)
+		p, err := t.base(ctx, i)
 		if err == nil {
 			t.all = append(t.all, &layered{packed: p})
-			err = t.all[i].loadChanges(a, i, before)
+			err = t.loadChanges(ctx, i, before)
 		}
 		if err != nil {
 			t.close()
@@ -64,8 +68,20 @@ func load(ctx context.Context, a *export.Artifact, before *tables) (*tables, err
 	return t, nil
 }
 
-// loadTable reads the base of a table of an artifact.
-func loadTable(ctx context.Context, a *export.Artifact, at int) (*packed, error) {
+// base returns the base of a table. Models share it: through held if it is in memory, and else through its file.
+func (t *tables) base(ctx context.Context, at int) (*packed, error) {
+	of := t.artifact.Manifest.Tables[at]
+	if changed, gone := changesOf(of); max(changed+of.Base().Rows, gone) > math.MaxInt32 {
+		return nil, fmt.Errorf("%d rows: a table in service has up to %d", changed+of.Base().Rows, math.MaxInt32)
+	}
+	if t.cache != nil {
+		return t.loadBase(ctx, at)
+	}
+	return held.get(of.Base().File.SHA256, func() (*packed, error) { return t.loadBase(ctx, at) })
+}
+
+func (t *tables) loadBase(ctx context.Context, at int) (*packed, error) {
+	a := t.artifact
 	of := a.Manifest.Tables[at]
 	p := &packed{width: of.Schema.Width(), plain: a.Manifest.PrecisionOf(at) == embedding.F32 && !of.Schema.Sums()}
 	words := 0
@@ -78,33 +94,44 @@ func loadTable(ctx context.Context, a *export.Artifact, at int) (*packed, error)
 		words += column.words()
 	}
 	p.lookups.New = func() any { return new(lookup) }
-	var err error
-	if p.rows, err = newRows(int(of.Base().Rows), words); err != nil {
+	base, row := []export.Layer{of.Base()}, make([]float32, words)
+	all, err := t.build(ctx, at, base, len(base), layout{{int(base[0].Rows), words}}, func(to []*filling) error {
+		return a.ScanBase(ctx, at, func(keys []shard.Key, weights []float32) error {
+			for n, k := range keys {
+				if err := p.add(to[0], k, weights[n*p.width:(n+1)*p.width], row); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+	if err != nil {
 		return nil, err
 	}
-	if err := p.fill(ctx, a, at); err != nil {
-		p.rows.close()
-		return nil, err
-	}
+	p.rows = all[0]
 	return p, nil
 }
 
-// fill reads the rows of a table of an artifact.
-func (p *packed) fill(ctx context.Context, a *export.Artifact, at int) error {
-	var populating sync.WaitGroup
-	defer populating.Wait()
-	populating.Go(p.rows.populate)
-	f, row := filling{rows: p.rows}, make([]float32, p.rows.width)
-	err := a.ScanBase(ctx, at, func(keys []shard.Key, weights []float32) error {
-		for n, k := range keys {
-			if err := p.add(&f, k, weights[n*p.width:(n+1)*p.width], row); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	f.end()
-	return err
+// build returns the rows that fill makes of some layers of a table, of which it scans the first few. If the cache has them, it
+// does not call fill.
+func (t *tables) build(ctx context.Context, at int, layers []export.Layer, scanned int, l layout, fill func([]*filling) error) ([]*rows, error) {
+	if t.cache == nil {
+		return l.inMemory(fill)
+	}
+	a := t.artifact
+	key := fmt.Sprintln(layoutVersion, l, a.Manifest.PrecisionOf(at), a.Manifest.Tables[at].Schema.Sums())
+	for _, layer := range layers {
+		key += fmt.Sprintln(layer.File.SHA256, layer.GoneFile.SHA256)
+	}
+	_, size := l.place()
+	f, err := t.cache.open(ctx, mapped.Content{Key: key, Bytes: size, ScratchBytes: a.ScratchBytes(layers[:scanned]),
+		Write: func(to io.WriterAt, scratch string) error {
+			return a.WithLayers(ctx, at, layers[:scanned], scratch, func() error { return l.write(to, fill) })
+		}})
+	if err != nil {
+		return nil, err
+	}
+	return l.view(f.Bytes, f), nil
 }
 
 // add adds the weights of a key. row has room for them when they are packed.
@@ -123,6 +150,9 @@ func (p *packed) add(f *filling, k shard.Key, weights, row []float32) error {
 }
 
 func (t *tables) close() {
+	if t.cache != nil {
+		return // it closes the files
+	}
 	for i, p := range t.all {
 		for _, r := range p.own() {
 			r.close()

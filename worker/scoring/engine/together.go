@@ -140,7 +140,7 @@ func scoreAll(s *trainer.Scorer, requests []*Request, all *dataset.Records) {
 		return
 	}
 	taken := time.Now()
-	scores, err := guard(func() ([]float32, error) {
+	scores, err := requests[0].model.guard(func() ([]float32, error) {
 		all.Reset()
 		for _, r := range requests {
 			all.Append(&r.records)

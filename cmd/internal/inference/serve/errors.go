@@ -32,6 +32,9 @@ func fail(w http.ResponseWriter, err error) {
 		f.status = http.StatusTooManyRequests
 		w.Header().Set("Retry-After", "1")
 	}
+	if errors.Is(err, engine.ErrDamaged) {
+		f.status = http.StatusServiceUnavailable
+	}
 	if errors.As(err, new(*engine.Fault)) {
 		f.status = http.StatusInternalServerError
 	}

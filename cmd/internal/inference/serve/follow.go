@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 const (
@@ -29,6 +30,7 @@ type followed struct {
 	keep     []string // columns for the request log
 	catalog  []string
 	decimal  string // of the catalog
+	cache    string // see Config.TableCache
 	log      *slog.Logger
 	metrics  *metrics
 	observer *observer
@@ -45,7 +47,7 @@ func (s *Server) open(ctx context.Context, from Source) (*followed, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &followed{name: from.Name, store: &store{location: r.Model, pointer: r.Pointer, versions: s.Versions}, keep: s.LogKeep, catalog: s.Catalog, decimal: s.Decimal, log: s.Log, metrics: s.metrics}
+	f := &followed{name: from.Name, store: &store{location: r.Model, pointer: r.Pointer, versions: s.Versions}, keep: s.LogKeep, catalog: s.Catalog, decimal: s.Decimal, cache: s.TableCache, log: s.Log, metrics: s.metrics}
 	f.standing.Store(&standing{labels: map[string]*version{}, local: map[string]ref{}, refused: map[string]refusal{}})
 	w, err := f.store.read(ctx, f.standing.Load())
 	if err != nil {
@@ -111,6 +113,9 @@ func (f *followed) apply(ctx context.Context, w *wanted, now time.Time) error {
 	if v == nil && (is.current == nil || w.withdrawn[is.current.at]) {
 		v = u.fallBack(ctx, w.current)
 	}
+	if v == nil && is.current != nil && is.current.model.Damaged() != nil {
+		v = u.obtain(ctx, is.current.ref)
+	}
 	if v == nil && is.current == nil {
 		return cmp.Or(ctx.Err(), is.refused[is.inUse(w.current).at].why)
 	}
@@ -157,6 +162,9 @@ func (u *update) obtain(ctx context.Context, r ref) *version {
 		return nil
 	}
 	v, err := u.load(ctx, r, u.next.current)
+	if errors.Is(err, engine.ErrDamaged) { // that attempt has removed the files
+		v, err = u.load(ctx, r, u.next.current)
+	}
 	if err != nil {
 		if ctx.Err() == nil {
 			u.refuse(r.at, err)
@@ -164,7 +172,11 @@ func (u *update) obtain(ctx context.Context, r ref) *version {
 		return nil
 	}
 	delete(u.next.refused, r.at)
-	u.next.loaded = append(u.next.loaded, v)
+	if i := slices.IndexFunc(u.next.loaded, func(old *version) bool { return old.at == v.at }); i >= 0 {
+		u.dropped, u.next.loaded[i] = append(u.dropped, u.next.loaded[i]), v // its table cache was damaged
+	} else {
+		u.next.loaded = append(u.next.loaded, v)
+	}
 	return v
 }
 
@@ -197,7 +209,7 @@ func (u *update) refuse(at string, why error) {
 // serve makes a version the current one.
 func (u *update) serve(v *version, rollback bool) {
 	is := u.next
-	if old := is.current; old != nil {
+	if old := is.current; old != nil && old.at != v.at {
 		u.log.Info("another model answers", "model", u.name, "version", v.id(), "hash", v.model.Hash, "step", v.model.Step, "before", old.model.Hash, "from", v.at)
 		is.history = append(is.history[max(0, len(is.history)+1-historyMax):], old.ref)
 		if is.left = ""; rollback {

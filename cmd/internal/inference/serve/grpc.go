@@ -72,6 +72,8 @@ func toStatus(err error) error {
 		return status.FromContextError(err).Err()
 	case errors.Is(err, engine.ErrBusy):
 		return status.Error(codes.ResourceExhausted, err.Error())
+	case errors.Is(err, engine.ErrDamaged):
+		return status.Error(codes.Unavailable, err.Error())
 	case errors.As(err, new(*engine.Fault)):
 		return status.Error(codes.Internal, err.Error())
 	case errors.As(err, &f) && f.status == http.StatusNotFound:

@@ -52,6 +52,8 @@ type Config struct {
 	Catalog []string
 	// Decimal is their decimal separator, or empty for that of training.
 	Decimal string
+	// TableCache is the directory from which the tables are mapped. If it is empty, they are in memory.
+	TableCache string
 	// Versions is how many of a store's recent versions are served, besides the labelled ones. 0 means 1.
 	Versions int
 	Identity *identity.Source // nil: plain text
@@ -94,7 +96,11 @@ type Server struct {
 
 // New opens the models and listens.
 func New(ctx context.Context, c Config) (s *Server, err error) {
-	s = &Server{Config: c, models: map[string]*followed{}, metrics: newMetrics(c.Registry), floor: make([]byte, engine.GarbageBytes())}
+	garbage := engine.GarbageBytes()
+	if c.TableCache != "" {
+		garbage = min(garbage, 32<<20) // the memory is of more use as page cache
+	}
+	s = &Server{Config: c, models: map[string]*followed{}, metrics: newMetrics(c.Registry), floor: make([]byte, garbage)}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.close())
@@ -232,6 +238,11 @@ var errStops = errors.New("the server is shutting down")
 func (s *Server) Ready() error {
 	if s.stopping.Load() {
 		return errStops
+	}
+	for _, m := range s.models {
+		if err := m.standing.Load().current.model.Damaged(); err != nil {
+			return err
+		}
 	}
 	return nil
 }

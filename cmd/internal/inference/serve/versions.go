@@ -81,9 +81,9 @@ func (s *standing) clone() *standing {
 	return &standing{s.current, slices.Clone(s.loaded), maps.Clone(s.labels), slices.Clone(s.history), s.left, maps.Clone(s.local), maps.Clone(s.refused)}
 }
 
-// at returns the loaded version at a location, or nil.
+// at returns the loaded version at a location, or nil. One with a damaged table cache does not count, so it is loaded again.
 func (s *standing) at(location string) *version {
-	if i := slices.IndexFunc(s.loaded, func(v *version) bool { return v.at == location }); i >= 0 {
+	if i := slices.IndexFunc(s.loaded, func(v *version) bool { return v.at == location && v.model.Damaged() == nil }); i >= 0 {
 		return s.loaded[i]
 	}
 	return nil
@@ -181,7 +181,7 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 			f.log.Warn("the whole model is copied, because the changes beside it cannot be applied", "model", f.name, "hash", before.model.Hash, "from", r.at, "error", err)
 		}
 		read = "all"
-		if m, err = engine.Open(ctx, r.at); err != nil {
+		if m, err = engine.OpenCached(ctx, r.at, f.cache, f.log); err != nil {
 			return nil, err
 		}
 	}
