@@ -187,6 +187,8 @@ spec:
         - --plain
         - --metrics
         - :9090
+        - --table-cache
+        - /tmp/tables
         env:
         - name: POD_NAME
           valueFrom:
@@ -232,6 +234,7 @@ spec:
             memory: "4294967296"
           requests:
             cpu: "2"
+            ephemeral-storage: 100Gi
             memory: "4294967296"
         securityContext:
           allowPrivilegeEscalation: false
@@ -240,7 +243,7 @@ spec:
             - ALL
           readOnlyRootFilesystem: true
         startupProbe:
-          failureThreshold: 180
+          failureThreshold: 580
           httpGet:
             path: /healthz
             port: metrics
