@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/shard"
 )
 
 // apart reports whether every table belongs to one field, and no two parts add to the same values, as with
@@ -22,6 +23,31 @@ func (p *Plan) apart() bool {
 
 // apartSamples is how many samples have all their fields moved before the next ones: their columns stay in a near cache.
 const apartSamples = 32
+
+// appendKeysApart is appendKeys for a plan that is apart.
+func (p *Plan) appendKeysApart(dst [][]shard.Key, s Samples) {
+	fields := len(p.Fields)
+	for lo := 0; lo < s.N; lo += apartSamples {
+		offsets := s.Offsets[lo*fields : min(lo+apartSamples, s.N)*fields+1]
+		for f, parts := range p.Fields {
+			for j := range parts {
+				part := &parts[j]
+				keys := dst[part.Table]
+				for entry := f; entry+1 < len(offsets); entry += fields {
+					for o := offsets[entry]; o < offsets[entry+1]; o++ {
+						keys = append(keys, s.Keys[o])
+					}
+				}
+				if part.Key != (Key{}) {
+					for i := len(dst[part.Table]); i < len(keys); i++ {
+						keys[i] = part.Key.Row(keys[i])
+					}
+				}
+				dst[part.Table] = keys
+			}
+		}
+	}
+}
 
 // move adds the rows of a plan that is apart to the columns, or back the gradients of the columns to those of the rows.
 func (p *Plan) move(columns [][]float32, s Samples, tables []TableRows, back bool) {
@@ -78,7 +104,5 @@ func addRows(to, from kernel.Indexed, width int, weights []float32) {
 		kernel.AddRows(to, from, width)
 		return
 	}
-	for i, w := range weights {
-		add(to.Values[int(to.Index[i])*to.Stride:][:width], from.Values[int(from.Index[i])*from.Stride:], w)
-	}
+	kernel.AxpyRows(to, from, width, weights)
 }

@@ -77,7 +77,11 @@ func (p *Plan) Keys(dst [][]shard.Key, s Samples) [][]shard.Key {
 			t.appendKeys(dst, s.tracks[k])
 		}
 	}
-	p.appendKeys(dst, s)
+	if p.apart() {
+		p.appendKeysApart(dst, s)
+	} else {
+		p.appendKeys(dst, s)
+	}
 	for t := range dst {
 		dst[t] = append(dst[t], p.Tables[t].Common...)
 	}

@@ -126,12 +126,67 @@ sigmoid:
 	VZEROUPPER
 	RET
 
+// With two groups, each Horner step waits for the one before. So expVector takes eight groups where it can. Their
+// sums are in Y0 to Y7, their r at (AX) and their 2^n behind those.
+#define EIGHT(step) step(0, Y0); step(1, Y1); step(2, Y2); step(3, Y3); step(4, Y4); step(5, Y5); step(6, Y6); step(7, Y7)
+#define EIGHTWITH(at, step) VBROADCASTSD expConst<>+(at)(SB), Y8; EIGHT(step)
+#define LOAD(i, p) VCVTPS2PD (16*i)(SI), p; VMINPD p, Y8, p
+#define BOUND(i, p) VMAXPD p, Y8, p
+#define REDUCE(i, p) \
+	VMULPD  Y12, p, Y8 \
+	VADDPD  Y11, Y8, Y8 \
+	VPSLLQ  $52, Y8, Y15 \
+	VPADDQ  Y14, Y15, Y15 \
+	VMOVUPD Y15, (256+32*i)(AX) \
+	VSUBPD  Y11, Y8, Y8 \
+	VMULPD  Y10, Y8, Y15 \
+	VSUBPD  Y15, p, p \
+	VMULPD  Y9, Y8, Y8 \
+	VSUBPD  Y8, p, p \
+	VMOVUPD p, (32*i)(AX)
+#define TIMES(i, p) VMULPD Y8, p, p
+#define STEP(i, p) VADDPD Y8, p, p; VMULPD (32*i)(AX), p, p
+#define STORE(i, p) \
+	VADDPD     Y14, p, p \
+	VMULPD     (256+32*i)(AX), p, p \
+	VCVTPD2PSY p, X8 \
+	VCMPPS     $3, X8, X8, X15 \
+	VBLENDVPS  X15, X13, X8, X8 \
+	VMOVUPS    X8, (16*i)(DI)
+
 // func expVector(dst, x *float32, n int)
-TEXT ·expVector(SB), NOSPLIT, $0-24
+TEXT ·expVector(SB), 0, $544-24
 	MOVQ dst+0(FP), DI
 	MOVQ x+8(FP), SI
 	MOVQ n+16(FP), CX
+	LEAQ 31(SP), AX
+	ANDQ $-32, AX
 	CONSTANTS
+
+eight:
+	CMPQ CX, $32
+	JLT  exp
+	EIGHTWITH(32, LOAD)
+	EIGHTWITH(40, BOUND)
+	EIGHT(REDUCE)
+	EIGHTWITH(48+8*11, TIMES)
+	EIGHTWITH(48+8*10, STEP)
+	EIGHTWITH(48+8*9, STEP)
+	EIGHTWITH(48+8*8, STEP)
+	EIGHTWITH(48+8*7, STEP)
+	EIGHTWITH(48+8*6, STEP)
+	EIGHTWITH(48+8*5, STEP)
+	EIGHTWITH(48+8*4, STEP)
+	EIGHTWITH(48+8*3, STEP)
+	EIGHTWITH(48+8*2, STEP)
+	EIGHTWITH(48+8*1, STEP)
+	EIGHT(STORE)
+	ADDQ $128, SI
+	ADDQ $128, DI
+	SUBQ $32, CX
+	JNZ  eight
+	VZEROUPPER
+	RET
 
 exp:
 	VCVTPS2PD (SI), Y0

@@ -608,3 +608,53 @@ onesend:
 	MOVQ BX, ret+16(FP)
 	VZEROUPPER
 	RET
+
+// func axpyRowsVector(dst *float32, dstStride int, dstIndex *int32, src *float32, srcStride int, srcIndex *int32, n, width int, weights *float32)
+TEXT ·axpyRowsVector(SB), NOSPLIT, $0-72
+	MOVQ dst+0(FP), DI
+	MOVQ dstStride+8(FP), R9
+	MOVQ dstIndex+16(FP), DX
+	MOVQ src+24(FP), SI
+	MOVQ srcStride+32(FP), R10
+	MOVQ srcIndex+40(FP), R11
+	MOVQ n+48(FP), CX
+	MOVQ width+56(FP), R8
+	MOVQ weights+64(FP), R14
+	SHLQ $2, R8
+	MOVQ R8, R13
+	ANDQ $-32, R13 // bytes of the whole vectors
+	VBROADCASTSS rowsNaN<>(SB), Y15
+
+axpyrows:
+	VBROADCASTSS (R14), Y2
+	ADDQ    $4, R14
+	MOVLQSX (DX), AX
+	IMULQ   R9, AX
+	LEAQ    (DI)(AX*4), AX
+	MOVLQSX (R11), R12
+	IMULQ   R10, R12
+	LEAQ    (SI)(R12*4), R12
+	XORL    BX, BX
+	JMP     axpyrowscheck
+axpyrowspart:
+	VMULPS  (R12)(BX*1), Y2, Y0
+	VADDPS  (AX)(BX*1), Y0, Y0
+	CANONICAL(Y0, Y15, Y1)
+	VMOVUPS Y0, (AX)(BX*1)
+	ADDQ    $32, BX
+axpyrowscheck:
+	CMPQ    BX, R13
+	JLT     axpyrowspart
+	CMPQ    BX, R8
+	JEQ     axpyrowsnext
+	VMULPS  (R12)(BX*1), X2, X0
+	VADDPS  (AX)(BX*1), X0, X0
+	CANONICAL(X0, X15, X1)
+	VMOVUPS X0, (AX)(BX*1)
+axpyrowsnext:
+	ADDQ    $4, DX
+	ADDQ    $4, R11
+	DECQ    CX
+	JNZ     axpyrows
+	VZEROUPPER
+	RET

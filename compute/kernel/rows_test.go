@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -139,7 +140,7 @@ func TestGatherAndScatterRowsMatchTheLoop(t *testing.T) {
 
 func TestAddRowsMatchesTheLoop(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 0))
-	for range 300 {
+	for round := range 600 {
 		n, width := r.IntN(40), 1+r.IntN(28)
 		var both [2]Indexed
 		for i := range both {
@@ -151,10 +152,14 @@ func TestAddRowsMatchesTheLoop(t *testing.T) {
 		}
 		dst, src := both[0], both[1]
 		context := fmt.Sprintf("%d rows of %d", n, width)
-		got := samePaths(t, context, [][]float32{dst.Values}, func(x [][]float32) { AddRows(Indexed{x[0], dst.Stride, dst.Index}, src, width) })
+		add, weights := AddRows, slices.Repeat([]float32{1}, n)
+		if round%2 == 1 {
+			add, weights = func(dst, src Indexed, width int) { AxpyRows(dst, src, width, weights) }, fill(r, n)
+		}
+		got := samePaths(t, context, [][]float32{dst.Values}, func(x [][]float32) { add(Indexed{x[0], dst.Stride, dst.Index}, src, width) })
 		for i := range n * width {
 			at := int(dst.Index[i/width])*dst.Stride + i%width
-			dst.Values[at] = Canonical(dst.Values[at] + src.Values[int(src.Index[i/width])*src.Stride+i%width])
+			dst.Values[at] = Canonical(dst.Values[at] + float32(weights[i/width]*src.Values[int(src.Index[i/width])*src.Stride+i%width]))
 		}
 		for i, w := range dst.Values {
 			if math.Float32bits(got[0][i]) != math.Float32bits(w) {

@@ -25,3 +25,7 @@ func sumBagsPair(x *float32, width int, rows *float32, stride int, index, offset
 func spreadBagsPair(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, columns int) {
 	panic(noVector)
 }
+
+func axpyRowsVector(dst *float32, dstStride int, dstIndex *int32, src *float32, srcStride int, srcIndex *int32, n, width int, weights *float32) {
+	panic(noVector)
+}

@@ -161,6 +161,14 @@ func (h *Head) Tasks() []Output { return h.Outputs[:len(h.tasks)] }
 func (h *Head) Predict(dst, logits []float32) []float32 {
 	n := len(logits) / h.Logits
 	dst = resize(dst, n*h.Width)
+	if t := &h.tasks[0]; len(h.tasks) == 1 && t.Type == Binary { // the same bits as below, with vector instructions
+		for i, logit := range logits {
+			dst[i] = float32(t.slope*logit) + t.shift
+		}
+		kernel.SigmoidSlice(dst, dst)
+		Calibrate(dst, h.negativeRate)
+		return dst
+	}
 	for i := range n {
 		z, p := row(logits, i, h.Logits), row(dst, i, h.Width)
 		if h.Retrieval != nil {

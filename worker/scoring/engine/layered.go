@@ -131,7 +131,7 @@ func (p *layered) rest(row int32) []float32 {
 // lookChanged corrects what was found in the base.
 func (l *lookup) lookChanged(p *layered, keys []shard.Key) {
 	l.changed, l.changedFirst = slices.Grow(l.changed[:0], len(keys))[:len(keys)], slices.Grow(l.changedFirst[:0], len(keys))[:len(keys)]
-	p.changed.look(l.changed, l.changedFirst, keys)
+	l.search.look(p.changed, l.changed, l.changedFirst, keys)
 	for i, row := range l.changed {
 		if row >= 0 {
 			l.found[i], l.first[i] = int32(p.rows.n)+row, l.changedFirst[i]

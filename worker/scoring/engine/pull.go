@@ -12,9 +12,10 @@ import (
 
 // lookup has the reusable buffers for looking up a block of keys.
 type lookup struct {
-	keys  []shard.Key
-	found []int32   // the numbers of the rows, -1 for those without one
-	first []float32 // their first elements
+	search search
+	keys   []shard.Key
+	found  []int32   // the numbers of the rows, -1 for those without one
+	first  []float32 // their first elements
 	// changed and changedFirst are the same among the rows that have changed.
 	changed      []int32
 	changedFirst []float32
@@ -29,7 +30,7 @@ func (p *packed) lookup() *lookup {
 
 func (l *lookup) look(p *layered, keys []shard.Key) {
 	l.found, l.first = slices.Grow(l.found[:0], len(keys))[:len(keys)], slices.Grow(l.first[:0], len(keys))[:len(keys)]
-	if p.rows.look(l.found, l.first, keys); p.changed != nil {
+	if l.search.look(p.rows, l.found, l.first, keys); p.changed != nil {
 		l.lookChanged(p, keys)
 	}
 }

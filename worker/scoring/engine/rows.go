@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math/bits"
+	"slices"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -55,20 +56,26 @@ func (r *rows) find(k shard.Key, home int) (row int32, first float32) {
 		if r.file != nil {
 			r.file.Check(r.bucketsAt + bucketBytes*home)
 		}
-		b := &r.buckets[home]
-		// Branch-free, because the slot is unpredictable.
-		at := below(b.keys[0], k) + below(b.keys[1], k) + below(b.keys[2], k) + below(b.keys[3], k) + below(b.keys[4], k)
-		if at < bucketKeys {
-			if b.keys[at] != k {
-				return -1, 0
-			}
-			return b.row + int32(at), b.first[at]
-		}
-		if b.keys[4] == b.keys[3] { // it has room left
-			return -1, 0
+		if row, first = r.buckets[home].find(k); row != overflown {
+			return row, first
 		}
 		home++
 	}
+}
+
+// overflown takes the place of a row's number if its key can only be in a later bucket.
+const overflown = -2
+
+func (b *bucket) find(k shard.Key) (row int32, first float32) {
+	// Branch-free, because the slot is unpredictable.
+	at := below(b.keys[0], k) + below(b.keys[1], k) + below(b.keys[2], k) + below(b.keys[3], k) + below(b.keys[4], k)
+	switch {
+	case at < bucketKeys && b.keys[at] == k:
+		return b.row + int32(at), b.first[at]
+	case at < bucketKeys || b.keys[4] == b.keys[3]: // it has room left
+		return -1, 0
+	}
+	return overflown, 0
 }
 
 // below is 1 if a is below b, else 0.
@@ -86,36 +93,46 @@ func (r *rows) has(k shard.Key) bool {
 // lookBlock is how many keys are prefetched together: about the number of memory accesses that a CPU can overlap.
 const lookBlock = 32
 
+// search has the keys that are not found yet: their places among all keys, and the buckets that come next.
+type search struct{ places, buckets []int32 }
+
 // look writes the numbers of the rows of keys, -1 for those without one, and their first elements. It
 // prefetches the buckets, and the rest of each row, which the caller reads next.
-func (r *rows) look(found []int32, first []float32, keys []shard.Key) {
-	if r.n == 0 {
-		for i := range keys {
-			found[i] = -1
-		}
-		return
-	}
+func (s *search) look(r *rows, found []int32, first []float32, keys []shard.Key) {
+	places, buckets := slices.Grow(s.places[:0], len(keys))[:len(keys)], slices.Grow(s.buckets[:0], len(keys))[:len(keys)]
 	for i, k := range keys {
-		found[i] = int32(r.home(k))
+		found[i], places[i], buckets[i] = -1, int32(i), int32(r.home(k))
+	}
+	for s.places, s.buckets = places, buckets; len(s.places) > 0 && r.n > 0; {
+		s.round(r, found, first, keys)
 	}
 	if r.file != nil {
-		r.file.Need(r.bucketsAt, bucketBytes, found)
+		r.file.Need(r.othersAt, 4*(r.width-1), found)
 	}
-	all := found
-	buckets := unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(r.buckets))), len(r.buckets)*bucketBytes/4)
-	kernel.FetchRows(buckets, bucketBytes/4, found[:min(lookBlock, len(keys))])
-	for len(keys) > 0 {
-		n := min(len(keys), lookBlock)
-		kernel.FetchRows(buckets, bucketBytes/4, found[n:min(n+lookBlock, len(keys))])
-		for i, k := range keys[:n] {
-			found[i], first[i] = r.find(k, int(found[i]))
+}
+
+// round looks into one bucket for each key. Going on to the next bucket at once would wait for memory, or for the disk.
+func (s *search) round(r *rows, found []int32, first []float32, keys []shard.Key) {
+	places, buckets, left := s.places, s.buckets, 0
+	if r.file != nil {
+		r.file.Need(r.bucketsAt, bucketBytes, buckets)
+	}
+	memory := unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(r.buckets))), len(r.buckets)*bucketBytes/4)
+	kernel.FetchRows(memory, bucketBytes/4, buckets[:min(lookBlock, len(buckets))])
+	var rows [lookBlock]int32
+	for lo := 0; lo < len(places); lo += lookBlock {
+		hi := min(lo+lookBlock, len(places))
+		kernel.FetchRows(memory, bucketBytes/4, buckets[hi:min(hi+lookBlock, len(buckets))])
+		for j, i := range places[lo:hi] {
+			row, element := r.buckets[buckets[lo+j]].find(keys[i])
+			if found[i], first[i], rows[j] = row, element, max(row, 0); row == overflown {
+				places[left], buckets[left] = i, buckets[lo+j]+1
+				left++
+			}
 		}
-		kernel.FetchRows(r.others, r.width-1, found[:n])
-		found, first, keys = found[n:], first[n:], keys[n:]
+		kernel.FetchRows(r.others, r.width-1, rows[:hi-lo])
 	}
-	if r.file != nil {
-		r.file.Need(r.othersAt, 4*(r.width-1), all)
-	}
+	s.places, s.buckets = places[:left], buckets[:left]
 }
 
 // rest returns a row without its first element.

@@ -58,7 +58,7 @@ func TestRowsAreFound(t *testing.T) {
 				}
 				found, got := make([]int32, len(ask)), make([]float32, width)
 				first := make([]float32, len(ask))
-				r.look(found, first, ask)
+				new(search).look(r, found, first, ask)
 				for i, k := range ask {
 					at, ok := slices.BinarySearch(keys, k)
 					if ok != r.has(k) || ok != (found[i] >= 0) {
