@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import textwrap
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from itertools import islice
 from math import ceil
@@ -23,7 +23,7 @@ from programs import Result, call
 from sklearn.metrics import roc_auc_score
 from suite import ALL, ROOT, DataSet, Places, drawn, read
 
-PAIRS = 3
+PAIRS = 5
 
 
 @dataclass
@@ -119,11 +119,32 @@ def batches(sh: Shell) -> Iterator[Result]:
         yield row | needs | {"command": command, "curve": curve}
 
 
+def peer_command(tools: str, script: str) -> list[str | Path]:
+    return [race.python_of(tools), ROOT / "e2e/measure" / script]
+
+
+def compared(ours: list[float], theirs: list[float], peer: str) -> Result:
+    ratios = [a / b for a, b in zip(ours, theirs, strict=True)]
+    rates = {"fathom": round(median(ours)), peer: round(median(theirs))}
+    return rates | {"ratio": median(ratios), "lowest": min(ratios), "highest": max(ratios)}
+
+
+def on_one_core(rate: Callable[[], float], peer: str, command: list[str | Path]) -> Result:
+    """Alternate between fathom and a command that prints its version and its rate."""
+    cores, ours, theirs = os.sched_getaffinity(0), [], []
+    os.sched_setaffinity(0, {max(cores)})
+    for _ in range(PAIRS):
+        version, printed = subprocess.check_output(command, text=True, env=race.TORCH_ENV).split()
+        theirs.append(float(printed))
+        ours.append(rate())
+    os.sched_setaffinity(0, cores)
+    return compared(ours, theirs, f"{peer} {version}")
+
+
 def training(sh: Shell) -> Iterator[Result]:
-    python, env = race.python_of("torch"), race.TORCH_ENV
     step, cluster = "step --threads 1 --reps 3", "cluster --epoch-batches 24 --reps 1"
     with subprocess.Popen(
-        [python, ROOT / "e2e/measure/pytorch.py"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env
+        peer_command("torch", "pytorch.py"), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=race.TORCH_ENV
     ) as peer:
         assert peer.stdout
         for name, model, benchmark in (
@@ -138,9 +159,38 @@ def training(sh: Shell) -> Iterator[Result]:
                 version, rate = peer.stdout.readline().split()
                 theirs.append(float(rate))
                 ours.append(json.loads(sh(command))["per_cpu"])
-            ratios = [a / b for a, b in zip(ours, theirs, strict=True)]
-            rates = {"fathom": round(median(ours)), f"PyTorch {version}": round(median(theirs))}
-            yield {"training": name, **rates, "ratio": median(ratios), "lowest": min(ratios), "highest": max(ratios), "command": command}
+            yield {"training": name, **compared(ours, theirs, f"PyTorch {version}"), "command": command}
+
+
+def towers(sh: Shell) -> Iterator[Result]:
+    for file in "rank-train.parquet", "items.parquet":
+        shutil.copyfile(sh.places.find("beauty") / file, sh.work / file)
+    positives, events, epochs = read(sh.work / "rank-train.parquet").query("label == 1"), 20, 3
+    records = np.zeros((len(positives), events + 1, 2), np.int64)
+    for column, field in enumerate(("item", "category")):
+        first = records.max() + 1
+        for record, history, target in zip(records, positives[f"hist_{field}"], positives[field], strict=True):
+            rows = first + np.append(history[-events:], target)
+            record[-len(rows) :, column] = rows
+    np.save(sh.work / "records.npy", records)
+    sh("fathom init --example beauty-two-tower")
+    train = f"{{epochs: {epochs}, batch_size: 1024, lanes: 1, optimizer: {{name: adam, learning_rate: 0.003}}}}"
+    sets = "data.valid=null", "data.test=null", "cluster={workers: 1, ps: 1, shards: 1}", f"train={train}"
+    command = "fathom run beauty-two-tower.yaml --no-export" + "".join(" --set " + shlex.quote(f"spec.{s}") for s in sets)
+
+    def rate() -> float:
+        (sh.work / "rank-train.parquet").touch()  # so that no cache saves the first pass
+        seconds = json.loads(sh(f"{command} --workdir run{time.time_ns()} -o json"))["cpu_seconds"]
+        return float(epochs * len(records) / sum(seconds.values()))
+
+    peer = [*peer_command("torch", "peer_towers.py"), sh.work / "records.npy"]
+    yield {"training": "two towers on a cluster", **on_one_core(rate, "PyTorch", peer), "command": command}
+
+
+def onnxruntime(sh: Shell) -> Iterator[Result]:
+    command, peer = "fathom bench serve --candidates 100 --duration 3s", peer_command("onnx", "peer_onnx.py")
+    rates = on_one_core(lambda: json.loads(sh(f"{command} -o json"))["candidates_per_cpu_s"], "onnxruntime", peer)
+    yield {"serving": "DeepFM over gRPC", **rates, "command": command}
 
 
 def criteo(sh: Shell, records: int) -> None:
@@ -249,5 +299,5 @@ def require_idle_cores() -> None:
         raise SystemExit(f"other processes use {busy:.1f} cores, so this timing is not stored: stop them, or leave out --store")
 
 
-TIMED = (headline, text, processes, training, serving, failures)
+TIMED = (headline, text, processes, training, towers, onnxruntime, serving, failures)
 FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, batches, *TIMED)}
