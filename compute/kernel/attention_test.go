@@ -10,7 +10,7 @@ import (
 func TestSlicesOfFunctionsGiveTheBitsOfTheFunctions(t *testing.T) {
 	r := rand.New(rand.NewPCG(12, 0))
 	for range 300 {
-		n := r.IntN(60)
+		n := r.IntN(120)
 		x := fill(r, n)
 		if n > 0 {
 			x[r.IntN(n)] = specials[r.IntN(len(specials))]

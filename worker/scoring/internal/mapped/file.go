@@ -128,42 +128,53 @@ func (f *File) ReadAhead() (done func()) {
 	return func() { _ = unix.Madvise(f.all, unix.MADV_RANDOM) }
 }
 
-// If touching timedItems takes longer than diskTime, some of them came from the disk.
+// Need looks at the clock after at most timedItems. If they took less than diskTime, none came from the disk.
 const (
-	timedItems = 16
+	timedItems = 64
 	diskTime   = 40 * time.Microsecond
 )
 
-var started = time.Now()
+var (
+	started     = time.Now()
+	majorFaults atomic.Int64
+)
+
+// waitedForDisk reports whether a page fault has done so since the last call.
+func waitedForDisk() bool {
+	var u unix.Rusage
+	return unix.Getrusage(unix.RUSAGE_SELF, &u) != nil || majorFaults.Swap(int64(u.Majflt)) != int64(u.Majflt)
+}
 
 // Need brings items of an array into memory and checks them. The array begins at an offset, and negative items are skipped.
 //
 // Page faults read one page after the other. So as soon as the disk is involved, all remaining pages are requested at once.
 // Doing that always would cost a system call for each item.
 func (f *File) Need(offset, itemBytes int, items []int32) {
-	before, requested := time.Since(started), false
-	for len(items) > 0 && itemBytes > 0 {
-		n := min(len(items), timedItems)
-		f.touch(offset, itemBytes, items[:n])
-		items = items[n:]
+	var before time.Duration
+	for n := 2; len(items) > 2; n = min(2*n, timedItems) {
 		now := time.Since(started)
-		if now-before > diskTime && !requested {
+		if before > 0 && now-before > diskTime && waitedForDisk() {
 			f.request(offset, itemBytes, items)
-			requested = true
+			break
 		}
-		before = now
+		n = min(n, len(items))
+		f.touch(offset, itemBytes, items[:n])
+		before, items = now, items[n:]
 	}
+	f.touch(offset, itemBytes, items)
 }
 
 // touch has a result so that the compiler keeps its loads.
 //
 //go:noinline
 func (f *File) touch(offset, itemBytes int, items []int32) (sum byte) {
+	for _, item := range items { // a loop of its own, so that its loads overlap
+		sum += f.Bytes[offset+int(max(item, 0))*itemBytes]
+	}
 	for _, item := range items {
 		first := offset + int(item)*itemBytes
 		for at := first; item >= 0 && at < first+itemBytes; at = at&^(pageBytes-1) + pageBytes {
 			f.Check(at)
-			sum += f.Bytes[at]
 		}
 	}
 	return sum
