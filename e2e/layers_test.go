@@ -199,7 +199,8 @@ var layers = map[string][]string{
 	"worker/artifact/untrained": {"worker/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},
 	// serve reads requests and writes answers; its engine scores between.
 	"worker/scoring/internal/nearest":     {"compute/kernel"},
-	"worker/scoring/engine":               {"worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "compute/random", "worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"worker/scoring/engine":               {"worker/scoring/internal/mapped", "worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "compute/random", "worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"worker/scoring/internal/mapped":      {"proto/text/show"},
 	"cmd/internal/inference/serve/triton": {},
 	"cmd/internal/inference/serve":        {"compute/model", "worker/artifact", "worker/scoring/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
@@ -301,7 +302,7 @@ var owners = map[string][]string{
 	"google.golang.org/api":                  {"ps/bucket"},
 	"github.com/aws/aws-sdk-go-v2":           {"ps/bucket"},
 	"golang.org/x/sync":                      {"worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
-	"golang.org/x/sys":                       {"e2e/scale", "compute/kernel", "compute/gemm", "ps", "ps/export", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/reporting/progress", "cmd/internal/platform/process"},
+	"golang.org/x/sys":                       {"worker/scoring/internal/mapped", "e2e/scale", "compute/kernel", "compute/gemm", "ps", "ps/export", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/reporting/progress", "cmd/internal/platform/process"},
 }
 
 // testModules are for tests only, of every package.
