@@ -28,6 +28,9 @@ func OpenUnread(ctx context.Context, location string, keep Keeper) (*Artifact, e
 			return keep(f, func(to io.Writer) error { return fetchVerified(ctx, location, f, to) })
 		})
 	}
+	for i := 0; i < len(m.Attached) && err == nil; i++ {
+		m.AttachedAt, err = location, fetchVerified(ctx, location, m.Attached[i], io.Discard)
+	}
 	if err == nil {
 		err = fetchVerified(ctx, location, m.Dense, dense)
 	}

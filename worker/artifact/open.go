@@ -1,7 +1,6 @@
 package artifact
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,9 +75,6 @@ func (m *Models) add(ctx context.Context, location string, open Opener) error {
 		return asInput(err)
 	}
 	j, err := JobOf(a)
-	if len(a.Manifest.Attached) > 0 { // unless they were copied with the tables
-		a.Manifest.AttachedAt = cmp.Or(a.Manifest.AttachedAt, location)
-	}
 	if err == nil && len(m.Members) > 0 && !ReadAlike(m.Members[0].Job, j) {
 		err = errors.New("it reads other data or fields than the first member")
 	}

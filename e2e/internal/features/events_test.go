@@ -69,7 +69,7 @@ func TestFollowingAnEventLog(t *testing.T) {
 	}
 	r.Logged("model=000002 hash=", limit)
 	model := r.Workdir + "/models/000002"
-	m, err := scoring.Open(t.Context(), model, nil)
+	m, err := scoring.Open(t.Context(), model, &scoring.Options{TableCache: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}

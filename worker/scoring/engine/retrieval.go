@@ -78,11 +78,13 @@ func (m *Model) readCatalog(ctx context.Context, d job.Data) error {
 	}
 	s := <-m.scorers
 	defer func() { m.scorers <- s }()
-	vectors, err := m.guard(func() ([]float32, error) { return s.ItemVectors(ctx, &c.Items) })
-	if err == nil {
-		c.Pieces, m.Catalog = nil, m.newCatalog(c, nearest.New(vectors, m.Head.Logits/2))
-	}
-	return err
+	return m.cache.guard(func() error {
+		vectors, err := s.ItemVectors(ctx, &c.Items)
+		if err == nil {
+			c.Pieces, m.Catalog = nil, m.newCatalog(c, nearest.New(vectors, m.Head.Logits/2))
+		}
+		return err
+	})
 }
 
 func (m *Model) newCatalog(items *dataset.Catalog, index *nearest.Index) *Catalog {
