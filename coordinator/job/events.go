@@ -89,8 +89,8 @@ func (j *Job) eventDefaults() {
 	setDefault(&d.Events.FinalEpochs, 3)
 	setDefault(&d.Events.Histories, new(true))
 	// A record with a history is large, and the users are in random order already.
-	setDefault(&d.ShuffleWindowRows, 1<<18)
-	setDefault(&d.CacheBytes, 128<<20)
+	setDefault(&d.ShuffleWindowRows, 1<<17)
+	setDefault(&d.CacheBytes, 64<<20)
 }
 
 // keepEvents takes over the blend of the earlier model, which a few new events should move only a little.

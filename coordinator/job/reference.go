@@ -179,9 +179,9 @@ var dataRules = map[string]rule{
 	"spec.data.group":               means("The column that defines the groups, such as users, for the metric `gauc`. Supported for " + those(named) + " data.").byDefault("none"),
 	"spec.data.negative_rate":       means("Negative downsampling: the fraction of negative training records to keep. The odds of every prediction are multiplied by this rate, so that predictions stay calibrated for the full data.").in(0, 1),
 	"spec.data.max_bad_records":     means("The number of malformed records that may be skipped before the job fails.").in(0, rowsMax),
-	"spec.data.shuffle_window_rows": means("The size of the shuffle buffer, in records.").in(1, 1<<30),
+	"spec.data.shuffle_window_rows": means("The size of the shuffle buffer, in records. For an event log, the default is 131,072.").in(1, 1<<30),
 	"spec.data.shuffle_version":     means("The version of the [sample order](data.md#sample-order). With `1` every worker reads all data, and with `2` only its share. They differ only for more training records than `shuffle_window_rows`. A checkpoint continues with the version that it began with.").in(0, ShuffleByLane).byDefault("`2` for large data"),
-	"spec.data.cache_bytes":         means("The memory limit of each worker's cache of decoded records, in bytes.").in(1<<20, 1<<50),
+	"spec.data.cache_bytes":         means("The memory limit of each worker's cache of decoded records, in bytes. For an event log, the default is 64 MiB.").in(1<<20, 1<<50),
 
 	"spec.data.fields[]":             means("A field is one input feature. It reads one column, or combines other fields, and looks up its values in an embedding table."),
 	"spec.data.fields[].name":        means("The name of the field. It is hashed together with each value to find the value's row, so equal values of different fields have different rows.").mustBeGiven(),

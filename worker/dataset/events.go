@@ -32,6 +32,11 @@ var idHasher = shard.NewHasher("id")
 
 // Key returns 0 for a missing id.
 func (x IDs) Key(id string) uint64 {
+	if v := cells.UnsafeBytes(id); len(v) == 0 {
+		return 0
+	} else if x.normal == nil || x.normal.Plain(v) {
+		return uint64(idHasher.Bytes(v))
+	}
 	if v := x.normal.Value(new([]byte), cells.UnsafeBytes(id)); len(v) > 0 {
 		return uint64(idHasher.Bytes(v))
 	}

@@ -135,7 +135,7 @@ func FuzzFiles(f *testing.F) {
 	must(0, (&Counts{[]string{""}, []Item{{"a", 1, 1, 1, []Neighbor{{0, 0.5}}}}}).write(&counts))
 	f.Add(counts.Bytes(), appendUser(nil, 7, []Event{{Time: -5}, {Time: 9, Newest: true}}))
 	f.Fuzz(func(t *testing.T, counts, file []byte) {
-		c, err := ParseCounts(counts)
+		c, err := parseCounts(counts)
 		users, _ := ParseUsers(file, c) // a damaged file has none
 		for i := 0; i < users.Len() && err == nil; i++ {
 			if history, err := users.At(i); err == nil {

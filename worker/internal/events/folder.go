@@ -63,11 +63,16 @@ func (f *Folder) whole(ctx context.Context, name string) (file []byte, err error
 }
 
 func (f *Folder) counts(ctx context.Context, name string) (*Counts, error) {
-	file, err := f.whole(ctx, name)
-	if err != nil {
-		return nil, err
+	return LoadCounts(ctx, &export.About{Attached: f.Files, AttachedAt: f.Location}, name)
+}
+
+// LoadCounts reads a file of counts.
+func LoadCounts(ctx context.Context, of *export.About, name string) (c *Counts, err error) {
+	file, free, err := of.Load(ctx, name)
+	if err == nil {
+		c, err = parseCounts(file)
 	}
-	return ParseCounts(file)
+	return c, errors.Join(err, free())
 }
 
 // HeldOut returns the counts from before the newest events, and a sample of those. Each is the last event of a history.

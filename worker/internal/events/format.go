@@ -123,8 +123,7 @@ func (c *Counts) write(w io.Writer) error {
 	return err
 }
 
-// ParseCounts reads a CountsFile.
-func ParseCounts(file []byte) (*Counts, error) {
+func parseCounts(file []byte) (*Counts, error) {
 	d := decoder{rest: file}
 	c := &Counts{Actions: make([]string, d.length())}
 	for i := range c.Actions {

@@ -33,16 +33,13 @@ func (l *eventLog) close() error {
 }
 
 // loadEvents loads the counts, the histories and the catalog of the artifact.
-func (m *Model) loadEvents(ctx context.Context, j *job.Job) error {
+func (m *Model) loadEvents(ctx context.Context, j *job.Job) (err error) {
 	l, about := &m.log, &m.artifact.Manifest.About
 	l.ids, l.towerEvents = dataset.IDsOf(m.Data), events.TowerEvents(j)
-	file, free, err := about.Load(ctx, events.CountsFile)
-	if err == nil {
-		l.counts, err = events.ParseCounts(file)
-	}
-	if err := errors.Join(err, free()); err != nil {
+	if l.counts, err = events.LoadCounts(ctx, about, events.CountsFile); err != nil {
 		return err
 	}
+	var file []byte
 	if file, l.free, err = about.Load(ctx, events.UsersFile); err == nil {
 		l.users, err = events.ParseUsers(file, l.counts)
 	}

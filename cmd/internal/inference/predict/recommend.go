@@ -81,7 +81,7 @@ func (r *Retrieval) retrieve(ctx context.Context, own []string, rows [][]string,
 
 func (r *Retrieval) addUser(q *engine.Request, own, row []string) (*engine.User, error) {
 	u, err := r.Model.UserOf(func(name string) ([]string, bool, error) {
-		if !slices.Contains(own, name) {
+		if !slices.Contains(own, name) || r.cell(row, name) == "" {
 			return nil, false, nil
 		} else if name == r.Model.Data.Events.User {
 			return []string{r.cell(row, name)}, true, nil

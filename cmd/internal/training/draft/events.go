@@ -224,5 +224,4 @@ func (d *Draft) writeEvents(w *writer) {
 	}
 	all.writeFields(w)
 	w.line(1, "model: {name: two_tower, history_length: 20, dropout: 0.2}")
-	w.line(1, "train: {optimizer: {learning_rate: 0.01}}")
 }
