@@ -143,7 +143,7 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 	switch r.phase() {
 	case proto.Phase_PHASE_TRAINING:
 		w.Task, w.Epoch, w.LastStep = proto.Task_TASK_TRAIN, r.position.status.GetEpoch(), r.orderedStep()
-		w.LearningRateFactor, w.Relayed = r.position.factor, r.place.Relayed
+		w.LearningRateFactor, w.Relayed, w.Opening = r.position.factor, r.place.Relayed, r.opening(l.nodes)
 		if r.position.onNewest() {
 			w.Split = job.SplitNewest
 		}
@@ -230,7 +230,7 @@ func (l *leader) groupOrders(n *node, leaders []string) []*proto.GroupOrder {
 		order := &proto.GroupOrder{
 			Job: r.groupJob(), Shard: uint32(s.ID), KeyLo: s.Lo, KeyHi: s.Hi, Members: r.members(s, l.nodes),
 			Bootstrap: !r.place.Formed && !r.ended(), Schema: r.schema(s.ID), NotifyVersion: r.position.lastStep,
-			Replica: own.Replica, Leader: leaders[i], Checkpoint: r.checkpoints.orderOf(i, n.name),
+			Replica: own.Replica, Leader: leaders[i], Checkpoint: r.checkpoints.orderOf(i, n.name), Recomputes: r.recomputes(),
 		}
 		if r.shards[s.ID].diverged[own.id()] {
 			order.Diverged = fmt.Sprintf("the other replicas of shard %d hold different data", s.ID)

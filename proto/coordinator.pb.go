@@ -3610,6 +3610,7 @@ type GroupReport struct {
 	// marks are the state hashes of the last versions that are multiples of an
 	// agreed number, so that replicas can be compared while they run.
 	Marks         []*HashMark `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
+	Opening       uint64      `protobuf:"varint,80,opt,name=opening,proto3" json:"opening,omitempty"` // another number each time the replica is opened
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3789,6 +3790,13 @@ func (x *GroupReport) GetMarks() []*HashMark {
 		return x.Marks
 	}
 	return nil
+}
+
+func (x *GroupReport) GetOpening() uint64 {
+	if x != nil {
+		return x.Opening
+	}
+	return 0
 }
 
 type CheckpointReport struct {
@@ -4731,7 +4739,9 @@ type GroupOrder struct {
 	Checkpoint *CheckpointOrder `protobuf:"bytes,41,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
 	// diverged tells this replica that a majority has other bits than it has, and
 	// which; it must leave service and not come back with its data.
-	Diverged      string `protobuf:"bytes,42,opt,name=diverged,proto3" json:"diverged,omitempty"`
+	Diverged string `protobuf:"bytes,42,opt,name=diverged,proto3" json:"diverged,omitempty"`
+	// recomputes: the workers compute lost steps before notify_version again, so a sole replica need not log them.
+	Recomputes    bool `protobuf:"varint,80,opt,name=recomputes,proto3" json:"recomputes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4855,6 +4865,13 @@ func (x *GroupOrder) GetDiverged() string {
 		return x.Diverged
 	}
 	return ""
+}
+
+func (x *GroupOrder) GetRecomputes() bool {
+	if x != nil {
+		return x.Recomputes
+	}
+	return false
 }
 
 type RestoreSource struct {
@@ -5849,6 +5866,7 @@ type WorkerOrder struct {
 	Round         uint64       `protobuf:"varint,42,opt,name=round,proto3" json:"round,omitempty"`            // TASK_SCORE: names the candidates
 	Calibration   *Calibration `protobuf:"bytes,50,opt,name=calibration,proto3" json:"calibration,omitempty"` // TASK_EVALUATE: in the place of the job's
 	Relayed       bool         `protobuf:"varint,70,opt,name=relayed,proto3" json:"relayed,omitempty"`        // TASK_TRAIN: the dense tensors go through the relays (relay.proto)
+	Opening       uint64       `protobuf:"varint,80,opt,name=opening,proto3" json:"opening,omitempty"`        // TASK_TRAIN: it changes when the shards may have lost steps (GroupOrder.recomputes)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6035,6 +6053,13 @@ func (x *WorkerOrder) GetRelayed() bool {
 		return x.Relayed
 	}
 	return false
+}
+
+func (x *WorkerOrder) GetOpening() uint64 {
+	if x != nil {
+		return x.Opening
+	}
+	return 0
 }
 
 type EndedJob struct {
@@ -6585,7 +6610,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06sha256\x18\x03 \x01(\tR\x06sha256\"4\n" +
 	"\fErrandReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
-	"\x05error\x18\x02 \x01(\tR\x05error\"\xf2\x04\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error\"\x8c\x05\n" +
 	"\vGroupReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
@@ -6613,7 +6638,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
 	"checkpoint\x18( \x01(\v2\x1b.fathom.v1.CheckpointReportR\n" +
 	"checkpoint\x12)\n" +
-	"\x05marks\x18) \x03(\v2\x13.fathom.v1.HashMarkR\x05marks\"\xad\x01\n" +
+	"\x05marks\x18) \x03(\v2\x13.fathom.v1.HashMarkR\x05marks\x12\x18\n" +
+	"\aopening\x18P \x01(\x04R\aopening\"\xad\x01\n" +
 	"\x10CheckpointReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\bR\x06missed\x12\x14\n" +
@@ -6688,7 +6714,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x18\n" +
 	"\areplica\x18\x14 \x01(\rR\areplica\x12#\n" +
-	"\x04role\x18\x15 \x01(\x0e2\x0f.fathom.v1.RoleR\x04role\"\xbd\x03\n" +
+	"\x04role\x18\x15 \x01(\x0e2\x0f.fathom.v1.RoleR\x04role\"\xdd\x03\n" +
 	"\n" +
 	"GroupOrder\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
@@ -6705,7 +6731,10 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
 	"checkpoint\x18) \x01(\v2\x1a.fathom.v1.CheckpointOrderR\n" +
 	"checkpoint\x12\x1a\n" +
-	"\bdiverged\x18* \x01(\tR\bdiverged\"\xe2\x01\n" +
+	"\bdiverged\x18* \x01(\tR\bdiverged\x12\x1e\n" +
+	"\n" +
+	"recomputes\x18P \x01(\bR\n" +
+	"recomputes\"\xe2\x01\n" +
 	"\rRestoreSource\x12\x1a\n" +
 	"\blocation\x18\x01 \x01(\tR\blocation\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x04R\x04step\x12\x12\n" +
@@ -6790,7 +6819,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06key_hi\x18\x03 \x01(\x04R\x05keyHi\x12+\n" +
 	"\amembers\x18\x04 \x03(\v2\x11.fathom.v1.MemberR\amembers\x12\x16\n" +
 	"\x06leader\x18\x05 \x01(\tR\x06leader\x12\x14\n" +
-	"\x05dense\x18\x06 \x03(\rR\x05dense\"\x9f\x05\n" +
+	"\x05dense\x18\x06 \x03(\rR\x05dense\"\xb9\x05\n" +
 	"\vWorkerOrder\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x12\n" +
@@ -6818,7 +6847,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"candidates\x12\x14\n" +
 	"\x05round\x18* \x01(\x04R\x05round\x128\n" +
 	"\vcalibration\x182 \x01(\v2\x16.fathom.v1.CalibrationR\vcalibration\x12\x18\n" +
-	"\arelayed\x18F \x01(\bR\arelayed\"x\n" +
+	"\arelayed\x18F \x01(\bR\arelayed\x12\x18\n" +
+	"\aopening\x18P \x01(\x04R\aopening\"x\n" +
 	"\bEndedJob\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x14\n" +

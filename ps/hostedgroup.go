@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
@@ -41,6 +42,8 @@ type hostedGroup struct {
 
 	// served says that a pull was answered since the replica was opened.
 	served atomic.Bool
+	// opening is GroupReport.opening.
+	opening atomic.Uint64
 	// bequeaths says that the state goes to the server's estate when the replica is closed.
 	bequeaths atomic.Bool
 
@@ -82,6 +85,14 @@ func (h *hostedGroup) ordered() *proto.GroupOrder {
 	return h.order
 }
 
+// recomputes is replica.Config.Recomputes.
+func (h *hostedGroup) recomputes() (before uint64) {
+	if o := h.ordered(); o.GetRecomputes() {
+		return o.GetNotifyVersion()
+	}
+	return 0
+}
+
 // open opens the replica; a failure stays in err. A replica that has a checkpoint
 // or its own data to read does it on the side: it may take minutes, and the other
 // groups and the next order must not wait for it.
@@ -118,6 +129,7 @@ func (h *hostedGroup) refuse(err error) {
 }
 
 func (h *hostedGroup) openNow(ctx context.Context) {
+	h.opening.Store(rand.Uint64())
 	g, schema, err := h.start(ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -159,7 +171,7 @@ func (h *hostedGroup) start(ctx context.Context) (*replica.Group, []byte, error)
 		Members: membersOf(o), Bootstrap: o.GetBootstrap(), Join: roleOf(o, s.cfg.Node) == replica.Learner,
 		Heartbeat: s.cfg.Heartbeat, SnapshotBytes: s.cfg.SnapshotBytes, DiskTimeout: s.cfg.DiskTimeout,
 		Logger: s.cfg.Logger, Metrics: s.replicas, Snapshots: s.snapshotting,
-		OnFatal: s.die, OnChange: h.rouse,
+		OnFatal: s.die, OnChange: h.rouse, Recomputes: h.recomputes,
 	}
 	seed := &seeder{server: s, order: o, schema: schema}
 	if o.GetRestore() != nil {

@@ -78,7 +78,7 @@ func (h *hostedGroup) lead(ctx context.Context, g *replica.Group) {
 				h.server.cfg.Logger.Warn("group does not follow its order yet", "group", h.name, "error", err)
 			}
 			retry = time.After(steerPause)
-		case again:
+		case again && ctx.Err() == nil:
 			continue
 		}
 		select {

@@ -70,7 +70,7 @@ func (h *hostedGroup) report() *proto.GroupReport {
 	r := &proto.GroupReport{
 		Job: o.GetJob(), Shard: o.GetShard(),
 		HasData: replica.HasData(h.dir(o)),
-		Replica: o.GetReplica(),
+		Replica: o.GetReplica(), Opening: h.opening.Load(),
 	}
 	g, err := h.replica()
 	if r.Outage = away(err, true); errors.Is(err, errOpening) && !r.Outage {

@@ -104,26 +104,23 @@ func (v *service) Push(ctx context.Context, in *proto.Frame) (*proto.Frame, erro
 		return nil, v.server.statusOf(h, refuse(proto.Reason_REASON_OVERLOADED, "pushes of %d bytes wait for their commit: send it again", limit))
 	}
 	defer v.server.pushBytes.Release(size)
-	duplicate, kept, err := v.push(ctx, h, header, chunks)
+	duplicate, err := v.push(ctx, h, header, chunks)
 	if err != nil {
 		return nil, v.server.statusOf(h, err)
 	}
 	v.server.metrics.pushed(len(in.GetBody()), duplicate, time.Since(start))
-	if !kept {
-		giveBack(in)
-	}
+	giveBack(in)
 	return &proto.Frame{}, nil
 }
 
-// push also reports whether the log keeps the chunks.
-func (v *service) push(ctx context.Context, h *hostedGroup, header wire.PushHeader, chunks [][]byte) (duplicate, kept bool, err error) {
+func (v *service) push(ctx context.Context, h *hostedGroup, header wire.PushHeader, chunks [][]byte) (duplicate bool, err error) {
 	g, err := h.replica()
 	if err != nil {
-		return false, false, err
+		return false, err
 	}
 	id, inParts, err := check(header, chunks)
 	if err != nil {
-		return false, false, err
+		return false, err
 	}
 	defer func(start time.Time) {
 		v.server.cfg.Tracer.Part(id.Run, id.Step, "add up and replicate", "shard", int(header.Shard), start)
@@ -133,22 +130,22 @@ func (v *service) push(ctx context.Context, h *hostedGroup, header wire.PushHead
 	g.Inspect(func(state *fsm.State) { version, configured = state.Version() })
 	if configured && id.Step <= version {
 		// Applied here means committed: the copy need not go through the log.
-		return true, false, nil
+		return true, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, v.server.cfg.PushWait)
 	defer cancel()
 	if !configured {
 		if _, leads := g.Leader(); leads {
-			return false, false, refuse(proto.Reason_REASON_NOT_READY, "shard %d is not configured yet", header.Shard)
+			return false, refuse(proto.Reason_REASON_NOT_READY, "shard %d is not configured yet", header.Shard)
 		}
 	}
 	together := false // else Propose refuses where another one leads, which judges by its own memory
 	if _, leads := g.Leader(); leads {
 		if err := v.server.disk.admit(v.server.cfg.Node); err != nil {
-			return false, false, err
+			return false, err
 		}
 		if err := v.server.admit(h, header.Shard, chunks); err != nil {
-			return false, false, err
+			return false, err
 		}
 		if inParts {
 			g.Alone(id)
@@ -157,13 +154,12 @@ func (v *service) push(ctx context.Context, h *hostedGroup, header wire.PushHead
 	}
 	var results []fsm.Result
 	if together {
-		results, kept, err = g.Push(ctx, id, chunks)
+		results, _, err = g.Push(ctx, id, chunks)
 	} else {
-		kept = true
 		results, err = g.Propose(ctx, chunks)
 	}
 	if err != nil {
-		return false, kept, err
+		return false, err
 	}
 	duplicate = true
 	for _, r := range results {
@@ -172,13 +168,16 @@ func (v *service) push(ctx context.Context, h *hostedGroup, header wire.PushHead
 			duplicate = false
 		case fsm.Duplicate:
 		default:
-			return false, kept, r.Err
+			if r.Status == fsm.Ahead && h.ordered().GetRecomputes() {
+				return false, refuse(proto.Reason_REASON_NOT_READY, "shard %d has restarted, and waits for the steps before %d", header.Shard, id.Step)
+			}
+			return false, r.Err
 		}
 	}
 	if id.Attempt != 0 && !results[len(results)-1].Complete && endsPush(chunks) {
-		return false, kept, refuse(proto.Reason_REASON_NOT_READY, "another attempt at step %d lane %d came between: send it again", id.Step, id.Lane)
+		return false, refuse(proto.Reason_REASON_NOT_READY, "another attempt at step %d lane %d came between: send it again", id.Step, id.Lane)
 	}
-	return duplicate, kept, nil
+	return duplicate, nil
 }
 
 // check keeps out of the log what is damaged, neither push nor totals, or of

@@ -125,7 +125,7 @@ another size.`,
 			if processors := runtime.GOMAXPROCS(0); train.OneWorker(j, given, processors) {
 				a.tellRun(&f, "%s: one worker, which is the fastest with %d processors", j.Metadata.Name, processors)
 			}
-			train.OneShard(cmd.Context(), j)
+			train.OneShard(cmd.Context(), j, runtime.GOMAXPROCS(0))
 			if f.restore != "" {
 				if len(j.Spec.Train.Seeds) > 0 {
 					return fault.Input(errors.New("--restore begins with one model: give one seed"))

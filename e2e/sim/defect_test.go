@@ -77,9 +77,8 @@ var defects = append([]defect{
 	return r.invoke(ctx, route, i, place, method, req, reply, attemptTimeout)
 `},
 	{"a push is acknowledged before a majority has it", "ps/replica/propose.go",
-		"\tsubmitted, submitErr := g.submit(ctx, cmds, queue)\n\tclose(queue)\n",
-		`	submitted, submitErr := g.submit(ctx, cmds, queue)
-	close(queue)
+		"\tclose(queue)\n",
+		`	close(queue)
 	if submitErr == nil && defect("a push is acknowledged before a majority has it") {
 		return make([]fsm.Result, len(cmds)), nil
 	}
@@ -91,9 +90,6 @@ var defects = append([]defect{
 	}
 	results, err := c.push(together, to, id, sum)
 `},
-	{"memory is used again while the log has it", "ps/replica/combine.go",
-		"\tl.kept = l.kept || &chunks[0][0] == l.lent\n",
-		"\tl.kept = l.kept || &chunks[0][0] == l.lent && !defect(\"memory is used again while the log has it\")\n"},
 	{"memory is used again before a push is applied", "ps/replica/reuse.go",
 		"\tif u.kept || !u.done || u.users != 0 {\n",
 		"\tif u.kept || (!u.done || u.users != 0) && !defect(\"memory is used again before a push is applied\") {\n"},
@@ -115,6 +111,9 @@ var defects = append([]defect{
 // skips are defects in which a function returns at once. Each has a test that must find it.
 var skips = []struct{ name, file, head, result, test string }{
 	{"a late block stays with its worker", "coordinator/task/evaluation.go", "now time.Time) (late []int) {", "nil", "WorkerReachesNoServer"},
+	{"memory is used again while the log has it", "ps/replica/reuse.go", "(cmds [][]byte) [][]byte {", "cmds", "TestSimulation$"},
+	{"workers are not told of lost steps", "coordinator/recompute.go", "(sum uint64) {", "0", "SoleReplica"},
+	{"steps without a log are never saved", "ps/replica/unlogged.go", "save() error {", "nil", "SoleReplica"},
 	{"a follower waits for all servers", "coordinator/majority.go", "makesDo(now time.Time) bool {", "false", "OnAMajority"},
 	{"a rollback spares the descendants", "ps/export/lineage.go", "place, name, instead string) error {", "nil", "OutlivesItsStore"},
 	{"published models are not verified", "worker/finish/damage.go", "(found map[string]error, err error) {", "nil, nil", "OutlivesItsStore"},

@@ -252,13 +252,13 @@ func (c *cluster) train(s schedule) (o outcome) {
 		c.wrong.Errorf("the job is in %s at step %d: %s", o.status.GetPhase(), o.status.GetStep(), o.status.GetDetail())
 		return o
 	}
-	c.settle(o.status.GetStep())
-	c.calls.jobEnded()
 	trained, err := job.FromJSON(o.status.GetSpec())
 	if err != nil {
 		c.wrong.Errorf("%v", err)
 		return o
 	}
+	c.settle(o.status.GetStep(), trained.Spec.Cluster.Shards)
+	c.calls.jobEnded()
 	c.calls.mu.Lock()
 	o.ops = c.calls.ops
 	restored := maps.Clone(c.calls.restored)
@@ -338,7 +338,7 @@ func (c *cluster) await(ctl *client.Control, name string, limit time.Duration, h
 
 // settle waits until every replica in service has the last version; their
 // states are checked as they are reported.
-func (c *cluster) settle(version uint64) {
+func (c *cluster) settle(version uint64, shards int) {
 	const limit = 30 * time.Second
 	begin := time.Now()
 	for {
@@ -354,7 +354,7 @@ func (c *cluster) settle(version uint64) {
 				served[k.shard]++
 			}
 		}
-		if behind == "" && 2*min(served[0], served[1]) > c.size.copies() {
+		if behind == "" && 2*min(served[0], served[uint32(shards-1)]) > c.size.copies() {
 			return
 		}
 		if time.Since(begin) > limit {

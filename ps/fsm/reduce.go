@@ -229,8 +229,10 @@ func (m *model) checkReduce(c wire.Reduce) (Status, error) {
 			return Mismatch, fmt.Errorf("%w: round %d of step %d came twice with different totals", ErrMismatch, round, c.Step)
 		}
 		return Duplicate, nil
+	case m.partial == nil && round < len(m.rounds):
+		return Ahead, fmt.Errorf("%w: totals of step %d, which is not complete", ErrAhead, c.Step)
 	case m.partial == nil || len(c.Totals) != m.rounds[round].size():
-		return Invalid, fmt.Errorf("%w: %d totals of step %d round %d, which is not complete or has another number", ErrInvalid, len(c.Totals), c.Step, round)
+		return Invalid, fmt.Errorf("%w: %d totals of step %d round %d, which has another number", ErrInvalid, len(c.Totals), c.Step, round)
 	}
 	return Accepted, nil
 }

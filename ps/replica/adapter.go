@@ -100,6 +100,20 @@ func (a *adapter) apply(l *raft.Log) fsm.Result {
 	return result
 }
 
+// applyUnlogged applies commands that are in no entry.
+func (a *adapter) applyUnlogged(cmds [][]byte) []fsm.Result {
+	start := time.Now()
+	results := make([]fsm.Result, len(cmds))
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for i, cmd := range cmds {
+		results[i] = a.state.Apply(a.state.Applied(), cmd)
+		a.metrics.applied(results[i], len(cmd))
+	}
+	a.metrics.ApplySeconds.Add(time.Since(start).Seconds())
+	return results
+}
+
 // Snapshot freezes the state; applies go on while it is written.
 func (a *adapter) Snapshot() (raft.FSMSnapshot, error) {
 	a.mu.Lock()

@@ -20,13 +20,14 @@ const combineWait = time.Second
 const relayedWait = 5 * time.Second
 
 // Push is Propose for the gradients of some lanes: those of different workers may become
-// one entry of the log. It is for the leader. kept says that the log has the commands for
-// good, as they were not added to others; else their memory can be used again.
+// one entry of the log. It is for the leader. kept is always false: the memory of the chunks can be used again.
 func (g *Group) Push(ctx context.Context, id wire.PushID, chunks [][]byte) (results []fsm.Result, kept bool, err error) {
-	if g.cfg.Replicated == nil {
-		return g.pushes.pushLent(ctx, g, id, chunks)
+	var to shardLog = g
+	if g.cfg.Replicated != nil {
+		to = timedLog{g, func(proposed time.Time) { g.cfg.Replicated(id, proposed) }}
 	}
-	return g.pushes.pushLent(ctx, timedLog{g, func(proposed time.Time) { g.cfg.Replicated(id, proposed) }}, id, chunks)
+	results, err = g.pushes.push(ctx, to, id, chunks)
+	return results, false, err
 }
 
 // timedLog reports when it was called, once it has proposed something.
@@ -37,25 +38,6 @@ type timedLog struct {
 
 func (l timedLog) Propose(ctx context.Context, chunks [][]byte) ([]fsm.Result, error) {
 	defer l.told(time.Now())
-	return l.shardLog.Propose(ctx, chunks)
-}
-
-func (c *combiner) pushLent(ctx context.Context, to shardLog, id wire.PushID, chunks [][]byte) (results []fsm.Result, kept bool, err error) {
-	log := &lentLog{shardLog: to, lent: &chunks[0][0]}
-	results, err = c.push(ctx, log, id, chunks)
-	return results, log.kept, err
-}
-
-// lentLog notes whether the commands that begin at lent are proposed. Only the goroutine of
-// their push does that.
-type lentLog struct {
-	shardLog
-	lent *byte
-	kept bool
-}
-
-func (l *lentLog) Propose(ctx context.Context, chunks [][]byte) ([]fsm.Result, error) {
-	l.kept = l.kept || &chunks[0][0] == l.lent
 	return l.shardLog.Propose(ctx, chunks)
 }
 

@@ -63,7 +63,7 @@ func (l *memoryLog) Propose(_ context.Context, chunks [][]byte) (results []fsm.R
 	}
 	l.pushes = append(l.pushes, 1+int(p.ID.More))
 	for _, c := range chunks {
-		results = append(results, l.state.Apply(2, c))
+		results = append(results, l.state.Apply(2, bytes.Clone(c)))
 	}
 	return results, nil
 }
@@ -129,11 +129,9 @@ func TestCombinedPushesDoNotShow(t *testing.T) {
 						time.Sleep(after)
 						for {
 							id, chunks := pushOf(step, b)
-							results, kept, err := c.pushLent(t.Context(), log, id, chunks)
+							results, err := c.push(t.Context(), log, id, chunks)
 							for _, chunk := range chunks {
-								if !kept {
-									copy(chunk, bytes.Repeat([]byte{0xff}, len(chunk)))
-								}
+								copy(chunk, bytes.Repeat([]byte{0xff}, len(chunk)))
 							}
 							if err == nil && !refused(results) {
 								return

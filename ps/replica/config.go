@@ -92,6 +92,9 @@ type Config struct {
 	// Join allows to begin with an empty directory in a group that exists: the
 	// replica has never been a voter, and learns from the leader.
 	Join bool
+	// Recomputes returns the version before which steps may be lost in a crash, because they would be pushed again
+	// (default: 0, none). It must never fall, other than to 0. A group of one member then skips the log.
+	Recomputes func() (before uint64)
 
 	// Heartbeat is how long a follower waits for the leader before it stands for
 	// election, the election timeout, and the leader's lease (default 500 ms).
@@ -165,6 +168,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Load == nil {
 		c.Load = (*fsm.State).Restore
+	}
+	if c.Recomputes == nil {
+		c.Recomputes = func() uint64 { return 0 }
 	}
 	if c.OnFatal == nil {
 		c.OnFatal = func(error) {}

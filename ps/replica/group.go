@@ -57,6 +57,8 @@ type Group struct {
 	// pushes adds up those that meet here.
 	pushes combiner
 
+	unlogged unlogged
+
 	// peersMu guards plan and peers: the members as ordered, and the address of
 	// each.
 	peersMu sync.RWMutex
@@ -161,6 +163,7 @@ func newGroup(cfg Config) *Group {
 		notify:   make(chan bool, 8),
 		observed: make(chan raft.Observation, 64),
 	}
+	g.unlogged.turn, g.unlogged.saving = semaphore.NewWeighted(1), semaphore.NewWeighted(1)
 	g.hurrying = new(atomic.Int32)
 	g.life, g.end = context.WithCancel(context.Background())
 	g.adapter = &adapter{

@@ -133,10 +133,15 @@ func (g *Group) Reconfigure(ctx context.Context) (changed bool, err error) {
 	c := nextChange(have, g.plan, g.cfg.self().ID())
 	g.peersMu.RUnlock()
 	id, addr := raft.ServerID(c.member.ID()), raft.ServerAddress(onWire(c.member.Address, c.member.Replica))
+	if c.kind == nothing {
+		return false, nil
+	}
+	changeOver, err := g.keepLog(ctx)
+	if err != nil {
+		return true, fmt.Errorf("group %s: %s %s: %w", g.cfg.Group, c.kind, id, err)
+	}
 	var done raft.IndexFuture
 	switch c.kind {
-	case nothing:
-		return false, nil
 	case addLearner:
 		done = g.raft.AddNonvoter(id, addr, 0, enqueueTimeout)
 	case promote:
@@ -145,7 +150,10 @@ func (g *Group) Reconfigure(ctx context.Context) (changed bool, err error) {
 		done = g.raft.RemoveServer(id, 0, enqueueTimeout)
 	}
 	answer := make(chan error, 1)
-	go func() { answer <- done.Error() }() // ends with the leadership at the latest
+	go func() { // ends with the leadership at the latest
+		defer changeOver()
+		answer <- done.Error()
+	}()
 	select {
 	case err = <-answer:
 	case <-ctx.Done():

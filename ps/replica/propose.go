@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ type proposal struct {
 // machine's answers when all of them are applied here. While too much is
 // outstanding it waits for its turn, until ctx ends.
 //
-// The commands belong to the group from now on and must not be changed.
+// The commands are copied.
 //
 // The error is a NotLeaderError when nothing was accepted, or wraps ErrUnknown
 // when some commands may be applied and others not: the same commands must
@@ -46,11 +47,20 @@ func (g *Group) Propose(ctx context.Context, cmds [][]byte) ([]fsm.Result, error
 	defer cancel()
 	defer context.AfterFunc(g.life, cancel)()
 
+	cmds = g.pushes.log.own(cmds)
+	if err := g.unlogged.turn.Acquire(ctx, 1); err != nil {
+		return nil, fmt.Errorf("propose to %s: %w: %w", g.cfg.Group, err, cmp.Or(g.Err(), ErrOverloaded))
+	}
+	if results, err := g.skipLog(cmds); results != nil || err != nil {
+		g.unlogged.turn.Release(1)
+		return results, g.outcome(err, len(results))
+	}
 	queue := make(chan proposal, len(cmds))
 	collected := make(chan collection, 1)
 	// It outlives this call when ctx ends first, until raft has answered.
 	go func() { collected <- g.collect(queue, len(cmds)) }()
 	submitted, submitErr := g.submit(ctx, cmds, queue)
+	g.unlogged.turn.Release(1)
 	close(queue)
 	if submitted == 0 && ctx.Err() != nil && g.life.Err() == nil {
 		return nil, fmt.Errorf("propose to %s: %w: %w", g.cfg.Group, ctx.Err(), ErrOverloaded)
@@ -125,7 +135,7 @@ func (g *Group) collect(queue <-chan proposal, n int) collection {
 // release makes a future end when raft has stopped. Raft never answers what was
 // in its queue then, and offers no way to give up: its futures have the field
 // for it, but nothing that sets it.
-func (g *Group) release(f raft.ApplyFuture) {
+func (g *Group) release(f raft.Future) {
 	v := reflect.ValueOf(f)
 	if v.Kind() != reflect.Pointer {
 		return // an error, answered already

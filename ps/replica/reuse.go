@@ -11,7 +11,7 @@ import (
 )
 
 // Memory that is new to the process is dear: the system clears it, page by page, and no cache
-// knows it. So the commands that come from a leader, and those that a leader adds up, come into
+// knows it. So the commands that come from a leader, and those that a leader proposes, come into
 // memory that others have left. It is free once nobody can refer to it any more:
 //
 //   - The state machine has given the command back (fsm.State.OnDone): its step is applied, and
@@ -56,6 +56,29 @@ func (c *recent) lend(data []byte, users int) {
 	if len(data) > 0 {
 		c.uses[commandOf(data)] = use{users: users}
 	}
+}
+
+// own returns proposed commands in lent memory. Copying them costs less than new memory for every request would.
+// c may be nil.
+func (c *recent) own(cmds [][]byte) [][]byte {
+	if len(cmds) == 0 || c != nil && c.hasLent(cmds[0]) {
+		return cmds // a sum
+	}
+	copies := make([][]byte, len(cmds))
+	for i, cmd := range cmds {
+		copies[i] = *frame.Get(len(cmd))
+		if copy(copies[i], cmd); c != nil {
+			c.lend(copies[i], 1)
+		}
+	}
+	return copies
+}
+
+func (c *recent) hasLent(data []byte) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, ok := c.uses[commandOf(data)]
+	return ok
 }
 
 // received lends what a leader sent.

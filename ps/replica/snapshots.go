@@ -256,7 +256,7 @@ func (s *snapshot) read() error {
 // the log (entries first..last, 0..0 when empty) must continue the newest sound
 // snapshot. A damaged snapshot that is not needed is set aside, because as
 // leader raft would send it to others.
-func (s *snapshots) check(first, last uint64, warn func(error)) error {
+func (s *snapshots) check(first, last uint64, unlogged func(index uint64) bool, warn func(error)) error {
 	found, err := s.inspect()
 	if err != nil {
 		return err
@@ -272,7 +272,7 @@ func (s *snapshots) check(first, last uint64, warn func(error)) error {
 		}
 		broken = append(broken, sn)
 	}
-	if len(broken) > 0 && (first == 0 || first > base+1 || last < broken[0].meta.Index) {
+	if len(broken) > 0 && (first == 0 || first > base+1 || last < broken[0].meta.Index || unlogged(broken[0].meta.Index)) {
 		return fmt.Errorf("newest snapshot cannot be read and the log does not reach back to an older one: %w", broken[0].err)
 	}
 	if first > base+1 {

@@ -38,7 +38,7 @@ func (g *Group) start(d Disk, trans *transport) (err error) {
 	if err := g.store.verifyTerm(last); err != nil {
 		return err
 	}
-	if err := g.snaps.check(first, last, func(err error) {
+	if err := g.snaps.check(first, last, g.isBarrier, func(err error) {
 		g.cfg.Logger.Error("damaged snapshot", "group", g.cfg.Group, "error", err)
 	}); err != nil {
 		return err
@@ -91,7 +91,7 @@ const replayAhead = 64
 func (g *Group) paceReplay(index uint64) {
 	select {
 	case <-g.ready:
-		if index > g.trans.committed.Load()+replayAhead && len(g.raft.GetConfiguration().Configuration().Servers) == 1 {
+		if index > g.trans.committed.Load()+replayAhead && g.sole() {
 			g.adapter.awaitWork()
 		}
 	default:
@@ -110,6 +110,9 @@ func (g *Group) dropStaleLog(first, last uint64) error {
 		var l raft.Log
 		if err := g.store.GetLog(base.Index, &l); err != nil {
 			return err
+		}
+		if l.Term == base.Term && l.Type == raft.LogBarrier { // see unlogged
+			return g.store.DeleteRange(first, base.Index)
 		}
 		if l.Term == base.Term {
 			return nil

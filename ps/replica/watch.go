@@ -22,6 +22,7 @@ func (g *Group) watch() {
 	g.watchers.Go(g.watchState)
 	g.watchers.Go(g.watchPeers)
 	g.watchers.Go(g.watchLeaving)
+	g.watchers.Go(g.watchUnsaved)
 	g.poke()
 }
 

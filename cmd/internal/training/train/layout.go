@@ -34,12 +34,13 @@ func OneWorker(j *job.Job, given job.Given, processors int) bool {
 	return true
 }
 
-// smallDataBytes is the size of training files up to which the tables are too small to gain from several shards.
-const smallDataBytes = 16 << 20
+// One shard serves training files of up to smallDataBytes. With up to fewProcessors, which leave none for updating
+// shards side by side, it serves up to mediumDataBytes. Beyond that, a snapshot would need too much memory.
+const smallDataBytes, mediumDataBytes, fewProcessors = 16 << 20, 4 << 30, 4
 
-// OneShard gives a job with one server and little data a single shard, unless it names a number. Every shard has its own
-// calls and its own log to sync, which is a fifth of the work of such a job. The model is the same.
-func OneShard(ctx context.Context, j *job.Job) {
+// OneShard gives a job with one server a single shard where that is faster, unless it names a number. A single shard
+// needs fewer calls, and no log. The model is the same.
+func OneShard(ctx context.Context, j *job.Job, processors int) {
 	d := j.Spec.Data
 	if !j.ShardsOpen() || j.Spec.Cluster.PS > 1 || j.Spec.From != nil || bucket.IsURL(d.Root) || slices.ContainsFunc(d.Train, bucket.IsURL) {
 		return
@@ -49,7 +50,7 @@ func OneShard(ctx context.Context, j *job.Job) {
 	for _, f := range files {
 		bytes += f.Size
 	}
-	if bytes > 0 && bytes <= smallDataBytes {
+	if bytes > 0 && (bytes <= smallDataBytes || bytes <= mediumDataBytes && processors <= fewProcessors) {
 		*j = *j.WithShards(1)
 	}
 }

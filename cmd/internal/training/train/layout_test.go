@@ -59,13 +59,14 @@ func TestOneShardForLittleData(t *testing.T) {
 	const text = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: small}, spec: {model: {name: lr},
 data: {format: csv, train: [train.csv], label: y, fields: [{name: x}]}}}`
 	for _, c := range []struct {
-		set           string
-		bytes, shards int
+		set                       string
+		bytes, processors, shards int
 	}{
-		{"spec.cluster.ps=1", smallDataBytes, 1},
-		{"spec.cluster.ps=1", smallDataBytes + 1, 4},
-		{"spec.cluster.ps=3", 100, 4},
-		{"spec.cluster.shards=2", 100, 2},
+		{"spec.cluster.ps=1", smallDataBytes, 8, 1},
+		{"spec.cluster.ps=1", smallDataBytes + 1, 8, 4},
+		{"spec.cluster.ps=1", smallDataBytes + 1, 4, 1},
+		{"spec.cluster.ps=3", 100, 2, 4},
+		{"spec.cluster.shards=2", 100, 2, 2},
 	} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "train.csv"), make([]byte, c.bytes), 0o644); err != nil {
@@ -76,7 +77,7 @@ data: {format: csv, train: [train.csv], label: y, fields: [{name: x}]}}}`
 			t.Fatal(err)
 		}
 		OneServer(j, given)
-		if OneShard(t.Context(), j); j.Spec.Cluster.Shards != c.shards {
+		if OneShard(t.Context(), j, c.processors); j.Spec.Cluster.Shards != c.shards {
 			t.Errorf("%s, %d bytes: %d shards, want %d", c.set, c.bytes, j.Spec.Cluster.Shards, c.shards)
 		}
 	}
