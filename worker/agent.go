@@ -46,6 +46,8 @@ type Config struct {
 	Tracer *tracing.Tracer
 	// Errands exports models and runs the publishing gate for the coordinator; nil: the worker does neither.
 	Errands func(context.Context, *proto.Errand) error
+	// StandIn is nil, except in the timed simulation.
+	StandIn trainer.StandIn
 }
 
 // dialOptions are those of the connections to processes of the role.

@@ -33,12 +33,17 @@ func newApplied(wrong *verdict) *applied {
 }
 
 // watch returns the replica.Config.OnApply of a replica. A group's name ends with its shard.
-func (a *applied) watch(node, group string) func(index, term uint64, data []byte) {
+func (a *applied) watch(node, group string, killed <-chan struct{}) func(index, term uint64, data []byte) {
 	shard, err := strconv.ParseUint(group[strings.LastIndex(group, "/")+1:], 10, 32)
 	if err != nil {
 		a.wrong.Errorf("the shard of group %s: %v", group, err)
 	}
 	return func(index, term uint64, data []byte) {
+		select {
+		case <-killed: // the ghost of a sole replica can commit what never reached its disk
+			return
+		default:
+		}
 		mine := appliedEntry{term, maphash.Bytes(seed, data), node}
 		a.mu.Lock()
 		defer a.mu.Unlock()

@@ -66,6 +66,8 @@ type cluster struct {
 	surroundings coordinator.Surroundings
 	chainedRows  uint64
 	errands      func(context.Context, *proto.Errand) error // of the workers
+	// timing, unless nil, gives links, disks and processors a speed.
+	timing *timing
 
 	nodes []*node
 	// ghosts are stopped processes on their way out.
@@ -126,7 +128,7 @@ func newCluster(wrong *verdict, rng *rand.Rand, scratch string, log *slog.Logger
 	c.nodes = append(c.nodes, &node{name: spareServer, role: rolePS, spare: true}, &node{name: spareWorker, role: roleWorker, spare: true})
 	for i, n := range c.nodes {
 		// An IP address, so that nobody asks a name server.
-		n.addr = fmt.Sprintf("10.0.0.%d:7000", i+1)
+		n.addr = fmt.Sprintf("10.0.%d.%d:7000", i/200, i%200+1)
 		if n.role == rolePS {
 			n.disk, n.dir = newDisk(), filepath.Join(scratch, n.name, "0")
 		}
@@ -223,7 +225,11 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 		return s.Run, nil
 	case roleWorker:
 		options = append(options, grpc.WithUnaryInterceptor(c.calls.unary(n.name)))
-		a, err := worker.New(worker.Config{Node: n.name, Coordinators: c.coordinators(), Logger: log, DialOptions: options, Errands: c.errands})
+		cfg := worker.Config{Node: n.name, Coordinators: c.coordinators(), Logger: log, DialOptions: options, Errands: c.errands}
+		if c.timing != nil {
+			c.timing.worker(&cfg)
+		}
+		a, err := worker.New(cfg)
 		if err != nil {
 			return nil, err
 		}
@@ -231,15 +237,19 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 	}
 	disk := n.disk
 	options = append(options, grpc.WithStreamInterceptor(c.calls.reports))
-	s, err := ps.New(ps.Config{
+	cfg := ps.Config{
 		Node: n.name, Listener: p.host, Advertise: n.addr, DataDir: n.dir, Coordinators: c.coordinators(), Logger: log,
 		Dial: p.host.dial, DialOptions: options, ServerOptions: []grpc.ServerOption{grpc.ReadBufferSize(4 << 10), grpc.WriteBufferSize(4 << 10)},
 		SnapshotBytes: 6 << 10, DiskTimeout: 2 * time.Second, RetryAfter: time.Second,
 		Tune: func(r *replica.Config) {
 			r.Files, r.Wrap, r.SegmentBytes, r.CommitTimeout = disk, disk.wrap, 16<<10, 40*time.Millisecond
-			r.OutstandingEntries, r.OnApply = 16, c.applied.watch(n.name, r.Group)
+			r.OutstandingEntries, r.OnApply = 16, c.applied.watch(n.name, r.Group, p.host.closed)
 		},
-	})
+	}
+	if c.timing != nil {
+		c.timing.server(&cfg, disk)
+	}
+	s, err := ps.New(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -29,6 +29,8 @@ type network struct {
 	slow map[[2]string]time.Duration
 	// changed is closed and replaced when a partition heals or a host starts.
 	changed chan struct{}
+	// timing, unless nil, decides when something arrives.
+	timing *timing
 }
 
 // host is one process on the network; a restarted one is another host.
@@ -165,7 +167,10 @@ const latencyUnit = 1500 * time.Microsecond
 
 // arrival is when something sent now arrives. Times are rounded so that the
 // simulation has fewer moments to visit.
-func (n *network) arrival(from, to string) time.Time {
+func (n *network) arrival(from, to string, bytes int) time.Time {
+	if n.timing != nil {
+		return n.timing.arrival(from, to, bytes)
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	way := [2]string{from, to}
@@ -329,7 +334,7 @@ type parcel struct {
 }
 
 func (s *stream) write(b []byte) (int, error) {
-	due := s.net.arrival(s.from, s.to)
+	due := s.net.arrival(s.from, s.to, len(b))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {

@@ -30,6 +30,9 @@ func (t *Trainer) load(ctx context.Context, s *slot, step uint64, lane int) erro
 	if err := t.order.ReadEpoch(ctx, &s.data, t.cfg.Job.Spec.Train.Seed, s.epoch, lo, hi); err != nil {
 		return fmt.Errorf("read the samples of step %d lane %d: %w", step, lane, err)
 	}
+	if t.cfg.StandIn != nil {
+		t.cfg.StandIn.Load(&s.data, step, lane)
+	}
 	s.data.Relative(t.cfg.Data.MeanWeight())
 	t.numberRecords(s)
 	t.find(s)
@@ -44,6 +47,10 @@ func (t *Trainer) load(ctx context.Context, s *slot, step uint64, lane int) erro
 // mean loss of the global batch in the slot.
 func (t *Trainer) compute(ctx context.Context, s *slot) error {
 	defer t.done(s, stageCompute, time.Now())
+	if t.cfg.StandIn != nil {
+		t.cfg.StandIn.Compute(s.step, s.lane)
+		s.data.N = 0
+	}
 	if t.separate != nil && s.data.N > 0 && t.computePieces(s) {
 		return nil
 	}

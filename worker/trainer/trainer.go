@@ -44,6 +44,16 @@ type Config struct {
 	Tracer     *tracing.Tracer
 	// Fields is told how the embeddings of the fields do, at some steps; nil: nobody wants to know.
 	Fields func(FieldMeasures)
+	// StandIn is nil, except in the timed simulation.
+	StandIn StandIn
+}
+
+// StandIn takes the place of the data and the model, so that one machine can simulate the steps of many.
+type StandIn interface {
+	// Load replaces the keys of a lane.
+	Load(b *dataset.Batch, step uint64, lane int)
+	// Compute takes as long as a lane would. Its gradients are zero.
+	Compute(step uint64, lane int)
 }
 
 // Weights is a model that can be read. A Trainer has several pulls under way at a time.

@@ -54,6 +54,8 @@ const (
 // Step is an estimate.
 type Step struct {
 	Seconds, RecordsPerSecond float64
+	// Compute is the seconds that the busiest worker needs for its records.
+	Compute float64
 	// Bound names what takes the longest, such as "the servers' disks".
 	Bound string
 }
@@ -137,6 +139,6 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 			step = limit
 		}
 	}
-	step.RecordsPerSecond = batch / step.Seconds
+	step.RecordsPerSecond, step.Compute = batch/step.Seconds, compute
 	return step
 }

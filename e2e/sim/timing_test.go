@@ -1,0 +1,224 @@
+package sim
+
+import (
+	"context"
+	"math"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/grpc"
+	pb "google.golang.org/protobuf/proto"
+
+	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps"
+	"github.com/fathom-train/fathom/ps/replica"
+	"github.com/fathom-train/fathom/ps/wire"
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// What one core takes, in seconds, by profiles of `fathom bench cluster`.
+const (
+	perCall   = 50e-6       // one side of a remote call
+	perByte   = 1e-9        // of a call, on one side, with TLS
+	perAdded  = 1 / 3e9     // adding one byte of two pushes
+	perRead   = 0.1e-6      // looking up a row
+	perUpdate = 0.3e-6 / 17 // updating one weight of a row
+	perDense  = 4e-9        // updating one dense weight
+
+	coreShare = 0.7 // of a machine's cores are of use when all work together
+	// tick is the grain of the simulated clock: every moment that it visits costs real time.
+	tick = 20 * time.Microsecond
+)
+
+// timing makes links, disks and processors take time. Each serves its users in the order of their coming.
+type timing struct {
+	scenario
+	records int     // of a worker in a step
+	compute float64 // its seconds for them
+	lanes   int     // one for each busy worker: the sum of its lanes is all that others see
+
+	mu    sync.Mutex
+	free  map[resource]time.Time
+	began map[uint64][]time.Time // when the lanes of each step were computed
+}
+
+type resource struct{ kind, node string }
+
+func duration(seconds float64) time.Duration { return time.Duration(seconds * 1e9) }
+func sleepUntil(t time.Time)                 { time.Sleep(time.Until(t.Round(tick))) }
+
+// use returns when a resource will have done so many seconds of work.
+func (m *timing) use(kind, node string, seconds float64) time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r := resource{kind, node}
+	m.free[r] = later(m.free[r], time.Now()).Add(duration(seconds))
+	return m.free[r]
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// whole is what a number of bytes, rows or weights stands for.
+func (m *timing) whole(n int) float64 { return float64(n * m.Shrink) }
+func (m *timing) cores() float64      { return max(1, coreShare*float64(m.Cores)) }
+
+// work spends seconds on one of a server's cores.
+func (m *timing) work(node string, seconds float64) {
+	sleepUntil(later(m.use("cores", node, seconds/m.cores()), time.Now().Add(duration(seconds))))
+}
+
+func (m *timing) arrival(from, to string, bytes int) time.Time {
+	seconds := m.whole(bytes) / m.Link
+	due := later(m.use("out", from, seconds), m.use("in", to, seconds))
+	if bytes <= 512 { // fair queueing lets small messages pass
+		due = time.Now()
+	}
+	return due.Add(duration(m.RoundTrip / 2)).Round(tick)
+}
+
+// callCost is what one side spends on a request or a reply.
+func (m *timing) callCost(message any) float64 {
+	of, _ := message.(pb.Message)
+	return perCall/2 + m.whole(pb.Size(of))*perByte
+}
+
+func (m *timing) server(cfg *ps.Config, d *disk) {
+	cfg.SnapshotBytes, cfg.DiskTimeout = math.MaxInt32, time.Minute
+	cfg.ServerOptions = append(cfg.ServerOptions, grpc.ChainUnaryInterceptor(
+		func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+			before, after := m.callCost(req), 0.0
+			if f, ok := req.(*proto.Frame); ok {
+				rows, pushes := m.rowsOf(f)
+				after = m.whole(rows) * perRead
+				m.work(cfg.Node, before+2*pushes*perAdded)
+				// The last push to come is added on every level of the tree, to sums that grow by 70 % a level.
+				sleepUntil(time.Now().Add(duration(2 * pushes * perAdded * (math.Pow(1.7, math.Log2(float64(m.lanes))) - 1) / 0.7)))
+			} else {
+				m.work(cfg.Node, before)
+			}
+			reply, err := handle(ctx, req)
+			m.work(cfg.Node, after+m.callCost(reply))
+			return reply, err
+		}))
+	cfg.Tune = func(r *replica.Config) {
+		r.Files, r.SegmentBytes = d, 1<<20
+		r.Wrap = func(log replica.Disk) replica.Disk { return timedLog{d.wrap(log).(*gated), m, cfg.Node} }
+		r.OnApply = func(_, _ uint64, data []byte) {
+			rows, dense := weightsOf(data)
+			m.work(cfg.Node, m.whole(rows)*perUpdate+m.whole(dense)*perDense)
+		}
+	}
+}
+
+// rowsOf returns the rows that a call pulls, or the bytes of those that it pushes.
+func (m *timing) rowsOf(f *proto.Frame) (pulled int, pushed float64) {
+	var pull wire.PullRequest
+	if wire.ParsePullRequest(f.GetBody(), &pull) == nil {
+		for _, t := range pull.Tables {
+			pulled += len(t.Keys)
+		}
+	} else if _, chunks, err := wire.ParsePushBody(f.GetBody()); err == nil {
+		for _, c := range chunks {
+			rows, _ := weightsOf(c)
+			pushed += m.whole(4 * rows)
+		}
+	}
+	return pulled, pushed
+}
+
+// weightsOf counts the weights that a command has gradients for.
+func weightsOf(command []byte) (rows, dense int) {
+	var p wire.Push
+	if wire.ParsePush(command, &p) != nil {
+		return 0, 0
+	}
+	for _, r := range p.Rows {
+		rows += len(r.Keys) * r.Width
+	}
+	for _, d := range p.Dense {
+		if dense += len(d.Values); d.BF16 {
+			dense += len(d.Values)
+		}
+	}
+	return rows, dense
+}
+
+// timedLog adds the time of writing to that of the sync.
+type timedLog struct {
+	*gated
+	timing *timing
+	node   string
+}
+
+func (l timedLog) StoreLogs(entries []*raft.Log) error {
+	seconds := 0.0
+	for _, e := range entries {
+		seconds += l.timing.whole(len(e.Data)) / l.timing.Disk
+	}
+	done := l.timing.use("disk", l.node, seconds)
+	l.timing.use("disk", l.node, seconds) // the snapshots of a large model write as much as its log
+	sleepUntil(done)
+	return l.gated.StoreLogs(entries)
+}
+
+// standIn is the data and the processors of one worker.
+type standIn struct {
+	*timing
+	calls atomic.Int64 // nanoseconds of one core since the last lane
+}
+
+func (m *timing) worker(cfg *worker.Config) {
+	w := &standIn{timing: m}
+	cfg.StandIn = w
+	cfg.DialOptions = append(cfg.DialOptions, grpc.WithUnaryInterceptor(
+		func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+			err := invoke(ctx, method, req, reply, cc, opts...)
+			cost := duration(m.callCost(req) + m.callCost(reply))
+			w.calls.Add(int64(cost))
+			sleepUntil(time.Now().Add(cost))
+			return err
+		}))
+}
+
+// criteoValues are the numbers of distinct values in the fields of Criteo 1TB: the buckets of its counters, and its ids.
+var criteoValues = []float64{9, 14, 19, 26, 33, 42, 51, 62, 9, 14, 19, 26, 33, 227605432, 39060, 17295, 7424, 20265, 3, 7122, 1543, 63,
+	130229467, 3067956, 405282, 10, 2209, 11938, 155, 4, 976, 14, 292775614, 40790948, 187188510, 590152, 12973, 108, 36}
+
+// Load draws values by Zipf's law with the exponent 1.1.
+func (w *standIn) Load(b *dataset.Batch, step uint64, lane int) {
+	rng := rand.New(rand.NewPCG(step, uint64(lane)))
+	b.Keys = b.Keys[:0]
+	for field, values := range criteoValues {
+		span := 1 - math.Pow(values+1, -0.1)
+		for range w.records {
+			x := 1 - rng.Float64()*span
+			x5 := x * x * x * x * x
+			if key := random.Word(uint64(field)<<40, uint64(1/(x5*x5))); key&uint64(w.Shrink-1) == 0 {
+				b.Keys = append(b.Keys, shard.Key(key))
+			}
+		}
+	}
+}
+
+func (w *standIn) Compute(step uint64, lane int) {
+	w.mu.Lock()
+	w.began[step] = append(w.began[step], time.Now())
+	w.mu.Unlock()
+	seconds := w.compute + time.Duration(w.calls.Swap(0)).Seconds()/w.cores()
+	seconds *= 1 + w.Jitter*(rand.New(rand.NewPCG(uint64(lane), step)).ExpFloat64()-1)
+	if lane == w.lanes-1 {
+		seconds *= w.Slowest
+	}
+	sleepUntil(time.Now().Add(duration(seconds)))
+}
