@@ -267,7 +267,7 @@ func TestWrongTotalsAreRefused(t *testing.T) {
 		}
 	}
 	first := wire.Reduce{Run: run, Step: 1, Totals: []float64{4}}
-	send(first, Invalid, "not complete")
+	send(first, Ahead, "not complete")
 	if _, err := st.Partial(run, 1, 0); !errors.Is(err, ErrNotReached) {
 		t.Errorf("part of an incomplete step: %v", err)
 	}
