@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/optim"
 )
@@ -65,7 +66,7 @@ func (c *checker) growth(j *Job) {
 		c.fault("spec."+autoDoublings, "does not go with %s: leave it out", j.cannotGrow())
 	case t.BatchDoublingSteps == 0:
 		c.fault("spec."+autoDoublingSteps, "is required by batch_doublings")
-	case j.BatchAt(1) < t.Lanes:
+	case j.BatchAt(1) < t.Lanes && !slices.Contains(j.Spec.Auto, autoBatchSize): // which is only a guess so far
 		c.fault("spec."+autoDoublings, "the first batch would have %d records, which %d lanes cannot share: lower it, or raise batch_size", j.BatchAt(1), t.Lanes)
 	}
 }

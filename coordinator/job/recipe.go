@@ -67,7 +67,7 @@ var lengthRules = []defaultRule{
 			}
 			return max(batch, 8*r.Train.Lanes) // which matters only for more lanes than the next rule gives
 		}},
-	{"train.pipeline_depth", "2 in a large job, and otherwise 1.", "Many workers compute a step faster than the servers commit it.",
+	{"train.pipeline_depth", "2 in a large job, and otherwise 1.", "Workers go on while a step is committed, and many workers get further in that time.",
 		func(r resolver) any { return only(r.large(), new(2)) }},
 	{"train.transfer", "`bf16` in a large job without `noise_scale`, and otherwise `f32`.", "The network's gradients are most of the traffic of many workers.",
 		func(r resolver) any { return only(r.large() && r.Train.NoiseScale == 0, model.BF16) }},
@@ -231,7 +231,7 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 			}},
 		{path + ".warmup_steps", "64 in a large job, but at most a quarter of the steps.", "A high learning rate is safe only once the moments are estimated.",
 			func(r resolver) any { return only(r.large(), min(startSteps, r.job.Steps(r.Records)/4)) }},
-		{path + ".beta2", "0.9 in a large job, and otherwise 0.999.", "Gradients shrink as the model learns and the batch grows, and the early ones must not slow the later steps.",
+		{path + ".beta2", "0.9 in a large job, and otherwise 0.999.", "A long memory steadies small batches, but slows down a growing one, whose gradients shrink.",
 			func(r resolver) any { return only(r.large(), 0.9) }},
 		{path + ".epsilon", "1e-8 in a large job, and otherwise as in version 1.", "It must stay below the gradient of a value that occurs once in a batch.",
 			func(r resolver) any { return only(r.large(), 1e-8) }},

@@ -152,7 +152,7 @@ spec:
 #   train.batch_size: 2048
 #       Large batches are cheaper, but a model learns by the step.
 #   train.pipeline_depth: 1
-#       Many workers compute a step faster than the servers commit it.
+#       Workers go on while a step is committed, and many workers get further in that time.
 #   train.lanes: 4
 #       Each lane can occupy a worker, and costs one gradient of the network.
 #   train.monitor.metric: "log_loss"
@@ -192,7 +192,7 @@ spec:
 #   train.optimizer.learning_rate: 0.15
 #       A rate can be as high as large batches and averaging keep the noise low.
 #   train.optimizer.beta2: 0.999
-#       Gradients shrink as the model learns and the batch grows, and the early ones must not slow the later steps.
+#       A long memory steadies small batches, but slows down a growing one, whose gradients shrink.
 #   train.optimizer.epsilon: 0.000001
 #       It must stay below the gradient of a value that occurs once in a batch.
 #   train.optimizer.look_ahead: 2
@@ -208,7 +208,7 @@ spec:
 #   train.dense_optimizer.learning_rate: 0.06
 #       A rate can be as high as large batches and averaging keep the noise low.
 #   train.dense_optimizer.beta2: 0.999
-#       Gradients shrink as the model learns and the batch grows, and the early ones must not slow the later steps.
+#       A long memory steadies small batches, but slows down a growing one, whose gradients shrink.
 #   train.dense_optimizer.epsilon: 0.000001
 #       It must stay below the gradient of a value that occurs once in a batch.
 #   train.dense_optimizer.look_ahead: 2
