@@ -147,6 +147,9 @@ func (j *Job) explainCluster(w io.Writer, size Size, rows []int64, sized bool) e
 	perSecond := func(s StepCost) string { return group(int64(round(s.RecordsPerSecond))) }
 	fmt.Fprintf(w, "# speed, estimated for machines of 16 cores and 10 Gbit/s: at most %s records a second, bound by %s; with twice the servers %s\n",
 		perSecond(speed), speed.Bound, perSecond(doubled))
+	if err := j.explainWorkers(w, size.Records); err != nil {
+		return err
+	}
 	if !sized {
 		fmt.Fprintln(w, "# disks and the least number of servers: --rows N shows them for tables of N rows")
 		return nil

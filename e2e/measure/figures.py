@@ -19,6 +19,7 @@ import generated
 import numpy as np
 import pandas as pd
 import race
+import simulated
 from programs import Result, call
 from sklearn.metrics import roc_auc_score
 from suite import ALL, ROOT, DataSet, Places, drawn, read
@@ -300,4 +301,4 @@ def require_idle_cores() -> None:
 
 
 TIMED = (headline, text, processes, training, towers, onnxruntime, serving, failures)
-FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, batches, *TIMED)}
+FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, *TIMED)}

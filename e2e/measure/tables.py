@@ -57,8 +57,9 @@ def figure(stored: Result) -> str:
         return format(value, "," if isinstance(value, int) else ".4f" if "AUC" in column else ".2f")
 
     first, *numbers = (column for column in stored["rows"][0] if column not in ("command", "curve"))
-    columns = [first, "command", *numbers]
-    table = _markdown([columns, *([cell(column, row[column]) for column in columns] for row in stored["rows"])], 2)
+    texts = [first, *{"command"} & stored["rows"][0].keys()]
+    columns = texts + numbers
+    table = _markdown([columns, *([cell(column, row[column]) for column in columns] for row in stored["rows"])], len(texts))
     return table + "\nMeasured at commit {commit}, on {cores} cores ({processor}, {simd}).\n".format_map(stored)
 
 

@@ -167,10 +167,7 @@ const latencyUnit = 1500 * time.Microsecond
 
 // arrival is when something sent now arrives. Times are rounded so that the
 // simulation has fewer moments to visit.
-func (n *network) arrival(from, to string, bytes int) time.Time {
-	if n.timing != nil {
-		return n.timing.arrival(from, to, bytes)
-	}
+func (n *network) arrival(from, to string) time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	way := [2]string{from, to}
@@ -334,7 +331,13 @@ type parcel struct {
 }
 
 func (s *stream) write(b []byte) (int, error) {
-	due := s.net.arrival(s.from, s.to, len(b))
+	if m := s.net.timing; m != nil {
+		return m.write(s, b)
+	}
+	return s.send(b, s.net.arrival(s.from, s.to))
+}
+
+func (s *stream) send(b []byte, due time.Time) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {

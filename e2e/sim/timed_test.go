@@ -32,17 +32,19 @@ type scenario struct {
 	Jitter, Slowest float64
 	// Shrink leaves only one in so many rows and dense weights, and makes each cost as much as all of them. That saves real time.
 	Shrink int
+	Steps  int // that are measured, at least
 }
 
 func typical() scenario {
-	return scenario{Workers: 64, Servers: 32, Shards: 32, Records: 4_200_000_000, Jitter: 0.1, Slowest: 1, Shrink: 8,
+	return scenario{Workers: 64, Servers: 32, Shards: 32, Records: 4_200_000_000, Jitter: 0.1, Slowest: 1, Shrink: 16, Steps: 6,
 		Machines: job.Machines{Cores: 16, Link: 1.15e9, Disk: 500e6, RoundTrip: 0.2e-3}}
 }
 
 // stepTime is the outcome of a scenario, for steps of the job's full batch.
 type stepTime struct {
-	Batch, Lanes, Depth  int
-	Transfer, Bound      string
+	Batch, Lanes         int
+	Stages               []job.BatchStage
+	Bound                string
 	Simulated, Estimated float64 // seconds
 }
 
@@ -77,10 +79,10 @@ func (s scenario) run(t *testing.T) stepTime {
 	}
 	m := &timing{scenario: s, records: train.BatchSize / lanes, compute: estimate.Compute, lanes: lanes,
 		free: map[resource]time.Time{}, began: map[uint64][]time.Time{}}
-	// Steps come in bursts of as many as are under way at once. The first bursts find all queues empty.
+	// Steps come in bursts of as many as are under way at once. The first burst finds all queues empty.
 	burst := 1 + full.Depth()
-	from := 2*burst + 1
-	to := from + burst*((8+burst-1)/burst)
+	from := burst + 2
+	to := from + burst*((s.Steps+burst-1)/burst)
 
 	dir := t.TempDir()
 	header, fields := "label", []job.Field(nil)
@@ -88,7 +90,7 @@ func (s scenario) run(t *testing.T) stepTime {
 		header, fields = header+","+f.Name, append(fields, job.Field{Name: f.Name})
 	}
 	values := strings.Repeat(",1", len(fields)) + "\n"
-	must(t, os.WriteFile(filepath.Join(dir, "train.csv"), []byte(header+"\n"+strings.Repeat("0"+values+"1"+values, (to+burst)*lanes)), 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "train.csv"), []byte(header+"\n"+strings.Repeat("0"+values+"1"+values, (to+1)*lanes)), 0o600))
 	synctest.Test(t, func(t *testing.T) {
 		v, z := &verdict{}, size{servers: s.Servers, workers: s.Workers, replicas: full.Spec.Cluster.Replicas}
 		c := newCluster(v, rand.New(&lockedSource{src: rand.NewPCG(1, 1)}), dir, slog.New(slog.DiscardHandler), newTruth(), schedule{size: z},
@@ -114,7 +116,7 @@ func (s scenario) run(t *testing.T) stepTime {
 		}
 	})
 	took := m.began[uint64(to)][lanes-1].Sub(m.began[uint64(from)][lanes-1])
-	return stepTime{train.BatchSize, train.Lanes, full.Depth(), train.Transfer, estimate.Bound, took.Seconds() / float64(to-from), estimate.Seconds}
+	return stepTime{train.BatchSize, train.Lanes, full.BatchStages(s.Records), estimate.Bound, took.Seconds() / float64(to-from), estimate.Seconds}
 }
 
 func within(share, a, b float64) bool { return math.Max(a, b) <= (1+share)*math.Min(a, b) }
@@ -138,6 +140,26 @@ func TestTimed(t *testing.T) {
 		change(&s)
 		if got := s.run(t); got.Bound != bound || !within(0.25, got.Simulated, got.Estimated) {
 			t.Errorf("bound by %s: %+v", bound, got)
+		}
+	}
+}
+
+// The times are those of real processes on links of 1 MB/s, from TestTheCostModelPredictsSlowNetworks in e2e/scale.
+func TestTimedStepsAreThoseOfRealProcesses(t *testing.T) {
+	for _, c := range []struct {
+		workers, replicas, batch, hidden, depth int
+		seconds                                 float64
+	}{
+		{1, 1, 512, 128, 1, 0.94}, {3, 1, 512, 128, 1, 1.31}, {4, 1, 512, 128, 1, 1.72}, {8, 1, 512, 128, 1, 2.15},
+		{8, 3, 512, 128, 1, 3.39}, {8, 3, 512, 128, 0, 4.14}, {8, 3, 4096, 32, 1, 3.78},
+	} {
+		got := scenario{Workers: c.workers, Servers: 4, Shards: 4, Records: 1 << 20, Slowest: 1, Shrink: 1, Steps: 16,
+			Machines: job.Machines{Cores: 1, Link: 1e6 * 1448 / 1514, Disk: 100e6, RoundTrip: 0.2e-3},
+			Set: fmt.Sprintf("train.lanes=%d cluster.replicas=%d train.batch_size=%d model.hidden=[%d] train.pipeline_depth=%d",
+				c.workers, c.replicas, c.batch, c.hidden, c.depth)}.run(t)
+		t.Logf("%+v: simulated %.2f s, estimated %.2f s", c, got.Simulated, got.Estimated)
+		if !within(0.4, got.Simulated, c.seconds) || !within(0.4, got.Estimated, c.seconds) {
+			t.Error("that is off by more than 40 %")
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -78,13 +79,22 @@ func (m *timing) work(node string, seconds float64) {
 	sleepUntil(later(m.use("cores", node, seconds/m.cores()), time.Now().Add(duration(seconds))))
 }
 
-func (m *timing) arrival(from, to string, bytes int) time.Time {
-	seconds := m.whole(bytes) / m.Link
-	due := later(m.use("out", from, seconds), m.use("in", to, seconds))
-	if bytes <= 512 { // fair queueing lets small messages pass
-		due = time.Now()
+// write sends piece by piece, so that connections share a link evenly, as those of TCP do.
+func (m *timing) write(s *stream, b []byte) (int, error) {
+	for piece := range slices.Chunk(b, 4<<10) {
+		due, seconds := time.Now(), 0.0
+		if len(piece) > 512 { // fair queueing lets small messages pass
+			seconds = m.whole(len(piece)) / m.Link
+			due = later(m.use("out", s.from, seconds), m.use("in", s.to, seconds))
+		}
+		if _, err := s.send(piece, due.Add(duration(m.RoundTrip/2)).Round(tick)); err != nil {
+			return 0, err
+		}
+		if seconds > 0 {
+			sleepUntil(due.Add(-duration(seconds)))
+		}
 	}
-	return due.Add(duration(m.RoundTrip / 2)).Round(tick)
+	return len(b), nil
 }
 
 // callCost is what one side spends on a request or a reply.
@@ -112,7 +122,7 @@ func (m *timing) server(cfg *ps.Config, d *disk) {
 			return reply, err
 		}))
 	cfg.Tune = func(r *replica.Config) {
-		r.Files, r.SegmentBytes = d, 1<<20
+		r.Files, r.SegmentBytes = d, 256<<10
 		r.Wrap = func(log replica.Disk) replica.Disk { return timedLog{d.wrap(log).(*gated), m, cfg.Node} }
 		r.OnApply = func(_, _ uint64, data []byte) {
 			rows, dense := weightsOf(data)

@@ -1,7 +1,7 @@
 // Package cost estimates how long a training step takes on a cluster, and what bounds it.
 //
 // A step takes as long as its slowest resource, or as the chain from pull to update divided by the number of steps that
-// are under way at once. Slow machines, pauses and the reading of data are left out, so real clusters are slower.
+// are under way at once, and longer where the two are close. The timed simulation in e2e/sim checks it against the real protocol.
 package cost
 
 import (
@@ -17,8 +17,8 @@ type Job struct {
 	// Weights is the number of dense weights. DenseBytes is what they take on the network, and ShardBytes the most of that on one shard.
 	Weights, DenseBytes, ShardBytes int
 	// Relayed spreads the dense tensors over the servers. Apart forbids adding lanes before they are in the log.
-	// Reduces makes a step wait for a sum over all shards.
-	Relayed, Apart, Reduces bool
+	// Reduces makes a step wait for a sum over all shards. Unlogged says that the steps skip the log.
+	Relayed, Apart, Reduces, Unlogged bool
 }
 
 // Machines are the speeds of every worker and server.
@@ -41,12 +41,15 @@ const (
 	perDense  = 4e-9               // updating one dense weight
 	perAdded  = 1 / 3e9            // adding one byte of two pushes
 	perCall   = 50e-6              // one side of a remote call
-	perSync   = 1e-3               // syncing a log
+	perByte   = 1e-9               // of a call, on one side, with TLS
+	perSync   = 0.5e-3             // syncing a log
 )
 
 const (
 	// coreShare is how much of a machine's cores is of use when all work together.
 	coreShare = 0.7
+	// jitter is the standard deviation of a worker's time for a step, as a share of it.
+	jitter = 0.1
 	// pullRecords is how many records a worker pulls the rows of at once.
 	pullRecords = 1 << 16
 )
@@ -100,6 +103,10 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 	}
 	logLed, logHeld := logged*led+denseLed, logged*held+denseHeld
 
+	if j.Unlogged {
+		logLed, logHeld = 0, 0
+	}
+
 	// What it receives and sends of the dense tensors. A carrier takes two more hops in each direction.
 	denseIn, denseOut, hops := all*float64(pushes)*max(largest, dense*led), all*max(largest/copies, dense*led), 0.0
 	if j.Relayed && busy > 1 {
@@ -116,15 +123,17 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 
 	pull := hops + (keys+max(pullOut, values+dense))/m.Link
 	push := hops + max(pushIn, gradients+float64(pushes)*dense)/m.Link
-	commit := math.Log2(all)*(logged/shards+largest)*perAdded + (copies-1)*logLed/m.Link + perSync + logHeld/m.Disk
+	commit := math.Log2(all)*(logged/shards+largest)*perAdded + (copies-1)*logLed/m.Link + min(copies, 2)*(perSync+logHeld/m.Disk) // the leader writes, and then the others
 	update := j.rows(batch)/shards*float64(j.Width)*perUpdate + float64(j.Weights)*largest/max(1, dense)*perDense
-	chain := pull + compute + push + commit + update + 3.5*m.RoundTrip
+	working := compute + (calls*perCall+(workerIn+workerOut)*perByte)/cores
+	slowest := working * (1 + jitter*math.Log(all))
+	chain := pull + slowest + push + commit + update + 3.5*m.RoundTrip
 	if j.Reduces {
 		update += 2*m.RoundTrip + perSync
 		chain += 2*m.RoundTrip + perSync
 	}
 
-	step := Step{Seconds: compute, Bound: "the workers' processors"}
+	step := Step{Seconds: working, Bound: "the workers' processors"}
 	if workers > j.Lanes {
 		step.Bound = "the number of lanes"
 	}
@@ -132,12 +141,19 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 		{Seconds: max(workerIn, workerOut) / m.Link, Bound: "the workers' network"},
 		{Seconds: max(serverIn, serverOut) / m.Link, Bound: "the servers' network"},
 		{Seconds: 2 * logHeld / m.Disk, Bound: "the servers' disks"}, // snapshots write as much as the log
-		{Seconds: max(update, (all*calls*led*perCall+update*held*shards)/cores), Bound: "the servers' processors"},
-		{Seconds: chain / float64(1+j.Depth), Bound: "the time from pull to update"},
+		{Seconds: max(update, (all*calls*led*perCall+(pushIn+pullOut)*perByte+update*held*shards)/cores), Bound: "the servers' processors"},
 	} {
 		if limit.Seconds > step.Seconds {
 			step = limit
 		}
+	}
+	if chain /= float64(1 + j.Depth); chain > step.Seconds {
+		step.Bound = "the time from pull to update"
+	}
+	if j.Depth == 0 {
+		step.Seconds = max(step.Seconds, chain)
+	} else { // overlapping steps queue behind each other
+		step.Seconds = math.Cbrt(math.Pow(step.Seconds, 3) + math.Pow(chain, 3))
 	}
 	step.RecordsPerSecond, step.Compute = batch/step.Seconds, compute
 	return step
