@@ -143,7 +143,7 @@ def on_one_core(rate: Callable[[], float], peer: str, command: list[str | Path])
 
 
 def training(sh: Shell) -> Iterator[Result]:
-    step, cluster = "step --threads 1 --reps 3", "cluster --epoch-batches 24 --reps 1"
+    step, cluster = "step --threads 1 --reps 3", "cluster --epoch-batches 24 --reps 1 --workers 1"
     with subprocess.Popen(
         peer_command("torch", "pytorch.py"), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=race.TORCH_ENV
     ) as peer:
@@ -151,7 +151,7 @@ def training(sh: Shell) -> Iterator[Result]:
         for name, model, benchmark in (
             ("FM in one process", "fm", step),
             ("DeepFM in one process", "deepfm", step),
-            ("DeepFM on a cluster", "deepfm", cluster),
+            ("DeepFM on a cluster", "deepfm", f"{cluster} --shards 1"),
             ("DeepFM with three replicas", "deepfm", f"{cluster} --replicas 3"),
         ):
             command, ours, theirs = f"fathom bench {benchmark} --model {model}", [], []

@@ -16,7 +16,7 @@ from programs import PROGRAMS, Result, Trial
 from suite import ALL, BINARY, GROUPS, ROOT, Places
 
 RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measure/figures.jsonl"
-PAGES = [ROOT / page for page in ("README.md", "docs/quality.md", "docs/benchmarks.md", "docs/optimizers.md")]
+PAGES = [ROOT / page for page in ("README.md", "docs/quality.md", "docs/benchmarks.md", "docs/optimizers.md", "docs/scaling.md")]
 SPIKE_MAX = 0.1
 
 
