@@ -100,11 +100,10 @@ func (j *Job) explainWorkers(w io.Writer, records int64) error {
 		}
 		useful, seconds = more, doubled
 	}
-	fmt.Fprintf(w, "# workers of use with these servers: %d, at %.0f %% efficiency; twice as many would gain less than %.0f %%\n",
+	fmt.Fprintf(w, "# workers of use with these machines: %d, at %.0f %% efficiency; twice as many would gain less than %.0f %%\n",
 		useful, 100*alone/seconds/float64(useful), 100*(usefulGain-1))
 	if records > 0 {
-		rounded := func(s float64) time.Duration { return max(1, time.Duration(s+0.5)) * time.Second }
-		fmt.Fprintf(w, "# time of all steps, estimated: %s with these workers, and %s with one\n", rounded(seconds), rounded(alone))
+		fmt.Fprintf(w, "# time of all steps with so many, estimated: %s\n", (1+time.Duration(seconds))*time.Second)
 	}
 	return nil
 }

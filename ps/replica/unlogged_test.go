@@ -20,16 +20,17 @@ func TestLogBeforeUnloggedStepsIsNotUsed(t *testing.T) {
 	const steps, rows = 40, 5
 	for _, damage := range []bool{false, true} {
 		c := newCluster(t, 1)
-		c.tune = func(cfg *Config) {
+		c.tune = func(_ int, cfg *Config) {
 			cfg.SnapshotBytes, cfg.Recomputes = 16<<10, func() uint64 { return steps }
 			cfg.Wrap = func(d Disk) Disk { return uncut{d} }
 		}
-		c.tcp().train(0, steps, rows)
+		c.tcp().push([][]byte{configureCommand()})
+		c.train(1, steps, rows)
 		if last := c.groups[0].raft.LastIndex(); last >= steps {
 			t.Errorf("%d steps have %d entries", steps, last)
 		}
 		c.close(0)
-		c.tune = func(*Config) {}
+		c.tune = nil
 		if !damage {
 			c.open(0)
 			c.settled(steps, rows)

@@ -99,6 +99,7 @@ spec:
 # parameters: 1 of the network, and 11 per row of the table
 # memory of one server, predicted: 164 MiB for every 1,000,000 rows of 172 bytes, less than 1 MiB for the network, 256 MiB for the process; give it 420 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
-# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 1,000,000 records a second, bound by the time from pull to update; with twice the servers 1,100,000
+# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 930,000 records a second, bound by the time from pull to update; with twice the servers 1,000,000
+# workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
 # digest: ef4210f5d152aa6fac8f4a382eef3fdfbdc5ebec196bf152feb934b6ec6e6904 until the rows are counted, then that of the job with all values
