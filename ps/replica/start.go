@@ -112,6 +112,7 @@ func (g *Group) dropStaleLog(first, last uint64) error {
 			return err
 		}
 		if l.Term == base.Term && l.Type == raft.LogBarrier { // see unlogged
+			g.store.first = base.Index + 1
 			return g.store.DeleteRange(first, base.Index)
 		}
 		if l.Term == base.Term {

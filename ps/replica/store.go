@@ -27,6 +27,9 @@ type Disk interface {
 // the tail file, and knows how long an operation has been under way.
 type store struct {
 	Disk
+	// first hides the entries that were cut before raft started: raft-wal still reads those of its newest segment.
+	first uint64
+
 	dir  string
 	tail *tailFile
 	// opened is the origin of started: durations since it are monotonic.
@@ -149,6 +152,9 @@ func (s *store) IsMonotonic() bool {
 // raft's answer to an error would be a panic of the whole process, and other
 // groups must go on.
 func (s *store) GetLog(index uint64, l *raft.Log) error {
+	if index < s.first {
+		return raft.ErrLogNotFound
+	}
 	err := s.read(index, l)
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, wal.ErrClosed) {
 		return err
