@@ -2,5 +2,6 @@
 
 package optim
 
-// withinVector leaves all elements to the portable loop.
-func withinVector(x []float32, lo, hi uint32) int { return 0 }
+func idleVector(u, w, m, v *float32, group, n int, f *stepFactors, usualRate float32, greatest uint32) int {
+	panic("compute/optim: BUG: idleVector is for amd64")
+}

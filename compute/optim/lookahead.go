@@ -30,6 +30,17 @@ func (o *moments) nextMoment(w, m, g []float32, s Step) *[]float32 {
 	return next
 }
 
+// shortMoment is nextMoment for a row, for which the calls would take longer than their work.
+func (f *stepFactors) shortMoment(next, w, m, g []float32) {
+	for i := range next {
+		x := float32(f.Beta1*m[i]) + float32(f.Rest1*g[i])
+		if f.Coupled != 0 {
+			x += float32(float32(f.Rest1*f.Coupled) * w[i])
+		}
+		next[i] = kernel.Canonical(x)
+	}
+}
+
 // storeMoment ends what nextMoment has begun.
 func (o *moments) storeMoment(m []float32, next *[]float32) {
 	copy(m, *next)

@@ -43,11 +43,14 @@ var (
 // with Apex's convention when nothing decays. The norms are over one layer: that
 // is one call, unless the step brings a ratio along.
 type moments struct {
-	*rates
+	c Config
 	// steps are the factors of the last steps, by number. Nearly all calls of a
 	// process are for one step, or lead a row through the last ones, and a miss
 	// only costs computing them again.
 	steps [stepsKept]atomic.Pointer[stepFactors]
+	pages [pagesKept]atomic.Pointer[stepPage]
+	// constant has the factors that all steps share.
+	constant stepFactors
 	// directions holds *[]float32 for the layers too long for the stack.
 	directions sync.Pool
 }
@@ -62,7 +65,31 @@ type stepFactors struct {
 	layerwise   uint32       // 1: the rate is times the trust ratio
 	at          Step         // the count is left out
 	ahead       *stepFactors // for updates that look ahead
+	// usual is the norm up to which a direction has the greatest trust ratio whatever the weights are, thanks to the floor.
+	usual float32
 }
+
+// usualRate is the rate of a direction up to that norm, unless it vanishes.
+func (f *stepFactors) usualRate() float32 {
+	if f.layerwise == 0 {
+		return f.rate
+	}
+	return f.rate * f.most
+}
+
+// magnitude returns the bits of a number without its sign. They are ordered as the numbers are, with NaN last.
+func magnitude(x float32) uint32 { return math.Float32bits(x) & math.MaxInt32 }
+
+// vanishing is the magnitude of 2^-75, the greatest number whose square is rounded to 0. Weight decay takes unused rows there.
+const vanishing = (127 - 75) << 23
+
+// stepPage has the factors that depend only on the number of a step. A new row of a lazy table needs those of all steps.
+type stepPage struct {
+	first uint64
+	steps [pageSteps]struct{ correct1, correct2, schedule float32 }
+}
+
+const pageSteps, pagesKept = 128, 128
 
 // stepsKept is of how many steps the factors are kept.
 const stepsKept = 512
@@ -71,8 +98,28 @@ const stepsKept = 512
 const shortLayer = 64
 
 func newMoments(c Config) *moments {
-	o := &moments{rates: &rates{c: c}}
+	o := &moments{c: c}
 	o.directions.New = func() any { return new([]float32) }
+	f := &o.constant
+	f.Beta1, f.Rest1 = c.Beta1, float32(1-float64(c.Beta1))
+	if c.SumGradients {
+		f.Rest1 = 1
+	}
+	f.Beta2, f.Rest2, f.Epsilon = c.Beta2, float32(1-float64(c.Beta2)), c.Epsilon
+	f.floor, f.least, f.most = c.TrustFloor, c.TrustMin, float32(math.Inf(1))
+	if c.TrustMax > 0 {
+		f.most = c.TrustMax
+	}
+	if o.adapts() {
+		f.layerwise, f.usual = 1, min(0.99*f.floor/f.most, 1e12) // whose square is finite
+	}
+	switch {
+	case c.Name == CowClip: // decays before it clips
+	case c.Name == AdamW || c.Name == LAMB && !c.Coupled:
+		f.Decay = c.WeightDecay
+	default:
+		f.Coupled = c.WeightDecay
+	}
 	return o
 }
 
@@ -86,10 +133,24 @@ func (o *moments) Update(w, slots, g []float32, s Step) {
 	if n == 0 {
 		return
 	}
-	if o.looksAhead(s) {
-		defer o.storeMoment(slots[:n], o.nextMoment(w, slots[:n], g, s))
+	var next [16]float32
+	switch f := o.plainFactors(s); {
+	case !o.looksAhead(s):
+		o.update(f, w, slots, g)
+	case n <= len(next):
+		f.shortMoment(next[:n], w, slots, g)
+		o.update(f.ahead, w, slots, g)
+		copy(slots, next[:n])
+	default:
+		long := o.nextMoment(w, slots[:n], g, s)
+		o.update(f.ahead, w, slots, g)
+		o.storeMoment(slots[:n], long)
 	}
-	f := o.factors(s)
+}
+
+// update is Update with known factors.
+func (o *moments) update(f *stepFactors, w, slots, g []float32) {
+	n := len(w)
 	if n > 1 && n <= shortLayer && kernel.SIMD() {
 		updateRow(&w[0], &slots[0], &slots[n], &g[0], n, f)
 		return
@@ -134,7 +195,9 @@ func (o *moments) applyOne(f *stepFactors, w, m, v, g *float32) {
 	second := kernel.Canonical(float32(f.Beta2**v) + float32(f.Rest2*float32(grad*grad)))
 	u := kernel.Canonical(float32(first*f.Correct1)/(sqrt(float32(second*f.Correct2))+f.Epsilon) + float32(f.Decay**w))
 	rate := f.rate
-	if f.layerwise != 0 {
+	if size := magnitude(u); size > vanishing && size < magnitude(f.usual) {
+		rate *= f.most
+	} else if f.layerwise != 0 {
 		rate *= o.trust(float32(*w**w), float32(u*u))
 	}
 	*m, *v = first, second
@@ -215,38 +278,35 @@ func (o *moments) plainFactors(s Step) *stepFactors {
 	if t == 0 {
 		panic("compute/optim: BUG: update at step 0, steps are counted from 1")
 	}
-	f := &stepFactors{at: s}
-	f.Beta1, f.Rest1 = o.c.Beta1, float32(1-float64(o.c.Beta1))
-	if o.c.SumGradients {
-		f.Rest1 = 1
-	}
-	f.Beta2, f.Rest2 = o.c.Beta2, float32(1-float64(o.c.Beta2))
-	f.Correct1 = float32(1 / (1 - power(float64(o.c.Beta1), t)))
-	f.Correct2 = float32(1 / (1 - power(float64(o.c.Beta2), t)))
-	f.Epsilon = o.c.Epsilon
-	f.rate, f.floor = o.at(s), o.c.TrustFloor
-	f.least, f.most = o.c.TrustMin, float32(math.Inf(1))
-	if o.c.TrustMax > 0 {
-		f.most = o.c.TrustMax
-	}
-	switch {
-	case s.Trust != 0:
-		f.rate *= s.Trust
-	case o.adapts():
-		f.layerwise = 1
-	}
-	switch {
-	case o.c.Name == CowClip: // decays before it clips
-	case o.c.Name == AdamW || o.c.Name == LAMB && !o.c.Coupled:
-		f.Decay = o.c.WeightDecay
-	default:
-		f.Coupled = o.c.WeightDecay
+	f := new(stepFactors)
+	*f = o.constant
+	f.at = s
+	if o.setStep(f, t, s.Rate); s.Trust != 0 {
+		f.rate, f.layerwise, f.usual = f.rate*s.Trust, 0, 0
 	}
 	if o.c.LookAhead > 0 {
 		f.ahead = f.lookingAhead(o.c.LookAhead)
 	}
 	kept.Store(f)
 	return f
+}
+
+// setStep sets the bias corrections and the learning rate of step t, whose Rate is given.
+func (o *moments) setStep(f *stepFactors, t uint64, rate float32) {
+	kept, first := &o.pages[(t-1)/pageSteps%pagesKept], t-(t-1)%pageSteps
+	page := kept.Load()
+	if page == nil || page.first != first {
+		page = &stepPage{first: first}
+		for i := range page.steps {
+			s, t := &page.steps[i], first+uint64(i)
+			s.correct1 = float32(1 / (1 - power(float64(o.c.Beta1), t)))
+			s.correct2 = float32(1 / (1 - power(float64(o.c.Beta2), t)))
+			s.schedule = o.c.factor(t)
+		}
+		kept.Store(page)
+	}
+	s := &page.steps[t-first]
+	f.Correct1, f.Correct2, f.rate = s.correct1, s.correct2, float32(float32(o.c.LearningRate*rate)*s.schedule)
 }
 
 // power returns base^n by repeated squaring: the same products in the same

@@ -91,14 +91,20 @@ func (t *Table) UpdateRows(before []float32, keys []shard.Key, counts []uint32, 
 	if len(g) != len(keys)*t.width {
 		panic(fmt.Sprintf("ps/table: BUG: %d gradients for %d rows of width %d", len(g), len(keys), t.width))
 	}
-	var w walk
+	var w, waiting walk
 	w.start(t, keys, lines(t.stride, t.stride))
+	if t.waiting != nil {
+		waiting.start(t.waiting, keys, 1)
+	}
 	var old, led, ready []float32
 	if t.lazy {
 		ready = t.ready(keys, step.T-1)
 	}
 	size := t.RowBefore()
 	for w.next(); len(w.keys[0]) > 0; w.next() {
+		if t.waiting != nil {
+			waiting.next() // only to prefetch: its rows move when a value is admitted
+		}
 		for i, k := range w.keys[0] {
 			if before != nil {
 				old, before = before[:size], before[size:]

@@ -103,7 +103,11 @@ func (t *Table) remove(row uint32) {
 		copy(t.floats(mem), t.floats(t.at(last)))
 		*t.key(row) = moved
 		t.index.move(moved, spread(moved), row)
+		if int(row) < len(t.turns) {
+			t.turns[row] = turn(moved)
+		}
 	}
+	t.turns = t.turns[:min(len(t.turns), t.rows)]
 }
 
 // trim gives back the pages behind the last row. A view may still read them: then another time

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"sync"
@@ -109,6 +110,10 @@ func (t *Table) LeadRows(rows []float32, step uint64) {
 // findWhole looks up the rows of up to ledRows keys, and prefetches them with their slots.
 func (t *Table) findWhole(rows []uint32, keys []shard.Key) {
 	t.index.findAll(rows, keys)
+	t.askWhole(rows)
+}
+
+func (t *Table) askWhole(rows []uint32) {
 	var at [group]unsafe.Pointer
 	for len(rows) > 0 {
 		rows = rows[t.ask(&at, rows, lines(t.stride, t.stride)):]
@@ -231,20 +236,27 @@ func (t *Table) WeightsAt(dst, row []float32, step uint64) {
 // never takes more than about so many updates.
 const sweepEvery = 256
 
+func turn(k shard.Key) byte { return byte(spread(k) % sweepEvery) }
+
 // Sweep leads the rows whose turn it is at a step of a lazy table on to another
 // one, which must be so old that nobody reads at an older. Whose turn it is
 // depends on the key alone, so that the cut into shards does not show.
 func (t *Table) Sweep(step, to uint64) {
+	for n := len(t.turns); n < t.rows; n++ {
+		t.turns = append(t.turns, turn(*t.key(uint32(n))))
+	}
 	var due []uint32
-	for first := 0; first < t.rows; first += 1 << t.rowBits {
-		keys := t.keysOf(t.base[first>>t.rowBits])
-		for i, k := range keys[:min(len(keys), t.rows-first)] {
-			if n := uint32(first + i); (spread(k)^step)%sweepEvery == 0 && t.last(t.floats(t.at(n))) < to {
-				due = append(due, n)
-			}
+	for n := 0; ; n++ {
+		skipped := bytes.IndexByte(t.turns[n:], byte(step%sweepEvery))
+		if skipped < 0 {
+			break
 		}
+		n += skipped
+		due = append(due, uint32(n))
 	}
 	for rows := range slices.Chunk(due, ledRows) {
+		t.askWhole(rows)
+		rows = slices.DeleteFunc(rows, func(n uint32) bool { return t.last(t.floats(t.at(n))) >= to })
 		t.led = t.led[:0]
 		for _, n := range rows {
 			t.led = append(t.led, t.floats(t.at(n))...)

@@ -84,3 +84,21 @@ func TestWhatARowMissedIsMadeUpForOnce(t *testing.T) {
 		t.Error("a row reads as it was kept before its update")
 	}
 }
+
+func TestSweepFindsRowsThatHaveMoved(t *testing.T) {
+	tab, _ := lazyTable(t)
+	for step := uint64(1); step < 3*sweepEvery; step++ {
+		for k := range shard.Key(3) {
+			tab.Update(3*shard.Key(step)+k, []float32{1, 2, 3, 4}, optim.At(step))
+			tab.drop(shard.Key(random.Word(step, uint64(k)) % (3 * step)))
+		}
+		tab.Sweep(step, step)
+		for n := range uint32(tab.rows) {
+			k := *tab.key(n)
+			want := uint64(k)/3 == step || (spread(k)^step)%sweepEvery == 0
+			if got := tab.last(tab.floats(tab.at(n))) == step; got != want {
+				t.Fatalf("step %d: key %d is up to date: %v, want %v", step, k, got, want)
+			}
+		}
+	}
+}

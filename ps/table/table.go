@@ -80,6 +80,7 @@ type Table struct {
 	zeros   []float32
 	made    *made
 	led     []float32 // room for the rows that the writer leads
+	turns   []byte    // when Sweep reaches each row; it appends those of new rows
 }
 
 // New returns an empty table. Unset fields of the optimizers take their
