@@ -1,6 +1,7 @@
 package embedding
 
 import (
+	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -107,6 +108,12 @@ func (p *Plan) appendKeys(dst [][]shard.Key, s Samples) {
 // field, in one table. counts, by row, gets the number of those; it may be nil.
 func (p *Plan) ReadCommon(table int, s Samples, rows TableRows, counts []uint32) {
 	common := rows.Index[len(rows.Index)-len(p.Tables[table].Common):]
+	if len(common) == 1 { // the field of an occurrence does not matter
+		if n := redirect(rows.Index[:len(rows.Index)-1], rows.Values, p.Tables[table].Width, common[0]); counts != nil {
+			counts[common[0]] = n
+		}
+		return
+	}
 	if counts != nil {
 		for _, row := range common {
 			counts[row] = 0
@@ -116,6 +123,16 @@ func (p *Plan) ReadCommon(table int, s Samples, rows TableRows, counts []uint32)
 		rows.Index = rows.Index[t.readCommon(table, s.tracks[k], rows, common, counts):]
 	}
 	p.readCommon(table, s, rows, common, counts)
+}
+
+// redirect points the occurrences of absent rows to another row, and counts them. A branch would often be mispredicted.
+func redirect(index []int32, values []float32, width int, to int32) (n uint32) {
+	const infinity = 0x7f800000
+	for o, at := range index {
+		absent := (infinity - math.Float32bits(values[int(at)*width])&math.MaxInt32) >> 31
+		index[o], n = at^(at^to)&-int32(absent), n+absent
+	}
+	return n
 }
 
 // readCommon returns the number of occurrences.

@@ -13,7 +13,7 @@ type Indexed struct {
 // order. Rows of dst may be there several times.
 func AddRows(dst, src Indexed, width int) {
 	check("AddRows", len(dst.Index), len(src.Index))
-	if SIMD() && width > 0 && width%half == 0 && len(dst.Index) > 0 {
+	if SIMD() && width > 1 && (width%half == 0 || runtime.GOARCH == "amd64") && len(dst.Index) > 0 {
 		checkIndex(dst.Index, len(dst.Values), dst.Stride, width)
 		checkIndex(src.Index, len(src.Values), src.Stride, width)
 		addRowsVector(&dst.Values[0], dst.Stride, &dst.Index[0], &src.Values[0], src.Stride, &src.Index[0], len(dst.Index), width)
@@ -44,7 +44,7 @@ func AxpyRows(dst, src Indexed, width int, weights []float32) {
 			to := &dst.Values[int(dst.Index[i])*dst.Stride]
 			*to = Canonical(*to + float32(w*src.Values[int(src.Index[i])*src.Stride]))
 		}
-	case runtime.GOARCH == "amd64" && SIMD() && width > 0 && width%half == 0 && len(weights) > 0:
+	case runtime.GOARCH == "amd64" && SIMD() && width > 0 && len(weights) > 0:
 		checkIndex(dst.Index, len(dst.Values), dst.Stride, width)
 		checkIndex(src.Index, len(src.Values), src.Stride, width)
 		axpyRowsVector(&dst.Values[0], dst.Stride, &dst.Index[0], &src.Values[0], src.Stride, &src.Index[0], len(weights), width, &weights[0])

@@ -224,6 +224,16 @@ scattercheck:
 	VZEROUPPER
 	RET
 
+// These add the four, two or one elements at offset BX of the row in R12 to those in AX. AXPYPART multiplies them by X2.
+#define ADDX0(mov, bytes) \
+	mov    (AX)(BX*1), X1 \
+	VADDPS X1, X0, X0     \
+	CANONICAL(X0, X15, X1) \
+	mov    X0, (AX)(BX*1) \
+	ADDQ   $bytes, BX
+#define ADDPART(mov, bytes) mov (R12)(BX*1), X0; ADDX0(mov, bytes)
+#define AXPYPART(mov, bytes) mov (R12)(BX*1), X0; VMULPS X2, X0, X0; ADDX0(mov, bytes)
+
 // func addRowsVector(dst *float32, dstStride int, dstIndex *int32, src *float32, srcStride int, srcIndex *int32, n, width int)
 TEXT ·addRowsVector(SB), NOSPLIT, $0-64
 	MOVQ dst+0(FP), DI
@@ -257,12 +267,17 @@ addrowspart:
 addrowscheck:
 	CMPQ    BX, R13
 	JLT     addrowspart
-	CMPQ    BX, R8
-	JEQ     addrowsnext
-	VMOVUPS (AX)(BX*1), X0
-	VADDPS  (R12)(BX*1), X0, X0
-	CANONICAL(X0, X15, X1)
-	VMOVUPS X0, (AX)(BX*1)
+	TESTQ   $16, R8
+	JZ      addrowstwo
+	ADDPART(VMOVUPS, 16)
+addrowstwo:
+	TESTQ   $8, R8
+	JZ      addrowsone
+	ADDPART(VMOVSD, 8)
+addrowsone:
+	TESTQ   $4, R8
+	JZ      addrowsnext
+	ADDPART(VMOVSS, 4)
 addrowsnext:
 	ADDQ    $4, DX
 	ADDQ    $4, R11
@@ -645,12 +660,17 @@ axpyrowspart:
 axpyrowscheck:
 	CMPQ    BX, R13
 	JLT     axpyrowspart
-	CMPQ    BX, R8
-	JEQ     axpyrowsnext
-	VMULPS  (R12)(BX*1), X2, X0
-	VADDPS  (AX)(BX*1), X0, X0
-	CANONICAL(X0, X15, X1)
-	VMOVUPS X0, (AX)(BX*1)
+	TESTQ   $16, R8
+	JZ      axpyrowstwo
+	AXPYPART(VMOVUPS, 16)
+axpyrowstwo:
+	TESTQ   $8, R8
+	JZ      axpyrowsone
+	AXPYPART(VMOVSD, 8)
+axpyrowsone:
+	TESTQ   $4, R8
+	JZ      axpyrowsnext
+	AXPYPART(VMOVSS, 4)
 axpyrowsnext:
 	ADDQ    $4, DX
 	ADDQ    $4, R11

@@ -31,7 +31,7 @@ func sumBagsPair(x *float32, width int, rows *float32, stride int, index, offset
 //go:noescape
 func spreadBagsPair(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, columns int)
 
-// axpyRowsVector takes at least one row, whose width is a multiple of half.
+// axpyRowsVector takes at least one row.
 //
 //go:noescape
 func axpyRowsVector(dst *float32, dstStride int, dstIndex *int32, src *float32, srcStride int, srcIndex *int32, n, width int, weights *float32)

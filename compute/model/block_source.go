@@ -127,11 +127,19 @@ func (x *Input) inContext(port int) bool {
 
 // pick copies some spans out of rows of the width whole.
 func pick(out shape, whole int, spans []span) op {
+	var runs []span // neighbors are moved by one call
+	for _, s := range spans {
+		if last := len(runs) - 1; last >= 0 && runs[last].first+runs[last].n == s.first {
+			runs[last].n += s.n
+		} else {
+			runs = append(runs, s)
+		}
+	}
 	return op{shape: out, adds: true,
 		forward: func(c *call) []float32 {
 			y := c.result()[:0]
 			for x := c.x[0]; len(x) > 0; x = x[whole:] {
-				for _, s := range spans {
+				for _, s := range runs {
 					y = append(y, x[s.first:][:s.n]...)
 				}
 			}
@@ -143,7 +151,7 @@ func pick(out shape, whole int, spans []span) op {
 			}
 			dy := c.dy
 			for dx := c.dx[0]; len(dx) > 0; dx = dx[whole:] {
-				for _, s := range spans {
+				for _, s := range runs {
 					kernel.Add(dx[s.first:][:s.n], dy[:s.n])
 					dy = dy[s.n:]
 				}

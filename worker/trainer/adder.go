@@ -1,12 +1,15 @@
 package trainer
 
 import (
+	"math"
+	"math/bits"
 	"slices"
 	"sync"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/wire"
+	"github.com/fathom-train/fathom/shard"
 )
 
 // adder adds the gradients of neighbouring lanes that this worker computes, so that it
@@ -89,6 +92,7 @@ type added struct {
 	// rows are the gradients of all of them, in memory of their own; spare is that of
 	// the sum before.
 	rows, spare []client.RowGradients
+	places      []int32 // room for addRows
 }
 
 type addedLane struct {
@@ -110,7 +114,8 @@ func (s *slot) add(o *slot) {
 	mine, others := s.gradients(), o.gradients()
 	sum := slices.Grow(s.added.spare[:0], len(mine))[:len(mine)]
 	for i := range sum {
-		addRows(&sum[i], mine[i], others[i])
+		s.added.places = grow(s.added.places, len(mine[i].Keys)+len(others[i].Keys))
+		addRows(&sum[i], mine[i], others[i], s.added.places)
 	}
 	s.added.rows, s.added.spare = sum, s.added.rows
 	for i, d := range s.sent {
@@ -121,28 +126,43 @@ func (s *slot) add(o *slot) {
 	})
 }
 
-// addRows leaves in sum the rows of a and b, those of both added up.
-func addRows(sum *client.RowGradients, a, b client.RowGradients) {
-	width, most := a.Width, len(a.Keys)+len(b.Keys)
-	sum.Table, sum.Width = a.Table, width
-	sum.Keys, sum.Counts, sum.Values = grow(sum.Keys, most), grow(sum.Counts, most), grow(sum.Values, most*width)
-	n := 0
-	for i, j := 0, 0; i < len(a.Keys) || j < len(b.Keys); n++ {
-		row := sum.Values[n*width : (n+1)*width]
-		if j == len(b.Keys) || i < len(a.Keys) && a.Keys[i] <= b.Keys[j] {
-			sum.Keys[n], sum.Counts[n] = a.Keys[i], a.Counts[i]
-			copy(row, a.Values[i*width:])
-			if j < len(b.Keys) && a.Keys[i] == b.Keys[j] {
-				sum.Counts[n] += b.Counts[j]
-				kernel.Add(row, b.Values[j*width:(j+1)*width])
-				j++
-			}
-			i++
-			continue
-		}
-		sum.Keys[n], sum.Counts[n] = b.Keys[j], b.Counts[j]
-		copy(row, b.Values[j*width:])
-		j++
+// addRows leaves in sum the rows of a and b, those of both added up. places has room for the rows of both.
+func addRows(sum *client.RowGradients, a, b client.RowGradients, places []int32) {
+	ofA, ofB := places[:len(a.Keys)], places[len(a.Keys):]
+	n := merge(ofA, ofB, a.Keys, b.Keys)
+	keys, counts, values := grow(sum.Keys, n), grow(sum.Counts, n), grow(sum.Values, n*a.Width)
+	clear(counts)
+	for done := copy(values, negativeZero); done < len(values); {
+		done += copy(values[done:], values[:done])
 	}
-	sum.Keys, sum.Counts, sum.Values = sum.Keys[:n], sum.Counts[:n], sum.Values[:n*width]
+	add := func(g client.RowGradients, places []int32) {
+		for i, at := range places {
+			keys[at] = g.Keys[i]
+			counts[at] += g.Counts[i]
+		}
+		kernel.ScatterRows(values, g.Width, g.Values, g.Width, places)
+	}
+	add(a, ofA)
+	add(b, ofB)
+	sum.Table, sum.Width, sum.Keys, sum.Counts, sum.Values = a.Table, a.Width, keys, counts, values
+}
+
+// negativeZero, unlike 0, leaves every number as it is when it is added.
+var negativeZero = []float32{math.Float32frombits(1 << 31)}
+
+// merge finds the places of two ascending lists in their union, and returns its length. It has no branch on the keys.
+func merge(ofA, ofB []int32, a, b []shard.Key) (n int) {
+	i, j := 0, 0
+	for ; i < len(a) && j < len(b); n++ {
+		ofA[i], ofB[j] = int32(n), int32(n)
+		_, less := bits.Sub64(uint64(a[i]), uint64(b[j]), 0)
+		_, greater := bits.Sub64(uint64(b[j]), uint64(a[i]), 0)
+		i, j = i+1-int(greater), j+1-int(less)
+	}
+	for _, rest := range [][]int32{ofA[i:], ofB[j:]} {
+		for k := range rest {
+			rest[k], n = int32(n), n+1
+		}
+	}
+	return n
 }

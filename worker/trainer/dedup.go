@@ -16,11 +16,11 @@ type dedup struct {
 	Counts []uint32    // occurrences, by place in Keys
 	Index  []int32     // place in Keys, by occurrence
 
-	slots  []int32 // open addressing: 1 + place in first, 0 = free
-	first  []entry // unique keys in order of first occurrence
-	sorted []entry // the same, ascending
-	starts []int32 // of the sort's buckets
-	place  []int32 // place in Keys, by place in first
+	slots  []int32     // open addressing: place in first, 0 = free
+	first  []shard.Key // unique keys in order of first occurrence, from 1
+	sorted []entry     // the same, ascending
+	starts []int32     // of the sort's buckets
+	place  []int32     // place in Keys, by place in first
 }
 
 // entry is a key and its place in dedup.first.
@@ -32,9 +32,9 @@ type entry struct {
 // Build finds the different keys among keys.
 func (d *dedup) Build(keys []shard.Key) {
 	d.collect(keys)
-	n := len(d.first)
+	n := len(d.first) - 1
 	d.sort()
-	d.Keys, d.Counts, d.place = grow(d.Keys, n), grow(d.Counts, n), grow(d.place, n)
+	d.Keys, d.Counts, d.place = grow(d.Keys, n), grow(d.Counts, n), grow(d.place, 1+n)
 	for at, e := range d.sorted {
 		d.Keys[at] = e.key
 		d.place[e.at] = int32(at)
@@ -53,42 +53,45 @@ const minSlots = 1 << 10
 
 // collect numbers the different keys in order of first occurrence. The table
 // keeps the size the last batch needed, so that it stays in the cache: most
-// keys of a batch are repeated.
+// keys of a batch are repeated. It is at most half full, and mostly below a quarter.
 func (d *dedup) collect(keys []shard.Key) {
 	if d.slots == nil {
 		d.slots = make([]int32, minSlots)
-	} else if len(d.first)*8 < len(d.slots) && len(d.slots) > minSlots {
+	} else if len(d.first)*16 < len(d.slots) && len(d.slots) > minSlots {
 		d.slots = d.slots[:len(d.slots)/2]
 	}
 	clear(d.slots)
-	d.first = d.first[:0]
+	d.first = append(d.first[:0], 0)
 	d.Index = grow(d.Index, len(keys))
-	slots, first := d.slots, d.first
-	mask := uint64(len(slots) - 1)
+	for index := d.Index; len(keys) > 0; {
+		if 4*len(d.first) > len(d.slots) {
+			d.enlarge()
+		}
+		n := min(len(keys), minSlots/4)
+		d.first = slices.Grow(d.first, n)
+		d.first = d.first[:number(index[:n], keys[:n], d.slots, d.first[:cap(d.first)], int32(len(d.first)))]
+		keys, index = keys[n:], index[n:]
+	}
+}
+
+// number is collect for keys that the table has room for, and returns the next number. No processor foresees which keys
+// are new, so the loop does the same for all, and branches only on a collision.
+func number(index []int32, keys []shard.Key, slots []int32, first []shard.Key, next int32) int32 {
+	index = index[:len(keys)]
 	for o, k := range keys {
-		at := slotOf(k) & mask
-		for {
-			i := slots[at]
-			if i == 0 {
-				first = append(first, entry{k, int32(len(first))})
-				i = int32(len(first))
-				slots[at] = i
-				if 2*len(first) > len(slots) {
-					d.first = first
-					slots = d.enlarge()
-					mask = uint64(len(slots) - 1)
-				}
-				d.Index[o] = i - 1
+		for at := slotOf(k); ; at++ {
+			slot := &slots[at&uint64(len(slots)-1)]
+			i := *slot
+			free := (i - 1) >> 31
+			if (first[i]^k)&^shard.Key(free) == 0 {
+				i |= next & free
+				*slot, index[o], first[next] = i, i, k
+				next -= free
 				break
 			}
-			if first[i-1].key == k {
-				d.Index[o] = i - 1
-				break
-			}
-			at = (at + 1) & mask
 		}
 	}
-	d.first = first
+	return next
 }
 
 // slotOf spreads the keys. They are hashes already, but those of one shard
@@ -96,7 +99,7 @@ func (d *dedup) collect(keys []shard.Key) {
 func slotOf(k shard.Key) uint64 { return (uint64(k) * 0x9e3779b97f4a7c15) >> 32 }
 
 // enlarge doubles the table and enters the keys again.
-func (d *dedup) enlarge() []int32 {
+func (d *dedup) enlarge() {
 	n := 2 * len(d.slots)
 	if cap(d.slots) < n {
 		d.slots = make([]int32, n)
@@ -104,59 +107,40 @@ func (d *dedup) enlarge() []int32 {
 	d.slots = d.slots[:n]
 	clear(d.slots)
 	mask := uint64(n - 1)
-	for i, e := range d.first {
-		at := slotOf(e.key) & mask
+	for i, k := range d.first[1:] {
+		at := slotOf(k) & mask
 		for d.slots[at] != 0 {
 			at = (at + 1) & mask
 		}
 		d.slots[at] = int32(i + 1)
 	}
-	return d.slots
 }
 
-// sort sets d.sorted to d.first in ascending order: one distribution by the
-// leading bits, which gives keys that are hashes buckets of about one, and then
-// each bucket by itself.
+// sort sets d.sorted to d.first in ascending order. A distribution by the leading bits leaves
+// few keys out of order if they are hashes, and an insertion sort moves these.
 func (d *dedup) sort() {
-	n := len(d.first)
-	d.sorted = grow(d.sorted, n)
-	if n == 0 {
+	keys := d.first[1:]
+	if d.sorted = grow(d.sorted, len(keys)); len(keys) == 0 {
 		return
 	}
-	low, high := d.first[0].key, d.first[0].key
-	for _, e := range d.first {
-		low, high = min(low, e.key), max(high, e.key)
+	low, width := slices.Min(keys), bits.Len(uint(len(keys)*3/2))
+	shift := max(0, bits.Len64(uint64(slices.Max(keys)-low))-width) & 63
+	d.starts = grow(d.starts, 1<<width)
+	starts, s := d.starts, d.sorted
+	clear(starts)
+	for _, k := range keys {
+		starts[(k-low)>>shift]++
 	}
-	width := bits.Len(uint(n))
-	shift := max(0, bits.Len64(uint64(high-low))-width)
-	d.starts = grow(d.starts, 1<<width+1)
-	clear(d.starts)
-	starts := d.starts[1:]
-	for _, e := range d.first {
-		starts[(e.key-low)>>shift]++
-	}
-	total := int32(0)
+	var total, largest int32
 	for b, c := range starts {
-		starts[b] = total
-		total += c
+		starts[b], total, largest = total, total+c, max(largest, c)
 	}
-	for _, e := range d.first {
-		b := (e.key - low) >> shift
-		d.sorted[starts[b]] = e
-		starts[b]++
+	for i, k := range keys {
+		at := &starts[(k-low)>>shift]
+		s[*at] = entry{k, int32(i + 1)}
+		*at++
 	}
-	// starts[b] is now where bucket b ends, so d.starts[b] where it begins.
-	d.starts[0] = 0
-	for b, end := range starts {
-		if begin := d.starts[b]; end-begin > 1 {
-			sortBucket(d.sorted[begin:end])
-		}
-	}
-}
-
-// sortBucket sorts a bucket, which is small unless the keys are no hashes.
-func sortBucket(s []entry) {
-	if len(s) > 24 {
+	if largest > 64 { // the keys are no hashes
 		slices.SortFunc(s, func(a, b entry) int { return cmp.Compare(a.key, b.key) })
 		return
 	}
