@@ -27,9 +27,9 @@ next:
 	VPXOR Y5, Y5, Y5         // the greatest magnitude in each row, shifted left by one
 	XORL  BX, BX
 
-direction:
-	VMOVUPS (SI)(BX*4), Y0
-	VMULPS  Y0, Y15, Y1
+	// Short loops let the processor overlap more square roots and divisions than one long loop would.
+moments:
+	VMULPS  (SI)(BX*4), Y15, Y1
 	VXORPS  Y2, Y2, Y2
 	VADDPS  Y1, Y2, Y2       // the gradient, which is never -0
 	VMULPS  (R8)(BX*4), Y7, Y3
@@ -41,12 +41,18 @@ direction:
 	VMULPS  (R9)(BX*4), Y9, Y1
 	VADDPS  Y4, Y1, Y1
 	VMOVUPS Y1, (R9)(BX*4)
-	VMULPS  Y12, Y1, Y1
+	ADDQ    $8, BX
+	CMPQ    BX, R10
+	JNE     moments
+	XORL    BX, BX
+
+direction:
+	VMULPS  (R9)(BX*4), Y12, Y1
 	VSQRTPS Y1, Y1
 	VADDPS  Y13, Y1, Y1
-	VMULPS  Y11, Y3, Y3
+	VMULPS  (R8)(BX*4), Y11, Y3
 	VDIVPS  Y1, Y3, Y3
-	VMULPS  Y0, Y14, Y1
+	VMULPS  (SI)(BX*4), Y14, Y1
 	VADDPS  Y1, Y3, Y3
 	VMOVUPS Y3, (DI)(BX*4)
 	VPADDD  Y3, Y3, Y3

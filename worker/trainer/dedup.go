@@ -53,7 +53,7 @@ const minSlots = 1 << 10
 
 // collect numbers the different keys in order of first occurrence. The table
 // keeps the size the last batch needed, so that it stays in the cache: most
-// keys of a batch are repeated. It is at most half full, and mostly below a quarter.
+// keys of a batch are repeated. It grows when it is a quarter full.
 func (d *dedup) collect(keys []shard.Key) {
 	if d.slots == nil {
 		d.slots = make([]int32, minSlots)
