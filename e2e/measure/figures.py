@@ -195,12 +195,15 @@ def onnxruntime(sh: Shell) -> Iterator[Result]:
 
 
 def criteo(sh: Shell, records: int) -> None:
-    """Write Criteo-shaped files, and a job for one pass over them that has no other settings."""
+    """Write Criteo-shaped files, and jobs for one pass over them: without other settings, and with those of the peers."""
     sh(f"fathom data synth . --train-rows {records} --valid-rows 100000 --test-rows 100000 --vocabulary 10000000")
     head = "apiVersion: fathom.dev/v1alpha1\nkind: TrainingJob\nmetadata: {name: clicks}\nspec:\n  train: {epochs: 1}\n  data:\n"
     job = head + textwrap.indent((sh.work / "data.yaml").read_text(), "    ")
     (sh.work / "validated.yaml").write_text(job)
-    (sh.work / "job.yaml").write_text(job.replace("valid: [valid.csv]", "").replace("test: [test.csv]", ""))
+    job = job.replace("valid: [valid.csv]", "").replace("test: [test.csv]", "")
+    (sh.work / "job.yaml").write_text(job)
+    for name, settings in ("like-pytorch", race.LIKE_PYTORCH), ("like-vw", race.LIKE_VW):
+        (sh.work / f"{name}.yaml").write_text(job.replace("\n  train: {epochs: 1}", settings))
 
 
 def timed(sh: Shell, command: str) -> tuple[float, float]:
@@ -227,14 +230,19 @@ def seconds_to(target: float, curve: list[tuple[float, float]]) -> float | str:
 
 
 def headline(sh: Shell) -> Iterator[Result]:
-    def fathom(train: Path, test: Path) -> race.Run:
+    def defaults(train: Path, test: Path) -> race.Run:
         return timed(sh, "fathom run job.yaml")[0], predicted(sh), ""
+
+    def matched(train: Path, test: Path) -> race.Run:
+        steps = train.read_bytes().count(b"\n") // 1024 + 1
+        return timed(sh, f"fathom run like-pytorch.yaml --set spec.train.optimizer.decay_steps={steps}")[0], predicted(sh), ""
 
     criteo(sh, 1_000_000)
     train, test = sh.work / "train.csv", sh.work / "test.csv"
     whole, labels = train.rename(sh.work / "whole.csv"), pd.read_csv(test)["label"]
     for name, program, command in (
-        ("fathom", fathom, "fathom run job.yaml"),
+        ("fathom, defaults", defaults, "fathom run job.yaml"),
+        ("fathom, PyTorch's settings", matched, "fathom run like-pytorch.yaml"),
         ("PyTorch", race.pytorch, "race.pytorch"),
         ("LightGBM", race.lightgbm, "race.lightgbm"),
         ("Vowpal Wabbit", race.vowpalwabbit, f"vw {race.VW_TRAINING}"),
@@ -254,13 +262,18 @@ def text(sh: Shell) -> Iterator[Result]:
     criteo(sh, 1_000_000)
     train, test = sh.work / "train.csv", sh.work / "test.csv"
     labels, (_, scores, version) = pd.read_csv(test)["label"], race.vowpalwabbit(train, test)
-    for name, flags in ("defaults", ""), ("large batches", " --set spec.train.batch_size=16384"):
-        command = "fathom run job.yaml --set spec.model.name=lr" + flags
-        pairs = [(timed(sh, command)[1], race.vw(train, *race.VW_TRAINING.split())[1]) for _ in range(PAIRS)]
-        ratios, (ours, theirs) = [b / a for a, b in pairs], map(median, zip(*pairs, strict=True))
-        times = {"fathom, s": ours, f"VW {version}, s": theirs, "ratio": median(ratios), "lowest": min(ratios), "highest": max(ratios)}
-        aucs = {"AUC": float(roc_auc_score(labels, predicted(sh))), "AUC of VW": float(roc_auc_score(labels, scores))}
-        yield {"settings": name, **times, **aucs, "command": command}
+    commands = {"defaults": "fathom run job.yaml --set spec.model.name=lr", "like VW's": "fathom run like-vw.yaml"}
+    rounds: list[dict[str, float]] = []
+    aucs = {}
+    for _ in range(PAIRS):
+        rounds.append({"VW": race.vw(train, *race.VW_TRAINING.split())[1]})
+        for name, command in commands.items():
+            rounds[-1][name] = timed(sh, command)[1]
+            if name not in aucs:
+                aucs[name] = {"AUC": float(roc_auc_score(labels, predicted(sh))), "AUC of VW": float(roc_auc_score(labels, scores))}
+    for name, command in commands.items():
+        ours, theirs = ([1_000_000 / seconds[of] for seconds in rounds] for of in (name, "VW"))
+        yield {"settings": name, **compared(ours, theirs, f"VW {version}"), **aucs[name], "command": command}
 
 
 def processes(sh: Shell) -> Iterator[Result]:

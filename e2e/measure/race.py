@@ -25,6 +25,29 @@ TORCH_ENV = os.environ | {
     "MALLOC_TOP_PAD_": str(256 << 20),
 }
 
+# The settings of a job that come closest to those of a peer. In version 1 of the defaults, a learning rate turns the others off.
+LIKE_PYTORCH = """
+  defaults: 1
+  model: {hidden: [128, 64]}
+  embedding: {min_count: 10}
+  gate: {enabled: false}
+  train:
+    epochs: 1
+    batch_size: 1024
+    lanes: 1
+    pipeline_depth: 0
+    optimizer: {name: adam, learning_rate: 0.01, schedule: linear, decay_steps: 977}"""
+LIKE_VW = """
+  defaults: 1
+  model: {name: lr}
+  gate: {enabled: false}
+  train:
+    epochs: 1
+    batch_size: 16384
+    lanes: 2
+    pipeline_depth: 0
+    optimizer: {name: adagrad, learning_rate: 0.1, epsilon: 0.0001}"""
+
 # The CPU seconds, the predictions, and the version of the program.
 Run = tuple[float, np.ndarray, str]
 
