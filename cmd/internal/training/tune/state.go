@@ -78,6 +78,8 @@ type State struct {
 func New(j *job.Job, file string, text []byte, sets, pins []string) (*State, error) {
 	d := j.Spec.Data
 	switch {
+	case d.Events != nil:
+		return nil, errors.New("a job with an event log cannot be tuned, because trials would compare the towers and not the blend: compare runs with --set instead")
 	case j.Spec.Search != nil:
 		return nil, errors.New("a job with spec.search cannot be tuned: tune it with --set spec.search=null, and add the search to the best job")
 	case j.Spec.Budget.Serves():
