@@ -120,6 +120,10 @@ func (a *app) trainFor(ctx context.Context, j *job.Job, dir string, f *chaosFlag
 	if err != nil {
 		return nil, nil, err
 	}
+	if j.Spec.Checkpoint.Dir == "" && j.Spec.Defaults >= 2 { // those defaults keep the best epoch in a checkpoint
+		j = new(*j)
+		j.Spec.Checkpoint.Dir = filepath.Join(dir, train.CheckpointsDir)
+	}
 	p := progress.New(io.Discard, f.run.output == outputJSON, a.now)
 	training := train.Session{Progress: p}
 	o := train.Options{LogLevel: f.run.log.String(), Insecure: f.run.insecure, RestartsMax: 20 + 10*f.Faults}
