@@ -208,6 +208,12 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 	lamb := func(value float32) func(resolver) any {
 		return func(r resolver) any { return only(of(&r.Train).Name == optim.LAMB, value) }
 	}
+	// With enough steps, the embeddings gain from the caution of the usual beta2 and epsilon.
+	hurries, fewSteps := resolver.large, ""
+	if path == rowOptimizer {
+		hurries = func(r resolver) bool { return r.large() && r.job.Steps(r.Records) < largeSteps }
+		fewSteps = " of under 1,500 steps"
+	}
 	return []defaultRule{
 		{path + ".trust_floor", "1 for LAMB.", "Weights near zero must be able to move.", lamb(1)},
 		{path + ".trust_max", "0.1 for LAMB.", "Large weights must not take large steps.", lamb(0.1)},
@@ -231,10 +237,10 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 			}},
 		{path + ".warmup_steps", "64 in a large job, but at most a quarter of the steps.", "A high learning rate is safe only once the moments are estimated.",
 			func(r resolver) any { return only(r.large(), min(startSteps, r.job.Steps(r.Records)/4)) }},
-		{path + ".beta2", "0.9 in a large job, and otherwise 0.999.", "A long memory steadies small batches, but slows down a growing one, whose gradients shrink.",
-			func(r resolver) any { return only(r.large(), 0.9) }},
-		{path + ".epsilon", "1e-8 in a large job, and otherwise as in version 1.", "It must stay below the gradient of a value that occurs once in a batch.",
-			func(r resolver) any { return only(r.large(), 1e-8) }},
+		{path + ".beta2", "0.9 in a large job" + fewSteps + ", and otherwise 0.999.", "A long memory steadies small batches, but slows down a growing one, whose gradients shrink.",
+			func(r resolver) any { return only(hurries(r), 0.9) }},
+		{path + ".epsilon", "1e-8 in a large job" + fewSteps + ", and otherwise as in version 1.", "It must stay below the gradient of a value that occurs once in a batch.",
+			func(r resolver) any { return only(hurries(r), 1e-8) }},
 		{path + autoLookAhead, "`pipeline_depth` + 1 for LAMB and Adam, at most 4.", "Stale gradients and momentum together make the weights oscillate.",
 			func(r resolver) any { return only(r.tunes(of(&r.Train)), r.job.lookAhead()) }},
 		{path + ".schedule", "`linear` for LAMB and Adam, except over several files in time order.", "The last steps must be small, but the newest file must still count.",
