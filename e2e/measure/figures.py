@@ -238,7 +238,7 @@ def headline(sh: Shell) -> Iterator[Result]:
         return timed(sh, f"fathom run like-pytorch.yaml --set spec.train.optimizer.decay_steps={steps}")[0], predicted(sh), ""
 
     criteo(sh, 1_000_000)
-    train, test = sh.work / "train.csv", sh.work / "test.csv"
+    train, test, target = sh.work / "train.csv", sh.work / "test.csv", 0.80
     whole, labels = train.rename(sh.work / "whole.csv"), pd.read_csv(test)["label"]
     for name, program, command in (
         ("fathom, defaults", defaults, "fathom run job.yaml"),
@@ -247,14 +247,16 @@ def headline(sh: Shell) -> Iterator[Result]:
         ("LightGBM", race.lightgbm, "race.lightgbm"),
         ("Vowpal Wabbit", race.vowpalwabbit, f"vw {race.VW_TRAINING}"),
     ):
-        curve = []
-        for records in 100_000, 300_000, 1_000_000:
+        curve: list[tuple[float, float]] = []
+        for records in 1_000_000, 300_000, 100_000:
             with whole.open("rb") as lines:
                 train.write_bytes(b"".join(islice(lines, 1 + records)))
             train.with_suffix(".vw").unlink(missing_ok=True)
             seconds, scores, version = program(train, test)
-            curve.append((float(roc_auc_score(labels, scores)), seconds))
-        times, (best, seconds) = {f"CPU s to {auc:.2f}": seconds_to(auc, curve) for auc in (0.78, 0.80)}, max(curve)
+            curve.insert(0, (float(roc_auc_score(labels, scores)), seconds))
+            if curve[0][0] < target or program is defaults:  # which take as long for 300,000 records
+                break
+        times, (best, seconds) = {f"CPU s to {target:.2f}": seconds_to(target, curve)}, max(curve)
         yield {"program": f"{name} {version}".strip(), **times, "best AUC": best, "CPU s to the best": seconds, "command": command}
 
 
