@@ -11,8 +11,6 @@ import time
 from pathlib import Path
 
 import numpy as np
-import pyarrow as pa
-import pyarrow.csv
 
 EVENTS_PER_USER, TASTES, CHUNK, YEAR = 25, 100, 100_000, 365 * 86400
 
@@ -20,12 +18,13 @@ EVENTS_PER_USER, TASTES, CHUNK, YEAR = 25, 100, 100_000, 365 * 86400
 def generate(file: Path, events: int, items: int) -> None:
     """Write a log in which each user chooses from one group of items, whose popularity has a long tail."""
     random = np.random.default_rng(1)
-    schema = pa.schema(dict.fromkeys(["user", "item", "time"], pa.int64()))
-    with pyarrow.csv.CSVWriter(str(file), schema) as to:
+    with file.open("w") as to:
+        to.write("user,item,time\n")
         for _ in range(events // CHUNK):
             user = random.integers(events // EVENTS_PER_USER, size=CHUNK)
             item = (random.random(CHUNK) ** 2 * (items // TASTES)).astype(int) * TASTES + user % TASTES
-            to.write_table(pa.table([user, item, 1_700_000_000 + random.integers(YEAR, size=CHUNK)], schema=schema))
+            at = 1_700_000_000 + random.integers(YEAR, size=CHUNK)
+            to.writelines(map("{},{},{}\n".format, user.tolist(), item.tolist(), at.tolist()))
 
 
 def train(fathom: str, folder: Path, flags: list[str]) -> dict[str, float]:

@@ -106,7 +106,8 @@ def test_numpy_finds_the_same_items_and_metrics(fathom, train, data):
     scores, counts = users.to_numpy()[:, 1:] @ items.to_numpy()[:, 1:].T, pd.read_parquet(data / "train.parquet").query("label == 1")["item"].value_counts()
     seen = np.array([np.isin(ids, history[-30:]) for history in records.hist_item])
     found = table(fathom, "recommend", "--model", model, "--catalog", data / "items.parquet", "--data", data / "test.jsonl")
-    np.testing.assert_array_equal(found.recommended, ids[np.argsort(np.where(seen, 9, -scores))[:, :10]].ravel())
+    had = np.array([np.isin(ids, history) for history in records.hist_item])  # the metrics below see only max_values of them
+    np.testing.assert_array_equal(found.recommended, ids[np.argsort(np.where(had, 9, -scores))[:, :10]].ravel())
     for prefix, by in ("", scores), ("popularity_", counts[ids].to_numpy()):
         open_scores = np.where(seen, -9, by)
         ranks = (open_scores >= open_scores[ids == records[["item"]].to_numpy()][:, None]).sum(1)
