@@ -113,7 +113,7 @@ func TestTheCostModelPredictsSlowNetworks(t *testing.T) {
 		{8, 4, 1, 512, 128, 1},
 		{8, 4, 3, 512, 128, 1},
 		{8, 4, 3, 512, 128, 0},
-		{8, 4, 3, 4096, 32, 1}, // mostly rows
+		{8, 4, 3, 4096, 32, 1},  // mostly rows
 		{16, 8, 3, 512, 128, 1}, // shaping so many links needs idle cores
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
