@@ -113,7 +113,7 @@ def batches(sh: Shell) -> Iterator[Result]:
         r = json.loads(sh(f"{command} --no-export --workdir '{name}' -o json"))
         seen = [min(records, batch * ceil(ceil(records / batch) * (i + 1) / validations)) for i in range(validations)]
         curve = [(at["step"], n, round(at["valid"]["auc"], 5)) for at, n in zip(r["epochs"], seen, strict=True)]
-        target = target or round(curve[-1][2] - 0.003, 3)
+        target = target or round(curve[-1][2] - 0.005, 3)
         reached = next((at for at in curve if at[2] >= target), ("never", "never"))
         needs = {f"steps to {target}": reached[0], f"records to {target}": reached[1]}
         row = {"batch": name, "size": batch, "steps": curve[-1][0], "test AUC": r["metrics"]["test"]["auc"]}
