@@ -1,4 +1,4 @@
-"""One pass of a DeepFM of fathom's default size over train.npy, in PyTorch. It prints its CPU seconds, and scores test.npy. race.py runs it."""
+"""One pass of a DeepFM of fathom's default size over train.npy, in PyTorch. It prints its CPU seconds, and scores test.npy."""
 
 import time
 from typing import Any

@@ -1,4 +1,4 @@
-"""The peers on the Criteo-shaped files of fathom data synth. Each trains on a file, and returns its CPU seconds and its predictions for another."""
+"""The peers on the files of fathom data synth. Each trains on a file, and returns its CPU seconds and its predictions for another."""
 
 import os
 import subprocess
