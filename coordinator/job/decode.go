@@ -93,6 +93,12 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 		d.decodeStruct(n, v, path)
 	case reflect.Slice:
 		d.decodeSlice(n, v, path)
+	case reflect.Map:
+		if n.Kind != yaml.MappingNode {
+			d.fault(n, path, "expected a mapping, found %s", describe(n))
+		} else if err := n.Decode(v.Addr().Interface()); err != nil {
+			d.fault(n, path, "expected a mapping of %s: %s", plural(v.Type().Elem()), text.Line(strings.Join(strings.Fields(err.Error()), " ")))
+		}
 	default:
 		d.decodeScalar(n, v, path)
 	}
@@ -126,7 +132,7 @@ func (d *decoder) decodeStruct(n *yaml.Node, v reflect.Value, path string) {
 			d.fault(key, path, "merge keys (<<) are not accepted: write the values out")
 			continue
 		case !known:
-			d.fault(key, join(path, clip(name)), "unknown field; %s", hintUnknown(name, v.Type()))
+			d.fault(key, join(path, clip(name)), "unknown field; %s", hintUnknown(name, fileMembers(v.Type(), path)))
 			continue
 		}
 		d.given[here] = positionOf(key)
@@ -275,6 +281,8 @@ func plural(t reflect.Type) string {
 		return "whole numbers"
 	case reflect.Float64:
 		return "numbers"
+	case reflect.Interface:
+		return "values"
 	}
 	return "mappings"
 }

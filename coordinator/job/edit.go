@@ -19,6 +19,10 @@ func Edit(file string, text []byte, sets []string) ([]byte, error) {
 			return nil, fault("%v", err)
 		}
 	}
+	return writeTree(root)
+}
+
+func writeTree(root *yaml.Node) (_ []byte, err error) {
 	var edited bytes.Buffer
 	e := yaml.NewEncoder(&edited)
 	e.SetIndent(2)

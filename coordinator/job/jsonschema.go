@@ -58,7 +58,7 @@ func schemaOf(t reflect.Type, path string, defaults map[string]any) *schemaNode 
 	case reflect.Struct:
 		n.Additional = new(bool)
 		n.Properties = map[string]*schemaNode{}
-		for _, m := range members(t) {
+		for _, m := range fileMembers(t, path) {
 			here := join(path, m.name)
 			n.Properties[m.name] = schemaOf(m.typ, here, defaults)
 			if rules[here].required {
@@ -71,7 +71,7 @@ func schemaOf(t reflect.Type, path string, defaults map[string]any) *schemaNode 
 
 func schemaType(t reflect.Type) string {
 	switch t.Kind() {
-	case reflect.Struct:
+	case reflect.Struct, reflect.Map:
 		return "object"
 	case reflect.Slice:
 		return "array"

@@ -9,9 +9,9 @@ import (
 
 // hintUnknown says what the unknown field name of a struct may have been meant
 // to be: a sibling, or the same name elsewhere in the job.
-func hintUnknown(name string, t reflect.Type) string {
+func hintUnknown(name string, known []member) string {
 	var siblings []string
-	for _, m := range members(t) {
+	for _, m := range known {
 		siblings = append(siblings, m.name)
 	}
 	if near := text.Nearest(name, siblings); near != "" {

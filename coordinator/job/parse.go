@@ -44,7 +44,8 @@ func ParseGiven(file string, text []byte, sets []string) (*Job, Given, error) {
 	return parse(file, text, sets, false)
 }
 
-func parse(file string, text []byte, sets []string, stored bool) (*Job, Given, error) {
+// newDecoder returns a decoder for a text, and the text's tree as the sets have changed it.
+func newDecoder(file string, text []byte, sets []string) (*decoder, *yaml.Node, error) {
 	root, err := parseTree(file, text)
 	if err != nil {
 		return nil, nil, err
@@ -55,6 +56,15 @@ func parse(file string, text []byte, sets []string, stored bool) (*Job, Given, e
 			d.faults = append(d.faults, placedFault{position{set: i + 1}, "", err.Error()})
 		}
 	}
+	return d, root, nil
+}
+
+func parse(file string, text []byte, sets []string, stored bool) (*Job, Given, error) {
+	d, root, err := newDecoder(file, text, sets)
+	if err != nil {
+		return nil, nil, err
+	}
+	d.resource(root)
 	var j Job
 	d.decode(root, reflect.ValueOf(&j).Elem(), "")
 	if root.Kind != yaml.MappingNode {

@@ -16,9 +16,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+func walkFile(visit func(path string, t reflect.Type)) {
+	walkTypes(reflect.TypeFor[Job](), "", visit)
+	walkTypes(reflect.TypeFor[Resource](), "", visit)
+}
+
 func TestEveryFieldHasOneRule(t *testing.T) {
 	var paths []string
-	walkTypes(reflect.TypeFor[Job](), "", func(path string, typ reflect.Type) {
+	walkFile(func(path string, typ reflect.Type) {
 		paths = append(paths, path)
 		r, ok := rules[path]
 		if !ok || !strings.HasSuffix(r.doc, ".") {
@@ -123,8 +128,8 @@ func TestSchemaHasTheTypesOfTheFields(t *testing.T) {
 		t.Error("the schema is not the same every time")
 	}
 	want := map[string]string{}
-	walkTypes(reflect.TypeFor[Job](), "", func(path string, typ reflect.Type) {
-		kinds := map[reflect.Kind]string{reflect.Struct: "object", reflect.Slice: "array", reflect.String: "string",
+	walkFile(func(path string, typ reflect.Type) {
+		kinds := map[reflect.Kind]string{reflect.Struct: "object", reflect.Map: "object", reflect.Slice: "array", reflect.String: "string",
 			reflect.Bool: "boolean", reflect.Float32: "number", reflect.Float64: "number",
 			reflect.Int: "integer", reflect.Int64: "integer", reflect.Uint64: "integer"}
 		want[path] = kinds[typ.Kind()]
@@ -135,7 +140,7 @@ func TestSchemaHasTheTypesOfTheFields(t *testing.T) {
 		if path != "" {
 			got[path] = node["type"].(string)
 		}
-		if items, ok := node["items"].(map[string]any); ok && items["type"] == "object" {
+		if items, ok := node["items"].(map[string]any); ok && items["properties"] != nil {
 			walk(items, path+"[]")
 		}
 		properties, _ := node["properties"].(map[string]any)
@@ -270,7 +275,7 @@ func writeReference(b *strings.Builder, t reflect.Type, path string, written map
 	written[t] = path
 	var sections []string
 	fmt.Fprintf(b, "\n| Setting | Type | Default | Description |\n|---|---|---|---|\n")
-	for _, m := range members(t) {
+	for _, m := range fileMembers(t, path) {
 		here := join(path, m.name)
 		typ := m.typ
 		if typ.Kind() == reflect.Pointer {
@@ -285,7 +290,7 @@ func writeReference(b *strings.Builder, t reflect.Type, path string, written map
 	if len(sections) > 0 {
 		fmt.Fprintf(b, "\nIt also contains %s.\n", strings.Join(sections, ", "))
 	}
-	for _, m := range members(t) {
+	for _, m := range fileMembers(t, path) {
 		here, typ := join(path, m.name), m.typ
 		if typ.Kind() == reflect.Slice {
 			here += "[]"

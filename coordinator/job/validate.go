@@ -81,8 +81,8 @@ func (c *checker) fault(path, format string, args ...any) {
 }
 
 // ranges checks every value by its rule.
-func (c *checker) ranges(j *Job) {
-	walkValues(reflect.ValueOf(j).Elem(), "", func(path string, v reflect.Value) {
+func (c *checker) ranges(file any) {
+	walkValues(reflect.ValueOf(file).Elem(), "", func(path string, v reflect.Value) {
 		r := rules[pattern(path)]
 		if len(r.oneOf) > 0 && !slices.Contains(r.oneOf, v.String()) {
 			c.fault(path, "%s", notOneOf(v.String(), r.oneOf))
