@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/fathom-train/fathom/coordinator/client"
 )
 
 // namedMax bounds how many nodes of one build are named.
@@ -35,4 +37,17 @@ func (l *leader) mixed(now time.Time) string {
 		all = append(all, fmt.Sprintf("%s (%s)", build, strings.Join(names, ", ")))
 	}
 	return "servers and workers are of different versions of fathom, under which a job may stop or wait: " + strings.Join(all, ", ") + ". Upgrade between jobs"
+}
+
+// upgrading reports whether jobs pause for Config.OneVersion. The caller holds mu.
+func (l *leader) upgrading(now time.Time) bool {
+	if !l.oneVersion {
+		return false
+	}
+	for _, n := range l.nodes {
+		if n.alive(now) && n.report.GetBuild() != client.Build() {
+			return true
+		}
+	}
+	return false
 }

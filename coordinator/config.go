@@ -46,6 +46,8 @@ type Config struct {
 	// ReplaceAfter is how long a server may be gone before its replicas are made
 	// anew on others (default one minute).
 	ReplaceAfter time.Duration
+	// OneVersion pauses jobs while a server or a worker has another version of fathom than the coordinator.
+	OneVersion bool
 	// Surroundings let the coordinator follow files; nil: it cannot.
 	Surroundings Surroundings
 	// ChainedRows is the number of rows from which a follower's checkpoints are incremental (default 50,000).

@@ -250,7 +250,7 @@ func (c *cluster) node(role, name string, coordinators []string, report func(*pr
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			n.cpu += 0.25
-			r := &proto.NodeReport{Node: name, Role: role, Incarnation: n.incarnation, CpuSeconds: n.cpu, OrderRevision: n.order.GetRevision()}
+			r := &proto.NodeReport{Node: name, Role: role, Build: client.Build(), Incarnation: n.incarnation, CpuSeconds: n.cpu, OrderRevision: n.order.GetRevision()}
 			if role == rolePS {
 				r.Address = name + ":7000"
 			}

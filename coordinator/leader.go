@@ -47,6 +47,7 @@ type leader struct {
 	// replaceAfter is how long a server may be gone before others take over its
 	// replicas.
 	replaceAfter time.Duration
+	oneVersion   bool // see Config
 	// outage is the wait for storage outside of a job.
 	outage outage
 	// unfinished is the job that the coordinator was started with, if an outage had ended it before this leader began.
@@ -107,7 +108,7 @@ func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leade
 	if err := l.identify(ctx, s.store); err != nil {
 		return nil, err
 	}
-	l.replaceAfter, l.metricsAddress, l.draining = s.replaceAfter, s.metricsAddress, make(map[string]bool)
+	l.replaceAfter, l.oneVersion, l.metricsAddress, l.draining = s.replaceAfter, s.oneVersion, s.metricsAddress, make(map[string]bool)
 	l.publisher = s.publisher
 	drained, err := s.store.Range(ctx, l.keys.drained(""))
 	if err != nil {

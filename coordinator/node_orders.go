@@ -16,6 +16,9 @@ import (
 // what was agreed. Only they get lanes and blocks: opening takes long, and the
 // others need not wait for it.
 func (l *leader) eligible(r *run, now time.Time) []string {
+	if l.upgrading(now) {
+		return nil
+	}
 	var names []string
 	for _, n := range l.live(roleWorker, now) {
 		if l.ready(r, n) {

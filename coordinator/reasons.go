@@ -31,7 +31,9 @@ func (l *leader) reasons(r *run, told string, now time.Time) string {
 			}
 		}
 	}
-	if mixed := l.mixed(now); mixed != "" {
+	if l.upgrading(now) {
+		all = append(all, "paused until all pods have the same version of fathom")
+	} else if mixed := l.mixed(now); mixed != "" {
 		all = append(all, mixed)
 	}
 	if len(all) == 0 {

@@ -79,8 +79,9 @@ type Service struct {
 	// identity: see Config.
 	identity *identity.Source
 	owned    bool // the store is closed by Run
-	// replaceAfter: see Config.
+	// replaceAfter and oneVersion: see Config.
 	replaceAfter time.Duration
+	oneVersion   bool
 	// metricsAddress: see Config.
 	metricsAddress string
 	surroundings   Surroundings // see Config
@@ -111,7 +112,7 @@ func New(cfg Config) (*Service, error) {
 		return nil, fmt.Errorf("configure coordinator: %w", err)
 	}
 	cfg = cfg.withDefaults()
-	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, metricsAddress: cfg.MetricsAddress, surroundings: cfg.Surroundings, publisher: cfg.Publisher, chainedRows: cfg.ChainedRows}
+	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, oneVersion: cfg.OneVersion, metricsAddress: cfg.MetricsAddress, surroundings: cfg.Surroundings, publisher: cfg.Publisher, chainedRows: cfg.ChainedRows}
 	if cfg.Publish != "" {
 		j, err := job.FromJSON(cfg.Submit)
 		if err != nil {

@@ -20,6 +20,9 @@ import (
 // start does what is possible of placing, inspecting and forming, one write at
 // a time, and begins the first epoch when all is done.
 func (l *leader) start(r *run, now time.Time) *write {
+	if l.upgrading(now) {
+		return nil
+	}
 	if r.place == nil && !r.open() && !r.position.resumes {
 		return l.placeShards(r, now)
 	}
