@@ -136,12 +136,16 @@ var layers = map[string][]string{
 	"deploy/image":                     {},
 	"cmd/image":                        {"deploy/image"},
 	"deploy/manifest":                  {"proto/identity", "coordinator/job"},
-	"deploy/scale":                     {},
+	"deploy/scale":                     {"deploy/manifest"},
 	// launch brings the objects into a cluster and asks the job's coordinators there; launchtest is
 	// an API server for its tests.
 	"deploy/launch":            {"proto", "proto/text", "proto/identity", "deploy/certs", "deploy/manifest", "deploy/launch/launchtest", "coordinator/client", "coordinator/job"},
 	"deploy/launch/launchtest": {},
 	"deploy/local":             {"proto/identity", "deploy/plan", "deploy/certs"},
+
+	// operator decides when to do what launch does; manager runs it under controller-runtime.
+	"cmd/internal/platform/operator":         {"deploy/launch", "coordinator/client", "coordinator/job", "coordinator/report", "proto", "proto/text", "ps/bucket", "ps/checkpoint"},
+	"cmd/internal/platform/operator/manager": {"cmd/internal/platform/operator"},
 
 	// licenses are in the binary; collect writes them from the modules in Go's cache.
 	"cmd/internal/platform/licenses":         {},
@@ -225,7 +229,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/embedded": {"coordinator", "coordinator/store", "deploy/certs", "proto/identity"},
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
-	"cmd/cli": {"coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
+	"cmd/cli": {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
 		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/publish", "worker/analysis/gate", "cmd/internal/training/hashes",
 		"coordinator/report/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",
@@ -276,7 +280,7 @@ var owners = map[string][]string{
 	"github.com/spf13/cobra":                 {"cmd/cli"},
 	"github.com/mattn/go-isatty":             {"cmd/internal/reporting/progress"},
 	"github.com/prometheus/client_golang":    {"ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
-	"google.golang.org/grpc":                 {"cmd/internal/reporting/follow", "coordinator/internal/continuous", "proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process"},
+	"google.golang.org/grpc":                 {"cmd/internal/platform/operator", "cmd/internal/reporting/follow", "coordinator/internal/continuous", "proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process"},
 	"go.opentelemetry.io/otel":               {"ps/tracing"},
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"},                                                     // of its test
 	"github.com/go-json-experiment/json":     {"cmd/internal/inference/serve", "worker/dataset/internal/source"}, // until it is encoding/json/v2
@@ -286,9 +290,11 @@ var owners = map[string][]string{
 	"google.golang.org/protobuf":             {"coordinator/internal/continuous", "cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
 	"github.com/google/go-containerregistry": {"deploy/image"},
 	"sigs.k8s.io/yaml":                       {"deploy/manifest", "deploy/launch"},
-	"k8s.io/apimachinery":                    {"deploy/scale", "deploy/manifest", "deploy/launch", "deploy/launch/launchtest"},
-	"k8s.io/client-go":                       {"deploy/scale", "deploy/launch"},
-	"k8s.io/klog/v2":                         {"deploy/launch"}, // only to silence it
+	"k8s.io/apimachinery":                    {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "deploy/scale", "deploy/manifest", "deploy/launch", "deploy/launch/launchtest"},
+	"k8s.io/client-go":                       {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "deploy/scale", "deploy/launch"},
+	"k8s.io/klog/v2":                         {"cmd/internal/platform/operator/manager", "deploy/launch"}, // only to direct or silence it
+	"sigs.k8s.io/controller-runtime":         {"cmd/internal/platform/operator/manager"},
+	"github.com/go-logr/logr":                {"cmd/internal/platform/operator/manager"},
 	"k8s.io/streaming":                       {"deploy/launch/launchtest"},
 	"github.com/aymanbagabas/go-udiff":       {"deploy/launch"},
 	"github.com/zeebo/xxh3":                  {"worker/dataset/internal/block", "ps/table", "ps/fsm", "worker/dataset", "worker/dataset/internal/place"},

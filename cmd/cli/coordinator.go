@@ -18,6 +18,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/publish"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/deploy/manifest"
 	"github.com/fathom-train/fathom/deploy/scale"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -56,7 +57,7 @@ func (a *app) newCoordinator() *cobra.Command {
 				}
 				if submit != "" {
 					cfg.Publish = models.publish
-					j, err := a.loadJob(submit, sets)
+					j, err := a.loadSubmitted(submit, sets)
 					if err != nil {
 						return nil, nil, err
 					}
@@ -72,6 +73,8 @@ func (a *app) newCoordinator() *cobra.Command {
 				if err := secureStore(&cfg, etcdDir); err != nil {
 					return nil, nil, err
 				}
+				launched, repeatable := manifest.JobOfWorkers(workers)
+				cfg.OneVersion = repeatable // nobody else stops the workers for an upgrade
 				var kube *scale.Kubernetes
 				if workers != "" {
 					var err error
@@ -94,9 +97,12 @@ func (a *app) newCoordinator() *cobra.Command {
 				c := coordinatorProcess{Service: s, etcd: etcd}
 				if kube != nil {
 					acted := func(action, job, target, detail string) { p.Identity.Acted(action, job, target, detail, nil) }
-					tender := launch.Tender{Job: strings.TrimSuffix(workers, "-worker"), Log: p.Log, Zones: s.SetZones, Dispensable: s.Dispensable, Acted: acted,
+					tender := launch.Tender{Job: launched, Log: p.Log, Zones: s.SetZones, Dispensable: s.Dispensable, Acted: acted,
 						Leads: func() bool { _, leads := s.Demand(); return leads }}
 					c.besides = append(c.besides, scale.New(kube, demandOf(s), p.Log, acted).Run, tender.Tend)
+					if repeatable {
+						c.besides = append(c.besides, func(ctx context.Context) { kube.Retire(ctx, p.Log, acted) })
+					}
 				}
 				if page {
 					c.besides = append(c.besides, a.watcher(p, cmp.Or(cfg.Advertise, s.Addr())))

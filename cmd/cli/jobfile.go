@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -27,17 +29,41 @@ func (a *app) loadJob(path string, sets []string) (*job.Job, error) {
 
 // loadGiven is loadJob, and reports what the file and the sets give.
 func (a *app) loadGiven(path string, sets []string) (*job.Job, job.Given, error) {
-	text, err := a.readJob(path)
+	text, err := a.jobText(path)
 	if err != nil {
-		return nil, nil, fault.Input(fmt.Errorf("read job: %w", err))
+		return nil, nil, err
 	}
 	return resolveJob(path, text, sets)
 }
 
-// loadForCluster is loadJob for a job that is sent to a cluster. It tells what the job loses by the defaults of version 1.
+// loadSubmitted is loadJob for a coordinator, whose file on Kubernetes is a resolved job. That omits settings that are zero or
+// false, which would get their defaults if it were resolved again.
+func (a *app) loadSubmitted(path string, sets []string) (*job.Job, error) {
+	text, err := a.jobText(path)
+	if err != nil {
+		return nil, err
+	}
+	var compact bytes.Buffer
+	if j, err := job.FromJSON(text); err == nil && len(sets) == 0 && json.Compact(&compact, text) == nil && bytes.Equal(compact.Bytes(), j.JSON()) {
+		return j, nil
+	}
+	j, _, err := resolveJob(path, text, sets)
+	return j, err
+}
+
+// jobText reads a job file without resolving it.
+func (a *app) jobText(path string) ([]byte, error) {
+	text, err := a.readJob(path)
+	if err != nil {
+		return nil, fault.Input(fmt.Errorf("read job: %w", err))
+	}
+	return text, nil
+}
+
+// resolveForCluster is resolveJob for a job that is sent to a cluster. It tells what the job loses by the defaults of version 1.
 // placed says that the cluster will give it a place for checkpoints.
-func (a *app) loadForCluster(path string, sets []string, placed bool) (*job.Job, error) {
-	j, given, err := a.loadGiven(path, sets)
+func (a *app) resolveForCluster(path string, text []byte, sets []string, placed bool) (*job.Job, error) {
+	j, given, err := resolveJob(path, text, sets)
 	if err != nil {
 		return nil, err
 	}

@@ -53,10 +53,10 @@ func (a *app) newLaunch() *cobra.Command {
 		Long: `Train a job on a Kubernetes cluster.
 
 launch checks the job, creates the certificates, applies the objects that fathom
-manifest would print, and shows the progress until the job ends. With --wait ready it
+manifest describes, and shows the progress until the job ends. With --wait ready it
 returns once all pods are ready, and with --wait false at once. With --follow the
 cluster stays and trains on every new file. Ctrl-C stops watching; the cluster
-continues.
+continues. The job file may give the flags under spec.launch.
 
 Launch again to apply changes. Objects that are no longer needed are deleted. In the
 job file, only the numbers of workers and servers may change; a different job needs a
@@ -80,17 +80,14 @@ answer, and 75 if it was not ready in time. With --diff it is 1 if there are cha
 and 2 after an error.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.check(); err != nil {
-				return err
-			}
-			what, j, err := a.jobForPods(cmd, args[0], &f.job, &f.o)
+			text, err := a.readWithFlags(cmd, args[0], f.job.sets, &f.site)
 			if err != nil {
 				return err
 			}
-			if j, err = f.planShards(j, what); err != nil {
+			j, err := a.jobToLaunch(cmd, args[0], text, &f)
+			if err != nil {
 				return err
 			}
-			f.what = what
 			if f.on == onLocal {
 				return a.launchLocal(cmd.Context(), j)
 			}
@@ -101,6 +98,11 @@ and 2 after an error.`,
 			return err
 		},
 	}
+	f.add(cmd)
+	return cmd
+}
+
+func (f *launchFlags) add(cmd *cobra.Command) {
 	f.manifestFlags.add(cmd)
 	f.kube.add(cmd)
 	f.job.addForPods(cmd)
@@ -114,7 +116,18 @@ and 2 after an error.`,
 	flags.StringVar(&f.wait, "wait", waitDone, "how long to wait: done, ready or false")
 	flags.DurationVar(&f.timeout, "timeout", 15*time.Minute, "how long all pods may take to become ready")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "diff")
-	return cmd
+}
+
+// jobToLaunch checks the flags, and resolves the job.
+func (a *app) jobToLaunch(cmd *cobra.Command, path string, text []byte, f *launchFlags) (j *job.Job, err error) {
+	if err := f.check(); err != nil {
+		return nil, err
+	}
+	f.what, j, err = a.jobForPods(cmd, path, text, &f.job, &f.manifestFlags)
+	if err == nil && f.on != onLocal && len(j.Spec.Train.Seeds) > 0 {
+		return nil, fault.Input(errors.New("a launched cluster trains one job: name one seed (train.seed), or hand the seeds to it with fathom submit"))
+	}
+	return j, err
 }
 
 // Where a job runs.
@@ -179,9 +192,6 @@ func (a *app) launchLocal(ctx context.Context, j *job.Job) error {
 
 // launch brings the job into the cluster and waits as long as was asked.
 func (a *app) launch(ctx context.Context, j *job.Job, f *launchFlags) error {
-	if len(j.Spec.Train.Seeds) > 0 {
-		return fault.Input(errors.New("a launched cluster trains one job: name one seed (train.seed), or hand the seeds to it with fathom submit"))
-	}
 	if f.dryRun == "client" {
 		f.o.Namespace = f.kube.target.Namespace
 		objects, err := f.render(j)
@@ -208,91 +218,55 @@ func (a *app) launch(ctx context.Context, j *job.Job, f *launchFlags) error {
 	return kubeError(a.launchOn(ctx, c, j, f))
 }
 
-func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *launchFlags) error {
-	name := j.Metadata.Name
+// prepare renders the job for a cluster, and has the cluster check it.
+func (a *app) prepare(ctx context.Context, c *launch.Cluster, j *job.Job, f *launchFlags) (_ *launch.Rollout, err error) {
 	f.o.Namespace = c.Namespace()
-	var err error
 	if f.o.Monitor, err = c.Has(ctx, monitorVersion, "PodMonitor"); err != nil {
-		return err
+		return nil, err
 	}
 	if j, err = f.keepLaunched(ctx, c, j, a.dial); err != nil {
-		return err
+		return nil, err
 	}
 	objects, err := f.render(j)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	a.warnOfIdle(j, f.records)
 	changes := !f.diff && f.dryRun == ""
-	if err := c.Preflight(ctx, objects, f.o.Issuer == "", changes && (f.wait == waitDone || f.job.follow)); err != nil {
+	return c.Prepare(ctx, launch.Request{Job: j, Options: f.o, Objects: objects, Dial: a.dial, Force: f.force,
+		Watches: changes && (f.wait == waitDone || f.job.follow), Removes: changes && f.remove})
+}
+
+func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *launchFlags) error {
+	name := j.Metadata.Name
+	r, err := a.prepare(ctx, c, j, f)
+	if err != nil {
 		return err
 	}
-	if f.remove && changes { // a missing right is told now, not after the training
-		if _, err := c.PlanDelete(ctx, name, true); err != nil {
-			return err
+	if len(r.Differences) > 0 {
+		fmt.Fprintf(a.err, "%s: the next files are trained on with\n", name)
+		for _, d := range r.Differences {
+			fmt.Fprintln(a.err, "  "+text.Line(d.String()))
 		}
 	}
-	there := false
-	if f.job.follow {
-		there, err = a.checkFollowed(ctx, c, j, f)
-	} else {
-		err = c.CheckChange(ctx, j, f.o.ServersByPool(j), a.dial)
-	}
-	if err != nil {
-		return err
-	}
-	certificates := &launch.SecretsPlan{}
-	if f.o.Issuer == "" {
-		if certificates, err = c.PlanSecrets(ctx, name, manifest.Secrets(name, f.o)); err != nil {
-			return err
-		}
-	}
-	plan, err := c.Plan(ctx, name, objects, f.force)
-	if err != nil {
-		return err
-	}
-	unknown, err := c.ReviveWorkers(ctx, name, f.o.Standing || f.job.follow, plan, a.dial)
-	if err != nil {
-		return err
-	}
-	if unknown != nil {
-		fmt.Fprintf(a.err, "the workers of job %s have ended, and no coordinator could be asked whether its training has: %s\n", name, errorText(unknown))
+	if r.Unanswered != nil {
+		fmt.Fprintf(a.err, "the workers of job %s have ended, and no coordinator could be asked whether its training has: %s\n", name, errorText(r.Unanswered))
 	}
 	switch {
 	case f.diff:
-		return a.printDiff(plan, certificates)
-	case !changes:
-		return a.printPlan(plan, certificates, f.output)
+		return a.printDiff(r.Plan, r.Certificates)
+	case f.dryRun != "":
+		return a.printPlan(r.Plan, r.Certificates, f.output)
 	}
-	if err := c.MakeSecrets(ctx, certificates); err != nil {
+	tell := func(line string) { fmt.Fprintf(a.err, "%s %s\n", a.now().Format(time.TimeOnly), text.Line(line)) }
+	if err := c.RollOut(ctx, r, f.timeout, func(ch launch.Change) { a.printChange(ch, "") }, tell); err != nil {
 		return err
 	}
-	for _, s := range certificates.Make {
-		fmt.Fprintf(a.out, "secret/%s created\n", s)
-	}
-	if err := c.Retry(ctx, j, plan, a.dial, func(failure string) {
-		fmt.Fprintf(a.err, "job %s is submitted again after this failure: %s\n", name, text.Line(failure))
-	}); err != nil {
-		return err
-	}
-	if err := a.apply(ctx, c, name, plan, f); err != nil {
-		return err
-	}
-	if f.wait == waitNot && !there {
+	if f.wait == waitNot && !r.Followed {
 		a.tellLater(f)
 		return nil // coordinators that are new begin to follow by themselves
 	}
-	return a.await(ctx, c, j, f)
-}
-
-// apply changes the cluster: all at once, or in the order of an upgrade.
-func (a *app) apply(ctx context.Context, c *launch.Cluster, name string, plan *launch.Plan, f *launchFlags) error {
-	report := func(ch launch.Change) { a.printChange(ch, "") }
-	if !plan.Upgrades() {
-		return c.Apply(ctx, plan, report)
-	}
-	tell := func(line string) { fmt.Fprintf(a.err, "%s %s\n", a.now().Format(time.TimeOnly), text.Line(line)) }
-	return c.Upgrade(ctx, plan, launch.Upgrade{Job: name, Follows: f.job.follow, Timeout: f.timeout, Dial: a.dial, Tell: tell}, report)
+	return a.await(ctx, c, r.Job, f)
 }
 
 func (a *app) printChange(ch launch.Change, how string) {

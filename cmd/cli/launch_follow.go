@@ -14,7 +14,6 @@ import (
 	"github.com/fathom-train/fathom/deploy/manifest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
-	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
 
@@ -53,38 +52,25 @@ func (f *jobFlags) checkForPods(cmd *cobra.Command) error {
 	return nil
 }
 
-// jobForPods reads a job, and adds to what the pods need where its model goes and whether its files are followed.
-func (a *app) jobForPods(cmd *cobra.Command, path string, f *jobFlags, o *manifest.Options) (*proto.FollowJob, *job.Job, error) {
+// jobForPods resolves a job, and adds to what the pods need where its model goes and whether its files are followed.
+func (a *app) jobForPods(cmd *cobra.Command, path string, text []byte, f *jobFlags, m *manifestFlags) (what *proto.FollowJob, j *job.Job, err error) {
 	if err := f.checkForPods(cmd); err != nil {
 		return nil, nil, err
 	}
-	sets := f.settings()
-	if !f.follow {
-		j, err := a.loadForCluster(path, sets, f.publish != "")
+	if f.follow {
+		what, j, err = f.followText(path, text, f.settings(), false)
+		m.o.Follow = &manifest.Follow{Text: string(what.GetText()), Sets: what.GetSets(), Models: what.GetModels(), Keep: f.keep, NewOnly: f.newOnly}
+	} else {
+		j, err = a.resolveForCluster(path, text, f.settings(), f.publish != "")
 		if err == nil && f.publish != "" && len(j.Spec.Train.Seeds) > 0 {
-			return nil, nil, fault.Input(errors.New("--publish publishes one model: name one seed (train.seed)"))
+			err = fault.Input(errors.New("--publish publishes one model: name one seed (train.seed)"))
 		}
-		o.Publish = manifest.Publish{Models: f.publish, Keep: f.keep, Force: f.force}
-		return nil, j, err
+		m.o.Publish = manifest.Publish{Models: f.publish, Keep: f.keep, Force: f.force}
 	}
-	what, j, err := a.followJob(path, sets, f, false)
-	if err != nil {
-		return nil, nil, err
+	if err == nil {
+		j, err = m.planShards(j, what)
 	}
-	o.Follow = &manifest.Follow{Text: string(what.GetText()), Sets: what.GetSets(), Models: what.GetModels(), Keep: f.keep, NewOnly: f.newOnly}
-	return what, j, nil
-}
-
-// checkFollowed says how the job differs from the one that the cluster follows; there: it was launched before.
-func (a *app) checkFollowed(ctx context.Context, c *launch.Cluster, j *job.Job, f *launchFlags) (there bool, err error) {
-	changed, there, err := c.CheckFollowed(ctx, j, f.o.ServersByPool(j), a.dial)
-	if err == nil && len(changed) > 0 {
-		fmt.Fprintf(a.err, "%s: the next files are trained on with\n", j.Metadata.Name)
-		for _, d := range changed {
-			fmt.Fprintln(a.err, "  "+text.Line(d.String()))
-		}
-	}
-	return there, err
+	return what, j, err
 }
 
 // attendFollower hands what is followed to a launched cluster, and reports what happens, if that is wanted, until

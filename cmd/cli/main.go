@@ -105,7 +105,7 @@ To get started, run fathom init train.csv, or fathom init --example quickstart`,
 	root.SetOut(a.out)
 	root.SetErr(a.err)
 	addGroup(root, "use", "Train and use models:", a.newInit(), a.newRun(), a.newTune(), a.newExport(), a.newRuns(), a.newJob(), a.newData(), a.newSearch(), a.newPredict(), a.newRecommend(), a.newServe(), a.newStore(), a.newEmbed(), a.newDiagnose())
-	addGroup(root, "kubernetes", "On Kubernetes:", a.newLaunch(), a.newScale(), a.newSuspend(), a.newResume(), a.newRestart(), a.newRecover(), a.newEvents(), a.newPortForward(), a.newDelete(), a.newManifest())
+	addGroup(root, "kubernetes", "On Kubernetes:", a.newLaunch(), a.newScale(), a.newSuspend(), a.newResume(), a.newRestart(), a.newRecover(), a.newEvents(), a.newPortForward(), a.newDelete(), a.newManifest(), a.newOperator())
 	addGroup(root, "control", "Control a running cluster:",
 		a.newSubmit(), a.newList(), a.newStatus(), a.newWatch(), a.newPage(), a.newLogs(), a.newCancel(), a.newCheckpoint(), a.newReshard(), a.newHash(), a.newDiff(), a.newNodes(), a.newNode(), a.newFollow())
 	addGroup(root, "process", "Run the processes of a cluster:", a.newEtcd(), a.newCoordinator(), a.newPS(), a.newWorker(), a.newCerts())

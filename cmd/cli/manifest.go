@@ -95,16 +95,21 @@ func (a *app) newManifest() *cobra.Command {
 The same job and flags print the same text. The certificates are expected in
 secrets, which --secrets lists, or are asked of a cert-manager issuer
 (--issuer). The coordinator submits the job; the workers end with it.
-fathom launch applies the objects itself.`,
+fathom launch applies the objects itself.
+
+The command can be repeated, also with a new image. The workers' Job then gets a
+new name, and the coordinators delete the old one.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			what, j, err := a.jobForPods(cmd, args[0], &flags, &f.o)
+			text, err := a.readWithFlags(cmd, args[0], flags.sets, &f.site)
 			if err != nil {
 				return err
 			}
-			if j, err = f.planShards(j, what); err != nil {
+			_, j, err := a.jobForPods(cmd, args[0], text, &flags, &f)
+			if err != nil {
 				return err
 			}
+			f.o.Repeatable = true
 			if secretsOnly {
 				return a.printSecrets(j.Metadata.Name, f.o.Namespace, manifest.Secrets(j.Metadata.Name, f.o))
 			}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -31,6 +30,15 @@ func (f *jobFlags) request(path string, text []byte, sets []string, models strin
 // followJob returns the request that starts a follower, and its parsed job. here says that the cluster is
 // local, and so gets the default number of servers of fathom run.
 func (a *app) followJob(path string, sets []string, f *jobFlags, here bool) (*proto.FollowJob, *job.Job, error) {
+	text, err := a.jobText(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	return f.followText(path, text, sets, here)
+}
+
+// followText is followJob for a text that was read already.
+func (f *jobFlags) followText(path string, text []byte, sets []string, here bool) (*proto.FollowJob, *job.Job, error) {
 	if path == "-" {
 		return nil, nil, fault.Input(errors.New("--follow needs a job file: it is read again for every job"))
 	}
@@ -38,7 +46,7 @@ func (a *app) followJob(path string, sets []string, f *jobFlags, here bool) (*pr
 	if err != nil {
 		return nil, nil, err
 	}
-	j, sets, err := a.followedJob(path, sets, here)
+	j, sets, err := followedJob(path, text, sets, here)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -52,16 +60,15 @@ func (a *app) followJob(path string, sets []string, f *jobFlags, here bool) (*pr
 	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, checkpoint.Join(models, train.CheckpointsDir))
 	// The coordinator runs in another directory, so it needs absolute paths.
 	sets = append(sets[:len(sets):len(sets)], "spec.data.root="+strconv.Quote(j.Spec.Data.Root), "spec.checkpoint.dir="+strconv.Quote(j.Spec.Checkpoint.Dir))
-	text, err := os.ReadFile(path)
-	if err != nil {
+	if text, err = job.WithoutResource(path, text); err != nil {
 		return nil, nil, err
 	}
 	return f.request(path, text, sets, models), j, nil
 }
 
 // followedJob reads the job, and adds a follower's defaults for the settings that it leaves out.
-func (a *app) followedJob(path string, sets []string, here bool) (*job.Job, []string, error) {
-	j, given, err := a.loadGiven(path, sets)
+func followedJob(path string, text []byte, sets []string, here bool) (*job.Job, []string, error) {
+	j, given, err := resolveJob(path, text, sets)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -72,7 +79,7 @@ func (a *app) followedJob(path string, sets []string, here bool) (*job.Job, []st
 	if !given["spec.data.order"] {
 		// Every file is scored before it is trained on, unless the job has settings that exclude it.
 		inTime := append(sets, "spec.data.order="+job.OrderTime)
-		if timed, err := a.loadJob(path, inTime); err == nil {
+		if timed, _, err := resolveJob(path, text, inTime); err == nil {
 			j, sets = timed, inTime
 		}
 	}

@@ -84,7 +84,11 @@ func pods(t *testing.T, flags ...string) (sets map[string]appsv1.StatefulSetSpec
 		}
 		if o.Kind == "StatefulSet" || o.Kind == "Job" {
 			err = yaml.Unmarshal([]byte(document), &set)
-			sets[strings.TrimPrefix(o.Metadata.Name, "criteo-terabyte-")] = set.Spec
+			name := strings.TrimPrefix(o.Metadata.Name, "criteo-terabyte-")
+			if o.Kind == "Job" {
+				name = "worker" // without its digest
+			}
+			sets[name] = set.Spec
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -33,7 +33,11 @@ func (a *app) newSubmit() *cobra.Command {
 			if flags.follow {
 				return a.submitFollowing(cmd.Context(), args[0], sets, &flags, &f)
 			}
-			j, err := a.loadForCluster(args[0], sets, false)
+			text, err := a.jobText(args[0])
+			if err != nil {
+				return err
+			}
+			j, err := a.resolveForCluster(args[0], text, sets, false)
 			if err != nil {
 				return err
 			}

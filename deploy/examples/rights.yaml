@@ -14,6 +14,8 @@ rules:
 - apiGroups: [monitoring.coreos.com, cert-manager.io]
   resources: [podmonitors, certificates]
   verbs: [get, list, create, patch, delete]
+# Where fathom's operator is installed.
+- {apiGroups: [fathom.dev], resources: [trainingjobs], verbs: [get, list, watch, create, update, patch, delete]}
 # Watching a job, and talking to it.
 - {apiGroups: [""], resources: [pods, events], verbs: [get, list]}
 - {apiGroups: [""], resources: [pods/log], verbs: [get]}

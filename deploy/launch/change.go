@@ -74,6 +74,13 @@ func (c *Cluster) checkServers(ctx context.Context, j *job.Job, servers, left ma
 	return err
 }
 
+// Unchangeable lists the differences that a job cannot have once it has begun, unless it follows files.
+func Unchangeable(before, now *job.Job) []job.Difference {
+	return slices.DeleteFunc(job.Differences(before, now), func(d job.Difference) bool {
+		return slices.Contains(changeable, d.Path) || d.Path == "spec.cluster.outage_minutes"
+	})
+}
+
 // sameJob is an error when a job cannot become of the one that was launched
 // under its name, in JSON. It names every field.
 func sameJob(launched []byte, j *job.Job) error {
@@ -83,9 +90,7 @@ func sameJob(launched []byte, j *job.Job) error {
 	if err != nil {
 		return &Failure{Input: true, Text: fmt.Sprintf("the job that %s was launched with cannot be read by this version of fathom: %v\n"+remedy, name, err, name)}
 	}
-	changed := slices.DeleteFunc(job.Differences(before, j), func(d job.Difference) bool {
-		return slices.Contains(changeable, d.Path) || d.Path == "spec.cluster.outage_minutes"
-	})
+	changed := Unchangeable(before, j)
 	if len(changed) == 0 {
 		return nil
 	}

@@ -43,6 +43,8 @@ type Cluster struct {
 	raw       *rest.RESTClient // for what is no object: logs, versions, lists of kinds
 	minor     int              // version of Kubernetes, 1.minor
 	look      time.Duration    // how often a state that is waited for is looked at
+	// owners has the TrainingJob of OnBehalfOf, and is otherwise nil.
+	owners []metav1.OwnerReference
 
 	// mu guards kinds, the kinds of each version of a group that was looked at.
 	mu    sync.Mutex
@@ -114,6 +116,9 @@ func newCluster(config *rest.Config, namespace string) (*Cluster, error) {
 
 // Namespace is where all objects go.
 func (c *Cluster) Namespace() string { return c.namespace }
+
+// Config returns the configuration of a client of the cluster's API.
+func (c *Cluster) Config() *rest.Config { return rest.CopyConfig(c.config) }
 
 // Host is the address of the cluster's API.
 func (c *Cluster) Host() string { return c.config.Host }

@@ -96,8 +96,19 @@ func (c *Cluster) patchWorkers(ctx context.Context, job, what, who string, spec 
 	if err != nil {
 		return err
 	}
-	_, err = c.at(jobs).Patch(ctx, job+"-worker", types.MergePatchType, patch, metav1.PatchOptions{FieldManager: who})
-	return c.explain(what+" the workers of job "+job, err)
+	all, err := list[set](ctx, c, jobs, job) // those of fathom manifest have a revision in their names
+	if err == nil && len(all) == 0 {
+		return fmt.Errorf("job %s has no workers to %s: launch it again", job, what)
+	}
+	for _, workers := range all {
+		if err := c.checkOwner(&workers.Metadata); err != nil {
+			return err
+		}
+		if _, err := c.at(jobs).Patch(ctx, workers.Metadata.Name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: who}); err != nil {
+			return c.explain(what+" the workers of job "+job, err)
+		}
+	}
+	return err
 }
 
 // Restart has the pods of a component recreated, one at a time, pool by pool and
@@ -228,6 +239,9 @@ func (c *Cluster) PlanDelete(ctx context.Context, job string, purge bool) (*Dele
 		for _, o := range list.Items {
 			if o.GetDeletionTimestamp() != nil {
 				continue // it is going
+			}
+			if err := c.checkOwner(&o); err != nil {
+				return nil, err
 			}
 			ch := Change{Object: manifest.NameOf("v1", kind, o.GetName()), resource: r, apply: &o}
 			d.all, names = append(d.all, ch), append(names, ch.Object)

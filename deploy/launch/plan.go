@@ -53,6 +53,7 @@ type Change struct {
 	resource schema.GroupVersionResource
 	apply    *unstructured.Unstructured
 	kept     kept
+	live     bool // the object exists, and is not being deleted
 	// upgrades: the pods get another image, or were stopped for an upgrade that did not end.
 	upgrades bool
 }
@@ -70,6 +71,10 @@ type Plan struct {
 // others.
 func (c *Cluster) Plan(ctx context.Context, job string, objects []manifest.Object, force bool) (*Plan, error) {
 	p := &Plan{force: force}
+	pruned, err := c.owned(ctx, job)
+	if err != nil {
+		return nil, err
+	}
 	var faults []error
 	for _, o := range objects {
 		change, err := c.planOne(ctx, job, o, force)
@@ -85,10 +90,6 @@ func (c *Cluster) Plan(ctx context.Context, job string, objects []manifest.Objec
 	if len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}
-	pruned, err := c.owned(ctx, job)
-	if err != nil {
-		return nil, err
-	}
 	for _, rendered := range p.Changes {
 		pruned = slices.DeleteFunc(pruned, func(ch Change) bool { return ch.Object == rendered.Object })
 	}
@@ -99,6 +100,11 @@ func (c *Cluster) Plan(ctx context.Context, job string, objects []manifest.Objec
 // Changed reports whether applying changes anything.
 func (p *Plan) Changed() bool {
 	return slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Action != Unchanged })
+}
+
+// First reports whether the job has no objects yet.
+func (p *Plan) First() bool {
+	return !slices.ContainsFunc(p.Changes, func(c Change) bool { return c.live })
 }
 
 // ReplaceWorkers has the Job of the workers that is there recreated. One that is
@@ -116,6 +122,7 @@ func (c *Cluster) planOne(ctx context.Context, job string, o manifest.Object, fo
 	if err != nil {
 		return Change{}, err
 	}
+	wanted.SetOwnerReferences(append(wanted.GetOwnerReferences(), c.owners...))
 	ch := Change{Object: manifest.NameOf(wanted.GetAPIVersion(), wanted.GetKind(), wanted.GetName()), apply: wanted}
 	r, found, err := c.resource(ctx, wanted.GetAPIVersion(), wanted.GetKind())
 	if err != nil {
@@ -138,6 +145,7 @@ func (c *Cluster) planOne(ctx context.Context, job string, o manifest.Object, fo
 		if live.GetDeletionTimestamp() != nil {
 			return ch.replaced("the one before is being deleted"), nil
 		}
+		ch.live = true
 		ch.upgrades = imageOf(live.Object) != imageOf(wanted.Object) || otherOwner(live, "suspend") == upgradeManager
 		ch.kept, ch.Note = keepScaled(live, wanted, force)
 	}
@@ -177,7 +185,7 @@ func (ch Change) replaced(why string) Change {
 }
 
 func (c *Cluster) applyOne(ctx context.Context, ch *Change, force, dry bool) (*unstructured.Unstructured, error) {
-	o := metav1.ApplyOptions{FieldManager: manager, Force: force}
+	o := metav1.ApplyOptions{FieldManager: manager, Force: force || c.owners != nil} // a resource overrules changes by hand
 	if dry {
 		o.DryRun = []string{metav1.DryRunAll}
 	}
@@ -253,6 +261,10 @@ func keepScaled(live, wanted *unstructured.Unstructured, force bool) (k kept, no
 				notes = append(notes, fmt.Sprintf("keeps %v workers, as set by %s", n, who))
 			}
 		}
+		// An idle follower's coordinator owns only one of the two, and Kubernetes changes completions only along with it.
+		if spec, _ := wanted.Object["spec"].(map[string]any); len(notes) > 0 && spec["completions"] != nil {
+			spec["completions"], _, _ = unstructured.NestedFieldCopy(live.Object, "spec", "completions") // an Indexed Job has it
+		}
 	}
 	suspended, _, _ := unstructured.NestedBool(live.Object, "spec", "suspend") // decoded by the client, so a bool
 	// A queue suspends the Jobs in it itself, and an upgrade only for a while.
@@ -308,7 +320,10 @@ func (c *Cluster) owned(ctx context.Context, job string) ([]Change, error) {
 			return nil, c.explain("list "+r.Resource, err)
 		}
 		for _, o := range list.Items {
-			if len(o.GetOwnerReferences()) > 0 || o.GetDeletionTimestamp() != nil {
+			if err := c.checkOwner(&o); err != nil {
+				return nil, err
+			}
+			if len(o.GetOwnerReferences()) > 0 && !c.owns(&o) || o.GetDeletionTimestamp() != nil {
 				continue // it goes with its owner, or is going
 			}
 			all = append(all, Change{Object: manifest.NameOf(k.version, k.kind, o.GetName()), Action: Pruned, before: settled(&o), resource: r, apply: &o})

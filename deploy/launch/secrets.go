@@ -136,7 +136,8 @@ func (c *Cluster) putSecret(ctx context.Context, job, name, kind, dir string, fi
 		"metadata": map[string]any{"name": name, "namespace": c.namespace,
 			"labels": map[string]any{nameLabel: owner, instanceLabel: job, ownerLabel: owner}},
 	}}
-	_, err := c.at(secrets).Apply(ctx, name, o, metav1.ApplyOptions{FieldManager: manager})
+	o.SetOwnerReferences(c.owners)
+	_, err := c.applyOne(ctx, &Change{resource: secrets, apply: o}, false, false)
 	return c.explain("secret/"+name, err)
 }
 

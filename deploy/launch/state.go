@@ -81,6 +81,7 @@ type image struct {
 }
 
 type container struct {
+	Name         string         `json:"name"`
 	RestartCount int64          `json:"restartCount"`
 	State        containerState `json:"state"`
 	LastState    containerState `json:"lastState"`
@@ -303,6 +304,17 @@ func conditionOf(s set, name string) *metav1.Condition {
 		return nil
 	}
 	return meta.FindStatusCondition(s.Status.Conditions, name)
+}
+
+// Summary says which components are not ready, and why.
+func (s State) Summary() string {
+	var parts []string
+	for _, c := range s.Components {
+		if !slices.Contains([]string{"ready", "running", "done", "suspended"}, c.Text) {
+			parts = append(parts, fmt.Sprintf("%s %d/%d %s", c.Label(), c.Ready, c.Want, c.Text))
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // podsOf returns the pods of a component, by name.

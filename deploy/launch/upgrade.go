@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/fathom-train/fathom/coordinator/client"
@@ -133,15 +132,12 @@ func trains(s *proto.JobStatus) bool {
 
 // pause suspends the workers, and returns when none runs.
 func (c *Cluster) pause(ctx context.Context, u Upgrade) error {
-	name := u.Job + "-worker"
-	workers, err := c.at(jobs).Get(ctx, name, metav1.GetOptions{})
-	switch {
-	case gone(err):
-		return nil
-	case err != nil:
-		return c.explain("look at the workers", err)
-	case workers.GetLabels()[manifest.QueueLabel] != "": // the queue would resume them
-		return c.explain("stop the workers", c.removeAndWait(ctx, jobs, name))
+	all, err := list[set](ctx, c, jobs, u.Job)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	if workers := all[0].Metadata; workers.Labels[manifest.QueueLabel] != "" { // the queue would resume them
+		return c.explain("stop the workers", c.removeAndWait(ctx, jobs, workers.Name))
 	}
 	if err := c.patchWorkers(ctx, u.Job, "suspend", upgradeManager, map[string]any{"suspend": true}); err != nil {
 		return err

@@ -94,6 +94,9 @@ type Options struct {
 	ReplaceLostNodes bool
 	// Patches are merged into the objects, in their order.
 	Patches []Patch
+	// Repeatable objects can be applied over earlier ones by a tool that knows nothing of fathom. The pods of a Job
+	// cannot change, so the workers' Job is named after their content, and the coordinators delete its predecessors.
+	Repeatable bool
 }
 
 // ErrOptions is what every error about Options is.
@@ -167,8 +170,9 @@ const setNameMax = 52
 
 // render is a job being rendered.
 type render struct {
-	job *job.Job
-	o   Options
+	job      *job.Job
+	o        Options
+	revision string // ends the name of the workers' Job
 }
 
 // Render returns the objects in the order in which they should be applied.
@@ -180,7 +184,7 @@ func Render(j *job.Job, o Options) ([]Object, error) {
 	if err := j.Validate(); err != nil {
 		return nil, err
 	}
-	r := render{j, o}
+	r := render{job: j, o: o}
 	for _, set := range append([]string{r.name(compCoordinator)}, r.poolSets()...) {
 		if len(set) > setNameMax {
 			return nil, fmt.Errorf("%w: a set of pods would have the name %s with %d letters, at most %d are possible: give the job or the pool a shorter name", ErrOptions, set, len(set), setNameMax)
@@ -191,6 +195,12 @@ func Render(j *job.Job, o Options) ([]Object, error) {
 	}
 	if root := j.Spec.Data.Root; o.DataClaim != "" && (root == "" || strings.Contains(root, "://")) {
 		return nil, fmt.Errorf("%w: the claim %s cannot be mounted: the job has no directory with files (spec.data.root); generated data, and those of an object store, need no claim", ErrOptions, o.DataClaim)
+	}
+	if o.Repeatable {
+		var err error
+		if r.revision, err = r.workersRevision(); err != nil {
+			return nil, err
+		}
 	}
 	var all []Object
 	all = append(all, r.accounts()...)

@@ -36,12 +36,15 @@ func (r render) rights() []Object {
 		return Object{"apiGroups": []any{group}, "resources": []any{resource}, "verbs": verbs}
 	}
 	workers := rule([]any{"get", "patch"}, "batch", "jobs")
-	workers["resourceNames"] = []any{r.name(compWorker)}
+	workers["resourceNames"] = []any{r.workersJob()}
 	rules := []any{
 		workers,
 		rule([]any{"list"}, "", "pods"),
 		rule([]any{"create"}, "", "pods/eviction"),
 		rule([]any{"create"}, "", "events"),
+	}
+	if r.o.Repeatable {
+		rules = append(rules, rule([]any{"list", "delete"}, "batch", "jobs"))
 	}
 	if r.o.ReplaceLostNodes {
 		claims := rule([]any{"delete"}, "", "persistentvolumeclaims")
@@ -108,7 +111,7 @@ func (r render) secret(role identity.Role) string {
 // the certificate in each must carry and the hosts it must be valid for.
 func Secrets(jobName string, o Options) []Secret {
 	o = o.withDefaults()
-	r := render{named(jobName), o}
+	r := render{job: named(jobName), o: o}
 	var all []Secret
 	add := func(role identity.Role, name string, hosts []string) {
 		all = append(all, Secret{Name: r.secret(role), Role: role, Identity: name, Hosts: hosts, Given: o.Secrets[string(role)] != ""})

@@ -76,7 +76,7 @@ func (r render) coordinator() Object {
 	args := slices.Concat([]string{"coordinator", "--name", podName, "--listen", fmt.Sprintf(":%d", grpcPort),
 		"--advertise", fmt.Sprintf("%s:%d", r.host(compCoordinator, podName), grpcPort), "--etcd", r.etcdURLs(),
 		"--cluster", "fathom/" + r.job.Metadata.Name}, task,
-		[]string{"--workers-job", r.name(compWorker), "--credentials", credentialsPath, "--page"})
+		[]string{"--workers-job", r.workersJob(), "--credentials", credentialsPath, "--page"})
 	p := r.pod(compCoordinator, args)
 	p.mount("job", jobPath, Object{"configMap": Object{"name": JobConfig(r.job.Metadata.Name)}})
 	if r.o.EtcdSecret != "" {
@@ -89,7 +89,11 @@ func (r render) coordinator() Object {
 	request := cmp.Or(r.o.Requests.ControlMemory, controlMemory) + r.o.EvaluationMemory
 	p.resources(r.o.Requests.ControlCPU, cmp.Or(r.o.CoordinatorMemory, request), r.o.coordinatorMemory())
 	p.sizeScratch(r.o.CoordinatorScratch)
-	return r.statefulSet(compCoordinator, p, set{replicas: r.o.Coordinators})
+	s := r.statefulSet(compCoordinator, p, set{replicas: r.o.Coordinators})
+	if r.o.Repeatable && r.o.Follow != nil { // coordinators read the file when they start
+		field(s, "spec", "template", "metadata").(Object)["annotations"] = Object{"fathom.dev/job-file": digest([]byte(r.o.Follow.Text))}
+	}
+	return s
 }
 
 // servers are one set for each pool.
@@ -171,7 +175,7 @@ func (r render) workers() Object {
 	p.resources(r.o.WorkerCPU, r.o.Requests.WorkerMemory, r.o.WorkerMemory)
 	p.sizeScratch(r.o.WorkerScratch)
 	r.mountData(p)
-	meta := r.meta(r.name(compWorker), compWorker)
+	meta := r.meta(r.workersJob(), compWorker)
 	template := r.template(compWorker, p, "Never")
 	if r.o.Scheduler != "" {
 		template["spec"].(Object)["schedulerName"] = r.o.Scheduler
@@ -183,10 +187,8 @@ func (r render) workers() Object {
 	case r.o.Queue != "":
 		meta["labels"].(Object)[QueueLabel] = r.o.Queue
 	}
-	return object("batch/v1", "Job", meta, Object{"spec": Object{
+	spec := Object{
 		"completionMode": "Indexed",
-		"completions":    n,
-		"parallelism":    n,
 		// A worker that was lost costs time and nothing else.
 		"backoffLimitPerIndex": 20,
 		"maxFailedIndexes":     0,
@@ -197,7 +199,13 @@ func (r render) workers() Object {
 			Object{"action": "Ignore", "onPodConditions": []any{Object{"type": "DisruptionTarget", "status": "True"}}},
 		}},
 		"template": template,
-	}})
+	}
+	if r.o.Repeatable && r.o.Standing { // the next apply would conflict with the coordinator's numbers
+		meta["annotations"] = Object{UnsizedAnnotation: "true"}
+	} else {
+		spec["completions"], spec["parallelism"] = n, n
+	}
+	return object("batch/v1", "Job", meta, Object{"spec": spec})
 }
 
 // mountData gives a pod the volume with the data, if there is one.
@@ -237,7 +245,7 @@ func (r render) pod(c component, args []string) *pod {
 	p := r.podWithout(c, args)
 	name := podName
 	if c == compWorker {
-		name = r.name(c) + "-$(JOB_COMPLETION_INDEX)" // what the Job calls the pod's host
+		name = r.workersJob() + "-$(JOB_COMPLETION_INDEX)" // what the Job calls the pod's host
 	}
 	p.args("--advertise-metrics", fmt.Sprintf("%s:%d", r.host(c, name), metricsPort))
 	r.mountCredentials(p, c)

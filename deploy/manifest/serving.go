@@ -42,7 +42,7 @@ type Serving struct {
 }
 
 func (s Serving) render() render {
-	return render{named(s.Name), Options{Namespace: s.Namespace, Image: s.Image, EnvSecret: s.EnvSecret, CASecret: s.CASecret,
+	return render{job: named(s.Name), o: Options{Namespace: s.Namespace, Image: s.Image, EnvSecret: s.EnvSecret, CASecret: s.CASecret,
 		Secrets: map[string]string{string(compServe): s.Secret}, Patches: s.Patches}.withDefaults()}
 }
 

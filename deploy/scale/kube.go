@@ -15,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
+
+	"github.com/fathom-train/fathom/deploy/manifest"
 )
 
 const (
@@ -73,6 +75,7 @@ func (k *Kubernetes) Look(ctx context.Context) (*Set, error) {
 		return nil, k.failed("read the workers' Job", err)
 	}
 	set := &Set{Run: j.GetAnnotations()[runAnnotation], version: j.GetResourceVersion(), uid: string(j.GetUID())}
+	_, set.unsized = j.GetAnnotations()[manifest.UnsizedAnnotation]
 	parallelism, _, err := unstructured.NestedInt64(j.Object, "spec", "parallelism")
 	if err != nil {
 		return nil, k.failed("read the workers' Job", err)
@@ -124,9 +127,13 @@ func finished(j *unstructured.Unstructured) string {
 func (k *Kubernetes) pod(u *unstructured.Unstructured) Pod {
 	phase, _, _ := unstructured.NestedString(u.Object, "status", "phase")
 	started, _, _ := unstructured.NestedString(u.Object, "status", "startTime")
+	workers := k.job
+	if job, repeatable := manifest.JobOfWorkers(k.job); repeatable {
+		workers = job + "-worker"
+	}
 	p := Pod{
 		Name:    u.GetName(),
-		Node:    k.job + "-" + u.GetAnnotations()["batch.kubernetes.io/job-completion-index"],
+		Node:    workers + "-" + u.GetAnnotations()["batch.kubernetes.io/job-completion-index"],
 		Leaving: u.GetDeletionTimestamp() != nil,
 	}
 	var err error

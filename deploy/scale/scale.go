@@ -65,6 +65,7 @@ type Set struct {
 	Pods     []Pod
 
 	version, uid string
+	unsized      bool // Parallelism began as the default of Kubernetes
 }
 
 // Pod is one worker's pod.
@@ -110,12 +111,16 @@ func New(api API, demand func() (Demand, bool), log *slog.Logger, acted func(act
 }
 
 // Run works until ctx ends.
-func (s *Scaler) Run(ctx context.Context) {
+func (s *Scaler) Run(ctx context.Context) { s.repeat(ctx, "the workers' Job cannot be kept", s.once) }
+
+func (s *Scaler) repeat(ctx context.Context, failure string, do func(context.Context) error) {
 	tick := time.Tick(lookEvery)
 	for {
-		if err := s.once(ctx); err != nil && ctx.Err() == nil {
-			s.say(time.Now(), "the workers' Job cannot be kept", "error", err)
+		limited, cancel := context.WithTimeout(ctx, lookTimeout)
+		if err := do(limited); err != nil && ctx.Err() == nil {
+			s.say(time.Now(), failure, "error", err)
 		}
+		cancel()
 		select {
 		case <-tick:
 		case <-ctx.Done():
@@ -135,8 +140,6 @@ func (s *Scaler) say(now time.Time, text string, attrs ...any) {
 
 // once looks and does what is due.
 func (s *Scaler) once(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
-	defer cancel()
 	d, leads := s.demand()
 	if !leads || d.Run == "" {
 		return nil
@@ -177,7 +180,7 @@ func size(d Demand, set *Set, now time.Time) (n int, due bool) {
 		return 0, set.Parallelism > 0 && now.Sub(d.Ended) > endGrace
 	case set.Run == d.Run:
 		return 0, false
-	case set.Run == "" && set.Parallelism > 0: // as it was made for this, the first job
+	case set.Run == "" && set.Parallelism > 0 && !set.unsized: // as it was made for this, the first job
 		return set.Parallelism, true
 	}
 	return d.Workers, true

@@ -12,6 +12,8 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/fathom-train/fathom/deploy/manifest"
 )
 
 // leader is a coordinator that leads or does not.
@@ -243,4 +245,11 @@ func TestReplacementIsPaced(t *testing.T) {
 	if len(f.evicted) != 2 {
 		t.Errorf("replaced %v, want two", f.evicted)
 	}
+}
+
+func TestTheFirstJobSizesWorkersThatHaveNoNumber(t *testing.T) {
+	f, k := newFake(t, 1)
+	f.change(func(j *batchv1.Job) { j.Annotations = map[string]string{manifest.UnsizedAnnotation: "true"} })
+	lead(k, running("first", 3)).once(t)
+	f.want(t, 3, 3, 1)
 }

@@ -49,6 +49,9 @@ const (
 	hash = `model +([0-9a-f]{32})`
 	// stateHash precedes it in a manifest. That of the model before is indented further.
 	stateHash = `^ {4}"state_hash": "`
+	// busiestNode prints the node of a worker that has most of the other pods.
+	busiestNode = `nodes() { kubectl get pods -l app.kubernetes.io/component=$1 -o jsonpath='{range .items[*]}{.spec.nodeName}{"\n"}{end}'; }
+		{ nodes etcd; nodes ps; nodes coordinator; } | grep -Fxf <(nodes worker) | sort | uniq -c | sort -rn | awk 'NR == 1 {printf $2}'`
 )
 
 // day is the file of a day, the same every time.
@@ -86,8 +89,7 @@ func TestAJobLosesANodeAndIsServed(t *testing.T) {
 	if out := s.quiet(launch + " --wait ready"); strings.Contains(out, "warning: node") {
 		t.Fatalf("the pods are not spread over three nodes:\n%s", out)
 	}
-	node := s.quiet(`nodes() { kubectl get pods -l app.kubernetes.io/component=$1 -o jsonpath='{range .items[*]}{.spec.nodeName}{"\n"}{end}'; }
-		{ nodes etcd; nodes ps; nodes coordinator; } | grep -Fxf <(nodes worker) | sort | uniq -c | sort -rn | awk 'NR == 1 {printf $2}'`)
+	node := s.quiet(busiestNode)
 	s.await(`kubectl fathom status`, `clicks +training +epoch`)
 	s.run(`KUBECONFIG=$ADMIN; $FATHOM_TEST_LOSE_NODE ` + node)
 	s.await(`kubectl fathom status`, `node `+node+` does not respond; it has the pods`, `by themselves`)
@@ -103,10 +105,20 @@ func TestAJobLosesANodeAndIsServed(t *testing.T) {
 	s.write("new.csv", "user,item\nu3,i14\n")
 	score := s.run(`fathom predict --model local/artifact --data new.csv`, `(0\.\d+)$`)
 	s.run(fmt.Sprintf(`kubectl fathom export --out '%s' && fathom predict --model '%[1]s' --data new.csv`, s.url("exported")), score)
-	s.run(`fathom manifest serve clicks -n $NS --secrets | sh`, `secret/clicks-serve-tls created`)
-	s.run(`fathom manifest serve clicks -n $NS --model "$MODELS" --image $IMAGE $SITE --cpu 100 --memory 1 | kubectl apply --server-side -f -`, `networkpolicy`, `deployment`)
+	s.deployServers(s.url("models"))
 	// The servers outlive the job of their name.
 	s.run(`fathom delete clicks --purge --yes`, `persistentvolumeclaim/data-clicks-ps-2 deleted`)
+	s.wantServed(score)
+}
+
+func (s *site) deployServers(model string) {
+	s.run(`fathom manifest serve clicks -n $NS --secrets | sh`, `secret/clicks-serve-tls created`)
+	s.run(`fathom manifest serve clicks -n $NS --model '`+model+`' --image $IMAGE $SITE --cpu 100 --memory 1 | kubectl apply --server-side -f -`, `networkpolicy`, `deployment`)
+}
+
+// wantServed asks the servers for a prediction, with a certificate and without.
+func (s *site) wantServed(score string) {
+	t := s.t
 	s.await(`kubectl get deployment clicks-serve`, `clicks-serve +2/2`)
 	s.quiet(`fathom certs issue client ads --ca ca`)
 	_, next := process.Loopback(t)
@@ -117,55 +129,65 @@ func TestAJobLosesANodeAndIsServed(t *testing.T) {
 	s.run(curl, `"error"`)
 }
 
-// TestAFollowerOutlivesItsVersionAndItsCluster: a cluster of the previous release follows a folder. It is
-// upgraded, purged and launched again, and then loses most of etcd. Its models are those of fathom run --follow.
-func TestAFollowerOutlivesItsVersionAndItsCluster(t *testing.T) {
+// followAcrossUpgrade starts a follower of the previous release with a command, and a local one to compare it with. After
+// the first file, the local one is upgraded.
+func (s *site) followAcrossUpgrade(start string) {
+	t := s.t
 	need(t, "FATHOM_TEST_OLD_IMAGE")
 	need(t, "FATHOM_TEST_OLD_PROGRAM")
-	s := withJob(t)
 	const follow = ` run job.yaml --follow --workdir local --set spec.data.root=$PWD/days`
 	old := process.Start(t, s.command(t.Context(), `exec $FATHOM_TEST_OLD_PROGRAM`+follow))
 	s.write("days/day1.csv", day(1))
-	// same waits for the nth local model, and for the cluster to publish one with its hash.
-	same := func(n int) {
-		t.Helper()
-		want := s.await(fmt.Sprintf(`cat local/models/%06d/manifest.json`, n), stateHash+`([0-9a-f]{32})`)
-		s.awaitText("the newest model in the bucket", func() string { return s.get("models/" + strings.TrimSpace(s.get("models/newest")) + "/manifest.json") }, stateHash+want)
-	}
-	arrive := func(n int) {
-		s.write(fmt.Sprintf("days/day%d.csv", n), day(n))
-		s.put(fmt.Sprintf("data/day%d.csv", n), day(n))
-	}
-	launch := `fathom launch job.yaml --follow --publish "$MODELS" $SITE --rows 1000 --wait ready --image `
-	s.run(launch + `$FATHOM_TEST_OLD_IMAGE`)
-	same(1)
+	s.run(start)
+	s.same(1)
 	s.check(old.Cmd.Process.Signal(os.Interrupt))
 	old.Wait(process.Limit)
 	process.Start(t, s.command(t.Context(), `exec fathom`+follow))
+}
+
+// same waits for the nth local model, and for the cluster to publish one with its hash.
+func (s *site) same(n int) {
+	s.t.Helper()
+	want := s.await(fmt.Sprintf(`cat local/models/%06d/manifest.json`, n), stateHash+`([0-9a-f]{32})`)
+	s.awaitText("the newest model in the bucket", func() string { return s.get("models/" + strings.TrimSpace(s.get("models/newest")) + "/manifest.json") }, stateHash+want)
+}
+
+// arrive gives both followers the file of a day.
+func (s *site) arrive(n int) {
+	s.write(fmt.Sprintf("days/day%d.csv", n), day(n))
+	s.put(fmt.Sprintf("data/day%d.csv", n), day(n))
+}
+
+// TestAFollowerOutlivesItsVersionAndItsCluster: a cluster of the previous release follows a folder. It is
+// upgraded, purged and launched again, and then loses most of etcd. Its models are those of fathom run --follow.
+func TestAFollowerOutlivesItsVersionAndItsCluster(t *testing.T) {
+	s := withJob(t)
+	launch := `fathom launch job.yaml --follow --publish "$MODELS" $SITE --rows 1000 --wait ready --image `
+	s.followAcrossUpgrade(launch + `$FATHOM_TEST_OLD_IMAGE`)
 
 	s.run(launch+`$IMAGE`, `the workers stop`, `etcd: 3 of 3 pods are upgraded`, `coordinator: 0 of 2`, `coordinator: 2 of 2`, `ps: 0 of 3`, `ps: 3 of 3`, `clicks-worker replaced`)
-	arrive(2) // not before, or either release might train on it
-	same(2)
+	s.arrive(2) // not before, or either release might train on it
+	s.same(2)
 	s.put("data/day2b.csv", strings.NewReplacer("\n0,", "\n1,", "\n1,", "\n0,").Replace(day(9)))
 	s.await(`kubectl fathom follow`, `day2b.csv: held back by the publishing gate`)
 	s.run(`kubectl fathom follow retry day2b.csv`)
 	s.await(`kubectl fathom follow`, `000004.*day2b.csv`)
 	s.run(`kubectl fathom follow leave-out day2b.csv`)
-	same(2)
+	s.same(2)
 
 	s.run(`fathom delete clicks --purge --yes`, `persistentvolumeclaim/data-clicks-etcd-0 deleted`)
-	arrive(3)
+	s.arrive(3)
 	s.run(launch + `$IMAGE`)
-	same(3)
+	s.same(3)
 
 	if out, err := s.try(`kubectl fathom recover --yes`); err == nil || !strings.Contains(out, "nothing was deleted") {
 		t.Fatalf("a cluster that works is recovered: %s", out)
 	}
 	s.run(`kubectl delete --wait=false pvc/data-clicks-etcd-{0,1} pod/clicks-etcd-{0,1}`)
 	s.await(`kubectl logs clicks-etcd-0`, `fathom recover`)
-	arrive(4)
+	s.arrive(4)
 	s.run(`kubectl fathom recover --yes`, `job clicks is recovered`)
-	same(4)
+	s.same(4)
 	s.run(`kubectl fathom follow`, `day2b.csv`)
 }
 

@@ -4,6 +4,7 @@ package pods
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"os"
@@ -79,7 +80,7 @@ func newPodCluster(t *testing.T, job string, flags ...string) *podCluster {
 		case "Job":
 			var set batchv1.Job
 			c.decode(document, &set)
-			for i := range int(*set.Spec.Completions) {
+			for i := range int(*cmp.Or(set.Spec.Completions, new(int32(1)))) {
 				c.add(fmt.Sprintf("%s-%d", set.Name, i), set.Spec.Template.Spec.Subdomain, set.Spec.Template)
 			}
 		case "ConfigMap":

@@ -27,6 +27,7 @@ var notRun = map[string]string{
 	"accuracy.md":      "it has moved",
 	"quantization.md":  "it has moved",
 	"README.md":        "it is the index",
+	"operator.md":      "e2e/kubernetes runs the operator on a cluster",
 	"upgrading.md":     "e2e/kubernetes upgrades a cluster",
 	"quality.md":       "the step quality of .ci/run runs its quick part",
 	"datasets.md":      "its commands download data",

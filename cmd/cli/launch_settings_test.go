@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/deploy/manifest"
+)
+
+func TestSettingsStandForFlags(t *testing.T) {
+	const file = "../../deploy/jobs/quickstart.yaml"
+	patch := filepath.Join(t.TempDir(), "patch.yaml")
+	if err := os.WriteFile(patch, []byte("{kind: Pod, spec: {priority: 3}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, byFlags, errs := command(t, nil, "manifest", file, "-n", "ml", "--image", "fathom:v2", "--rows", "20000000", "--replace-lost-nodes",
+		"--pool", "fast=3,cpu=500", "--page-host", "a.example", "--page-annotation", `"a=b=c,""d"""`, "--patch", patch)
+	want(t, code, exitDone, byFlags+errs, `a: b=c,"d"`)
+	settings := []string{"manifest", file, "--image", "fathom:v2", "--set", "metadata.namespace=ml", "--set", `spec.launch={image: "fathom:v1", rows: 20000000,
+		replace_lost_nodes: true, pool: ["fast=3,cpu=500"], page_host: a.example, page_annotation: {a: 'b=c,"d"'}, patch: [{kind: Pod, spec: {priority: 3}}], suspend: true}`}
+	code, bySettings, errs := command(t, nil, settings...)
+	want(t, code, exitDone, errs, "spec.launch.suspend is ignored")
+	if bySettings != byFlags {
+		t.Errorf("the settings give other objects than the flags:\n%s", bySettings)
+	}
+	code, _, errs = command(t, nil, append(settings, "-n", "other")...)
+	want(t, code, exitInput, errs, `metadata.namespace is "ml", but --namespace is "other"`)
+}
+
+func TestEverySettingHasItsFlag(t *testing.T) {
+	var cmd cobra.Command
+	new(launchFlags).add(&cmd)
+	var without []string
+	for field := range reflect.TypeFor[job.Launch]().Fields() {
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); cmd.Flag(strings.ReplaceAll(name, "_", "-")) == nil {
+			without = append(without, name)
+		}
+	}
+	if !slices.Equal(without, []string{"suspend", "deadline_minutes", "recover_after_minutes", "keep_cluster"}) {
+		t.Errorf("only the operator would obey %v", without)
+	}
+}
+
+func TestCoordinatorsReadTheJobThatWasLaunched(t *testing.T) {
+	examples, err := filepath.Glob("../../deploy/jobs/*.yaml")
+	if err != nil || len(examples) == 0 {
+		t.Fatal(examples, err)
+	}
+	for _, example := range examples {
+		j, err := new(app).loadJob(example, []string{"spec.train.restore_best=false", "spec.model.dropout=0", "spec.train.optimizer.weight_decay=0"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		objects, err := manifest.Render(j, manifest.Options{Image: "fathom:v1", ServerMemory: gib, WorkerMemory: gib})
+		if err != nil {
+			t.Fatal(err)
+		}
+		files := objects[slices.IndexFunc(objects, func(o manifest.Object) bool { return o["kind"] == "ConfigMap" })]["data"].(manifest.Object)
+		read, err := (&app{in: strings.NewReader(files[manifest.JobFile].(string))}).loadSubmitted("-", nil)
+		if err != nil || !bytes.Equal(read.JSON(), j.JSON()) {
+			t.Errorf("%s becomes another job: %v", example, err)
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fathom-train/fathom/cmd/internal/platform/operator"
+	"github.com/fathom-train/fathom/cmd/internal/platform/operator/manager"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/proto/fault"
+)
+
+func (a *app) newOperator() *cobra.Command {
+	var (
+		kube     kubeFlags
+		options  manager.Options
+		level    logLevel
+		defaults string
+	)
+	o := &operator.Operator{Dial: a.dial, Read: a.readResource, Explain: errorText, Now: a.now}
+	cmd := &cobra.Command{
+		Use:   "operator",
+		Short: "Run the Kubernetes operator, which launches every TrainingJob resource",
+		Long: `Run the Kubernetes operator, which launches every TrainingJob resource.
+
+The Helm chart in deploy/chart runs this command. Afterwards, kubectl apply takes the
+same job files as fathom run. See docs/operator.md.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if err = json.Unmarshal([]byte(defaults), &o.Defaults); err == nil {
+				_, err = job.ParseResource("", []byte(`{"spec": {"launch": `+defaults+"}}"), nil)
+			}
+			if o.Defaults["publish"] != nil {
+				err = errors.New("all jobs would replace each other's models: give --models instead of publish")
+			}
+			if err != nil {
+				return fault.Input(fmt.Errorf("--defaults: %w", err))
+			}
+			if o.Cluster, err = kube.connect(cmd.Context()); err != nil {
+				return err
+			}
+			if len(options.Namespaces) == 0 {
+				options.Namespaces = []string{o.Cluster.Namespace()}
+			}
+			options.Log = slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: level.level}))
+			return manager.Run(cmd.Context(), o, options)
+		},
+	}
+	kube.add(cmd)
+	level.add(cmd)
+	flags := cmd.Flags()
+	flags.StringSliceVar(&options.Namespaces, "watch", nil, "namespaces whose TrainingJobs are run (default the operator's own)")
+	flags.StringVar(&defaults, "defaults", "{}", "settings of spec.launch for jobs that leave them out, as JSON")
+	flags.StringVar(&o.Models, "models", "", "URL of a bucket; a job without spec.launch.publish publishes to URL/NAMESPACE/NAME")
+	flags.StringVar(&options.Health, "health", "", "HTTP address of /healthz (default none)")
+	return cmd
+}
+
+// readResource resolves a job file as fathom launch does when it has no flags.
+func (a *app) readResource(file string, text []byte) (*operator.Job, error) {
+	r, err := job.ParseResource(file, text, nil)
+	if err != nil {
+		return nil, err
+	}
+	var (
+		cmd     cobra.Command
+		f       launchFlags
+		notices strings.Builder
+	)
+	f.add(&cmd)
+	if _, err := setLaunchFlags(&cmd, r.Spec.Launch, &f.site); err != nil {
+		return nil, err
+	}
+	launcher := &app{err: &notices, dial: a.dial}
+	j, err := launcher.jobToLaunch(&cmd, file, text, &f)
+	if err != nil {
+		return nil, err
+	}
+	f.remove = true // a deadline may remove any cluster
+	return &operator.Job{Job: j, Launch: r.Spec.Launch, Followed: f.what,
+		Prepare: func(ctx context.Context, c *launch.Cluster) (*launch.Rollout, string, error) {
+			rollout, err := launcher.prepare(ctx, c, j, &f)
+			return rollout, notices.String(), err
+		}}, nil
+}

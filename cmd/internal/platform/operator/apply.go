@@ -1,0 +1,209 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/deploy/launch"
+	"github.com/fathom-train/fathom/proto"
+)
+
+// apply accepts the spec if it can, and rolls out the accepted job. After a refused edit that is the earlier job, which so
+// still gets its certificates and workers.
+func (p *pass) apply(ctx context.Context) error {
+	ctx, stop := p.whileCurrent(ctx)
+	defer stop()
+	r, refusal := p.accept(ctx)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if refusal == nil {
+		p.setCondition(conditionAccepted, true, "Accepted", "")
+	} else {
+		p.setCondition(conditionAccepted, false, "Refused", p.explain(refusal))
+		if p.job == nil {
+			p.enter(phaseInvalid, p.explain(refusal))
+		}
+	}
+	// No object changes before the status says for which job.
+	if err := p.save(ctx); err != nil {
+		return err
+	}
+	p.unapplied = nil
+	if p.status.StartTime != nil && !p.status.ClusterRemoved && p.status.Phase != phaseFailed {
+		p.unapplied = p.rollOut(ctx, r)
+	}
+	if refusal == nil && p.unapplied == nil {
+		p.backoff, p.nextApply = 0, p.Now().Add(applyEvery)
+	} else {
+		p.backoff = min(max(2*p.backoff, 2*lookEvery), applyEvery)
+		p.nextApply = p.Now().Add(p.backoff)
+	}
+	return context.Cause(ctx)
+}
+
+func (p *pass) edited() bool { return p.generation != p.status.AcceptedGeneration }
+
+// startsOver reports whether a job was edited whose cluster holds nothing to continue with.
+func (p *pass) startsOver() bool {
+	return p.edited() && (p.status.Reason == reasonJobFailed || p.status.Reason == reasonCannotStart)
+}
+
+// accept makes the resource's spec the accepted job, once it has passed all checks. It returns their result, if it has one.
+func (p *pass) accept(ctx context.Context) (*launch.Rollout, error) {
+	text, err := p.wanted()
+	if err != nil || !p.edited() && (text == p.status.Accepted || p.status.ended()) {
+		return nil, err
+	}
+	j, err := p.read(text)
+	if err != nil {
+		return nil, err
+	}
+	if p.startsOver() {
+		if err := p.cluster.DeleteOwned(ctx, p.name, true); err != nil {
+			return nil, err
+		}
+		p.job, p.status = nil, status{Conditions: p.status.Conditions, DefaultImage: p.status.DefaultImage}
+	}
+	s := &p.status
+	if s.StartTime != nil {
+		if err := p.checkEdit(j); err != nil {
+			return nil, err
+		}
+	}
+	var r *launch.Rollout
+	if over := s.ClusterRemoved && (s.Phase == phaseComplete || p.overdue(j)); !over {
+		var notices string
+		if r, notices, err = p.check(ctx, j); err != nil {
+			return nil, err
+		}
+		if notices != "" {
+			p.record(warning, "Notice", notices)
+		}
+		p.begin(j, r)
+	}
+	p.job, s.Accepted, s.AcceptedGeneration, s.Restarts = j, text, p.generation, 0
+	return r, nil
+}
+
+// begin sets the status for a job that is about to be rolled out.
+func (p *pass) begin(j *Job, r *launch.Rollout) {
+	s := &p.status
+	if s.StartTime == nil && j.Launch.Suspend && r.Plan.First() {
+		p.enter(phaseSuspended, "no pods are created until spec.launch.suspend is false")
+		return
+	}
+	if s.StartTime == nil || s.ended() && !s.ClusterRemoved || p.job.Launch.Suspend && !j.Launch.Suspend {
+		s.StartTime = new(metav1.NewTime(p.Now()))
+	}
+	s.Formed, s.ClusterRemoved = s.Formed && !s.ClusterRemoved, false
+	p.enter(phaseStarting, "the spec is being applied")
+}
+
+// check has the cluster, a trial pod and a follower's coordinators judge a job. The last of them take it over if they agree.
+func (p *pass) check(ctx context.Context, j *Job) (r *launch.Rollout, notices string, err error) {
+	if r, notices, err = j.Prepare(ctx, p.cluster); err != nil {
+		return nil, "", err
+	}
+	if err := p.cluster.Try(ctx, r); err != nil {
+		return nil, "", err
+	}
+	// Coordinators that are silent, or have never begun to follow, may be what the edit repairs. They hear of it after the rollout.
+	if j != p.job && r.Followed && !r.Plan.Upgrades() && (p.job == nil || p.status.Formed) {
+		if err := p.handOver(ctx, j); refused(err) {
+			return nil, "", err
+		}
+	}
+	return r, notices, nil
+}
+
+// handOver gives a follower its settings, which apply from the next file on.
+func (p *pass) handOver(ctx context.Context, j *Job) error {
+	return p.cluster.Reach(ctx, p.name, p.Dial, func(control client.API) error {
+		_, err := control.Follow(ctx, &proto.FollowRequest{Begin: j.Followed})
+		return err
+	})
+}
+
+// rollOut brings the accepted job into the cluster. r is nil unless the job has just been checked.
+func (p *pass) rollOut(ctx context.Context, r *launch.Rollout) (err error) {
+	if end := p.deadline(p.job); !end.IsZero() && !p.status.ended() {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, end.Sub(p.Now()))
+		defer cancel()
+	}
+	if r == nil {
+		if r, _, err = p.check(ctx, p.job); err != nil {
+			return err
+		}
+	}
+	var unsaved error
+	tell := func(line string) {
+		if !r.Plan.Upgrades() {
+			p.record(warning, "Restarting", line)
+			return
+		}
+		p.enter(phaseUpgrading, line)
+		unsaved = p.save(ctx)
+	}
+	if err := p.cluster.RollOut(ctx, r, podsTimeout, func(launch.Change) {}, tell); err != nil || unsaved != nil {
+		return errors.Join(err, unsaved)
+	}
+	if made := r.Certificates.Make; len(made) > 0 {
+		p.record(normal, "CertificatesIssued", strings.Join(made, ", "))
+	}
+	if err := p.setWorkers(ctx); err != nil {
+		return err
+	}
+	if r.Followed && p.status.AppliedGeneration != p.status.AcceptedGeneration {
+		if err := p.handOver(ctx, p.job); err != nil {
+			return fmt.Errorf("give the follower its settings: %w", err)
+		}
+	}
+	p.status.AppliedGeneration = p.status.AcceptedGeneration
+	return nil
+}
+
+// setWorkers suspends, resumes and scales the workers, which a rollout leaves as they are.
+func (p *pass) setWorkers(ctx context.Context) error {
+	s, err := p.cluster.State(ctx, p.name)
+	if err != nil || s.Over() {
+		return err
+	}
+	// An idle follower has none, and gets the right number with its next file.
+	if n := p.job.Spec.Cluster.Workers; slices.ContainsFunc(s.Components, func(c launch.Component) bool { return c.Name == "worker" && c.Want > 0 && c.Want != n }) {
+		if err := p.cluster.Scale(ctx, p.name, n); err != nil {
+			return err
+		}
+	}
+	switch {
+	case p.job.queued() || p.job.Launch.Suspend == s.Suspended:
+		return nil
+	case s.Suspended:
+		return p.cluster.Resume(ctx, p.name)
+	}
+	p.checkpoint(ctx)
+	return p.cluster.Suspend(ctx, p.name)
+}
+
+// checkpoint tries to make one before the workers stop. Without it, the servers' volumes still have all that was trained.
+func (p *pass) checkpoint(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	err := p.cluster.Reach(ctx, p.name, p.Dial, func(control client.API) error {
+		_, location, err := launch.Checkpoint(ctx, control)
+		if location != "" {
+			p.record(normal, "Checkpointed", location)
+		}
+		return err
+	})
+	if err != nil {
+		p.record(warning, "NoCheckpoint", p.explain(err))
+	}
+}

@@ -1,0 +1,169 @@
+// Package operator does for every TrainingJob resource what a person would do with fathom launch, suspend, recover and
+// delete. It only decides when; package launch does the work. Package manager connects it to controller-runtime.
+//
+// Whatever must survive a restart is in the resource's status. A job's pods never depend on the operator.
+package operator
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/deploy/launch"
+)
+
+const (
+	// lookEvery is how often the status of a running job is refreshed.
+	lookEvery = 5 * time.Second
+	// applyEvery is how often a job is applied although it has not changed, which renews its certificates and restores
+	// deleted objects. It is also the longest pause between two attempts that fail.
+	applyEvery = 5 * time.Minute
+	// podsTimeout bounds each wait of an upgrade or a recovery, and callTimeout a look at the coordinators.
+	podsTimeout = 15 * time.Minute
+	callTimeout = time.Minute
+	// restartsMax bounds the restarts and recoveries since the last edit or published model.
+	restartsMax = 3
+)
+
+// Kind and Resource name TrainingJobs in the API.
+var (
+	Kind     = schema.FromAPIVersionAndKind(job.APIVersion, job.Kind)
+	Resource = Kind.GroupVersion().WithResource("trainingjobs")
+)
+
+// Operator reconciles TrainingJobs. Different resources may be reconciled at the same time.
+type Operator struct {
+	Cluster *launch.Cluster
+	Dial    launch.Dialer
+	// Read resolves a job file as fathom launch does.
+	Read func(file string, text []byte) (*Job, error)
+	// Explain words an error for people.
+	Explain func(error) string
+	Now     func() time.Time
+	// Defaults are settings of spec.launch for jobs that leave them out.
+	Defaults map[string]any
+	// Models is a URL below which each job gets a model store, unless it names one; empty: none.
+	Models string
+
+	// Client and Record are set by the manager. kind is Normal or Warning.
+	Client dynamic.Interface
+	Record func(resource *unstructured.Unstructured, kind, reason, message string)
+
+	memories sync.Map // types.NamespacedName to *memory
+}
+
+// memory paces the work on one generation of a resource. Losing it only makes the operator apply sooner and recover later.
+type memory struct {
+	uid        types.UID
+	generation int64
+	nextApply  time.Time
+	backoff    time.Duration
+	// unapplied is why the accepted job is not rolled out.
+	unapplied error
+	lostSince time.Time
+}
+
+// pass is one reconciliation of a resource.
+type pass struct {
+	*Operator
+	*memory
+	cluster  *launch.Cluster
+	api      dynamic.ResourceInterface
+	resource *unstructured.Unstructured
+	name     string
+	// status is being worked on; stored is what the API server has.
+	status, stored status
+	// job is that of status.Accepted; nil: none was accepted yet.
+	job *Job
+}
+
+// Reconcile moves a resource toward its spec, and returns when to call it again; 0 means never.
+func (o *Operator) Reconcile(ctx context.Context, key types.NamespacedName) (time.Duration, error) {
+	ctx, cancel := context.WithCancel(ctx) // ends the connections to the coordinators
+	defer cancel()
+	api := o.Client.Resource(Resource).Namespace(key.Namespace)
+	// A cached status could be old enough to repeat a recovery.
+	resource, err := api.Get(ctx, key.Name, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) || err == nil && resource.GetDeletionTimestamp() != nil {
+		o.memories.Delete(key)
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	known, _ := o.memories.LoadOrStore(key, &memory{})
+	p := &pass{Operator: o, memory: known.(*memory), cluster: o.Cluster.OnBehalfOf(resource), api: api, resource: resource, name: key.Name}
+	if p.differs(resource) {
+		*p.memory = memory{uid: resource.GetUID(), generation: resource.GetGeneration()}
+	}
+	if err := p.load(); err != nil {
+		return 0, err
+	}
+	switch err = p.run(ctx); {
+	case errors.Is(err, errEdited), ctx.Err() != nil:
+		return lookEvery, nil
+	case err != nil:
+		p.status.Warnings = []string{p.explain(err)}
+		p.setCondition(conditionReady, false, "Error", p.explain(err))
+	}
+	if err := errors.Join(err, p.save(ctx)); err != nil || p.status.watched() {
+		return lookEvery, err
+	}
+	return max(lookEvery, p.nextApply.Sub(p.Now())), nil
+}
+
+func (m *memory) differs(resource *unstructured.Unstructured) bool {
+	return resource.GetUID() != m.uid || resource.GetGeneration() != m.generation
+}
+
+func (p *pass) run(ctx context.Context) (err error) {
+	if p.status.Accepted != "" {
+		if p.job, err = p.read(p.status.Accepted); err != nil {
+			return err
+		}
+	}
+	if p.status.Phase == phaseRecovering { // it was interrupted
+		return p.recover(ctx)
+	}
+	if !p.Now().Before(p.nextApply) {
+		if err := p.apply(ctx); err != nil {
+			return err
+		}
+	}
+	if p.status.StartTime == nil {
+		return nil
+	}
+	return p.tend(ctx)
+}
+
+var errEdited = errors.New("the resource has changed")
+
+// whileCurrent returns a context that ends when the resource is edited or deleted, so that a correction need not wait for an
+// upgrade that cannot succeed.
+func (p *pass) whileCurrent(ctx context.Context) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	began := *p.memory
+	go func() {
+		for tick := time.Tick(time.Second); ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick:
+			}
+			// Whoever uses the context meets any other error itself.
+			if now, err := p.api.Get(ctx, p.name, metav1.GetOptions{}); apierrors.IsNotFound(err) || err == nil && began.differs(now) {
+				cancel(errEdited)
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}

@@ -1,0 +1,80 @@
+package launch
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+)
+
+// OnBehalfOf returns the namespace of a TrainingJob. What is applied there belongs to that resource, so Kubernetes
+// deletes it with the resource. A finalizer would need a running operator, and so keep the operator's own namespace from
+// ever being deleted.
+func (c *Cluster) OnBehalfOf(resource metav1.Object) *Cluster {
+	return &Cluster{namespace: resource.GetNamespace(), config: c.config, objects: c.objects, raw: c.raw, minor: c.minor, look: c.look,
+		kinds:  map[string]map[string]string{},
+		owners: []metav1.OwnerReference{{APIVersion: job.APIVersion, Kind: job.Kind, Name: resource.GetName(), UID: resource.GetUID()}}}
+}
+
+// owns reports whether an object belongs to the resource on whose behalf the cluster acts.
+func (c *Cluster) owns(o metav1.Object) bool {
+	return c.owners != nil && slices.ContainsFunc(o.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return r.UID == c.owners[0].UID })
+}
+
+// checkOwner refuses to change what belongs to another TrainingJob, whose operator would undo the change.
+func (c *Cluster) checkOwner(o metav1.Object) error {
+	for _, r := range o.GetOwnerReferences() {
+		switch {
+		case r.APIVersion != job.APIVersion || r.Kind != job.Kind || c.owns(o):
+		case c.owners != nil:
+			return fmt.Errorf("%s belongs to an earlier TrainingJob of this name, and Kubernetes has yet to delete it", o.GetName())
+		default:
+			return fmt.Errorf("%w: the operator manages job %s: edit or delete its TrainingJob, or release the cluster with kubectl delete trainingjob %[2]s -n %s --cascade=orphan",
+				ErrRefused, r.Name, c.namespace)
+		}
+	}
+	return nil
+}
+
+// Adopt gives the resource of OnBehalfOf the job's objects that are not applied: the volume claims, which
+// StatefulSets make, and the secrets of an earlier launch.
+func (c *Cluster) Adopt(ctx context.Context, job string) error {
+	for r, selector := range map[schema.GroupVersionResource]string{claims: ofJob(job), secrets: oursOf(job)} {
+		all, err := c.at(r).List(ctx, metav1.ListOptions{LabelSelector: selector})
+		if err != nil {
+			return c.explain("list "+r.Resource, err)
+		}
+		for _, o := range all.Items {
+			if c.owns(&o) || o.GetDeletionTimestamp() != nil {
+				continue
+			}
+			patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"ownerReferences": c.owners}})
+			if err != nil {
+				return err
+			}
+			if _, err := c.at(r).Patch(ctx, o.GetName(), types.StrategicMergePatchType, patch, metav1.PatchOptions{}); err != nil && !gone(err) {
+				return c.explain("adopt "+o.GetName(), err)
+			}
+		}
+	}
+	return nil
+}
+
+// DeleteOwned is Delete for what belongs to the resource of OnBehalfOf. It spares a cluster of the same name that
+// somebody has launched since.
+func (c *Cluster) DeleteOwned(ctx context.Context, job string, purge bool) error {
+	d, err := c.PlanDelete(ctx, job, purge)
+	if err != nil {
+		return err
+	}
+	if d.all = slices.DeleteFunc(d.all, func(ch Change) bool { return !c.owns(ch.apply) }); len(d.all) == 0 {
+		return nil
+	}
+	return c.Delete(ctx, d, func(string) {})
+}
