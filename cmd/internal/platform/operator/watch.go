@@ -91,7 +91,7 @@ func (p *pass) watchJob(of *proto.JobStatus) (err error) {
 	if stage := of.GetStage(); stage != "" {
 		s.Progress = stage + " " + s.Progress
 	}
-	if s.Score, err = scoreOf(of); err != nil {
+	if s.Score, err = scoreOf(of, p.job.Spec.Budget.Serves()); err != nil {
 		return err
 	}
 	switch of.GetPhase() {
@@ -151,7 +151,7 @@ func (p *pass) watchFollower(ctx context.Context, control client.API) (current *
 		if model := checkpoint.Join(f.GetModels(), l.GetModel()); l.GetModel() != "" && l.GetModel() == f.GetNewest() && model != s.Model {
 			of, err := statusOf(l)
 			if err == nil {
-				s.Score, err = scoreOf(of)
+				s.Score, err = scoreOf(of, p.job.Spec.Budget.Serves())
 			}
 			if err != nil {
 				return nil, err
@@ -168,25 +168,4 @@ func (p *pass) watchFollower(ctx context.Context, control client.API) (current *
 	}
 	p.enter(phaseFollowing, cmp.Or(f.GetTrouble(), message))
 	return current, nil
-}
-
-// scoreOf is the job's main metric: on the test records once there is one, and else the newest.
-func scoreOf(of *proto.JobStatus) (string, error) {
-	if r, err := report.RecommenderOf(of); err != nil {
-		return "", err
-	} else if r != nil {
-		return fmt.Sprintf("recall@%d %s", r.K, report.Figure(r.Methods[0].Recall)), nil
-	}
-	score := cmp.Or(report.LatestScore(of, "test"), report.LatestScore(of, "valid"), report.LatestScore(of, "train"))
-	if score == nil {
-		return "", nil
-	}
-	q := report.QualityOf(score)
-	if len(q.Tasks) > 0 {
-		q = q.Tasks[0]
-	}
-	metric, value := q.Headline()
-	// A file in the order of time is scored before it is trained on.
-	split := strings.Replace(score.GetSplit(), "train", "progressive", 1)
-	return fmt.Sprintf("%s %s %s", strings.TrimSpace(split+" "+q.Task), metric, report.Figure(float64(value))), nil
 }
