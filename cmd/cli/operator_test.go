@@ -150,7 +150,7 @@ func appliesEdits(s *operatorSite) {
 	s.run(`kubectl patch job clicks-worker -p 'spec: {parallelism: 1, completions: 1}'`)
 	s.edit(`{cluster: {workers: 4}}`, "Ready", `"observedGeneration":3`)
 	s.run(workers, `^4 false$`)
-	s.edit(`{launch: {suspend: true}}`, "Suspended")
+	s.edit(`{launch: {suspend: true, image: "fathom:v3"}}`, "Suspended")
 	s.edit(`{launch: {image: "fathom:v2"}}`, "Suspended")
 	s.run(workers, `^4 true$`)
 	s.run(images, `^(fathom:v2 ?){4}$`)

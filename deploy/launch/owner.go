@@ -67,14 +67,27 @@ func (c *Cluster) Adopt(ctx context.Context, job string) error {
 }
 
 // DeleteOwned is Delete for what belongs to the resource of OnBehalfOf. It spares a cluster of the same name that
-// somebody has launched since.
-func (c *Cluster) DeleteOwned(ctx context.Context, job string, purge bool) error {
-	d, err := c.PlanDelete(ctx, job, purge)
+// somebody has launched since. It must be repeated until it is done, because a node may turn out to be lost meanwhile.
+// purge includes the volumes, and lost the pods of nodes that do not respond.
+func (c *Cluster) DeleteOwned(ctx context.Context, job string, purge, lost bool) (done bool, err error) {
+	d, err := c.PlanDelete(ctx, job, true)
 	if err != nil {
-		return err
+		return false, err
 	}
-	if d.all = slices.DeleteFunc(d.all, func(ch Change) bool { return !c.owns(ch.apply) }); len(d.all) == 0 {
-		return nil
+	d.all = slices.DeleteFunc(d.all, func(ch Change) bool { return !c.owns(ch.apply) || ch.resource == claims && !purge })
+	done = len(d.all) == 0
+	for _, r := range []schema.GroupVersionResource{statefulSets, jobs} { // they stay until their pods are gone
+		sets, err := list[set](ctx, c, r, job)
+		if err != nil {
+			return false, err
+		}
+		done = done && !slices.ContainsFunc(sets, func(s set) bool { return c.owns(&s.Metadata) })
 	}
-	return c.Delete(ctx, d, func(string) {})
+	if done {
+		return true, nil
+	}
+	if !lost {
+		d.lost = nil
+	}
+	return false, c.Delete(ctx, d, func(string) {})
 }

@@ -204,7 +204,11 @@ func (c *Cluster) refusal(object string, err error) error {
 		return errors.Join(append(faults, errors.New("--force-conflicts takes over what belongs to others"))...)
 	}
 	if immutable(err) || apierrors.IsInvalid(err) && strings.Contains(err.Error(), "updates to statefulset spec") {
-		err = fmt.Errorf("%w\nsuch a change needs fathom delete (the volumes stay) and another launch", err)
+		remedy := "fathom delete (the volumes stay) and another launch"
+		if c.owners != nil {
+			remedy = "a new TrainingJob"
+		}
+		err = fmt.Errorf("%w\nsuch a change needs %s", err, remedy)
 	}
 	if strings.Contains(err.Error(), "failed to create typed patch object") { // the API calls it an internal error
 		return fmt.Errorf("%s: %w: %w\nlook for this field in your --patch files", object, ErrRefused, err)

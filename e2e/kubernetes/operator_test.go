@@ -12,7 +12,7 @@ import (
 func (s *site) installOperator() {
 	s.write("values.yaml", "defaults:\n  patch:\n  - "+strings.NewReplacer("\n---\n", "\n  - ", "\n", "\n    ").Replace(impatient))
 	s.run(`KUBECONFIG=$ADMIN helm install fathom $EXAMPLES/../chart -n $NS --wait -f values.yaml --set image=$IMAGE --set models="$MODELS" \
-		--set defaults.env_secret=store ${SSL_CERT_FILE:+--set defaults.ca_secret=store-ca}`, `STATUS: deployed`)
+		--set defaults.env_secret=store,defaults.recover_after_minutes=3 ${SSL_CERT_FILE:+--set defaults.ca_secret=store-ca}`, `STATUS: deployed`)
 }
 
 // edit changes the spec of the TrainingJob, and waits for a condition.

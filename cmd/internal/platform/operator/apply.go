@@ -14,8 +14,8 @@ import (
 	"github.com/fathom-train/fathom/proto"
 )
 
-// apply accepts the spec if it can, and rolls out the accepted job. After a refused edit that is the earlier job, which so
-// still gets its certificates and workers.
+// apply accepts the spec if it can, and rolls out the accepted job. After a refused edit that is the earlier job, which
+// therefore still gets its certificates and workers.
 func (p *pass) apply(ctx context.Context) error {
 	ctx, stop := p.whileCurrent(ctx)
 	defer stop()
@@ -66,7 +66,7 @@ func (p *pass) accept(ctx context.Context) (*launch.Rollout, error) {
 		return nil, err
 	}
 	if p.startsOver() {
-		if err := p.cluster.DeleteOwned(ctx, p.name, true); err != nil {
+		if _, err := p.cluster.DeleteOwned(ctx, p.name, true, true); err != nil {
 			return nil, err
 		}
 		p.job, p.status = nil, status{Conditions: p.status.Conditions, DefaultImage: p.status.DefaultImage}
@@ -140,6 +140,11 @@ func (p *pass) rollOut(ctx context.Context, r *launch.Rollout) (err error) {
 	}
 	if r == nil {
 		if r, _, err = p.check(ctx, p.job); err != nil {
+			return err
+		}
+	}
+	if p.job.Launch.Suspend && r.Plan.Upgrades() { // the upgrade would wait for the end of a follower's file
+		if err := p.setWorkers(ctx); err != nil {
 			return err
 		}
 	}

@@ -84,6 +84,8 @@ type pass struct {
 	status, stored status
 	// job is that of status.Accepted; nil: none was accepted yet.
 	job *Job
+	// cleared says that the removal of the cluster has ended.
+	cleared bool
 }
 
 // Reconcile moves a resource toward its spec, and returns when to call it again; 0 means never.
@@ -115,8 +117,11 @@ func (o *Operator) Reconcile(ctx context.Context, key types.NamespacedName) (tim
 		p.status.Warnings = []string{p.explain(err)}
 		p.setCondition(conditionReady, false, "Error", p.explain(err))
 	}
-	if err := errors.Join(err, p.save(ctx)); err != nil || p.status.watched() {
+	switch err := errors.Join(err, p.save(ctx)); {
+	case err != nil, p.status.watched(), p.status.ClusterRemoved && !p.cleared:
 		return lookEvery, err
+	case p.cleared && !p.edited(): // finished jobs pile up, and must cost nothing
+		return 0, nil
 	}
 	return max(lookEvery, p.nextApply.Sub(p.Now())), nil
 }

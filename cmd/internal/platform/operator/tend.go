@@ -9,7 +9,7 @@ import (
 )
 
 // tend looks at a job that has started, and does what its state calls for.
-func (p *pass) tend(ctx context.Context) error {
+func (p *pass) tend(ctx context.Context) (err error) {
 	s := &p.status
 	s.Warnings = nil
 	if p.unapplied != nil {
@@ -42,7 +42,9 @@ func (p *pass) tend(ctx context.Context) error {
 	if err := p.save(ctx); err != nil {
 		return err
 	}
-	return p.cluster.DeleteOwned(ctx, p.name, s.Phase == phaseComplete)
+	purge := s.Phase == phaseComplete
+	p.cleared, err = p.cluster.DeleteOwned(ctx, p.name, purge, purge || p.job.Launch.ReplaceLostNodes)
+	return err
 }
 
 // deadline is the zero time for a job that has none, or is suspended.
