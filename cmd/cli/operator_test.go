@@ -224,9 +224,11 @@ func recoversIfAllowed(s *operatorSite) {
 	volume := s.run(claim)
 	s.run(`kubectl patch pod clicks-etcd-{0,1} --subresource status -p 'status: {conditions: [{type: Ready, status: "False"}]}'`)
 	s.wait("Ready=false", `etcd \d/3`)
+	s.report(nil)
+	s.await(`kubectl get trainingjobs`, `Waiting`)
+	s.run(`kubectl delete service clicks-ps`) // its return shows that the operator has seen the new time
 	s.skipped.Add(int64(24 * time.Hour))
-	s.report(&proto.JobStatus{Phase: proto.Phase_PHASE_TRAINING, Step: 50, Steps: 100})
-	s.await(`kubectl get trainingjobs`, `50%`)
+	s.await(`kubectl get services`, `clicks-ps`)
 	s.edit(`{launch: {recover_after_minutes: 60}}`, "Accepted")
 	s.await(events, `a majority is lost; unless it returns`)
 	s.run(claim, volume)

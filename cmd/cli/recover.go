@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
@@ -67,14 +68,18 @@ this command.`, cobra.NoArgs,
 // needsRecovery refuses to throw away the state of a cluster that works.
 func (a *app) needsRecovery(ctx context.Context, c *launch.Cluster, job string) error {
 	s, err := c.State(ctx, job)
-	if err != nil {
+	if err != nil || !s.HasEtcdMajority() {
 		return err
 	}
-	lost, err := c.MajorityLost(ctx, job, s, a.dial)
+	led := false
+	err = c.Reach(ctx, job, a.dial, func(control client.API) (err error) {
+		led, err = launch.ShardsLed(ctx, control)
+		return err
+	})
 	switch {
 	case err != nil:
 		return fmt.Errorf("find out whether job %s needs a recovery (--force does not ask): %w", job, err)
-	case !lost:
+	case led:
 		return fault.Input(fmt.Errorf("etcd and all shards of job %s are in service, so nothing was deleted: fathom status says how to replace single pods, and --force recovers all the same", job))
 	}
 	return nil

@@ -34,19 +34,6 @@ func ShardsLed(ctx context.Context, c client.API) (bool, error) {
 	return !slices.ContainsFunc(groups.GetShards(), func(s *proto.ShardRoute) bool { return s.GetLeader() == "" }), err
 }
 
-// MajorityLost reports whether a job's etcd or one of its shards is out of service.
-func (c *Cluster) MajorityLost(ctx context.Context, job string, s State, dial Dialer) (lost bool, err error) {
-	if !s.HasEtcdMajority() {
-		return true, nil
-	}
-	err = c.Reach(ctx, job, dial, func(control client.API) error {
-		led, err := ShardsLed(ctx, control)
-		lost = err == nil && !led
-		return err
-	})
-	return lost, err
-}
-
 // Recover deletes the volumes of a job's etcd and servers, and has all its pods made again. The
 // coordinators then find an empty cluster, and continue from the newest checkpoint. It can be
 // repeated after an interruption at any point.

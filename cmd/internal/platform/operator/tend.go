@@ -1,11 +1,10 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
-
-	"github.com/fathom-train/fathom/deploy/launch"
 )
 
 // tend looks at a job that has started, and does what its state calls for.
@@ -74,20 +73,15 @@ func (p *pass) restart(why string) {
 }
 
 // timeLoss begins a recovery once a majority has been lost for as long as the job allows.
-func (p *pass) timeLoss(ctx context.Context, state launch.State, forming bool) {
-	patience, since := p.job.Launch.RecoverAfterMinutes, p.lostSince
-	p.lostSince = time.Time{}
-	// Groups that have yet to form have no majority either.
-	if patience == 0 || state.Ready || forming || !p.status.Formed {
+func (p *pass) timeLoss(lost bool) {
+	patience := p.job.Launch.RecoverAfterMinutes
+	if !lost || patience == 0 {
+		p.lostSince = time.Time{}
 		return
 	}
-	if lost, err := p.cluster.MajorityLost(ctx, p.name, state, p.Dial); err != nil || !lost {
-		return // silence proves no loss, and the status reports it already
-	}
-	if p.lostSince = since; since.IsZero() {
-		p.lostSince = p.Now()
-	}
+	p.lostSince = cmp.Or(p.lostSince, p.Now())
 	switch due := p.lostSince.Add(time.Duration(patience) * time.Minute); {
+	case p.Now().Sub(p.lostSince) < 3*lookEvery: // it may only be an election
 	case p.status.Restarts >= restartsMax:
 		p.status.Warnings = append(p.status.Warnings, fmt.Sprintf("a majority is lost, but the job was restarted %d times already; any edit allows more", restartsMax))
 	case p.Now().Before(due):

@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -33,11 +34,16 @@ func (p *pass) watch(ctx context.Context) error {
 		s.Warnings = append(s.Warnings, strings.Join(append([]string{w.Text}, w.Commands...), "\n"))
 	}
 	var current *proto.JobStatus
+	led := true
 	err = p.cluster.Reach(ctx, p.name, p.Dial, func(control client.API) (err error) {
 		if p.job.Launch.Follow {
 			current, err = p.watchFollower(ctx, control)
 		} else if current, err = control.Status(ctx, p.name); err == nil {
 			err = p.watchJob(current)
+		}
+		// The shards of a job that starts have no leaders yet.
+		if err == nil && !state.Ready && current.GetPhase() != proto.Phase_PHASE_STARTING {
+			led, err = launch.ShardsLed(ctx, control)
 		}
 		return err
 	})
@@ -67,7 +73,8 @@ func (p *pass) watch(ctx context.Context) error {
 	default:
 		p.setCondition(conditionReady, true, "Ready", "")
 	}
-	p.timeLoss(ctx, state, current.GetPhase() == proto.Phase_PHASE_STARTING)
+	// A coordinator that answers proves that etcd works, whatever the probes say.
+	p.timeLoss(!led || err != nil && s.Formed && !state.HasEtcdMajority())
 	return nil
 }
 
