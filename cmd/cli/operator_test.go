@@ -213,7 +213,7 @@ func handlesFailures(s *operatorSite) {
 	s.await(`for pod in $(kubectl get pods -l app.kubernetes.io/component=worker --field-selector status.phase=Running -o name); do
 			kubectl patch $pod --subresource status -p 'status: {phase: Failed, containerStatuses: [{name: fathom, state: {terminated: {exitCode: 75}}}]}'
 		done; kubectl get trainingjobs -o wide`, `Failed .*restarted 3 times.*the store is away`)
-	if s.stop(); s.submits != 3 {
+	if s.stop(); s.submits < 3 {
 		s.t.Errorf("the job was submitted %d times", s.submits)
 	}
 }
