@@ -106,6 +106,27 @@ func TestRecordsDependOnlyOnEarlierEvents(t *testing.T) {
 	}
 }
 
+func TestAnUpdateSkipsWhatTheModelHas(t *testing.T) {
+	const known, fresh = 9000, 300
+	var lines []string
+	for i := range known + fresh { // u0 has more events than a stored history
+		lines = append(lines, fmt.Sprintf("u%d,i%d,%d,", i%2*(i%200), i%61, i/7))
+	}
+	lines[known] = "u1,late,0,"
+	_, earlier := records(t, nil, nil, lines[:known])
+	want, _ := records(t, earlier, nil, lines[known:])
+	got, f := records(t, earlier, nil, lines)
+	if !slices.Equal(got, want) || len(got) != fresh {
+		t.Errorf("the whole log gives %d records and its new part %d, want the same %d", len(got), len(want), fresh)
+	}
+	if _, queries, err := f.HeldOut(t.Context()); must(queries, err).Len() != fresh || !strings.Contains(fmt.Sprint(f.Notices), "9,000") {
+		t.Errorf("%d events are measured on, and the notices are %q", queries.Len(), f.Notices)
+	}
+	if _, _, err := build(t, earlier, nil, lines[:known]); !errors.As(err, new(*dataset.InputError)) {
+		t.Errorf("a log without new events: got %v, want a fault of the input", err)
+	}
+}
+
 func TestEarlyCountsLackTheNewestEvents(t *testing.T) {
 	_, f := records(t, nil, nil, []string{"u,a,0,", "u,b,4,", "u,c,4,", "v,d,4,", "u,d,9,"})
 	c, queries, err := f.HeldOut(t.Context())

@@ -40,16 +40,17 @@ type plan struct {
 	Shares, Ranges int
 	// Sums tell whether a share has changed since its survey.
 	Sums []uint64
-	// The newest events begin at Cut. Those whose hash is at most Sampled are measured on.
-	Cut          int64
+	// The newest events begin at Cut. Those whose hash is at most Sampled are measured on, which are about Queries.
+	Cut, Queries int64
 	Sampled      uint64
 	Early, Final period
 	Folder       Folder
 }
 
 type result struct {
-	Survey survey
-	Files  []export.File
+	Survey  survey
+	Overlap overlap
+	Files   []export.File
 }
 
 // Merge begins the next round. The Index of the last one is the job's Events.Digest.
@@ -66,14 +67,17 @@ func (p *Pass) Merge(ctx context.Context, state []byte, encoded [][]byte, _ int)
 		return at.round(), err
 	}
 	err = decode(state, &at)
-	surveys := make([]survey, len(encoded))
+	surveys, all := make([]survey, len(encoded)), overlap{}
 	for i := 0; i < len(encoded) && err == nil; i++ {
 		var r result
 		err = decode(encoded[i], &r)
 		surveys[i], at.Folder.Files = r.Survey, append(at.Folder.Files, r.Files...)
+		all = overlap{all.Known + r.Overlap.Known, all.New + r.Overlap.New}
 	}
 	if err == nil && at.Round == surveying {
 		err = p.settle(ctx, &at, surveys)
+	} else if err == nil && all.Known > 0 && !at.Folder.complete(ctx) {
+		err = at.discount(all)
 	} else if err == nil && at.Round == counting {
 		err = at.Folder.finish(ctx)
 	}
@@ -103,7 +107,8 @@ type piece struct {
 	*Pass
 	plan
 	// names has the items and actions, without counts.
-	names *Counts
+	names   *Counts
+	overlap overlap
 }
 
 const namesFile = scratch + "names"
@@ -133,7 +138,7 @@ func (p *Pass) Piece(ctx context.Context, work []byte) (found []byte, _ bool, er
 	if err != nil && w.Folder.complete(ctx) { // others were faster, and have deleted its input
 		err = nil
 	}
-	return encode(result{Files: w.Folder.Files[before:]}), false, err
+	return encode(result{Overlap: w.overlap, Files: w.Folder.Files[before:]}), false, err
 }
 
 func encode(v any) []byte {

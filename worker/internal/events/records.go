@@ -107,6 +107,9 @@ func (w *piece) sort(ctx context.Context) error {
 	keys, all, has := w.names.keys(dataset.IDsOf(w.Job.Spec.Data)), slices.Sorted(maps.Keys(byUser)), map[bool]bool{}
 	var sorted []byte
 	for _, user := range all {
+		if w.Earlier != nil {
+			byUser[user] = w.overlap.drop(byUser[user])
+		}
 		byUser[user] = inOrder(user, byUser[user], keys)
 		for _, e := range byUser[user] {
 			has[e.Newest] = true
@@ -132,8 +135,7 @@ func (w *piece) sort(ctx context.Context) error {
 	return err
 }
 
-// inOrder sorts a history by time, and a basket by a hash, so that cutting it favors no ids. Of equal events it keeps the
-// first, which is that of the log if the earlier model has it too.
+// inOrder sorts a history by time, and a basket by a hash, so that cutting it favors no ids. Equal events count once.
 func inOrder(user uint64, history []Event, keys []uint64) []Event {
 	compare := func(a, b Event) int {
 		if a.Time != b.Time {

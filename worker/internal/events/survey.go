@@ -187,15 +187,10 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	if err != nil {
 		return err
 	}
-	note := func(n int64, what string) {
-		if n > 0 {
-			at.Folder.Notices = append(at.Folder.Notices, what+": "+show.Grouped(n))
-		}
-	}
-	note(s.Tally.Bad, "bad records that are skipped")
-	note(s.Tally.Anonymous, "events that are skipped because they lack a user or an item")
-	note(s.Tally.Forgotten, "events that are dropped because of spec.data.events.forget")
-	note(unlisted, "items of the log that are never recommended, because the catalog lacks them")
+	at.note(s.Tally.Bad, "bad records that are skipped")
+	at.note(s.Tally.Anonymous, "events that are skipped because they lack a user or an item")
+	at.note(s.Tally.Forgotten, "events that are dropped because of spec.data.events.forget")
+	at.note(unlisted, "items of the log that are never recommended, because the catalog lacks them")
 	names := &Counts{Actions: slices.Sorted(maps.Keys(s.Actions))}
 	for _, key := range slices.Sorted(maps.Keys(s.Items)) {
 		names.Items = append(names.Items, Item{ID: s.Items[key]})
@@ -253,12 +248,23 @@ func (at *plan) divide(s *survey, e *job.Events) error {
 			return inputError("all events have the same time, so none can be predicted from earlier ones: check column %q", e.Time)
 		}
 	}
-	queries := min(max(2000, 400_000_000/int64(len(s.Items))), 8000) // each is compared with all items
-	if at.Sampled = math.MaxUint64; newest > queries {
-		at.Sampled = math.MaxUint64 / uint64(newest) * uint64(queries)
-	}
+	at.Queries = min(max(2000, 400_000_000/int64(len(s.Items))), 8000) // each is compared with all items
+	at.sample(newest)
 	at.Ranges, at.Early, at.Final = int((s.Tally.Events-1)/rangeEvents)+1, periodOf(early, each), periodOf(all, each)
 	return nil
+}
+
+// sample decides which of so many newest events are measured on.
+func (at *plan) sample(newest int64) {
+	if at.Sampled = math.MaxUint64; newest > at.Queries {
+		at.Sampled = math.MaxUint64 / uint64(newest) * uint64(at.Queries)
+	}
+}
+
+func (at *plan) note(n int64, what string) {
+	if n > 0 {
+		at.Folder.Notices = append(at.Folder.Notices, what+": "+show.Grouped(n))
+	}
 }
 
 // catalog returns the job's, sorted by key, and adds its items to the survey. Without one, all items of the log are listed.
