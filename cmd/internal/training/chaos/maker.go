@@ -266,7 +266,7 @@ func (m *Maker) step(ctx context.Context) (at shardStep) {
 
 func (m *Maker) dial(address string) (conn *grpc.ClientConn, err error) {
 	if conn = m.conns[address]; conn == nil {
-		if conn, err = grpc.NewClient(address, grpc.WithTransportCredentials(m.self.Dialer(identity.PS))); err == nil {
+		if conn, err = grpc.NewClient(address, grpc.WithTransportCredentials(m.self.Dialer(identity.PS)), grpc.WithNoProxy()); err == nil {
 			m.conns[address] = conn
 		}
 	}
