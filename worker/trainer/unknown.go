@@ -62,7 +62,10 @@ func (m *Unknown) Add(b *dataset.Batch) error {
 		}
 		m.keys = m.keys[:0]
 		for r := range b.N {
-			m.keys = append(m.keys, b.Values(r, i)...)
+			// An empty history has a placeholder of weight 0, which never gets a row.
+			if m.fields[i].Sequence == "" || b.Weights[b.Offsets[r*b.Fields+i]] != 0 {
+				m.keys = append(m.keys, b.Values(r, i)...)
+			}
 		}
 		m.unique.Build(m.keys)
 		known, err := Known(m.plan, m.has, i, m.unique.Keys)
