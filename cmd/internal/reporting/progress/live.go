@@ -119,6 +119,9 @@ func Lines(s *proto.JobStatus, restarts map[string]int, width int) []string {
 
 // epoch is how far the job is, in epochs or in parts.
 func epoch(s *proto.JobStatus) string {
+	if len(s.GetRecommender()) > 0 { // the status does not count the epochs on the newest events
+		return "last stage"
+	}
 	if s.GetPart() > 0 {
 		return fmt.Sprintf("part %d/%d", s.GetPart(), len(s.GetParts()))
 	}
