@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"slices"
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -36,7 +35,7 @@ type UnusableColumn struct{ Name, Why string }
 
 // Bounds of a Table.
 const (
-	cellsMax    = 6_000_000
+	cellsMax    = 4_000_000
 	rowsWanted  = 40_000
 	filesLooked = 16
 )
@@ -116,7 +115,7 @@ func (t *Table) read(ctx context.Context, s *Set, units []*source.Unit, want int
 		left += chosen[i].Records
 	}
 	for _, u := range chosen {
-		err := s.eachTextOf(ctx, u, func(r *cells.Records, row []string, bad bool) bool {
+		err := eachRecordOf(ctx, u, func(r *cells.Records, n int, bad bool) bool {
 			if bad {
 				left--
 				if t.Broken == nil {
@@ -130,7 +129,7 @@ func (t *Table) read(ctx context.Context, s *Set, units []*source.Unit, want int
 				}
 			}
 			if int(random.Below(0, uint64(left), uint64(max(left, 1)))) < want-len(t.Rows) {
-				t.Rows = append(t.Rows, slices.Clone(row))
+				t.Rows = append(t.Rows, s.textsOf(r, n))
 			}
 			left--
 			return true

@@ -189,11 +189,11 @@ func peek(ctx context.Context, f source.File, d job.Data) (p peeked, err error) 
 	if err != nil || len(units) == 0 {
 		return p, err
 	}
-	err = s.eachTextOf(ctx, units[0], func(r *cells.Records, row []string, bad bool) bool {
+	err = eachRecordOf(ctx, units[0], func(r *cells.Records, n int, bad bool) bool {
 		if bad {
 			p.broken, p.first = p.broken+1, cmp.Or(p.first, firstBroken(r))
 		}
-		p.rows = append(p.rows, slices.Clone(row))
+		p.rows = append(p.rows, s.textsOf(r, n))
 		return len(p.rows) < peekRows
 	})
 	return p, err

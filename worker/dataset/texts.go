@@ -145,19 +145,15 @@ func openTexts(ctx context.Context, d job.Data, columns []string, files []source
 	return s, sources, nil
 }
 
-// eachTextOf calls f with every record of a unit until it returns false. bad says that the record could not be cut into columns.
-func (s *Set) eachTextOf(ctx context.Context, u *source.Unit, f func(r *cells.Records, row []string, bad bool) bool) error {
-	row := make([]string, len(s.schema.Fields))
+// eachRecordOf calls f with every record of a unit until it returns false. bad says that the record could not be cut into columns.
+func eachRecordOf(ctx context.Context, u *source.Unit, f func(r *cells.Records, n int, bad bool) bool) error {
 	err := u.Src.Load(ctx, u, func(r *cells.Records) error {
 		broken := make(map[int]bool, len(r.Broken))
 		for _, b := range r.Broken {
 			broken[b.Row] = true
 		}
 		for n := range int(r.Rec.NumRows()) {
-			for c := range row {
-				row[c] = cells.Shown(r.Rec.Column(1+s.schema.Fields[c].Col), n)
-			}
-			if !f(r, row, broken[n]) {
+			if !f(r, n, broken[n]) {
 				return errFound
 			}
 		}
@@ -167,4 +163,19 @@ func (s *Set) eachTextOf(ctx context.Context, u *source.Unit, f func(r *cells.Re
 		return nil
 	}
 	return err
+}
+
+// textsOf returns the values of record n as the file has them. They share one string, because a look keeps millions of
+// values, and the garbage collector visits every allocation.
+func (s *Set) textsOf(r *cells.Records, n int) []string {
+	joined, ends := make([]byte, 0, 1024), make([]int, 0, 128) // on the stack, unless they grow
+	for c := range s.schema.Fields {
+		joined = cells.AppendShown(joined, r.Rec.Column(1+s.schema.Fields[c].Col), n)
+		ends = append(ends, len(joined))
+	}
+	row, all, from := make([]string, len(ends)), string(joined), 0
+	for c, end := range ends {
+		row[c], from = all[from:end], end
+	}
+	return row
 }

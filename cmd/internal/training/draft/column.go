@@ -41,11 +41,9 @@ var missing = append(job.MissingTexts(), "")
 // oddMissing are texts that mean a missing number in some files only.
 var oddMissing = []string{"NA", "na", "?", "-", "--", ".", "none", "nil", "undefined", "unknown", "Unknown", "UNKNOWN", "missing", "Missing", "N.A.", "Null", "(null)", "#VALUE!", "#DIV/0!"}
 
+// newColumn takes texts without surrounding white space.
 func newColumn(name, stored string, texts []string) *column {
 	c := &column{name: name, stored: stored, texts: texts}
-	for i, t := range texts {
-		texts[i] = strings.TrimSpace(t)
-	}
 	c.count()
 	c.markMissing(missing)
 	c.findOddMissing()

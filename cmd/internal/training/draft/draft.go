@@ -48,12 +48,17 @@ type Draft struct {
 
 func columnsOf(t *dataset.Table, format string) []*column {
 	columns := make([]*column, len(t.Columns))
-	for i, name := range t.Columns {
-		texts := make([]string, len(t.Rows))
-		for r, row := range t.Rows {
-			texts[r] = row[i]
+	texts := make([][]string, len(t.Columns))
+	for i := range texts {
+		texts[i] = make([]string, len(t.Rows))
+	}
+	for r, row := range t.Rows {
+		for i := range texts {
+			texts[i][r] = strings.TrimSpace(row[i])
 		}
-		columns[i] = newColumn(name, t.Stored[i], texts)
+	}
+	for i, name := range t.Columns {
+		columns[i] = newColumn(name, t.Stored[i], texts[i])
 		columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
 	}
 	return columns

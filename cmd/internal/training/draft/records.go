@@ -79,13 +79,13 @@ func (d *Draft) skipTotals(columns []*column) {
 
 // combined codes the combinations of several values, in n records.
 func combined(n int, parts []coded) coded {
-	all := coded{codes: make([]int32, n), values: 1}
+	hashes := make([]uint64, n) // of 64 bits, so that no two combinations of a sample share one
 	for _, part := range parts {
-		if all.values < n {
-			all = all.with(part)
+		for i, code := range part.codes {
+			hashes[i] = random.Word(hashes[i], uint64(code))
 		}
 	}
-	return all
+	return codedBy(n, func(i int) uint64 { return hashes[i] })
 }
 
 // skipDuplicates keeps one of each record that was exported twice or oversampled. Otherwise every rare value would seem to

@@ -16,16 +16,34 @@ type sample struct {
 	group   *column // whose values the holdout keeps whole, or nil
 	records int64   // about how many the training files have
 	byTime  bool    // the validation records are newer than these
+	// coded and levels keep the results of the methods categories and column.levels.
+	coded  map[reading]coded
+	levels map[*column]levels
 }
 
-// texts returns the values of a field that reads a column; "" is missing.
-func (s *sample) texts(f field) []string { return mapped(f.of, s.rows, f.text) }
+// reading is what the categories of a field depend on.
+type reading struct {
+	of               *column
+	part, timeFormat string
+}
 
-// categories codes the values of a field that reads a column.
+// categories codes the values of a field that reads a column, in the order in which they first occur. The caller must
+// not change the result.
 func (s *sample) categories(f field) coded {
-	c := f.of
-	values := codedBy(len(c.distinct), func(i int) string { return f.text(c.distinct[i]) })
-	return renumbered(len(s.rows), values.values, func(i int) int { return int(values.codes[c.codes[s.rows[i]]]) })
+	c, key := f.of, reading{f.of, f.Part, f.TimeFormat}
+	if known, ok := s.coded[key]; ok {
+		return known
+	}
+	code := func(i int) int { return int(c.codes[s.rows[i]]) }
+	if slices.ContainsFunc(c.distinct, func(t string) bool { return f.text(t) != t }) {
+		values := codedBy(len(c.distinct), func(i int) string { return f.text(c.distinct[i]) })
+		code = func(i int) int { return int(values.codes[c.codes[s.rows[i]]]) }
+	}
+	if s.coded == nil {
+		s.coded = map[reading]coded{}
+	}
+	s.coded[key] = renumbered(len(s.rows), len(c.distinct), code)
+	return s.coded[key]
 }
 
 // numbers returns the values of a numeric field; NaN is missing.
@@ -71,21 +89,30 @@ const unknownMax = 0.9
 // A value that training has is in a sample of one record in n with a chance of 1/n or more. So at most n times as
 // many are known as the sample knows.
 func (s *sample) unknown(f field, later []string) float64 {
-	texts := s.texts(f)
-	counts := map[string]int{}
-	for _, t := range texts {
-		counts[t]++
-	}
-	times, least := max(1, float64(s.records)/float64(len(f.of.texts))), 1
-	if later == nil {
-		later, least = texts, 2 // each record in turn stands for one that is held out
-	} else if times > 1 && inRuns(texts) {
+	values := s.categories(f)
+	times := max(1, float64(s.records)/float64(len(f.of.texts)))
+	switch {
+	case len(s.rows) < enough:
+		return 0
+	case later == nil: // each record in turn stands for one that is held out
+		once := len(slices.DeleteFunc(values.sizes(), func(n int) bool { return n > 1 }))
+		return max(0, 1-times*float64(len(s.rows)-once)/float64(len(s.rows)))
+	case len(later) < enough/10:
+		return 0
+	case times > 1 && inRuns(values.codes):
 		return 0 // sorted files have all records of a value in one place, which the sample may have passed over
 	}
-	if len(later) < enough/10 || len(texts) < enough {
-		return 0
+	counts := map[string]int{}
+	for _, t := range later {
+		counts[t]++
 	}
-	known := len(slices.DeleteFunc(slices.Clone(later), func(t string) bool { return counts[t] < least }))
+	known, next := 0, int32(0)
+	for i, code := range values.codes {
+		if code == next { // the first record with this value
+			known += counts[f.text(f.of.texts[s.rows[i]])]
+			next++
+		}
+	}
 	return max(0, 1-times*float64(known)/float64(len(later)))
 }
 
@@ -102,4 +129,4 @@ func (s *sample) outside(f field, later []string) bool {
 }
 
 // inRuns reports whether most values are the same as the one before.
-func inRuns(texts []string) bool { return 2*len(slices.Compact(slices.Clone(texts))) < len(texts) }
+func inRuns(codes []int32) bool { return 2*len(slices.Compact(slices.Clone(codes))) < len(codes) }

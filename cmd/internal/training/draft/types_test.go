@@ -183,3 +183,16 @@ func TestJobsAreNamedAfterTheirData(t *testing.T) {
 		}
 	}
 }
+
+// Counts fade out, and ids that are numbered by their frequency end abruptly. That tells them apart also if they say nothing.
+func TestCountsAndRankedIDs(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(1, 2))
+	rank := func(values float64) string { return fmt.Sprint(int(math.Pow(values+1, r.Float64())) - 1) }
+	got := typed(t, table(strings.Fields("label a b c d e f"), 30_000, func(int) []string {
+		sentinel := []string{rank(3000), "99999"}[max(0, r.IntN(500)-498)]
+		return []string{flag(r.IntN(4) == 0), fmt.Sprint(int(math.Exp(3 + 2*r.NormFloat64()))), fmt.Sprint(int(5 * r.ExpFloat64())),
+			rank(4), rank(24), rank(100_000), sentinel}
+	}), Options{})
+	wantKinds(t, got, "a=number b=unsure c=category d=category e=unsure f=unsure")
+}

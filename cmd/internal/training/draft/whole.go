@@ -17,13 +17,21 @@ type level struct {
 type levels []level
 
 func (c *column) levels(s *sample) levels {
-	var all levels
+	all, known := s.levels[c]
+	if known {
+		return all
+	}
+	all = make(levels, 0, len(c.distinct))
 	for code, n := range (coded{pick(c.codes, s.rows), len(c.distinct)}).sizes() {
 		if t := c.distinct[code]; t != "" && n > 0 {
 			all = append(all, level{number(t), n, code})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b level) int { return cmp.Compare(a.value, b.value) })
+	slices.SortFunc(all, func(a, b level) int { return cmp.Or(cmp.Compare(a.value, b.value), a.code-b.code) })
+	if s.levels == nil {
+		s.levels = map[*column]levels{}
+	}
+	s.levels[c] = all
 	return all
 }
 
@@ -89,11 +97,39 @@ func (ls levels) counted() bool {
 	return fell && rises == 0 && math.Abs(ls[0].value) <= 1
 }
 
+// fading reports whether the numbers begin near 0 and thin out over many doublings, as counts with a long tail do. Ids
+// fill their range up to its end, also if they are numbered by their frequency.
+func (ls levels) fading() bool {
+	if len(ls) == 0 {
+		return false
+	}
+	largest := ls[len(ls)-1].value
+	high := slices.IndexFunc(ls, func(l level) bool { return l.value > largest/2 })
+	for i := 1; i < len(ls); i++ {
+		if ls[i].value > 8*max(1, ls[i-1].value) { // a placeholder such as 99999 is no tail
+			return false
+		}
+	}
+	return math.Abs(ls[0].value) <= 1 && 4*(len(ls)-high) < len(ls) && ls.share(func(i int, _ level) bool { return i >= high }) < 0.01
+}
+
+// frequentLevel is how many records a value needs so that it gains nothing from its neighbors.
+const frequentLevel = 100
+
+// ranked reports whether counted numbers fall from the first one on, end abruptly and have no gaps, as ids do that are numbered by their frequency.
+func (ls levels) ranked() bool {
+	if !ls.counted() {
+		return false
+	}
+	first, middle, last := ls[0], ls[len(ls)/2], ls[len(ls)-1]
+	return 2*first.n >= 3*middle.n && last.n >= frequentLevel && last.value-first.value == float64(len(ls)-1)
+}
+
 // effects says how any label depends on the numbers of a column. own: a value has a mean label that its neighbors do
 // not share, as an id has. trend: whole ranges of values differ by more than that explains, as those of an amount do.
 func (ls levels) effects(s *sample, c *column) (own, trend bool) {
 	for _, t := range s.targets {
-		var ordered []tally
+		ordered := make([]tally, 0, len(ls))
 		all := t.tallies(coded{pick(c.codes, s.rows), len(c.distinct)})
 		for _, l := range ls {
 			if all[l.code].n > 0 {
@@ -156,13 +192,13 @@ func (c *column) wholeField(f field, s *sample) field {
 		return f.asNumber()
 	case c.unique() && !trend && (c.max-c.min < 2*float64(c.records) && c.min >= 0 && len(c.counts) == c.present || c.ascending()):
 		return f.leave("it numbers the records")
-	case ls.coded() && !(trend && !own), ls.erratic() && !trend:
+	case ls.coded() && !(trend && !own), ls.erratic() && !trend, ls.ranked() && !trend:
 		return f.asCategory()
 	case len(ls) <= fewValues && ls.counted():
 		return unsure
 	case len(ls) <= fewValues:
 		return f.asCategory() // which loses nothing
-	case trend && !own, c.unique():
+	case trend && !own, ls.fading(), c.unique(): // if single values matter too, the column gets a second field later
 		return f.asNumber()
 	case own && len(ls) > manyValues && c.max-c.min < 1.5*float64(len(ls)) && (!trend || len(ls) > 10*manyValues):
 		return f.asCategory() // ids that were dealt out in turn, perhaps in an order that matters

@@ -18,6 +18,21 @@ func Shown(a arrow.Array, r int) string {
 	return text
 }
 
+// AppendShown appends what Shown returns. Plain text takes no allocation.
+func AppendShown(dst []byte, a arrow.Array, r int) []byte {
+	var text []byte
+	switch a := a.(type) {
+	case *array.Binary:
+		text = a.Value(r)
+	case *array.String:
+		text = UnsafeBytes(a.Value(r))
+	}
+	if len(text) > 0 && a.IsValid(r) && utf8.Valid(text) {
+		return append(dst, text...)
+	}
+	return append(dst, Shown(a, r)...)
+}
+
 // shown also reports whether the text is JSON as it stands.
 func shown(a arrow.Array, r int) (text string, isJSON bool) {
 	if a.IsNull(r) {
