@@ -79,6 +79,15 @@ var ops = []struct {
 	{"MulInPlace", func(b *buffers) float32 { Mul(b.in[0], b.in[0], b.in[0]); return 0 }, func(b *buffers) float32 {
 		return each(b, func(i int) { set(b, 0, i, b.in[0][i]*b.in[0][i]) })
 	}},
+	{"Flush", func(b *buffers) float32 { Flush(b.in[0], 0.25); return 0 }, func(b *buffers) float32 {
+		return each(b, func(i int) {
+			v := b.in[0][i]
+			if v > -0.25 && v < 0.25 {
+				v = 0
+			}
+			set(b, 0, i, v)
+		})
+	}},
 	{"ReLU", func(b *buffers) float32 { ReLU(b.in[0], b.in[1]); return 0 }, func(b *buffers) float32 {
 		return each(b, func(i int) {
 			v := b.in[1][i]

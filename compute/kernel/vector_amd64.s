@@ -231,6 +231,28 @@ relu:
 	VZEROUPPER
 	RET
 
+// func flushVector(x *float32, n int, least float32)
+TEXT ·flushVector(SB), NOSPLIT, $0-20
+	MOVQ x+0(FP), DI
+	MOVQ n+8(FP), CX
+	VBROADCASTSS least+16(FP), Y0
+	VBROADCASTSS nanConst<>(SB), Y15
+	VPCMPEQD Y14, Y14, Y14
+	VPSRLD   $1, Y14, Y14 // all bits but the sign
+
+flush:
+	VMOVUPS  (DI), Y1
+	VPAND    Y14, Y1, Y2
+	VPCMPGTD Y2, Y0, Y2
+	VPANDN   Y1, Y2, Y1
+	CANONICAL(Y1, Y15, Y2)
+	VMOVUPS  Y1, (DI)
+	ADDQ     $32, DI
+	SUBQ     $8, CX
+	JNZ      flush
+	VZEROUPPER
+	RET
+
 // func reluGradVector(dx, dy, y *float32, n int)
 TEXT ·reluGradVector(SB), NOSPLIT, $0-32
 	MOVQ dx+0(FP), DI

@@ -174,6 +174,21 @@ next:
 	REPEAT(next)
 	RET
 
+// func flushVector(x *float32, n int, least float32)
+TEXT ·flushVector(SB), NOSPLIT, $0-20
+	MOVD x+0(FP), R0
+	MOVD n+8(FP), R9
+	ARGUMENT(y2, least+16(FP))
+	NANS
+
+next:
+	LOAD(y0, r0, 0)
+	Y(facgt, y1, y2, y0)
+	Y(bic, y0, y0, y1)
+	RESULT(y0, r0)
+	REPEAT(next)
+	RET
+
 // func reluGradVector(dx, dy, y *float32, n int)
 TEXT ·reluGradVector(SB), NOSPLIT, $0-32
 	MOVD dx+0(FP), R0

@@ -10,6 +10,7 @@ func axpyVector(alpha float32, x, y *float32, n int)          { panic(noVector) 
 func scaleVector(alpha float32, x *float32, n int)            { panic(noVector) }
 func addVector(dst, x *float32, n int)                        { panic(noVector) }
 func mulVector(dst, x, y *float32, n int)                     { panic(noVector) }
+func flushVector(x *float32, n int, least float32)            { panic(noVector) }
 func reluVector(dst, x *float32, n int)                       { panic(noVector) }
 func reluGradVector(dx, dy, y *float32, n int)                { panic(noVector) }
 func momentsVector(u, w, m, v, g *float32, n int, c *Moments) { panic(noVector) }

@@ -25,6 +25,9 @@ func addVector(dst, x *float32, n int)
 func mulVector(dst, x, y *float32, n int)
 
 //go:noescape
+func flushVector(x *float32, n int, least float32)
+
+//go:noescape
 func reluVector(dst, x *float32, n int)
 
 //go:noescape

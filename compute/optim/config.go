@@ -43,11 +43,17 @@ const (
 	Linear   = "linear"
 )
 
+// NewestVersion is the highest Config.Version.
+const NewestVersion = 2
+
 // Config names an optimizer and its settings. The zero value of a setting
 // means its default (WithDefaults).
 type Config struct {
 	// Name is one of Names, ema or sum.
-	Name         string  `json:"name,omitempty"`
+	Name string `json:"name,omitempty"`
+	// Version is that of the arithmetic, and 0 means 1. Version 2 sets tiny numbers to zero (flush.go), and lamb, adam and
+	// adamw update the rows of a table in blocks (rows.go).
+	Version      int64   `json:"version,omitempty"`
 	LearningRate float32 `json:"learning_rate,omitempty"`
 	// Beta1 and Beta2 are the decay rates of the two moments of lamb, adam, adamw
 	// and cowclip.

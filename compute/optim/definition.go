@@ -51,7 +51,7 @@ func find(name string) (definition, bool) {
 var settingsOf = sync.OnceValue(func() map[string][]string {
 	all := map[string][]string{}
 	for _, d := range definitions {
-		all[d.name] = append(strings.Fields(d.settings), "average_steps", "average_stops")
+		all[d.name] = append(strings.Fields(d.settings), "version", "average_steps", "average_stops")
 		if !d.statistic {
 			all[d.name] = append(all[d.name], strings.Fields(rateSettings)...)
 		}

@@ -98,9 +98,13 @@ const stepsKept = 512
 const shortLayer = 64
 
 func newMoments(c Config) *moments {
-	o := &moments{c: c}
+	o := &moments{c: c, constant: c.constantFactors()}
 	o.directions.New = func() any { return new([]float32) }
-	f := &o.constant
+	return o
+}
+
+// constantFactors returns the factors that all steps share.
+func (c *Config) constantFactors() (f stepFactors) {
 	f.Beta1, f.Rest1 = c.Beta1, float32(1-float64(c.Beta1))
 	if c.SumGradients {
 		f.Rest1 = 1
@@ -110,18 +114,21 @@ func newMoments(c Config) *moments {
 	if c.TrustMax > 0 {
 		f.most = c.TrustMax
 	}
-	if o.adapts() {
+	if c.adapts() {
 		f.layerwise, f.usual = 1, min(0.99*f.floor/f.most, 1e12) // whose square is finite
 	}
 	switch {
 	case c.Name == CowClip: // decays before it clips
-	case c.Name == AdamW || c.Name == LAMB && !c.Coupled:
-		f.Decay = c.WeightDecay
-	default:
+	case c.couples():
 		f.Coupled = c.WeightDecay
+	default:
+		f.Decay = c.WeightDecay
 	}
-	return o
+	return f
 }
+
+// couples reports whether the weight decay is a term of the gradient.
+func (c *Config) couples() bool { return c.Name != AdamW && (c.Name != LAMB || c.Coupled) }
 
 // Slots is 2 per weight: the moments m and v.
 func (o *moments) Slots(n int) int { return 2 * n }
@@ -229,15 +236,15 @@ func (c *Config) bounded(ratio float32) float32 {
 
 // Ratio implements Layerwise.
 func (o *moments) Ratio(weight2, direction2 float64) float32 {
-	if !o.adapts() {
+	if !o.c.adapts() {
 		return 1
 	}
 	return o.c.trust(float32(math.Sqrt(weight2)), float32(math.Sqrt(direction2)))
 }
 
 // adapts reports whether the rate is times a trust ratio.
-func (o *moments) adapts() bool {
-	return o.c.Name == LAMB && (o.c.Convention != Apex || o.c.WeightDecay != 0)
+func (c *Config) adapts() bool {
+	return c.Name == LAMB && (c.Convention != Apex || c.WeightDecay != 0)
 }
 
 // Norms implements Layerwise.

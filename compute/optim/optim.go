@@ -64,8 +64,12 @@ func New(c Config) (Optimizer, error) {
 		return nil, err
 	}
 	d, _ := find(c.Name)
+	o := d.build(c)
 	if c.AverageSteps > 0 {
-		return averaged(d.build(c), c), nil
+		o = averaged(o, c)
 	}
-	return d.build(c), nil
+	if c.Version >= 2 {
+		o = flushed(o)
+	}
+	return o, nil
 }

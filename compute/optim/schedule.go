@@ -29,7 +29,7 @@ func (r *rates) at(s Step) float32 {
 }
 
 // factor is what the schedule multiplies the learning rate of step t with.
-func (c Config) factor(t uint64) float32 {
+func (c *Config) factor(t uint64) float32 {
 	t -= min(t-1, uint64(c.Since)) // steps count from 1
 	if w := uint64(c.WarmupSteps); t <= w {
 		return float32(float64(t) / float64(w))

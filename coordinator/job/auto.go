@@ -42,6 +42,7 @@ const (
 	autoEveryRow  = ".every_row"
 	autoLookAhead = ".look_ahead"
 	autoBeta1     = ".beta1"
+	autoVersion   = ".version"
 )
 
 // byRows lists them.
@@ -164,13 +165,20 @@ func aligned(a, b *Job) (_, _ *Job) {
 	}
 	if unsettled(a) && unsettled(b) {
 		for _, path := range slices.Concat(a.Spec.Auto, b.Spec.Auto) {
-			if path != autoShards && slices.Contains(a.Spec.Auto, path) != slices.Contains(b.Spec.Auto, path) {
+			if path != autoShards && !a.predates(path) && !b.predates(path) && slices.Contains(a.Spec.Auto, path) != slices.Contains(b.Spec.Auto, path) {
 				a, b = a.without(path), b.without(path)
 			}
 		}
 	}
 	a = a.Like(b)
 	return a, b.Like(a)
+}
+
+// predates reports whether the job was read by a release that did not have the rule for a setting yet. It keeps what that
+// release did, and its file is the same job as before.
+func (j *Job) predates(path string) bool {
+	value := valueAt(reflect.ValueOf(&j.Spec), path)
+	return strings.HasSuffix(path, autoVersion) && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()
 }
 
 // apart returns a copy of the job that shares no memory with it that the settings of

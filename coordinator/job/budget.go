@@ -49,8 +49,8 @@ var budgetRules = map[string]rule{
 	"spec.budget.training":      means("The most memory that one replica of all tables takes on the parameter servers, such as `4GB`, with optimizer state, keys and indexes. When it is used up, the rarest values lose their rows. The flag `--training-budget` sets it."),
 	"spec.from.search_rows":     means("Filled in by fathom for a job with a budget. It is the number of rows of the model whose dimension search this job keeps, and tells when a new search is due."),
 	"spec.from.search_steps":    means("Filled in like `search_rows`. It is the number of steps that the searched model was trained for."),
-	"spec.train.state_precision": means("The format in which the parameter servers store embeddings and their optimizer state, with deterministic stochastic rounding. `bf16` and `int8` rule out `optimizer.every_row`.").
-		of("", embedding.F32, model.BF16, embedding.Int8).byDefault("`f32`; `int8` with `spec.budget.training`, unless the optimizer has `every_row`"),
+	"spec.train.state_precision": means("The format in which the parameter servers store embeddings and their optimizer state, with deterministic stochastic rounding. With `optimizer.every_row`, `bf16` and `int8` need lamb, adam or adamw with `version: 2`.").
+		of("", embedding.F32, model.BF16, embedding.Int8).byDefault("`f32`; `int8` with `spec.budget.training`, if the optimizer allows it"),
 }
 
 // ParseBytes reads a size such as 200MB or 512MiB, or a share of the whole such as 40%.
@@ -107,17 +107,20 @@ func (j *Job) MostShards() int {
 }
 
 // stateOf returns the format in which the servers store a table with these columns, or "" for float32. Rounding would
-// change frozen vectors, and the steps that a row of every_row has missed could not be repeated.
+// change frozen vectors, and the steps that a row has missed could not be replayed exactly.
 func (j *Job) stateOf(columns []Column) string {
 	state := j.Spec.Train.StatePrecision
 	if j.Spec.Budget.TrainingBytes() > 0 {
 		state = cmp.Or(state, embedding.Int8)
 	}
-	if state == embedding.F32 || slices.ContainsFunc(columns, func(c Column) bool { return c.Frozen || c.Optimizer.EveryRow }) {
+	if state == embedding.F32 || slices.ContainsFunc(columns, func(c Column) bool { return c.Frozen || replays(c.Optimizer) }) {
 		return ""
 	}
 	return state
 }
+
+// replays reports whether rows go through the steps that they have missed one by one.
+func replays(o optim.Config) bool { return o.EveryRow && !o.InBlocks() }
 
 // roundsState reports whether the job itself asks for rows of fewer bits on the servers.
 func (t *Train) roundsState() bool { return cmp.Or(t.StatePrecision, embedding.F32) != embedding.F32 }
@@ -180,8 +183,9 @@ func (c *checker) budget(j *Job) {
 	if b.KeepShape && !b.Serves() && j.Spec.From == nil {
 		c.fault("spec.budget.keep_shape", "a shape is found by the search of a serving budget: add one, such as --budget auto")
 	}
-	if t := &j.Spec.Train; t.roundsState() && t.Optimizer.EveryRow {
-		c.fault("spec.train.state_precision", "%s does not go with spec.train.optimizer.every_row, whose late updates must be exact: leave one of them out", t.StatePrecision)
+	if t := &j.Spec.Train; t.roundsState() && replays(t.Optimizer) {
+		c.fault("spec.train.state_precision", "%s goes with spec.train.optimizer.every_row only for lamb, adam and adamw with version: 2, because other optimizers replay missed steps exactly: "+
+			"use one of these, or leave one of the two settings out", t.StatePrecision)
 	}
 	if bytes, ok := ParseBytes(b.Serving, math.MaxInt64/4); b.Serves() && !ok && b.Serving != AutoBudget {
 		c.fault("spec.budget.serving", "%q is neither a size such as 200MB or 1GiB, nor a percentage such as 5%%, nor auto", short(b.Serving))

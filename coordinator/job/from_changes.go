@@ -151,8 +151,8 @@ func (j *Job) Changes(before *Job) ([]string, error) {
 	if j.Spec.Data.movesRecords(before.Spec.Data) {
 		c.add("records that the earlier model has seen get other splits or folds", "their labels can leak into the scores and the statistics; train on new files only, or see spec.data.identity")
 	}
-	// Rows that decay at every step stay float32 under a training budget, and a warm start leaves that decay out.
-	if before.Spec.Train.Optimizer.EveryRow && !j.Spec.Train.Optimizer.EveryRow && j.stateOf(nil) != "" {
+	// Rows that replay their missed steps stay float32 under a training budget, and a warm start usually does not replay.
+	if replays(before.Spec.Train.Optimizer) && !replays(j.Spec.Train.Optimizer) && j.stateOf(nil) != "" {
 		c.add("without every_row, the servers store the rows with fewer bits", effects["spec.train.state_precision"])
 	}
 	return c.lines(), nil

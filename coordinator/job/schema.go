@@ -126,6 +126,7 @@ func (j *Job) Tables() ([]Table, error) {
 			case c.Name == ThresholdColumn:
 				init, o := j.thresholdTraining()
 				o.EveryRow = j.Spec.Search.Pruning.Kind == Soft // only decay moves the thresholds of rare rows at first
+				o.Version = rows.Version
 				t.Columns = append(t.Columns, Column{Name: c.Name, Width: c.Width, Init: init, Optimizer: o})
 				continue
 			}
@@ -176,7 +177,7 @@ func (j *Job) Dense() ([]Dense, error) {
 		d := Dense{ID: uint16(i), Name: p.Name, Size: p.Size(), Init: p.Init, Optimizer: optimizer.ForTensor(len(p.Shape)), BF16: j.Packs(p)}
 		if p.Kind == model.Running {
 			d.Running = true
-			d.Optimizer = optim.Config{Name: "ema", Momentum: runningMomentum}.WithDefaults()
+			d.Optimizer = optim.Config{Name: "ema", Version: optimizer.Version, Momentum: runningMomentum}.WithDefaults()
 		}
 		all = append(all, d)
 	}

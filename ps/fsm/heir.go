@@ -101,22 +101,25 @@ func (h *Heir) Add(c *CheckpointReader, factors []table.Factor) error {
 // rows takes over a block of whole rows.
 func (h *Heir) rows(to, from *table.Table, p Projection, block []byte, step uint64) error {
 	columns, projected := sharedColumns(from.Schema(), to.Schema()), sharedColumns(p.Schema, to.Schema())
-	weights := make([]float32, from.Width())
-	for size := from.RowBytes(); len(block) > 0; block = block[size:] {
-		k := shard.Key(binary.LittleEndian.Uint64(block))
+	var keys []shard.Key
+	var rows []float32
+	for stored := range slices.Chunk(block, from.RowBytes()) {
+		k := shard.Key(binary.LittleEndian.Uint64(stored))
 		if !h.keys.Contains(k) {
 			continue
 		}
-		row, err := floatsOf(block[8:8+4*from.RowFloats()], from.RowFloats())
+		row, err := floatsOf(stored[8:8+4*from.RowFloats()], from.RowFloats())
 		if err != nil {
 			return err
 		}
+		keys, rows = append(keys, k), append(rows, from.Whole(row)...)
+	}
+	from.LeadRows(rows, step)
+	for i, k := range keys {
+		size := len(rows) / len(keys)
+		row := rows[i*size:][:size]
 		if _, twice := to.Row(k); twice {
 			return damaged("key %#x of table %q is there twice", uint64(k), from.Schema().Name)
-		}
-		if row = from.Whole(row); from.Lazy() {
-			row = slices.Clone(row)
-			from.WeightsAt(weights, row, step)
 		}
 		to.InsertRow(k, func(dst []float32) {
 			if len(p.Matrix) > 0 {

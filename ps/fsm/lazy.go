@@ -46,14 +46,25 @@ func (m *model) sweep(ti int, step uint64) {
 // overlayLazy replaces the weights of the keys that the image holds by those its
 // rows have at a step.
 func (t *imageTable) overlayLazy(dst []float32, keys []shard.Key, s *tableState, step uint64) {
-	row := make([]float32, s.before)
+	const most = 256
+	rows, of := make([]float32, 0, most*s.before), make([]int, 0, most)
+	lead := func() {
+		s.table.LeadRows(rows, step)
+		for j, i := range of {
+			copy(dst[i*s.width:(i+1)*s.width], rows[j*s.before:])
+		}
+		rows, of = rows[:0], of[:0]
+	}
 	at, ok := 0, false
 	for i, k := range keys {
 		if at, ok = t.seek(at, k); ok {
-			copy(row, t.weights[at*s.before:])
-			s.table.WeightsAt(dst[i*s.width:(i+1)*s.width], row, step)
+			rows, of = append(rows, t.weights[at*s.before:][:s.before]...), append(of, i)
+		}
+		if len(of) == most {
+			lead()
 		}
 	}
+	lead()
 }
 
 // appendFactors writes the factors for a snapshot, loadFactors reads them.

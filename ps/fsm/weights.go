@@ -132,13 +132,13 @@ func appendRows(keys []shard.Key, weights []float32, t *table.Table, block []byt
 			return nil, nil, err
 		}
 		if t.Lazy() {
-			lazy = append(lazy, row...)
+			lazy = append(lazy, t.Whole(row)...)
 		} else {
 			weights = append(weights, t.Whole(row)[:t.Width()]...)
 		}
 	}
 	t.LeadRows(lazy, step)
-	for row := range slices.Chunk(lazy, t.RowFloats()) {
+	for row := range slices.Chunk(lazy, t.RowBefore()) {
 		weights = append(weights, row[:t.Width()]...)
 	}
 	return keys, weights, nil

@@ -62,16 +62,21 @@ func (w *walk) next() {
 		w.at[i] = index.first(h)
 	}
 	prefetch(&w.at, n, 1)
-	n = 0
+	var waiting [group]unsafe.Pointer // buckets of the keys that may wait for their row
+	n, absent := 0, 0
 	for i, k := range w.keys[1] {
 		row := index.peek(k, w.hashes[1][i])
 		w.rows[1][i] = row
 		if row != none {
 			w.at[n] = w.table.at(row)
 			n++
+		} else if w.table.waiting != nil {
+			waiting[absent] = w.table.waiting.index.first(w.hashes[1][i])
+			absent++
 		}
 	}
 	prefetch(&w.at, n, w.lines)
+	prefetch(&waiting, absent, 1)
 }
 
 // lines returns the most cache lines that the first n bytes of rows can touch.
@@ -91,20 +96,14 @@ func (t *Table) UpdateRows(before []float32, keys []shard.Key, counts []uint32, 
 	if len(g) != len(keys)*t.width {
 		panic(fmt.Sprintf("ps/table: BUG: %d gradients for %d rows of width %d", len(g), len(keys), t.width))
 	}
-	var w, waiting walk
+	var w walk
 	w.start(t, keys, lines(t.stride, t.stride))
-	if t.waiting != nil {
-		waiting.start(t.waiting, keys, 1)
-	}
 	var old, led, ready []float32
-	if t.lazy {
+	if t.replays() {
 		ready = t.ready(keys, step.T-1)
 	}
 	size := t.RowBefore()
 	for w.next(); len(w.keys[0]) > 0; w.next() {
-		if t.waiting != nil {
-			waiting.next() // only to prefetch: its rows move when a value is admitted
-		}
 		for i, k := range w.keys[0] {
 			if before != nil {
 				old, before = before[:size], before[size:]
@@ -112,11 +111,12 @@ func (t *Table) UpdateRows(before []float32, keys []shard.Key, counts []uint32, 
 			if counts != nil {
 				step.Count, counts = counts[0], counts[1:]
 			}
-			if t.lazy {
+			if t.replays() {
 				led, ready = ready[:t.rowFloats], ready[t.rowFloats:]
 			}
 			t.update(old, led, k, w.hashes[0][i], w.rows[0][i], g[i*t.width:(i+1)*t.width], step)
 		}
 		g = g[len(w.keys[0])*t.width:]
 	}
+	t.endUpdates(step)
 }

@@ -84,7 +84,7 @@ func (s Schema) Continues(before Schema) bool {
 		x, errX := optim.New(a.Optimizer.WithDefaults())
 		y, errY := optim.New(b.Optimizer.WithDefaults())
 		return errX == nil && errY == nil && x.Slots(a.Width) == y.Slots(b.Width) &&
-			!a.Frozen && !b.Frozen && !a.Optimizer.EveryRow
+			!a.Frozen && !b.Frozen && !a.Optimizer.EveryRow && !(b.Optimizer.EveryRow && before.State != "")
 	}
 	return s.ID == before.ID && s.Uses == before.Uses && s.State == before.State && s.Name == before.Name && slices.EqualFunc(s.Columns, before.Columns, same) &&
 		(s.ExpireSteps > 0) == (before.ExpireSteps > 0) && (s.MinCount > 1) == (before.MinCount > 1) && (s.Boost > 0 || before.Boost == 0)

@@ -1,10 +1,8 @@
 package table
 
 import (
-	"bytes"
 	"math"
 	"slices"
-	"sync"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/compute/optim"
@@ -15,9 +13,12 @@ import (
 // (optim.Config.EveryRow), with a gradient of zero where the step does not reach
 // it. Doing so at once would cost every step the whole table. Instead a row keeps
 // the last step it has seen, in its last float, and is led through the steps it
-// missed when it is updated, or in a copy when it is read: one update with a zero
-// gradient for each. So its bits are those of updating it every time; powers of the
-// decays would be rounded otherwise. A row that is absent has missed all steps.
+// missed when it is updated, or in a copy when it is read. A row that is absent has
+// missed all steps.
+//
+// Version 2 of Adam and LAMB crosses these steps in closed form (optim.Rows). Crossing them in two parts would give other
+// bits, so only an update stores a row: what a reader sees must not depend on who has read before. Other optimizers
+// replay the steps (replay.go).
 
 // Factor is what the learning rates are multiplied with from a step on.
 type Factor struct {
@@ -32,7 +33,7 @@ func (t *Table) Lazy() bool { return t.lazy }
 // update: its weights, or all of the row of a lazy table.
 func (t *Table) RowBefore() int {
 	if t.lazy {
-		return t.rowFloats
+		return t.wholeFloats
 	}
 	return t.width
 }
@@ -46,65 +47,109 @@ func (t *Table) SetNow(step uint64, factors []Factor) {
 	}
 }
 
-func (t *Table) factor(step uint64) float32 {
-	for i := len(t.factors) - 1; i >= 0; i-- {
-		if f := t.factors[i]; f.From <= step {
-			return f.Rate
+// meanFactor is an optim.MeanRate.
+func (t *Table) meanFactor(last, to uint64) float32 {
+	var sum float64
+	left := to // the steps after this one are in the sum
+	for i := len(t.factors) - 1; i >= 0 && left > last; i-- {
+		if f := t.factors[i]; f.From <= left {
+			before := max(f.From-1, last)
+			sum += float64(float64(left-before) * float64(f.Rate))
+			left = before
 		}
 	}
-	return 1
+	return float32((sum + float64(left-last)) / float64(to-last))
 }
 
-// lead takes a row through the steps it has missed up to step.
+// stamp is the step in the last word of a row, which may be whole or stored. It is 0 until the first update.
+func (t *Table) stamp(row []float32) uint64 { return uint64(math.Float32bits(row[len(row)-1])) }
+
+// last is the last step that a row has seen.
+func (t *Table) last(row []float32) uint64 { return max(t.stamp(row), t.since) }
+
+func (t *Table) setLast(row []float32, step uint64) {
+	row[len(row)-1] = math.Float32frombits(uint32(step))
+}
+
+// raiseLast is setLast unless the row is past the step.
+func (t *Table) raiseLast(row []float32, step uint64) {
+	if t.stamp(row) < step {
+		t.setLast(row, step)
+	}
+}
+
+// lead takes a whole row through the steps it has missed up to step.
 func (t *Table) lead(row []float32, step uint64) {
-	last := &row[t.rowFloats-1]
-	for at := max(uint64(math.Float32bits(*last)), t.since) + 1; at <= step; at++ {
-		s := optim.Step{T: at, Rate: t.factor(at), Count: 1}
-		for i := range t.columns {
-			c := &t.columns[i]
-			if !c.everyRow {
-				continue
-			}
-			c.optimizer.Update(row[c.weights:c.weights+c.width], row[c.slots:c.slots+c.slotsWidth], t.zeros[:c.width], s)
-		}
-	}
-	if uint64(math.Float32bits(*last)) < step {
-		*last = math.Float32frombits(uint32(step))
+	row = row[:t.wholeFloats]
+	switch {
+	case t.last(row) >= step:
+		t.raiseLast(row, step)
+	case t.replays():
+		t.replay(row, step)
+	default:
+		t.LeadRows(row, step)
 	}
 }
 
-// ledRows is how many rows are led together: their columns fit the nearest caches.
-const ledRows = 256
-
-// LeadRows is lead for whole rows of a lazy table, one behind the other. Together they take a fraction of the time.
+// LeadRows takes whole rows of a lazy table, one behind the other, through the steps they have missed up to step.
 func (t *Table) LeadRows(rows []float32, step uint64) {
-	var (
-		order  [ledRows]uint64 // the last step, above the number of the row
-		behind [ledRows]optim.Behind
-	)
-	for block := range slices.Chunk(rows, ledRows*t.rowFloats) {
-		n := 0
-		for i := range len(block) / t.rowFloats {
-			row := block[i*t.rowFloats:][:t.rowFloats]
-			if last := max(t.last(row), t.since); last+1 < step {
-				order[n], n = last*ledRows+uint64(i), n+1
-				row[t.rowFloats-1] = math.Float32frombits(uint32(step))
-			} else {
-				t.lead(row, step)
-			}
-		}
-		slices.Sort(order[:n])
-		for c := range t.columns {
-			if !t.columns[c].everyRow {
-				continue
-			}
-			for i, o := range order[:n] {
-				p := t.Part(c, block[int(o%ledRows)*t.rowFloats:])
-				behind[i] = optim.Behind{Weights: p.Weights, Slots: p.Slots, Last: o / ledRows}
-			}
-			optim.Idle(t.columns[c].optimizer, behind[:n], step, t.factor)
+	if t.replays() {
+		t.replayRows(rows, step)
+		return
+	}
+	if !t.lazy {
+		return
+	}
+	block := t.blocks.Block(t.meanFactor)
+	defer block.Release()
+	for row := range slices.Chunk(rows, t.wholeFloats) {
+		block.AddRead(row, row, t.last(row))
+		t.raiseLast(row, step)
+		if block.Full() {
+			block.Read(step)
 		}
 	}
+	block.Read(step)
+}
+
+// gatherLazy is GatherOr at a step. With fresh, a key that may have a row reads as if it had got one at the beginning.
+func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh bool, absent func(dst []float32, k shard.Key)) {
+	if t.replays() {
+		t.gatherReplayed(dst, keys, step, fresh, absent)
+		return
+	}
+	block := t.blocks.Block(t.meanFactor)
+	defer block.Release()
+	room := copies.Get().(*[]float32) // for the rows of a block that are not in a page as float32
+	defer copies.Put(room)
+	*room = slices.Grow((*room)[:0], optim.BlockRows*t.wholeFloats)[:optim.BlockRows*t.wholeFloats]
+	free := *room
+	var found [ledRows]uint32
+	for keys := range slices.Chunk(keys, ledRows) {
+		t.findWhole(found[:len(keys)], keys)
+		for i, k := range keys {
+			weights, row := dst[:t.width], free[:t.wholeFloats]
+			dst = dst[t.width:]
+			switch {
+			case found[i] != none && t.runs == nil:
+				row = t.floats(t.at(found[i]))
+			case found[i] != none:
+				t.unpack(row, t.floats(t.at(found[i])))
+			case fresh && t.opens(k):
+				t.fresh(row, k)
+			default:
+				absent(weights, k)
+				continue
+			}
+			block.AddRead(weights, row, t.last(row))
+			free = free[t.wholeFloats:]
+			if block.Full() {
+				block.Read(step)
+				free = *room
+			}
+		}
+	}
+	block.Read(step)
 }
 
 // findWhole looks up the rows of up to ledRows keys, and prefetches them with their slots.
@@ -118,74 +163,6 @@ func (t *Table) askWhole(rows []uint32) {
 	for len(rows) > 0 {
 		rows = rows[t.ask(&at, rows, lines(t.stride, t.stride)):]
 	}
-}
-
-var copies = sync.Pool{New: func() any { return new([]float32) }}
-
-// gatherLazy is GatherOr at a step. With fresh, a key that may have a row reads as if it had got one at the beginning.
-func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh bool, absent func(dst []float32, k shard.Key)) {
-	room := copies.Get().(*[]float32)
-	defer copies.Put(room)
-	var (
-		found [ledRows]uint32
-		of    [ledRows]int // the keys of the copies
-		far   [ledRows]bool
-	)
-	for keys := range slices.Chunk(keys, ledRows) {
-		t.findWhole(found[:len(keys)], keys)
-		*room = slices.Grow((*room)[:0], len(keys)*t.rowFloats)[:len(keys)*t.rowFloats]
-		leading := &t.made.part(keys[0]).leading
-		leading.Lock()
-		n := 0
-		for i, k := range keys {
-			row := (*room)[n*t.rowFloats:][:t.rowFloats]
-			if found[i] != none {
-				copy(row, t.floats(t.at(found[i])))
-			} else if fresh && t.opens(k) {
-				t.fresh(row, k)
-			} else {
-				absent(dst[i*t.width:][:t.width], k)
-				continue
-			}
-			if of[n], far[n] = i, t.far(row, step); far[n] {
-				t.recall(row, k, step)
-			}
-			n++
-		}
-		t.LeadRows((*room)[:n*t.rowFloats], step)
-		for j, i := range of[:n] {
-			row := (*room)[j*t.rowFloats:][:t.rowFloats]
-			if copy(dst[i*t.width:][:t.width], row); far[j] {
-				t.keep(row, keys[i])
-			}
-		}
-		leading.Unlock()
-		dst = dst[len(keys)*t.width:]
-	}
-}
-
-// ready returns copies of the rows of some keys as they are at a step, for the updates that follow.
-func (t *Table) ready(keys []shard.Key, step uint64) []float32 {
-	t.led = slices.Grow(t.led[:0], len(keys)*t.rowFloats)[:len(keys)*t.rowFloats]
-	var found [ledRows]uint32
-	for i, k := range keys {
-		if i%ledRows == 0 {
-			n := min(ledRows, len(keys)-i)
-			t.findWhole(found[:n], keys[i:i+n])
-		}
-		row := t.led[i*t.rowFloats:][:t.rowFloats]
-		if own := found[i%ledRows]; own != none {
-			copy(row, t.floats(t.at(own)))
-		} else if t.opens(k) {
-			t.fresh(row, k)
-		} else {
-			row[t.rowFloats-1] = math.Float32frombits(math.MaxUint32) // it is neither led nor used
-			continue
-		}
-		t.newest(row, t.take(k), step)
-	}
-	t.LeadRows(t.led, step)
-	return t.led
 }
 
 // GatherAt is Gather of the weights as they are at a step that no row has gone
@@ -230,43 +207,4 @@ func (t *Table) fresh(row []float32, k shard.Key) {
 func (t *Table) WeightsAt(dst, row []float32, step uint64) {
 	t.lead(row, step)
 	copy(dst, row)
-}
-
-// sweepEvery is in how many steps every row is led on once, so that reading one
-// never takes more than about so many updates.
-const sweepEvery = 256
-
-func turn(k shard.Key) byte { return byte(spread(k) % sweepEvery) }
-
-// Sweep leads the rows whose turn it is at a step of a lazy table on to another
-// one, which must be so old that nobody reads at an older. Whose turn it is
-// depends on the key alone, so that the cut into shards does not show.
-func (t *Table) Sweep(step, to uint64) {
-	for n := len(t.turns); n < t.rows; n++ {
-		t.turns = append(t.turns, turn(*t.key(uint32(n))))
-	}
-	var due []uint32
-	for n := 0; ; n++ {
-		skipped := bytes.IndexByte(t.turns[n:], byte(step%sweepEvery))
-		if skipped < 0 {
-			break
-		}
-		n += skipped
-		due = append(due, uint32(n))
-	}
-	for rows := range slices.Chunk(due, ledRows) {
-		t.askWhole(rows)
-		rows = slices.DeleteFunc(rows, func(n uint32) bool { return t.last(t.floats(t.at(n))) >= to })
-		t.led = t.led[:0]
-		for _, n := range rows {
-			t.led = append(t.led, t.floats(t.at(n))...)
-		}
-		t.LeadRows(t.led, to)
-		for i, n := range rows {
-			k, mem := *t.key(n), t.writable(n)
-			t.unhash(k, mem)
-			copy(t.floats(mem), t.led[i*t.rowFloats:])
-			t.rehash(k, mem)
-		}
-	}
 }

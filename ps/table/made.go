@@ -1,7 +1,6 @@
 package table
 
 import (
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -9,7 +8,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 )
 
-// Rows of a lazy table that were led through many steps for a reader are kept, beside the table:
+// Rows of a table that replays that were led through many steps for a reader are kept, beside the table:
 // the next reader, or the update that follows, goes on from there. Else every validation would make
 // up anew for all that the rows of rare and of new values have missed. A row that was kept has the
 // bits of one that was not.
@@ -42,19 +41,16 @@ type madePart struct {
 
 func (m *made) part(k shard.Key) *madePart { return &m.parts[spread(k)%madeParts] }
 
-// last is the last step that a row of a lazy table has seen.
-func (t *Table) last(row []float32) uint64 { return uint64(math.Float32bits(row[t.rowFloats-1])) }
-
 // newest puts what was kept of a row in its place, if that goes on from it and is no newer than step.
 func (t *Table) newest(row, kept []float32, step uint64) {
-	if kept != nil && t.last(kept) > t.last(row) && t.last(kept) <= step {
+	if kept != nil && t.stamp(kept) > t.stamp(row) && t.stamp(kept) <= step {
 		copy(row, kept)
 	}
 }
 
 // far reports whether a row is worth keeping once it is led to a step.
 func (t *Table) far(row []float32, step uint64) bool {
-	return max(t.last(row), t.since)+madeFrom <= step
+	return t.last(row)+madeFrom <= step
 }
 
 // recall is newest for a reader.
@@ -72,7 +68,7 @@ func (t *Table) keep(row []float32, k shard.Key) {
 	defer p.mu.Unlock()
 	switch kept := p.rows[k]; {
 	case kept != nil:
-		if t.last(kept) < t.last(row) {
+		if t.stamp(kept) < t.stamp(row) {
 			copy(kept, row)
 		}
 	case t.made.count.Load() < int64(max(madeLeast, t.rows/madeShare)):

@@ -37,18 +37,19 @@ func (t *Table) scan(rows []uint32, f func(i int, weights []float32)) {
 		if i%group == 0 && i+group < len(rows) {
 			t.ask(&ahead, rows[i+group:], lines(min(4*t.width, t.stride), t.stride))
 		}
-		row := t.Whole(t.floats(t.at(n)))
-		if at := i % ledRows; t.lazy {
-			if at == 0 {
-				led = led[:0]
-				for _, n := range rows[i:min(i+ledRows, len(rows))] {
-					led = append(led, t.floats(t.at(n))...)
-				}
-				t.LeadRows(led, t.now)
-			}
-			row = led[at*t.rowFloats:]
+		if !t.lazy {
+			f(i, t.Whole(t.floats(t.at(n)))[:t.width:t.width])
+			continue
 		}
-		f(i, row[:t.width:t.width])
+		at := i % ledRows
+		if at == 0 {
+			led = led[:0]
+			for _, n := range rows[i:min(i+ledRows, len(rows))] {
+				led = append(led, t.Whole(t.floats(t.at(n)))...)
+			}
+			t.LeadRows(led, t.now)
+		}
+		f(i, led[at*t.wholeFloats:][:t.width:t.width])
 	}
 }
 

@@ -3,6 +3,7 @@ package table
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/compute/random"
@@ -73,6 +74,11 @@ func (s Schema) Width() int {
 // Sums reports whether the rows are counters. What is pushed to them is added as it is, and is no gradient.
 func (s Schema) Sums() bool { return len(s.Columns) == 1 && s.Columns[0].Optimizer.Name == optim.Sum }
 
+// Replays reports whether the rows go through the steps that they have missed one by one. Then all columns do: see lazy.go.
+func (s Schema) Replays() bool {
+	return slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Optimizer.EveryRow && !c.Optimizer.InBlocks() })
+}
+
 // Validate reports all faults of the schema.
 func (s Schema) Validate() error {
 	var errs []error
@@ -99,7 +105,7 @@ func (s Schema) Validate() error {
 			continue
 		}
 		width += c.Width
-		if s.State != "" && (s.State != BF16 && s.State != Int8 || c.Frozen || c.Optimizer.EveryRow) {
+		if s.State != "" && (s.State != BF16 && s.State != Int8 || c.Frozen || s.Replays()) {
 			fault("column %q cannot be stored as %q", c.Name, s.State)
 		}
 		if err := c.Init.Validate(); err != nil {

@@ -29,6 +29,7 @@ type column struct {
 	width      int
 	slotsWidth int
 	everyRow   bool    // steps that miss a row update this column all the same
+	inBlocks   bool    // Table.blocks updates it, and not optimizer
 	trust      float32 // ratio of the updates to come, 0: each row's own
 	factor     float32 // of their rates, 0: none
 }
@@ -72,15 +73,20 @@ type Table struct {
 	age     int
 	unpaced []float32
 
+	// blocks is nil unless some columns are updated in blocks of rows. pending are the rows of the writer's next block.
+	blocks  *optim.Rows
+	pending pending
+
 	// Of a lazy table: the step applied last, and a gradient of nothing.
 	lazy    bool
 	now     uint64
 	since   uint64 // the steps up to this one are not a row's that has none yet
 	factors []Factor
-	zeros   []float32
-	made    *made
-	led     []float32 // room for the rows that the writer leads
-	turns   []byte    // when Sweep reaches each row; it appends those of new rows
+	// Of a lazy table that replays the missed steps:
+	zeros []float32
+	made  *made
+	led   []float32 // room for the rows that the writer leads
+	turns []byte    // when Sweep reaches each row; it appends those of new rows
 }
 
 // New returns an empty table. Unset fields of the optimizers take their
@@ -126,6 +132,8 @@ func New(s Schema, seed uint64) (*Table, error) {
 	}
 	if t.lazy {
 		t.rowFloats++ // the last step the row has seen
+	}
+	if t.useBlocks(numbers); t.replays() {
 		t.zeros, t.made = make([]float32, t.width), &made{}
 	}
 	if t.wholeFloats = t.rowFloats; s.State != "" {
@@ -223,12 +231,16 @@ func (t *Table) Update(k shard.Key, g []float32, step optim.Step) {
 		panic(fmt.Sprintf("ps/table: BUG: gradient of %d elements for rows of width %d", len(g), t.width))
 	}
 	t.update(nil, t.take(k), k, spread(k), none, g, step)
+	t.endUpdates(step)
 }
 
 // update is Update for a key with its hash and its row, none if that is not
 // known. Unless before is nil it gets the weights before the update. led may be a
-// copy of a lazy table's row that has been led on.
+// copy of a lazy table's row that has been led on. endUpdates must follow the last call.
 func (t *Table) update(before, led []float32, k shard.Key, h uint64, row uint32, g []float32, step optim.Step) {
+	if t.pending.has(k) {
+		t.updatePending(step)
+	}
 	if row == none {
 		row = t.index.find(k, h)
 	}
@@ -252,42 +264,58 @@ func (t *Table) update(before, led []float32, k shard.Key, h uint64, row uint32,
 	} else {
 		mem = t.create(k, h)
 	}
-	f := t.open(mem)
+	f := t.openPending(mem)
 	if row == none {
 		t.Init(f, k)
 	}
 	if before != nil {
 		copy(before, f)
 	}
-	if t.lazy {
+	if t.replays() {
 		t.newest(f, led, step.T-1)
-		t.lead(f, step.T-1)
-		f[t.rowFloats-1] = math.Float32frombits(uint32(step.T))
+		t.replay(f, step.T-1)
+	}
+	var last uint64
+	if t.lazy {
+		last = t.last(f)
+		t.setLast(f, step.T)
 	}
 	t.see(f, step.T)
 	t.use(f, step.T, step.Count)
 	pace := t.pace(f, step)
+	if t.blocks != nil {
+		t.addPending(pendingRow{key: k, mem: mem, row: f, g: g, pace: pace, count: step.Count}, last, step)
+		return
+	}
+	t.updateColumns(f, g, step, pace)
+	t.store(k, mem, step.T)
+}
+
+// updateColumns updates the columns of a whole row that are not updated in blocks.
+func (t *Table) updateColumns(row, g []float32, step optim.Step, pace float32) {
 	if t.schema.Columns[0].Optimizer.AverageSteps > 0 { // the weights may change places with their average, which is no update
 		step.Rate, pace = step.Rate*pace, 1
 	}
 	if pace != 1 {
-		t.unpaced = append(t.unpaced[:0], f[:t.width]...)
+		t.unpaced = append(t.unpaced[:0], row[:t.width]...)
 	}
-	rate := step.Rate
 	for i := range t.columns {
-		c := &t.columns[i]
-		w := f[c.weights : c.weights+c.width]
-		step.Trust = c.trust
-		step.Rate = rate
-		if c.factor != 0 {
-			step.Rate *= c.factor
+		if c := &t.columns[i]; !c.inBlocks {
+			c.optimizer.Update(row[c.weights:c.weights+c.width], row[c.slots:c.slots+c.slotsWidth], g[c.weights:c.weights+c.width], c.stepOf(step))
 		}
-		c.optimizer.Update(w, f[c.slots:c.slots+c.slotsWidth], g[c.weights:c.weights+c.width], step)
 	}
 	if pace != 1 {
-		t.scaleUpdate(f, pace)
+		t.scaleUpdate(row, pace)
 	}
-	t.store(k, mem, step.T)
+}
+
+// stepOf returns a step with the column's trust ratio and factor.
+func (c *column) stepOf(step optim.Step) optim.Step {
+	step.Trust = c.trust
+	if c.factor != 0 {
+		step.Rate *= c.factor
+	}
+	return step
 }
 
 // Insert creates the row of a key that has none, closed or not: with its initial

@@ -110,7 +110,7 @@ func (v *View) row(mem unsafe.Pointer) []byte { return unsafe.Slice((*byte)(mem)
 func (v *View) Rows() int { return v.rows }
 
 // Blocks returns the number of blocks.
-func (v *View) Blocks() int { return len(v.base) }
+func (v *View) Blocks() int { return (v.rows + 1<<v.table.rowBits - 1) >> v.table.rowBits }
 
 // RowFloats returns the weights and slots of one row.
 func (v *View) RowFloats() int { return v.table.rowFloats }

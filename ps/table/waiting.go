@@ -109,7 +109,7 @@ func (t *Table) admit(k shard.Key, h uint64, step optim.Step) {
 	t.see(row, step.T)
 	t.use(row, step.T, step.Count)
 	if t.lazy {
-		row[t.rowFloats-1] = math.Float32frombits(uint32(step.T))
+		t.setLast(row, step.T)
 	}
 	t.store(k, mem, step.T)
 }

@@ -2533,6 +2533,15 @@ spec:
                       trust_min:
                         description: A lower bound on the trust ratio (lamb, lars).
                         type: number
+                      version:
+                        description: The version of the optimizer's arithmetic. Version
+                          2 sets tiny numbers to zero, and lets lamb, adam and adamw
+                          catch up on a row's missed steps in closed form. Version
+                          1 replays those steps exactly, which is much slower for
+                          large tables.
+                        maximum: 2
+                        minimum: 0
+                        type: integer
                       warm:
                         description: Makes ftrl start each update from the current
                           weights instead of deriving them from its own state, so
@@ -2880,6 +2889,15 @@ spec:
                       trust_min:
                         description: A lower bound on the trust ratio (lamb, lars).
                         type: number
+                      version:
+                        description: The version of the optimizer's arithmetic. Version
+                          2 sets tiny numbers to zero, and lets lamb, adam and adamw
+                          catch up on a row's missed steps in closed form. Version
+                          1 replays those steps exactly, which is much slower for
+                          large tables.
+                        maximum: 2
+                        minimum: 0
+                        type: integer
                       warm:
                         description: Makes ftrl start each update from the current
                           weights instead of deriving them from its own state, so
@@ -2975,9 +2993,10 @@ spec:
                     minimum: 0
                     type: integer
                   state_precision:
-                    description: The format in which the parameter servers store embeddings
-                      and their optimizer state, with deterministic stochastic rounding.
-                      `bf16` and `int8` rule out `optimizer.every_row`.
+                    description: 'The format in which the parameter servers store
+                      embeddings and their optimizer state, with deterministic stochastic
+                      rounding. With `optimizer.every_row`, `bf16` and `int8` need
+                      lamb, adam or adamw with `version: 2`.'
                     enum:
                     - f32
                     - bf16

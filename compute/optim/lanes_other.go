@@ -1,0 +1,12 @@
+//go:build !amd64 && !arm64
+
+package optim
+
+// kernel.SIMD is false on this platform, so none of these is reached.
+
+const noVector = "compute/optim: BUG: no vector code"
+
+func skipVector(*columnLanes, *constantLanes, *gapLanes)    { panic(noVector) }
+func stepVector(*columnLanes, *constantLanes, *updateLanes) { panic(noVector) }
+func loadVector(*lanes, *[BlockRows][]float32, int)         { panic(noVector) }
+func storeVector(*lanes, *[BlockRows][]float32, int)        { panic(noVector) }
