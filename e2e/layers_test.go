@@ -44,7 +44,7 @@ var layers = map[string][]string{
 	"compute/eval":            {"compute/kernel"},
 	"compute/exact":           {},
 	// embedding says which rows of which tables make up a field's values.
-	"compute/embedding": {"shard", "compute/kernel", "compute/model"},
+	"compute/embedding": {"shard", "compute/kernel", "compute/layer", "compute/model"},
 
 	"compute/supernet": {"compute/random", "compute/kernel"},
 

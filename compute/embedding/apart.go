@@ -34,9 +34,7 @@ func (p *Plan) appendKeysApart(dst [][]shard.Key, s Samples) {
 				part := &parts[j]
 				keys := dst[part.Table]
 				for entry := f; entry+1 < len(offsets); entry += fields {
-					for o := offsets[entry]; o < offsets[entry+1]; o++ {
-						keys = append(keys, s.Keys[o])
-					}
+					keys = appendEntry(keys, s.Keys, int(offsets[entry]), int(offsets[entry+1]))
 				}
 				if part.Key != (Key{}) {
 					for i := len(dst[part.Table]); i < len(keys); i++ {
@@ -47,6 +45,17 @@ func (p *Plan) appendKeysApart(dst [][]shard.Key, s Samples) {
 			}
 		}
 	}
+}
+
+// appendEntry appends keys[lo:hi]. See shortEntry.
+func appendEntry(dst, keys []shard.Key, lo, hi int) []shard.Key {
+	n := len(dst)
+	if hi-lo > shortEntry || lo+shortEntry > len(keys) || n+shortEntry > cap(dst) {
+		return append(dst, keys[lo:hi]...)
+	}
+	to, from := (*[shortEntry]shard.Key)(dst[n:n+shortEntry]), (*[shortEntry]shard.Key)(keys[lo:])
+	to[0], to[1], to[2], to[3] = from[0], from[1], from[2], from[3]
+	return dst[:n+hi-lo]
 }
 
 // move adds the rows of a plan that is apart to the columns, or back the gradients of the columns to those of the rows.

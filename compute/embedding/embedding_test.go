@@ -211,6 +211,24 @@ func TestFieldsApart(t *testing.T) {
 	}
 }
 
+// Tables of equal rows are joined for the kernels of a single table, which give the numbers of the general way. Only the
+// sign of a zero may differ, which no sum in a model keeps.
+func TestWholeRowsAreJoined(t *testing.T) {
+	named := fields("a", "b", "c", "d")
+	named[2].Unused = true
+	for _, spec := range []Spec{{Tables: PerField}, {Tables: PerField, MinCount: 2}, {Method: Hash, Buckets: 5}} {
+		p := mustNew(t, spec, named)
+		if !p.whole() {
+			t.Fatalf("%+v: the rows are not whole", spec)
+		}
+		joined := checkGradient(t, p, joinedEntries/2+3)
+		p.Tables[0].Columns, p.Tables[0].Fields = nil, []int{0, 0}
+		if general := checkGradient(t, p, joinedEntries/2+3); p.whole() || p.apart() || !slices.EqualFunc(joined, general, slices.Equal) {
+			t.Errorf("%+v: the two ways differ", spec)
+		}
+	}
+}
+
 // checkGradient returns the columns of n samples, and then the gradients of the tables.
 func checkGradient(t *testing.T, p *Plan, n int) (all [][]float32) {
 	r, f := rand.New(rand.NewPCG(1, 2)), p.Fields

@@ -183,6 +183,10 @@ type TableRows struct {
 // samples: for every field the sum over its occurrences of weight times row. The events follow them; see Room.
 func (p *Plan) Gather(columns [][]float32, s Samples, tables []TableRows) {
 	columns, tables = columns[:len(p.Columns)], p.moveEvents(columns[len(p.Columns):], s, tables, false)
+	if p.whole() {
+		p.moveJoined(columns, s, tables, false)
+		return
+	}
 	if p.apart() {
 		p.move(columns, s, tables, false)
 		return
@@ -225,9 +229,12 @@ func (p *Plan) gather(columns [][]float32, s Samples, tables []TableRows) {
 // Scatter is the backward pass of Gather: it adds to the Grads of the tables
 // what the gradients of the columns come to, samples in ascending order.
 func (p *Plan) Scatter(tables []TableRows, s Samples, columns [][]float32) {
-	if tables = p.moveEvents(columns[len(p.Columns):], s, tables, true); p.apart() {
+	switch tables = p.moveEvents(columns[len(p.Columns):], s, tables, true); {
+	case p.whole():
+		p.moveJoined(columns, s, tables, true)
+	case p.apart():
 		p.move(columns, s, tables, true)
-	} else {
+	default:
 		p.scatter(tables, s, columns)
 	}
 }
