@@ -178,6 +178,7 @@ another size.`,
 // run trains the job on a cluster in dir, from the checkpoint at a location
 // unless that is empty.
 func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFlags) (err error) {
+	boundGarbage() // the gate and the report hold samples of the data
 	if err := train.CheckEndpoint(ctx, j.Spec.Data); err != nil {
 		return err
 	}

@@ -28,6 +28,7 @@ func (a *app) newWorker() *cobra.Command {
 			if err := checkCPU(); err != nil {
 				return err
 			}
+			boundGarbage()
 			return a.runProcess(cmd.Context(), identity.Worker, &f, nil, func(p *process.Process) (process.Component, []string, error) {
 				if cfg.Threads <= 0 {
 					cfg.Threads = runtime.GOMAXPROCS(0) // knows of a container's limit

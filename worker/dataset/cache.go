@@ -26,6 +26,8 @@ type cache struct {
 	// mu guards what follows and every unit's entry.
 	mu   sync.Mutex
 	used int64
+	// reserved is the part of the capacity that is set aside for blocks outside the cache.
+	reserved int64
 	// recent has the cached entries, the one that was used last in front.
 	recent list.List
 }
@@ -104,7 +106,7 @@ func (c *cache) load(ctx context.Context, u *unit, done chan struct{}) (b *block
 func (c *cache) offer(u *unit, b *block.Block) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if u.entry.block == nil && c.used+b.Bytes() <= c.capacity {
+	if u.entry.block == nil && c.reserved+c.used+b.Bytes() <= c.capacity {
 		c.insert(u, b)
 	}
 	return u.entry.block != nil
@@ -115,14 +117,27 @@ func (c *cache) offer(u *unit, b *block.Block) bool {
 // it again for every read. mu is held.
 func (c *cache) insert(u *unit, b *block.Block) {
 	size := b.Bytes()
-	for c.used+size > c.capacity && c.recent.Len() > 0 {
+	c.makeRoom(size)
+	u.entry.place, u.entry.block = c.recent.PushFront(&u.entry), b
+	c.used += size
+}
+
+// makeRoom drops blocks until so many bytes are free, or none is left. mu is held.
+func (c *cache) makeRoom(bytes int64) {
+	for c.reserved+c.used+bytes > c.capacity && c.recent.Len() > 0 {
 		old := c.recent.Remove(c.recent.Back()).(*entry)
 		c.used -= old.block.Bytes()
 		old.block = nil
 		c.evictions.Add(1)
 	}
-	u.entry.place, u.entry.block = c.recent.PushFront(&u.entry), b
-	c.used += size
+}
+
+// reserve sets aside so many bytes, in place of what was before, but at most half of the capacity.
+func (c *cache) reserve(bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reserved = min(bytes, c.capacity/2)
+	c.makeRoom(0)
 }
 
 // drop empties the cache.

@@ -25,6 +25,9 @@ type inventoried struct {
 // countedRecordsMin is the size from which a shared pass counts a file. The gate's sample takes all units of a smaller one.
 const countedRecordsMin = 16 * source.BlockRows
 
+// countedCacheBytes holds the units of the gate's sample, which it reads twice, also if their records have long histories.
+const countedCacheBytes = 256 << 20
+
 const inventoryNote = "inventory 1 "
 
 // keepInventory stores that of an opened set. units are by the names of the files.
@@ -80,7 +83,10 @@ func (v Inventory) scan(ctx context.Context, src source.Source) (units []*source
 // Count is OpenScoring of a test split that is one of the job's training files, and returns its counts. If visit is not nil,
 // the file is read in any case, as by VisitTest.
 func (v Inventory) Count(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, *Counts, error) {
-	s, err := openScoring(ctx, d, "test", log, func(s *Set) { s.inventory, s.visit, s.glanced, s.counted = v, visit, true, newCensuses() })
+	s, err := openScoring(ctx, d, "test", log, func(s *Set) {
+		s.inventory, s.visit, s.glanced, s.counted = v, visit, true, newCensuses()
+		s.cache.capacity = countedCacheBytes
+	})
 	if err != nil {
 		return nil, nil, err
 	}

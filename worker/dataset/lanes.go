@@ -60,6 +60,9 @@ func (p *Split) Order(j *job.Job) *Order {
 			return d
 		})
 	}
+	if !o.again && p.set.shared() && p.set.bytes() > p.set.cache.capacity { // see fetch
+		p.set.cache.reserve(2 * p.windowBytes())
+	}
 	p.order = o
 	return o
 }

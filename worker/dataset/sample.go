@@ -173,8 +173,13 @@ func (s *Sample) lead(field int) int {
 
 // All is Batch of all records. The result must not be changed.
 func (s *Sample) All() *Batch {
-	if s.set.derived == nil && len(s.raw.Targets)+len(s.raw.Dense) == 0 {
-		return (*Batch)(&s.raw)
+	if len(s.raw.Targets)+len(s.raw.Dense) == 0 {
+		all := s.raw
+		if p := s.set.derived; p != nil {
+			all.Fields, all.Keys, all.Weights, all.Offsets = len(p.Fields), nil, nil, nil
+			p.Write(&all, &s.raw)
+		}
+		return (*Batch)(&all)
 	}
 	rows := make([]int, s.raw.N)
 	for r := range rows {

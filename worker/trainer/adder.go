@@ -23,6 +23,9 @@ type adder struct {
 	// whose lanes are all computed here.
 	branch map[int]int
 
+	// sums is memory for added.rows. Few slots need it at a time, and it is larger than their own rows.
+	sums spares[[]client.RowGradients]
+
 	mu sync.Mutex
 	// waiting are the slots whose neighbours are still to come.
 	waiting map[place]*slot
@@ -66,7 +69,7 @@ func (a *adder) add(s *slot, free func(*slot)) *slot {
 		if other.lane < s.lane {
 			s, other = other, s
 		}
-		s.add(other)
+		a.addSlots(s, other)
 		free(other)
 	}
 	return s
@@ -89,10 +92,9 @@ func (a *adder) meet(s *slot) *slot {
 // added is what a slot has of the lanes behind its own.
 type added struct {
 	lanes []addedLane
-	// rows are the gradients of all of them, in memory of their own; spare is that of
-	// the sum before.
-	rows, spare []client.RowGradients
-	places      []int32 // room for addRows
+	// rows are the gradients of all of them, in memory of adder.sums.
+	rows   []client.RowGradients
+	places []int32 // room for addRows
 }
 
 type addedLane struct {
@@ -109,15 +111,25 @@ func (s *slot) eachLane(f func(lane int, lossSum float64, samples int)) {
 	}
 }
 
-// add adds what another slot has.
-func (s *slot) add(o *slot) {
+// release takes back the memory of a slot's sum.
+func (a *adder) release(s *slot) {
+	if s.added.rows != nil {
+		a.sums.give(s.added.rows)
+		s.added.rows = nil
+	}
+}
+
+// addSlots adds to s what another slot has.
+func (a *adder) addSlots(s, o *slot) {
 	mine, others := s.gradients(), o.gradients()
-	sum := slices.Grow(s.added.spare[:0], len(mine))[:len(mine)]
+	sum := a.sums.take(func() []client.RowGradients { return nil })
+	sum = slices.Grow(sum[:0], len(mine))[:len(mine)]
 	for i := range sum {
 		s.added.places = grow(s.added.places, len(mine[i].Keys)+len(others[i].Keys))
 		addRows(&sum[i], mine[i], others[i], s.added.places)
 	}
-	s.added.rows, s.added.spare = sum, s.added.rows
+	a.release(s)
+	s.added.rows = sum
 	for i, d := range s.sent {
 		wire.AddDense(d, o.sent[i], slices.Contains(s.packed, uint16(i)))
 	}

@@ -273,6 +273,7 @@ func (p *pipeline) computeLanes(ctx context.Context, own *Trainer, ready <-chan 
 func (p *pipeline) free(s *slot) {
 	p.giveDense(s.ddense)
 	s.ddense = nil
+	p.adding.release(s)
 	p.slots.give(s)
 }
 

@@ -16,7 +16,9 @@ import (
 
 // Plan has the fields of a model, in their order. It is safe for concurrent use.
 type Plan struct {
-	Fields  []Field
+	Fields []Field
+	// added is the most values that a record gains.
+	added   int
 	scratch sync.Pool // of *block.Batch
 }
 
@@ -27,9 +29,10 @@ type Field struct {
 	From    int
 	Members []Member
 
-	hash    shard.Hasher
-	missing shard.Key
-	edges   []float32
+	hash     shard.Hasher
+	missing  shard.Key
+	edges    []float32
+	edgeKeys []shard.Key // the row of each edge
 	// deviation is 0 unless the field is standardized.
 	mean, deviation float64
 }
@@ -65,6 +68,14 @@ func New(fields []job.Field) (*Plan, error) {
 	for i, f := range fields {
 		h := shard.NewHasher(f.KeyName())
 		p.Fields[i] = Field{Name: f.Name, From: -1, hash: h, missing: h.Missing(), edges: f.Edges, mean: float64(f.Mean), deviation: float64(f.Deviation)}
+		for at := range f.Edges {
+			p.Fields[i].edgeKeys = append(p.Fields[i].edgeKeys, h.Mixed(uint64(at)))
+		}
+		if f.Crossed() {
+			p.added++
+		} else if len(f.Edges) > 0 {
+			p.added += 2
+		}
 		if !f.Crossed() {
 			p.Fields[i].From = len(raw)
 			raw[f.Name] = &p.Fields[i]
@@ -105,28 +116,39 @@ func bin(edges []float32, x float32) (at int) {
 
 // Append appends the up to three values that a quantile or standardized field has for a raw key and its number.
 func (f *Field) Append(keys []shard.Key, weights []float32, k shard.Key, x float32) ([]shard.Key, []float32) {
+	var ownKeys [3]shard.Key
+	var ownWeights [3]float32
+	n := f.put(ownKeys[:], ownWeights[:], k, x)
+	return append(keys, ownKeys[:n]...), append(weights, ownWeights[:n]...)
+}
+
+// put is Append into slices that have room. It returns the number of values.
+func (f *Field) put(keys []shard.Key, weights []float32, k shard.Key, x float32) (n int) {
 	if k == f.missing {
-		return append(keys, k), append(weights, 1)
+		keys[0], weights[0] = k, 1
+		return 1
 	}
 	if f.deviation != 0 {
 		z := (float64(x) - f.mean) / f.deviation
-		return append(keys, k), append(weights, float32(min(max(z, -job.StandardMax), job.StandardMax)))
+		keys[0], weights[0] = k, float32(min(max(z, -job.StandardMax), job.StandardMax))
+		return 1
 	}
 	at, last := bin(f.edges, x), len(f.edges)-1
 	var share float32
 	if at == last || x <= f.edges[at] {
-		keys, weights = append(keys, f.hash.Mixed(uint64(at))), append(weights, job.EdgeWeight)
+		keys[0], weights[0], n = f.edgeKeys[at], job.EdgeWeight, 1
 	} else {
 		lo, hi := float64(f.edges[at]), float64(f.edges[at+1])
 		share = float32((float64(x) - lo) / (hi - lo))
-		keys = append(keys, f.hash.Mixed(uint64(at)), f.hash.Mixed(uint64(at+1)))
-		weights = append(weights, job.EdgeWeight*(1-share), job.EdgeWeight*share)
+		keys[0], weights[0] = f.edgeKeys[at], job.EdgeWeight*(1-share)
+		keys[1], weights[1], n = f.edgeKeys[at+1], job.EdgeWeight*share, 2
 	}
 	if last == 0 {
-		return keys, weights
+		return n
 	}
 	// All bins share the row of k, so that a trend is learned from all records.
-	return append(keys, k), append(weights, 2*(float32(at)+share)/float32(last)-1)
+	keys[n], weights[n] = k, 2*(float32(at)+share)/float32(last)-1
+	return n + 1
 }
 
 // Seed is what the key of a cross begins as. Mix adds its members, one after the other.
@@ -153,27 +175,39 @@ func (p *Plan) Apply(b *block.Batch) {
 	}
 	other := p.scratch.Get().(*block.Batch)
 	defer p.scratch.Put(other)
-	most := len(b.Keys) + 2*b.N*len(p.Fields)
-	keys, weights := slices.Grow(other.Keys[:0], most), slices.Grow(other.Weights[:0], most)
-	offsets := append(slices.Grow(other.Offsets[:0], b.N*len(p.Fields)+1), 0)
+	p.Write(other, b)
+	b.Fields = len(p.Fields)
+	b.Keys, other.Keys = other.Keys, b.Keys
+	b.Weights, other.Weights = other.Weights, b.Weights
+	b.Offsets, other.Offsets = other.Offsets, b.Offsets
+}
+
+// Write sets the keys, weights and offsets of one batch to those that Apply would give another, which stays as it is.
+func (p *Plan) Write(to, b *block.Batch) {
+	most := len(b.Keys) + b.N*p.added
+	keys, weights := slices.Grow(to.Keys[:0], most)[:most], slices.Grow(to.Weights[:0], most)[:most]
+	offsets := slices.Grow(to.Offsets[:0], b.N*len(p.Fields)+1)[:b.N*len(p.Fields)+1]
+	offsets[0] = 0
+	n, rawKeys, rawWeights := 0, b.Keys, b.Weights[:len(b.Keys)]
 	for r := range b.N {
-		row := b.Offsets[r*b.Fields:][:b.Fields+1]
-		for i := range p.Fields {
+		row, ends := b.Offsets[r*b.Fields:][:b.Fields+1], offsets[1+r*len(p.Fields):][:len(p.Fields)]
+		for i := range ends {
 			switch f := &p.Fields[i]; {
 			case f.From < 0:
-				keys, weights = append(keys, f.cross(b, row)), append(weights, 1)
+				keys[n], weights[n] = f.cross(b, row), 1
+				n++
 			case f.Unchanged():
 				for at := row[f.From]; at < row[f.From+1]; at++ {
-					keys, weights = append(keys, b.Keys[at]), append(weights, b.Weights[at])
+					keys[n], weights[n] = rawKeys[at], rawWeights[at]
+					n++
 				}
 			default:
-				keys, weights = f.Append(keys, weights, b.Keys[row[f.From]], b.Weights[row[f.From]])
+				n += f.put(keys[n:], weights[n:], rawKeys[row[f.From]], rawWeights[row[f.From]])
 			}
-			offsets = append(offsets, int32(len(keys)))
+			ends[i] = int32(n)
 		}
 	}
-	other.Keys, other.Weights, other.Offsets = b.Keys, b.Weights, b.Offsets
-	b.Fields, b.Keys, b.Weights, b.Offsets = len(p.Fields), keys, weights, offsets
+	to.Keys, to.Weights, to.Offsets = keys[:n], weights[:n], offsets
 }
 
 // cross returns the key of a cross in the row of a raw batch that has these offsets.

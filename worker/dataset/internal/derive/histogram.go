@@ -17,7 +17,11 @@ type Histogram struct {
 	// Bands take the place of Cells if the numbers have weights.
 	Bands  map[int]*Histogram
 	places map[uint32]int32 // in Cells
+	// guesses has places that were found lately, by a hash. Most numbers recur, and a guess is checked faster than a map is asked.
+	guesses [1 << guessBits]int32
 }
+
+const guessBits = 9
 
 // Cell counts the numbers that differ only in the ignored bits.
 type Cell struct {
@@ -42,12 +46,17 @@ func (h *Histogram) Add(x float32, times int64) {
 
 func (h *Histogram) put(c Cell) {
 	key := math.Float32bits(c.Least) >> h.Level
-	if at, ok := h.places[key]; ok {
-		to := &h.Cells[at]
-		to.Least, to.Count = min(to.Least, c.Least), to.Count+c.Count
-		return
+	guess := &h.guesses[key*0x9e3779b1>>(32-guessBits)]
+	if int(*guess) >= len(h.Cells) || math.Float32bits(h.Cells[*guess].Least)>>h.Level != key {
+		at, ok := h.places[key]
+		if !ok {
+			h.places[key], h.Cells = int32(len(h.Cells)), append(h.Cells, c)
+			return
+		}
+		*guess = at
 	}
-	h.places[key], h.Cells = int32(len(h.Cells)), append(h.Cells, c)
+	to := &h.Cells[*guess]
+	to.Least, to.Count = min(to.Least, c.Least), to.Count+c.Count
 }
 
 func (h *Histogram) raise(level int) {
