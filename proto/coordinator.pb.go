@@ -2239,6 +2239,7 @@ type FieldStatus struct {
 	Missing       *float64               `protobuf:"fixed64,8,opt,name=missing,proto3,oneof" json:"missing,omitempty"` // share of the training records without a value; unset by earlier versions
 	Several       bool                   `protobuf:"varint,9,opt,name=several,proto3" json:"several,omitempty"`        // some training record has several values, or a weighted one
 	Forms         string                 `protobuf:"bytes,12,opt,name=forms,proto3" json:"forms,omitempty"`            // how its times, decimals or booleans are written: job.Field.Forms
+	Rare          []int64                `protobuf:"varint,13,rep,packed,name=rare,proto3" json:"rare,omitempty"`      // about how many values occur exactly once, twice and so on in training; empty from earlier versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2341,6 +2342,13 @@ func (x *FieldStatus) GetForms() string {
 		return x.Forms
 	}
 	return ""
+}
+
+func (x *FieldStatus) GetRare() []int64 {
+	if x != nil {
+		return x.Rare
+	}
+	return nil
 }
 
 // Part is a training file of a job in the order of time.
@@ -6477,7 +6485,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x1b\n" +
 	"\theld_back\x18\x05 \x03(\tR\bheldBack\x12\x16\n" +
 	"\x06outage\x18\x14 \x01(\bR\x06outage\x12\x1a\n" +
-	"\bfindings\x18\x15 \x01(\fR\bfindings\"\x8e\x02\n" +
+	"\bfindings\x18\x15 \x01(\fR\bfindings\"\xa2\x02\n" +
 	"\vFieldStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06values\x18\x02 \x01(\x04R\x06values\x12\x1a\n" +
@@ -6488,7 +6496,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\bgradient\x18\a \x01(\x02R\bgradient\x12\x1d\n" +
 	"\amissing\x18\b \x01(\x01H\x00R\amissing\x88\x01\x01\x12\x18\n" +
 	"\aseveral\x18\t \x01(\bR\aseveral\x12\x14\n" +
-	"\x05forms\x18\f \x01(\tR\x05formsB\n" +
+	"\x05forms\x18\f \x01(\tR\x05forms\x12\x12\n" +
+	"\x04rare\x18\r \x03(\x03R\x04rareB\n" +
 	"\n" +
 	"\b_missing\".\n" +
 	"\x04Part\x12\x12\n" +

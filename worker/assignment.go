@@ -248,7 +248,7 @@ func describe(d *dataset.Set, of *job.Job) *proto.DataReport {
 		r.Fits = append(r.Fits, &proto.FieldFit{Field: f.Field, Edges: f.Edges, Mean: f.Mean, Deviation: f.Deviation, Shares: f.Shares, Identity: f.Identity})
 	}
 	for _, f := range d.FieldValues() {
-		status := &proto.FieldStatus{Name: f.Field, Values: uint64(f.Distinct), Compared: f.Unknown != nil, Missing: f.Missing, Several: f.Several, Forms: f.Forms}
+		status := &proto.FieldStatus{Name: f.Field, Values: uint64(f.Distinct), Compared: f.Unknown != nil, Missing: f.Missing, Several: f.Several, Forms: f.Forms, Rare: f.Rare}
 		if status.Compared {
 			status.Unknown = *f.Unknown
 		}

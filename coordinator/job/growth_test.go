@@ -87,8 +87,8 @@ func TestTheDefaultsOfALargeJob(t *testing.T) {
 		}
 	}
 	for set, grows := range map[string]bool{"train.noise_scale=1": true, "train.batch_size=1048576": true, "train.batch_doublings=0": false, "train.mode=async": false,
-		"train.optimizer.every_row=true": false, "train.optimizer.name=adagrad": false, "data.order=time": false, "from.model=m": false, "defaults=1": false} {
-		const least = denseRowsMax + 1
+		"train.average_weights=true": false, "train.optimizer.name=adagrad": false, "data.order=time": false, "from.model=m": false, "defaults=1": false} {
+		const least = largeRecords + 1
 		j := mustParse(t, "f", bare, append(wide, "spec."+set)...).ForRows(least)
 		if err := errors.Join(j.Validate(), j.Sequence(least).Check()); err != nil || grows != (j.Growth().Doublings > 0) {
 			t.Errorf("%s: %+v, %v", set, j.Growth(), err)

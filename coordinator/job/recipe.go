@@ -14,7 +14,7 @@ import (
 // recipe has the defaults of version 2, in the order in which they are worked out. A rule may read the facts, the settings
 // above it and those that have no rule. It cannot see which of them the job has written, so writing one out changes
 // nothing. The numbers were chosen with the quality suite in e2e/measure.
-var recipe = slices.Concat(lengthRules, stoppingRules, networkRules, regularizationRules, growthRules,
+var recipe = slices.Concat(versionRules, lengthRules, stoppingRules, networkRules, regularizationRules, growthRules,
 	learningRules(rowOptimizer, 0.15, func(t *Train) *optim.Config { return &t.Optimizer }),
 	learningRules(denseOptimizer, 0.06, func(t *Train) *optim.Config { return t.DenseOptimizer }),
 	lastRules)
@@ -22,8 +22,10 @@ var recipe = slices.Concat(lengthRules, stoppingRules, networkRules, regularizat
 const (
 	// leastSteps is how many steps a training needs in all, and epochSteps in each epoch.
 	leastSteps, epochSteps = 600, 40
-	// denseRowsMax is up to how many records all rows are updated at every step.
-	denseRowsMax = 20_000_000
+	// largeRecords is above how many records a job is large.
+	largeRecords = 20_000_000
+	// rareRowsMax is how many rows of rare values cost too little to matter.
+	rareRowsMax = 100_000
 	// idValues is above how many values a field is an id. Counts this small are exact, however the data are read.
 	idValues = 50
 	// largeSteps is how many full batches an epoch of a large job keeps, and largestBatch the most records that they get.
@@ -32,9 +34,15 @@ const (
 	startSteps = 64
 )
 
+var versionRules = []defaultRule{
+	{rowOptimizer + autoVersion, "2", "A step then costs only the rows that its batch reads.", func(resolver) any { return optim.NewestVersion }},
+	{denseOptimizer + autoVersion, "2", "The moments of unused weights must not become subnormal numbers, which are slow.",
+		func(resolver) any { return optim.NewestVersion }},
+}
+
 var lengthRules = []defaultRule{
-	{autoEpochs, "As many as fit into 20 million records, from 1 to 30. Without validation data, as many as fit into 2 million, from 1 to 5, and more below 800 records. For an event log at most 5, or as many as fit into 400,000 records. 1 in time order. In a warm start 1, or with validation data as many as fit into 400,000 records, up to 4.",
-		"Early stopping usually ends the training before.", func(r resolver) any {
+	{autoEpochs, "10, or as many as fit into 500,000 records, up to 30. But no more than fit into 20 million records, and at least 1. Without validation data, as many as fit into 2 million, from 1 to 5, and more below 800 records. For an event log at most 5, or as many as fit into 400,000 records. 1 in time order. In a warm start 1, or with validation data as many as fit into 400,000 records, up to 4.",
+		"A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.", func(r resolver) any {
 			fitting := func(records, most int64) int {
 				return max(int(min(records/r.Records, most)), 1, r.Train.Monitor.MinEpochs)
 			}
@@ -46,7 +54,7 @@ var lengthRules = []defaultRule{
 			case r.Data.Events != nil: // the blend gains little from the later epochs
 				return max(fitting(20_000_000, 5), fitting(400_000, 30))
 			case r.Data.validates():
-				return fitting(20_000_000, 30)
+				return max(fitting(20_000_000, 10), fitting(500_000, 30))
 			}
 			return max(fitting(2_000_000, 5), fitting(4000, 30))
 		}},
@@ -116,33 +124,42 @@ var networkRules = []defaultRule{
 	{autoHidden, "`[128, 64]`", "A small network is fast, and most of what there is to learn is in the embeddings.", func(r resolver) any {
 		return only(len(r.Model.Hidden) > 0 && cmp.Or(r.Model.Tower, model.MLP) == model.MLP, []int{128, 64})
 	}},
-	{"model.dropout", "0.1 for hidden layers, up to a million records.", "It delays overfitting when records are seen many times.",
-		func(r resolver) any { return only(len(r.Model.Hidden) > 0 && r.Records <= 1_000_000, 0.1) }},
+	{"model.dropout", "0.1 for hidden layers, up to a million records, except in a single pass.", "It delays overfitting when records are seen many times.",
+		func(r resolver) any {
+			return only(len(r.Model.Hidden) > 0 && r.Records <= 1_000_000 && !r.onePass(), 0.1)
+		}},
 	{autoFixedNorm, "`true` in a warm start that adds no layers.", "One day's records must not replace the statistics of all days.",
 		func(r resolver) any { return r.From != nil && !r.From.NewLayers && r.Model.HasStatistics() }},
-	{autoFMFields, "The ids, if there are at least two. Otherwise all fields.",
-		"The hidden layers learn how numbers and flags interact, but hardly how ids do.", func(r resolver) any {
+	{autoFMFields, "The ids, if there are at least two. Otherwise all fields, and also from 500,000 records on if there are 1,000 for each pair of fields.",
+		"The hidden layers learn how numbers and flags interact, but hardly how ids do. More pairs need more records.", func(r resolver) any {
 			ids := r.ids()
-			return only(r.Model.Name == "deepfm" && len(ids) > 1, ids)
+			return only(r.Model.Name == "deepfm" && len(ids) > 1 && !r.learnsAllPairs(), ids)
 		}},
 }
 
 var regularizationRules = []defaultRule{
-	{autoMinCount, "5 above a million records, and otherwise 2 with a training budget. None in a search, for retrieval without a budget, and with hashing or per-field embedding settings.",
+	{autoMinCount, "The least count, up to 5, that leaves at most 100,000 rows for values with fewer than 5 occurrences. At least 2 with a training budget. None in a search, for retrieval without a budget, and with hashing or per-field embedding settings.",
 		"Most values of a large log are too rare to learn a row of their own.", func(r resolver) any {
-			switch {
-			case r.Search != nil || r.Embedding.Method != embedding.Rows || len(r.Embedding.Fields) > 0:
+			if r.Search != nil || r.Embedding.Method != embedding.Rows || len(r.Embedding.Fields) > 0 {
 				return nil
-			case r.Records > 1_000_000 && !r.retrieves() && len(r.Data.Fields) <= embedding.TablesMax/2:
-				return 5
 			}
-			return only(r.Budget.TrainingBytes() > 0, 2)
+			count := 1
+			if r.Budget.TrainingBytes() > 0 {
+				count = 2
+			}
+			if !r.retrieves() && len(r.Data.Fields) <= embedding.TablesMax/2 {
+				count = max(count, r.leastCount())
+			}
+			return only(count > 1, count)
 		}},
-	{rowOptimizer + autoEveryRow, "`true` for LAMB and Adam up to 20 million records, except in a warm start, for retrieval and with settings that exclude it.",
-		"Weight decay must reach the rows of rare values, which costs work for every row and step.", func(r resolver) any {
+	{rowOptimizer + autoEveryRow, "`true` for LAMB and Adam, except in a warm start, for retrieval and with settings that exclude it. With `version: 1`, only up to 20 million records.",
+		"Weight decay must reach the rows of rare values.", func(r resolver) any {
 			t := &r.Train
-			excluded := r.job.Async() || t.NoiseScale > 0 || t.roundsState() || cmp.Or(t.Optimizer.Granularity, optim.Row) != optim.Row
-			return r.tunes(&t.Optimizer) && r.From == nil && r.Records <= denseRowsMax && !excluded
+			excluded := r.job.Async() || t.NoiseScale > 0 || cmp.Or(t.Optimizer.Granularity, optim.Row) != optim.Row
+			if t.Optimizer.Version < 2 { // it replays every missed step, which is slow and must not be rounded
+				excluded = excluded || r.Records > largeRecords || t.roundsState()
+			}
+			return r.tunes(&t.Optimizer) && r.From == nil && !excluded
 		}},
 	{rowOptimizer + ".coupled", "`true` for LAMB.", "As an L2 penalty, weight decay shrinks rare values more than frequent ones.",
 		func(r resolver) any { return r.Train.Optimizer.Name == optim.LAMB }},
@@ -160,10 +177,13 @@ var regularizationRules = []defaultRule{
 		}},
 	{autoLinearDecay, "With `every_row` and hidden layers, 10 / R.", "No layer can amplify the first-order weights.",
 		func(r resolver) any { return only(r.Model.Deep(), r.decay(10)) }},
-	{autoFMScale, "For P pairs of `fm_fields`, 18 / √P with `every_row` and 4 / √P without. For P pairs of all fields, 1 / P.",
+	{autoFMScale, "For P pairs of fields, 18 / √P with `every_row` and 4 / √P without. 1 / P if these are all fields, unless there are two ids and the records for all pairs.",
 		"The sum must not grow with the number of fields, and must make up for the weight decay.", func(r resolver) any {
-			pairs := func(n int) float64 { return float64(max(1, n*(n-1)/2)) }
-			switch n := len(r.Model.FMFields); {
+			n := len(r.Model.FMFields)
+			if n == 0 && r.learnsAllPairs() {
+				n = len(r.Data.Fields)
+			}
+			switch {
 			case r.Model.Name != "deepfm":
 				return nil
 			case n == 0:
@@ -174,10 +194,10 @@ var regularizationRules = []defaultRule{
 				return round(4 / math.Sqrt(pairs(n)))
 			}
 		}},
-	{autoAverage, "`true` with `every_row`, except in a search, in time order, and with `freeze` or `batch_doublings`.",
-		"The average removes the noise of a high learning rate.",
+	{autoAverage, "`true` with `every_row`, except in a single pass, in a large job, in a search, in time order, and with `freeze` or `batch_doublings`.",
+		"The average removes the noise of a high learning rate. In a single pass, the model still improves too fast for that.",
 		func(r resolver) any {
-			return r.Train.Optimizer.EveryRow && r.From == nil && r.job.cannotAverage() == "" && r.Train.BatchDoublings == 0
+			return r.Train.Optimizer.EveryRow && r.From == nil && r.job.cannotAverage() == "" && r.Train.BatchDoublings == 0 && !r.onePass() && !r.large()
 		}},
 	{autoPeriod, "The steps of an epoch, with `average_weights`.", "The average is the model at each validation.",
 		func(r resolver) any { return only(r.job.averages(), r.job.StepsPerEpoch(r.Records)) }},
@@ -217,7 +237,7 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 	return []defaultRule{
 		{path + ".trust_floor", "1 for LAMB.", "Weights near zero must be able to move.", lamb(1)},
 		{path + ".trust_max", "0.1 for LAMB.", "Large weights must not take large steps.", lamb(0.1)},
-		{path + autoRate, number(rate) + " for LAMB, and a tenth of that for Adam. It is multiplied by √(`batch_size` / 512) for smaller batches, and by 0.2 in a warm start or else by 0.4 without `average_weights`. A large job has √(1,200 / steps), from 0.4 to 1.6, in place of that 0.4. 0.005 for Adam in retrieval.",
+		{path + autoRate, number(rate) + " for LAMB, and a tenth of that for Adam. It is multiplied by √(`batch_size` / 512) for smaller batches, and by 0.2 in a warm start or else by 0.4 without `average_weights`. In place of that 0.4, a single pass has 0.6, and a large job has √(1,200 / steps), from 0.4 to 1.6. 0.005 for Adam in retrieval.",
 			"A rate can be as high as large batches and averaging keep the noise low.", func(r resolver) any {
 				o, rate := of(&r.Train), rate*math.Sqrt(min(1, float64(r.baseBatch())/512))
 				if !r.tunes(o) {
@@ -227,6 +247,8 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 					rate *= 0.2
 				} else if r.large() && !r.job.averages() { // fewer steps must go as far
 					rate *= min(max(0.4, math.Sqrt(1200/float64(r.job.Steps(r.Records)))), 1.6)
+				} else if r.onePass() && !r.job.averages() {
+					rate *= 0.6
 				} else if !r.job.averages() {
 					rate *= 0.4
 				}
@@ -283,6 +305,45 @@ func (r resolver) ids() (names []string) {
 	return names
 }
 
+func pairs(fields int) float64 { return float64(max(1, fields*(fields-1)/2)) }
+
+// learnsAllPairs reports whether there are enough records to factorize the interactions of all fields, and not only of the ids.
+func (r resolver) learnsAllPairs() bool {
+	return len(r.ids()) > 1 && r.Records >= 500_000 && float64(r.Records) >= 1000*pairs(len(r.Data.Fields))
+}
+
+// onePass reports whether a training from scratch sees each record once, and so cannot memorize it.
+// Searches, time order and mode async have needs of their own.
+func (r resolver) onePass() bool {
+	return r.Train.Epochs == 1 && r.From == nil && r.Search == nil && !r.Data.InTime() && !r.job.Async()
+}
+
+// leastCount returns the lowest min_count that leaves at most rareRowsMax rows of rare values. Before the values are counted,
+// it guesses from the records.
+func (r resolver) leastCount() int {
+	var values [RareCounts]int64 // by their occurrences
+	counted := false
+	for _, f := range r.Data.Fields {
+		counted = counted || len(r.Rare[f.Name]) > 0
+		if f.Statistic != "" || f.Share != "" || f.Unused { // these have no rows of their own
+			continue
+		}
+		for i, n := range r.Rare[f.Name][:min(len(r.Rare[f.Name]), RareCounts)] {
+			values[i] += n
+		}
+	}
+	if !counted && r.Records > 1_000_000 {
+		return RareCounts + 1
+	}
+	var rows int64
+	for count := RareCounts; count > 0; count-- {
+		if rows += values[count-1]; rows > rareRowsMax {
+			return count + 1
+		}
+	}
+	return 1
+}
+
 func (r resolver) retrieves() bool { return r.Data.Retrieval() != nil }
 
 // large reports whether the job gets the settings for large batches on many workers. They were measured for the recipe's
@@ -290,7 +351,7 @@ func (r resolver) retrieves() bool { return r.Data.Retrieval() != nil }
 func (r resolver) large() bool {
 	t := &r.Train
 	special := r.From != nil || r.Search != nil || r.Data.InTime() || r.retrieves() || r.job.Async() || t.ScaleRule != ScaleNone
-	return r.Records > denseRowsMax && r.tunes(&t.Optimizer) && r.tunes(t.DenseOptimizer) && !special
+	return r.Records > largeRecords && r.tunes(&t.Optimizer) && r.tunes(t.DenseOptimizer) && !special
 }
 
 // judged reports whether validations can decide about the training.

@@ -46,6 +46,57 @@ func TestUnsettledJobsDifferInWhatTheyWrite(t *testing.T) {
 	}
 }
 
+// A job that e942a15f has stored has no versions of the optimizers. Its file is still the same job, with the old update.
+func TestAJobThatHasBegunKeepsItsUpdate(t *testing.T) {
+	now := mustParse(t, "f", bare, newest)
+	stored := now.without(rowOptimizer + autoVersion).without(denseOptimizer + autoVersion)
+	stored.Spec.Train.Optimizer.Version, stored.Spec.Train.DenseOptimizer.Version = 0, 0
+	for _, was := range []*Job{stored, stored.ForRows(50_000)} {
+		if !SameModel(was, now) || !SameModel(now, was) {
+			t.Error(Differences(was, now))
+		}
+		if train := now.AsSubmitted(was).ForRows(50_000).Spec.Train; train.Optimizer.Version+train.DenseOptimizer.Version != 0 {
+			t.Errorf("the optimizers have become %+v and %+v", train.Optimizer, train.DenseOptimizer)
+		}
+	}
+	if SameModel(now, mustParse(t, "f", bare, newest, "spec.train.optimizer.version=1")) {
+		t.Error("asking for the old update makes no other job")
+	}
+}
+
+func TestOnlyTheReplayLimitsEveryRow(t *testing.T) {
+	for version, want := range map[string]bool{"1": false, "2": true} {
+		sets := []string{newest, withPlace, "spec.train.optimizer.version=" + version}
+		if got := mustParse(t, "f", bare, sets...).ForRows(1_000_000_000).Spec.Train.Optimizer.EveryRow; got != want {
+			t.Errorf("version %s: every_row is %v for a billion records", version, got)
+		}
+		j := mustParse(t, "f", bare, append(sets, "spec.train.state_precision=int8")...).ForRows(50_000)
+		tables, err := j.Tables()
+		if err != nil || j.Validate() != nil || tables[0].State != "int8" || j.Spec.Train.Optimizer.EveryRow != want {
+			t.Errorf("version %s: with 8 bits the tables are %+v, %v", version, tables, err)
+		}
+	}
+}
+
+func TestMinCountFollowsTheRareValues(t *testing.T) {
+	for _, c := range []struct {
+		records int64
+		rare    []int64
+		want    int64
+	}{
+		{50_000_000, []int64{20_000, 20_000, 20_000, 20_000}, 0},
+		{200_000, []int64{120_000, 1000, 0, 0}, 2},
+		{1_000_000, []int64{950_000, 130_000, 50_000, 25_000}, 3},
+		{1_000_001, []int64{950_000, 130_000, 50_000, 25_000}, 3},
+		{10_000_000, []int64{6_000_000, 900_000, 300_000, 170_000}, 5},
+	} {
+		j := mustParse(t, "f", bare, newest).Resolve(Facts{Records: c.records, Positives: 0.3, Rare: map[string][]int64{"user": c.rare}})
+		if got := j.Spec.Embedding.MinCount; got != c.want {
+			t.Errorf("%d records with the rare values %v get a min_count of %d, want %d", c.records, c.rare, got, c.want)
+		}
+	}
+}
+
 func TestOnePassHasEnoughSteps(t *testing.T) {
 	for _, version := range []string{"spec.defaults=1", newest} {
 		for _, records := range []int64{200_000, 1_500_000, 30_000_000, 1_000_000_000} {

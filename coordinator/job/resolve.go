@@ -22,7 +22,13 @@ type Facts struct {
 	Parts int
 	// Values has the number of different values by field, as far as they were counted.
 	Values map[string]int64
+	// Rare has, by field, about how many values occur exactly once, twice and so on, up to RareCounts times. It is empty for
+	// a field whose occurrences were not counted.
+	Rare map[string][]int64
 }
+
+// RareCounts is the most occurrences of a rare value.
+const RareCounts = 4
 
 // defaultRule works out one setting that a job leaves out.
 type defaultRule struct {

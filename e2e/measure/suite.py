@@ -54,6 +54,15 @@ def files(pattern: str) -> Source:
     return lambda places: {split: read(places.find(pattern.format(split))) for split in SPLITS}
 
 
+def ratings(pattern: str) -> Source:
+    """A rating of 4 or 5 is a positive."""
+
+    def labelled(part: pd.DataFrame) -> pd.DataFrame:
+        return part.assign(label=(pd.to_numeric(part["rating"]) >= 4).astype(int)).drop(columns="rating")
+
+    return lambda places: {split: labelled(part) for split, part in files(pattern)(places).items()}
+
+
 def table(name: str) -> Source:
     return files(f"tables/{name}/{{}}.csv.gz")
 
@@ -153,6 +162,7 @@ TUNING = [
         suffix="parquet",
     ),
     DataSet("frappe", files("frappe/{}.csv"), ids=".*"),
+    DataSet("movielens-1m", ratings("movielens-1m/{}.parquet"), ids=".*_id|occupation|zip_code"),
     DataSet("criteo-shaped", criteo_shaped, ids="c.*", one_pass=True),
 ]
 

@@ -30,6 +30,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
@@ -413,6 +414,17 @@ func TestSimulation(t *testing.T) { series(t, seriesOf(t), nil) }
 func TestSimulationOfDriftingIds(t *testing.T) {
 	series(t, max(1, seriesOf(t)/4), func(c *cluster) {
 		c.change = func(j *job.Job) { j.Spec.Embedding.MinCount, j.Spec.Embedding.ExpireSteps = 3, 4 }
+	})
+}
+
+// TestSimulationOfMissedSteps: rows cross their missed steps in closed form, and are the same whoever has read them when.
+func TestSimulationOfMissedSteps(t *testing.T) {
+	series(t, max(1, seriesOf(t)/4), func(c *cluster) {
+		c.change = func(j *job.Job) {
+			train := &j.Spec.Train
+			train.Optimizer = optim.Config{Name: optim.Adam, Version: 2, LearningRate: 0.02, WeightDecay: 0.01, EveryRow: true, AverageSteps: 5}
+			train.AverageWeights, train.StatePrecision, j.Spec.Embedding.MinCount = true, "bf16", 2
+		}
 	})
 }
 

@@ -238,6 +238,16 @@ func TestEstimatesDoNotDependOnTheWorkers(t *testing.T) {
 	if a := first[0]; a.Distinct < distinct*0.94 || a.Distinct > distinct*1.06 || *a.Unknown < 0.17 || *a.Unknown > 0.23 {
 		t.Errorf("%d values, %.3f unknown; want about %d and 0.2", a.Distinct, *a.Unknown, distinct)
 	}
+	// A default follows from the rare values, so one worker that reads alone must find the same.
+	d.ShuffleWindowRows = 2 * n
+	alone, err := Open(t.Context(), d, quiet())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer alone.Close()
+	if once := first[0].Rare[0]; once < distinct*0.85 || once > distinct*1.15 || !slices.Equal(first[0].Rare, alone.FieldValues()[0].Rare) {
+		t.Errorf("the rare values are %v in a shared pass and %v alone; want about %d that occur once", first[0].Rare, alone.FieldValues()[0].Rare, distinct)
+	}
 }
 
 func TestAnIndexServesUntilAFileChanges(t *testing.T) {

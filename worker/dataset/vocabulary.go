@@ -63,6 +63,8 @@ type fieldVocabulary struct {
 type words struct {
 	mu    sync.Mutex // guards what follows
 	known keySample
+	// occurrences counts those of a smaller sample.
+	occurrences keyCounts
 }
 
 // newVocabulary returns an empty one for the fields of a model, of which the schema has those that read a column.
@@ -78,7 +80,7 @@ func newVocabulary(s *schema.Schema, crosses *derive.Plan, model []job.Field) *v
 	for i := range v.fields {
 		f := &fields[i]
 		if shared[f.Hash] == nil {
-			shared[f.Hash] = &words{}
+			shared[f.Hash] = &words{occurrences: keyCounts{limit: rareSample, times: map[shard.Key]int64{}}}
 		}
 		v.fields[i] = fieldVocabulary{Field: f, crossed: i >= len(s.Fields), words: shared[f.Hash], summary: summaries[f.Name], of: map[string]int64{}, lack: map[string]int64{}}
 	}
@@ -101,7 +103,7 @@ func addBlock(fields []fieldVocabulary, split string, b *block.Block) {
 			f.measure(b, i)
 		}
 		if split == schema.SplitNames[0] {
-			f.words.learn(b, i)
+			f.words.learn(b, i, !f.Numeric)
 			f.count(b, i)
 			if f.summary != nil {
 				f.summarize(b, i)
@@ -159,10 +161,13 @@ func (f *fieldVocabulary) count(b *block.Block, at int) {
 	f.records, f.missing, f.several = f.records+int64(b.Rows), f.missing+int64(missing), f.several || several && !f.Numeric
 }
 
-// learn adds the values of column at of a unit.
-func (w *words) learn(b *block.Block, at int) {
+// learn adds the values of column at of a unit. With count, it also counts their occurrences.
+func (w *words) learn(b *block.Block, at int, count bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if count {
+		w.countOccurrences(b, at)
+	}
 	if b.Index != nil {
 		w.known.addAll(b.Different(at))
 		return
@@ -200,12 +205,8 @@ func (f *fieldVocabulary) compare(split string, b *block.Block, at int) {
 			}
 		}
 	} else {
-		different := b.Different(at)
-		times := make([]int64, len(different))
-		for i := at; i < len(b.Index); i += b.Fields {
-			times[b.Index[i]]++
-		}
-		for i, k := range different {
+		times := timesOf(b, at)
+		for i, k := range b.Different(at) {
 			count(k, times[i])
 		}
 	}
@@ -242,6 +243,9 @@ type FieldValues struct {
 	// Distinct counts the different ones in training, with those of fields that share rows.
 	// Above 65,536 it is an estimate, and from a few thousand on after a shared first pass.
 	Distinct int64
+	// Rare estimates how many of them occur exactly once, twice and so on, up to job.RareCounts times. Unlike Distinct, it
+	// does not depend on how the data were read.
+	Rare []int64
 	// Unknown is the share of the values of the first other split that training does not have,
 	// nil without such a split.
 	Unknown *float64
@@ -287,6 +291,7 @@ func (s *Set) readValues() []FieldValues {
 			all[i].Missing = new(float64(f.missing) / float64(f.records))
 		}
 		all[i].Distinct, _ = f.words.known.distinct()
+		all[i].Rare = f.words.rare()
 		if at := slices.IndexFunc(unknown, func(u UnknownValues) bool { return u.Field == f.Name }); at >= 0 {
 			all[i].Unknown = &unknown[at].Share
 		}

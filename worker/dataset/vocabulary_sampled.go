@@ -52,6 +52,24 @@ func (c *keyCounts) raise(level int) {
 	}
 }
 
+// facts returns what the sample has.
+func (c *keyCounts) facts() sampleFacts {
+	to := sampleFacts{Level: c.level, All: c.all}
+	for k, times := range c.times {
+		to.Keys, to.Times = append(to.Keys, k), append(to.Times, times)
+	}
+	return to
+}
+
+// merge adds what another sample of the same limit has.
+func (c *keyCounts) merge(from sampleFacts) {
+	c.raise(from.Level)
+	c.all += from.All
+	for j, k := range from.Keys {
+		c.add(k, from.Times[j])
+	}
+}
+
 // valueFacts are what a piece has found of the values of a field.
 type valueFacts struct {
 	Largest          float32
@@ -59,6 +77,7 @@ type valueFacts struct {
 	Several          bool
 	Summary          *summary
 	Samples          [len(schema.SplitNames)]sampleFacts
+	Occurrences      sampleFacts
 }
 
 // sampleFacts are a keySample or keyCounts.
@@ -78,13 +97,10 @@ func (v *vocabulary) facts() []valueFacts {
 		all[i] = valueFacts{Largest: f.largest, Records: f.records, Missing: f.missing, Several: f.several, Summary: f.summary}
 		if !told[f.words] {
 			told[f.words], all[i].Samples[0] = true, sampleFacts{Level: f.words.known.level, Keys: slices.Collect(f.words.known.all())}
+			all[i].Occurrences = f.words.occurrences.facts()
 		}
 		for split, name := range schema.SplitNames[1:] {
-			c, to := f.met[name], &all[i].Samples[1+split]
-			to.Level, to.All = c.level, c.all
-			for k, times := range c.times {
-				to.Keys, to.Times = append(to.Keys, k), append(to.Times, times)
-			}
+			all[i].Samples[1+split] = f.met[name].facts()
 		}
 	}
 	return all
@@ -101,13 +117,9 @@ func (v *vocabulary) merge(all []valueFacts) {
 		}
 		f.words.known.raise(facts.Samples[0].Level)
 		f.words.known.addAll(facts.Samples[0].Keys)
+		f.words.occurrences.merge(facts.Occurrences)
 		for split, name := range schema.SplitNames[1:] {
-			c, from := f.met[name], &facts.Samples[1+split]
-			c.raise(from.Level)
-			c.all += from.All
-			for j, k := range from.Keys {
-				c.add(k, from.Times[j])
-			}
+			f.met[name].merge(facts.Samples[1+split])
 		}
 	}
 }

@@ -25,6 +25,8 @@ const (
 	crossesMax, membersMax = 8, 12
 	// orderMax is the most fields in a chosen cross, and crossBins the bins of a number in one.
 	orderMax, crossBins = 4, 12
+	// finestBins is the most bins of a number.
+	finestBins = 4 * job.DefaultBins
 	// rareCount is up to how many records a value is too rare to learn an embedding well.
 	rareCount = 10
 	// A field of no more than rateValues needs no statistic.
@@ -115,11 +117,24 @@ func (c *chooser) fitSingles() (singles []candidate) {
 	for i, bins := range fine {
 		if gain, penalty := c.model.gain(bins); gain > price {
 			c.model.keep(bins, penalty)
+			c.refine(&c.fields[i], price)
 		} else if f := &c.fields[i]; bins.values > 0 && len(f.of.counts) > job.DefaultBins && c.s.records < enoughRecords {
 			f.Bins = crossBins // more would only help to memorize records
 		}
 	}
 	return singles
+}
+
+// refine gives a number of a large table more than the usual bins, if these gain more than a price.
+func (c *chooser) refine(f *field, price float64) {
+	if c.s.records < enoughRecords || len(f.of.counts) <= finestBins {
+		return
+	}
+	numbers := c.s.numbers(*f)
+	edges := dataset.QuantileEdges(numbers, finestBins)
+	if gain, _ := c.model.gain(binned(numbers, edges, len(edges))); gain > price {
+		f.Bins = finestBins
+	}
 }
 
 // settleNumbers makes a category of a number whose exact values matter. If its size matters too, as with the amounts in a

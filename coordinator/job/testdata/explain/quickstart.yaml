@@ -82,14 +82,14 @@ spec:
     early_stopping:
       patience: 3 # default
     restore_best: false
-    average_weights: true # default for 1,500,000 rows
     mode: sync # default
     pipeline_depth: 1 # default for 1,500,000 rows
     compute: f32 # default
     positive_weight: 1 # default
     optimizer:
       name: lamb # default
-      learning_rate: 0.15 # default for 1,500,000 rows
+      version: 2 # default for 1,500,000 rows
+      learning_rate: 0.09 # default for 1,500,000 rows
       beta1: 0.9 # default for 1,500,000 rows
       beta2: 0.999 # default for 1,500,000 rows
       epsilon: 0.000001 # default for 1,500,000 rows
@@ -102,10 +102,10 @@ spec:
       trust_max: 0.1 # default for 1,500,000 rows
       schedule: linear # default for 1,500,000 rows
       decay_steps: 734 # default for 1,500,000 rows
-      average_steps: 733 # default for 1,500,000 rows
     dense_optimizer:
       name: lamb # default
-      learning_rate: 0.06 # default for 1,500,000 rows
+      version: 2 # default for 1,500,000 rows
+      learning_rate: 0.036 # default for 1,500,000 rows
       beta1: 0.9 # default
       beta2: 0.999 # default for 1,500,000 rows
       epsilon: 0.000001 # default for 1,500,000 rows
@@ -139,16 +139,18 @@ spec:
 #   model:
 #     name: custom
 #     embedding_dim: 8
-#     # when the data are read, deepfm keeps only the fields with more than 50 values in the block factors
 #     blocks:  # with the shape of each result and the cost of scoring one record
 #       - {name: weights, type: weights}  # [39 x 1]
 #       - {name: first_order, type: sum, inputs: [weights]}  # [1], 39 FLOPs
 #       - {name: embedding, type: embedding}  # [39 x 8]
-#       - {name: factors, type: embedding, fields: [c1, c2, c3, c4, c5, c6, c7, c8, c9, c10, c11, c12, c13, c14, c15, c16, c17, c18, c19, c20, c21, c22, c23, c24, c25, c26]}  # [26 x 8]
-#       - {name: fm, type: fm, inputs: [factors], factor: 1}  # [1], 624 FLOPs
+#       - {name: fm, type: fm, inputs: [embedding], factor: 0.66}  # [1], 936 FLOPs
 #       - {name: mlp, type: mlp, inputs: [embedding], hidden: [128, 64], outputs: 1}  # [1], 48,385 parameters, 96,770 FLOPs
 #       - {name: logit, type: add, inputs: [first_order, fm, mlp]}  # [1], 2 FLOPs
 # the defaults and their reasons; those with ~ are guesses until the data are read, and are not in the job above:
+#   train.optimizer.version: 2
+#       A step then costs only the rows that its batch reads.
+#   train.dense_optimizer.version: 2
+#       The moments of unused weights must not become subnormal numbers, which are slow.
 #   train.batch_size: 2048
 #       Large batches are cheaper, but a model learns by the step.
 #   train.pipeline_depth: 1
@@ -167,29 +169,23 @@ spec:
 #       Regularization distorts the probabilities.
 #   model.hidden: [128,64]
 #       A small network is fast, and most of what there is to learn is in the embeddings.
-# ~ model.fm_fields: ["c1","c2","c3","c4","c5","c6","c7","c8","c9","c10","c11","c...
-#       The hidden layers learn how numbers and flags interact, but hardly how ids do.
 #   embedding.min_count: 5
 #       Most values of a large log are too rare to learn a row of their own.
 #   train.optimizer.every_row: true
-#       Weight decay must reach the rows of rare values, which costs work for every row and step.
+#       Weight decay must reach the rows of rare values.
 #   train.optimizer.coupled: true
 #       As an L2 penalty, weight decay shrinks rare values more than frequent ones.
 # ~ train.optimizer.weight_decay: 0.000067
 #       Hidden layers would memorize rare values.
 #   train.linear_weight_decay: 0.0000067
 #       No layer can amplify the first-order weights.
-# ~ model.fm_scale: 1
+# ~ model.fm_scale: 0.66
 #       The sum must not grow with the number of fields, and must make up for the weight decay.
-#   train.average_weights: true
-#       The average removes the noise of a high learning rate.
-#   train.optimizer.average_steps: 733
-#       The average is the model at each validation.
 #   train.optimizer.trust_floor: 1
 #       Weights near zero must be able to move.
 #   train.optimizer.trust_max: 0.1
 #       Large weights must not take large steps.
-#   train.optimizer.learning_rate: 0.15
+#   train.optimizer.learning_rate: 0.09
 #       A rate can be as high as large batches and averaging keep the noise low.
 #   train.optimizer.beta2: 0.999
 #       A long memory steadies small batches, but slows down a growing one, whose gradients shrink.
@@ -205,7 +201,7 @@ spec:
 #       Weights near zero must be able to move.
 #   train.dense_optimizer.trust_max: 0.1
 #       Large weights must not take large steps.
-#   train.dense_optimizer.learning_rate: 0.06
+#   train.dense_optimizer.learning_rate: 0.036
 #       A rate can be as high as large batches and averaging keep the noise low.
 #   train.dense_optimizer.beta2: 0.999
 #       A long memory steadies small batches, but slows down a growing one, whose gradients shrink.
@@ -223,11 +219,11 @@ spec:
 #       The rows that most records read would all correct the same error, and overshoot together.
 # steps: 733 per epoch, 733 in all; 1,500,000 rows in batches of 2,048, each in 4 lanes
 # parameters: 48,385 of the network, and 9 per row of the 39 tables
-# memory of one server, predicted: 96 MiB for at most 526,682 rows of 192 bytes, 1 MiB for the network, 256 MiB for the process; give it 354 MiB
+# memory of one server, predicted: 78 MiB for at most 526,682 rows of 156 bytes, 1 MiB for the network, 256 MiB for the process; give it 335 MiB
 # a value that min_count keeps waiting takes 37 bytes instead of a row: 35 MiB on one server for every 1,000,000
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 350,000 records a second, bound by the time from pull to update; with twice the servers 500,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # time of all steps with so many, estimated: 5s
-# disk, predicted: 3,049 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
-# digest: 9c40114fc0adae52a95ecd3baed8b38677589cd8f05bc293f40fb82c40c3b949 until the rows are counted, then that of the job with all values
+# disk, predicted: 2,957 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
+# digest: fcfad87fb278271c192e8b3891defd9a5e61b4a1968c944c57db39ae602a336b until the rows are counted, then that of the job with all values

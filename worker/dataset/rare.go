@@ -1,0 +1,47 @@
+package dataset
+
+import (
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+)
+
+// rareSample is of how many values of a field the occurrences are counted. The default of min_count follows from them, so
+// the sample is the same whether or not workers share the first pass.
+const rareSample = 1 << 10
+
+// countOccurrences counts those of the sampled values in column at of a unit. w.mu is held.
+func (w *words) countOccurrences(b *block.Block, at int) {
+	if b.Index == nil {
+		for r := range b.Rows {
+			lo, hi := b.Span(r, at)
+			for _, k := range b.Keys[lo:hi] {
+				w.occurrences.add(k, 1)
+			}
+		}
+		return
+	}
+	different := b.Different(at)
+	for i, times := range timesOf(b, at) {
+		w.occurrences.add(different[i], times)
+	}
+}
+
+// timesOf counts the occurrences of each different value of a field, in a block with an index.
+func timesOf(b *block.Block, at int) []int64 {
+	times := make([]int64, len(b.Different(at)))
+	for i := at; i < len(b.Index); i += b.Fields {
+		times[b.Index[i]]++
+	}
+	return times
+}
+
+// rare estimates FieldValues.Rare.
+func (w *words) rare() []int64 {
+	values := make([]int64, job.RareCounts)
+	for _, times := range w.occurrences.times {
+		if times > 0 && times <= job.RareCounts {
+			values[times-1] += 1 << w.occurrences.level
+		}
+	}
+	return values
+}
