@@ -5,7 +5,7 @@ import "github.com/fathom-train/fathom/compute/kernel"
 const (
 	// averageEvery is the distance of the steps that are averaged. Neighboring steps hardly differ.
 	averageEvery = 8
-	// averageSpan is the share of the steps so far that the average remembers.
+	// averageSpan is the share of the steps so far that the average remembers in version 1.
 	averageSpan = 0.3
 )
 
@@ -15,6 +15,7 @@ const (
 type averaging struct {
 	Optimizer
 	period, stops uint64
+	version       int64
 }
 
 // averagingLayer is averaging for a Layerwise optimizer.
@@ -24,7 +25,7 @@ type averagingLayer struct {
 }
 
 func averaged(o Optimizer, c Config) Optimizer {
-	a := averaging{o, uint64(c.AverageSteps), uint64(max(c.AverageStops, 1))}
+	a := averaging{o, uint64(c.AverageSteps), uint64(max(c.AverageStops, 1)), c.Version}
 	if l, ok := o.(Layerwise); ok {
 		return averagingLayer{a, l}
 	}
@@ -60,6 +61,9 @@ func (o averaging) after(w, average []float32, step uint64) {
 	}
 	steps := (since-1)%averageEvery + 1 // since the average has last moved
 	share := float32(min(1, float64(steps)/float64(averageSpan*float64(step))))
+	if o.version >= 2 { // the network's average must span the same steps as that of the rows, or the two fit together less well
+		share = float32(1 - averageKept(step-steps, step))
+	}
 	kernel.Scale(1-share, average)
 	kernel.Axpy(share, w, average)
 	if stop {

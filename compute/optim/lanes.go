@@ -47,8 +47,6 @@ type constantLanes struct {
 	decay, coupled lanes
 	// pull is the first moment that coupled builds up, per unit of weight.
 	pull lanes
-	// fastest bounds the share by which weights shrink in one step of a gap.
-	fastest lanes
 	// The trust ratio has at least the weight norm floor, and lies between least and most.
 	floor, least, most lanes
 	half, one          lanes
@@ -100,14 +98,16 @@ func skipLanes(c *columnLanes, k *constantLanes, f *gapLanes, rows int) {
 		decayRate := float32(k.trust(i, weight2, decay2) * f[gapRate][i])
 		for j := range c.w {
 			moved := c.w[j][i] - float32(c.drift[j][i]*driftRate)
-			x := float32(min(c.decay[j][i]*decayRate, k.fastest[i]) * f[gapSteps][i])
-			// 1/(1+x+x*x/2) stands for exp(-x), and half times that for its mean over the gap.
-			half := float32(x*k.half[i]) + k.one[i]
-			w := moved / (float32(x*half) + k.one[i])
-			mean := float32(w * half)
-			penalty2 := float32(float32(moved*k.coupled[i]) * float32(mean*k.coupled[i]))
+			x := float32(float32(c.decay[j][i]*decayRate) * f[gapSteps][i])
+			// By the trapezoidal rule, the weight loses x times its mean over the gap. It stops at zero. A slower tail would
+			// let a rare row remember its record until the next epoch, which the replay does not.
+			half := float32(x * k.half[i])
+			mean := moved / max(k.one[i]+half, x)
+			w := float32(mean * max(k.one[i]-half, 0))
+			midway := float32((moved + w) * k.half[i])
+			penalty2 := float32(float32(midway*k.coupled[i]) * float32(mean*k.coupled[i]))
 			c.w[j][i] = w
-			c.m[j][i] = float32(c.m[j][i]*f[gapFirst][i]) + float32(float32(w*k.pull[i])*f[gapFirstRest][i])
+			c.m[j][i] = float32(c.m[j][i]*f[gapFirst][i]) + float32(float32(mean*k.pull[i])*f[gapFirstRest][i])
 			c.v[j][i] = float32(c.v[j][i]*f[gapSecond][i]) + float32(penalty2*f[gapSecondRest][i])
 			if c.average != nil {
 				c.average[j][i] = float32(c.average[j][i]*f[gapAverage][i]) + float32(mean*f[gapAverageRest][i])

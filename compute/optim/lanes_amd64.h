@@ -1,5 +1,5 @@
 // skipLanes and stepLanes for vectors of any width. lanes_amd64.s includes this file once for each, and defines the names
-// of the functions, the registers V0 to V9, VECTOR as the bytes of one, and the macro UNLESS_POSITIVE.
+// of the functions, the registers V0 to V8, VECTOR as the bytes of one, and the macro UNLESS_POSITIVE.
 //
 // AX has the constants, BX the factors and DX the offset of a vector in its lanes. CX is the offset of that vector of the
 // current weight, and R13 is where the weights end.
@@ -46,7 +46,6 @@ measure:
 	VMULPS GAP(const_gapDrift), V7, V7  // driftRate
 	TRUST(V6, V8)
 	VMULPS GAP(const_gapRate), V8, V8 // decayRate
-	VMOVUPS CONSTANT(constantLanes_fastest), V9
 	MOVQ   DX, CX
 
 move:
@@ -54,16 +53,20 @@ move:
 	VMOVUPS (SI)(CX*1), V0
 	VSUBPS  V1, V0, V0            // moved
 	VMULPS  (R12)(CX*1), V8, V1
-	VMINPS  V1, V9, V1
 	VMULPS  GAP(const_gapSteps), V1, V1 // x
-	VMULPS  CONSTANT(constantLanes_half), V1, V2
-	VADDPS  CONSTANT(constantLanes_one), V2, V2 // half
-	VMULPS  V2, V1, V1
-	VADDPS  CONSTANT(constantLanes_one), V1, V1
-	VDIVPS  V1, V0, V1            // w
+	VMULPS  CONSTANT(constantLanes_half), V1, V3 // half
+	VMOVUPS CONSTANT(constantLanes_one), V4
+	VADDPS  V3, V4, V2
+	VMAXPS  V1, V2, V2
+	VDIVPS  V2, V0, V2            // mean
+	VSUBPS  V3, V4, V1
+	VXORPS  V4, V4, V4
+	VMAXPS  V1, V4, V1
+	VMULPS  V1, V2, V1            // w
 	VMOVUPS V1, (SI)(CX*1)
-	VMULPS  V2, V1, V2            // mean
-	VMULPS  CONSTANT(constantLanes_pull), V1, V1
+	VADDPS  V1, V0, V0
+	VMULPS  CONSTANT(constantLanes_half), V0, V0 // midway
+	VMULPS  CONSTANT(constantLanes_pull), V2, V1
 	BLEND(R8, GAP(const_gapFirst), V1, GAP(const_gapFirstRest))
 	VMULPS  CONSTANT(constantLanes_coupled), V0, V0
 	VMULPS  CONSTANT(constantLanes_coupled), V2, V1
@@ -143,4 +146,3 @@ moved:
 #undef V6
 #undef V7
 #undef V8
-#undef V9

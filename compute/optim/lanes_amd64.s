@@ -75,7 +75,6 @@
 #define V6 Y6
 #define V7 Y7
 #define V8 Y8
-#define V9 Y9
 
 // UNLESS_POSITIVE replaces x by V0 unless both a and b are above V5.
 #define UNLESS_POSITIVE(a, b, x) \
@@ -98,7 +97,6 @@
 #define V6 Z6
 #define V7 Z7
 #define V8 Z8
-#define V9 Z9
 
 #define UNLESS_POSITIVE(a, b, x) \
 	VCMPPS    $1, a, V5, K1     \

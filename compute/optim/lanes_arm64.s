@@ -131,16 +131,20 @@ move:
 	Y(fsub, y0, y0, y1) // moved
 	LOAD(y1, r7, 0)
 	Y(fmul, y1, y1, y8)
-	WITH_CONSTANT(fmin, y1, y1, constantLanes_fastest)
 	WITH_GAP(fmul, y1, y1, const_gapSteps)         // x
-	WITH_CONSTANT(fmul, y2, y1, constantLanes_half)
-	WITH_CONSTANT(fadd, y2, y2, constantLanes_one) // half
-	Y(fmul, y1, y1, y2)
-	WITH_CONSTANT(fadd, y1, y1, constantLanes_one)
-	Y(fdiv, y1, y0, y1) // w
+	WITH_CONSTANT(fmul, y3, y1, constantLanes_half) // half
+	LOAD(y4, r0, constantLanes_one)
+	Y(fadd, y2, y4, y3)
+	Y(fmax, y2, y2, y1)
+	Y(fdiv, y2, y0, y2) // mean
+	Y(fsub, y1, y4, y3)
+	ZERO(y4)
+	Y(fmax, y1, y1, y4)
+	Y(fmul, y1, y2, y1) // w
 	STORE(y1, r2, 0)
-	Y(fmul, y2, y1, y2) // mean
-	WITH_CONSTANT(fmul, y1, y1, constantLanes_pull)
+	Y(fadd, y0, y0, y1)
+	WITH_CONSTANT(fmul, y0, y0, constantLanes_half) // midway
+	WITH_CONSTANT(fmul, y1, y2, constantLanes_pull)
 	BLEND(r3, r1, const_gapFirst*LANES, y1, const_gapFirstRest*LANES)
 	WITH_CONSTANT(fmul, y0, y0, constantLanes_coupled)
 	WITH_CONSTANT(fmul, y1, y2, constantLanes_coupled)

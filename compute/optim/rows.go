@@ -70,11 +70,8 @@ func (c *rowColumn) setConstants() {
 	k := constantLanes{
 		beta1: everyLane(f.Beta1), rest1: everyLane(f.Rest1), beta2: everyLane(f.Beta2), rest2: everyLane(f.Rest2),
 		epsilon: everyLane(f.Epsilon), decay: everyLane(f.Decay), coupled: everyLane(f.Coupled),
-		pull:    everyLane(float32(f.Coupled*f.Rest1) / (1 - f.Beta1)),
-		fastest: everyLane(1), least: everyLane(1), most: everyLane(1), half: everyLane(0.5), one: everyLane(1),
-	}
-	if c.Config.couples() { // a stronger penalty makes the weights oscillate, and no more than the momentum damps that
-		k.fastest = everyLane((1 - f.Beta1) / 2)
+		pull:  everyLane(float32(f.Coupled*f.Rest1) / (1 - f.Beta1)),
+		least: everyLane(1), most: everyLane(1), half: everyLane(0.5), one: everyLane(1),
 	}
 	if c.rowWise() { // Block.nextSecond has updated the second moment already
 		k.beta2, k.rest2 = everyLane(1), everyLane(0)

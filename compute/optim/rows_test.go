@@ -133,7 +133,7 @@ func TestAGapEndsNearItsReplay(t *testing.T) {
 		for step := uint64(last + 1); step <= last+4000; step++ {
 			o.single.Update(want[:width], want[width:], make([]float32, width), Step{T: step, Rate: falling(step), Count: 1})
 			got, moved := o.read(row, last, step), distance(row[:width], want[:width])
-			bound := 0.15
+			bound := 0.17 // the closed form reaches zero where an exponential decay has exp(-2) left
 			if step == last+1 {
 				bound = 0.01
 			}
@@ -141,6 +141,33 @@ func TestAGapEndsNearItsReplay(t *testing.T) {
 				t.Fatalf("%+v: a gap of %d steps moves the weights by %.3g, and the closed form is off by %.3g", c, step-last, moved, off)
 			}
 		}
+	}
+}
+
+// With the default weight decay, the replay makes a rare row forget a record before the next epoch brings it again. The
+// row's information is then all in the average. Both must hold for the closed form, or models overfit sooner.
+func TestARareRowForgetsItsRecordAndKeepsItsAverage(t *testing.T) {
+	const width, epoch, steps = 10, 80, 1600
+	c := Config{Name: LAMB, Version: 2, EveryRow: true, Coupled: true, TrustFloor: 1, TrustMax: 0.1, LearningRate: 0.15,
+		WeightDecay: 1e-3, AverageSteps: steps}.WithDefaults()
+	o, r := newOneColumn(t, c, width), rand.New(rand.NewPCG(1, 2))
+	got, want, last := make([]float32, 4*width), make([]float32, 4*width), uint64(0)
+	g := scaledNormals(r, width, 1e-3)
+	for step := uint64(1); step <= steps; step++ {
+		s := Step{T: step, Rate: 1, Count: 1}
+		if step%epoch != epoch/2 {
+			o.single.Update(want[:width], want[width:], make([]float32, width), s)
+			continue
+		}
+		if left, most := length(o.read(got, last, step-1)[:width]), length(want[:width]); left > most {
+			t.Errorf("before step %d the weights have the norm %.3g, and after the replay %.3g", step, left, most)
+		}
+		o.single.Update(want[:width], want[width:], g, s)
+		o.update(got, g, last, s)
+		last = step
+	}
+	if average := o.read(got, last, steps)[:width]; distance(average, want[:width]) > 0.15*length(want[:width]) {
+		t.Errorf("the average is %v, and that of the replay %v", average, want[:width])
 	}
 }
 
@@ -239,7 +266,7 @@ func TestBlocksKeepTheirBits(t *testing.T) {
 		written := blockRun(t, c, 10, BlockRows, ordinary(rand.New(rand.NewPCG(3, 4))))
 		sum.Write(unsafe.Slice((*byte)(unsafe.Pointer(&written[0])), 4*len(written)))
 	}
-	if got, want := sum.Sum32(), uint32(0xe79e762e); got != want {
+	if got, want := sum.Sum32(), uint32(0x8fd997d8); got != want {
 		t.Errorf("the checksum is %#x, want %#x", got, want)
 	}
 }
