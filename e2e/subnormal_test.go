@@ -15,13 +15,13 @@ import (
 )
 
 // Intel processors compute with subnormal numbers about 25 times as slowly, and AMD's do not, so no timing would show them
-// everywhere. The job has many steps, rare ids, and a learning rate that lets hidden units die.
+// everywhere. The job has ids that are unread for over a thousand steps, and a learning rate that lets hidden units die.
 func TestALongTrainingLeavesNoSubnormalNumber(t *testing.T) {
 	t.Parallel()
 	job := writeFile(t, "job.yaml", `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: long}, spec: {defaults: 2,
-  data: {format: synthetic, synthetic: {train_rows: 24000, numeric: 1, categorical: 3, vocabulary: 5000}},
+  data: {format: synthetic, synthetic: {train_rows: 48000, numeric: 1, categorical: 3, vocabulary: 5000}},
   model: {embedding_dim: 4, hidden: [32, 16]}, cluster: {workers: 1, ps: 1, shards: 1}, checkpoint: {at_end: true},
-  train: {epochs: 2, batch_size: 24, lanes: 1, dense_optimizer: {learning_rate: 0.5}}}}`)
+  train: {epochs: 1, average_weights: true, batch_size: 24, lanes: 1, dense_optimizer: {learning_rate: 0.5}}}}`)
 	count := func(sets ...string) (rows, dense int) {
 		r := start(t, nil, append([]string{"run", job, "--no-export"}, sets...)...)
 		r.Result(limit)
