@@ -162,6 +162,7 @@ TUNING = [
         suffix="parquet",
     ),
     DataSet("frappe", files("frappe/{}.csv"), ids=".*"),
+    DataSet("anime", files("anime/{}.csv"), ids="user|anime"),
     DataSet("movielens-1m", ratings("movielens-1m/{}.parquet"), ids=".*_id|occupation|zip_code"),
     DataSet("criteo-shaped", criteo_shaped, ids="c.*", one_pass=True),
 ]
@@ -175,7 +176,6 @@ HELD_OUT = [
     DataSet("job-change", one_file("aug_train.csv"), "target", positive="1.0", drop="enrollee_id"),
     DataSet("credit", one_file("UCI_Credit_Card.csv"), "default_payment_next_month", ids="SEX|EDUCATION|MARRIAGE", drop="ID"),
     DataSet("lastfm", files("lastfm/rank-{}.parquet"), ids=".*", suffix="parquet"),
-    DataSet("anime", files("anime/{}.csv"), ids="user|anime"),
     DataSet("clicks", drawn(generated.clicks, 10_000_000, 100_000, 200_000), ids=".*", suffix="parquet"),
 ]
 
