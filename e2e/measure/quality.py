@@ -10,13 +10,17 @@ import sys
 import tempfile
 from pathlib import Path
 
+import chart
 import tables
-from figures import FIGURES, TIMED, Shell, require_idle_cores
+from figures import FIGURES, TIMED, require_idle_cores
 from programs import PROGRAMS, Result, Trial
+from shell import Shell
 from suite import ALL, BINARY, GROUPS, ROOT, Places
 
 RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measure/figures.jsonl"
 PAGES = [ROOT / page for page in ("README.md", "docs/quality.md", "docs/benchmarks.md", "docs/optimizers.md", "docs/scaling.md")]
+CHART = ROOT / "docs/images/auc-over-cpu-time.svg"
+GENERATED = [*PAGES, CHART]
 SPIKE_MAX = 0.1
 
 
@@ -57,6 +61,8 @@ def store(file: Path, result: Result, *key: str) -> None:
 
 
 def current(page: Path) -> str:
+    if page == CHART:
+        return chart.draw(stored(FIGURE_RESULTS))
     return tables.manual(page.read_text(), stored(), stored(FIGURE_RESULTS))
 
 
@@ -69,7 +75,7 @@ def faults(results: list[Result]) -> list[str]:
         if r.get("spike", 0) > SPIKE_MAX:
             found.append(f"{d.name}: the validation loss rose by {r['spike']:.0%}: {r['curve']}")
     return found + [
-        f"the tables of {page} are outdated: --store --sets rewrites them" for page in PAGES if current(page) != page.read_text()
+        f"the figures of {page} are outdated: --store --sets rewrites them" for page in GENERATED if current(page) != page.read_text()
     ]
 
 
@@ -113,7 +119,7 @@ def main() -> None:
         run_figure(name, places, args.store)
     results = [] if args.figures else run_suite(args, places)
     if args.store:
-        for page in PAGES:
+        for page in GENERATED:
             page.write_text(current(page))
     if args.check and (found := faults(results)):
         raise SystemExit("\n".join(found))

@@ -56,8 +56,9 @@ def figure(stored: Result) -> str:
             return f"`{value}`" if column == "command" else value
         return format(value, "," if isinstance(value, int) else ".4f" if "AUC" in column else ".2f")
 
-    first, *numbers = (column for column in stored["rows"][0] if column not in ("command", "curve"))
-    texts = [first, *{"command"} & stored["rows"][0].keys()]
+    described = [column for column in ("training", "command") if column in stored["rows"][0]]
+    first, *numbers = (column for column in stored["rows"][0] if column not in (*described, "curve"))
+    texts = [first, *described]
     columns = texts + numbers
     table = _markdown([columns, *([cell(column, row[column]) for column in columns] for row in stored["rows"])], len(texts))
     return table + "\nMeasured at commit {commit}, on {cores} cores ({processor}, {simd}).\n".format_map(stored)
