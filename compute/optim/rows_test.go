@@ -133,7 +133,10 @@ func TestAGapEndsNearItsReplay(t *testing.T) {
 		for step := uint64(last + 1); step <= last+4000; step++ {
 			o.single.Update(want[:width], want[width:], make([]float32, width), Step{T: step, Rate: falling(step), Count: 1})
 			got, moved := o.read(row, last, step), distance(row[:width], want[:width])
-			bound := 0.17 // the closed form reaches zero where an exponential decay has exp(-2) left
+			bound := 0.15
+			if c.Name == AdamW { // its decay is exponential, and has exp(-2) left where the closed form reaches zero
+				bound = 0.17
+			}
 			if step == last+1 {
 				bound = 0.01
 			}
