@@ -57,3 +57,19 @@ def prices(rng: Random, n: int) -> pd.DataFrame:
     price = area * rng.normal(3, 0.2, 8)[district]
     columns = {"area": area, "floor": rng.integers(1, 30, n), "district": district}
     return pd.DataFrame({"label": price + rng.normal(0, 15, n), **columns, TRUTH: price})
+
+
+def ads(rng: Random, n: int) -> pd.DataFrame:
+    """A log of 30 days, newest first. An ad runs for about a week, and what users like drifts. Their signup date is no clock."""
+    days, users, count = 30, 2000, 600
+    day = np.sort(rng.uniform(0, days, n))[::-1]
+    user, site = _zipf(rng, users, n), _zipf(rng, 50, n)
+    ad = (count * (day + rng.uniform(0, 7, n)) / (days + 7)).astype(int)
+    topic = rng.integers(8, size=count)[ad]
+    first, last = rng.normal(0, 0.7, (2, users, 8))[:, user, topic]
+    taste = first * np.cos(day / days) + last * np.sin(day / days)
+    logit = -1.5 + taste + rng.normal(0, 0.8, count)[ad] + rng.normal(0, 0.5, users)[user] + rng.normal(0, 0.3, 50)[site]
+    start = pd.Timestamp("2026-03-01")
+    signup = (start - pd.to_timedelta(rng.integers(1, 900, users)[user], "D")).strftime("%Y-%m-%d")
+    time = (start + pd.to_timedelta(day, "D")).strftime("%Y-%m-%d %H:%M:%S")
+    return _labelled(rng, {"user": user, "signup": signup, "time": time, "ad": ad, "topic": topic, "site": site}, logit)

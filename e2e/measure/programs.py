@@ -5,7 +5,9 @@ import os
 import re
 import subprocess
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from itertools import accumulate
 from pathlib import Path
 from typing import Any
@@ -53,11 +55,13 @@ def fathom(t: Trial) -> Result:
     p = np.asarray(scores.filter(like="=") if d.task == CLASSES else scores.iloc[:, 0])
     told = json.loads((t.work / "run/result.json").read_bytes())
     curve = [round(epoch["valid"]["logloss"], 5) for epoch in told["epochs"] if "valid" in epoch]
-    return d.score(d.labels(read(t.files["test"])), p) | {
+    compared = told.get("baseline_scores", {}).get("test", {}) if d.task == BINARY else {}
+    return d.score_apart(t.files, p) | {
         "cpu_seconds": seconds,
         "bytes": sum(file.stat().st_size for file in (t.work / "run/artifact").rglob("*")),
         "records": told["splits"]["train"],
-        "linear": told.get("baseline_scores", {}).get("test", {}).get("linear", {}).get("auc") if d.task == BINARY else None,
+        "linear": compared.get("linear", {}).get("auc"),
+        "before": compared.get("model", {}).get("auc"),
         "spike": spike(curve),
         "curve": curve,
     }
@@ -66,7 +70,7 @@ def fathom(t: Trial) -> Result:
 def truth(t: Trial) -> Result:
     """Score the model that has generated the data, if there is one."""
     file = t.files["test"].with_name("truth.npy")
-    return t.data.score(t.data.labels(read(t.files["test"])), np.load(file)) if file.exists() else {}
+    return t.data.score_apart(t.files, np.load(file)) if file.exists() else {}
 
 
 def _typed(t: Trial) -> tuple[dict[str, pd.DataFrame], dict[str, np.ndarray]]:
@@ -74,31 +78,39 @@ def _typed(t: Trial) -> tuple[dict[str, pd.DataFrame], dict[str, np.ndarray]]:
     parts = {split: read(file) for split, file in t.files.items()}
     if "valid" not in parts:
         tenth = len(parts["train"]) // 10
-        parts["valid"], parts["train"] = parts["train"][:tenth], parts["train"][tenth:]
+        if t.data.clock:
+            parts["valid"], parts["train"] = parts["train"][-tenth:], parts["train"][:-tenth]
+        else:
+            parts["valid"], parts["train"] = parts["train"][:tenth], parts["train"][tenth:]
     x = pd.concat(parts).drop(columns=t.data.label).filter(regex="^(?!hist_)")
     for name in x:
         sample = x[name][:10_000].replace("", "0")
-        if re.fullmatch(t.data.ids, name) or pd.to_numeric(sample, errors="coerce").isna().mean() > 0.05:
+        if sample.astype(str).str.match(r"\d{4}-\d\d-\d\d").all():
+            x[name] = (pd.to_datetime(x[name]) - pd.Timestamp(0)).dt.total_seconds()
+        elif re.fullmatch(t.data.ids, name) or pd.to_numeric(sample, errors="coerce").isna().mean() > 0.05:
             x[name] = pd.Categorical(x[name].factorize(use_na_sentinel=False)[0])
         else:
             x[name] = pd.to_numeric(x[name], errors="coerce").astype(float)
     return {split: x.loc[split] for split in parts}, {split: t.data.labels(part) for split, part in parts.items()}
 
 
-def _trees(t: Trial, model: Any, x: dict[str, pd.DataFrame], y: dict[str, np.ndarray]) -> Result:
+def _trees(t: Trial, model: Any, again: Callable[[Any], Any], x: dict[str, pd.DataFrame], y: dict[str, np.ndarray]) -> Result:
+    """Let the validation split choose the number of trees. `again` returns a model with so many, which is fitted on both splits."""
     began = time.process_time()
-    model.fit(x["train"], y["train"], eval_set=[(x["valid"], y["valid"])])
+    model = again(model.fit(x["train"], y["train"], eval_set=[(x["valid"], y["valid"])]))
+    model.fit(pd.concat([x["train"], x["valid"]]), np.concatenate([y["train"], y["valid"]]))
     seconds = time.process_time() - began
     p = model.predict(x["test"]) if t.data.task == REGRESSION else model.predict_proba(x["test"])
-    return t.data.score(y["test"], p[:, 1] if t.data.task == BINARY else p) | {"cpu_seconds": seconds}
+    return t.data.score_apart(t.files, p[:, 1] if t.data.task == BINARY else p) | {"cpu_seconds": seconds}
 
 
 def lightgbm(t: Trial) -> Result:
     import lightgbm as peer  # only who measures a peer needs it
 
     kind = peer.LGBMRegressor if t.data.task == REGRESSION else peer.LGBMClassifier
-    model = kind(n_estimators=TREES, early_stopping_rounds=PATIENCE, n_jobs=1, verbose=-1, random_state=t.seed)
-    return _trees(t, model, *_typed(t)) | {"version": peer.__version__}
+    make = partial(kind, n_jobs=1, verbose=-1, random_state=t.seed)
+    model = make(n_estimators=TREES, early_stopping_rounds=PATIENCE)
+    return _trees(t, model, lambda first: make(n_estimators=first.best_iteration_), *_typed(t)) | {"version": peer.__version__}
 
 
 def catboost(t: Trial) -> Result:
@@ -107,16 +119,18 @@ def catboost(t: Trial) -> Result:
     x, y = _typed(t)
     kind = peer.CatBoostRegressor if t.data.task == REGRESSION else peer.CatBoostClassifier
     ids = list(x["train"].select_dtypes("category"))
-    model = kind(cat_features=ids, early_stopping_rounds=PATIENCE, thread_count=1, verbose=0, allow_writing_files=False, random_seed=t.seed)
-    return _trees(t, model, x, y) | {"version": peer.__version__}
+    make = partial(kind, cat_features=ids, thread_count=1, verbose=0, allow_writing_files=False, random_seed=t.seed)
+    model = make(early_stopping_rounds=PATIENCE)
+    return _trees(t, model, lambda first: make(iterations=first.tree_count_, learning_rate=first.learning_rate_), x, y) | {"version": peer.__version__}
 
 
 def vowpalwabbit(t: Trial) -> Result:
-    """Train a linear model on categories and 16 quantile bins of each number. Of two learning rates, validation chooses one."""
+    """Train a linear model on categories and 16 quantile bins of each number. Validation chooses one of two learning rates."""
     import polars as pl
     import vowpalwabbit as peer
 
     x, y = _typed(t)
+    x["both"], y["both"] = pd.concat([x["train"], x["valid"]]), np.concatenate([y["train"], y["valid"]])
     task, classes = t.data.task, np.unique(y["train"])
     mean, unit = (y["train"].mean(), y["train"].std()) if task == REGRESSION else (0, 1)
     for split, part in x.items():
@@ -127,21 +141,22 @@ def vowpalwabbit(t: Trial) -> Result:
         for i, (name, of) in enumerate(part.items()):
             codes = of if of.dtype == "category" else np.searchsorted(np.nanquantile(x["train"][name], np.arange(1, 17) / 16), of)
             columns[str(i)] = f"f{i}=" + pl.Series(np.asarray(codes)).cast(pl.String)
-        lines = pl.DataFrame(columns).sample(fraction=1, shuffle=split == "train", seed=t.seed)
+        lines = pl.DataFrame(columns).sample(fraction=1, shuffle=split in ("train", "both"), seed=t.seed)
         lines.write_csv(t.work / split, separator=" ", include_header=False, quote_style="never")
     loss = {BINARY: "--loss_function logistic --link logistic", CLASSES: f"--loss_function logistic --oaa {len(classes)} --probabilities"}
 
-    def scored(rate: float, split: str) -> Result:
-        peer.Workspace(f"--quiet -t -d {t.work}/{split} -i {t.work}/{rate} -p {t.work}/scores {loss.get(task, '')}").finish()
-        return t.data.score(y[split], mean + unit * np.loadtxt(re.sub(r"\d+:", "", (t.work / "scores").read_text()).splitlines()))
-
-    began, rates = time.process_time(), (0.15, 0.5)
     passes = "-c --passes 20" if len(y["train"]) < 1_000_000 else ""
-    for rate in rates:
-        peer.Workspace(f"--quiet -b 22 -l {rate} -d {t.work}/train -f {t.work}/{rate} {passes} {loss.get(task, '')}").finish()
+
+    def predicted(rate: float, train: str, split: str) -> np.ndarray:
+        peer.Workspace(f"--quiet -b 22 -l {rate} -d {t.work}/{train} -f {t.work}/model {passes} {loss.get(task, '')}").finish()
+        peer.Workspace(f"--quiet -t -d {t.work}/{split} -i {t.work}/model -p {t.work}/scores {loss.get(task, '')}").finish()
+        return np.asarray(mean + unit * np.loadtxt(re.sub(r"\d+:", "", (t.work / "scores").read_text()).splitlines()))
+
+    began = time.process_time()
+    best = min((0.15, 0.5), key=lambda rate: t.data.score(y["valid"], predicted(rate, "train", "valid"))["loss"])
+    p = predicted(best, "both", "test")
     seconds = time.process_time() - began
-    best = min(rates, key=lambda rate: scored(rate, "valid")["loss"])
-    return scored(best, "test") | {"cpu_seconds": seconds, "version": peer.__version__}
+    return t.data.score_apart(t.files, p) | {"cpu_seconds": seconds, "version": peer.__version__}
 
 
 PROGRAMS = {program.__name__: program for program in (fathom, lightgbm, catboost, vowpalwabbit, truth)}

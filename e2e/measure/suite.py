@@ -80,6 +80,16 @@ def drawn(make: Callable[[generated.Random, int], pd.DataFrame], train: int, val
     return lambda _: _cut(make(np.random.default_rng(1), train + valid + test), valid, test)
 
 
+def oldest_first(source: Source) -> Source:
+    return lambda places: {split: part[::-1] for split, part in source(places).items()}
+
+
+def movielens_days(places: Places) -> Splits:
+    """The last of twenty periods is the test split. Each program holds out its own validation records."""
+    *earlier, last = (read(places.find(f"movielens-days/part-{number:02}.csv")) for number in range(20))
+    return {"train": pd.concat(earlier), "test": last}
+
+
 def criteo_shaped(places: Places) -> Splits:
     with tempfile.TemporaryDirectory() as folder:
         sizes = ["--train-rows=1500000", "--valid-rows=100000", "--test-rows=100000", "--vocabulary=10000000"]
@@ -99,6 +109,9 @@ class DataSet:
     # Columns that leak the label or number the records.
     drop: str = ""
     suffix: str = "csv"
+    # In a set that is split by time, the column with the time, and an id of which later records have new values.
+    clock: str = ""
+    newcomers: str = ""
     # The only edit that a job ever gets.
     one_pass: bool = False
     # The worst score that the quick check accepts.
@@ -133,6 +146,20 @@ class DataSet:
         loss = metrics.log_loss(y, p / p.sum(1, keepdims=True))
         return {"score": loss, "loss": loss, "accuracy": metrics.accuracy_score(y, np.unique(y)[p.argmax(1)])}
 
+    def score_apart(self, files: dict[str, Path], p: np.ndarray) -> dict[str, float]:
+        """Score the test split, and in a set with a clock also its records with known and with unknown ids."""
+        test = read(files["test"])
+        y = self.labels(test)
+        if not self.clock:
+            return self.score(y, p)
+        given = pd.concat(read(file)[self.newcomers] for split, file in files.items() if split != "test")
+        known = np.asarray(test[self.newcomers].isin(given))
+        return self.score(y, p) | {
+            "unknown_share": 1 - known.mean(),
+            "known": metrics.roc_auc_score(y[known], p[known]),
+            "unknown": metrics.roc_auc_score(y[~known], p[~known]),
+        }
+
     @property
     def metric(self) -> str:
         return {BINARY: "AUC", CLASSES: "log loss", REGRESSION: "RMSE"}[self.task]
@@ -158,9 +185,14 @@ TUNING = [
         "kuairand",
         files("kuairand/rank-{}.parquet"),
         ids="user|item|author|category|tab|activity",
-        drop="click long_view like play_ms time date",
+        drop="click long_view like play_ms",
         suffix="parquet",
+        clock="time",
+        newcomers="user",
     ),
+    DataSet("ads", oldest_first(drawn(generated.ads, 87_000, 0, 3000)), ids="user|ad|topic|site", clock="time", newcomers="ad", floor=0.7),
+    DataSet("movielens-time", movielens_days, ids=".*Id", clock="timestamp", newcomers="userId"),
+    DataSet("ratings", ratings("ratings-by-time/{}.csv"), ids=".*_id|brand", clock="timestamp", newcomers="user_id"),
     DataSet("frappe", files("frappe/{}.csv"), ids=".*"),
     DataSet("anime", files("anime/{}.csv"), ids="user|anime"),
     DataSet("movielens-1m", ratings("movielens-1m/{}.parquet"), ids=".*_id|occupation|zip_code"),
@@ -181,3 +213,4 @@ HELD_OUT = [
 
 ALL = {one.name: one for one in TUNING + HELD_OUT}
 GROUPS = {"all": TUNING + HELD_OUT, "tuning": TUNING, "held-out": HELD_OUT, "quick": [one for one in TUNING if one.floor]}
+GROUPS["time"] = [one for one in GROUPS["all"] if one.clock]

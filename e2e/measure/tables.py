@@ -6,7 +6,7 @@ from statistics import mean
 
 from figures import FIGURES
 from programs import Result
-from suite import HELD_OUT, TUNING, DataSet
+from suite import GROUPS, HELD_OUT, TUNING, DataSet
 
 # A column has a program, a member of its results, what sums up the seeds, and a format.
 Columns = dict[str, tuple[str, str, Callable[[list[float]], float], str]]
@@ -14,6 +14,7 @@ Columns = dict[str, tuple[str, str, Callable[[list[float]], float], str]]
 SCORES: Columns = {
     "fathom": ("fathom", "score", mean, ".4f"),
     "range": ("fathom", "score", lambda all: max(all) - min(all), ".4f"),
+    "before": ("fathom", "before", mean, ".4f"),
     "linear": ("fathom", "linear", mean, ".4f"),
     "LightGBM": ("lightgbm", "score", mean, ".4f"),
     "CatBoost": ("catboost", "score", mean, ".4f"),
@@ -26,6 +27,9 @@ COSTS: Columns = {
     "MB": ("fathom", "bytes", lambda all: mean(all) / 1e6, ".1f"),
     "spike": ("fathom", "spike", max, ".1%"),
 }
+APART: Columns = {"unknown ids": ("fathom", "unknown_share", mean, ".0%")} | {
+    f"{name}, {ids}": (SCORES[name][0], ids, mean, ".4f") for ids in ("known", "unknown") for name in ("fathom", "LightGBM", "CatBoost")
+}
 PEER_COSTS: Columns = {f"CPU s of {name}": (SCORES[name][0], "cpu_seconds", mean, ".1f") for name in ("LightGBM", "CatBoost", "VW")}
 
 
@@ -34,7 +38,7 @@ def _rows(sets: list[DataSet], columns: Columns, results: list[Result]) -> list[
     for one in sets:
         rows.append([one.name, one.metric])
         for program, member, summary, form in columns.values():
-            values = [r[member] for r in results if (r["set"], r["program"]) == (one.name, program) and r[member] is not None]
+            values = [r[member] for r in results if (r["set"], r["program"]) == (one.name, program) and r.get(member) is not None]
             rows[-1].append(format(summary(values), form) if values else "")
     return rows
 
@@ -83,6 +87,7 @@ def manual(page: str, results: list[Result], figures: list[Result]) -> str:
         "held out": _markdown(_rows(HELD_OUT, SCORES, results), 2),
         "tuning": _markdown(_rows(TUNING, SCORES, results), 2),
         "costs": _markdown([[row[0], *row[2:]] for row in _rows(HELD_OUT + TUNING, COSTS | PEER_COSTS, results)], 1),
+        "time": _markdown([[row[0], *row[2:]] for row in _rows(GROUPS["time"], APART, results)], 1),
         "origins": _markdown([["program", "version or commit", "processor"], *map(list, sorted(origins))], 3),
         "wins": _wins(results),
     }
