@@ -265,6 +265,19 @@ func ISODate(text, order string) (string, bool) {
 	return string(iso), err == nil
 }
 
+// SortableDate is ISODate in one spelling, so that the texts sort as their times do. It fails with what to do about a date
+// that is ambiguous, and returns an empty text for anything that is no date.
+func SortableDate(text, order string) (string, error) {
+	iso, err := spelling.Sortable([]byte(text), order)
+	if spelling.Ambiguous(err) {
+		return "", err
+	}
+	if _, ok := spelling.ParseSeconds(iso); err != nil || !ok {
+		return "", nil
+	}
+	return string(iso), nil
+}
+
 // ListItems splits a list that was written as one text, such as ['a', 'b'].
 func ListItems(text string) (items []string, ok bool) { return spelling.Items(text) }
 

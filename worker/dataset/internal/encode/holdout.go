@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/apache/arrow/go/v17/arrow"
 
@@ -101,24 +102,35 @@ func (p *portion) byColumn(e *Encoder, rec arrow.Record) error {
 		}
 		return nil
 	}
-	validFrom, testFrom := []byte(valid), []byte(test)
-	validDate, validErr := spelling.ISO(validFrom, e.Schema.DateOrder)
-	testDate, testErr := spelling.ISO(testFrom, e.Schema.DateOrder)
-	dates := e.Schema.Rules >= job.RulesPortable && (valid == "" || validErr == nil) && (test == "" || testErr == nil)
-	if dates {
-		validFrom, testFrom = validDate, testDate
-	}
+	validFrom, testFrom := newBound(valid, e.Schema.DateOrder), newBound(test, e.Schema.DateOrder)
+	dates := e.Schema.Rules >= job.RulesPortable && (valid == "" || validFrom.date) && (test == "" || testFrom.date)
+	days := len(validFrom.iso) <= len(time.DateOnly) && len(testFrom.iso) <= len(time.DateOnly)
 	for r := range p.splits {
 		v := textAt(e.Schema.Order, a, r)
-		if dates && len(v) > 0 {
+		if !dates {
+			p.splits[r] = splitOf(test != "" && string(v) >= test, valid != "" && string(v) >= valid)
+			continue
+		}
+		if len(v) > 0 && !(days && spelling.BeginsWithDate(v)) { // against a day, the date counts as it is written
 			var err error
-			if v, err = spelling.ISO(v, e.Schema.DateOrder); err == spelling.ErrDateOrder {
+			if v, err = spelling.Sortable(v, e.Schema.DateOrder); spelling.Ambiguous(err) {
 				return fmt.Errorf("column %q of data.holdout has the date %q: %w", p.held.Column, v, err)
 			}
 		}
-		p.splits[r] = splitOf(test != "" && bytes.Compare(v, testFrom) >= 0, valid != "" && bytes.Compare(v, validFrom) >= 0)
+		p.splits[r] = splitOf(test != "" && bytes.Compare(v, testFrom.iso) >= 0, valid != "" && bytes.Compare(v, validFrom.iso) >= 0)
 	}
 	return nil
+}
+
+// bound is where a split begins, if that is a date.
+type bound struct {
+	iso  []byte
+	date bool
+}
+
+func newBound(text, order string) bound {
+	iso, err := spelling.Sortable([]byte(text), order)
+	return bound{iso, err == nil}
 }
 
 // textAt returns the text of a row's value, empty when it has none.

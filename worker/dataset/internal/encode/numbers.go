@@ -69,7 +69,7 @@ func (e *Encoder) TextNumber(row int, f *schema.Field, v []byte) float64 {
 		if seconds, ok := spelling.ParseSeconds(iso); ok {
 			return seconds
 		}
-		if wrong == spelling.ErrDateOrder {
+		if spelling.Ambiguous(wrong) {
 			e.Fault(row, 1+f.Col, "%s of numeric field %q is a date: %v", fault.Clip(string(v)), f.Name, wrong)
 			return math.NaN()
 		}

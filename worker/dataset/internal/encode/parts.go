@@ -68,7 +68,7 @@ func (e *Encoder) part(row int, f *schema.Field, t time.Time, err error, value f
 	switch {
 	case err == nil:
 		return f.Hash.Mixed(uint64(spelling.Part(f.Part, t)))
-	case err == spelling.ErrDateOrder:
+	case spelling.Ambiguous(err):
 		e.Fault(row, 1+f.Col, "%s of field %q is a date: %v", fault.Clip(value()), f.Name, err)
 	case f.TimeFormat != "":
 		e.Fault(row, 1+f.Col, "%s of field %q is not a time in its time_format, %s", fault.Clip(value()), f.Name, f.TimeFormat)
