@@ -23,6 +23,7 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 	if full, err = job.FromJSON(r.spec); err != nil {
 		return nil, nil, err
 	}
+	full.Spec.Data.Seen = seenSplits(data)
 	var found []job.FoundVectors
 	for _, v := range data.GetVectors() {
 		found = append(found, job.FoundVectors{Field: v.GetField(), Width: int(v.GetWidth()), Digest: v.GetDigest()})

@@ -18,7 +18,7 @@ const splitCalibrated = "calibrated"
 
 // calibrates reports whether the validations of the stage under way fit a calibration.
 func (r *run) calibrates() bool {
-	return r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.position.stage != stageSupernet && r.rows(splitValid) > 0
+	return r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.position.stage != stageSupernet && !r.position.inFinalStage() && r.rows(splitValid) > 0
 }
 
 // fitter returns what fits a calibration to the evaluation that begins; nil: it gets none.
@@ -46,13 +46,19 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 
 // scoresAt are the scores of the model of a step, with the one that is complete but not stored yet.
 func (r *run) scoresAt(step uint64) []*proto.Score {
-	return slices.DeleteFunc(append(r.position.stageScores(), r.score()), func(s *proto.Score) bool { return s == nil || s.GetVersion() != step || r.position.onNewest() })
+	return slices.DeleteFunc(append(r.position.stageScores(), r.score()), func(s *proto.Score) bool {
+		return s == nil || s.GetVersion() != step || s.GetFinal() != r.position.inFinalStage()
+	})
 }
 
 // calibrationAt is what was fitted for the model of a step; nil: nothing.
 func (r *run) calibrationAt(step uint64) *proto.Calibration {
-	for _, s := range r.scoresAt(step) {
-		if c := s.GetCalibration(); c != nil {
+	return calibrationIn(r.scoresAt(step), step)
+}
+
+func calibrationIn(scores []*proto.Score, step uint64) *proto.Calibration {
+	for _, s := range scores {
+		if c := s.GetCalibration(); c != nil && s.GetVersion() == step {
 			return c
 		}
 	}
@@ -69,9 +75,8 @@ func (r *run) awaitsCalibration(step uint64) bool {
 // trainedSpec is the job of the model of a step where it differs from the submitted one: that of a search's winner,
 // or one with a fitted calibration or blend.
 func (r *run) trainedSpec(step uint64) []byte {
-	if r.position.onNewest() {
-		weights, _ := blendOf(r.position.status.GetRecommender()) // it was checked when it came
-		return r.job.WithBlend(weights).JSON()
+	if r.position.inFinalStage() {
+		return r.measured.JSON()
 	}
 	if c := r.calibrationAt(step); c != nil {
 		return r.job.WithCalibration(c.Of).JSON()

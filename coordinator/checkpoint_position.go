@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,7 +52,8 @@ func (r *run) trainingAt(p *position, step uint64) {
 	s := p.status
 	s.Phase, p.split = proto.Phase_PHASE_TRAINING, ""
 	r.trainTo(p, uint64(r.sequence().Stop(int64(max(step-p.start, 1))-1)))
-	if p.onNewest() { // all scores are older
+	if p.inFinalStage() { // all other scores are older
+		s.Scores = slices.DeleteFunc(s.Scores, (*proto.Score).GetFinal)
 		return
 	}
 	scores := s.Scores
@@ -169,7 +171,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	if d := checkpoint.Differences(m.Schema, r.layout.checkpointSchema()); len(d) > 0 {
 		return nil, fmt.Errorf("the job cannot continue from this checkpoint:\n  %s", strings.Join(d, "\n  "))
 	}
-	s := &manifestSource{job: j, position: p, search: search, restoresBest: r.restoresBest() && !p.onNewest(),
+	s := &manifestSource{job: j, position: p, search: search, restoresBest: r.restoresBest() && !p.inFinalStage(),
 		origin: origin{Location: location, Step: m.Step, Hash: m.StateHash, DataDigest: m.DataDigest}}
 	return s, s.pinBest(ctx, m)
 }

@@ -137,6 +137,8 @@ func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admi
 			return nil, fmt.Errorf("spec.data.events: the workers write the records beside the checkpoints, and %w", errNoPlace)
 		case spec.Train.RestoreBest:
 			return nil, fmt.Errorf("spec.train.restore_best: %w; or set restore_best: false to end with the last model", errNoPlace)
+		case len(a.job.FinalSplits()) > 0:
+			return nil, fmt.Errorf("spec.train.final_stage: %w; or remove final_stage", errNoPlace)
 		case spec.Budget.Serves():
 			return nil, fmt.Errorf("spec.budget.serving: %w", errNoPlace)
 		case spec.Checkpoint.AtEnd:

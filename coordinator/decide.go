@@ -119,9 +119,9 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 		}
 	}
 	switch {
-	case r.position.onNewest() && !more:
-		return l.finish(r, now)
-	case r.position.split == splitTrain || r.position.onNewest():
+	case r.position.inFinalStage():
+		return l.nextInFinalStage(r, now, keep)
+	case r.position.split == splitTrain:
 		return l.move(r, now, keep, r.train)
 	case training && r.rows(splitValid) > 0 && !(more && r.job.Spec.Data.InTime()):
 		return l.move(r, now, keep, func(p *position) { r.evaluate(p, splitValid) })
@@ -143,7 +143,7 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 func (p *position) closing() bool { return p.split == splitCalibrated || p.split == splitTest }
 
 // close does what follows training: it goes back to the best model, validates that with its calibration, tests it, and
-// ends the job.
+// begins the final stage or ends the job.
 func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *position)) *write {
 	var best *proto.CheckpointInfo
 	// The last validation may be the best: then its checkpoint is not pinned yet.
@@ -161,6 +161,8 @@ func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *p
 		then.Split = splitCalibrated
 	case r.position.split != splitTest && r.rows(splitTest) > 0:
 		then.Split = splitTest
+	case len(r.job.FinalSplits()) > 0:
+		return l.beginFinalStage(r, now, then.LastStep, keep)
 	default:
 		then.Phase = proto.Phase_PHASE_DONE
 	}
@@ -181,7 +183,7 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	location := ""
 	if r.isItsOrigin() {
 		location = r.position.origin.Location
-	} else if r.job.Spec.Checkpoint.AtEnd {
+	} else if r.job.Spec.Checkpoint.AtEnd || r.position.inFinalStage() { // it leads to the measured model
 		info, ok := r.checkpoints.at(r.position.lastStep)
 		if location = info.GetLocation(); !ok {
 			return nil
@@ -266,7 +268,7 @@ func (r *run) trainTo(p *position, step uint64) {
 
 // locate notes the epoch, and in the order of time the part, that a step belongs to.
 func (r *run) locate(p *position, step uint64) {
-	if p.onNewest() {
+	if p.inFinalStage() {
 		return
 	}
 	epoch, part := r.sequence().Place(int64(step - p.start))

@@ -153,7 +153,9 @@ func (r *run) begin(p *position) {
 		return
 	}
 	p.status.Phase, p.split, p.lastStep = p.then.Phase, p.then.Split, p.then.LastStep
-	p.status.Epochs = uint64(r.job.Spec.Train.Epochs) // of the stage
+	if !p.inFinalStage() {
+		p.status.Epochs = uint64(r.job.Spec.Train.Epochs) // of the stage
+	}
 	p.then = nil
 	if s := p.status.GetResharding(); s.GetState() == proto.Resharding_STATE_FORMING {
 		s.State = proto.Resharding_STATE_DONE

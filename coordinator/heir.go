@@ -180,6 +180,9 @@ func (r *run) notices(stage *job.Job, rows int64, data *proto.DataReport) []*pro
 	if text := stage.EarlyEviction(rows); text != "" {
 		all = append(all, &proto.Notice{Text: text})
 	}
+	if text := stage.NoFinalStage(); text != "" {
+		all = append(all, &proto.Notice{Text: text})
+	}
 	for _, text := range stage.Idle(rows) {
 		all = append(all, &proto.Notice{Text: text})
 	}

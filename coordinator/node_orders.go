@@ -147,7 +147,7 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 	case proto.Phase_PHASE_TRAINING:
 		w.Task, w.Epoch, w.LastStep = proto.Task_TASK_TRAIN, r.position.status.GetEpoch(), r.orderedStep()
 		w.LearningRateFactor, w.Relayed, w.Opening = r.position.factor, r.place.Relayed, r.opening(l.nodes)
-		if r.position.onNewest() {
+		if r.position.inFinalStage() {
 			w.Split = job.SplitNewest
 		}
 		for _, lane := range r.lanes.Of(n.name) {
@@ -156,7 +156,7 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 	case proto.Phase_PHASE_EVALUATING:
 		w.Task, w.Epoch = proto.Task_TASK_EVALUATE, r.position.status.GetEpoch()
 		w.Split, w.Round, w.Version = r.evaluation.split, r.evaluation.round, r.position.lastStep
-		if r.position.closing() {
+		if r.position.closing() && !r.position.inFinalStage() { // the job of that stage has its calibration
 			w.Calibration = r.calibrationAt(w.Version)
 		}
 		if w.Split == splitTrain {

@@ -79,6 +79,8 @@ type position struct {
 	then       *target
 	// pinned are the steps of checkpoints that are kept whatever their age.
 	pinned []uint64
+	// marks are checksums of the records of the final stage: see job.Data.Learned.
+	marks []string
 	// resumes: the job has yet to look for a checkpoint of its own; see checkpoint_resume.go.
 	resumes bool
 	// cpu is what each process had used when the usage in status was noted.
@@ -98,6 +100,7 @@ type positionRecord struct {
 	Origin      *origin         `json:"origin,omitempty"`
 	Then        *target         `json:"then,omitempty"`
 	Pinned      []uint64        `json:"pinned,omitempty"`
+	Marks       []string        `json:"marks,omitempty"`
 	Resumes     bool            `json:"resumes,omitempty"`
 
 	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
@@ -226,7 +229,7 @@ func (p *position) record() (positionRecord, error) {
 	}
 	return positionRecord{Status: status, Split: p.split, LastStep: p.lastStep, Factor: p.factor,
 		Digest: p.digest, EnteredNano: p.enteredNano, Stage: p.stage, Start: p.start,
-		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Resumes: p.resumes, CPU: p.cpu}, nil
+		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Resumes: p.resumes, CPU: p.cpu}, nil
 }
 
 func decodePosition(b []byte) (*position, error) {
@@ -243,7 +246,7 @@ func decodePosition(b []byte) (*position, error) {
 		return nil, errors.New("its job or phase is missing or unknown")
 	}
 	return &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, enteredNano: r.EnteredNano, stage: r.Stage, start: r.Start,
-		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, resumes: r.Resumes, cpu: r.CPU}, nil
+		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, resumes: r.Resumes, cpu: r.CPU}, nil
 }
 
 // keys builds the names of the records.

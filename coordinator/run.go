@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -30,6 +29,8 @@ type run struct {
 	job       *job.Job
 	layout    *layout
 	stageSpec []byte
+	// measured is the job of the model that the final stage has begun with, and nil before that stage.
+	measured *job.Job
 	// search is nil in a job without one.
 	search      *widthSearch
 	checkpoints *checkpoints
@@ -131,6 +132,17 @@ func (r *run) setStage() error {
 		}
 		r.stageSpec = r.job.JSON()
 	}
+	if r.position.inFinalStage() {
+		if r.measured = full; full.Spec.Data.Events != nil {
+			weights, _ := blendOf(r.position.status.GetRecommender()) // it was checked when it came
+			r.measured = full.WithBlend(weights)
+		} else if c := calibrationIn(r.position.stageScores(), r.position.start); c != nil {
+			r.measured = full.WithCalibration(c.Of)
+		}
+		r.job = r.position.finalJob(r.measured)
+		r.measured = r.measured.HavingLearned(r.position.marks)
+		r.stageSpec = r.job.JSON()
+	}
 	if r.layout, err = newLayout(r.job); err != nil {
 		return err
 	}
@@ -177,12 +189,12 @@ func (r *run) scored() (lo, hi int64) {
 	return 0, r.rows(r.position.split)
 }
 
-// rows of a split as the workers counted them; 0 when there is none.
+// rows of a split as the workers counted them; 0 when there is none, or when an earlier model has trained on it.
 func (r *run) rows(split string) int64 { return r.position.rows(split) }
 
 func (p *position) rows(split string) int64 {
 	for _, s := range p.status.GetSplits() {
-		if s.GetSplit() == split {
+		if s.GetSplit() == split && !s.GetSeen() {
 			return int64(s.GetRows())
 		}
 	}
@@ -194,11 +206,11 @@ func (p *position) rows(split string) int64 {
 func (r *run) sequence() *job.Sequence { return r.position.sequence(r.job) }
 
 func (p *position) sequence(j *job.Job) *job.Sequence {
-	rows := p.rows(splitTrain)
-	if p.onNewest() {
-		return j.OnNewest().Sequence(cmp.Or(p.rows(job.SplitNewest), rows))
+	if p.inFinalStage() {
+		records, _ := p.finalRecords(j)
+		return j.Sequence(records)
 	}
-	return sequence(j, rows, p.status.GetParts())
+	return sequence(j, p.rows(splitTrain), p.status.GetParts())
 }
 
 func sequence(j *job.Job, rows int64, parts []*proto.Part) *job.Sequence {
@@ -255,7 +267,7 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 		}
 		if g.GetError() != "" {
 			from := r.position.origin
-			own := from != nil && !from.Heir && from.DataDigest == "" // a checkpoint of this very job
+			own := from != nil && (!from.Heir || r.position.inFinalStage()) && from.DataDigest == "" // a checkpoint of this very job
 			if !r.place.Formed && g.GetUnusable() && !(own && g.GetOutage()) {
 				r.fail(!own, "%s: %s", n.name, g.GetError())
 			}

@@ -223,12 +223,7 @@ func (s *widthSearch) retrain(now time.Time) *write {
 		p.start = p.lastStep + 1
 		p.lastStep = p.start
 	})
-	w = s.withRecord(w, &record)
-	return w.and(&write{apply: func() {
-		if err := r.setStage(); err != nil {
-			r.fail(false, "%v", err)
-		}
-	}})
+	return r.staged(s.withRecord(w, &record))
 }
 
 // reshaped begins the retraining once all shards have their new tables.

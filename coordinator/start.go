@@ -160,7 +160,7 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 		return nil
 	}
 	stage, full := r.job, (*job.Job)(nil)
-	if r.open() {
+	if r.open() || !slices.Equal(seenSplits(agreed), r.job.Spec.Data.Seen) {
 		var err error
 		if full, stage, err = r.settled(train, agreed); err != nil {
 			r.fail(true, "%v", err)
@@ -174,7 +174,7 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 	}
 	w := l.setPosition(r.entry, now, func(p *position) {
 		l.note(r, p, now)
-		p.digest = agreed.GetDigest()
+		p.digest, p.marks = agreed.GetDigest(), agreed.GetMarks()
 		p.status.Splits, p.status.TeacherAuc = agreed.GetSplits(), agreed.GetTeacherAuc()
 		p.status.Notices = r.notices(stage, int64(rows), agreed)
 		if fields := agreed.GetFields(); len(fields) <= fieldsMax {

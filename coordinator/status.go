@@ -87,7 +87,7 @@ func (l *leader) measure(r *run, s *proto.JobStatus, now time.Time) {
 	}
 	if r.phase() == proto.Phase_PHASE_TRAINING {
 		spent := s.GetTrainSeconds() + seconds(now.Sub(time.Unix(0, r.position.enteredNano)))
-		samples := r.samples(s.GetStep())
+		samples := r.samples(s.GetStep()) + s.GetFinalStage().GetSamplesBefore()
 		if r.position.stage == stageRetrain { // the time is that of the supernet, too
 			samples += uint64(r.sequence().Samples(int64(r.position.start - 1)))
 		}
@@ -159,8 +159,11 @@ func (l *leader) does(r *run, now time.Time) string {
 
 // whereabouts names the epoch that is under way, or in the order of time the part.
 func (r *run) whereabouts() string {
-	if r.position.onNewest() {
-		return "trains on the newest events"
+	if r.position.inFinalStage() {
+		if r.job.Spec.Data.Events != nil {
+			return "final stage on the newest events"
+		}
+		return "final stage on the held-out records"
 	}
 	s := r.position.status
 	if n := s.GetPart(); n > 0 && int(n) <= len(s.GetParts()) {
@@ -176,7 +179,7 @@ func (r *run) whereabouts() string {
 // ends it anyway.
 func (r *run) earliestEnd() uint64 {
 	s, t, first := r.position.status, &r.job.Spec.Train, r.position.start
-	if t.EarlyStopping == nil || s.GetEpochs() == 0 || s.GetSteps() <= first || r.position.onNewest() || r.job.Spec.Data.InTime() {
+	if t.EarlyStopping == nil || s.GetEpochs() == 0 || s.GetSteps() <= first || r.position.inFinalStage() || r.job.Spec.Data.InTime() {
 		return 0
 	}
 	first += uint64(r.job.Growth().ExtraSteps())

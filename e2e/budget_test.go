@@ -223,3 +223,33 @@ func TestASearchGivesItsWidthsToABudgetAndFallsDue(t *testing.T) {
 		}
 	}
 }
+
+// market writes records of which a share is scored by the seller alone.
+func market(t *testing.T, name string, seed uint64, n int, share float64) string {
+	r, text := rand.New(rand.NewPCG(seed, 3)), []byte("label,user,seller\n")
+	for range n {
+		user, seller := float64(r.IntN(100)), float64(r.IntN(30))
+		z, sold := 1.5*math.Sin(user*user), ""
+		if r.Float64() < share {
+			z, sold = 3*math.Cos(seller*seller), fmt.Sprint("s", seller)
+		}
+		text = fmt.Appendf(text, "%d,u%v,%s\n", int(1/(1+math.Exp(1-z))+r.Float64()), user, sold)
+	}
+	return writeFile(t, name, string(text))
+}
+
+func TestABudgetKeepsASegmentThatIsAbsentForADay(t *testing.T) {
+	t.Parallel()
+	job := writeFile(t, "job.yaml", fmt.Sprintf(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: market}, spec: {defaults: 2,
+  data: {format: csv, train: [%s], holdout: {valid: 0.3}, fields: [{name: user}, {name: seller}]}, model: {hidden: [16]}}}`,
+		market(t, "first.csv", 1, 16000, 0.045)))
+	first := start(t, nil, "run", job, "--budget", "auto")
+	first.Result(limit)
+	second := start(t, nil, "run", job, "--from", first.Workdir, "--set", "spec.data.train=["+market(t, "sunday.csv", 2, 8000, 0)+"]")
+	second.Result(limit)
+	segment := market(t, "segment.csv", 3, 2000, 1)
+	before, after := judge(t, "predict", "--model", first.Workdir, segment).AUC, judge(t, "predict", "--model", second.Workdir, segment).AUC
+	if before < 0.8 || after < before-0.04 {
+		t.Errorf("the segment's AUC goes from %v to %v", before, after)
+	}
+}

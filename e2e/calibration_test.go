@@ -40,6 +40,7 @@ func asUsual(int, int) float64 { return 0 }
 
 // judged is what fathom predict and result.json say about probabilities.
 type judged struct {
+	AUC         float64
 	Prediction  float64 `json:"mean_prediction"`
 	Label       float64 `json:"mean_label"`
 	AsReported  bool    `json:"as_reported"`

@@ -1789,7 +1789,8 @@ type JobStatus struct {
 	// JSON: the frontier that the search of a serving budget has found.
 	Frontier []byte `protobuf:"bytes,101,opt,name=frontier,proto3" json:"frontier,omitempty"`
 	// JSON: the blend of a job with an event log, and its scores. From then on the job trains on the newest events.
-	Recommender   []byte `protobuf:"bytes,110,opt,name=recommender,proto3" json:"recommender,omitempty"`
+	Recommender   []byte      `protobuf:"bytes,110,opt,name=recommender,proto3" json:"recommender,omitempty"`
+	FinalStage    *FinalStage `protobuf:"bytes,120,opt,name=final_stage,json=finalStage,proto3" json:"final_stage,omitempty"` // absent until that stage begins
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2132,6 +2133,91 @@ func (x *JobStatus) GetRecommender() []byte {
 	return nil
 }
 
+func (x *JobStatus) GetFinalStage() *FinalStage {
+	if x != nil {
+		return x.FinalStage
+	}
+	return nil
+}
+
+// FinalStage is the training on the held-out records, which follows their scoring.
+type FinalStage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// measured is the location of the checkpoint of the model that was scored. It is empty in a warm start of an event log.
+	Measured      string `protobuf:"bytes,1,opt,name=measured,proto3" json:"measured,omitempty"`
+	Records       uint64 `protobuf:"varint,2,opt,name=records,proto3" json:"records,omitempty"`
+	Epochs        uint64 `protobuf:"varint,3,opt,name=epochs,proto3" json:"epochs,omitempty"`
+	StepsBefore   uint64 `protobuf:"varint,4,opt,name=steps_before,json=stepsBefore,proto3" json:"steps_before,omitempty"`       // the last step that was trained before it
+	SamplesBefore uint64 `protobuf:"varint,5,opt,name=samples_before,json=samplesBefore,proto3" json:"samples_before,omitempty"` // that the job had trained on
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinalStage) Reset() {
+	*x = FinalStage{}
+	mi := &file_proto_coordinator_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinalStage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinalStage) ProtoMessage() {}
+
+func (x *FinalStage) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_coordinator_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinalStage.ProtoReflect.Descriptor instead.
+func (*FinalStage) Descriptor() ([]byte, []int) {
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *FinalStage) GetMeasured() string {
+	if x != nil {
+		return x.Measured
+	}
+	return ""
+}
+
+func (x *FinalStage) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
+func (x *FinalStage) GetEpochs() uint64 {
+	if x != nil {
+		return x.Epochs
+	}
+	return 0
+}
+
+func (x *FinalStage) GetStepsBefore() uint64 {
+	if x != nil {
+		return x.StepsBefore
+	}
+	return 0
+}
+
+func (x *FinalStage) GetSamplesBefore() uint64 {
+	if x != nil {
+		return x.SamplesBefore
+	}
+	return 0
+}
+
 // Publication tells whether the model of a job has reached its place of models.
 type Publication struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -2149,7 +2235,7 @@ type Publication struct {
 
 func (x *Publication) Reset() {
 	*x = Publication{}
-	mi := &file_proto_coordinator_proto_msgTypes[23]
+	mi := &file_proto_coordinator_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2161,7 +2247,7 @@ func (x *Publication) String() string {
 func (*Publication) ProtoMessage() {}
 
 func (x *Publication) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[23]
+	mi := &file_proto_coordinator_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2174,7 +2260,7 @@ func (x *Publication) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Publication.ProtoReflect.Descriptor instead.
 func (*Publication) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{23}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Publication) GetModels() string {
@@ -2246,7 +2332,7 @@ type FieldStatus struct {
 
 func (x *FieldStatus) Reset() {
 	*x = FieldStatus{}
-	mi := &file_proto_coordinator_proto_msgTypes[24]
+	mi := &file_proto_coordinator_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2344,7 @@ func (x *FieldStatus) String() string {
 func (*FieldStatus) ProtoMessage() {}
 
 func (x *FieldStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[24]
+	mi := &file_proto_coordinator_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2357,7 @@ func (x *FieldStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldStatus.ProtoReflect.Descriptor instead.
 func (*FieldStatus) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{24}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FieldStatus) GetName() string {
@@ -2362,7 +2448,7 @@ type Part struct {
 
 func (x *Part) Reset() {
 	*x = Part{}
-	mi := &file_proto_coordinator_proto_msgTypes[25]
+	mi := &file_proto_coordinator_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2374,7 +2460,7 @@ func (x *Part) String() string {
 func (*Part) ProtoMessage() {}
 
 func (x *Part) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[25]
+	mi := &file_proto_coordinator_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2387,7 +2473,7 @@ func (x *Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Part.ProtoReflect.Descriptor instead.
 func (*Part) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{25}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Part) GetName() string {
@@ -2415,7 +2501,7 @@ type Inherited struct {
 
 func (x *Inherited) Reset() {
 	*x = Inherited{}
-	mi := &file_proto_coordinator_proto_msgTypes[26]
+	mi := &file_proto_coordinator_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2427,7 +2513,7 @@ func (x *Inherited) String() string {
 func (*Inherited) ProtoMessage() {}
 
 func (x *Inherited) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[26]
+	mi := &file_proto_coordinator_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2440,7 +2526,7 @@ func (x *Inherited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Inherited.ProtoReflect.Descriptor instead.
 func (*Inherited) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{26}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Inherited) GetName() string {
@@ -2472,7 +2558,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_proto_coordinator_proto_msgTypes[27]
+	mi := &file_proto_coordinator_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2484,7 +2570,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[27]
+	mi := &file_proto_coordinator_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2497,7 +2583,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{27}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Notice) GetField() string {
@@ -2572,13 +2658,14 @@ type Score struct {
 	TaskType         string   `protobuf:"bytes,28,opt,name=task_type,json=taskType,proto3" json:"task_type,omitempty"`
 	BaseLoss         float64  `protobuf:"fixed64,29,opt,name=base_loss,json=baseLoss,proto3" json:"base_loss,omitempty"`                         // with tasks: the loss of predicting the mean label
 	EffectiveSamples float64  `protobuf:"fixed64,30,opt,name=effective_samples,json=effectiveSamples,proto3" json:"effective_samples,omitempty"` // so many samples without weights would give as precise a score; 0 if they have none
+	Final            bool     `protobuf:"varint,31,opt,name=final,proto3" json:"final,omitempty"`                                                // of the model after the final stage
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Score) Reset() {
 	*x = Score{}
-	mi := &file_proto_coordinator_proto_msgTypes[28]
+	mi := &file_proto_coordinator_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2590,7 +2677,7 @@ func (x *Score) String() string {
 func (*Score) ProtoMessage() {}
 
 func (x *Score) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[28]
+	mi := &file_proto_coordinator_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2603,7 +2690,7 @@ func (x *Score) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Score.ProtoReflect.Descriptor instead.
 func (*Score) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{28}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Score) GetEpoch() uint64 {
@@ -2774,6 +2861,13 @@ func (x *Score) GetEffectiveSamples() float64 {
 	return 0
 }
 
+func (x *Score) GetFinal() bool {
+	if x != nil {
+		return x.Final
+	}
+	return false
+}
+
 // ScoreBin is a group of samples with similar scores.
 type ScoreBin struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -2786,7 +2880,7 @@ type ScoreBin struct {
 
 func (x *ScoreBin) Reset() {
 	*x = ScoreBin{}
-	mi := &file_proto_coordinator_proto_msgTypes[29]
+	mi := &file_proto_coordinator_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2798,7 +2892,7 @@ func (x *ScoreBin) String() string {
 func (*ScoreBin) ProtoMessage() {}
 
 func (x *ScoreBin) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[29]
+	mi := &file_proto_coordinator_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2811,7 +2905,7 @@ func (x *ScoreBin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScoreBin.ProtoReflect.Descriptor instead.
 func (*ScoreBin) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{29}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ScoreBin) GetSamples() uint64 {
@@ -2847,7 +2941,7 @@ type Calibration struct {
 
 func (x *Calibration) Reset() {
 	*x = Calibration{}
-	mi := &file_proto_coordinator_proto_msgTypes[30]
+	mi := &file_proto_coordinator_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2859,7 +2953,7 @@ func (x *Calibration) String() string {
 func (*Calibration) ProtoMessage() {}
 
 func (x *Calibration) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[30]
+	mi := &file_proto_coordinator_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2872,7 +2966,7 @@ func (x *Calibration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Calibration.ProtoReflect.Descriptor instead.
 func (*Calibration) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{30}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Calibration) GetSlope() float32 {
@@ -2911,7 +3005,7 @@ type TableStatus struct {
 
 func (x *TableStatus) Reset() {
 	*x = TableStatus{}
-	mi := &file_proto_coordinator_proto_msgTypes[31]
+	mi := &file_proto_coordinator_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2923,7 +3017,7 @@ func (x *TableStatus) String() string {
 func (*TableStatus) ProtoMessage() {}
 
 func (x *TableStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[31]
+	mi := &file_proto_coordinator_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2936,7 +3030,7 @@ func (x *TableStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableStatus.ProtoReflect.Descriptor instead.
 func (*TableStatus) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{31}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TableStatus) GetName() string {
@@ -3001,7 +3095,7 @@ type IdCount struct {
 
 func (x *IdCount) Reset() {
 	*x = IdCount{}
-	mi := &file_proto_coordinator_proto_msgTypes[32]
+	mi := &file_proto_coordinator_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3013,7 +3107,7 @@ func (x *IdCount) String() string {
 func (*IdCount) ProtoMessage() {}
 
 func (x *IdCount) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[32]
+	mi := &file_proto_coordinator_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3026,7 +3120,7 @@ func (x *IdCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdCount.ProtoReflect.Descriptor instead.
 func (*IdCount) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{32}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *IdCount) GetTable() string {
@@ -3068,7 +3162,7 @@ type RoleUsage struct {
 
 func (x *RoleUsage) Reset() {
 	*x = RoleUsage{}
-	mi := &file_proto_coordinator_proto_msgTypes[33]
+	mi := &file_proto_coordinator_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3080,7 +3174,7 @@ func (x *RoleUsage) String() string {
 func (*RoleUsage) ProtoMessage() {}
 
 func (x *RoleUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[33]
+	mi := &file_proto_coordinator_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3093,7 +3187,7 @@ func (x *RoleUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleUsage.ProtoReflect.Descriptor instead.
 func (*RoleUsage) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{33}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RoleUsage) GetRole() string {
@@ -3123,13 +3217,14 @@ type SplitInfo struct {
 	Rows          uint64                 `protobuf:"varint,2,opt,name=rows,proto3" json:"rows,omitempty"`
 	Positives     float64                `protobuf:"fixed64,3,opt,name=positives,proto3" json:"positives,omitempty"` // weighted share of label 1; negative when not counted
 	Merged        uint64                 `protobuf:"varint,4,opt,name=merged,proto3" json:"merged,omitempty"`        // how many records the rows stand for, if equal ones were merged and weighted
+	Seen          bool                   `protobuf:"varint,5,opt,name=seen,proto3" json:"seen,omitempty"`            // the final stage of an earlier model has trained on records of this split
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SplitInfo) Reset() {
 	*x = SplitInfo{}
-	mi := &file_proto_coordinator_proto_msgTypes[34]
+	mi := &file_proto_coordinator_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3141,7 +3236,7 @@ func (x *SplitInfo) String() string {
 func (*SplitInfo) ProtoMessage() {}
 
 func (x *SplitInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[34]
+	mi := &file_proto_coordinator_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3154,7 +3249,7 @@ func (x *SplitInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitInfo.ProtoReflect.Descriptor instead.
 func (*SplitInfo) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{34}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SplitInfo) GetSplit() string {
@@ -3183,6 +3278,13 @@ func (x *SplitInfo) GetMerged() uint64 {
 		return x.Merged
 	}
 	return 0
+}
+
+func (x *SplitInfo) GetSeen() bool {
+	if x != nil {
+		return x.Seen
+	}
+	return false
 }
 
 // NodeReport is the actual state of one process.
@@ -3214,7 +3316,7 @@ type NodeReport struct {
 
 func (x *NodeReport) Reset() {
 	*x = NodeReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[35]
+	mi := &file_proto_coordinator_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3226,7 +3328,7 @@ func (x *NodeReport) String() string {
 func (*NodeReport) ProtoMessage() {}
 
 func (x *NodeReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[35]
+	mi := &file_proto_coordinator_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3239,7 +3341,7 @@ func (x *NodeReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeReport.ProtoReflect.Descriptor instead.
 func (*NodeReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{35}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *NodeReport) GetNode() string {
@@ -3383,7 +3485,7 @@ type Errand struct {
 
 func (x *Errand) Reset() {
 	*x = Errand{}
-	mi := &file_proto_coordinator_proto_msgTypes[36]
+	mi := &file_proto_coordinator_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3395,7 +3497,7 @@ func (x *Errand) String() string {
 func (*Errand) ProtoMessage() {}
 
 func (x *Errand) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[36]
+	mi := &file_proto_coordinator_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3408,7 +3510,7 @@ func (x *Errand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Errand.ProtoReflect.Descriptor instead.
 func (*Errand) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{36}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Errand) GetId() string {
@@ -3485,7 +3587,7 @@ type StoredFile struct {
 
 func (x *StoredFile) Reset() {
 	*x = StoredFile{}
-	mi := &file_proto_coordinator_proto_msgTypes[37]
+	mi := &file_proto_coordinator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3497,7 +3599,7 @@ func (x *StoredFile) String() string {
 func (*StoredFile) ProtoMessage() {}
 
 func (x *StoredFile) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[37]
+	mi := &file_proto_coordinator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3510,7 +3612,7 @@ func (x *StoredFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredFile.ProtoReflect.Descriptor instead.
 func (*StoredFile) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{37}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *StoredFile) GetName() string {
@@ -3544,7 +3646,7 @@ type ErrandReport struct {
 
 func (x *ErrandReport) Reset() {
 	*x = ErrandReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[38]
+	mi := &file_proto_coordinator_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3556,7 +3658,7 @@ func (x *ErrandReport) String() string {
 func (*ErrandReport) ProtoMessage() {}
 
 func (x *ErrandReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[38]
+	mi := &file_proto_coordinator_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3569,7 +3671,7 @@ func (x *ErrandReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrandReport.ProtoReflect.Descriptor instead.
 func (*ErrandReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ErrandReport) GetId() string {
@@ -3625,7 +3727,7 @@ type GroupReport struct {
 
 func (x *GroupReport) Reset() {
 	*x = GroupReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[39]
+	mi := &file_proto_coordinator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3637,7 +3739,7 @@ func (x *GroupReport) String() string {
 func (*GroupReport) ProtoMessage() {}
 
 func (x *GroupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[39]
+	mi := &file_proto_coordinator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3650,7 +3752,7 @@ func (x *GroupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupReport.ProtoReflect.Descriptor instead.
 func (*GroupReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{39}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *GroupReport) GetJob() string {
@@ -3821,7 +3923,7 @@ type CheckpointReport struct {
 
 func (x *CheckpointReport) Reset() {
 	*x = CheckpointReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[40]
+	mi := &file_proto_coordinator_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3833,7 +3935,7 @@ func (x *CheckpointReport) String() string {
 func (*CheckpointReport) ProtoMessage() {}
 
 func (x *CheckpointReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[40]
+	mi := &file_proto_coordinator_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3846,7 +3948,7 @@ func (x *CheckpointReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointReport.ProtoReflect.Descriptor instead.
 func (*CheckpointReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{40}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CheckpointReport) GetId() string {
@@ -3906,7 +4008,7 @@ type CheckpointFile struct {
 
 func (x *CheckpointFile) Reset() {
 	*x = CheckpointFile{}
-	mi := &file_proto_coordinator_proto_msgTypes[41]
+	mi := &file_proto_coordinator_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3918,7 +4020,7 @@ func (x *CheckpointFile) String() string {
 func (*CheckpointFile) ProtoMessage() {}
 
 func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[41]
+	mi := &file_proto_coordinator_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3931,7 +4033,7 @@ func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointFile.ProtoReflect.Descriptor instead.
 func (*CheckpointFile) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{41}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CheckpointFile) GetName() string {
@@ -3986,7 +4088,7 @@ type HashMark struct {
 
 func (x *HashMark) Reset() {
 	*x = HashMark{}
-	mi := &file_proto_coordinator_proto_msgTypes[42]
+	mi := &file_proto_coordinator_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3998,7 +4100,7 @@ func (x *HashMark) String() string {
 func (*HashMark) ProtoMessage() {}
 
 func (x *HashMark) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[42]
+	mi := &file_proto_coordinator_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4011,7 +4113,7 @@ func (x *HashMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashMark.ProtoReflect.Descriptor instead.
 func (*HashMark) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{42}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *HashMark) GetVersion() uint64 {
@@ -4045,7 +4147,7 @@ type WorkerReport struct {
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[43]
+	mi := &file_proto_coordinator_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4057,7 +4159,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[43]
+	mi := &file_proto_coordinator_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4070,7 +4172,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{43}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *WorkerReport) GetJob() string {
@@ -4148,7 +4250,7 @@ type FieldMeasures struct {
 
 func (x *FieldMeasures) Reset() {
 	*x = FieldMeasures{}
-	mi := &file_proto_coordinator_proto_msgTypes[44]
+	mi := &file_proto_coordinator_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4160,7 +4262,7 @@ func (x *FieldMeasures) String() string {
 func (*FieldMeasures) ProtoMessage() {}
 
 func (x *FieldMeasures) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[44]
+	mi := &file_proto_coordinator_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4173,7 +4275,7 @@ func (x *FieldMeasures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldMeasures.ProtoReflect.Descriptor instead.
 func (*FieldMeasures) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{44}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FieldMeasures) GetStep() uint64 {
@@ -4208,13 +4310,14 @@ type DataReport struct {
 	Vectors       []*FieldVectors        `protobuf:"bytes,6,rep,name=vectors,proto3" json:"vectors,omitempty"`
 	Fields        []*FieldStatus         `protobuf:"bytes,7,rep,name=fields,proto3" json:"fields,omitempty"` // without what is measured in training
 	Fits          []*FieldFit            `protobuf:"bytes,8,rep,name=fits,proto3" json:"fits,omitempty"`
+	Marks         []string               `protobuf:"bytes,9,rep,name=marks,proto3" json:"marks,omitempty"` // of the records of the final stage: see job.Data.Learned
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DataReport) Reset() {
 	*x = DataReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4226,7 +4329,7 @@ func (x *DataReport) String() string {
 func (*DataReport) ProtoMessage() {}
 
 func (x *DataReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4239,7 +4342,7 @@ func (x *DataReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataReport.ProtoReflect.Descriptor instead.
 func (*DataReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DataReport) GetDigest() string {
@@ -4298,6 +4401,13 @@ func (x *DataReport) GetFits() []*FieldFit {
 	return nil
 }
 
+func (x *DataReport) GetMarks() []string {
+	if x != nil {
+		return x.Marks
+	}
+	return nil
+}
+
 // FieldFit is what the training split gives a field's transform: edges, or a mean and a deviation.
 type FieldFit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4314,7 +4424,7 @@ type FieldFit struct {
 
 func (x *FieldFit) Reset() {
 	*x = FieldFit{}
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4326,7 +4436,7 @@ func (x *FieldFit) String() string {
 func (*FieldFit) ProtoMessage() {}
 
 func (x *FieldFit) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4339,7 +4449,7 @@ func (x *FieldFit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldFit.ProtoReflect.Descriptor instead.
 func (*FieldFit) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *FieldFit) GetField() string {
@@ -4403,7 +4513,7 @@ type FieldVectors struct {
 
 func (x *FieldVectors) Reset() {
 	*x = FieldVectors{}
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4415,7 +4525,7 @@ func (x *FieldVectors) String() string {
 func (*FieldVectors) ProtoMessage() {}
 
 func (x *FieldVectors) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4428,7 +4538,7 @@ func (x *FieldVectors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldVectors.ProtoReflect.Descriptor instead.
 func (*FieldVectors) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FieldVectors) GetField() string {
@@ -4464,7 +4574,7 @@ type LaneReport struct {
 
 func (x *LaneReport) Reset() {
 	*x = LaneReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4476,7 +4586,7 @@ func (x *LaneReport) String() string {
 func (*LaneReport) ProtoMessage() {}
 
 func (x *LaneReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4489,7 +4599,7 @@ func (x *LaneReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneReport.ProtoReflect.Descriptor instead.
 func (*LaneReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LaneReport) GetLane() uint32 {
@@ -4530,7 +4640,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4542,7 +4652,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4555,7 +4665,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Failure) GetMessage() string {
@@ -4590,7 +4700,7 @@ type NodeOrder struct {
 
 func (x *NodeOrder) Reset() {
 	*x = NodeOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4602,7 +4712,7 @@ func (x *NodeOrder) String() string {
 func (*NodeOrder) ProtoMessage() {}
 
 func (x *NodeOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4615,7 +4725,7 @@ func (x *NodeOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeOrder.ProtoReflect.Descriptor instead.
 func (*NodeOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *NodeOrder) GetRevision() uint64 {
@@ -4672,7 +4782,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4684,7 +4794,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4697,7 +4807,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Member) GetNode() string {
@@ -4756,7 +4866,7 @@ type GroupOrder struct {
 
 func (x *GroupOrder) Reset() {
 	*x = GroupOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4768,7 +4878,7 @@ func (x *GroupOrder) String() string {
 func (*GroupOrder) ProtoMessage() {}
 
 func (x *GroupOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4781,7 +4891,7 @@ func (x *GroupOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupOrder.ProtoReflect.Descriptor instead.
 func (*GroupOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *GroupOrder) GetJob() string {
@@ -4905,7 +5015,7 @@ type RestoreSource struct {
 
 func (x *RestoreSource) Reset() {
 	*x = RestoreSource{}
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4917,7 +5027,7 @@ func (x *RestoreSource) String() string {
 func (*RestoreSource) ProtoMessage() {}
 
 func (x *RestoreSource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4930,7 +5040,7 @@ func (x *RestoreSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreSource.ProtoReflect.Descriptor instead.
 func (*RestoreSource) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RestoreSource) GetLocation() string {
@@ -5002,7 +5112,7 @@ type CheckpointOrder struct {
 
 func (x *CheckpointOrder) Reset() {
 	*x = CheckpointOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5014,7 +5124,7 @@ func (x *CheckpointOrder) String() string {
 func (*CheckpointOrder) ProtoMessage() {}
 
 func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5027,7 +5137,7 @@ func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointOrder.ProtoReflect.Descriptor instead.
 func (*CheckpointOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CheckpointOrder) GetId() string {
@@ -5100,7 +5210,7 @@ type Schema struct {
 
 func (x *Schema) Reset() {
 	*x = Schema{}
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5112,7 +5222,7 @@ func (x *Schema) String() string {
 func (*Schema) ProtoMessage() {}
 
 func (x *Schema) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5125,7 +5235,7 @@ func (x *Schema) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schema.ProtoReflect.Descriptor instead.
 func (*Schema) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Schema) GetRun() uint64 {
@@ -5275,7 +5385,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5287,7 +5397,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5300,7 +5410,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Freeze) GetLayers() uint32 {
@@ -5338,7 +5448,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5350,7 +5460,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5363,7 +5473,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Table) GetId() uint32 {
@@ -5426,7 +5536,7 @@ type Carry struct {
 
 func (x *Carry) Reset() {
 	*x = Carry{}
-	mi := &file_proto_coordinator_proto_msgTypes[58]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5438,7 +5548,7 @@ func (x *Carry) String() string {
 func (*Carry) ProtoMessage() {}
 
 func (x *Carry) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[58]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5451,7 +5561,7 @@ func (x *Carry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carry.ProtoReflect.Descriptor instead.
 func (*Carry) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Carry) GetColumn() string {
@@ -5551,7 +5661,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_proto_coordinator_proto_msgTypes[59]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5563,7 +5673,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[59]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5576,7 +5686,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Column) GetName() string {
@@ -5618,7 +5728,7 @@ type Init struct {
 
 func (x *Init) Reset() {
 	*x = Init{}
-	mi := &file_proto_coordinator_proto_msgTypes[60]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5630,7 +5740,7 @@ func (x *Init) String() string {
 func (*Init) ProtoMessage() {}
 
 func (x *Init) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[60]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5643,7 +5753,7 @@ func (x *Init) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Init.ProtoReflect.Descriptor instead.
 func (*Init) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Init) GetKind() string {
@@ -5677,7 +5787,7 @@ type DenseTensor struct {
 
 func (x *DenseTensor) Reset() {
 	*x = DenseTensor{}
-	mi := &file_proto_coordinator_proto_msgTypes[61]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5689,7 +5799,7 @@ func (x *DenseTensor) String() string {
 func (*DenseTensor) ProtoMessage() {}
 
 func (x *DenseTensor) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[61]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5702,7 +5812,7 @@ func (x *DenseTensor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenseTensor.ProtoReflect.Descriptor instead.
 func (*DenseTensor) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DenseTensor) GetId() uint32 {
@@ -5775,7 +5885,7 @@ type ShardRoute struct {
 
 func (x *ShardRoute) Reset() {
 	*x = ShardRoute{}
-	mi := &file_proto_coordinator_proto_msgTypes[62]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5787,7 +5897,7 @@ func (x *ShardRoute) String() string {
 func (*ShardRoute) ProtoMessage() {}
 
 func (x *ShardRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[62]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5800,7 +5910,7 @@ func (x *ShardRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardRoute.ProtoReflect.Descriptor instead.
 func (*ShardRoute) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ShardRoute) GetShard() uint32 {
@@ -5881,7 +5991,7 @@ type WorkerOrder struct {
 
 func (x *WorkerOrder) Reset() {
 	*x = WorkerOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[63]
+	mi := &file_proto_coordinator_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5893,7 +6003,7 @@ func (x *WorkerOrder) String() string {
 func (*WorkerOrder) ProtoMessage() {}
 
 func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[63]
+	mi := &file_proto_coordinator_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5906,7 +6016,7 @@ func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerOrder.ProtoReflect.Descriptor instead.
 func (*WorkerOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WorkerOrder) GetJob() string {
@@ -6082,7 +6192,7 @@ type EndedJob struct {
 
 func (x *EndedJob) Reset() {
 	*x = EndedJob{}
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6094,7 +6204,7 @@ func (x *EndedJob) String() string {
 func (*EndedJob) ProtoMessage() {}
 
 func (x *EndedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6107,7 +6217,7 @@ func (x *EndedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedJob.ProtoReflect.Descriptor instead.
 func (*EndedJob) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{64}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *EndedJob) GetJob() string {
@@ -6159,7 +6269,7 @@ type EvaluationBlock struct {
 
 func (x *EvaluationBlock) Reset() {
 	*x = EvaluationBlock{}
-	mi := &file_proto_coordinator_proto_msgTypes[65]
+	mi := &file_proto_coordinator_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6171,7 +6281,7 @@ func (x *EvaluationBlock) String() string {
 func (*EvaluationBlock) ProtoMessage() {}
 
 func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[65]
+	mi := &file_proto_coordinator_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6184,7 +6294,7 @@ func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationBlock.ProtoReflect.Descriptor instead.
 func (*EvaluationBlock) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{65}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *EvaluationBlock) GetJob() string {
@@ -6272,7 +6382,7 @@ type EvaluationAck struct {
 
 func (x *EvaluationAck) Reset() {
 	*x = EvaluationAck{}
-	mi := &file_proto_coordinator_proto_msgTypes[66]
+	mi := &file_proto_coordinator_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6284,7 +6394,7 @@ func (x *EvaluationAck) String() string {
 func (*EvaluationAck) ProtoMessage() {}
 
 func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[66]
+	mi := &file_proto_coordinator_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6297,7 +6407,7 @@ func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationAck.ProtoReflect.Descriptor instead.
 func (*EvaluationAck) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{66}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{67}
 }
 
 var File_proto_coordinator_proto protoreflect.FileDescriptor
@@ -6424,7 +6534,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x15certificate_ends_unix\x18\x1a \x01(\x03R\x13certificateEndsUnix\x12#\n" +
 	"\rstage_seconds\x18\x1b \x03(\x01R\fstageSeconds\x12\x12\n" +
 	"\x04host\x18\x1c \x01(\tR\x04host\x12\x12\n" +
-	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xa1\f\n" +
+	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xd9\f\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x16\n" +
@@ -6477,7 +6587,16 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\fearliest_end\x18Z \x01(\x04R\vearliestEnd\x12\x16\n" +
 	"\x06outage\x18d \x01(\tR\x06outage\x12\x1a\n" +
 	"\bfrontier\x18e \x01(\fR\bfrontier\x12 \n" +
-	"\vrecommender\x18n \x01(\fR\vrecommender\"\xb6\x01\n" +
+	"\vrecommender\x18n \x01(\fR\vrecommender\x126\n" +
+	"\vfinal_stage\x18x \x01(\v2\x15.fathom.v1.FinalStageR\n" +
+	"finalStage\"\xa4\x01\n" +
+	"\n" +
+	"FinalStage\x12\x1a\n" +
+	"\bmeasured\x18\x01 \x01(\tR\bmeasured\x12\x18\n" +
+	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x16\n" +
+	"\x06epochs\x18\x03 \x01(\x04R\x06epochs\x12!\n" +
+	"\fsteps_before\x18\x04 \x01(\x04R\vstepsBefore\x12%\n" +
+	"\x0esamples_before\x18\x05 \x01(\x04R\rsamplesBefore\"\xb6\x01\n" +
 	"\vPublication\x12\x16\n" +
 	"\x06models\x18\x01 \x01(\tR\x06models\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\tR\x05model\x12\x14\n" +
@@ -6512,7 +6631,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04file\x18\x03 \x01(\tR\x04file\x12\x12\n" +
 	"\x04line\x18\x04 \x01(\x04R\x04line\x12\x14\n" +
 	"\x05count\x18\x05 \x01(\x04R\x05count\x12\x12\n" +
-	"\x04text\x18\x06 \x01(\tR\x04text\"\xc5\x06\n" +
+	"\x04text\x18\x06 \x01(\tR\x04text\"\xdb\x06\n" +
 	"\x05Score\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05split\x18\x02 \x01(\tR\x05split\x12\x18\n" +
@@ -6541,7 +6660,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04task\x18\x1b \x01(\tR\x04task\x12\x1b\n" +
 	"\ttask_type\x18\x1c \x01(\tR\btaskType\x12\x1b\n" +
 	"\tbase_loss\x18\x1d \x01(\x01R\bbaseLoss\x12+\n" +
-	"\x11effective_samples\x18\x1e \x01(\x01R\x10effectiveSamples\x1a9\n" +
+	"\x11effective_samples\x18\x1e \x01(\x01R\x10effectiveSamples\x12\x14\n" +
+	"\x05final\x18\x1f \x01(\bR\x05final\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"l\n" +
@@ -6574,12 +6694,13 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x1c\n" +
 	"\tprocesses\x18\x02 \x01(\rR\tprocesses\x12\x1f\n" +
 	"\vcpu_seconds\x18\x03 \x01(\x01R\n" +
-	"cpuSeconds\"k\n" +
+	"cpuSeconds\"\x7f\n" +
 	"\tSplitInfo\x12\x14\n" +
 	"\x05split\x18\x01 \x01(\tR\x05split\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x1c\n" +
 	"\tpositives\x18\x03 \x01(\x01R\tpositives\x12\x16\n" +
-	"\x06merged\x18\x04 \x01(\x04R\x06merged\"\xbf\x04\n" +
+	"\x06merged\x18\x04 \x01(\x04R\x06merged\x12\x12\n" +
+	"\x04seen\x18\x05 \x01(\bR\x04seen\"\xbf\x04\n" +
 	"\n" +
 	"NodeReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
@@ -6679,7 +6800,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\rFieldMeasures\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\x04R\x04step\x12\x14\n" +
 	"\x05norms\x18\x02 \x03(\x02R\x05norms\x12\x1c\n" +
-	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\xd3\x02\n" +
+	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\xe9\x02\n" +
 	"\n" +
 	"DataReport\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12,\n" +
@@ -6690,7 +6811,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05parts\x18\x05 \x03(\v2\x0f.fathom.v1.PartR\x05parts\x121\n" +
 	"\avectors\x18\x06 \x03(\v2\x17.fathom.v1.FieldVectorsR\avectors\x12.\n" +
 	"\x06fields\x18\a \x03(\v2\x16.fathom.v1.FieldStatusR\x06fields\x12'\n" +
-	"\x04fits\x18\b \x03(\v2\x13.fathom.v1.FieldFitR\x04fits\"\xb4\x01\n" +
+	"\x04fits\x18\b \x03(\v2\x13.fathom.v1.FieldFitR\x04fits\x12\x14\n" +
+	"\x05marks\x18\t \x03(\tR\x05marks\"\xb4\x01\n" +
 	"\bFieldFit\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05edges\x18\x02 \x03(\x02R\x05edges\x12\x12\n" +
@@ -6940,7 +7062,7 @@ func file_proto_coordinator_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_proto_coordinator_proto_goTypes = []any{
 	(Phase)(0),                // 0: fathom.v1.Phase
 	(Role)(0),                 // 1: fathom.v1.Role
@@ -6969,51 +7091,52 @@ var file_proto_coordinator_proto_goTypes = []any{
 	(*NodesReply)(nil),        // 24: fathom.v1.NodesReply
 	(*NodeStatus)(nil),        // 25: fathom.v1.NodeStatus
 	(*JobStatus)(nil),         // 26: fathom.v1.JobStatus
-	(*Publication)(nil),       // 27: fathom.v1.Publication
-	(*FieldStatus)(nil),       // 28: fathom.v1.FieldStatus
-	(*Part)(nil),              // 29: fathom.v1.Part
-	(*Inherited)(nil),         // 30: fathom.v1.Inherited
-	(*Notice)(nil),            // 31: fathom.v1.Notice
-	(*Score)(nil),             // 32: fathom.v1.Score
-	(*ScoreBin)(nil),          // 33: fathom.v1.ScoreBin
-	(*Calibration)(nil),       // 34: fathom.v1.Calibration
-	(*TableStatus)(nil),       // 35: fathom.v1.TableStatus
-	(*IdCount)(nil),           // 36: fathom.v1.IdCount
-	(*RoleUsage)(nil),         // 37: fathom.v1.RoleUsage
-	(*SplitInfo)(nil),         // 38: fathom.v1.SplitInfo
-	(*NodeReport)(nil),        // 39: fathom.v1.NodeReport
-	(*Errand)(nil),            // 40: fathom.v1.Errand
-	(*StoredFile)(nil),        // 41: fathom.v1.StoredFile
-	(*ErrandReport)(nil),      // 42: fathom.v1.ErrandReport
-	(*GroupReport)(nil),       // 43: fathom.v1.GroupReport
-	(*CheckpointReport)(nil),  // 44: fathom.v1.CheckpointReport
-	(*CheckpointFile)(nil),    // 45: fathom.v1.CheckpointFile
-	(*HashMark)(nil),          // 46: fathom.v1.HashMark
-	(*WorkerReport)(nil),      // 47: fathom.v1.WorkerReport
-	(*FieldMeasures)(nil),     // 48: fathom.v1.FieldMeasures
-	(*DataReport)(nil),        // 49: fathom.v1.DataReport
-	(*FieldFit)(nil),          // 50: fathom.v1.FieldFit
-	(*FieldVectors)(nil),      // 51: fathom.v1.FieldVectors
-	(*LaneReport)(nil),        // 52: fathom.v1.LaneReport
-	(*Failure)(nil),           // 53: fathom.v1.Failure
-	(*NodeOrder)(nil),         // 54: fathom.v1.NodeOrder
-	(*Member)(nil),            // 55: fathom.v1.Member
-	(*GroupOrder)(nil),        // 56: fathom.v1.GroupOrder
-	(*RestoreSource)(nil),     // 57: fathom.v1.RestoreSource
-	(*CheckpointOrder)(nil),   // 58: fathom.v1.CheckpointOrder
-	(*Schema)(nil),            // 59: fathom.v1.Schema
-	(*Freeze)(nil),            // 60: fathom.v1.Freeze
-	(*Table)(nil),             // 61: fathom.v1.Table
-	(*Carry)(nil),             // 62: fathom.v1.Carry
-	(*Column)(nil),            // 63: fathom.v1.Column
-	(*Init)(nil),              // 64: fathom.v1.Init
-	(*DenseTensor)(nil),       // 65: fathom.v1.DenseTensor
-	(*ShardRoute)(nil),        // 66: fathom.v1.ShardRoute
-	(*WorkerOrder)(nil),       // 67: fathom.v1.WorkerOrder
-	(*EndedJob)(nil),          // 68: fathom.v1.EndedJob
-	(*EvaluationBlock)(nil),   // 69: fathom.v1.EvaluationBlock
-	(*EvaluationAck)(nil),     // 70: fathom.v1.EvaluationAck
-	nil,                       // 71: fathom.v1.Score.ValuesEntry
+	(*FinalStage)(nil),        // 27: fathom.v1.FinalStage
+	(*Publication)(nil),       // 28: fathom.v1.Publication
+	(*FieldStatus)(nil),       // 29: fathom.v1.FieldStatus
+	(*Part)(nil),              // 30: fathom.v1.Part
+	(*Inherited)(nil),         // 31: fathom.v1.Inherited
+	(*Notice)(nil),            // 32: fathom.v1.Notice
+	(*Score)(nil),             // 33: fathom.v1.Score
+	(*ScoreBin)(nil),          // 34: fathom.v1.ScoreBin
+	(*Calibration)(nil),       // 35: fathom.v1.Calibration
+	(*TableStatus)(nil),       // 36: fathom.v1.TableStatus
+	(*IdCount)(nil),           // 37: fathom.v1.IdCount
+	(*RoleUsage)(nil),         // 38: fathom.v1.RoleUsage
+	(*SplitInfo)(nil),         // 39: fathom.v1.SplitInfo
+	(*NodeReport)(nil),        // 40: fathom.v1.NodeReport
+	(*Errand)(nil),            // 41: fathom.v1.Errand
+	(*StoredFile)(nil),        // 42: fathom.v1.StoredFile
+	(*ErrandReport)(nil),      // 43: fathom.v1.ErrandReport
+	(*GroupReport)(nil),       // 44: fathom.v1.GroupReport
+	(*CheckpointReport)(nil),  // 45: fathom.v1.CheckpointReport
+	(*CheckpointFile)(nil),    // 46: fathom.v1.CheckpointFile
+	(*HashMark)(nil),          // 47: fathom.v1.HashMark
+	(*WorkerReport)(nil),      // 48: fathom.v1.WorkerReport
+	(*FieldMeasures)(nil),     // 49: fathom.v1.FieldMeasures
+	(*DataReport)(nil),        // 50: fathom.v1.DataReport
+	(*FieldFit)(nil),          // 51: fathom.v1.FieldFit
+	(*FieldVectors)(nil),      // 52: fathom.v1.FieldVectors
+	(*LaneReport)(nil),        // 53: fathom.v1.LaneReport
+	(*Failure)(nil),           // 54: fathom.v1.Failure
+	(*NodeOrder)(nil),         // 55: fathom.v1.NodeOrder
+	(*Member)(nil),            // 56: fathom.v1.Member
+	(*GroupOrder)(nil),        // 57: fathom.v1.GroupOrder
+	(*RestoreSource)(nil),     // 58: fathom.v1.RestoreSource
+	(*CheckpointOrder)(nil),   // 59: fathom.v1.CheckpointOrder
+	(*Schema)(nil),            // 60: fathom.v1.Schema
+	(*Freeze)(nil),            // 61: fathom.v1.Freeze
+	(*Table)(nil),             // 62: fathom.v1.Table
+	(*Carry)(nil),             // 63: fathom.v1.Carry
+	(*Column)(nil),            // 64: fathom.v1.Column
+	(*Init)(nil),              // 65: fathom.v1.Init
+	(*DenseTensor)(nil),       // 66: fathom.v1.DenseTensor
+	(*ShardRoute)(nil),        // 67: fathom.v1.ShardRoute
+	(*WorkerOrder)(nil),       // 68: fathom.v1.WorkerOrder
+	(*EndedJob)(nil),          // 69: fathom.v1.EndedJob
+	(*EvaluationBlock)(nil),   // 70: fathom.v1.EvaluationBlock
+	(*EvaluationAck)(nil),     // 71: fathom.v1.EvaluationAck
+	nil,                       // 72: fathom.v1.Score.ValuesEntry
 }
 var file_proto_coordinator_proto_depIdxs = []int32{
 	26, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
@@ -7022,101 +7145,102 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	15, // 3: fathom.v1.Follower.links:type_name -> fathom.v1.FollowLink
 	14, // 4: fathom.v1.FollowLink.files:type_name -> fathom.v1.FollowedFile
 	3,  // 5: fathom.v1.Resharding.state:type_name -> fathom.v1.Resharding.State
-	66, // 6: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
+	67, // 6: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
 	21, // 7: fathom.v1.GroupsReply.replicas:type_name -> fathom.v1.ReplicaStatus
 	25, // 8: fathom.v1.NodesReply.nodes:type_name -> fathom.v1.NodeStatus
 	0,  // 9: fathom.v1.JobStatus.phase:type_name -> fathom.v1.Phase
-	32, // 10: fathom.v1.JobStatus.scores:type_name -> fathom.v1.Score
-	35, // 11: fathom.v1.JobStatus.tables:type_name -> fathom.v1.TableStatus
-	37, // 12: fathom.v1.JobStatus.usage:type_name -> fathom.v1.RoleUsage
-	38, // 13: fathom.v1.JobStatus.splits:type_name -> fathom.v1.SplitInfo
+	33, // 10: fathom.v1.JobStatus.scores:type_name -> fathom.v1.Score
+	36, // 11: fathom.v1.JobStatus.tables:type_name -> fathom.v1.TableStatus
+	38, // 12: fathom.v1.JobStatus.usage:type_name -> fathom.v1.RoleUsage
+	39, // 13: fathom.v1.JobStatus.splits:type_name -> fathom.v1.SplitInfo
 	19, // 14: fathom.v1.JobStatus.checkpoints:type_name -> fathom.v1.CheckpointInfo
-	31, // 15: fathom.v1.JobStatus.notices:type_name -> fathom.v1.Notice
-	30, // 16: fathom.v1.JobStatus.inherited:type_name -> fathom.v1.Inherited
-	29, // 17: fathom.v1.JobStatus.parts:type_name -> fathom.v1.Part
-	28, // 18: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
-	27, // 19: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
+	32, // 15: fathom.v1.JobStatus.notices:type_name -> fathom.v1.Notice
+	31, // 16: fathom.v1.JobStatus.inherited:type_name -> fathom.v1.Inherited
+	30, // 17: fathom.v1.JobStatus.parts:type_name -> fathom.v1.Part
+	29, // 18: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
+	28, // 19: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
 	17, // 20: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
-	71, // 21: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
-	34, // 22: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
-	33, // 23: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
-	32, // 24: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
-	34, // 25: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
-	36, // 26: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
-	43, // 27: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
-	47, // 28: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
-	42, // 29: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
-	26, // 30: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
-	41, // 31: fathom.v1.Errand.verify_files:type_name -> fathom.v1.StoredFile
-	35, // 32: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
-	44, // 33: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
-	46, // 34: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
-	45, // 35: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
-	49, // 36: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	52, // 37: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	53, // 38: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
-	48, // 39: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
-	31, // 40: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
-	38, // 41: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
-	31, // 42: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
-	29, // 43: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	51, // 44: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
-	28, // 45: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	50, // 46: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
-	56, // 47: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	67, // 48: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	40, // 49: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
-	1,  // 50: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	55, // 51: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	59, // 52: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	57, // 53: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	58, // 54: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	61, // 55: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
-	65, // 56: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
-	60, // 57: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
-	63, // 58: fathom.v1.Table.columns:type_name -> fathom.v1.Column
-	62, // 59: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
-	64, // 60: fathom.v1.Column.init:type_name -> fathom.v1.Init
-	64, // 61: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
-	55, // 62: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 63: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	66, // 64: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	68, // 65: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	34, // 66: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	0,  // 67: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	4,  // 68: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	6,  // 69: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	8,  // 70: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	8,  // 71: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	9,  // 72: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	22, // 73: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	23, // 74: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	18, // 75: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	8,  // 76: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	10, // 77: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	12, // 78: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	16, // 79: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	39, // 80: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	69, // 81: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	5,  // 82: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	7,  // 83: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	26, // 84: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	26, // 85: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	26, // 86: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	24, // 87: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	25, // 88: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	19, // 89: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	20, // 90: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	13, // 91: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	13, // 92: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	26, // 93: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	54, // 94: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	70, // 95: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	82, // [82:96] is the sub-list for method output_type
-	68, // [68:82] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	27, // 21: fathom.v1.JobStatus.final_stage:type_name -> fathom.v1.FinalStage
+	72, // 22: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	35, // 23: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
+	34, // 24: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
+	33, // 25: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
+	35, // 26: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
+	37, // 27: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
+	44, // 28: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
+	48, // 29: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
+	43, // 30: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
+	26, // 31: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
+	42, // 32: fathom.v1.Errand.verify_files:type_name -> fathom.v1.StoredFile
+	36, // 33: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
+	45, // 34: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
+	47, // 35: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
+	46, // 36: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
+	50, // 37: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
+	53, // 38: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	54, // 39: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	49, // 40: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
+	32, // 41: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
+	39, // 42: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
+	32, // 43: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
+	30, // 44: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
+	52, // 45: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	29, // 46: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
+	51, // 47: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
+	57, // 48: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	68, // 49: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	41, // 50: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
+	1,  // 51: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	56, // 52: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	60, // 53: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	58, // 54: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	59, // 55: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	62, // 56: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
+	66, // 57: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
+	61, // 58: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
+	64, // 59: fathom.v1.Table.columns:type_name -> fathom.v1.Column
+	63, // 60: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
+	65, // 61: fathom.v1.Column.init:type_name -> fathom.v1.Init
+	65, // 62: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
+	56, // 63: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 64: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	67, // 65: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	69, // 66: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	35, // 67: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	0,  // 68: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	4,  // 69: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	6,  // 70: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	8,  // 71: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	8,  // 72: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	9,  // 73: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	22, // 74: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	23, // 75: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	18, // 76: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	8,  // 77: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	10, // 78: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	12, // 79: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	16, // 80: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	40, // 81: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	70, // 82: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	5,  // 83: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	7,  // 84: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	26, // 85: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	26, // 86: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	26, // 87: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	24, // 88: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	25, // 89: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	19, // 90: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	20, // 91: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	13, // 92: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	13, // 93: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	26, // 94: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	55, // 95: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	71, // 96: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	83, // [83:97] is the sub-list for method output_type
+	69, // [69:83] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }
@@ -7124,14 +7248,14 @@ func file_proto_coordinator_proto_init() {
 	if File_proto_coordinator_proto != nil {
 		return
 	}
-	file_proto_coordinator_proto_msgTypes[24].OneofWrappers = []any{}
+	file_proto_coordinator_proto_msgTypes[25].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_coordinator_proto_rawDesc), len(file_proto_coordinator_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   68,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

@@ -127,6 +127,9 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 		if s.data.events != nil {
 			s.data.describeEvents(r, spec.Spec.Data)
 		}
+		if err := s.data.describeMarks(ctx, r, spec); err != nil {
+			return err
+		}
 		s.agent.reportData(r)
 		return nil
 	}
@@ -136,13 +139,13 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 	if c := s.order.GetCalibration(); c != nil {
 		spec = spec.WithCalibration(c.Of)
 	}
-	if s.order.GetSplit() == job.SplitNewest {
-		spec = spec.OnNewest()
-		if err := s.data.TrainOnTest(ctx, spec.Spec.Data); err != nil {
+	final := s.order.GetSplit() == job.SplitNewest
+	if final {
+		if err := s.data.TrainOnHeldOut(ctx, spec); err != nil {
 			return err
 		}
 	}
-	t, err := trainer.New(trainer.Config{Job: spec, Run: s.order.GetRun(), Data: s.data.Set, Client: s.ps, Base: s.order.GetStart(), Start: s.order.GetStart(), Factor: s.order.GetLearningRateFactor(), Relayed: s.order.GetRelayed(), Statistics: &s.agent.statistics, Metrics: s.agent.metrics, Tracer: s.agent.cfg.Tracer, Fields: s.agent.noteFields, StandIn: s.agent.cfg.StandIn})
+	t, err := trainer.New(trainer.Config{Job: spec, Run: s.order.GetRun(), Data: s.data.Set, Client: s.ps, Base: s.order.GetStart(), Start: s.order.GetStart(), Factor: s.order.GetLearningRateFactor(), Relayed: s.order.GetRelayed(), HeldOut: final, Statistics: &s.agent.statistics, Metrics: s.agent.metrics, Tracer: s.agent.cfg.Tracer, Fields: s.agent.noteFields, StandIn: s.agent.cfg.StandIn})
 	if err != nil {
 		return err
 	}
@@ -166,7 +169,7 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 	for i, l := range s.order.GetLanes() {
 		lanes[i] = int(l)
 	}
-	if spec.Spec.From != nil && slices.Contains(lanes, 0) { // the first step waits for this lane
+	if spec.Spec.From != nil && !final && slices.Contains(lanes, 0) { // the first step waits for this lane
 		notices, err := t.NewValues(ctx)
 		if err != nil && !errors.Is(err, client.ErrVersionGone) { // another worker has taken the lane over
 			return err

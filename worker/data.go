@@ -134,3 +134,31 @@ func (o *openData) describeEvents(r *proto.DataReport, d job.Data) {
 		r.Notices = append(r.Notices, &proto.Notice{Text: text})
 	}
 }
+
+// describeMarks adds to a report which held-out splits an earlier model has trained on, and how a later job can tell the same.
+func (o *openData) describeMarks(ctx context.Context, r *proto.DataReport, j *job.Job) error {
+	for _, info := range r.Splits[1:] {
+		split, ok := o.Split(info.Split)
+		if !ok || o.events != nil {
+			continue
+		}
+		found, err := split.FindMarks(ctx, j.Spec.Data.Learned)
+		if err != nil {
+			return err
+		}
+		if r.Marks, info.Seen = append(r.Marks, found...), len(found) > 0; info.Seen {
+			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
+				"the earlier model has trained on records of the %s split in its final stage, so this job does not score it: hold out newer records", info.Split)})
+		}
+		if slices.Contains(j.FinalSplits(), info.Split) {
+			own, err := split.Marks(ctx)
+			if err != nil {
+				return err
+			}
+			r.Marks = append(r.Marks, own...)
+		}
+	}
+	slices.Sort(r.Marks)
+	r.Marks = slices.Compact(r.Marks)
+	return nil
+}

@@ -11,7 +11,7 @@ import (
 // A field with a statistic has no row per value. It has a few rows with fixed keys, and their weights are
 // computed from how many negative and positive training records had the value. These numbers are rows of
 // counter tables. Each training record belongs to one fold, and is trained on the counts of the other folds,
-// so that its own label never reaches its input.
+// so that its own label never reaches its input. With a clock the folds are periods, and it is trained on the earlier ones.
 //
 //	keys = p.CounterKeys(keys, samples)        // by counter table
 //	p.Expand(&seen, samples)                   // the fixed keys in the place of the values
@@ -20,6 +20,8 @@ import (
 const (
 	// Folds is the number of folds.
 	Folds = 8
+	// Period is added to a fold that is a period.
+	Period = Folds + 1
 	// CounterWidth is that of a row of counters: the negatives and the positives of each fold in turn.
 	CounterWidth = 2 * Folds
 	// CounterColumn names the only column of a counter table.
@@ -160,8 +162,13 @@ func (p *Plan) Expand(seen *Samples, s Samples) {
 // TallyOf sums a row of counters over all folds.
 func TallyOf(row []float32) Tally { return tallyWithout(row, Folds) }
 
+// tallyWithout sums the folds that a record of a fold may see.
 func tallyWithout(row []float32, fold uint8) (t Tally) {
-	for f := range uint8(Folds) {
+	end := uint8(Folds)
+	if fold >= Period {
+		end = fold - Period
+	}
+	for f := range end {
 		if f != fold {
 			t.Negatives, t.Positives = t.Negatives+float64(row[2*f]), t.Positives+float64(row[2*f+1])
 		}
@@ -177,16 +184,15 @@ func (p *Plan) Weigh(seen, s Samples, counters []TableRows, folds []uint8) {
 		row := func(occurrence int) []float32 { return rows.Values[int(rows.Index[occurrence])*CounterWidth:] }
 		next := 1
 		for _, of := range p.Counters[c].Statistics {
-			var formulas [Folds + 1]Formula
-			for fold := range uint8(len(formulas)) {
-				if len(folds) > 0 || fold == Folds {
-					formulas[fold] = NewFormula(of.Kind, tallyWithout(row(0), fold))
-				}
-			}
+			var formulas [Period + Folds]Formula
+			var made [len(formulas)]bool
 			for i := range s.N {
 				entry, fold := i*len(p.Fields)+of.Field, uint8(Folds)
 				if len(folds) > 0 {
 					fold = folds[i]
+				}
+				if !made[fold] {
+					formulas[fold], made[fold] = NewFormula(of.Kind, tallyWithout(row(0), fold)), true
 				}
 				weights := seen.Weights[int(seen.Offsets[entry])+of.At:][:len(of.Rows)]
 				for _, w := range s.Weights[s.Offsets[entry]:s.Offsets[entry+1]] {
@@ -218,7 +224,7 @@ func (p *Plan) TallyWeighted(counters []TableRows, s Samples, labels, weights []
 			}
 			positive := float32(weight * counter.outcome.positive(label))
 			count := func(row int32) {
-				to := rows.Grads[int(row)*CounterWidth+2*int(fold):]
+				to := rows.Grads[int(row)*CounterWidth+2*int(fold%Period):]
 				to[0], to[1] = to[0]+(weight-positive), to[1]+positive
 			}
 			count(rows.Index[0])

@@ -27,6 +27,7 @@ const (
 	autoFMFields     = "model.fm_fields"
 	autoFMScale      = "model.fm_scale"
 	autoMinCount     = "embedding.min_count"
+	autoLinearRate   = "train.linear_rate_factor"
 	autoMinDelta     = "train.monitor.min_delta"
 	// autoEmbeddingDim is open where a field begins with vectors (WithVectors).
 	autoEmbeddingDim = "model.embedding_dim"
@@ -145,6 +146,9 @@ func (j *Job) Like(of *Job) *Job {
 	if e, was := s.Spec.Data.Events, of.Spec.Data.Events; e != nil && was != nil {
 		setDefault(&e.Digest, was.Digest)
 	}
+	if s.Spec.Data.Seen == nil {
+		s.Spec.Data.Seen = of.Spec.Data.Seen
+	}
 	s.vectorsLike(of, true)
 	s.Spec.Data = s.Spec.Data.FittedLike(of.Spec.Data)
 	return s
@@ -178,7 +182,8 @@ func aligned(a, b *Job) (_, _ *Job) {
 // release did, and its file is the same job as before.
 func (j *Job) predates(path string) bool {
 	value := valueAt(reflect.ValueOf(&j.Spec), path)
-	return strings.HasSuffix(path, autoVersion) && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()
+	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate
+	return added && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()
 }
 
 // apart returns a copy of the job that shares no memory with it that the settings of
@@ -188,6 +193,9 @@ func (j *Job) apart() *Job {
 	if o := s.Spec.Train.DenseOptimizer; o != nil {
 		dense := *o
 		s.Spec.Train.DenseOptimizer = &dense
+	}
+	if f := s.Spec.Train.FinalStage; f != nil {
+		s.Spec.Train.FinalStage = new(*f)
 	}
 	if s.Spec.Search != nil {
 		search := *s.Spec.Search

@@ -39,16 +39,20 @@ const servingBytesMin = 2000
 const regionRowsMin = 8
 
 var budgetRules = map[string]rule{
-	"spec.budget":               means("Memory budgets for serving and for training. A warm start keeps those of the earlier model, unless it names others or `none`. See [memory budgets](budgets.md)."),
-	"spec.budget.serving":       means("The largest size of the exported model, such as `200MB`, or the largest size of its tables as a percentage of their size without a budget, such as `5%`. Keys, indexes, first-order weights and counts are included. `auto` asks for the smallest model that is as good as the full one. The flag `--budget` sets it. It turns on `spec.checkpoint.at_end`."),
-	"spec.budget.cost":          means("The most that a prediction of the exported model may cost, as a percentage of the full model's [estimated CPU time](budgets.md#the-frontier), such as `50%`. Without `serving`, that becomes `auto`."),
-	"spec.model.narrow_inputs":  means("Gives fully connected layers no weights for the dimensions that a field lacks. A [search](budgets.md) sets it."),
-	"spec.data.fields[].unused": means("Keeps the field out of the model, while crosses and the identity of a record can still use it. A [search](budgets.md) sets it."),
-	"spec.budget.keep_shape":    means("Makes warm starts [continue in the shape](budgets.md#from-day-to-day) that the search of the earlier model's serving budget has chosen. The flag `--keep-shape` sets it."),
-	"spec.from.cuts":            means("Filled in by fathom for `spec.budget.keep_shape`. It names the shape that the earlier model is cut to."),
-	"spec.budget.training":      means("The most memory that one replica of all tables takes on the parameter servers, such as `4GB`, with optimizer state, keys and indexes. When it is used up, the rarest values lose their rows. The flag `--training-budget` sets it."),
-	"spec.from.search_rows":     means("Filled in by fathom for a job with a budget. It is the number of rows of the model whose dimension search this job keeps, and tells when a new search is due."),
-	"spec.from.search_steps":    means("Filled in like `search_rows`. It is the number of steps that the searched model was trained for."),
+	"spec.budget":                  means("Memory budgets for serving and for training. A warm start keeps those of the earlier model, unless it names others or `none`. See [memory budgets](budgets.md)."),
+	"spec.budget.serving":          means("The largest size of the exported model, such as `200MB`, or the largest size of its tables as a percentage of their size without a budget, such as `5%`. Keys, indexes, first-order weights and counts are included. `auto` asks for the smallest model that is as good as the full one. The flag `--budget` sets it. It turns on `spec.checkpoint.at_end`."),
+	"spec.budget.cost":             means("The most that a prediction of the exported model may cost, as a percentage of the full model's [estimated CPU time](budgets.md#the-frontier), such as `50%`. Without `serving`, that becomes `auto`."),
+	"spec.model.narrow_inputs":     means("Gives fully connected layers no weights for the dimensions that a field lacks. A [search](budgets.md) sets it."),
+	"spec.data.logged":             means("The columns that a shrunk model no longer reads, and that the log of its requests keeps. fathom fills them in."),
+	"spec.data.logged[]":           means("One column."),
+	"spec.data.logged[].name":      means("Its name."),
+	"spec.data.logged[].separator": means("The separator of its values."),
+	"spec.data.fields[].unused":    means("Keeps the field out of the model, while crosses and the identity of a record can still use it. A [search](budgets.md) sets it."),
+	"spec.budget.keep_shape":       means("Makes warm starts [continue in the shape](budgets.md#from-day-to-day) that the search of the earlier model's serving budget has chosen. The flag `--keep-shape` sets it."),
+	"spec.from.cuts":               means("Filled in by fathom for `spec.budget.keep_shape`. It names the shape that the earlier model is cut to."),
+	"spec.budget.training":         means("The most memory that one replica of all tables takes on the parameter servers, such as `4GB`, with optimizer state, keys and indexes. When it is used up, the rarest values lose their rows. The flag `--training-budget` sets it."),
+	"spec.from.search_rows":        means("Filled in by fathom for a job with a budget. It is the number of rows of the model whose dimension search this job keeps, and tells when a new search is due."),
+	"spec.from.search_steps":       means("Filled in like `search_rows`. It is the number of steps that the searched model was trained for."),
 	"spec.train.state_precision": means("The format in which the parameter servers store embeddings and their optimizer state, with deterministic stochastic rounding. With `optimizer.every_row`, `bf16` and `int8` need lamb, adam or adamw with `version: 2`.").
 		of("", embedding.F32, model.BF16, embedding.Int8).byDefault("`f32`; `int8` with `spec.budget.training`, if the optimizer allows it"),
 }
@@ -179,7 +183,7 @@ func (f *From) SearchDue(rows, steps uint64) string {
 // budget checks the budgets and the format of the servers' rows.
 func (c *checker) budget(j *Job) {
 	b := j.Spec.Budget
-	c.unused(&j.Spec.Data)
+	c.unused(j)
 	if b.KeepShape && !b.Serves() && j.Spec.From == nil {
 		c.fault("spec.budget.keep_shape", "a shape is found by the search of a serving budget: add one, such as --budget auto")
 	}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/fathom-train/fathom/compute/embedding"
@@ -23,6 +24,10 @@ func (j Job) WithDefaults() Job {
 	setDefault(&j.APIVersion, APIVersion)
 	setDefault(&j.Kind, Kind)
 	j.eventDefaults()
+	j.finalDefaults()
+	if j.Spec.Search != nil { // it needs a table for every field
+		j.Spec.Data.Fields = slices.DeleteFunc(slices.Clone(j.Spec.Data.Fields), func(f Field) bool { return f.Clock && f.Unused })
+	}
 	j.Spec.Data = j.Spec.Data.withDefaults()
 	setDefault(&j.Spec.Model.Name, j.defaultModel())
 	j.Spec.Model = j.Spec.Model.WithDefaults()

@@ -93,6 +93,8 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	next.keepOrder(before)
 	next.keepForms(before)
 	next.Spec.Data = next.Spec.Data.FittedLike(before.Spec.Data.withoutConstants())
+	next.Spec.Data.keepClock(&before.Spec.Data)
+	next.Spec.Data.Learned = before.Spec.Data.Learned
 	next.keepNetwork(before)
 	next.keepShape(before)
 	next.vectorsLike(before, false)

@@ -40,6 +40,7 @@ var effects = map[string]string{
 	"spec.data.synthetic": harmless, "spec.data.max_bad_records": harmless, "spec.data.shuffle_window_rows": harmless,
 	"spec.data.shuffle_version": harmless, "spec.data.identity": compared,
 	"spec.data.cache_bytes": harmless, "spec.data.rules": harmless, // GoOn keeps the earlier rules
+	"spec.data.learned": harmless, "spec.data.logged": harmless, "spec.data.seen": harmless, "spec.data.fields[].clock": harmless, "spec.train.final_stage": harmless,
 	"spec.data.label": otherTarget,
 	"spec.data.tasks": otherTarget, "spec.data.tasks[].weight": harmless, "spec.data.tasks[].slope": harmless, "spec.data.tasks[].offset": harmless,
 	"spec.data.events":  harmless,
@@ -91,7 +92,7 @@ var effects = map[string]string{
 	"spec.train.batch_doublings": harmless, "spec.train.batch_doubling_steps": harmless,
 	"spec.train.transfer": harmless, "spec.train.scale_rule": harmless, "spec.train.base_batch_size": harmless, "spec.train.clip_norm": harmless,
 	"spec.train.noise_scale": harmless, "spec.train.freeze": harmless, "spec.train.embedding_init": harmless,
-	"spec.train.average_weights": harmless, "spec.train.linear_weight_decay": harmless, "spec.train.bias_init": harmless, "spec.train.bias_learning_rate": harmless, "spec.train.new_row_boost": harmless, "spec.train.frequent_share": harmless,
+	"spec.train.linear_rate_factor": harmless, "spec.train.average_weights": harmless, "spec.train.linear_weight_decay": harmless, "spec.train.bias_init": harmless, "spec.train.bias_learning_rate": harmless, "spec.train.new_row_boost": harmless, "spec.train.frequent_share": harmless,
 	"spec.train.optimizer": harmless, "spec.train.dense_optimizer": harmless,
 	"spec.train.optimizer.name":       "the embeddings are kept and the optimizer's state starts over, so its first steps can be too large",
 	"spec.train.dense_optimizer.name": "the network is kept and the optimizer's state starts over, so its first steps can be too large",

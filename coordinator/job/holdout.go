@@ -67,8 +67,11 @@ func (c *checker) holdout(d *Data) {
 	}
 }
 
-// Has reports whether the data have the split valid or test.
+// Has reports whether the data have the split valid or test, with records that no earlier model has trained on.
 func (d Data) Has(split string) bool {
+	if slices.Contains(d.Seen, split) {
+		return false
+	}
 	if split == "valid" {
 		return d.validates() && (d.Events == nil || !d.Events.Continues)
 	}

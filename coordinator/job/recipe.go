@@ -17,7 +17,7 @@ import (
 var recipe = slices.Concat(versionRules, lengthRules, stoppingRules, networkRules, regularizationRules, growthRules,
 	learningRules(rowOptimizer, 0.15, func(t *Train) *optim.Config { return &t.Optimizer }),
 	learningRules(denseOptimizer, 0.06, func(t *Train) *optim.Config { return t.DenseOptimizer }),
-	lastRules)
+	lastRules, finalRecipe)
 
 const (
 	// leastSteps is how many steps a training needs in all, and epochSteps in each epoch.
@@ -47,13 +47,13 @@ var lengthRules = []defaultRule{
 				return max(int(min(records/r.Records, most)), 1, r.Train.Monitor.MinEpochs)
 			}
 			switch {
-			case r.Data.InTime() || r.From != nil && !r.Data.validates():
+			case r.Data.InTime() || r.From != nil && !r.validated():
 				return 1
 			case r.From != nil:
 				return fitting(400_000, 4)
 			case r.Data.Events != nil: // the blend gains little from the later epochs
 				return max(fitting(20_000_000, 5), fitting(400_000, 30))
-			case r.Data.validates():
+			case r.validated():
 				return max(fitting(20_000_000, 10), fitting(5_000_000, 30))
 			}
 			return max(fitting(2_000_000, 5), fitting(4000, 30))
@@ -116,7 +116,7 @@ var stoppingRules = []defaultRule{
 		}},
 	{autoCalibration, "`platt` with validation data, except in a search, for retrieval and with `positive_weight`.",
 		"Regularization distorts the probabilities.", func(r resolver) any {
-			return only(r.Data.validates() && r.Search == nil && !r.retrieves() && r.Train.PositiveWeight == 1, CalibrationPlatt)
+			return only(r.validated() && r.Search == nil && !r.retrieves() && r.Train.PositiveWeight == 1, CalibrationPlatt)
 		}},
 }
 
@@ -229,21 +229,24 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 		return func(r resolver) any { return only(of(&r.Train).Name == optim.LAMB, value) }
 	}
 	// With enough steps, the embeddings gain from the caution of the usual beta2 and epsilon.
-	hurries, fewSteps := resolver.large, ""
+	hurries, fewSteps, warmEpsilon, warmWhy, warmShare := resolver.large, "", "", "", 0.2
 	if path == rowOptimizer {
 		hurries = func(r resolver) bool { return r.large() && r.job.Steps(r.Records) < largeSteps }
-		fewSteps = " of under 1,500 steps"
+		fewSteps, warmShare = " of under 1,500 steps", 0.4
+		warmEpsilon, warmWhy = " In a warm start, the gradient of one record, times an eighth of the number of fields but at least 0.5.", " In a warm start, it keeps single records from moving their rows far."
 	}
 	return []defaultRule{
 		{path + ".trust_floor", "1 for LAMB.", "Weights near zero must be able to move.", lamb(1)},
 		{path + ".trust_max", "0.1 for LAMB.", "Large weights must not take large steps.", lamb(0.1)},
-		{path + autoRate, number(rate) + " for LAMB, and a tenth of that for Adam. It is multiplied by √(`batch_size` / 512) for smaller batches, and by 0.2 in a warm start or else by 0.4 without `average_weights`. In place of that 0.4, a single pass has 0.6, and a large job has √(1,200 / steps), from 0.4 to 1.6. 0.005 for Adam in retrieval.",
+		{path + autoRate, number(rate) + " for LAMB, and a tenth of that for Adam. It is multiplied by √(`batch_size` / 512) for smaller batches, and by " + number(warmShare) + " in a warm start or else by 0.4 without `average_weights`. In place of the latter, a single pass has 0.6, and a large job has √(1,200 / steps), from 0.4 to 1.6. 0.005 for Adam in retrieval.",
 			"A rate can be as high as large batches and averaging keep the noise low.", func(r resolver) any {
 				o, rate := of(&r.Train), rate*math.Sqrt(min(1, float64(r.baseBatch())/512))
 				if !r.tunes(o) {
 					return only(o.Name == optim.Adam, 0.005)
 				}
-				if r.From != nil && !r.From.NewLayers {
+				if r.adapts() {
+					rate *= warmShare
+				} else if r.From != nil && !r.From.NewLayers {
 					rate *= 0.2
 				} else if r.large() && !r.job.averages() { // fewer steps must go as far
 					rate *= min(max(0.4, math.Sqrt(1200/float64(r.job.Steps(r.Records)))), 1.6)
@@ -261,8 +264,14 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 			func(r resolver) any { return only(r.large(), min(startSteps, r.job.Steps(r.Records)/4)) }},
 		{path + ".beta2", "0.9 in a large job" + fewSteps + ", and otherwise 0.999.", "A long memory steadies small batches, but slows down a growing one, whose gradients shrink.",
 			func(r resolver) any { return only(hurries(r), 0.9) }},
-		{path + ".epsilon", "1e-8 in a large job" + fewSteps + ", and otherwise as in version 1.", "It must stay below the gradient of a value that occurs once in a batch.",
-			func(r resolver) any { return only(hurries(r), 1e-8) }},
+		{path + ".epsilon", "1e-8 in a large job" + fewSteps + ", and otherwise as in version 1." + warmEpsilon, "It must stay below the gradient of a value that occurs once in a batch." + warmWhy,
+			func(r resolver) any {
+				if path == rowOptimizer && r.adapts() {
+					fields := max(4, len(r.Data.ResolvedFields()))
+					return round(float64(fields) / 8 * r.labelDeviation() / float64(r.Train.BatchSize))
+				}
+				return only(hurries(r), 1e-8)
+			}},
 		{path + autoLookAhead, "`pipeline_depth` + 1 for LAMB and Adam, at most 4.", "Stale gradients and momentum together make the weights oscillate.",
 			func(r resolver) any { return only(r.tunes(of(&r.Train)), r.job.lookAhead()) }},
 		{path + ".schedule", "`linear` for LAMB and Adam, except over several files in time order.", "The last steps must be small, but the newest file must still count.",
@@ -275,6 +284,10 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 }
 
 var lastRules = []defaultRule{
+	{autoLinearRate, "3 in a warm start, divided by √(`batch_size` / 512) for smaller batches.", "A new id must get its own level within one file, while its embedding would overfit at that pace.",
+		func(r resolver) any {
+			return only(r.adapts(), round(3/math.Sqrt(min(1, float64(r.baseBatch())/512))))
+		}},
 	{rowOptimizer + autoBeta1, "0.1 in a warm start with LAMB or Adam.", "A row's momentum moves only when its value occurs, which may be days later.",
 		func(r resolver) any { return only(r.From != nil && r.tunes(&r.Train.Optimizer), autoWarmBeta1) }},
 	{autoFrequent, "4 divided by the number of fields, for LAMB and Adam.", "The rows that most records read would all correct the same error, and overshoot together.",
@@ -354,8 +367,26 @@ func (r resolver) large() bool {
 	return r.Records > largeRecords && r.tunes(&t.Optimizer) && r.tunes(t.DenseOptimizer) && !special
 }
 
+// adapts reports whether the job is a warm start whose rows have the settings for learning new ids from few records.
+func (r resolver) adapts() bool {
+	return r.From != nil && !r.From.NewLayers && r.tunes(&r.Train.Optimizer) && !r.retrieves() && !r.job.Async() && r.Train.ScaleRule == ScaleNone
+}
+
+// labelDeviation is about the size of a record's gradient.
+func (r resolver) labelDeviation() float64 {
+	if r.Positives <= 0 || r.Positives >= 1 || len(r.Data.Tasks) > 0 {
+		return 0.5
+	}
+	return math.Sqrt(r.Positives * (1 - r.Positives))
+}
+
+// validated reports whether there are validation records that no earlier model has trained on.
+func (r resolver) validated() bool {
+	return r.Data.validates() && !slices.Contains(r.Data.Seen, "valid")
+}
+
 // judged reports whether validations can decide about the training.
-func (r resolver) judged() bool { return r.Data.validates() && !r.Data.InTime() }
+func (r resolver) judged() bool { return r.validated() && !r.Data.InTime() }
 
 // tunes reports whether the recipe has settings for an optimizer. Others keep those of their papers.
 func (r resolver) tunes(o *optim.Config) bool {

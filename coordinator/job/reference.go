@@ -58,7 +58,7 @@ const (
 // rules has one entry for every field of the job, by pattern; a test compares
 // it with the types. Ranges of the model, the optimizers and the initial
 // distribution are checked by their own packages.
-var rules = merge(jobRules, dataRules, identityRules, transformRules, taskRules, denseRules, historyRules, retrievalRules, eventRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules, resourceRules,
+var rules = merge(jobRules, dataRules, identityRules, transformRules, taskRules, denseRules, historyRules, retrievalRules, eventRules, finalRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules, resourceRules,
 	optimizerRules("spec.train.optimizer"), optimizerRules("spec.train.dense_optimizer"))
 
 func merge(parts ...map[string]rule) map[string]rule {
@@ -293,6 +293,7 @@ var trainRules = map[string]rule{
 	"spec.train.dense_optimizer":         means("The optimizer of the network's dense parameters. If `name` is left out, it is that of `optimizer`. Other omitted settings take the defaults of the named optimizer.").byDefault("the algorithm of `optimizer`, and with `defaults: 1` its settings too"),
 	"spec.train.scale_rule":              means("Rescales hyperparameters that were tuned for `base_batch_size` to `batch_size`, which is k times as large.\n`linear`: multiplies the learning rates by k.\n`lamb`: multiplies them by the square root of k.\n`cowclip`: multiplies the embeddings' weight decay by k and the network's learning rate by the square root of k; requires the optimizer `cowclip`.\nEvery rule divides `decay_steps` by k, and every rule except `lamb` also divides `warmup_steps`.").of(ScaleRules()...),
 	"spec.train.base_batch_size":         means("The batch size that the learning rates, weight decay and schedules were tuned for. Used with `scale_rule`.").in(0, 1<<20).byDefault("`1024` with a `scale_rule`"),
+	"spec.train.linear_rate_factor":      means("Multiplies the learning rate of the first-order weights, which cannot overfit as embeddings can. 0 stands for 1.").in(0, 100).byDefault("`1`"),
 	"spec.train.new_row_boost":           means("Makes new ids learn quickly despite a low learning rate. Updates 2 to 16 of a new embedding row are multiplied by this factor. Rows that come from an earlier model are not boosted. 0 turns it off.").in(0, 1000).byDefault("`0`, except [in a warm start](defaults.md#version-1)"),
 	"spec.train.frequent_share":          means("Scales down the update of an embedding row whose value occurs in more than this fraction of a batch: at twice the fraction, the update is halved. Such rows, like those of numeric fields, move all scores at once. 0 turns it off.").in(0, 1).byDefault("`0`, except [with the default optimizer](defaults.md#version-1)"),
 	"spec.train.bias_init":               means("The initial value of the output bias. With 0 it is initialized like any other bias.").in(-100, 100).byDefault("the log-odds of the positives in the training split"),

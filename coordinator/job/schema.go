@@ -141,6 +141,7 @@ func (j *Job) Tables() ([]Table, error) {
 			optimizer := rows
 			if c.Name == model.Linear {
 				optimizer = optimizer.Unclipped()
+				optimizer.LearningRate *= cmp.Or(j.Spec.Train.LinearRateFactor, 1)
 				optimizer.WeightDecay = cmp.Or(j.Spec.Train.LinearWeightDecay, optimizer.WeightDecay)
 			}
 			t.Columns = append(t.Columns, Column{Name: c.Name, Width: c.Width, Init: init, Optimizer: optimizer,

@@ -9,6 +9,12 @@ import (
 
 // The shape of a model is which fields it uses, their dimensions and the widths of its layers.
 
+// LoggedColumn is a column that the full model reads, with the separator of its values if it has one.
+type LoggedColumn struct {
+	Name      string `json:"name"`
+	Separator string `json:"separator,omitempty"`
+}
+
 // WithoutUnused returns the job of the same tables and tensors without the unused fields that nothing needs.
 func (j *Job) WithoutUnused() *Job { return j.withoutUnused(true) }
 
@@ -43,6 +49,12 @@ func (j *Job) withoutUnused(keepIdentity bool) *Job {
 	}
 	gone := func(name string) bool { is, field := needed[name]; return field && !is }
 	without := func(names []string) []string { return slices.DeleteFunc(slices.Clone(names), gone) }
+	d.Logged = slices.Clone(d.Logged)
+	for _, f := range d.Fields {
+		if c := (LoggedColumn{f.Column, f.Separator}); gone(f.Name) && !f.Crossed() && !slices.Contains(d.Logged, c) {
+			d.Logged = append(d.Logged, c)
+		}
+	}
 	d.Fields = slices.DeleteFunc(d.Fields, func(f Field) bool { return gone(f.Name) })
 	e.Fields = slices.DeleteFunc(slices.Clone(e.Fields), func(f embedding.Field) bool { return gone(f.Name) })
 	m.FMFields, m.Blocks = without(m.FMFields), slices.Clone(m.Blocks)
@@ -96,8 +108,12 @@ func (j *Job) takeShape(of *Job) {
 }
 
 // unused refuses to leave out a field that others depend on.
-func (c *checker) unused(d *Data) {
+func (c *checker) unused(j *Job) {
+	d := &j.Spec.Data
 	for i, f := range d.Fields {
+		if f.Unused && j.Spec.Search != nil {
+			c.fault(at("spec.data.fields", i)+".unused", "spec.search gives every field a table: remove the field, or use --budget")
+		}
 		if f.Unused && (f.Sequence != "" || f.Vectors != nil || d.ofItem(f.Name) && i == d.ItemID() ||
 			slices.ContainsFunc(d.Fields, func(other Field) bool { return other.Share == f.Name })) {
 			c.fault(at("spec.data.fields", i)+".unused", "a sequence, an item's id, and a field with vectors or shared rows are always used: remove it")

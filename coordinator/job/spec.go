@@ -85,6 +85,10 @@ type Data struct {
 	Order string `json:"order,omitempty"`
 	// Holdout takes the splits that name no files out of the training files.
 	Holdout *Holdout `json:"holdout,omitempty"`
+	// Learned has checksums of records that final stages of the earlier models have trained on, and in the job of a trained
+	// model also those of its own. Seen names the held-out splits in which the workers have found such records.
+	Learned []string `json:"learned,omitempty"`
+	Seen    []string `json:"seen,omitempty"`
 	// Identity decides the split and the fold of a record.
 	Identity Identity `json:"identity,omitzero"`
 	// Header reports whether csv and tsv files start with a line of column names
@@ -128,6 +132,8 @@ type Data struct {
 	// Fields lists the fields of the model in order. For libffm and libsvm a
 	// field's column is the number of the libffm field (libsvm: see docs).
 	Fields []Field `json:"fields,omitempty"`
+	// Logged are the columns of fields that an exported model has lost. The log of its requests keeps them for later jobs.
+	Logged []LoggedColumn `json:"logged,omitempty"`
 	// Dense lists the inputs that have no embeddings.
 	Dense []DenseInput `json:"dense,omitempty"`
 	// Synthetic configures format synthetic.
@@ -207,6 +213,8 @@ type Field struct {
 	ExpireSteps int64 `json:"expire_steps,omitempty"`
 	// Unused keeps the field out of the model. It can still be part of crosses and of a record's identity.
 	Unused bool `json:"unused,omitempty"`
+	// Clock marks the quantile field that has the time of a record. Statistics then count only earlier periods.
+	Clock bool `json:"clock,omitempty"`
 	// Vectors are pretrained embeddings; nil means that all rows are initialized at random.
 	Vectors *Vectors `json:"vectors,omitempty"`
 }
@@ -253,6 +261,8 @@ type Train struct {
 	// RestoreBest scores the test split, and ends, with the model of the best
 	// validation instead of the last one.
 	RestoreBest bool `json:"restore_best,omitempty"`
+	// FinalStage goes on through the held-out records; nil: it does not, except in an event log.
+	FinalStage *FinalStage `json:"final_stage,omitempty"`
 	// AverageWeights makes a moving average of the weights the model at each validation.
 	AverageWeights bool `json:"average_weights,omitempty"`
 	// StatePrecision is the format of the rows on the parameter servers; empty: see stateOf.
@@ -279,6 +289,8 @@ type Train struct {
 	DenseOptimizer *optim.Config `json:"dense_optimizer,omitempty"`
 	// LinearWeightDecay replaces the weight decay of Optimizer for the first-order weights; 0: it does not.
 	LinearWeightDecay float32 `json:"linear_weight_decay,omitempty"`
+	// LinearRateFactor multiplies the learning rate of Optimizer for the first-order weights; 0: it does not.
+	LinearRateFactor float32 `json:"linear_rate_factor,omitempty"`
 	// ScaleRule turns rates and decays that are right for BaseBatchSize into those
 	// for BatchSize: one of ScaleRules.
 	ScaleRule string `json:"scale_rule"`

@@ -86,7 +86,7 @@ func (d Data) WithFits(fits []Fit) Data {
 // WithoutFits returns the data with nothing fitted. Files are decoded in the same way with and without fits.
 func (d Data) WithoutFits() Data {
 	d = d.apart()
-	d.Identity.Chosen = ""
+	d.Identity.Chosen, d.Learned, d.Seen = "", nil, nil
 	for i := range d.Fields {
 		f := &d.Fields[i]
 		f.Edges, f.Mean, f.Deviation = nil, 0, 0

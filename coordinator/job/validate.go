@@ -46,6 +46,7 @@ func (j *Job) Validate() error {
 	c.from(j)
 	c.calibration(j)
 	c.average(j)
+	c.clock(&j.Spec.Data)
 	c.growth(j)
 	c.gate(j.Spec.Gate.Filled())
 	c.order(j)

@@ -25,6 +25,8 @@ type Budget struct {
 	Tables     []BudgetTable `json:"tables"`
 	// Score is there if the main metric is not the AUC.
 	Score frontier.Score `json:"score,omitzero"`
+	// BeforeFinalStage says that the scores are those of the same shape and bits before the model's final stage.
+	BeforeFinalStage bool `json:"before_final_stage,omitempty"`
 }
 
 // BudgetModel is one of the two.
@@ -164,6 +166,12 @@ func (b *Budget) tableRows() [][]string {
 
 func (b *Budget) notes() (notes []string) {
 	var most float32
+	if b.BeforeFinalStage {
+		notes = append(notes, "The sizes are those after the final stage, and the scores those before it.")
+	}
+	if b.Difference.Split == "train" {
+		notes = append(notes, "The model has trained on the records of these scores, so they only compare the two models. After a final stage, the run's working directory has the checkpoint that held-out records can judge.")
+	}
 	for _, t := range b.Tables {
 		if most = max(most, t.FalseMatches); t.LeftOut != "" {
 			notes = append(notes, fmt.Sprintf("%s keeps no rows: on the validation split it is %s.", text.Line(t.Name), t.LeftOut))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -76,7 +77,7 @@ func (r *Result) addCalibration(s *proto.JobStatus, j *job.Job) {
 	for _, score := range s.GetScores() {
 		fits[score.GetVersion()] = cmp.Or(score.GetCalibration(), fits[score.GetVersion()])
 		dropped := j.Spec.Train.RestoreBest && score.GetSplit() == "valid" && !score.GetBest() && !score.GetCalibrated()
-		if len(score.GetReliability()) == 0 || score.GetStage() != s.GetStage() || dropped {
+		if len(score.GetReliability()) == 0 || score.GetStage() != s.GetStage() || dropped || score.GetFinal() {
 			continue
 		}
 		if fit := fits[score.GetVersion()]; fit != nil && score.GetCalibration() == nil {
@@ -88,6 +89,9 @@ func (r *Result) addCalibration(s *proto.JobStatus, j *job.Job) {
 		}
 	}
 	valid, validated := r.Metrics["valid"]
+	if slices.Contains(j.Spec.Data.Seen, "valid") { // a notice has said so
+		return
+	}
 	if j.Spec.Calibration.Method == job.CalibrationPlatt && (!validated || len(valid.Tasks) == 0 && !valid.AUC.Defined()) {
 		r.Warnings = append(r.Warnings, "no calibration was fitted: that needs validation records of both labels, from spec.data.holdout or spec.data.valid")
 		return

@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/newfile"
@@ -131,9 +132,22 @@ type tile struct{ Value, Label string }
 
 func newSection(run *Run) section {
 	r := run.Result
-	s := section{ID: cmp.Or(run.ID, r.Job), Name: r.Job, Phase: "done", Tiles: run.tiles(), State: run.state, Scores: r.scoreRows(), Tables: r.tableRows(), IDs: r.idRows(), Costs: r.costRows(), Curves: curves(run.Scores, run.Moments)}
-	if s.Tasks, s.Network = r.taskTables(), networkOf(run.Spec); len(s.Tasks) > 0 {
+	s := section{ID: cmp.Or(run.ID, r.Job), Name: r.Job, Phase: "done", Tiles: run.tiles(), State: run.state, Scores: r.measured().scoreRows(), Tables: r.tableRows(), IDs: r.idRows(), Costs: r.costRows(), Curves: curves(run.Scores, run.Moments)}
+	if s.Tasks, s.Network = r.measured().taskTables(), networkOf(run.Spec); len(s.Tasks) > 0 {
 		s.Scores = nil
+	}
+	if note := r.finalNote(); note != "" {
+		s.Notes = append(s.Notes, "The "+strings.TrimPrefix(note, "final stage: the ")+".")
+	}
+	if after := r.exported(); after != nil && s.Scores != nil {
+		row := after.scoreRows()[1]
+		row[0] += ", exported model"
+		s.Scores = append(s.Scores, row)
+	} else if after != nil {
+		for _, table := range after.taskTables() {
+			table[0][0] += ", exported model"
+			s.Tasks = append(s.Tasks, table)
+		}
 	}
 	for _, p := range s.Curves {
 		p.ID = s.ID + "/" + p.ID

@@ -29,9 +29,12 @@ type Result struct {
 	SpecDigest string `json:"spec_digest"`
 	// ModelHash identifies the model to the last bit: 32 hex digits.
 	ModelHash string `json:"model_hash"`
-	// Metrics holds the last score of every split that was evaluated.
+	// Metrics holds the last score of every split that was evaluated. FinalStage says of which model.
 	Metrics map[string]Quality `json:"metrics"`
 	Epochs  []Epoch            `json:"epochs"`
+	// FinalStage is there if the model has trained on the held-out records. Compared, Importance and Calibration are then of
+	// the model before that.
+	FinalStage *FinalStage `json:"final_stage,omitempty"`
 	// Compared has the model beside the simple baselines, by split. Linear describes one of them, if it was trained.
 	Compared map[string]Comparison `json:"baseline_scores,omitempty"`
 	Linear   *Linear               `json:"linear_baseline,omitempty"`
@@ -144,12 +147,13 @@ func New(s *proto.JobStatus) (*Result, error) {
 		return nil, err
 	} else if r.Recommender != nil {
 		r.Warnings = append(r.Warnings, r.Recommender.Warnings()...)
-		if j.Spec.Budget.Serves() {
+		if j.Spec.Budget.Serves() && s.GetFinalStage().GetMeasured() == "" {
 			r.Warnings = append(r.Warnings, "the scores of the budget are those of the towers on events that they have trained on: compare them only with each other")
 		}
 	} else {
 		r.addConstant()
 	}
+	r.addFinalStage(s, j)
 	r.addCalibration(s, j)
 	if text := s.GetSearch(); len(text) > 0 {
 		r.Search = new(search.Report)
@@ -171,15 +175,17 @@ func New(s *proto.JobStatus) (*Result, error) {
 		r.Processes[u.GetRole()] = int(u.GetProcesses())
 	}
 	for _, p := range s.GetSplits() {
-		r.Splits[p.GetSplit()] = p.GetRows()
+		if !p.GetSeen() {
+			r.Splits[p.GetSplit()] = p.GetRows()
+		}
 	}
 	r.SamplesPerSecond = show.Finite(s.GetSamplesPerSecond())
 	trained := j.Samples(int64(r.Splits["train"]), int64(r.Steps))
 	if j.Spec.Data.InTime() {
 		trained = int64(r.Splits["train"])
 	}
-	if n := len(r.Epochs); r.Recommender != nil && n > 0 {
-		trained = j.Samples(int64(r.Splits["train"]), int64(r.Epochs[n-1].Step)) + int64(r.Splits[job.SplitNewest])*int64(j.Spec.Data.Events.FinalEpochs)
+	if f := s.GetFinalStage(); f != nil {
+		trained = int64(f.GetSamplesBefore() + f.GetRecords()*f.GetEpochs())
 	}
 	if trained > 0 && r.TrainSeconds > 0 && j.Spec.From == nil { // else steps are counted on from those of the model before
 		r.SamplesPerSecond = float64(trained) / r.TrainSeconds
@@ -199,10 +205,10 @@ func (r *Result) Findings() ([]byte, error) {
 // addScores fills Metrics with the last score of every split and Epochs with
 // the validation after each epoch. Where the job went back to the model of the
 // best validation, that one counts, not the last. Scores of another stage than the
-// last, that is of a supernet, are left out, and those of parts.
+// last, that is of a supernet, are left out, and those of parts and of the final stage.
 func (r *Result) addScores(scores []*proto.Score, stage string, restored bool) {
 	for _, s := range scores {
-		if s.GetStage() != stage || s.GetPart() > 0 {
+		if s.GetStage() != stage || s.GetPart() > 0 || s.GetFinal() {
 			continue
 		}
 		q, valid := QualityOf(s), s.GetSplit() == "valid" && !s.GetCalibrated()

@@ -95,6 +95,8 @@ type Score struct {
 	// Calibrated marks the validation that is repeated when training has ended, with the calibration.
 	Calibrated bool `json:"calibrated,omitempty"`
 	Quality
+	// Final marks a score of the model after the final stage.
+	Final bool `json:"final,omitempty"`
 }
 
 // StatusOf is the status as the coordinator reports it.
@@ -116,7 +118,7 @@ func StatusOf(s *proto.JobStatus) Status {
 	}
 	for _, c := range s.GetScores() {
 		if c.GetPart() == 0 {
-			j.Scores = append(j.Scores, Score{c.GetEpoch(), c.GetSplit(), c.GetVersion(), c.GetStage(), c.GetBest(), c.GetCalibrated(), QualityOf(c)})
+			j.Scores = append(j.Scores, Score{c.GetEpoch(), c.GetSplit(), c.GetVersion(), c.GetStage(), c.GetBest(), c.GetCalibrated(), QualityOf(c), c.GetFinal()})
 		}
 	}
 	return j

@@ -24,14 +24,15 @@ func (r *Result) WriteSummary(w io.Writer) {
 		lines = append(lines, "")
 	}
 	if len(r.Parts) == 0 || len(r.Metrics) > 0 {
-		lines = append(lines, r.scoreLines()...)
+		lines = append(lines, r.measured().scoreLines()...)
 	}
 	if r.Stopped != "" && r.Recommender == nil {
-		lines = append(lines, fmt.Sprintf("stopped early after step %s: %s", show.Grouped(r.Steps), r.Stopped))
+		lines = append(lines, fmt.Sprintf("stopped early after step %s: %s", show.Grouped(r.stepsBefore()), r.Stopped))
 	}
 	if share, ok := r.teacherShare(); ok {
 		lines = append(lines, fmt.Sprintf("%.2f of the way from 0.5 to the teacher's %.4f", share, r.TeacherAUC))
 	}
+	lines = append(lines, r.finalLines()...)
 	lines = append(lines, r.comparisonLines()...)
 	lines = append(lines, r.Importance.lines()...)
 	lines = append(lines, warningLines(r.Warnings, r.Notices)...)

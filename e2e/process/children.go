@@ -159,7 +159,7 @@ func (r *Run) Version() (version uint64) {
 // shardStatus asks a server for the state of shard 0; nil: it does not tell.
 func (r *Run) shardStatus(ctx context.Context, server Child) *proto.ShardStatusReply {
 	groups, err := filepath.Glob(filepath.Join(server.Flag("--data-dir"), "groups", "*"))
-	if err != nil || len(groups) != 1 {
+	if err != nil || len(groups) == 0 {
 		return nil // not formed yet
 	}
 	self, err := identity.Load(r.Credentials(), nil)
@@ -173,11 +173,12 @@ func (r *Run) shardStatus(ctx context.Context, server Child) *proto.ShardStatusR
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	reply, err := proto.NewParameterServerClient(conn).ShardStatus(ctx, &proto.ShardStatusRequest{Job: filepath.Base(groups[0])})
-	if err != nil {
-		return nil
+	for _, group := range groups { // the folders of an earlier stage stay for a while, and the server no longer answers for them
+		if reply, err := proto.NewParameterServerClient(conn).ShardStatus(ctx, &proto.ShardStatusRequest{Job: filepath.Base(group)}); err == nil {
+			return reply
+		}
 	}
-	return reply
+	return nil
 }
 
 // Credentials is the directory of those that let commands reach the cluster.

@@ -56,6 +56,8 @@ type Manifest struct {
 	Epoch    uint64          `json:"epoch"`
 	// Scores are those of exactly this model that were known when it was complete.
 	Scores []Score `json:"scores,omitempty"`
+	// Measured is, in the final stage, the location of the checkpoint that the stage has begun with.
+	Measured string `json:"measured,omitempty"`
 	// Fields describe the training data. Checkpoints of earlier versions have none.
 	Fields []Field `json:"fields,omitempty"`
 	Schema Schema  `json:"schema"`

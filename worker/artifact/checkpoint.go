@@ -136,3 +136,23 @@ func FinalCheckpoint(s *proto.JobStatus) (location string) {
 	}
 	return location
 }
+
+// MeasuredCheckpoint returns the location of the model that the checkpoint m at a location was before its final stage, or "" if
+// it has had none. It looks beside m first, because the folder may have been moved.
+func MeasuredCheckpoint(ctx context.Context, location string, m *checkpoint.Manifest) (string, error) {
+	if m.Measured == "" {
+		return "", nil
+	}
+	folder, _ := checkpoint.Split(location, 2)
+	_, name := checkpoint.Split(m.Measured, 2)
+	for _, at := range []string{checkpoint.Join(folder, name), m.Measured} {
+		err := WithBucket(ctx, at, func(b checkpoint.Bucket) error {
+			_, err := checkpoint.ReadManifest(ctx, b, "")
+			return err
+		})
+		if !errors.Is(err, checkpoint.ErrNone) && !errors.Is(err, fs.ErrNotExist) {
+			return at, err
+		}
+	}
+	return "", fault.Input(fmt.Errorf("the model has trained on its held-out records, and the checkpoint from before that is gone: put %s back into %s, or train again", name, folder))
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -61,7 +62,11 @@ func OpenSingle(ctx context.Context, location string) (*export.Artifact, *job.Jo
 	if m.notSingle != nil {
 		return nil, nil, errors.Join(m.notSingle, m.Close())
 	}
-	return m.Members[0].Artifact, m.Members[0].Job, nil
+	j, err := JobOf(m.Members[0].Artifact)
+	if err != nil {
+		return nil, nil, errors.Join(err, m.Close())
+	}
+	return m.Members[0].Artifact, j, nil
 }
 
 // Add opens an artifact as another member, which must read records as the first one does.
@@ -74,7 +79,7 @@ func (m *Models) add(ctx context.Context, location string, open Opener) error {
 	if err != nil {
 		return asInput(err)
 	}
-	j, err := JobOf(a)
+	j, err := ScoringJobOf(a)
 	if err == nil && len(m.Members) > 0 && !ReadAlike(m.Members[0].Job, j) {
 		err = errors.New("it reads other data or fields than the first member")
 	}
@@ -91,6 +96,15 @@ func asInput(err error) error {
 		return fault.Input(err)
 	}
 	return err
+}
+
+// ScoringJobOf is JobOf without a clock that only training reads, so that records need not have its column.
+func ScoringJobOf(model *export.Artifact) (*job.Job, error) {
+	j, err := JobOf(model)
+	if err == nil && slices.ContainsFunc(j.Spec.Data.Fields, func(f job.Field) bool { return f.Clock && f.Unused }) {
+		j = j.ForScoring()
+	}
+	return j, err
 }
 
 // JobOf returns the job in an artifact, which must fit its tables and tensors.

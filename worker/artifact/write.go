@@ -74,8 +74,9 @@ func FromServers(ctx context.Context, c client.API, self *identity.Source, s *pr
 		return nil, err
 	}
 	about.SpecDigest, about.StateHash, about.Fields = s.GetSpecDigest(), s.GetModelHash(), checkpoint.FieldsOf(s)
+	final := s.GetFinalStage() != nil || len(s.GetRecommender()) > 0
 	for _, score := range s.GetScores() {
-		if score.GetStage() == s.GetStage() && score.GetVersion() == version && score.GetCalibration() == nil && len(s.GetRecommender()) == 0 { // else the model has changed since
+		if score.GetStage() == s.GetStage() && score.GetVersion() == version && score.GetCalibration() == nil && score.GetFinal() == final { // else the model has changed since
 			about.Scores = append(about.Scores, checkpoint.ScoreOf(score))
 		}
 	}

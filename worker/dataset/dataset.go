@@ -53,7 +53,7 @@ type Set struct {
 	begun        []begun
 	items        *Items
 	uncatalogued []Notice
-	onTest       bool // see TrainOnTest
+	final        *Split // see TrainOnHeldOut
 	log          *slog.Logger
 	visit        func(*Batch) // see VisitTest
 	// glanced says that only a few units are read after opening, so that none gets a checksum or is kept on disk.
@@ -330,8 +330,8 @@ func (s *Set) Fields() int { return len(s.fields) }
 // Split returns the split "train", "valid" or "test"; false when the job names
 // no data for it.
 func (s *Set) Split(name string) (*Split, bool) {
-	if s.onTest && name == "train" {
-		name = "test"
+	if s.final != nil && name == "train" {
+		return s.final, true
 	}
 	p, ok := s.splits[name]
 	return p, ok

@@ -91,6 +91,9 @@ func (p *Split) Drift(d job.Data, sample []*Batch) (all []Notice) {
 			}
 			return float32(math.NaN())
 		}
+		if f.Clock && f.Unused { // it is meant to outgrow its edges
+			continue
+		}
 		if len(f.Edges) > 0 {
 			check("field "+f.Name, binMisfit(f), "change bins to fit the edges again, or train from scratch (a time or a counter outgrows any bins)", number)
 		} else if f.Deviation != 0 {

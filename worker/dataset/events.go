@@ -130,13 +130,3 @@ func SplitList(cell string) ([]string, error) {
 	}
 	return values, nil
 }
-
-// TrainOnTest makes the test split the training split, for good. Nothing may be read meanwhile. See job.Data.Records.
-func (s *Set) TrainOnTest(ctx context.Context, d job.Data) error {
-	if s.splits["test"] == nil || s.onTest {
-		return nil
-	}
-	_, _, err := s.countItems(ctx, s.splits["test"], d)
-	s.onTest = err == nil
-	return err
-}

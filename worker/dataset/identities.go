@@ -4,11 +4,16 @@ import "github.com/fathom-train/fathom/worker/dataset/internal/encode"
 
 // Folds appends those of a batch that ReadEpoch has read at the positions [lo, hi).
 func (o *Order) Folds(dst []uint8, b *Batch, seed, epoch uint64, lo, hi int64) []uint8 {
-	if len(b.Folds) > 0 {
-		return append(dst, b.Folds...)
+	first := len(dst)
+	if dst = append(dst, b.Folds...); len(b.Folds) == 0 {
+		for _, n := range o.Identities(make([]uint64, 0, b.N), seed, epoch, lo, hi) {
+			dst = append(dst, encode.Fold(n))
+		}
 	}
-	for _, n := range o.Identities(make([]uint64, 0, b.N), seed, epoch, lo, hi) {
-		dst = append(dst, encode.Fold(n))
+	for i, period := range b.Periods {
+		if period > 0 {
+			dst[first+i] = period
+		}
 	}
 	return dst
 }

@@ -112,6 +112,9 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 		}
 		if s.schema.Held != nil {
 			msg += " by data.holdout, which divides them into the splits"
+			if !s.schema.Held.Random() {
+				msg += "; set valid_from and test_from within the times of these files"
+			}
 		}
 		if g := s.schema.Identity.Group; g != nil {
 			msg += fmt.Sprintf("; column %q may have too few groups", g.Column)

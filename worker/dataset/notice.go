@@ -77,7 +77,7 @@ func (s *Set) Notices() []Notice {
 	}
 	out = slices.Concat(out, s.leftOut(), s.repeated, s.members, s.hintNotices())
 	if s.splits[schema.SplitNames[0]] != nil {
-		out = slices.Concat(out, s.duplicateNotices(), s.labelNotices(), s.settingNotices())
+		out = slices.Concat(out, s.duplicateNotices(), s.labelNotices(), s.settingNotices(), s.shareNotices())
 		out = append(out, s.vectorNotices()...)
 		out = append(out, s.vocabulary.notices()...)
 	}

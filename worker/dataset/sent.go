@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
@@ -19,6 +20,7 @@ type Sent struct {
 	schema  *schema.Schema
 	names   []string
 	kinds   []ColumnKind
+	logged  []job.LoggedColumn
 	columns []sentColumn
 	text    []byte
 	items   int
@@ -49,7 +51,7 @@ const (
 
 // Keep keeps all values to come until Reset, also as they are sent.
 func (v *Values) Keep() {
-	v.sent = &Sent{schema: v.e.Schema, names: v.names, kinds: v.kinds, columns: make([]sentColumn, len(v.readers))}
+	v.sent = &Sent{schema: v.e.Schema, names: v.names, kinds: v.kinds, logged: v.logged, columns: make([]sentColumn, len(v.readers))}
 }
 
 // Sent returns what was kept, which nothing changes any more after Reset; nil: nothing was.
@@ -65,11 +67,31 @@ const SentBytesMax = 64 << 20
 // the usual schema of its model's log.
 func (s *Sent) Irregular() bool {
 	for i, c := range s.columns {
-		if c.several && s.kinds[i] == TextColumn {
+		if c.several && s.kindOf(i) == TextColumn {
 			return true
 		}
 	}
 	return false
+}
+
+// removed finds a column among those that the model has lost, and returns nil for any other.
+func (s *Sent) removed(column int) *job.LoggedColumn {
+	at := slices.IndexFunc(s.logged, func(c job.LoggedColumn) bool { return c.Name == s.names[column] })
+	if at < 0 || s.kinds[column] != ExtraColumn {
+		return nil
+	}
+	return &s.logged[at]
+}
+
+// kindOf returns how a column is logged. One that the model has lost keeps its lists.
+func (s *Sent) kindOf(column int) ColumnKind {
+	switch c := s.removed(column); {
+	case c == nil:
+		return s.kinds[column]
+	case c.Separator != "":
+		return ListColumn
+	}
+	return TextColumn
 }
 
 // add adds the items of a record.

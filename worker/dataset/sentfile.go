@@ -75,12 +75,9 @@ type sentAs struct {
 
 // storedKinds returns the kinds of the columns in a file for the request. If it is irregular, all text columns are lists.
 func (s *Sent) storedKinds() []ColumnKind {
-	if !s.Irregular() {
-		return s.kinds
-	}
-	kinds := slices.Clone(s.kinds)
+	kinds, irregular := make([]ColumnKind, len(s.kinds)), s.Irregular()
 	for i := range kinds {
-		if kinds[i] == TextColumn {
+		if kinds[i] = s.kindOf(i); kinds[i] == TextColumn && irregular {
 			kinds[i] = ListColumn
 		}
 	}
@@ -95,6 +92,9 @@ func NewSentFile(w io.WriteSeeker, first *Sent, _ *SentFile) (*SentFile, error) 
 	fields := make([]arrow.Field, len(f.columns))
 	for i, kind := range first.storedKinds() {
 		c := sentAs{name: first.names[i], kind: kind}
+		if removed := first.removed(i); removed != nil {
+			c.separator = removed.Separator
+		}
 		for k := range first.schema.Dense {
 			if in := &first.schema.Dense[k]; in.Col == i {
 				c.number, c.vector = &in.Field, in

@@ -33,6 +33,7 @@ type Values struct {
 	numbers numbers
 	dense   [][]float32 // by dense input, record after record
 	sent    *Sent       // what is kept as it was sent; nil: nothing
+	logged  []job.LoggedColumn
 }
 
 // Value is one value of a record as it was sent; the zero value is a missing one.
@@ -78,7 +79,7 @@ func NewValues(d job.Data) (*Values, error) {
 		return nil, err
 	}
 	v := &Values{e: encode.New(s), names: s.Columns, kinds: kindsOf(s, schema.Sparse(d.Format)),
-		fields: d.ResolvedFields(), numbers: numbersOf(d), dense: make([][]float32, len(s.Dense)),
+		fields: d.ResolvedFields(), logged: d.Logged, numbers: numbersOf(d), dense: make([][]float32, len(s.Dense)),
 		index: newColumnIndex(s.Columns), readers: make([][]int, len(s.Columns)), records: make([]int, len(s.Columns))}
 	if v.derived, err = derive.New(d.Fields); err != nil {
 		return nil, err
@@ -92,7 +93,7 @@ func NewValues(d job.Data) (*Values, error) {
 // Another returns an empty reader of the same columns, which shares all that never changes. Several goroutines may call it.
 func (v *Values) Another() *Values {
 	return &Values{e: encode.New(v.e.Schema), names: v.names, kinds: v.kinds, index: v.index, readers: v.readers, derived: v.derived, records: make([]int, len(v.records)),
-		fields: v.fields, numbers: v.numbers, dense: make([][]float32, len(v.dense))}
+		fields: v.fields, logged: v.logged, numbers: v.numbers, dense: make([][]float32, len(v.dense))}
 }
 
 // Columns are the names of the columns; their places are what the other methods take.

@@ -35,7 +35,15 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 	}
 	j.Spec.Data.Root = cmp.Or(dataRoot, j.Spec.Data.Root)
 	r, err := report.New(s)
-	return &Model{r, gate.Candidate{Job: j, Parts: report.PartsOf(s), Checkpoint: artifact.FinalCheckpoint(s)}}, err
+	c := gate.Candidate{Job: j, Parts: report.PartsOf(s), Checkpoint: artifact.FinalCheckpoint(s), Measured: s.GetFinalStage().GetMeasured()}
+	if err == nil && r.FinalStage != nil && r.Recommender == nil {
+		for _, split := range []string{"valid", "test"} {
+			if q, ok := r.Measured()[split]; ok && q.AUC.Defined() {
+				c.MeasuredAUC = float64(q.AUC)
+			}
+		}
+	}
+	return &Model{r, c}, err
 }
 
 // Export writes the model to dir. One with a serving budget comes from its checkpoint, which tells how often values occur,
@@ -74,24 +82,47 @@ func (m *Model) Explainable() bool {
 	return m.Result.Search != nil || m.Result.Splits["valid"]+m.Result.Splits["test"] > 0 && m.Job.Spec.Data.Retrieval() == nil
 }
 
-// Explain adds what is measured with the exported model and the data. The model does not depend on it, so a failure is a warning.
+// Explain adds what is measured with the data and the exported model, or with the model before its final stage. The model
+// does not depend on it, so a failure is a warning.
 func (m *Model) Explain(ctx context.Context) {
 	if m.Result.Artifact == nil || !m.Explainable() {
 		return
 	}
-	a, err := export.Open(m.Result.Artifact.Dir)
-	if err == nil {
-		err = errors.Join(m.explain(ctx, a), a.Close())
-	}
-	m.Unexplained(err)
+	m.Unexplained(withArtifact(m.Result.Artifact.Dir, func(a *export.Artifact) error { return m.explain(ctx, a) }))
 }
 
-func (m *Model) explain(ctx context.Context, a *export.Artifact) error {
-	trained, err := artifact.JobOf(a)
+// ExplainWith is Explain with the artifact in dir, which must not have trained on the held-out records.
+func (m *Model) ExplainWith(ctx context.Context, dir string) error {
+	return withArtifact(dir, func(a *export.Artifact) error { return m.explainBy(ctx, a) })
+}
+
+func withArtifact(dir string, do func(*export.Artifact) error) error {
+	a, err := export.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(a), a.Close())
+}
+
+func (m *Model) explain(ctx context.Context, exported *export.Artifact) error {
+	if m.Measured == "" {
+		return m.explainBy(ctx, exported)
+	}
+	return artifact.InScratch(func(dir string) error {
+		if _, err := artifact.FromCheckpoint(ctx, m.Measured, dir); err != nil {
+			return err
+		}
+		return m.ExplainWith(ctx, dir)
+	})
+}
+
+func (m *Model) explainBy(ctx context.Context, a *export.Artifact) error {
+	trained, err := artifact.ScoringJobOf(a)
 	if err != nil {
 		return err
 	}
 	trained.Spec.Data.Root, trained.Spec.Data.CacheBytes = m.Job.Spec.Data.Root, m.Job.Spec.Data.CacheBytes
+	trained.Spec.Data.Test, trained.Spec.Data.Synthetic = m.Job.Spec.Data.Test, m.Job.Spec.Data.Synthetic // the job of a trial lacks its test records
 	r := m.Result
 	return cmp.Or(r.CountKept(ctx, m.Job, a, trained), explain.Add(ctx, r, m.Job, a, trained))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/compute/model"
@@ -34,6 +35,9 @@ func (t *Trainer) load(ctx context.Context, s *slot, step uint64, lane int) erro
 		t.cfg.StandIn.Load(&s.data, step, lane)
 	}
 	s.data.Relative(t.cfg.Data.MeanWeight())
+	if rate := t.negativeRate(); t.cfg.HeldOut && rate < 1 {
+		weighNegatives(&s.data, rate)
+	}
 	t.numberRecords(s)
 	t.find(s)
 	t.drawFolds(s)
@@ -41,6 +45,18 @@ func (t *Trainer) load(ctx context.Context, s *slot, step uint64, lane int) erro
 		return t.softGates.load(ctx, s)
 	}
 	return nil
+}
+
+// weighNegatives makes the negatives of a batch count as much as a sample of them would.
+func weighNegatives(b *dataset.Batch, rate float32) {
+	if len(b.Samples) == 0 {
+		b.Samples = slices.Repeat([]float32{1}, b.N)
+	}
+	for i, y := range b.Labels {
+		if y == 0 {
+			b.Samples[i] *= rate
+		}
+	}
 }
 
 // compute runs the model forward and backward and leaves the gradients of the

@@ -38,6 +38,8 @@ type Config struct {
 	Factor float32
 	// Relayed sends the dense tensors through the relays (client.Relays). All workers of a run must agree on it.
 	Relayed bool
+	// HeldOut says that the training split has held-out records, whose negatives were not sampled.
+	HeldOut bool
 	// Statistics, Metrics and Tracer may be nil.
 	Statistics *StatisticsCache
 	Metrics    *Metrics

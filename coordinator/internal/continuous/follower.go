@@ -174,6 +174,9 @@ func (f *follower) jobOf(l, head *chain.Link, from string) (*job.Job, error) {
 	if head != nil {
 		sets = append(sets, "spec.from.model="+string(encode(from)))
 	}
+	if head != nil || f.job.Spec.From != nil {
+		sets = append(sets, f.job.HoldoutOfLaterFiles()...)
+	}
 	j, err := f.record.parse(sets...)
 	if err == nil && head != nil {
 		j.Spec.From.StateHash = head.Hash

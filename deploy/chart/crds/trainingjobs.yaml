@@ -328,6 +328,11 @@ spec:
                           maximum: 1024
                           minimum: 0
                           type: integer
+                        clock:
+                          description: Marks the quantile field that has the time
+                            of a record. Statistics then count only the past. With
+                            `unused`, the model does not read it.
+                          type: boolean
                         column:
                           description: The column to read, or a path such as `device.os`
                             to a field inside a struct. For libffm it is the field
@@ -619,6 +624,27 @@ spec:
                       jsonl, parquet and arrow files. In libsvm and libffm files,
                       the label is the first item of each line.
                     type: string
+                  learned:
+                    description: Checksums by which a warm start recognizes the records
+                      of earlier final stages. fathom fills them in.
+                    items:
+                      description: One checksum.
+                      type: string
+                    type: array
+                  logged:
+                    description: The columns that a shrunk model no longer reads,
+                      and that the log of its requests keeps. fathom fills them in.
+                    items:
+                      description: One column.
+                      properties:
+                        name:
+                          description: Its name.
+                          type: string
+                        separator:
+                          description: The separator of its values.
+                          type: string
+                      type: object
+                    type: array
                   max_bad_records:
                     description: The number of malformed records that may be skipped
                       before the job fails.
@@ -680,6 +706,16 @@ spec:
                     maximum: 4
                     minimum: 0
                     type: integer
+                  seen:
+                    description: The held-out splits that have such records, and are
+                      therefore not scored. fathom fills them in.
+                    items:
+                      description: One split.
+                      enum:
+                      - valid
+                      - test
+                      type: string
+                    type: array
                   shuffle_version:
                     description: The version of the sample order. With `1` every worker
                       reads all data, and with `2` only its share. They differ only
@@ -2594,6 +2630,24 @@ spec:
                     maximum: 10000
                     minimum: 1
                     type: integer
+                  final_stage:
+                    description: Trains the model on the held-out records once it
+                      has been scored on them, so that the exported model has seen
+                      all records. Write `{}` to turn it on with its defaults. See
+                      the final stage.
+                    properties:
+                      epochs:
+                        description: How many epochs it trains on those records.
+                        maximum: 100
+                        minimum: 1
+                        type: integer
+                      learning_rate_factor:
+                        description: What the learning rates of the job are multiplied
+                          by.
+                        maximum: 10
+                        minimum: 0.0001
+                        type: number
+                    type: object
                   freeze:
                     description: Trains only a random subset of the hidden layers
                       at a time (LISA). The output layer, the embeddings and parameters
@@ -2629,6 +2683,12 @@ spec:
                     maximum: 256
                     minimum: 1
                     type: integer
+                  linear_rate_factor:
+                    description: Multiplies the learning rate of the first-order weights,
+                      which cannot overfit as embeddings can. 0 stands for 1.
+                    maximum: 100
+                    minimum: 0
+                    type: number
                   linear_weight_decay:
                     description: The weight decay of the first-order weights, where
                       it differs from `optimizer.weight_decay`.

@@ -22,18 +22,22 @@ type candidates struct {
 	// attached has the files that the exported model gets beside its weights.
 	attached export.About
 	store    frontier.Store
-	open     func(context.Context) (*full, error)
+	open     func(context.Context) (measured, final *full, err error)
 
-	// The rest is filled in when it is first needed.
-	full    *full
-	teacher *distill.Teacher
-	judge   *judge
-	probed  map[string]*probed // by cuts
+	// The rest is filled in when it is first needed. full is the model that is searched, and final the one that is exported,
+	// or nil if that is the same.
+	full, final           *full
+	teacher, finalTeacher *distill.Teacher
+	judge                 *judge
+	probed, finals        map[string]*probed // by cuts
 }
 
 func (c *candidates) close() error {
 	if c.full == nil {
 		return nil
+	}
+	if c.final != nil {
+		return errors.Join(c.full.close(), c.final.close())
 	}
 	return c.full.close()
 }
@@ -41,10 +45,10 @@ func (c *candidates) close() error {
 // score adds the files of some candidates to the store.
 func (c *candidates) score(ctx context.Context, all []frontier.Candidate) (err error) {
 	if c.full == nil {
-		if c.full, err = c.open(ctx); err != nil {
+		if c.full, c.final, err = c.open(ctx); err != nil {
 			return err
 		}
-		c.probed = map[string]*probed{}
+		c.probed, c.finals = map[string]*probed{}, map[string]*probed{}
 	}
 	for _, one := range all {
 		p, err := c.point(ctx, one)
@@ -74,7 +78,7 @@ func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, er
 		slices.ContainsFunc(c.full.Plan.Tables, func(t embedding.Table) bool { return t.OOV || t.Head }) {
 		return nil, errNoShape
 	}
-	if stored, err := c.store.Shape(ctx, cuts); err != nil {
+	if stored, err := c.searchStore().Shape(ctx, cuts); err != nil {
 		return nil, err
 	} else if stored != nil {
 		return distill.Open(*stored)
@@ -90,19 +94,35 @@ func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, er
 	if err != nil || n == nil {
 		return nil, cmp.Or(err, errNoShape)
 	}
-	return n, c.store.PutShape(ctx, cuts, n.Shape)
+	return n, c.searchStore().PutShape(ctx, cuts, n.Shape)
 }
 
 func (c *candidates) teach(ctx context.Context) error {
 	if c.teacher != nil {
 		return nil
 	}
-	data, err := dataset.Open(ctx, c.full.data, quiet)
+	var err error
+	c.teacher, err = c.newTeacher(ctx, c.full)
+	return err
+}
+
+// newTeacher reads the lessons of the measured model, or those of the final one, which are the records of its final stage.
+func (c *candidates) newTeacher(ctx context.Context, m *full) (t *distill.Teacher, err error) {
+	recalled, err := c.full.newRecall(ctx)
 	if err != nil {
-		return fmt.Errorf("the search of a budget reads the job's data: %w", err)
+		return nil, err
 	}
-	c.teacher, err = distill.NewTeacher(ctx, c.full.Model, data)
-	return errors.Join(err, data.Close())
+	data, err := dataset.Open(ctx, m.data, quiet)
+	if err != nil {
+		return nil, fmt.Errorf("the search of a budget reads the job's data: %w", err)
+	}
+	if m == c.final {
+		err = data.TrainOnHeldOut(ctx, m.Job)
+	}
+	if err == nil {
+		t, err = distill.NewTeacher(ctx, m.Model, data, distill.Lessons{Seen: m == c.final || !m.has("valid"), Change: recalled.into})
+	}
+	return t, errors.Join(err, data.Close())
 }
 
 func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p frontier.Point, err error) {
@@ -133,14 +153,20 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 	}
 	if one.Method == frontier.Full {
 		p.Score = c.judge.reported(c.judge.test.full)
-		return p, m.describe(&p, m.Artifact.Manifest)
+		return p, m.describe(&p, cmp.Or(c.final, m).Artifact.Manifest)
 	}
 	tables, err := c.probe(ctx, one.Cuts, m)
 	if err != nil {
 		return p, err
 	}
 	p.Candidate = one
-	file, err := tables.compact(ctx, &p, c.judge)
+	exported := tables
+	if c.final != nil {
+		if exported, err = c.finalOf(ctx, one.Cuts, tables); err != nil {
+			return p, err
+		}
+	}
+	file, err := tables.compact(ctx, &p, c.judge, exported)
 	if err != nil {
 		return p, err
 	}

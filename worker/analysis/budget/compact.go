@@ -37,18 +37,19 @@ type probed struct {
 // manifestGrowth bounds what the numbers in a manifest add when its tables get rows: once, and for each table and task.
 const manifestGrowth, manifestGrowthEach = 400, 50
 
-// compact chooses the rows and bits of a point, fills in its scores, and returns its artifact as a zip file.
-func (m *probed) compact(ctx context.Context, p *frontier.Point, j *judge) ([]byte, error) {
-	c, err := m.header(p.Candidate)
+// compact chooses the rows and bits of a point, fills in its scores, and returns its artifact as a zip file. That is of the
+// exported model, which is m itself or m after its final stage.
+func (m *probed) compact(ctx context.Context, p *frontier.Point, j *judge, exported *probed) ([]byte, error) {
+	c, err := exported.header(p.Candidate)
 	if err != nil {
 		return nil, err
 	}
-	r := &report.Budget{Size: p.Budget, Full: report.SizesOf(m.Artifact.Manifest)}
+	r := &report.Budget{Size: p.Budget, Full: report.SizesOf(exported.Artifact.Manifest), BeforeFinalStage: exported != m}
 	ceiling, sized := job.ParseBytes(p.Budget, uint64(r.Full.TableBytes))
 	if r.Limit = int64(ceiling); sized && !strings.HasSuffix(p.Budget, "%") {
-		empty, err := m.fit(ctx, math.MaxInt64, math.MaxFloat32)
+		empty, err := exported.fit(ctx, math.MaxInt64, math.MaxFloat32)
 		if err == nil {
-			_, err = m.pack(p, c, *r, empty, j, j.test.full)
+			_, err = exported.pack(p, c, *r, empty, j, j.test.full)
 		}
 		if err != nil {
 			return nil, err
@@ -67,17 +68,27 @@ func (m *probed) compact(ctx context.Context, p *frontier.Point, j *judge) ([]by
 	for _, s := range all {
 		rows.tables = append(rows.tables, s.CompactTable)
 	}
-	tested, err := j.judge(ctx, p, servedJob(m.Job, p.Budget), rows, c.Dense)
+	judged, err := m.header(p.Candidate)
+	if err != nil {
+		return nil, err
+	}
+	tested, err := j.judge(ctx, p, servedJob(m.Job, p.Budget), rows, judged.Dense)
 	if err != nil {
 		return nil, fault.Input(fmt.Errorf("with the budget %s: %w", p.Budget, err))
 	}
-	return m.pack(p, c, *r, all, j, tested)
+	if exported != m {
+		if all, err = exported.fit(ctx, limit, cmp.Or(p.TableLoss, negligibleLoss)); err != nil {
+			return nil, err
+		}
+	}
+	return exported.pack(p, c, *r, all, j, tested)
 }
 
 // header returns the artifact of a candidate without its rows and scores.
 func (m *probed) header(of frontier.Candidate) (c export.CompactModel, err error) {
 	c = export.CompactModel{Manifest: *m.Artifact.Manifest, Dense: m.Dense, Int8: of.Method != frontier.TablesOnly}
 	served, to := servedJob(m.Job, of.Budget).WithoutUnused(), &c.Manifest
+	served.Spec.Data.Learned = nil // no job continues from it
 	to.Job, to.Precision, to.Scores, to.Tables = served.JSON(), "", []checkpoint.Score{}, nil
 	to.Fields = slices.DeleteFunc(slices.Clone(to.Fields), func(f checkpoint.Field) bool {
 		return !slices.ContainsFunc(served.Spec.Data.ResolvedFields(), func(kept job.Field) bool { return kept.Name == f.Name })
@@ -97,7 +108,7 @@ func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget,
 		c.Tables, r.Tables = append(c.Tables, s.CompactTable), append(r.Tables, s.describe(m.table(i), m.tables[i].leftOut))
 	}
 	// predict would also compare the AUC within groups, which is not measured here.
-	if t := j.test; t.split != "train" && t.N == t.Total && m.Job.Spec.Data.Group == "" {
+	if t := j.test; t.split != "train" && t.N == t.Total && m.Job.Spec.Data.Group == "" && !r.BeforeFinalStage {
 		c.Manifest.Scores = []checkpoint.Score{{Split: t.split, Samples: uint64(t.N), AUC: tested.AUC, LogLoss: tested.LogLoss, Values: tested.Result.Values}}
 	}
 	if p.Score.Metric != eval.AUC {

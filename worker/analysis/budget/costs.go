@@ -55,7 +55,7 @@ func WithCosts(ctx context.Context, model *probe.Model, counted []*dataset.Batch
 			return err
 		}
 		for _, v := range c.tables {
-			v.settle(probed.N, true)
+			v.settle(probed.N, true, false)
 		}
 		return do(c)
 	})

@@ -21,7 +21,7 @@ import (
 
 // counted counts the values in the training data of a model that has no frequencies. It writes the model and the frequencies
 // as artifacts below scratch. A shared table becomes one for each field, if the data tell the field of every row.
-func counted(ctx context.Context, model, root, scratch string) (fullDir, frequenciesDir string, err error) {
+func counted(ctx context.Context, model, root, scratch string, final bool) (fullDir, frequenciesDir string, err error) {
 	fullDir, frequenciesDir = filepath.Join(scratch, "full"), filepath.Join(scratch, "frequencies")
 	return fullDir, frequenciesDir, withModel(ctx, model, func(m *probe.Model) error {
 		apart := *m.Job
@@ -34,8 +34,11 @@ func counted(ctx context.Context, model, root, scratch string) (fullDir, frequen
 		if err != nil {
 			return err
 		}
-		if err := c.addTraining(ctx, samplesOf(m.Job, root).data); err != nil {
-			return fmt.Errorf("count the values in the model's training data (--root says where they are): %w", err)
+		data := m.Job.Spec.Data.Records(root)
+		for _, split := range trainedSplits(m.Job, final) {
+			if err := c.addSplit(ctx, data, split); err != nil {
+				return fmt.Errorf("count the values in the model's training data (--root says where they are): %w", err)
+			}
 		}
 		src, about := censusSource{census: c}, m.Artifact.Manifest.About
 		if src.split, err = c.splits(); src.split {
@@ -52,12 +55,12 @@ func counted(ctx context.Context, model, root, scratch string) (fullDir, frequen
 	})
 }
 
-func (c *census) addTraining(ctx context.Context, d job.Data) (err error) {
-	data, err := dataset.OpenScoring(ctx, d, "train", quiet)
+func (c *census) addSplit(ctx context.Context, d job.Data, split string) (err error) {
+	data, err := dataset.OpenScoring(ctx, d, split, quiet)
 	if err != nil {
 		return err
 	}
-	rows, _ := data.Split("train")
+	rows, _ := data.Split(split)
 	var b dataset.Batch
 	for lo := int64(0); lo < rows.Rows() && err == nil; lo += probe.PieceRows {
 		if err = rows.Read(ctx, &b, lo, min(lo+probe.PieceRows, rows.Rows())); err == nil {

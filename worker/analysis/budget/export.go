@@ -49,7 +49,7 @@ func Export(ctx context.Context, location, dir string, o Options) (written *expo
 			return err
 		}
 		c := &candidates{store: frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: from.StateHash},
-			open: func(ctx context.Context) (*full, error) { return openFull(ctx, location, o.Root) }}
+			open: func(ctx context.Context) (*full, *full, error) { return openModels(ctx, location, o.Root) }}
 		if err := artifact.Attach(ctx, &c.attached, j, location); err != nil {
 			return err
 		}

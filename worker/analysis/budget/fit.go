@@ -29,20 +29,29 @@ const (
 	leastKnown = 0.05
 )
 
-// probe measures all tables, and returns the log loss of the model.
-func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err error) {
-	embeddings, counts := make([]*vectors, len(m.Plan.Tables)), make([]*counters, len(m.Plan.Counters))
+// newTables counts the rows of all tables, which are first those of the embeddings and then those of the counts.
+func (m *full) newTables(ctx context.Context) (tables []*table, embeddings []*vectors, counts []*counters, err error) {
+	embeddings, counts = make([]*vectors, len(m.Plan.Tables)), make([]*counters, len(m.Plan.Counters))
 	for i := range embeddings {
 		if embeddings[i], err = m.newVectors(ctx, i); err != nil {
-			return nil, 0, err
+			return nil, nil, nil, err
 		}
 		tables = append(tables, &table{coder: embeddings[i], sensitivity: embeddings[i].sensitivity})
 	}
 	for i := range counts {
 		if counts[i], err = m.newCounters(ctx, i); err != nil {
-			return nil, 0, err
+			return nil, nil, nil, err
 		}
 		tables = append(tables, &table{coder: counts[i], sensitivity: counts[i].sensitivity})
+	}
+	return tables, embeddings, counts, nil
+}
+
+// probe measures all tables, and returns the log loss of the model.
+func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err error) {
+	tables, embeddings, counts, err := m.newTables(ctx)
+	if err != nil {
+		return nil, 0, err
 	}
 	records, split, err := m.records(ctx, probedRecords, "valid")
 	if err == nil {
@@ -52,7 +61,7 @@ func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err
 		return nil, 0, err
 	}
 	for _, t := range tables {
-		t.settle(records.N, split == "valid")
+		t.settle(records.N, split == "valid", m.Job.Spec.From != nil)
 		t.prepare()
 	}
 	var pieces []*dataset.Batch

@@ -19,6 +19,8 @@ const judgedRecords = 100_000
 type judge struct {
 	monitor     job.Monitor
 	valid, test scored
+	// recalled stands for what the validation records lack, and may be nil.
+	recalled *recalled
 }
 
 // scored are records with the full model's score.
@@ -39,7 +41,10 @@ func newJudge(ctx context.Context, m *full) (j *judge, err error) {
 	if j.valid, err = read(probedRecords, "valid"); err != nil {
 		return nil, err
 	}
-	if j.test = j.valid; m.data.Has("test") {
+	if j.recalled, err = m.newRecalled(ctx, j.valid.Records); err != nil {
+		return nil, err
+	}
+	if j.test = j.valid; m.has("test") {
 		if j.test, err = read(judgedRecords, "test"); err != nil {
 			return nil, err
 		}
@@ -76,6 +81,13 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 	}
 	if len(shortfalls) > 0 {
 		p.Shortfall = slices.Max(shortfalls)
+	}
+	if j.recalled != nil {
+		predictions, err := probe.Predictions(ctx, of, rows, dense, j.recalled.records)
+		if err != nil {
+			return nil, err
+		}
+		p.Shortfall = max(p.Shortfall, j.recalled.shortfall(predictions))
 	}
 	if j.test != j.valid {
 		if s, err = probe.ScoreOf(ctx, of, rows, dense, j.test.Pieces); err != nil {

@@ -36,6 +36,25 @@ type full struct {
 	whole bool
 }
 
+// openModels opens the model of a checkpoint as it was measured, and also after its final stage if it has had one.
+func openModels(ctx context.Context, location, root string) (measured, final *full, err error) {
+	m, location, err := artifact.NewestCheckpoint(ctx, location)
+	if err != nil {
+		return nil, nil, err
+	}
+	before, err := artifact.MeasuredCheckpoint(ctx, location, m)
+	if err != nil {
+		return nil, nil, err
+	}
+	if measured, err = openFull(ctx, cmp.Or(before, location), root); err != nil || before == "" {
+		return measured, nil, err
+	}
+	if final, err = openFull(ctx, location, root); err != nil {
+		return nil, nil, errors.Join(err, measured.close())
+	}
+	return measured, final, nil
+}
+
 // openFull opens the model of a checkpoint. root is where its data are, unless it is empty.
 func openFull(ctx context.Context, location, root string) (m *full, err error) {
 	err = artifact.WithCheckpoint(ctx, location, func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
@@ -51,7 +70,7 @@ func openFull(ctx context.Context, location, root string) (m *full, err error) {
 				return err
 			}
 			if !trained.Spec.Budget.Any() { // the servers have not counted
-				m, err = openUncounted(ctx, dir, cmp.Or(root, trained.Spec.Data.Root))
+				m, err = openUncounted(ctx, dir, cmp.Or(root, trained.Spec.Data.Root), from.Measured != "")
 				return err
 			}
 			if _, err := export.Write(ctx, dir+"-frequencies", export.About{}, export.Frequencies(b, from)); err != nil {

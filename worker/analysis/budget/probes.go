@@ -33,6 +33,8 @@ type sensitivity struct {
 	absent  []float32
 	// reads counts the values in the probes, and known those of them with a row.
 	reads, known float64
+	// perFrequency is the weight that the frequencies of training alone give a row, divided by its frequency.
+	perFrequency float64
 }
 
 // class is the rows of about one frequency.
@@ -91,7 +93,8 @@ const (
 )
 
 // settle turns the sums over some records into weights. Training records tell nothing about which classes come again.
-func (s *sensitivity) settle(records int64, heldOut bool) {
+// Those of one day may lack a whole segment, so a row is then worth at least what its frequency over all days says.
+func (s *sensitivity) settle(records int64, heldOut, oneDay bool) {
 	trace, frequency := 1e-30, 1e-30
 	for _, d := range s.diagonal {
 		trace += d
@@ -113,11 +116,26 @@ func (s *sensitivity) settle(records int64, heldOut bool) {
 		squares := float64(expected * perRead)
 		if heldOut {
 			measured := (c.squares + float64(priorReads*perRead)) * expected / (expected + priorReads)
-			squares = float64(trustedShare*measured) + float64((1-trustedShare)*squares)
+			trusted := float64(trustedShare*measured) + float64((1-trustedShare)*squares)
+			if !oneDay || trusted > squares {
+				squares = trusted
+			}
 		}
 		c.weight = squares * perRecord / c.rows
 	}
 	s.unknown *= perRecord
+	s.perFrequency = (s.known + 1) / frequency * perRead * perRecord
+}
+
+// borrow takes the place of settle, with what was measured on the same table of the model before its final stage.
+func (s *sensitivity) borrow(from *sensitivity) {
+	s.curvature, s.diagonal, s.unknown = from.curvature, from.diagonal, from.unknown
+	for number, c := range s.classes {
+		c.weight = from.perFrequency * c.frequency / c.rows
+		if was := from.classes[number]; was != nil {
+			c.weight = was.weight
+		}
+	}
 }
 
 // loss is e'He.
@@ -160,7 +178,12 @@ func (m *full) measure(ctx context.Context, records *probe.Records, embeddings [
 	if err != nil {
 		return err
 	}
+	recalled, err := m.newRecall(ctx)
+	if err != nil {
+		return err
+	}
 	for piece, b := range records.Pieces {
+		b = recalled.into(b, piece)
 		samples := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
 		seen, keys, tables, err := probe.Occurrences(ctx, m.Plan, m.Rows, samples)
 		if err != nil {

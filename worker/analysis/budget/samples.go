@@ -16,22 +16,41 @@ import (
 type samples struct {
 	data job.Data
 	read map[string]*probe.Records
+	// seen are the held-out splits that the model has trained on.
+	seen []string
 }
 
 func samplesOf(j *job.Job, root string) *samples {
-	s := &samples{j.Spec.Data.Records(root), map[string]*probe.Records{}}
-	if j.Spec.Data.Events != nil && len(s.data.Test) > 0 { // the model has trained on the newest events too
-		s.data.Train, s.data.Test = append(s.data.Train, s.data.Test...), nil
+	s := &samples{data: j.Spec.Data.Records(root), read: map[string]*probe.Records{}}
+	if j.Spec.Data.Events != nil { // the validation split stands for the newest events
+		s.seen = []string{"test"}
 	}
 	return s
 }
+
+// trainedSplits names the splits of a job's Records that its model has trained on, with or without its final stage.
+func trainedSplits(j *job.Job, final bool) []string {
+	switch e := j.Spec.Data.Events; {
+	case !final || e != nil && e.Continues:
+		return []string{"train"}
+	case e != nil:
+		return []string{"train", "test"}
+	}
+	return append([]string{"train"}, j.FinalSplits()...)
+}
+
+// hideSeen is for a model after its final stage, without the measured one: those records are no longer held out.
+func (s *samples) hideSeen(j *job.Job) { s.seen = append(s.seen, j.FinalSplits()...) }
+
+// has reports whether there are held-out records of a split.
+func (s *samples) has(split string) bool { return s.data.Has(split) && !slices.Contains(s.seen, split) }
 
 // quiet is the log of reading the data: training has logged it all.
 var quiet = slog.New(slog.DiscardHandler)
 
 // records reads a sample of the first of some splits that the job has, or else of its training records, and names that split.
 func (s *samples) records(ctx context.Context, most int64, splits ...string) (*probe.Records, string, error) {
-	split := append(slices.DeleteFunc(splits, func(name string) bool { return !s.data.Has(name) }), "train")[0]
+	split := append(slices.DeleteFunc(splits, func(name string) bool { return !s.has(name) }), "train")[0]
 	key := fmt.Sprint(split, most)
 	if r := s.read[key]; r != nil {
 		return r, split, nil

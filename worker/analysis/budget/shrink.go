@@ -28,8 +28,12 @@ func Shrink(ctx context.Context, location, dir string, o Options) (written *expo
 		if m.Job.Spec.Data.Events != nil {
 			return fault.Input(errors.New("a budget needs the records of the event log, which lie beside the checkpoints: name the working directory or the model store"))
 		}
-		c := &candidates{store: frontier.Store{Hash: m.Artifact.Manifest.StateHash}, open: func(ctx context.Context) (*full, error) {
-			return openUncounted(ctx, from.Artifact, cmp.Or(o.Root, artifact.DataRoot(ctx, from.Artifact)))
+		c := &candidates{store: frontier.Store{Hash: m.Artifact.Manifest.StateHash}, open: func(ctx context.Context) (*full, *full, error) {
+			m, err := openUncounted(ctx, from.Artifact, cmp.Or(o.Root, artifact.DataRoot(ctx, from.Artifact)), true)
+			if err == nil {
+				m.hideSeen(m.Job)
+			}
+			return m, nil, err
 		}}
 		if written, err = c.export(ctx, m.Job, dir, o); err == nil && written == nil {
 			written, err = m.Artifact.Copy(ctx, dir)
@@ -39,10 +43,11 @@ func Shrink(ctx context.Context, location, dir string, o Options) (written *expo
 	return written, err
 }
 
-// openUncounted opens an artifact, with the frequencies of its training data.
-func openUncounted(ctx context.Context, model, root string) (m *full, err error) {
+// openUncounted opens an artifact, with the frequencies of its training data. With final, those include the records of its
+// final stage if its job has one.
+func openUncounted(ctx context.Context, model, root string, final bool) (m *full, err error) {
 	err = artifact.InScratch(func(scratch string) error {
-		dir, frequencies, err := counted(ctx, model, root, scratch)
+		dir, frequencies, err := counted(ctx, model, root, scratch, final)
 		if err == nil {
 			m, err = openCounted(ctx, dir, frequencies, root)
 		}

@@ -45,7 +45,7 @@ func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error 
 	return artifact.WithCheckpoint(ctx, e.GetCheckpoint(), func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
 		if w.open == nil || w.location != location || w.open.store.Hash != from.StateHash {
 			w.free()
-			w.open, w.location = &candidates{open: func(ctx context.Context) (*full, error) { return openFull(ctx, location, root) }}, location
+			w.open, w.location = &candidates{open: func(ctx context.Context) (*full, *full, error) { return openModels(ctx, location, root) }}, location
 		}
 		w.open.store = frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: from.StateHash}
 		return w.open.score(ctx, []frontier.Candidate{one})

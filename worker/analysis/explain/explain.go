@@ -30,7 +30,8 @@ const (
 	decodedShare, decodedMin, heldMin = 8, 300_000, 20_000
 )
 
-// Add explains the result of the job j with its exported model, whose job says where the data are. It needs a validation or a test split.
+// Add explains the result of the job j with a model that has not seen the held-out records, and whose job says where the data
+// are. It needs a validation or a test split.
 func Add(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, trained *job.Job) error {
 	if j.Spec.Data.Retrieval() != nil || r.Splits["valid"]+r.Splits["test"] == 0 { // the baseline of retrieval is popularity
 		return nil
@@ -74,7 +75,7 @@ func (s *samples) held(ctx context.Context, split string) (_ *dataset.Sample, er
 
 // compare adds the feature importance and the linear baseline.
 func compare(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, trained *job.Job, data *samples) (err error) {
-	splits := slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Metrics[split]; return !ok || !q.Informative() })
+	splits := slices.DeleteFunc([]string{"valid", "test"}, func(split string) bool { q, ok := r.Measured()[split]; return !ok || !q.Informative() })
 	if len(splits) == 0 {
 		return nil
 	}
@@ -126,7 +127,7 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 	}
 	compared := map[string]report.Comparison{}
 	for split, scorer := range scorers {
-		q, n := r.Metrics[split], len(held[split].Labels())
+		q, n := r.Measured()[split], len(held[split].Labels())
 		c := report.Comparison{Samples: uint64(n), Model: report.Scores{AUC: float64(q.AUC), LogLoss: q.LogLoss}}
 		if s := held[split]; !s.Whole {
 			score, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, first(n), first(n), ""))

@@ -33,6 +33,10 @@ type Candidate struct {
 	Parts []report.Part
 	// Artifact is a directory and Checkpoint a location with the model. Either may be empty.
 	Artifact, Checkpoint string
+	// Measured is the checkpoint of the model before its final stage, or empty if it has had none.
+	Measured string
+	// MeasuredAUC is what that model has reached on held-out records; 0: unknown.
+	MeasuredAUC float64
 	// Open, if set, is asked first for the model at a location: this one's, or the one that it continues from. It may
 	// return nil. The gate does not close the artifact.
 	Open func(ctx context.Context, location string) (*export.Artifact, error)
@@ -132,6 +136,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 			return e.compareModels(ctx)
 		})
 	})
+	e.history.modelAUC = cmp.Or(c.MeasuredAUC, e.history.modelAUC)
 	if isInput(err) {
 		e.fail(report.GateFailure{Check: Unreadable}, "the model cannot be checked: %v", err)
 	} else if err != nil {
@@ -232,6 +237,9 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 			m.forgetAUC() // on training records it is too high a reference for later jobs
 		}
 		e.verdict.Files = append(e.verdict.Files, m.FileStats)
+	}
+	if err := e.checkValidation(ctx, measureOnly); err != nil {
+		return err
 	}
 	if e.current == nil {
 		if e.history.modelAUC = e.fit; begin == 0 { // without an inventory, a holdout takes a scan of all files

@@ -94,9 +94,9 @@ func (m *model) knows(field int, keys []shard.Key) ([]bool, error) {
 // heldOutSplit returns the split on which models are compared, or "" if the data hold out no records.
 func heldOutSplit(d job.Data) string {
 	switch {
-	case len(d.Test) > 0 || d.Holdout.Tests():
+	case d.Has("test"):
 		return "test"
-	case len(d.Valid) > 0 || d.Holdout.Validates():
+	case d.Has("valid"):
 		return "valid"
 	}
 	return ""
@@ -115,11 +115,13 @@ func (e *examination) measureHeldOut(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	s, err := e.score(ctx, e.trained, sample)
-	if err == nil {
-		e.history.heldOut = s.lowerBounds()
-	}
-	return err
+	return e.withUnseeing(ctx, heldOutSplit(d), func(m *model) error {
+		s, err := e.score(ctx, m, sample)
+		if err == nil {
+			e.history.heldOut = s.lowerBounds()
+		}
+		return err
+	})
 }
 
 // compareModels scores the same records with the current and the new model.
@@ -137,12 +139,12 @@ func (e *examination) compareModels(ctx context.Context) error {
 	}
 	why := "the job holds out no records"
 	if split := heldOutSplit(d); split != "" {
-		if err := e.compareOn(ctx, d, split, split); err != nil || e.verdict.Models != nil {
+		if err := e.compareHeldOut(ctx, d, split); err != nil || e.verdict.Models != nil {
 			return err
 		}
 		why = "the current model's fields give other held-out records"
 	}
-	if err := e.compareOn(ctx, asTest(d, d.Train...), "test", "train"); err != nil {
+	if err := e.compareOn(ctx, e.trained, asTest(d, d.Train...), "test", "train"); err != nil {
 		return err
 	}
 	if e.verdict.Models == nil {
@@ -153,13 +155,13 @@ func (e *examination) compareModels(ctx context.Context) error {
 	return nil
 }
 
-// compareOn compares the models on a split, if both can read it. name is what the verdict calls it.
-func (e *examination) compareOn(ctx context.Context, d job.Data, split, name string) error {
+// compareOn compares the current model with a new one on a split, if both can read it. name is what the verdict calls it.
+func (e *examination) compareOn(ctx context.Context, trained *model, d job.Data, split, name string) error {
 	sample, err := e.readSample(ctx, d, split)
 	if err != nil {
 		return err
 	}
-	now, err := e.score(ctx, e.trained, sample)
+	now, err := e.score(ctx, trained, sample)
 	if err != nil {
 		return err
 	}

@@ -41,6 +41,22 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 	return scoreBy(ctx, scorer, j, records)
 }
 
+// Predictions returns those that ScoreOf measures, record after record.
+func Predictions(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32, records ...*dataset.Batch) (all []float32, err error) {
+	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range records {
+		some, err := scorer.Measured(ctx, b)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
 func scoreBy(ctx context.Context, scorer *trainer.Scorer, j *job.Job, records []*dataset.Batch) (*Score, error) {
 	var scores, labels, weights []float32
 	for _, b := range records {

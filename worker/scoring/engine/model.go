@@ -79,7 +79,7 @@ func (m *Model) Next(ctx context.Context, location string) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	j, err := artifact.JobOf(a)
+	j, err := artifact.ScoringJobOf(a)
 	if err != nil {
 		return nil, errors.Join(err, a.Close())
 	}

@@ -27,7 +27,8 @@ const (
 type followed struct {
 	name     string
 	store    *store
-	keep     []string // columns for the request log
+	logs     bool     // whether there is a request log
+	keep     []string // more columns for it
 	catalog  []string
 	decimal  string // of the catalog
 	cache    string // see Config.TableCache
@@ -47,7 +48,7 @@ func (s *Server) open(ctx context.Context, from Source) (*followed, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &followed{name: from.Name, store: &store{location: r.Model, pointer: r.Pointer, versions: s.Versions}, keep: s.LogKeep, catalog: s.Catalog, decimal: s.Decimal, cache: s.TableCache, log: s.Log, metrics: s.metrics}
+	f := &followed{name: from.Name, store: &store{location: r.Model, pointer: r.Pointer, versions: s.Versions}, logs: s.LogRequests != "", keep: s.LogKeep, catalog: s.Catalog, decimal: s.Decimal, cache: s.TableCache, log: s.Log, metrics: s.metrics}
 	f.standing.Store(&standing{labels: map[string]*version{}, local: map[string]ref{}, refused: map[string]refusal{}})
 	w, err := f.store.read(ctx, f.standing.Load())
 	if err != nil {

@@ -187,6 +187,9 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 	}
 	v := &version{ref: r, model: m}
 	m.Accept(f.keep)
+	for i := 0; i < len(m.Data.Logged) && f.logs; i++ { // tomorrow's job trains the full model
+		m.Accept([]string{m.Data.Logged[i].Name})
+	}
 	if err = m.Try(ctx); err == nil && len(f.catalog) > 0 && m.Head.Retrieval != nil {
 		err = m.LoadCatalog(ctx, "", f.catalog, engine.CatalogText{Decimal: f.decimal})
 	}

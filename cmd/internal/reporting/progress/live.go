@@ -119,8 +119,8 @@ func Lines(s *proto.JobStatus, restarts map[string]int, width int) []string {
 
 // epoch is how far the job is, in epochs or in parts.
 func epoch(s *proto.JobStatus) string {
-	if len(s.GetRecommender()) > 0 { // the status does not count the epochs on the newest events
-		return "last stage"
+	if s.GetFinalStage() != nil || len(s.GetRecommender()) > 0 { // the status does not count its epochs
+		return "final stage"
 	}
 	if s.GetPart() > 0 {
 		return fmt.Sprintf("part %d/%d", s.GetPart(), len(s.GetParts()))
@@ -141,7 +141,7 @@ func outOf(s *proto.JobStatus) string {
 
 // namesEpoch reports whether the detail begins with it already.
 func namesEpoch(s *proto.JobStatus) bool {
-	return strings.HasPrefix(s.GetDetail(), "epoch ") || strings.HasPrefix(s.GetDetail(), "part ")
+	return strings.HasPrefix(s.GetDetail(), "epoch ") || strings.HasPrefix(s.GetDetail(), "part ") || strings.HasPrefix(s.GetDetail(), "final stage")
 }
 
 // bar draws the share of steps done.

@@ -1,9 +1,11 @@
 package train
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -40,6 +42,17 @@ func (s *Session) Compare(ctx context.Context, j *job.Job, r *report.Result, dir
 	if err != nil {
 		return err
 	}
+	compared := r.Artifact.Dir
+	if measured := winner.GetFinalStage().GetMeasured(); measured != "" && r.Budget != nil {
+		// All models are compared as they were before they had seen the held-out records.
+		compared = filepath.Join(dir, "measured")
+		if err := os.RemoveAll(compared); err != nil { // of an attempt that was killed
+			return err
+		}
+		if _, err := budget.Export(ctx, measured, compared, budget.Options{Root: j.Spec.Data.Root}); err != nil {
+			return fmt.Errorf("shrink the model from before the final stage: %w", err)
+		}
+	}
 	r.Passes = passesOf(winner, j.Spec.Search != nil && j.Spec.Search.RetrainFrom == job.FromSupernet)
 	fresh := *s
 	fresh.Begin.Restore = "" // the search may have gone on from a supernet
@@ -58,7 +71,8 @@ func (s *Session) Compare(ctx context.Context, j *job.Job, r *report.Result, dir
 		for _, u := range last.GetUsage() {
 			result.CPUSeconds += u.GetCpuSeconds()
 		}
-		if err := b.Compare(ctx, artifact.FinalCheckpoint(last), j.Spec.Data.Root, r.Artifact.Dir, &result); err != nil {
+		trained := cmp.Or(last.GetFinalStage().GetMeasured(), artifact.FinalCheckpoint(last))
+		if err := b.Compare(ctx, trained, j.Spec.Data.Root, compared, &result); err != nil {
 			return fmt.Errorf("score the model to compare with, %s: %w", b.Name, err)
 		}
 		r.Baselines = append(r.Baselines, result)

@@ -42,6 +42,7 @@ func (s *scoring) close() error {
 func (t *Tuner) dataOf(trained *job.Job) job.Data {
 	d := trained.Spec.Data
 	d.Root, d.CacheBytes = t.base.Spec.Data.Root, t.base.Spec.Data.CacheBytes
+	d.Test, d.Synthetic = t.base.Spec.Data.Test, t.base.Spec.Data.Synthetic // the job of a trial lacks its test records
 	return d
 }
 
@@ -54,7 +55,7 @@ func (t *Tuner) scoreCandidates(ctx context.Context) error {
 		if _, ok := t.scoring.of[trial.Number]; ok {
 			continue
 		}
-		m, err := artifact.Open(ctx, t.artifactOf(trial))
+		m, err := artifact.Open(ctx, t.measuredOf(trial))
 		if err != nil {
 			return err
 		}

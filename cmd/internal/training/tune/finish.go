@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,8 +48,10 @@ type Model struct {
 	Trials    []int  `json:"trials"`
 	Artifact  string `json:"artifact"`
 	ModelHash string `json:"model_hash"`
-	// Metrics are by split.
+	// Metrics are by split. Those of splits that the final stage has trained on are from before it.
 	Metrics map[string]report.Quality `json:"metrics"`
+	// Before has the scores of all splits before the final stage, if there is one.
+	Before map[string]report.Quality `json:"before_final_stage,omitempty"`
 	// The best trial has these as in the result of a run.
 	Compared   map[string]report.Comparison `json:"baseline_scores,omitempty"`
 	Linear     *report.Linear               `json:"linear_baseline,omitempty"`
@@ -112,13 +115,20 @@ func (t *Tuner) report(ctx context.Context, r *Result, best *Trial) error {
 	}
 	if q, ok := r.Best.Metrics["test"]; ok {
 		m.Result.Metrics["test"], m.Result.Splits["test"] = q, q.Samples
+		if f := m.Result.FinalStage; f != nil && r.Best.Before != nil {
+			if f.Before["test"] = r.Best.Before["test"]; t.base.TestsAtEnd() {
+				m.Result.ScoredAtEnd("test", q)
+			}
+		}
 	}
 	manifest, err := export.ReadManifest(r.Best.Artifact)
 	if err != nil {
 		return err
 	}
 	m.Job, m.Result.Artifact = t.base, report.ArtifactOf(r.Best.Artifact, manifest)
-	m.Explain(ctx)
+	if m.Explainable() {
+		m.Unexplained(m.ExplainWith(ctx, t.measuredOf(best)))
+	}
 	r.Best.Compared, r.Best.Linear, r.Best.Importance = m.Result.Compared, m.Result.Linear, m.Result.Importance
 	return (&report.Page{Title: t.Name, Runs: []*report.Run{run}}).WriteFile(filepath.Join(t.Dir, report.PageFile))
 }
@@ -152,7 +162,7 @@ func (t *Tuner) scoreModels(ctx context.Context, r *Result, best *Trial) error {
 			m.Trials, dirs = append(m.Trials, member.Number), append(dirs, t.artifactOf(member))
 		}
 		var err error
-		if e.Scores, err = t.evaluate(ctx, dirs, slices.Concat([]string{"valid"}, test), m); err != nil {
+		if e.Scores, err = t.evaluateTrials(ctx, members, slices.Concat([]string{"valid"}, test), m); err != nil {
 			return err
 		}
 		if t.value(m.Metrics["valid"]) > t.value(*best.Valid) {
@@ -167,8 +177,36 @@ func (t *Tuner) scoreModels(ctx context.Context, r *Result, best *Trial) error {
 	} else if r.Ensemble == nil && t.Members > 1 {
 		r.Notes = append(r.Notes, "No ensemble was better than the best trial on the validation split.")
 	}
-	_, err := t.evaluate(ctx, []string{r.Best.Artifact}, test, &r.Best)
+	_, err := t.evaluateTrials(ctx, []*Trial{best}, test, &r.Best)
+	if r.Best.Before != nil {
+		r.Notes = append(r.Notes, finalNote(t.base))
+	}
 	return err
+}
+
+func finalNote(j *job.Job) string {
+	const trained = "The exported models have trained on the held-out records too. "
+	if j.TestsAtEnd() {
+		return trained + "The validation scores are from before that final stage, and the test scores from after it."
+	}
+	return trained + "All scores are from before that final stage."
+}
+
+// evaluateTrials is evaluate for the models of trials. No split is scored by a model that has trained on it. It returns the
+// scores of the exported models.
+func (t *Tuner) evaluateTrials(ctx context.Context, trials []*Trial, splits []string, m *Model) ([]checkpoint.Score, error) {
+	var measured, exported []string
+	for _, trial := range trials {
+		measured, exported = append(measured, t.measuredOf(trial)), append(exported, t.artifactOf(trial))
+	}
+	scores, err := t.evaluate(ctx, measured, splits, m)
+	if err != nil || slices.Equal(measured, exported) {
+		return scores, err
+	}
+	if m.Before = maps.Clone(m.Metrics); !t.base.TestsAtEnd() {
+		return []checkpoint.Score{}, nil
+	}
+	return t.evaluate(ctx, exported, []string{"test"}, m)
 }
 
 // evaluate scores splits with the mean of the models in some directories, and adds the metrics to m.

@@ -26,6 +26,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/newfile"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -304,7 +305,11 @@ func (t *Tuner) conclude(ctx context.Context, c Cluster, trial *Trial, s *proto.
 	if err := os.RemoveAll(t.artifactOf(trial)); err != nil { // of an attempt that was killed
 		return err
 	}
-	if err := c.Export(ctx, s, t.artifactOf(trial)); err != nil {
+	err = c.Export(ctx, s, t.artifactOf(trial))
+	if from := s.GetFinalStage().GetMeasured(); err == nil && from != "" {
+		_, err = artifact.FromCheckpoint(ctx, from, filepath.Join(t.artifactOf(trial), measuredDir))
+	}
+	if err != nil {
 		return fmt.Errorf("export the model of trial %d: %w", trial.Number, err)
 	}
 	run := t.View.Board.Run(r)
@@ -349,6 +354,18 @@ func (t *Tuner) candidatesKept() []*Trial {
 
 func (t *Tuner) artifactOf(trial *Trial) string {
 	return filepath.Join(t.Dir, trialsDir, strconv.Itoa(trial.Number))
+}
+
+// measuredDir has, within the artifact of a trial, its model before the final stage.
+const measuredDir = "measured"
+
+// measuredOf returns the directory of a trial's model that has not seen the held-out records. Trials are compared by that.
+func (t *Tuner) measuredOf(trial *Trial) string {
+	dir := filepath.Join(t.artifactOf(trial), measuredDir)
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
+		return t.artifactOf(trial)
+	}
+	return dir
 }
 
 func (t *Tuner) checkpoints(trial int) string {

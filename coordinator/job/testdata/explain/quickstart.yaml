@@ -190,7 +190,7 @@ spec:
 #   train.optimizer.beta2: 0.999
 #       A long memory steadies small batches, but slows down a growing one, whose gradients shrink.
 #   train.optimizer.epsilon: 0.000001
-#       It must stay below the gradient of a value that occurs once in a batch.
+#       It must stay below the gradient of a value that occurs once in a batch. In a warm start, it keeps single records from moving their rows far.
 #   train.optimizer.look_ahead: 2
 #       Stale gradients and momentum together make the weights oscillate.
 #   train.optimizer.schedule: "linear"

@@ -47,7 +47,7 @@ func teacherOf(t *testing.T, network, data string) *Teacher {
 	must(untrained.Write(t.Context(), dir+"/model", j, slices.Values(must(probe.Read(t.Context(), set, "train", 1000)).Pieces)))
 	a := must(export.Open(dir + "/model"))
 	t.Cleanup(func() { must(0, errors.Join(set.Close(), a.Close())) })
-	return must(NewTeacher(t.Context(), must(probe.Open(a, must(artifact.JobOf(a)))), set))
+	return must(NewTeacher(t.Context(), must(probe.Open(a, must(artifact.JobOf(a)))), set, Lessons{}))
 }
 
 const (
@@ -121,7 +121,7 @@ func TestOneDayOfAWarmStartCutsNothingThatItCannotJudge(t *testing.T) {
 		}
 		must(0, os.WriteFile(m.Job.Spec.Data.Root+"/a.csv", day, 0o600))
 		set := must(dataset.Open(t.Context(), m.Job.Spec.Data, slog.New(slog.DiscardHandler)))
-		teacher := must(NewTeacher(t.Context(), m, set))
+		teacher := must(NewTeacher(t.Context(), m, set, Lessons{}))
 		must(0, set.Close())
 		n := must(teacher.Supernet())
 		for next := n; next != nil; next = must(teacher.Cut(t.Context(), n, frontier.Fields, 1)) {

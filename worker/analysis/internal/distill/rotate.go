@@ -25,7 +25,7 @@ func (t *Teacher) Supernet() (*Net, error) {
 	}
 	fields := t.Job.Spec.Data.ResolvedFields()
 	special := func(f int) bool {
-		return len(t.Plan.Fields[f]) != 1 || len(t.Plan.Fields[f][0].Dims) > 0 || fields[f].Vectors != nil || t.unseen(f)
+		return len(t.Plan.Fields[f]) != 1 || len(t.Plan.Fields[f][0].Dims) > 0 || fields[f].Vectors != nil || t.unseen[f]
 	}
 	for i, of := range t.Plan.Tables {
 		if of.Width <= mappedWidthMax && cmp.Or(of.Precision, embedding.F32) == embedding.F32 && !slices.ContainsFunc(of.Fields, special) {

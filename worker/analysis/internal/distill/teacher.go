@@ -31,6 +31,8 @@ type Teacher struct {
 	steps int
 	// values has, by table, the keys that the records read, unless the table is large.
 	values map[int]map[shard.Key]bool
+	// unseen marks the fields that cannot be cut, because the exams lack most of their values.
+	unseen []bool
 	// scant says that the records are too few to cut anything: a cut would fit them, and no others.
 	scant bool
 }
@@ -38,6 +40,7 @@ type Teacher struct {
 // batch is some records with the full model's rows and logits.
 type batch struct {
 	*dataset.Batch
+	folds  []uint8
 	seen   embedding.Samples
 	tables []embedding.TableRows
 	logits []float32
@@ -56,8 +59,16 @@ const (
 	halfTrusted = 5000
 )
 
+// Lessons says how a teacher uses the data.
+type Lessons struct {
+	// Seen says that the model has trained on the validation split too, so that only its outputs are compared.
+	Seen bool
+	// Change, unless it is nil, returns the batch to learn from in the place of one with a number.
+	Change func(b *dataset.Batch, number int) *dataset.Batch
+}
+
 // NewTeacher reads the samples from the data that a model was trained on.
-func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set) (t *Teacher, err error) {
+func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set, how Lessons) (t *Teacher, err error) {
 	t = &Teacher{Model: m, head: m.Job.Head(), values: map[int]map[shard.Key]bool{}}
 	if t.whole, err = Whole(m.Job, m.Dense); err != nil {
 		return nil, err
@@ -72,14 +83,25 @@ func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set) (t *Teac
 	if err := t.readLessons(ctx, train); err != nil {
 		return nil, err
 	}
-	t.scant = len(t.lessons) < heldPart && (t.partial() || !m.Job.Spec.Data.Has("valid"))
-	if valid, ok := data.Split("valid"); ok && valid.Rows() > 0 {
+	t.scant = len(t.lessons) < heldPart && (t.partial() || how.Seen || !m.Job.Spec.Data.Has("valid"))
+	if valid, ok := data.Split("valid"); ok && !how.Seen && valid.Rows() > 0 {
 		if err := t.readExams(ctx, valid); err != nil {
 			return nil, err
 		}
 	} else { // the model has seen these labels, so they get no trust
 		held := min(examsMax, len(t.lessons)/heldPart)
 		t.exams, t.lessons = t.lessons[:max(1, held)], t.lessons[held:]
+	}
+	for f := range t.Plan.Fields {
+		t.unseen = append(t.unseen, t.lacksValues(f))
+	}
+	for i := 0; i < len(t.lessons) && how.Change != nil; i++ {
+		b := t.lessons[i]
+		if changed := how.Change(b.Batch, i); changed != b.Batch {
+			if t.lessons[i], err = t.prepare(ctx, changed, b.folds); err != nil {
+				return nil, err
+			}
+		}
 	}
 	t.steps = int(min(max(2*train.Rows()/batchRecords, stepsMin), stepsMax))
 	t.loss, _ = t.examine(t.whole, t.exams)
@@ -132,7 +154,7 @@ func (t *Teacher) readExams(ctx context.Context, valid *dataset.Split) error {
 // prepare looks up the rows of records. As in training, their statistics leave out their own folds.
 func (t *Teacher) prepare(ctx context.Context, read *dataset.Batch, folds []uint8) (*batch, error) {
 	samples := embedding.Samples{N: read.N, Keys: read.Keys, Weights: read.Weights, Offsets: read.Offsets}
-	b := &batch{Batch: read, seen: samples}
+	b := &batch{Batch: read, folds: folds, seen: samples}
 	if t.Plan.Expands() {
 		counters, err := t.pull(ctx, len(t.Plan.Tables), t.Plan.CounterKeys(nil, samples))
 		if err != nil {
@@ -197,9 +219,9 @@ func (t *Teacher) note(table int, keys []shard.Key) {
 	}
 }
 
-// unseen reports whether the records have at most half of a field's few values. The weekday is constant in one day's
+// lacksValues reports whether the records have at most half of a field's few values. The weekday is constant in one day's
 // records, and matters again tomorrow.
-func (t *Teacher) unseen(field int) bool {
+func (t *Teacher) lacksValues(field int) bool {
 	tables, _ := t.Plan.Holders(field)
 	return slices.ContainsFunc(tables, func(i int) bool {
 		read, rows := len(t.values[i]), int(t.Artifact.Manifest.Tables[i].Rows)

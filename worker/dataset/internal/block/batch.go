@@ -24,6 +24,8 @@ type Batch struct {
 	Groups  []uint64
 	// Folds are those of target statistics; empty if there are none, or if they go by position.
 	Folds []uint8
+	// Periods replace the folds where they are not 0. They are empty without a clock.
+	Periods []uint8
 	// Keys and Weights have one element per occurrence. The occurrences of
 	// field f of sample i are Offsets[i*Fields+f] to Offsets[i*Fields+f+1];
 	// every field has at least one. len(Offsets) is N*Fields+1.
@@ -39,6 +41,7 @@ type Batch struct {
 // Reset empties a batch and makes room for n samples with one value each.
 func Reset(b *Batch, n, fields int) {
 	b.N, b.Fields, b.Folds = n, fields, b.Folds[:0]
+	b.Periods = b.Periods[:0]
 	b.Labels = slices.Grow(b.Labels[:0], n)
 	b.Samples, b.Groups, b.Targets, b.Dense = b.Samples[:0], b.Groups[:0], b.Targets[:0], b.Dense[:0]
 	b.Keys = slices.Grow(b.Keys[:0], n*fields)

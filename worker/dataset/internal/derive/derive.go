@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
@@ -18,7 +19,9 @@ import (
 type Plan struct {
 	Fields []Field
 	// added is the most values that a record gains.
-	added   int
+	added int
+	// clock is the field with the time of a record, or nil.
+	clock   *Field
 	scratch sync.Pool // of *block.Batch
 }
 
@@ -75,6 +78,9 @@ func New(fields []job.Field) (*Plan, error) {
 			p.added++
 		} else if len(f.Edges) > 0 {
 			p.added += 2
+		}
+		if f.Clock && len(f.Edges) > 1 {
+			p.clock = &p.Fields[i]
 		}
 		if !f.Crossed() {
 			p.Fields[i].From = len(raw)
@@ -173,6 +179,7 @@ func (p *Plan) Apply(b *block.Batch) {
 	if p == nil {
 		return
 	}
+	p.setPeriods(b)
 	other := p.scratch.Get().(*block.Batch)
 	defer p.scratch.Put(other)
 	p.Write(other, b)
@@ -180,6 +187,19 @@ func (p *Plan) Apply(b *block.Batch) {
 	b.Keys, other.Keys = other.Keys, b.Keys
 	b.Weights, other.Weights = other.Weights, b.Weights
 	b.Offsets, other.Offsets = other.Offsets, b.Offsets
+}
+
+// setPeriods divides the time of the training split that the clock was fitted on into as many periods as there are folds.
+func (p *Plan) setPeriods(b *block.Batch) {
+	b.Periods = b.Periods[:0]
+	for r := 0; r < b.N && p.clock != nil; r++ {
+		at, edges := b.Offsets[r*b.Fields+p.clock.From], p.clock.edges
+		period := uint8(0)
+		if time := b.Weights[at]; b.Keys[at] != p.clock.missing && time <= edges[len(edges)-1] {
+			period = embedding.Period + uint8(bin(edges, time)*embedding.Folds/len(edges))
+		}
+		b.Periods = append(b.Periods, period)
+	}
 }
 
 // Write sets the keys, weights and offsets of one batch to those that Apply would give another, which stays as it is.

@@ -10,11 +10,8 @@ import (
 	"github.com/fathom-train/fathom/proto"
 )
 
-// A job with an event log has two more stages after its best validation. First a worker fits the blend on the held-out events and
-// measures it, as an evaluation of one block. Then the model trains on those events. A warm start has only these two stages.
-
-// onNewest reports whether the last stage has begun.
-func (p *position) onNewest() bool { return len(p.status.GetRecommender()) > 0 }
+// Between the best validation of an event log and its final stage, a worker fits the blend on the held-out events and measures
+// it, as an evaluation of one block. A warm start has only these two steps.
 
 // fittedBlend is the JSON of a report.Recommender.
 type fittedBlend struct{ text []byte }
@@ -34,16 +31,20 @@ func (f *fittedBlend) parse(b *proto.EvaluationBlock) (func() bool, error) {
 
 func (*fittedBlend) merge(*model.Head) error { return nil }
 
-// blended begins the last stage once the blend is there.
+// blended begins the final stage once the blend is there. The shards go on as they are.
 func (l *leader) blended(r *run, now time.Time) *write {
 	if !r.evaluation.merged || r.checkpoints.attempt != nil && !r.checkpoints.attempt.committing { // it must get the position of this stage
 		return nil
 	}
-	return l.move(r, now, func(p *position) {
-		s := p.status
-		s.Recommender, p.start, p.factor = r.evaluation.found.(*fittedBlend).text, p.lastStep, 1
-		p.lastStep, p.split = p.start+uint64(p.sequence(r.job).Stop(0)), ""
-		s.Phase, s.LearningRateFactor, s.Epoch = proto.Phase_PHASE_TRAINING, 1, max(1, s.GetEpoch())
-		s.Step, s.FirstStep, s.Steps = p.start, p.start, p.start+uint64(p.sequence(r.job).Steps())
-	})
+	var measured *proto.CheckpointInfo
+	if !r.job.Spec.Data.Events.Continues {
+		if measured = r.checkpointOf(r.position.lastStep); measured == nil {
+			return nil
+		}
+	}
+	return r.staged(l.move(r, now, func(p *position) {
+		p.status.Recommender = r.evaluation.found.(*fittedBlend).text
+		r.enterFinalStage(p, p.lastStep, measured)
+		p.status.Phase, p.split, p.lastStep = proto.Phase_PHASE_TRAINING, "", r.firstStop(p)
+	}))
 }

@@ -1,0 +1,41 @@
+package dataset
+
+import (
+	"context"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+)
+
+// TrainOnHeldOut makes the records of a job's final stage the training split, for good. Nothing may be read meanwhile.
+func (s *Set) TrainOnHeldOut(ctx context.Context, j *job.Job) error {
+	if j.Spec.Data.Events != nil { // see job.Data.Records
+		return s.TrainOnTest(ctx, j.Spec.Data)
+	}
+	return s.trainOn(ctx, j.Spec.Data, j.FinalSplits()...)
+}
+
+// TrainOnTest is TrainOnHeldOut for the test split.
+func (s *Set) TrainOnTest(ctx context.Context, d job.Data) error { return s.trainOn(ctx, d, "test") }
+
+func (s *Set) trainOn(ctx context.Context, d job.Data, splits ...string) error {
+	if s.final != nil {
+		return nil
+	}
+	all := &Split{set: s, name: "held-out records"}
+	for _, name := range splits {
+		if p := s.splits[name]; p != nil {
+			all.units = append(all.units, p.units...)
+		}
+	}
+	if len(all.units) == 0 {
+		return nil
+	}
+	all.finish()
+	if s.items != nil {
+		if _, _, err := s.countItems(ctx, all, d); err != nil {
+			return err
+		}
+	}
+	s.final = all
+	return nil
+}
