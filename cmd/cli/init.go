@@ -27,7 +27,9 @@ type initFlags struct {
 	labels, valid, test, types []string
 	events                     bool
 	catalog, columns           []string
-	reading                    reading
+	// clock is nil unless the flag is given.
+	clock   *string
+	reading reading
 }
 
 func (a *app) newInit() *cobra.Command {
@@ -71,6 +73,10 @@ With --example, fathom writes a job for generated data or a public data set inst
 	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(draft.Types(), ", ")+" (repeatable)")
 	cmd.Flags().StringVar(&f.weight, "weight", "", "`COLUMN` of the sample weights; it does not become a feature")
 	cmd.Flags().StringVar(&f.group, "group", "", "`COLUMN` of groups, such as users, that a random holdout keeps whole; it is a feature only with --type")
+	cmd.Flags().Func("clock", "`COLUMN` with the time of a record, or an empty text for none (default: found by its values)", func(name string) error {
+		f.clock = &name
+		return nil
+	})
 	cmd.Flags().StringSliceVar(&f.valid, "valid", nil, "files of the validation split (default: held out of DATA)")
 	cmd.Flags().StringSliceVar(&f.test, "test", nil, "files of the test split (default: held out of DATA)")
 	cmd.Flags().BoolVar(&f.events, "events", false, "the data are an event log, even if a column looks like a label: write a job that recommends items")
@@ -120,6 +126,9 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 		return err
 	}
 	o := draft.Options{Data: d, Positive: f.positive, Types: types, Events: events, Columns: map[string]string{}}
+	if f.clock != nil {
+		o.Columns["time"] = *f.clock
+	}
 	for _, flag := range f.columns {
 		role, name, _ := strings.Cut(flag, "=")
 		if o.Columns[role] = name; !slices.Contains(draft.Roles(), role) {

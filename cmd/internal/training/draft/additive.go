@@ -16,7 +16,10 @@ const folds = 4
 // additive is a cross-validated linear model with one weight per target and value of each term, and an L2 penalty for each
 // term. It is fitted one term at a time, so trying another term takes one pass over the sample.
 type additive struct {
-	fold    []uint8
+	fold []uint8
+	// forward says that the folds are periods, and that each is predicted from the earlier ones alone. The records before the
+	// first have the number folds.
+	forward bool
 	outputs []*output
 	terms   []*term
 	// constant is the summed loss of a constant prediction, for the label where that is least.
@@ -41,7 +44,7 @@ var penalties = [...]float32{1, 4, 16, 64}
 
 // newAdditive starts from the mean of each target. fold has that of each record.
 func newAdditive(targets []*target, fold []uint8) *additive {
-	m, losses := &additive{fold: fold}, map[*label]float64{}
+	m, losses := &additive{fold: fold, forward: slices.Contains(fold, folds)}, map[*label]float64{}
 	for _, t := range targets {
 		y, base, loss := t.y, float32(0), 0.5
 		if t.number { // with the variance of a fair coin, the same penalties suit both kinds
@@ -55,13 +58,21 @@ func newAdditive(targets []*target, fold []uint8) *additive {
 		}
 		o := &output{of: t.of}
 		for k := range uint8(folds) {
-			o.without[k] = linear.New(linear.Target{Labels: y, Weights: t.weight, Squares: t.number}, base, func(i int) bool { return fold[i] == k })
+			o.without[k] = linear.New(linear.Target{Labels: y, Weights: t.weight, Squares: t.number}, base, func(i int) bool { return !m.trains(k, fold[i]) })
 		}
 		m.outputs = append(m.outputs, o)
 		losses[t.of] += float64(t.mass * loss)
 	}
 	m.constant = slices.Min(slices.Collect(maps.Values(losses)))
 	return m
+}
+
+// trains reports whether the regression that predicts a fold is trained on the records of another.
+func (m *additive) trains(predicted, other uint8) bool {
+	if m.forward {
+		return other < predicted || other == folds
+	}
+	return other != predicted
 }
 
 // derivatives are those of the log likelihood of some records.
@@ -79,6 +90,16 @@ func (m *additive) gain(c coded) (gain float64, penalty float32) {
 		records := [folds][]linear.Record{o.without[0].Records, o.without[1].Records, o.without[2].Records, o.without[3].Records}
 		for i, v := range c.codes { // unrolled, because most of the time goes here
 			k, sums := m.fold[i]%folds, &trained[v]
+			if m.forward {
+				for k := range uint8(folds) {
+					if k == m.fold[i] {
+						held[v][k].add(&records[k][i])
+					} else if m.trains(k, m.fold[i]) {
+						sums[k].add(&records[k][i])
+					}
+				}
+				continue
+			}
 			held[v][k].add(&records[k][i])
 			sums[k^1].add(&records[k^1][i])
 			sums[k^2].add(&records[k^2][i])
@@ -95,17 +116,25 @@ func (m *additive) gain(c coded) (gain float64, penalty float32) {
 		}
 	}
 	for j, l2 := range penalties {
-		length := min(1, slope[j]/bend[j])
-		if g := length * (slope[j] - float64(length*bend[j]/2)); slope[j] > 0 && g > gain {
+		if g := newtonGain(slope[j], bend[j]); g > gain {
 			gain, penalty = g, l2
 		}
 	}
 	return gain, penalty
 }
 
+// newtonGain is by how much a loss falls along a step, or along the best part of it.
+func newtonGain(slope, bend float64) float64 {
+	if slope <= 0 {
+		return 0
+	}
+	length := min(1, slope/bend)
+	return length * (slope - float64(length*bend/2))
+}
+
 // only returns the part of the model that predicts one label, to ask for gains.
 func (m *additive) only(l *label) *additive {
-	return &additive{fold: m.fold, outputs: slices.DeleteFunc(slices.Clone(m.outputs), func(o *output) bool { return o.of != l })}
+	return &additive{fold: m.fold, forward: m.forward, outputs: slices.DeleteFunc(slices.Clone(m.outputs), func(o *output) bool { return o.of != l })}
 }
 
 // add makes a term part of the model; it has no effect until it is fitted.

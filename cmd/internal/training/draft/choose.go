@@ -16,6 +16,8 @@ const (
 	noiseMax, gainMin, rareGainMin = 4, 10, 40
 	// gainShare is the least share of the constant's loss that is worth another field, however large the sample.
 	gainShare = 1e-3
+	// With a clock, a cross must gain so many times that. What it knows ages, and the network learns some of it anyway.
+	agingPrice = 2.5
 	// A cross must add a share to the gain of those before it: fieldPrice, and rowPrice for each of its rows.
 	fieldPrice, rowPrice = 0.01, 5e-7
 	// recurMin is the least share of the records whose value of a cross must occur again. Otherwise its counters take a
@@ -43,6 +45,8 @@ type candidate struct {
 	gain float64
 	// rated marks one that would get a target statistic.
 	rated bool
+	// pair has the members of a cross of two fields.
+	pair []coded
 }
 
 // chooser lets the sample decide what the types alone do not.
@@ -81,7 +85,7 @@ func (c *chooser) fitSingles() (singles []candidate) {
 	const rounds = 4
 	fine := make([]coded, len(c.fields))
 	for i, f := range c.fields {
-		if f.left {
+		if f.left || c.doubts(f) {
 			continue
 		}
 		var one coded
@@ -98,7 +102,7 @@ func (c *chooser) fitSingles() (singles []candidate) {
 			bins, _ := c.model.gain(fine[i])
 			c.fields[i].beatsBins = exact > bins+gainMin
 		}
-		singles = append(singles, candidate{one, []int{i}, gain, c.rated(one)})
+		singles = append(singles, candidate{coded: one, of: []int{i}, gain: gain, rated: c.rated(one)})
 		if gain > 0 {
 			c.model.add(one, max(penalty, 2))
 		}
@@ -108,6 +112,7 @@ func (c *chooser) fitSingles() (singles []candidate) {
 			c.model.fit(t)
 		}
 	}
+	singles = append(singles, c.settleTimeParts()...)
 	price := 0.0 // of finer bins
 	for _, t := range c.s.targets {
 		if price += noiseMax; t.number { // steps also gain from the slope within a bin, which the network interpolates
@@ -120,6 +125,27 @@ func (c *chooser) fitSingles() (singles []candidate) {
 			c.refine(&c.fields[i], price)
 		} else if f := &c.fields[i]; bins.values > 0 && len(f.of.counts) > job.DefaultBins && c.s.records < enoughRecords {
 			f.Bins = crossBins // more would only help to memorize records
+		}
+	}
+	return singles
+}
+
+// doubts reports whether a field is a part of a time that has to prove itself on later records. The bursts of single users
+// make any hour or weekday seem to matter.
+func (c *chooser) doubts(f field) bool { return c.s.clock != nil && f.Part != "" && !f.given }
+
+// settleTimeParts keeps those doubted fields that add to all others, and returns them as fitSingles does.
+func (c *chooser) settleTimeParts() (singles []candidate) {
+	for i, f := range c.fields {
+		if f.left || !c.doubts(f) {
+			continue
+		}
+		one := c.s.categories(f)
+		if gain, penalty := c.model.gain(one); gain > c.gainMin || c.used() == 1 {
+			c.model.keep(one, max(penalty, 2))
+			singles = append(singles, candidate{coded: one, of: []int{i}, gain: gain, rated: c.rated(one)})
+		} else {
+			c.fields[i] = f.leave("it does not help on later records")
 		}
 	}
 	return singles
@@ -154,7 +180,7 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 		adds := gain > gainMin && !rare || gain > rareGainMin && f.unsure
 		// Values that say nothing alone may still matter in pairs, which only their own embeddings can learn.
 		silent := one.gain <= noiseMax && binned && !rare
-		category := candidate{exact, one.of, one.gain + gain, c.rated(exact)}
+		category := candidate{coded: exact, of: one.of, gain: one.gain + gain, rated: c.rated(exact)}
 		switch {
 		case f.unsure && !trend && f.of.hint() != amountHint && (adds && f.beatsBins || silent || own && !binned && !levels.counted()):
 			c.fields[i], singles[k] = f.asCategory(), category
@@ -192,7 +218,10 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 	slices.SortStableFunc(members, byGain)
 	members = members[:min(len(members), membersMax)]
 	var open []candidate
-	tried := map[string]bool{}
+	tried, gainMin := map[string]bool{}, c.gainMin
+	if c.s.clock != nil {
+		gainMin *= agingPrice
+	}
 	extend := func(from candidate) {
 		for _, m := range members {
 			of := slices.Sorted(slices.Values(slices.Concat(from.of, m.of)))
@@ -202,8 +231,12 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 				if 100*both.values <= 103*max(from.values, m.values) || !c.mayCross(of, both) { // a field that the others nearly determine adds nothing
 					continue
 				}
-				if gain, _ := c.model.gain(both); gain > c.gainMin {
-					open = append(open, candidate{both, of, gain, c.rated(both)})
+				if gain, _ := c.model.gain(both); gain > gainMin {
+					cross := candidate{coded: both, of: of, gain: gain, rated: c.rated(both)}
+					if len(of) == 2 {
+						cross.pair = []coded{from.coded, m.coded}
+					}
+					open = append(open, cross)
 				}
 			}
 		}
@@ -216,12 +249,18 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 		slices.SortStableFunc(open, byGain)
 		var penalty float32
 		open[0].gain, penalty = c.model.gain(open[0].coded)
-		if best := open[0]; best.gain <= max(c.gainMin, gained*(fieldPrice+float64(rowPrice*float64(best.values)))) {
+		if best := open[0]; best.gain <= max(gainMin, gained*(fieldPrice+float64(rowPrice*float64(best.values)))) {
 			open = open[1:]
 		} else if len(open) == 1 || best.gain >= open[1].gain {
-			chosen, open, gained = append(chosen, best), open[1:], gained+best.gain
-			c.model.keep(best.coded, penalty)
-			extend(best)
+			learned := c.s.clock != nil && best.pair != nil && c.model.factorizedGain(best.pair[0], best.pair[1], best.coded) > best.gain
+			open, gained = open[1:], gained+best.gain
+			c.model.keep(best.coded, penalty) // also if the network learns it, so that no other cross stands in for it
+			if learned {
+				c.fields = append(c.fields, c.fieldOf(best).leave("on later records, the embeddings of its fields predict better"))
+			} else {
+				chosen = append(chosen, best)
+				extend(best)
+			}
 		}
 	}
 	return chosen

@@ -89,7 +89,10 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.suggestWeight(columns, o.Types)
 	d.skipDuplicates(columns, o.Types)
 	d.findLeaks(columns, o.Types)
-	s, later := d.divide(columns, tables)
+	s, later, err := d.divide(columns, tables, o)
+	if err != nil {
+		return nil, err
+	}
 	for _, l := range d.labels {
 		d.checkLater(l, later[l.name])
 	}
@@ -111,6 +114,9 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.dropCopies(s)
 	d.choose(s)
 	d.limit()
+	if d.used() < job.FieldsMax && o.Types[s.clockName()] != typeDrop {
+		d.markClock(s.clock)
+	}
 	d.findSequences()
 	d.findMissing(later)
 	return d, nil
@@ -184,14 +190,19 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 
 // divide decides the holdout. It returns the records that training will see and, by column, the values of those that
 // validate. There are none of the latter if they are held out at random.
-func (d *Draft) divide(columns []*column, tables Tables) (s *sample, later map[string]*column) {
+func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, later map[string]*column, err error) {
 	s, later = &sample{rows: []int{}, records: d.label.records}, map[string]*column{}
-	clock, h := d.holdOut(columns), d.data.Holdout
+	others := d.validationColumns(tables.Valid)
+	clock, err := d.clockOf(columns, others, o)
+	if err != nil {
+		return nil, nil, err
+	}
+	cut, h := d.holdOut(columns, clock), d.data.Holdout
 	var valid []int
 	for r := range d.label.texts {
 		switch {
 		case !slices.ContainsFunc(d.labels, func(l *label) bool { return l.texts[r] != "" }):
-		case clock == nil || clock.order(clock.texts[r], h.ValidFrom) < 0:
+		case !cut || clock.texts[r] == "" || clock.order(clock.texts[r], h.ValidFrom) < 0:
 			s.rows = append(s.rows, r)
 		case h.TestFrom == "" || clock.order(clock.texts[r], h.TestFrom) < 0:
 			valid = append(valid, r)
@@ -203,25 +214,54 @@ func (d *Draft) divide(columns []*column, tables Tables) (s *sample, later map[s
 	if h != nil {
 		s.group = columnNamed(columns, h.Group)
 	}
-	if s.byTime = clock != nil; s.byTime {
-		for _, c := range columns {
-			later[c.name] = newColumn(c.name, c.stored, pick(c.texts, valid))
-		}
-	} else if tables.Valid != nil {
-		others := columnsOf(tables.Valid, d.data.Format)
-		if w := columnNamed(others, d.data.Weight); w != nil {
-			keepRecords(others, func(r int) bool { return weightOf(w.texts[r]) != 0 })
-		}
-		for _, c := range others {
-			later[c.name] = c
-		}
-		s.byTime = slices.ContainsFunc(columns, func(c *column) bool {
-			from, _, ok := c.newest(false)
-			other := later[c.name]
-			return ok && other != nil && other.every(func(t string) bool { return c.order(t, from) >= 0 })
-		})
+	for _, c := range others {
+		later[c.name] = c
 	}
-	return s, later
+	for i := 0; i < len(columns) && cut; i++ {
+		c := columns[i]
+		later[c.name] = newColumn(c.name, c.stored, pick(c.texts, valid))
+	}
+	if cut || clock != nil && clock.precedes(later[clock.name]) {
+		s.clock = clock
+	}
+	return s, later, nil
+}
+
+// validationColumns returns those of the validation files, which may be nil.
+func (d *Draft) validationColumns(t *dataset.Table) []*column {
+	if t == nil {
+		return nil
+	}
+	columns := columnsOf(t, d.data.Format)
+	if w := columnNamed(columns, d.data.Weight); w != nil {
+		keepRecords(columns, func(r int) bool { return weightOf(w.texts[r]) != 0 })
+	}
+	for i, c := range columns {
+		columns[i] = cmp.Or(c.asDates(d.data.DateOrder), c)
+	}
+	return columns
+}
+
+// clockOf returns the column that the user has named as the time, or else the one that findClock finds.
+func (d *Draft) clockOf(columns, later []*column, o Options) (*column, error) {
+	name, named := o.Columns["time"]
+	if !named {
+		found, remark := findClock(columns, later, func(c *column) bool { return d.isLabel(c) || c.name == d.data.Weight })
+		if remark != "" {
+			d.remarks = append(d.remarks, remark)
+		}
+		return found, nil
+	}
+	switch c := columnNamed(columns, name); {
+	case name == "":
+		return nil, nil
+	case c == nil:
+		return nil, fmt.Errorf("--clock: there is no column %q; the columns are %s", name, names(columns))
+	case !c.numeric() && !c.isTime():
+		return nil, fmt.Errorf("--clock: the column %q has the value %.40q, which is no number, date or time", name, cmp.Or(c.failing(dateLike), c.notNumber()))
+	default:
+		return c, nil
+	}
 }
 
 // dropUnknown leaves out the categories whose values in validation training hardly ever has.
@@ -310,6 +350,6 @@ func NewSparse(fields []job.Field, o Options) *Draft {
 	for _, f := range fields {
 		d.fields = append(d.fields, field{Field: f, why: "the features of the file"})
 	}
-	d.holdOut(nil)
+	d.holdOut(nil, nil)
 	return d
 }

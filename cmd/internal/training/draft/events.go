@@ -38,7 +38,7 @@ func idOf(columns []*column, words []string) *column {
 }
 
 // findEvents gives the columns of an event log their roles.
-func findEvents(columns []*column, given map[string]string) (*job.Events, error) {
+func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Events, error) {
 	free := slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return slices.Contains(slices.Collect(maps.Values(given)), c.name) })
 	first := func(test func(*column) bool) *column {
 		if i := slices.IndexFunc(free, test); i >= 0 {
@@ -46,9 +46,12 @@ func findEvents(columns []*column, given map[string]string) (*job.Events, error)
 		}
 		return nil
 	}
-	timely := func(c *column) bool { return c.named("time", "timestamp", "ts") && c.hint() == noHint }
+	clock, remark := findClock(columns, nil, func(c *column) bool { return c.name == given["action"] })
+	if remark != "" && given["time"] == "" {
+		d.remarks = append(d.remarks, remark)
+	}
 	guesses := []*column{idOf(free, userWords), idOf(free, itemWords),
-		cmp.Or(first(func(c *column) bool { return timely(c) && c.isTime() }), first((*column).isTime), idOf(free, []string{"time", "timestamp", "ts"})),
+		cmp.Or(clock, idOf(free, []string{"time", "timestamp", "ts"})),
 		first(func(c *column) bool {
 			return slices.Contains(actionNames, strings.Join(wordsOf(c.name), "")) && len(c.counts) > 1 && len(c.counts) <= manyValues
 		})}
@@ -62,6 +65,10 @@ func findEvents(columns []*column, given map[string]string) (*job.Events, error)
 			*to = name
 		case guesses[i] != nil:
 			*to = guesses[i].name
+		case to == &e.Time && first(func(c *column) bool { return c.ambiguity() != "" }) != nil:
+			return nil, errors.New(first(func(c *column) bool { return c.ambiguity() != "" }).ambiguity())
+		case to == &e.Time && remark != "":
+			return nil, errors.New(remark)
 		case to != &e.Action:
 			return nil, fmt.Errorf("no column of the event log looks like the %s: name it with --column %[1]s=NAME; the columns are %s", role, names(columns))
 		}
@@ -90,7 +97,7 @@ func proposeEvents(ctx context.Context, t *dataset.Table, o Options) (_ *Draft, 
 	if remark := findDates(columns, &d.data); remark != "" {
 		d.warn("%s", remark)
 	}
-	d.data.Events, err = findEvents(columns, o.Columns)
+	d.data.Events, err = d.findEvents(columns, o.Columns)
 	if label, _, candidates := guessLabel(columns); !o.Events && (err != nil || label != nil || slices.ContainsFunc(candidates, (*column).flag)) {
 		return nil, err == nil, nil
 	} else if err != nil {

@@ -210,6 +210,10 @@ var decorated = regexp.MustCompile(`^[-+(]?(([A-Z]{0,2}\p{Sc}|USD|EUR|GBP|CHF)\p
 
 // checkText remarks on a column that is read as text, although most of its values are numbers or dates.
 func (d *Draft) checkText(c *column) {
+	if remark := c.ambiguity(); remark != "" {
+		d.warn("%s", remark)
+		return
+	}
 	if len(c.counts) <= fewValues || c.hint() == idHint {
 		return
 	}
@@ -232,7 +236,10 @@ func (d *Draft) checkText(c *column) {
 }
 
 func dateLike(text string) bool {
-	return math.IsNaN(number(text)) && slices.ContainsFunc([]string{job.DayFirst, job.MonthFirst}, func(order string) bool { _, ok := dataset.ISODate(text, order); return ok })
+	return math.IsNaN(number(text)) && slices.ContainsFunc([]string{job.DayFirst, job.MonthFirst}, func(order string) bool {
+		iso, _ := dataset.SortableDate(text, order)
+		return iso != ""
+	})
 }
 
 // separator finds what cuts texts into values that recur more than the texts do.

@@ -15,10 +15,17 @@ type sample struct {
 	targets []*target
 	group   *column // whose values the holdout keeps whole, or nil
 	records int64   // about how many the training files have
-	byTime  bool    // the validation records are newer than these
+	clock   *column // by which the validation records are newer than these, or nil
 	// coded and levels keep the results of the methods categories and column.levels.
 	coded  map[reading]coded
 	levels map[*column]levels
+}
+
+func (s *sample) clockName() string {
+	if s.clock == nil {
+		return ""
+	}
+	return s.clock.name
 }
 
 // reading is what the categories of a field depend on.
@@ -52,14 +59,14 @@ func (s *sample) numbers(f field) []float64 { return mapped(f.of, s.rows, f.of.a
 // naturalRepeats is how often a record must occur on average to show that there are simply few combinations.
 const naturalRepeats = 20
 
-// folds deals out the records for cross-validation. With byTime the folds are periods, so that it gains nothing to memorize
-// a day. Otherwise groups stay in one fold, and so do equal records unless there are few different ones.
+// folds deals out the records for cross-validation. With a clock the folds are periods, each of which is predicted from
+// the earlier ones. Otherwise groups stay in one fold, and so do equal records unless there are few different ones.
 func (s *sample) folds(fields []field) []uint8 {
 	n := len(s.rows)
 	fold := func(i int) int { return i % folds }
 	switch {
-	case s.byTime:
-		fold = func(i int) int { return i * folds / n }
+	case s.clock != nil:
+		return s.clock.periodsOf(s.rows)
 	case s.group != nil:
 		fold = func(i int) int { return int(s.group.codes[s.rows[i]] % folds) }
 	default:

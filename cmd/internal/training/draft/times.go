@@ -10,7 +10,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// date matches how programs write dates and times; epochs are seconds or milliseconds.
+// date matches dates and times as findDates has rewritten them.
 var date = regexp.MustCompile(`^\d{4}-\d\d-\d\d([ T]\d\d:\d\d.*)?$`)
 
 // isTime reports whether the values are dates or times.
@@ -30,7 +30,7 @@ func (c *column) isTime() bool {
 	if named {
 		since = 1e8
 	}
-	for _, unit := range []float64{1, 1e3} {
+	for _, unit := range []float64{1, 1e3, 1e6, 1e9} {
 		if c.min > since*unit && c.max < 3e9*unit {
 			return len(c.counts) > manyValues || named
 		}
@@ -99,26 +99,26 @@ func periods(times []float64) coded {
 	})
 }
 
-// holdOut takes the splits that have no files out of the training files: the newest
-// records where a column tells their time, else some at random. It returns that column.
-func (d *Draft) holdOut(columns []*column) *column {
+// holdOut takes the splits that have no files out of the training files: the newest records if there is a clock, which may be
+// nil, and else some at random. It reports whether they are the newest.
+func (d *Draft) holdOut(columns []*column, clock *column) (byTime bool) {
 	if len(d.data.Valid) > 0 {
-		return nil
+		return false
 	}
 	test := len(d.data.Test) == 0
 	h := &job.Holdout{}
 	d.data.Holdout = h
-	for _, c := range columns {
-		if d.isLabel(c) || c.unusable != "" || c.late && !c.time || c.named("birth", "birthday", "birthdate", "dob", "born", "expiry", "expires", "expiration") {
-			continue
-		}
-		if valid, last, ok := c.newest(test); ok {
-			h.Column, h.ValidFrom, h.TestFrom = c.name, valid, last
+	if clock != nil {
+		if valid, last, ok := clock.newest(test); ok {
+			h.Column, h.ValidFrom, h.TestFrom = clock.name, valid, last
 			d.holdout = "by time: the newest records validate, as the model will meet newer ones"
-			return c
+			return true
 		}
 	}
 	d.holdout = "at random, as no column has the time of a record"
+	if clock != nil {
+		d.holdout = "at random, as " + quote(clock.name) + " has too few different times"
+	}
 	if h.Valid = 0.1; test {
 		h.Test = 0.1
 	}
@@ -128,13 +128,13 @@ func (d *Draft) holdOut(columns []*column) *column {
 			d.warn("%s has only %d groups, so a held-out split may be empty or unreliable; raise the shares of holdout, or pass --valid and --test", quote(h.Group), n)
 		}
 	}
-	return nil
+	return false
 }
 
 // newest returns the values of a time from which on a tenth of the records validate and,
 // with test, the last tenth is the test split.
 func (c *column) newest(test bool) (valid, last string, ok bool) {
-	if 100*c.present < 99*len(c.texts) || !c.time && !c.isTime() {
+	if c.present == 0 {
 		return "", "", false
 	}
 	times := slices.DeleteFunc(slices.Clone(c.texts), func(t string) bool { return t == "" })
@@ -143,6 +143,33 @@ func (c *column) newest(test bool) (valid, last string, ok bool) {
 	if test {
 		valid, last = times[len(times)*8/10], valid
 	}
+	if last == valid { // a log of few days
+		if at := slices.Index(times, last); at > 0 {
+			valid = times[at-1]
+		}
+	}
 	ok = c.order(times[0], valid) < 0 && (last == "" || c.order(valid, last) < 0)
 	return valid, last, ok
+}
+
+// markClock tells the job of its clock, by which statistics count only the past and the final stage knows that its records are
+// the newest. A time that is no feature becomes a field that the model does not read, unless the holdout says all there is to say.
+func (d *Draft) markClock(clock *column) {
+	if clock == nil || d.data.Holdout != nil && !slices.ContainsFunc(d.fields, func(f field) bool { return !f.left && f.Statistic != "" }) {
+		return
+	}
+	const why = "it orders the records"
+	i := slices.IndexFunc(d.fields, func(f field) bool { return f.of == clock && f.Name == clock.name })
+	if i >= 0 && !d.fields[i].left && d.fields[i].Transform == job.TransformQuantile {
+		d.fields[i].Clock, d.fields[i].why = true, d.fields[i].why+"; "+why
+		return
+	}
+	f := field{Field: job.Field{Name: clock.name, Clock: true, Unused: true}, of: clock}.asNumber()
+	if f.why = "no feature, but " + why; i >= 0 && d.fields[i].left {
+		d.fields[i] = f
+		return
+	} else if i >= 0 {
+		f.Name, f.Column = d.freeName(clock.name+"_clock"), clock.name
+	}
+	d.fields = append(d.fields, f)
 }

@@ -21,7 +21,7 @@ func typed(t *testing.T, tables Tables, o Options) map[string]string {
 		t.Fatal(err)
 	}
 	d.findLeaks(columns, o.Types)
-	s, later := d.divide(columns, tables)
+	s, later, _ := d.divide(columns, tables, Options{})
 	if err := d.findFields(columns, tables.Train, o, s); err != nil {
 		t.Fatal(err)
 	}

@@ -37,6 +37,7 @@ func (d *Draft) YAML(name string) []byte {
 	w.line(1, "model: {name: "+d.modelName()+d.historySetting()+"}")
 	w.line(1, "train:")
 	w.line(2, "restore_best: true  # keeps the best model; training ends when the validations no longer improve")
+	w.line(2, "final_stage: {}  # once the model is scored, it trains on the held-out records too, but never on test files")
 	w.line(1, "calibration: {method: platt}  # corrects the probabilities on the validation records")
 	return w.b.Bytes()
 }
@@ -148,6 +149,12 @@ func settings(f job.Field) string {
 	if f.Bins != 0 {
 		parts = append(parts, "bins: "+strconv.Itoa(f.Bins))
 	}
+	if f.Clock {
+		parts = append(parts, "clock: true")
+	}
+	if f.Unused {
+		parts = append(parts, "unused: true")
+	}
 	return strings.Join(parts, ", ")
 }
 
@@ -215,6 +222,7 @@ func (d *Draft) Summary() (lines []string) {
 		switch name := quote(f.Name); {
 		case f.left:
 			left = append(left, fmt.Sprintf("left out %s: %s", name, f.why))
+		case f.Unused:
 		case f.Crossed() || f.Statistic != "":
 			made = append(made, name)
 		case f.Type == typeNumeric:

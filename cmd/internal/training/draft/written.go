@@ -96,10 +96,10 @@ func findDates(columns []*column, d *job.Data) (remark string) {
 		var fitting []string
 		least := time.Duration(math.MaxInt64)
 		for _, order := range orders {
-			if c.numeric() || !c.every(func(t string) bool { _, ok := dataset.ISODate(t, order); return ok }) {
+			iso := c.asDates(order)
+			if iso == nil {
 				continue
 			}
-			iso := c.rewritten(func(t string) string { t, _ = dataset.ISODate(t, order); return t })
 			if span := iso.span(); span < least || fitting == nil {
 				columns[i], least, d.DateOrder = iso, span, order
 			}
@@ -110,6 +110,35 @@ func findDates(columns []*column, d *job.Data) (remark string) {
 		if len(fitting) > 1 {
 			remark = fmt.Sprintf("the dates of %s fit both orders of day and month: check date_order", quote(c.name))
 		}
+	}
+	return remark
+}
+
+// asDates returns the column with its dates in the one spelling that sorts as they do, or nil unless all values are dates.
+func (c *column) asDates(order string) *column {
+	if c.numeric() || c.present == 0 {
+		return nil
+	}
+	dates := map[string]string{}
+	for _, t := range c.distinct {
+		if dates[t], _ = dataset.SortableDate(t, order); dates[t] == "" && t != "" { // checkText tells what is wrong
+			return nil
+		}
+	}
+	return c.rewritten(func(t string) string { return dates[t] })
+}
+
+// ambiguity says what to do if most values of a column are dates that could mean several times, and is empty otherwise.
+func (c *column) ambiguity() (remark string) {
+	first, n := c.distinct[:min(len(c.distinct), enough)], 0
+	for _, t := range first {
+		if _, err := dataset.SortableDate(t, job.DayFirst); err != nil {
+			remark = fmt.Sprintf("%s is not read as times, because of values such as %.40q: %v", quote(c.name), t, err)
+			n++
+		}
+	}
+	if 10*n < len(first) {
+		return ""
 	}
 	return remark
 }

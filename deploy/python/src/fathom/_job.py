@@ -150,7 +150,7 @@ def prepare(
     table = _data.to_arrow(data, lambda name: job is None and name not in (*(types or {}), group)) if _data.in_memory(data) else None
     given = {"train": data if table is None else table, "valid": valid, "test": test, "catalog": catalog}
     splits = {name: _data.files(split, tables / f"{name}.arrow") for name, split in given.items() if split is not None}
-    guesses = {"label": label, "type": types, "group": group} | {name: options.pop(name, None) for name in (*READING, "events")}
+    guesses = {"label": label, "type": types, "group": group} | {name: options.pop(name, None) for name in (*READING, "events", "clock")}
     guesses["column"] = options.pop("columns", None)
     named = {"data.weight": weight, "train.epochs": epochs, "train.seed": seed}
     if isinstance(holdout := merged(settings).get("spec.data.holdout"), Mapping) and not holdout.keys() & {"column", "group"}:

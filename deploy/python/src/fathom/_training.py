@@ -47,7 +47,8 @@ def train(
         **options: `types` overrides the types of columns, as in {"zip": "categorical"}. `budget` is a size for the model, such
             as "5%". `job` is a job file or its spec as a dictionary, instead of the guesses of init. `catalog` has the items
             of a recommender. `events=True` says that the data are an event log, and `columns` names its columns, as in
-            {"user": "buyer"}. All other options are flags of the two commands, such as positive_label="yes" or workers=4.
+            {"user": "buyer"}. `clock` names the column with the time of a record.
+            All other options are flags of the two commands, such as positive_label="yes" or workers=4.
     """
     if isinstance(warm_start, Model):
         options["from_"] = warm_start._origin()
