@@ -79,6 +79,9 @@ func TestTheExportedModelKnowsTheNewestRecords(t *testing.T) {
 	if !judge(t, "predict", "--model", first.Workdir, "--split", "test").AsReported {
 		t.Error("predict gives the test file another score than the run did")
 	}
+	if _, said := cli(t, 0, "diagnose", "--model", first.Workdir, "--split", "valid"); !strings.Contains(said, "its scores are too good") {
+		t.Errorf("of records that the model has seen, diagnose says: %s", said)
+	}
 	// A test file changes nothing, and the clock is not needed for scoring.
 	other := resultOf(t, start(t, nil, "run", job, "--set", "spec.data.test=["+writeFile(t, "other.csv", adLog(20_000, 20_500))+"]"))
 	if other.ModelHash != r.ModelHash {

@@ -187,7 +187,7 @@ func (a *app) diagnoseModels(ctx context.Context, f *diagnoseFlags) (err error) 
 	}
 	var records *probe.Records
 	if judged {
-		if records, err = a.judging(ctx, &f.records, first.Spec.Data, f.rows); err != nil {
+		if records, err = a.judging(ctx, &f.records, first, f.rows); err != nil {
 			return err
 		}
 	}
@@ -215,11 +215,12 @@ func (a *app) diagnoseModels(ctx context.Context, f *diagnoseFlags) (err error) 
 }
 
 // judging reads the sample of records that models are evaluated on.
-func (a *app) judging(ctx context.Context, f *predictFlags, d job.Data, most int64) (*probe.Records, error) {
-	if d.Retrieval() != nil && f.split == "" {
+func (a *app) judging(ctx context.Context, f *predictFlags, j *job.Job, most int64) (*probe.Records, error) {
+	a.warnIfSeen(j, f.split)
+	if j.Spec.Data.Retrieval() != nil && f.split == "" {
 		return nil, fault.Input(errors.New("a retrieval model is measured against the catalog of its job: use --split instead of --data"))
 	}
-	d, split, err := f.data(ctx, d)
+	d, split, err := f.data(ctx, j.Spec.Data)
 	if err != nil {
 		return nil, err
 	}

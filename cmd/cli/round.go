@@ -123,7 +123,7 @@ func (a *app) chooseBits(ctx context.Context, f *roundFlags, from *export.Artifa
 		return nil, err
 	}
 	m := quantize.Model{Model: opened}
-	records, err := a.judging(ctx, &f.records, j.Spec.Data, budgetRecords)
+	records, err := a.judging(ctx, &f.records, j, budgetRecords)
 	if err != nil {
 		return nil, err
 	}

@@ -47,3 +47,15 @@ func TestSamplesSeeTheCountsOfOtherFolds(t *testing.T) {
 		}
 	}
 }
+
+func TestAPeriodSeesOnlyTheEarlierOnes(t *testing.T) {
+	row := make([]float32, CounterWidth)
+	for fold := range Folds {
+		row[2*fold], row[2*fold+1] = 1, float32(fold)
+	}
+	for period, want := range map[uint8]Tally{0: {0, 0}, 3: {3, 3}, 7: {7, 21}} {
+		if got := tallyWithout(row, Period+period); got != want {
+			t.Errorf("period %d sees %v, want %v", period, got, want)
+		}
+	}
+}

@@ -238,7 +238,7 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 	return []defaultRule{
 		{path + ".trust_floor", "1 for LAMB.", "Weights near zero must be able to move.", lamb(1)},
 		{path + ".trust_max", "0.1 for LAMB.", "Large weights must not take large steps.", lamb(0.1)},
-		{path + autoRate, number(rate) + " for LAMB, and a tenth of that for Adam. It is multiplied by √(`batch_size` / 512) for smaller batches, and by " + number(warmShare) + " in a warm start or else by 0.4 without `average_weights`. In place of the latter, a single pass has 0.6, and a large job has √(1,200 / steps), from 0.4 to 1.6. 0.005 for Adam in retrieval.",
+		{path + autoRate, number(rate) + " for LAMB, and a tenth of that for Adam. It is multiplied by √(`batch_size` / 512) for smaller batches, and by " + number(warmShare) + " in a warm start. Otherwise it is multiplied by 0.4 without `average_weights`, in place of which a single pass has 0.6, and a large job has √(1,200 / steps), from 0.4 to 1.6. 0.005 for Adam in retrieval.",
 			"A rate can be as high as large batches and averaging keep the noise low.", func(r resolver) any {
 				o, rate := of(&r.Train), rate*math.Sqrt(min(1, float64(r.baseBatch())/512))
 				if !r.tunes(o) {

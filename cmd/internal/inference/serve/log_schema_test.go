@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/apache/arrow/go/v17/arrow/array"
@@ -17,8 +18,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
 )
 
 // logRow has the columns of the log that tell which request a row is from.
@@ -163,5 +166,27 @@ func TestLogHasTheValuesThatWereScored(t *testing.T) {
 		if got := []string{values.ValueStr(0), values.ValueStr(1)}; !slices.Equal(got, want) {
 			t.Errorf("%s: %q, want %q", column, got, want)
 		}
+	}
+}
+
+func TestLogKeepsTheColumnsThatABudgetHasRemoved(t *testing.T) {
+	from, err := export.Open(described(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer from.Close()
+	j, err := job.FromJSON(from.Manifest.Job)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.Spec.Data.Logged = []job.LoggedColumn{{Name: "campaign"}}
+	about, model, dir := from.Manifest.About, filepath.Join(t.TempDir(), "model"), t.TempDir()
+	about.Job = j.JSON()
+	if _, err := export.Write(t.Context(), model, about, export.FromArtifact(from)); err != nil {
+		t.Fatal(err)
+	}
+	logging(t, model, dir, func(s *Server) { posted(s, "/v1/predict", `{"records": [{"user": 1, "campaign": "spring"}]}`) })
+	if schemas, _ := readLog(t, filepath.Join(dir, "clicks")); len(schemas) != 1 || !strings.Contains(schemas[0], "campaign") {
+		t.Errorf("the schemas are %s", schemas)
 	}
 }

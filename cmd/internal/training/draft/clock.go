@@ -179,7 +179,7 @@ func (c *column) periodsOf(rows []int) []uint8 {
 	sorted := slices.DeleteFunc(slices.Clone(times), math.IsNaN)
 	slices.Sort(sorted)
 	periods := slices.Repeat([]uint8{folds}, len(rows))
-	for k := range uint8(folds) {
+	for k := uint8(0); k < folds && len(sorted) > 0; k++ {
 		from := sorted[len(sorted)*(folds+int(k))/(2*folds)]
 		for i, at := range times {
 			if at >= from && at > sorted[0] {

@@ -16,7 +16,7 @@ var date = regexp.MustCompile(`^\d{4}-\d\d-\d\d([ T]\d\d:\d\d.*)?$`)
 // isTime reports whether the values are dates or times.
 func (c *column) isTime() bool {
 	if !c.numeric() {
-		return c.every(date.MatchString)
+		return c.every(date.MatchString) && c.ambiguity() == ""
 	}
 	named := c.named("time", "timestamp", "ts", "date", "datetime", "at", "epoch", "created", "updated", "seconds")
 	if !named && c.hint() == idHint {

@@ -113,7 +113,7 @@ func (p *portion) byColumn(e *Encoder, rec arrow.Record) error {
 		}
 		if len(v) > 0 && !(days && spelling.BeginsWithDate(v)) { // against a day, the date counts as it is written
 			var err error
-			if v, err = spelling.Sortable(v, e.Schema.DateOrder); spelling.Ambiguous(err) {
+			if v, err = spelling.Sortable(v, e.Schema.DateOrder); spelling.Ambiguous(err) && !spelling.BeginsWithDate(v) { // that sorts as it is
 				return fmt.Errorf("column %q of data.holdout has the date %q: %w", p.held.Column, v, err)
 			}
 		}

@@ -1,0 +1,51 @@
+package draft
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"testing"
+)
+
+func TestTheClockIsFoundByItsValues(t *testing.T) {
+	t.Parallel()
+	// The records are shuffled, and the names give nothing away.
+	tables := drawn("y member joined seen booked", 4000, func(r *rand.Rand, _ int) []any {
+		member, seen := r.IntN(200), 400+r.IntN(100)
+		return []any{flag(r.IntN(200) < member), fmt.Sprint("m", member), day(member * 7 % 300), day(seen), day(seen - 1 - r.IntN(30))}
+	})
+	expect(t, jobFor(t, tables, Options{}), `holdout: \{column: seen,`, `\{name: member\}`,
+		`booked could be it too`, `not joined, because each member has only one`, `name: seen.*clock: true`, `final_stage: \{\}`)
+	expect(t, jobFor(t, tables, Options{Columns: map[string]string{"time": "booked"}}), `holdout: \{column: booked,`)
+	expect(t, jobFor(t, tables, Options{Columns: map[string]string{"time": ""}}), `holdout: \{valid: 0.1`, `!clock: true`)
+}
+
+func TestTheTimeOfASessionIsAClock(t *testing.T) {
+	t.Parallel()
+	expect(t, jobFor(t, drawn("y session item began", 4000, func(r *rand.Rand, i int) []any {
+		item := r.IntN(40)
+		return []any{flag(r.IntN(50) < item), fmt.Sprint("s", i/10), fmt.Sprint("i", item), day(i / 10)}
+	}), Options{}), `holdout: \{column: began,`)
+}
+
+func TestAnAmbiguousTimeIsNamed(t *testing.T) {
+	t.Parallel()
+	expect(t, jobFor(t, drawn("y item time", 2000, func(r *rand.Rand, i int) []any {
+		item := r.IntN(40)
+		return []any{flag(r.IntN(50) < item), fmt.Sprint("i", item), day(i/20) + " 09:05:00 CST"}
+	}), Options{}), `time is not read as times.*write the offset`, `holdout: \{valid: 0.1`)
+}
+
+func TestACrossMustBeatTheEmbeddingsOnLaterRecords(t *testing.T) {
+	t.Parallel()
+	jobOf := func(users, cities int, effect func(user, city int) float64) string {
+		return jobFor(t, drawn("y time user city", 40_000, func(r *rand.Rand, i int) []any {
+			user, city := r.IntN(users), r.IntN(cities)
+			return []any{flag(r.Float64() < 1/(1+math.Exp(-2*effect(user, city)))), day(i / 1000), fmt.Sprint("u", user), fmt.Sprint("c", city)}
+		}), Options{})
+	}
+	rankTwo := func(user, city int) float64 { return math.Sin(float64(user + 2*city)) }
+	expect(t, jobOf(400, 6, rankTwo), `left out: user_city\w*: on later records`)
+	arbitrary := func(user, city int) float64 { return math.Sin(float64(user*user*city*city + user + city)) }
+	expect(t, jobOf(30, 30, arbitrary), `cross: \[user, city\]`)
+}
