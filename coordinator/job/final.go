@@ -163,8 +163,8 @@ var finalRecipe = []defaultRule{
 		"New ids need several steps, but the stage must stay a small part of the training.", func(r resolver) any {
 			return only(r.Data.Events == nil && r.Data.timed() && r.Train.Epochs >= 5, 2)
 		}},
-	{autoFinalRate, "0.4 if the held-out records are the newest, and otherwise 0.15. In a warm start, whose rates are low already, 1 and 0.5. 1 for an event log.",
-		"The newest records should count more than the others, and a random sample should not.", func(r resolver) any {
+	{autoFinalRate, "0.4 if the held-out records are the newest, and otherwise 0.15 if there is an id and 0.05 if not. In a warm start, whose rates are low already, 1 for the newest records and otherwise 0.5. 1 for an event log.",
+		"The newest records should count more than the others, and a random sample should not. It has news mostly about rare ids.", func(r resolver) any {
 			switch warm, timed := r.From != nil && !r.From.NewLayers, r.Data.timed(); {
 			case r.Data.Events != nil, warm && timed:
 				return 1
@@ -172,6 +172,8 @@ var finalRecipe = []defaultRule{
 				return 0.5
 			case timed:
 				return 0.4
+			case len(r.ids()) == 0:
+				return 0.05
 			}
 			return 0.15
 		}},
