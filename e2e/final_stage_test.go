@@ -15,6 +15,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/e2e/process"
+	"github.com/fathom-train/fathom/ps/export"
 )
 
 // adLog has the records from first to last of a log with 1,000 records a day. An ad runs for three days, and only ads matter.
@@ -81,6 +82,10 @@ func TestTheExportedModelKnowsTheNewestRecords(t *testing.T) {
 	}
 	if _, said := cli(t, 0, "diagnose", "--model", first.Workdir, "--split", "valid"); !strings.Contains(said, "its scores are too good") {
 		t.Errorf("of records that the model has seen, diagnose says: %s", said)
+	}
+	manifest, err := export.ReadManifest(filepath.Join(first.Workdir, "artifact"))
+	if err != nil || len(manifest.Scores) != 1 || len(manifest.MeasuredScores) != 2 || manifest.MeasuredScores[1].AUC != float64(before) {
+		t.Errorf("the artifact has the manifest %+v: %v", manifest, err)
 	}
 	// A test file changes nothing, and the clock is not needed for scoring.
 	other := resultOf(t, start(t, nil, "run", job, "--set", "spec.data.test=["+writeFile(t, "other.csv", adLog(20_000, 20_500))+"]"))

@@ -58,6 +58,8 @@ type Manifest struct {
 	Scores []Score `json:"scores,omitempty"`
 	// Measured is, in the final stage, the location of the checkpoint that the stage has begun with.
 	Measured string `json:"measured,omitempty"`
+	// MeasuredScores are those of that model.
+	MeasuredScores []Score `json:"measured_scores,omitempty"`
 	// Fields describe the training data. Checkpoints of earlier versions have none.
 	Fields []Field `json:"fields,omitempty"`
 	Schema Schema  `json:"schema"`
@@ -79,6 +81,20 @@ type Score struct {
 // ScoreOf returns a score as it is stored.
 func ScoreOf(s *proto.Score) Score {
 	return Score{Split: s.GetSplit(), Samples: s.GetSamples(), AUC: s.GetAuc(), LogLoss: s.GetLogLoss(), GAUC: s.GetGauc(), Values: s.GetValues()}
+}
+
+// MeasuredScoresOf returns the scores of the model that the final stage of a job has begun with. Those of an event log are
+// left out, because they lack its blend.
+func MeasuredScoresOf(s *proto.JobStatus) (all []Score) {
+	if s.GetFinalStage() == nil || len(s.GetRecommender()) > 0 {
+		return nil
+	}
+	for _, score := range s.GetScores() {
+		if score.GetVersion() == s.GetFirstStep() && score.GetCalibration() == nil && !score.GetFinal() && score.GetPart() == 0 {
+			all = append(all, ScoreOf(score))
+		}
+	}
+	return all
 }
 
 // Field describes the values of a field in training, so that an inference server can tell when requests differ.

@@ -31,7 +31,9 @@ type Ensemble struct {
 	// StateHash is EnsembleHash of the members.
 	StateHash string             `json:"state_hash"`
 	Scores    []checkpoint.Score `json:"scores"`
-	Members   []Version          `json:"members"`
+	// MeasuredScores are those from before a final stage.
+	MeasuredScores []checkpoint.Score `json:"measured_scores,omitempty"`
+	Members        []Version          `json:"members"`
 }
 
 // MemberDir is the folder of the member with an index.

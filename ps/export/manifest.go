@@ -66,6 +66,8 @@ type About struct {
 	StateHash string `json:"state_hash"`
 	// Scores are those reported of exactly this model.
 	Scores []checkpoint.Score `json:"scores"`
+	// MeasuredScores are those from before a final stage.
+	MeasuredScores []checkpoint.Score `json:"measured_scores,omitempty"`
 	// Fields describe the training data. Artifacts of earlier versions have none.
 	Fields []checkpoint.Field `json:"fields,omitempty"`
 	// Precision is the format of the embedding weights, one that is embedding.Known, or that of each

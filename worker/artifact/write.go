@@ -74,6 +74,7 @@ func FromServers(ctx context.Context, c client.API, self *identity.Source, s *pr
 		return nil, err
 	}
 	about.SpecDigest, about.StateHash, about.Fields = s.GetSpecDigest(), s.GetModelHash(), checkpoint.FieldsOf(s)
+	about.MeasuredScores = checkpoint.MeasuredScoresOf(s)
 	final := s.GetFinalStage() != nil || len(s.GetRecommender()) > 0
 	for _, score := range s.GetScores() {
 		if score.GetStage() == s.GetStage() && score.GetVersion() == version && score.GetCalibration() == nil && score.GetFinal() == final { // else the model has changed since
@@ -165,7 +166,7 @@ func Incrementally(ctx context.Context, location, dir, name string, since *expor
 			return err
 		}
 		about.SpecDigest, about.StateHash, about.Fields = from.SpecDigest, from.StateHash, from.Fields
-		about.Scores = append(about.Scores, from.Scores...)
+		about.Scores, about.MeasuredScores = append(about.Scores, from.Scores...), from.MeasuredScores
 		if since != nil {
 			if changes, err := export.Increment(ctx, b, from, about, name, since); err == nil {
 				src = changes

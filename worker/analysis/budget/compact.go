@@ -89,7 +89,8 @@ func (m *probed) header(of frontier.Candidate) (c export.CompactModel, err error
 	c = export.CompactModel{Manifest: *m.Artifact.Manifest, Dense: m.Dense, Int8: of.Method != frontier.TablesOnly}
 	served, to := servedJob(m.Job, of.Budget).WithoutUnused(), &c.Manifest
 	served.Spec.Data.Learned = nil // no job continues from it
-	to.Job, to.Precision, to.Scores, to.Tables = served.JSON(), "", []checkpoint.Score{}, nil
+	to.Job, to.Precision, to.Tables = served.JSON(), "", nil
+	to.Scores, to.MeasuredScores = []checkpoint.Score{}, nil
 	to.Fields = slices.DeleteFunc(slices.Clone(to.Fields), func(f checkpoint.Field) bool {
 		return !slices.ContainsFunc(served.Spec.Data.ResolvedFields(), func(kept job.Field) bool { return kept.Name == f.Name })
 	})
@@ -108,8 +109,13 @@ func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget,
 		c.Tables, r.Tables = append(c.Tables, s.CompactTable), append(r.Tables, s.describe(m.table(i), m.tables[i].leftOut))
 	}
 	// predict would also compare the AUC within groups, which is not measured here.
-	if t := j.test; t.split != "train" && t.N == t.Total && m.Job.Spec.Data.Group == "" && !r.BeforeFinalStage {
-		c.Manifest.Scores = []checkpoint.Score{{Split: t.split, Samples: uint64(t.N), AUC: tested.AUC, LogLoss: tested.LogLoss, Values: tested.Result.Values}}
+	if t := j.test; t.split != "train" && t.N == t.Total && m.Job.Spec.Data.Group == "" {
+		scores := []checkpoint.Score{{Split: t.split, Samples: uint64(t.N), AUC: tested.AUC, LogLoss: tested.LogLoss, Values: tested.Result.Values}}
+		if r.BeforeFinalStage {
+			c.Manifest.MeasuredScores = scores
+		} else {
+			c.Manifest.Scores = scores
+		}
 	}
 	if p.Score.Metric != eval.AUC {
 		r.Score = p.Score

@@ -139,6 +139,6 @@ func (m *mixed) Read(ctx context.Context, _ int, rows func(int, []shard.Key, []f
 func (m *mixed) write(ctx context.Context, dir string) (*export.Manifest, error) {
 	about := m.a.Artifact.Manifest.About
 	sum := sha256.Sum256([]byte("average " + about.StateHash + " " + m.b.Artifact.Manifest.StateHash))
-	about.StateHash, about.Scores = hex.EncodeToString(sum[:16]), []checkpoint.Score{}
+	about.StateHash, about.Scores, about.MeasuredScores = hex.EncodeToString(sum[:16]), []checkpoint.Score{}, nil
 	return export.Write(ctx, dir, about, m)
 }

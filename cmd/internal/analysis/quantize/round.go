@@ -46,7 +46,7 @@ func Round(ctx context.Context, from *export.Artifact, j *job.Job, forms []Form,
 		return nil, err
 	}
 	if about.Precision != from.Manifest.Precision || src.changes { // another model, which has no scores yet
-		about.StateHash, about.Scores = roundedHash(about, forms), []checkpoint.Score{}
+		about.StateHash, about.Scores, about.MeasuredScores = roundedHash(about, forms), []checkpoint.Score{}, nil
 	}
 	return artifact.WriteAs(ctx, dir, about, src, j, rounded)
 }

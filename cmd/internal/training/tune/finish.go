@@ -162,7 +162,7 @@ func (t *Tuner) scoreModels(ctx context.Context, r *Result, best *Trial) error {
 			m.Trials, dirs = append(m.Trials, member.Number), append(dirs, t.artifactOf(member))
 		}
 		var err error
-		if e.Scores, err = t.evaluateTrials(ctx, members, slices.Concat([]string{"valid"}, test), m); err != nil {
+		if e.Scores, e.MeasuredScores, err = t.evaluateTrials(ctx, members, slices.Concat([]string{"valid"}, test), m); err != nil {
 			return err
 		}
 		if t.value(m.Metrics["valid"]) > t.value(*best.Valid) {
@@ -177,7 +177,7 @@ func (t *Tuner) scoreModels(ctx context.Context, r *Result, best *Trial) error {
 	} else if r.Ensemble == nil && t.Members > 1 {
 		r.Notes = append(r.Notes, "No ensemble was better than the best trial on the validation split.")
 	}
-	_, err := t.evaluateTrials(ctx, []*Trial{best}, test, &r.Best)
+	_, _, err := t.evaluateTrials(ctx, []*Trial{best}, test, &r.Best)
 	if r.Best.Before != nil {
 		r.Notes = append(r.Notes, finalNote(t.base))
 	}
@@ -193,20 +193,21 @@ func finalNote(j *job.Job) string {
 }
 
 // evaluateTrials is evaluate for the models of trials. No split is scored by a model that has trained on it. It returns the
-// scores of the exported models.
-func (t *Tuner) evaluateTrials(ctx context.Context, trials []*Trial, splits []string, m *Model) ([]checkpoint.Score, error) {
+// scores of the exported models, and those from before their final stage.
+func (t *Tuner) evaluateTrials(ctx context.Context, trials []*Trial, splits []string, m *Model) (scores, before []checkpoint.Score, err error) {
 	var measured, exported []string
 	for _, trial := range trials {
 		measured, exported = append(measured, t.measuredOf(trial)), append(exported, t.artifactOf(trial))
 	}
-	scores, err := t.evaluate(ctx, measured, splits, m)
+	before, err = t.evaluate(ctx, measured, splits, m)
 	if err != nil || slices.Equal(measured, exported) {
-		return scores, err
+		return before, nil, err
 	}
 	if m.Before = maps.Clone(m.Metrics); !t.base.TestsAtEnd() {
-		return []checkpoint.Score{}, nil
+		return []checkpoint.Score{}, before, nil
 	}
-	return t.evaluate(ctx, exported, []string{"test"}, m)
+	scores, err = t.evaluate(ctx, exported, []string{"test"}, m)
+	return scores, before, err
 }
 
 // evaluate scores splits with the mean of the models in some directories, and adds the metrics to m.

@@ -80,9 +80,10 @@ class Model:
 
     @property
     def metrics(self) -> dict[str, Json]:
-        """The scores by split, such as metrics["test"]["auc"]."""
+        """The scores by split, such as metrics["test"]["auc"]. Those of records that the final stage has trained on are from before it."""
         names = {"samples": "samples", "auc": "auc", "gauc": "gauc", "log_loss": "logloss"}  # as in result.json
-        return {s["split"]: {names[key]: s[key] for key in s if key in names} | s.get("values", {}) for s in self._manifest["scores"]}
+        scores = [*self._manifest.get("measured_scores", []), *self._manifest["scores"]]
+        return {s["split"]: {names[key]: s[key] for key in s if key in names} | s.get("values", {}) for s in scores}
 
     @property
     def size(self) -> int:
