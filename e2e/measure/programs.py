@@ -120,8 +120,14 @@ def catboost(t: Trial) -> Result:
     kind = peer.CatBoostRegressor if t.data.task == REGRESSION else peer.CatBoostClassifier
     ids = list(x["train"].select_dtypes("category"))
     make = partial(kind, cat_features=ids, thread_count=1, verbose=0, allow_writing_files=False, random_seed=t.seed)
-    model = make(early_stopping_rounds=PATIENCE)
-    return _trees(t, model, lambda first: make(iterations=first.tree_count_, learning_rate=first.learning_rate_), x, y) | {"version": peer.__version__}
+
+    def again(first: Any) -> Any:
+        """Keep the settings that CatBoost chooses by the number of trees, because it takes weaker ones for fewer."""
+        chosen = first.get_all_params()
+        kept = {name: chosen[name] for name in ("learning_rate", "max_ctr_complexity", "leaf_estimation_iterations") if name in chosen}
+        return make(iterations=first.tree_count_, **kept)
+
+    return _trees(t, make(early_stopping_rounds=PATIENCE), again, x, y) | {"version": peer.__version__}
 
 
 def vowpalwabbit(t: Trial) -> Result:
