@@ -147,6 +147,11 @@ func (j *Job) InFinalStage(step uint64, records int64, positives float64) *Job {
 	if t.Optimizer.HasMoments() { // the rows of the held-out records must not drift on with the momentum of others
 		t.Optimizer.Beta1 = autoWarmBeta1
 	}
+	usual := s.hasRecipe() && t.Optimizer.Name == optim.LAMB && t.ScaleRule == ScaleNone && !s.Async() && s.Spec.Data.Retrieval() == nil
+	if usual && s.Spec.Data.timed() { // the newest records bring new ids, as the next day does
+		t.Optimizer.Epsilon = max(t.Optimizer.Epsilon, s.warmEpsilon(positives))
+		setDefault(&t.LinearRateFactor, warmLinearRate)
+	}
 	if positives >= 0 && len(s.Spec.Data.Tasks) == 0 && !s.Async() && !s.Spec.Data.absoluteWeights() {
 		t.BiasLearningRate = s.biasRate(records, s.odds(records, positives), 1)
 	}

@@ -267,8 +267,7 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 		{path + ".epsilon", "1e-8 in a large job" + fewSteps + ", and otherwise as in version 1." + warmEpsilon, "It must stay below the gradient of a value that occurs once in a batch." + warmWhy,
 			func(r resolver) any {
 				if path == rowOptimizer && r.adapts() {
-					fields := max(4, len(r.Data.ResolvedFields()))
-					return round(float64(fields) / 8 * r.labelDeviation() / float64(r.Train.BatchSize))
+					return r.job.warmEpsilon(r.Positives)
 				}
 				return only(hurries(r), 1e-8)
 			}},
@@ -286,7 +285,7 @@ func learningRules(path string, rate float64, of func(*Train) *optim.Config) []d
 var lastRules = []defaultRule{
 	{autoLinearRate, "3 in a warm start, divided by √(`batch_size` / 512) for smaller batches.", "A new id must get its own level within one file, while its embedding would overfit at that pace.",
 		func(r resolver) any {
-			return only(r.adapts(), round(3/math.Sqrt(min(1, float64(r.baseBatch())/512))))
+			return only(r.adapts(), round(warmLinearRate/math.Sqrt(min(1, float64(r.baseBatch())/512))))
 		}},
 	{rowOptimizer + autoBeta1, "0.1 in a warm start with LAMB or Adam.", "A row's momentum moves only when its value occurs, which may be days later.",
 		func(r resolver) any { return only(r.From != nil && r.tunes(&r.Train.Optimizer), autoWarmBeta1) }},
@@ -372,12 +371,17 @@ func (r resolver) adapts() bool {
 	return r.From != nil && !r.From.NewLayers && r.tunes(&r.Train.Optimizer) && !r.retrieves() && !r.job.Async() && r.Train.ScaleRule == ScaleNone
 }
 
-// labelDeviation is about the size of a record's gradient.
-func (r resolver) labelDeviation() float64 {
-	if r.Positives <= 0 || r.Positives >= 1 || len(r.Data.Tasks) > 0 {
-		return 0.5
+// warmLinearRate is how much faster first-order weights learn in a warm start.
+const warmLinearRate = 3
+
+// warmEpsilon is the epsilon of the rows in a warm start. positives is the share of those among its records, or negative.
+func (j *Job) warmEpsilon(positives float64) float32 {
+	gradient := 0.5 // about the size of one record's
+	if positives > 0 && positives < 1 && len(j.Spec.Data.Tasks) == 0 {
+		gradient = math.Sqrt(positives * (1 - positives))
 	}
-	return math.Sqrt(r.Positives * (1 - r.Positives))
+	fields := max(4, len(j.Spec.Data.ResolvedFields()))
+	return round(float64(fields) / 8 * gradient / float64(j.Spec.Train.BatchSize))
 }
 
 // validated reports whether there are validation records that no earlier model has trained on.
