@@ -59,7 +59,7 @@ func writeAdJob(t *testing.T) (job, later string) {
 func resultOf(t *testing.T, r *fathomRun) (result report.Result) {
 	t.Helper()
 	r.Result(limit)
-	if err := json.Unmarshal([]byte(r.Stdout.String()), &result); err != nil {
+	if err := json.Unmarshal(r.Stdout.Bytes(), &result); err != nil {
 		t.Fatal(err)
 	}
 	return result
