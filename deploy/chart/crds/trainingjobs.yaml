@@ -628,7 +628,6 @@ spec:
                     description: Checksums by which a warm start recognizes the records
                       of earlier final stages. fathom fills them in.
                     items:
-                      description: One checksum.
                       type: string
                     type: array
                   logged:
@@ -710,10 +709,6 @@ spec:
                     description: The held-out splits that have such records, and are
                       therefore not scored. fathom fills them in.
                     items:
-                      description: One split.
-                      enum:
-                      - valid
-                      - test
                       type: string
                     type: array
                   shuffle_version:
