@@ -35,6 +35,13 @@ func TestTheFinalStageNeverTrainsOnTestFiles(t *testing.T) {
 	}
 }
 
+func TestTheWinnerOfASearchHasNoFinalStage(t *testing.T) {
+	winner := stagedWith(t, "spec.search={}").WithoutSearch()
+	if err := winner.Validate(); err != nil || len(winner.FinalSplits()) > 0 {
+		t.Errorf("it trains on %v: %v", winner.FinalSplits(), err)
+	}
+}
+
 func TestTheJobOfTheFinalStageIsValid(t *testing.T) {
 	for _, sets := range []string{
 		"spec.train.seed=1", "spec.train.mode=async", "spec.train.scale_rule=lamb", "spec.model.batch_norm=true", "spec.data.negative_rate=0.5",

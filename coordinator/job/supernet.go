@@ -140,7 +140,11 @@ func (j *Job) ForEpochs(epochs int) *Job {
 func (j *Job) WithoutSearch() *Job {
 	r := *j
 	r.Spec.Search = nil
-	r.Spec.Auto = slices.DeleteFunc(slices.Clone(j.Spec.Auto), func(path string) bool { return path == autoSearchEpochs })
+	gone := []string{autoSearchEpochs}
+	if j.Spec.Search != nil { // see NoFinalStage
+		r.Spec.Train.FinalStage, gone = nil, append(gone, autoFinalEpochs, autoFinalRate)
+	}
+	r.Spec.Auto = slices.DeleteFunc(slices.Clone(j.Spec.Auto), func(path string) bool { return slices.Contains(gone, path) })
 	return &r
 }
 
