@@ -140,6 +140,9 @@ func (s *Sweep) WriteSummary(w io.Writer) {
 	}
 	fmt.Fprintf(w, "%s: done with %d seeds\n\n", s.Job, len(s.Seeds))
 	lines := append(show.Columns("llllrl", rows), s.taskLines()...)
+	if note := s.Seeds[0].Result.finalNote(); note != "" {
+		lines = append(lines, show.Wrap(note, 80)...)
+	}
 	if first := s.Seeds[0].Result; first.Importance != nil || len(first.Warnings) > 0 {
 		lines = slices.Concat(lines, []string{"", fmt.Sprintf("with seed %d:", s.Seeds[0].Seed)}, first.comparisonLines(), first.Importance.lines(), warningLines(first.Warnings, nil))
 	}
