@@ -24,6 +24,9 @@ type frontierSearch struct {
 	// cancel is nil until it has begun.
 	cancel context.CancelFunc
 	scored int
+	// pass is the one that is under way, if any, with the number of its ranges.
+	pass               string
+	ranges, rangesDone int
 	// result is nil until it has ended.
 	result func(*position)
 }
@@ -56,7 +59,12 @@ func (l *leader) tendFrontier(ctx context.Context) {
 		l.side.Go(func() {
 			var found []byte
 			err := stored.With(ctx, s.location, func(b checkpoint.Bucket) error {
-				f, err := frontier.Search(budget, l.scorer(ctx, s, b, patience))
+				m, err := checkpoint.ReadManifest(ctx, b, "")
+				if err != nil {
+					return err
+				}
+				compute := frontier.Divide(m, func(all []frontier.Task) error { return l.share(ctx, s, all, patience) })
+				f, err := frontier.Search(budget, frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: s.hash}.Scorer(ctx, compute))
 				if err == nil {
 					found, err = json.Marshal(f.Brief())
 				}
@@ -75,23 +83,41 @@ func (l *leader) tendFrontier(ctx context.Context) {
 	}
 }
 
-// scorer has workers score the candidates.
-func (l *leader) scorer(ctx context.Context, s *frontierSearch, b checkpoint.Bucket, patience time.Duration) frontier.Scorer {
-	return frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: s.hash}.Scorer(ctx, func(all []frontier.Candidate) error {
-		for _, c := range all {
-			text, err := json.Marshal(c)
-			if err == nil {
-				err = l.errands.Score(ctx, &proto.Errand{Checkpoint: s.location, Candidate: text}, patience)
-			}
-			if err != nil {
-				return err
-			}
-			l.mu.Lock()
-			s.scored++
-			l.mu.Unlock()
+// share has the workers do some tasks of the search.
+func (l *leader) share(ctx context.Context, s *frontierSearch, all []frontier.Task, patience time.Duration) error {
+	var orders []*proto.Errand
+	for _, t := range all {
+		text, err := json.Marshal(t)
+		if err != nil {
+			return err
 		}
-		return nil
+		orders = append(orders, &proto.Errand{Checkpoint: s.location, Candidate: text})
+	}
+	l.mu.Lock()
+	s.pass, s.ranges, s.rangesDone = all[0].Pass, len(all), 0
+	l.mu.Unlock()
+	return l.errands.Score(ctx, orders, patience, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if s.pass == "" {
+			s.scored++
+		} else {
+			s.rangesDone++
+		}
 	})
+}
+
+// detail says what the search is doing.
+func (s *frontierSearch) detail() string {
+	switch s.pass {
+	case frontier.Keys:
+		return "lists the values that the search reads"
+	case frontier.Sample:
+		return fmt.Sprintf("samples the rows for the search, %d of %d ranges are done", s.rangesDone, s.ranges)
+	case frontier.Encode:
+		return fmt.Sprintf("encodes the chosen model, %d of %d ranges are done", s.rangesDone, s.ranges)
+	}
+	return fmt.Sprintf("searches for a smaller model, candidate %d", 1+s.scored)
 }
 
 // keptShape is the shape that a warm start cuts the earlier model to. Its job is nil if the model stays as it is.

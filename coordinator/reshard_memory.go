@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/table"
 )
 
 const (
@@ -41,7 +42,7 @@ type footprint struct {
 }
 
 // indexBytes is about what a row takes beside its numbers.
-const indexBytes = 32
+const indexBytes = 24
 
 func (l *leader) footprint(r *run, now time.Time) footprint {
 	f := footprint{replicas: r.job.Spec.Cluster.Replicas, servers: max(1, l.servers(r, now))}
@@ -57,8 +58,7 @@ func (l *leader) footprint(r *run, now time.Time) footprint {
 		}
 	}
 	for _, n := range l.live(rolePS, now) {
-		// A server reports its replicas, and room for the snapshot of one more.
-		one := n.report.GetMemoryBytes() / uint64(len(n.report.GetGroups())+1)
+		one := n.report.GetMemoryBytes() * table.AsidePart / parts(len(n.report.GetGroups()))
 		f.each = max(f.each, one-min(one, f.rows/uint64(len(r.shards))))
 	}
 	return f
@@ -67,8 +67,12 @@ func (l *leader) footprint(r *run, now time.Time) footprint {
 // fullest is what the fullest server needs with so many shards.
 func (f footprint) fullest(shards int) uint64 {
 	held := (shards*f.replicas + f.servers - 1) / f.servers
-	return uint64(held+1) * (f.rows/uint64(shards) + f.each)
+	return parts(held) * (f.rows/uint64(shards) + f.each) / table.AsidePart
 }
+
+// parts is what a server counts for so many replicas, in parts of one (table.AsidePart): each with a part for a checkpoint,
+// and one part for a snapshot.
+func parts(replicas int) uint64 { return uint64(replicas)*(table.AsidePart+1) + 1 }
 
 // fits is an error if some server that may get shards has less memory than the fullest one needs.
 func (l *leader) fits(f footprint, shards int, now time.Time) error {
@@ -83,7 +87,7 @@ func (l *leader) fits(f footprint, shards int, now time.Time) error {
 }
 
 // relief is a number of shards with which the fullest server needs less memory; 0: only more servers can help.
-// Smaller shards reach servers that have none, spread more evenly, and have smaller snapshots. Of the numbers
+// Smaller shards reach servers that have none, and spread more evenly. Of the numbers
 // that are about as good it is the least.
 func (l *leader) relief(r *run, now time.Time) (shards int) {
 	f := l.footprint(r, now)

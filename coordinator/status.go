@@ -123,7 +123,7 @@ func (l *leader) detail(e *entry, now time.Time) string {
 // does is what a run does, or what it waits for.
 func (l *leader) does(r *run, now time.Time) string {
 	if s := l.frontier; s != nil && s.run == r {
-		return fmt.Sprintf("searches for a smaller model, candidate %d", 1+s.scored)
+		return s.detail()
 	}
 	switch r.phase() {
 	case proto.Phase_PHASE_STARTING:

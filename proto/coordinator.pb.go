@@ -3477,8 +3477,10 @@ type Errand struct {
 	// An errand with these two fields, and no others, fails unless the files below the location match their checksums.
 	VerifyLocation string        `protobuf:"bytes,7,opt,name=verify_location,json=verifyLocation,proto3" json:"verify_location,omitempty"`
 	VerifyFiles    []*StoredFile `protobuf:"bytes,8,rep,name=verify_files,json=verifyFiles,proto3" json:"verify_files,omitempty"`
-	// JSON: a candidate of a serving budget, whose scores are to be added to the checkpoint. It needs no other field but that.
-	Candidate     []byte `protobuf:"bytes,9,opt,name=candidate,proto3" json:"candidate,omitempty"`
+	// JSON: a task of a serving budget's search, whose files are to be added to the checkpoint. It needs no other field but that.
+	Candidate []byte `protobuf:"bytes,9,opt,name=candidate,proto3" json:"candidate,omitempty"`
+	// The number of a range of the checkpoint, whose sorted weights are to be added to it. It needs no other field either.
+	SortRange     *uint32 `protobuf:"varint,10,opt,name=sort_range,json=sortRange,proto3,oneof" json:"sort_range,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3574,6 +3576,13 @@ func (x *Errand) GetCandidate() []byte {
 		return x.Candidate
 	}
 	return nil
+}
+
+func (x *Errand) GetSortRange() uint32 {
+	if x != nil && x.SortRange != nil {
+		return *x.SortRange
+	}
+	return 0
 }
 
 type StoredFile struct {
@@ -6720,7 +6729,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05build\x18\x18 \x01(\tR\x05build\x12\x12\n" +
 	"\x04host\x18\x19 \x01(\tR\x04host\x12\x12\n" +
 	"\x04zone\x18\x1a \x01(\tR\x04zone\x12/\n" +
-	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\xa1\x02\n" +
+	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\xd4\x02\n" +
 	"\x06Errand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -6732,7 +6741,11 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04once\x18\x06 \x01(\bR\x04once\x12'\n" +
 	"\x0fverify_location\x18\a \x01(\tR\x0everifyLocation\x128\n" +
 	"\fverify_files\x18\b \x03(\v2\x15.fathom.v1.StoredFileR\vverifyFiles\x12\x1c\n" +
-	"\tcandidate\x18\t \x01(\fR\tcandidate\"N\n" +
+	"\tcandidate\x18\t \x01(\fR\tcandidate\x12\"\n" +
+	"\n" +
+	"sort_range\x18\n" +
+	" \x01(\rH\x00R\tsortRange\x88\x01\x01B\r\n" +
+	"\v_sort_range\"N\n" +
 	"\n" +
 	"StoredFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -7249,6 +7262,7 @@ func file_proto_coordinator_proto_init() {
 		return
 	}
 	file_proto_coordinator_proto_msgTypes[25].OneofWrappers = []any{}
+	file_proto_coordinator_proto_msgTypes[37].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

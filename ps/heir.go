@@ -148,13 +148,13 @@ func rearrange(h *fsm.Heir, earlier, spec []byte) error {
 	return err
 }
 
-// inheritFiles reads each file once, except the first of a model with lazy tables: the factors of the learning rates
-// lie behind the rows that they are needed for, the same in all files.
+// inheritFiles reads each file once, except the first of a model with lazy tables whose header lacks the factors of the
+// learning rates: they lie behind the rows that they are needed for, the same in all files.
 func inheritFiles(ctx context.Context, b checkpoint.Bucket, files []checkpoint.File, h *fsm.Heir) error {
 	var factors []table.Factor
 	add := func(r *fsm.CheckpointReader) error { return h.Add(r, factors) }
 	err := withFile(ctx, b, files[0], func(r *fsm.CheckpointReader) (err error) {
-		if r.Header.Schema.Lazy() {
+		if factors = r.Header.Factors; factors == nil && r.Header.Schema.Lazy() {
 			factors, err = r.Factors()
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/internal/machine"
+	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/ps/wire"
 )
 
@@ -48,8 +49,8 @@ type memory struct {
 	crowded bool   // it has paused, and has not been below half of the limit since
 }
 
-// use counts what the groups hold, and what the snapshot of the largest of them
-// may copy: snapshots of a server are taken one at a time. Rows that are only kept for
+// use counts what the groups hold, and what may be copied meanwhile: a share of the largest for a snapshot, since those are taken one
+// at a time, and a share of each for a checkpoint. Rows that are only kept for
 // readers go when they do not fit beside that.
 func (s *Server) use() (held, copied uint64) {
 	var kept uint64
@@ -61,6 +62,7 @@ func (s *Server) use() (held, copied uint64) {
 			kept += state.KeptBytes()
 		})
 	}
+	copied = (copied + held) / table.AsidePart
 	if limit := s.memory.limit; limit > 0 && kept > 0 && held+copied+kept > limit {
 		for _, h := range s.all() {
 			h.inspect((*fsm.State).Forget)
@@ -68,6 +70,9 @@ func (s *Server) use() (held, copied uint64) {
 	}
 	return held, copied
 }
+
+// withCopies is what new rows of so many bytes add to the sum of use.
+func withCopies(bytes uint64) uint64 { return bytes + 2*bytes/table.AsidePart }
 
 // admit refuses a push whose new rows do not fit into the memory.
 func (s *Server) admit(h *hostedGroup, shard uint32, chunks [][]byte) error {
@@ -81,7 +86,7 @@ func (s *Server) admit(h *hostedGroup, shard uint32, chunks [][]byte) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if time.Since(m.counted) < memoryLook && m.used+2*(m.since+most) <= m.limit {
+	if time.Since(m.counted) < memoryLook && m.used+withCopies(m.since+most) <= m.limit {
 		m.since += most
 		return nil
 	}
@@ -94,7 +99,7 @@ func (s *Server) admit(h *hostedGroup, shard uint32, chunks [][]byte) error {
 		s.session.Poke()
 		<-time.After(crowdedPause)
 	}
-	if m.used+2*most <= m.limit {
+	if m.used+withCopies(most) <= m.limit {
 		return nil
 	}
 	var grows uint64
@@ -105,7 +110,7 @@ func (s *Server) admit(h *hostedGroup, shard uint32, chunks [][]byte) error {
 		}
 		h.inspect(func(state *fsm.State) { grows += state.Growth(&p) })
 	}
-	if grows == 0 || m.used+2*grows <= m.limit {
+	if grows == 0 || m.used+withCopies(grows) <= m.limit {
 		return nil
 	}
 	return refuse(proto.Reason_REASON_MEMORY,

@@ -167,7 +167,8 @@ func (a *app) newDataSynth() *cobra.Command {
 
 The fields resemble those of an advertising log: counters, and ids whose frequencies
 follow Zipf's law. The labels come from a hidden teacher model, so the best achievable
-AUC is known. The output is deterministic: the same flags give the same bytes.`,
+AUC is known. With --long-tail, data.yaml states it, and the true dimension of each field.
+The output is deterministic: the same flags give the same bytes.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := dataset.WriteSynthetic(cmd.Context(), args[0], s, format); err != nil {
@@ -187,6 +188,7 @@ AUC is known. The output is deterministic: the same flags give the same bytes.`,
 	f.Int64Var(&s.Vocabulary, "vocabulary", 100_000, "number of distinct ids in the largest field")
 	f.Float64Var(&s.Zipf, "zipf", 1.1, "Zipf exponent of the id frequencies")
 	f.IntVar(&s.TeacherDim, "teacher-dim", 8, "largest embedding dimension of the teacher model")
+	f.BoolVar(&s.LongTail, "long-tail", false, "give every categorical field the whole vocabulary, and let all ids bear on the label, not only the first 200")
 	f.Uint64Var(&s.Seed, "seed", 1, "random seed")
 	f.IntVar(&s.Day, "day", 0, "day to simulate: each day replaces a tenth of the ids and changes the teacher model slightly")
 	return cmd

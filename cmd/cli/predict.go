@@ -138,7 +138,7 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err := a.beginComputing(); err != nil {
 		return err
 	}
-	model, release, err := openKept(ctx, a.resident, artifact.Open, f.model)
+	model, release, err := openKept(ctx, a.resident, artifact.OpenLazily, f.model)
 	if err != nil {
 		return err
 	}

@@ -38,6 +38,10 @@ type Candidate struct {
 	// without that, until the model fits the budget.
 	Budget    string  `json:"budget,omitempty"`
 	TableLoss float64 `json:"table_loss,omitempty"`
+	// Slack is a further share of the budget that is left free, after a predicted size has turned out too small.
+	Slack float64 `json:"slack,omitempty"`
+	// Encoded asks for all rows of a point that is otherwise Predicted.
+	Encoded bool `json:"encoded,omitempty"`
 }
 
 // Unit is the loss that shares refer to. It is that of the model, unless a constant prediction would add only little to it:
@@ -54,6 +58,10 @@ type Point struct {
 	// Bytes is the size of the whole artifact. For a shape, it is an estimate without the tables.
 	Bytes      int64 `json:"artifact_bytes"`
 	TableBytes int64 `json:"table_bytes"`
+	// Predicted says that these sizes and the scores come from a sample of the rows. An Encoded point has the PredictedBytes
+	// that the sample gave.
+	Predicted      bool  `json:"predicted,omitempty"`
+	PredictedBytes int64 `json:"predicted_bytes,omitempty"`
 	// ServerBytes estimates one replica on the parameter servers, if training continued in this shape.
 	ServerBytes int64 `json:"server_bytes"`
 	// Cost is that of job.PredictionCost.

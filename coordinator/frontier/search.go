@@ -29,6 +29,8 @@ const (
 	refinements = 2
 	// negligible is the shortfall that a model within a ceiling gives up to be smaller.
 	negligible = 0.1
+	// leastSlack is the share of a ceiling that a second attempt gives up beyond the error of the first.
+	leastSlack = 0.005
 )
 
 type search struct {
@@ -41,11 +43,16 @@ type search struct {
 	shapes, points []Point
 	// plain is the full network with fewer rows and bits. It tells how large the tables are.
 	plain Point
+	// encoded has what has become of predicted points.
+	encoded map[Candidate]Point
 }
 
 // Search finds the frontier of a model, and its best point for a budget.
-func Search(budget job.Budget, scorer Scorer) (*Frontier, error) {
-	s := &search{budget: budget, scorer: scorer, scored: map[Candidate]Point{}}
+func Search(budget job.Budget, scorer Scorer) (*Frontier, error) { return SearchFor(budget, scorer, 0) }
+
+// SearchFor is Search that also has the point with a number encoded, if the frontier has one.
+func SearchFor(budget job.Budget, scorer Scorer, number int) (*Frontier, error) {
+	s := &search{budget: budget, scorer: scorer, scored: map[Candidate]Point{}, encoded: map[Candidate]Point{}}
 	if s.shapes = s.score(Candidate{}, Candidate{Method: Full})[:1]; s.err != nil {
 		return nil, s.err
 	}
@@ -65,10 +72,14 @@ func Search(budget job.Budget, scorer Scorer) (*Frontier, error) {
 	plain, uniform := like, like
 	plain.Method, uniform.Method, uniform.Cuts = TablesOnly, OneWidth, string(Uniform)
 	shown = append(shown, s.score(plain, uniform)...)
+	f := s.frontier(shown)
+	if number > 0 && number <= len(f.Points) {
+		f.Points[number-1] = s.encode(f.Points[number-1])
+	}
 	if s.err != nil {
 		return nil, s.err
 	}
-	return s.frontier(shown), nil
+	return f, nil
 }
 
 // score asks for the candidates that it has not seen.
@@ -202,18 +213,56 @@ func (s *search) choose() (chosen Point, ok bool) {
 	return slices.MinFunc(slices.DeleteFunc(within, func(p Point) bool { return p.Shortfall > bound }), bySize), true
 }
 
+// settle is choose for a model whose points may be predicted. It has the chosen one encoded, and chooses again if the whole model
+// does not keep what the sample has promised.
+func (s *search) settle() (chosen Point, ok bool) {
+	for {
+		if chosen, ok = s.choose(); !ok || !chosen.Predicted {
+			return chosen, ok
+		}
+		whole := s.encode(chosen)
+		if s.fits(whole) && (s.budget.Serving != job.AutoBudget || whole.Shortfall <= 1 || chosen.Shortfall > 1) {
+			return whole, true
+		}
+	}
+}
+
+// encode returns a predicted point with all its rows, which then takes its place. A point that was to fill the budget and turns out
+// larger is fitted again with more slack.
+func (s *search) encode(p Point) Point {
+	if !p.Predicted {
+		return p
+	}
+	c := p.Candidate
+	s.points = slices.DeleteFunc(s.points, func(q Point) bool { return q.Candidate == c })
+	c.Encoded = true
+	whole := s.score(c)[0]
+	if c.TableLoss == 0 && whole.Refused == "" && s.quick(whole) && !s.fits(whole) {
+		c.Encoded = false
+		c.Slack = min(1, float64(2*c.Slack)+float64(max(0, whole.Bytes-p.Bytes))/float64(max(1, whole.TableBytes))+leastSlack)
+		if whole = (Point{Refused: "it does not fit"}); p.Slack < 1 {
+			whole = s.encode(s.score(c)[0])
+		}
+	}
+	s.encoded[p.Candidate] = whole
+	return whole
+}
+
 func bySize(a, b Point) int { return cmp.Compare(a.Bytes, b.Bytes) }
 
 func (s *search) frontier(shown []Point) *Frontier {
-	f := &Frontier{Points: []Point{s.points[0]}, Candidates: len(s.scored)}
+	f := &Frontier{Points: []Point{s.points[0]}}
 	place := func(q Point) int { // in a tiny model, several levels give the same one
 		return slices.IndexFunc(f.Points, func(p Point) bool { return p.Method == q.Method && p.Cuts == q.Cuts && p.Bytes == q.Bytes })
 	}
-	chosen, ok := s.choose()
-	if !ok { // it shows how far the budget is off
+	chosen, ok := s.settle()
+	if f.Candidates = len(s.scored); !ok { // it shows how far the budget is off
 		chosen = slices.MinFunc(s.points, bySize)
 	}
 	for _, p := range slices.Insert(shown, 0, chosen) {
+		if whole, ok := s.encoded[p.Candidate]; ok {
+			p = whole
+		}
 		if p.Refused == "" && place(p) < 0 {
 			f.Points = append(f.Points, p)
 		}

@@ -32,7 +32,12 @@ type Store struct {
 }
 
 func (s Store) name(c Candidate, kind string) string {
-	return fmt.Sprintf("search/%.8x.%s", sha256.Sum256(fmt.Appendf(nil, "%d %s %+v", revision, s.Hash, c)), kind)
+	// A warm start must find the shape in a checkpoint of an earlier version, whose candidates had only these members.
+	text := fmt.Appendf(nil, "%d %s {Cuts:%s Method:%s Budget:%s TableLoss:%v}", revision, s.Hash, c.Cuts, c.Method, c.Budget, c.TableLoss)
+	if c.Slack != 0 || c.Encoded {
+		text = fmt.Append(text, c.Slack, c.Encoded)
+	}
+	return fmt.Sprintf("search/%.8x.%s", sha256.Sum256(text), kind)
 }
 
 // Put writes a file, with its checksum behind it.
@@ -42,6 +47,11 @@ func (s Store) Put(ctx context.Context, c Candidate, kind string, content []byte
 		_, err := io.Copy(w, io.MultiReader(bytes.NewReader(content), bytes.NewReader(sum[:])))
 		return err
 	})
+}
+
+// Delete removes a file that Put has written.
+func (s Store) Delete(ctx context.Context, c Candidate, kind string) error {
+	return s.Buckets[0].Delete(ctx, s.name(c, kind))
 }
 
 // Get returns the content of a file, or nil if it is missing or damaged.

@@ -236,6 +236,16 @@ type Synthetic struct {
 	Seed        uint64  `json:"seed"`
 	// Day simulates drift: each day replaces some ids and changes the teacher slightly.
 	Day int `json:"day,omitempty"`
+	// LongTail gives every categorical field the whole vocabulary, and lets all its ids bear on the label.
+	LongTail bool `json:"long_tail,omitempty"`
+}
+
+// VocabularyMax is the largest Vocabulary. Without LongTail, the generator has a table with all ids.
+func (s Synthetic) VocabularyMax() int64 {
+	if s.LongTail {
+		return 1 << 31
+	}
+	return 1 << 24
 }
 
 // Train says how to train.

@@ -118,6 +118,9 @@ func (c *Changes) applyTable(ctx context.Context, dir string, since *tableFile, 
 	if err != nil {
 		return err
 	}
+	if want.File.Index == (Index{}) { // an earlier version may have written the changes
+		to.index = nil
+	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, closed(to.file))

@@ -1,11 +1,15 @@
 package export
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 )
 
@@ -121,13 +125,19 @@ func (a *Artifact) openCompact(read func(*tableFile, File) ([]byte, error)) (err
 
 // readWhole reads a file into the memory of a table. A server must not depend on a file that can be overwritten or lost.
 func (a *Artifact) readWhole(t *tableFile, file File) ([]byte, error) {
-	f, err := verify(a.dir, file)
+	f, err := os.Open(filepath.Join(a.dir, file.Name))
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close() // read only
-	if t.mapped, err = mapMemory(int(file.Bytes)); err == nil {
-		_, err = io.ReadFull(f, t.mapped)
+	if info, err := f.Stat(); err != nil || info.Size() != file.Bytes {
+		return nil, cmp.Or(err, file.compare(f))
 	}
-	return t.mapped, err
+	if t.mapped, err = mapMemory(int(file.Bytes)); err != nil {
+		return nil, err
+	}
+	if _, err := io.ReadFull(f, t.mapped); err != nil {
+		return nil, err
+	}
+	return t.mapped, file.compare(bytes.NewReader(t.mapped))
 }

@@ -46,7 +46,7 @@ func (m *Manifest) brief() briefManifest {
 		if to.Schema.Name, to.Rows, to.Bytes = t.Schema.Name, t.Rows, t.Bytes; !slices.Equal(columns, before) {
 			to.Schema.Columns, before = columns, columns
 		}
-		b.TablesFile = File{t.File.Name, b.TablesFile.Bytes + t.Bytes, t.File.SHA256}
+		b.TablesFile = File{Name: t.File.Name, Bytes: b.TablesFile.Bytes + t.Bytes, SHA256: t.File.SHA256}
 	}
 	return b
 }
@@ -73,7 +73,7 @@ func (b briefManifest) expand() (*Manifest, error) {
 		left -= t.Bytes
 		s := table.Schema{ID: uint16(i), Name: t.Schema.Name, Columns: columns, Closed: true}
 		m.Tables = append(m.Tables, Table{Schema: s, Rows: t.Rows, Parameters: t.Rows * int64(s.Width()), Bytes: t.Bytes,
-			File: File{b.TablesFile.Name, t.Bytes, b.TablesFile.SHA256}})
+			File: File{Name: b.TablesFile.Name, Bytes: t.Bytes, SHA256: b.TablesFile.SHA256}})
 	}
 	if left != 0 {
 		return nil, damaged("%d bytes of %s belong to no table", left, b.TablesFile.Name)

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"math"
 	"math/bits"
 	"slices"
 
@@ -105,6 +106,17 @@ func (w *CompactWriter) Bytes() []byte {
 		head.write(end, endBits)
 	}
 	return append(head.bytes, w.rows.bytes...)
+}
+
+// Predict returns about the size of the file with so many rows of random keys, whose forms and codes take so many bits. It
+// ends the table, which must have no rows.
+func (w *CompactWriter) Predict(rows int64, rowBits float64) int64 {
+	blocks := math.Ldexp(1, w.blockBits)
+	// The gaps are geometric. The first of each block is cut short, so they are as long as with one more row in each.
+	longer := kernel.Exp64(-math.Ldexp(float64(rows)+blocks, w.gapBits-w.KeyBits))
+	rowBits += float64(float64(rows) * (float64(w.gapBits+1) + longer/(1-longer)))
+	rowBits += float64(blocks * float64(bits.Len64(uint64(rowBits))-1)) // the index of an empty table has one bit for each block
+	return int64(len(w.Bytes())) + int64(rowBits/8)
 }
 
 // CompactTable is a compact table that was opened. It may be used by several goroutines.

@@ -23,10 +23,20 @@ func OpenAt(ctx context.Context, location string) (*Artifact, error) {
 // OpenSharing is OpenAt, except that an incremental artifact shares the layers that another one has open, and neither
 // copies nor reads them. The other may be nil, and may be closed first.
 func OpenSharing(ctx context.Context, location string, other *Artifact) (*Artifact, error) {
+	return openAt(ctx, location, other, false)
+}
+
+// OpenLazily is OpenAt, except that it verifies the rows of large tables only when they are read. So Pull, Has and Scan may
+// return ErrDamaged, and damage to rows that nobody reads goes unnoticed.
+func OpenLazily(ctx context.Context, location string) (*Artifact, error) {
+	return openAt(ctx, location, nil, true)
+}
+
+func openAt(ctx context.Context, location string, other *Artifact, lazily bool) (*Artifact, error) {
 	if !strings.Contains(location, "://") {
-		return open(location, other)
+		return open(location, other, lazily)
 	}
-	return openTemporary(other, func(dir string) error {
+	return openTemporary(other, lazily, func(dir string) error {
 		if err := fetch(ctx, location, dir, other); err != nil {
 			return fmt.Errorf("copy artifact %s: %w", location, err)
 		}
@@ -36,7 +46,7 @@ func OpenSharing(ctx context.Context, location string, other *Artifact) (*Artifa
 
 // openTemporary opens the artifact that fill writes to a directory, which is there until it is closed. So are the
 // folders that fill makes beside it.
-func openTemporary(other *Artifact, fill func(dir string) error) (*Artifact, error) {
+func openTemporary(other *Artifact, lazily bool, fill func(dir string) error) (*Artifact, error) {
 	temporary, err := os.MkdirTemp("", "fathom-artifact-")
 	if err != nil {
 		return nil, err
@@ -47,7 +57,7 @@ func openTemporary(other *Artifact, fill func(dir string) error) (*Artifact, err
 	}
 	var a *Artifact
 	if err == nil {
-		a, err = open(dir, other)
+		a, err = open(dir, other, lazily)
 	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(temporary))

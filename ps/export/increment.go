@@ -19,7 +19,7 @@ import (
 // without reading their bases. The artifact belongs beside the one in the folder name, whose manifest is since. The
 // error is ErrOtherModel unless all files have the changes to that model.
 func Increment(ctx context.Context, b checkpoint.Bucket, m *checkpoint.Manifest, about About, name string, since *Manifest) (Source, error) {
-	inc := &increment{stored: FromCheckpoint(b, m).(*stored), name: name, since: since,
+	inc := &increment{stored: newStored(b, m), name: name, since: since,
 		rows: make([]int64, len(since.Tables)), gone: make([][]shard.Key, len(since.Tables))}
 	var hashes [][16]byte
 	for i, f := range inc.files {

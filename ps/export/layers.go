@@ -2,7 +2,6 @@ package export
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -113,7 +112,7 @@ func (l Layer) dirFrom(own string) string {
 }
 
 // openLayers opens and checks the files of layers, of which top is the first. Below them comes shared, unless that is nil.
-func (top *tableFile) openLayers(dir string, layers []Layer, shared *tableFile) error {
+func (top *tableFile) openLayers(dir string, layers []Layer, shared *tableFile, lazily bool) error {
 	t := top
 	for i, l := range layers {
 		at := l.dirFrom(dir)
@@ -121,14 +120,11 @@ func (top *tableFile) openLayers(dir string, layers []Layer, shared *tableFile) 
 			t.below = &tableFile{schema: t.schema, precision: t.precision}
 			t = t.below
 		}
-		var err error
-		if t.file, err = verify(at, l.File); l.Model != "" && errors.Is(err, fs.ErrNotExist) {
+		err := t.open(at, l, lazily)
+		if l.Model != "" && errors.Is(err, fs.ErrNotExist) {
 			return errNoBase(l)
 		} else if err != nil {
 			return err
-		}
-		if err := t.index(l.Rows); err != nil {
-			return fmt.Errorf("%s: %w", l.File.Name, err)
 		}
 		if l.Gone > 0 {
 			if t.gone, err = readKeys(at, TableChanges{Gone: l.Gone, GoneFile: l.GoneFile}); err != nil {

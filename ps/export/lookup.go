@@ -183,7 +183,13 @@ func (t *tableFile) find(keys []shard.Key, found func(n int, row storedRow), abs
 			before = t.last[i-1]
 		}
 		share := float64(k-before) / (float64(t.last[i]-before) + 1)
-		if j, ok := searchFrom(arrow.Uint64Traits.CastFromBytes(buffers[0]), uint64(k), share); ok {
+		j, ok := searchFrom(arrow.Uint64Traits.CastFromBytes(buffers[0]), uint64(k), share)
+		if t.pages != nil {
+			if err := t.checkLookUp(i, j, ok); err != nil {
+				return err
+			}
+		}
+		if ok {
 			found(n, storedRow{buffers[1:], j})
 		} else {
 			absent(n)

@@ -175,6 +175,8 @@ type File struct {
 	Name   string `json:"name"`
 	Bytes  int64  `json:"bytes"`
 	SHA256 string `json:"sha256"`
+	// Index is that of a large table.
+	Index Index `json:"index,omitzero"`
 }
 
 // files are all in its own folder but the manifest.

@@ -61,7 +61,7 @@ func OpenNext(ctx context.Context, location string, since *Artifact) (*Artifact,
 	if m, err := ManifestAt(ctx, location); err == nil && m.Incremental() { // what is wrong shows below
 		return OpenSharing(ctx, location, since)
 	}
-	return openTemporary(nil, func(dir string) (err error) {
+	return openTemporary(nil, false, func(dir string) (err error) {
 		changes, err := os.MkdirTemp("", "fathom-changes-")
 		if err != nil {
 			return err

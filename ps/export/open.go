@@ -43,10 +43,10 @@ type Artifact struct {
 
 // Open opens the artifact in a directory. It reads everything once and compares
 // the checksums.
-func Open(dir string) (*Artifact, error) { return open(dir, nil) }
+func Open(dir string) (*Artifact, error) { return open(dir, nil, false) }
 
-// open is Open, but shares the layers that another artifact has, unless that is nil.
-func open(dir string, other *Artifact) (a *Artifact, err error) {
+// open is Open, but shares the layers that another artifact has, unless that is nil. lazily is as in OpenLazily.
+func open(dir string, other *Artifact, lazily bool) (a *Artifact, err error) {
 	m, err := ReadManifest(dir)
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func open(dir string, other *Artifact) (a *Artifact, err error) {
 	}
 	for i := 0; i < len(m.Tables) && err == nil && !m.Compact(); i++ {
 		layers, shared := m.Tables[i].unshared(other)
-		err = a.tables[i].openLayers(dir, layers, shared)
+		err = a.tables[i].openLayers(dir, layers, shared, lazily)
 	}
 	if err != nil {
 		return a, err
@@ -201,6 +201,8 @@ type tableFile struct {
 	// places say where the record batches are in the file, which is mapped for look-ups only.
 	places []batchPlace
 	mapped []byte
+	// pages is nil if the whole file has been verified.
+	pages *pages
 	// below is the layer that has the other rows, if any, but for those of the ascending keys gone.
 	below *tableFile
 	gone  []shard.Key
@@ -212,12 +214,37 @@ type tableFile struct {
 	reader *ipc.FileReader
 }
 
-// index reads all keys: they must ascend, and there must be so many.
-func (t *tableFile) index(rows int64) (err error) {
-	defer recovered(&err)
+// open opens the file of a layer in a directory. With lazily, one that has an index is verified only as it is read.
+func (t *tableFile) open(dir string, l Layer, lazily bool) (err error) {
+	if lazily = lazily && l.File.Index != (Index{}); lazily {
+		t.file, err = os.Open(filepath.Join(dir, l.File.Name))
+	} else {
+		t.file, err = verify(dir, l.File)
+	}
+	if err != nil {
+		return err
+	}
+	if lazily {
+		err = t.openIndexed(l.File, l.Rows)
+	} else {
+		err = t.index(l.Rows)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", l.File.Name, err)
+	}
+	return nil
+}
+
+func (t *tableFile) makeFormats() {
 	for _, c := range t.schema.Columns {
 		t.formats = append(t.formats, formatOf(c, t.precision))
 	}
+}
+
+// index reads all keys: they must ascend, and there must be so many.
+func (t *tableFile) index(rows int64) (err error) {
+	defer recovered(&err)
+	t.makeFormats()
 	spy := &lastRead{File: t.file}
 	if t.reader, err = ipc.NewFileReader(spy); err != nil {
 		return damaged("%w", err)
@@ -312,16 +339,27 @@ func (t *tableFile) load(i int) ([][]byte, error) {
 		}
 		return buffersOf(rec), nil
 	}
-	t.body = slices.Grow(t.body[:0], p.bytes)[:p.bytes]
-	_, err := t.file.ReadAt(t.body, p.offsets[0])
-	buffers := [][]byte{t.body[:8*p.rows]}
+	body, err := t.readBody(p)
+	if err != nil {
+		return nil, err
+	}
+	buffers := [][]byte{body[:8*p.rows]}
 	for _, offset := range p.offsets[1:] {
-		buffers = append(buffers, t.body[offset-p.offsets[0]:])
+		buffers = append(buffers, body[offset-p.offsets[0]:])
 	}
 	if i == len(t.places)-1 {
 		t.body = nil
 	}
-	return buffers, err
+	return buffers, nil
+}
+
+func (t *tableFile) readBody(p batchPlace) ([]byte, error) {
+	if t.pages != nil {
+		return t.pages.read(t.file, &t.body, p.offsets[0], p.bytes)
+	}
+	t.body = resized(t.body, p.bytes)
+	_, err := t.file.ReadAt(t.body, p.offsets[0])
+	return t.body, err
 }
 
 // read decodes a record batch into the memory of b; the caller holds mu.

@@ -22,7 +22,7 @@ func (a *Artifact) Copy(ctx context.Context, dir string) (*Manifest, error) {
 
 // whole writes and opens a temporary copy that needs no other artifact.
 func (a *Artifact) whole(ctx context.Context) (*Artifact, error) {
-	return openTemporary(nil, func(dir string) error {
+	return openTemporary(nil, false, func(dir string) error {
 		if err := os.Remove(dir); err != nil {
 			return err
 		}

@@ -132,6 +132,8 @@ type tableWriter struct {
 	keys      []uint64
 	last      shard.Key
 	values    [][]float32 // by column
+	// index is nil if the file is to have none, however large it is.
+	index *indexWriter
 }
 
 func newTableWriter(dir string, s table.Schema, precision string) (*tableWriter, error) {
@@ -144,7 +146,12 @@ func newRowWriter(dir, word string, s table.Schema, precision string) (*tableWri
 	if err != nil {
 		return nil, err
 	}
-	w := &tableWriter{schema: s, precision: precision, file: f, most: batchRows(s.Width()), values: make([][]float32, len(s.Columns))}
+	return writeTableTo(f, s, precision)
+}
+
+func writeTableTo(f *summed, s table.Schema, precision string) (w *tableWriter, err error) {
+	w = &tableWriter{schema: s, precision: precision, file: f, most: batchRows(s.Width()), values: make([][]float32, len(s.Columns)), index: &indexWriter{}}
+	f.to = io.MultiWriter(f.to, w.index)
 	w.arrow, err = ipc.NewFileWriter(f, ipc.WithSchema(arrowSchema(s, precision)), ipc.WithAllocator(memory.DefaultAllocator))
 	return w, err
 }
@@ -199,6 +206,9 @@ func (w *tableWriter) flush() error {
 	rec := array.NewRecord(schema, columns, int64(n))
 	defer rec.Release()
 	err := w.arrow.Write(rec)
+	if w.index != nil {
+		w.index.batch(w.last, n, w.file.n)
+	}
 	w.keys = w.keys[:0]
 	for i := range w.values {
 		w.values[i] = w.values[i][:0]
@@ -207,16 +217,22 @@ func (w *tableWriter) flush() error {
 }
 
 // finish writes what is left and describes the table.
-func (w *tableWriter) finish() (Table, error) {
+func (w *tableWriter) finish() (t Table, err error) {
 	if err := w.flush(); err != nil {
 		return Table{}, err
+	}
+	var index Index
+	if w.index != nil && w.file.n >= indexedBytes {
+		if index, err = w.index.writeTo(&w.file.counted); err != nil {
+			return Table{}, err
+		}
 	}
 	if err := w.arrow.Close(); err != nil {
 		return Table{}, err
 	}
 	n := w.rows * int64(w.schema.Width())
-	t := Table{Schema: w.schema, Rows: w.rows, Parameters: n, Bytes: w.rows * rowBytes(w.schema, w.precision)}
-	var err error
+	t = Table{Schema: w.schema, Rows: w.rows, Parameters: n, Bytes: w.rows * rowBytes(w.schema, w.precision)}
 	t.File, err = w.file.finish()
+	t.File.Index = index
 	return t, err
 }

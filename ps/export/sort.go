@@ -29,7 +29,7 @@ type sorter struct {
 	most      int // rows in memory
 	keys      []shard.Key
 	weights   []float32
-	order     []place
+	order     []place // of the first so many rows in memory
 	runs      []*os.File
 }
 
@@ -85,17 +85,17 @@ func (s *sorter) each(f func(k shard.Key, row []float32) error) error {
 			}
 		}
 	}
-	s.keys, s.weights = s.keys[:0], s.weights[:0]
+	s.keys, s.weights, s.order = s.keys[:0], s.weights[:0], s.order[:0]
 	return nil
 }
 
 // sort fills order. Keys are hashes, spread evenly from the least to the greatest: so they are dealt
 // out to small parts of that range first, which takes one pass however many they are.
 func (s *sorter) sort() {
-	s.order = slices.Grow(s.order[:0], len(s.keys))[:len(s.keys)]
-	if len(s.keys) == 0 {
+	if len(s.order) == len(s.keys) {
 		return
 	}
+	s.order = resized(s.order, len(s.keys))
 	least, most := slices.Min(s.keys), slices.Max(s.keys)
 	shift := max(0, bits.Len64(uint64(most-least))-min(bits.Len(uint(len(s.keys)/8)), 16))
 	ends := make([]int, (most-least)>>shift+1)

@@ -18,7 +18,9 @@ import (
 )
 
 // FromCheckpoint is the model of the checkpoint that lies in a bucket.
-func FromCheckpoint(b checkpoint.Bucket, m *checkpoint.Manifest) Source {
+func FromCheckpoint(b checkpoint.Bucket, m *checkpoint.Manifest) Source { return newStored(b, m) }
+
+func newStored(b checkpoint.Bucket, m *checkpoint.Manifest) *stored {
 	files := slices.Clone(m.Files)
 	slices.SortFunc(files, func(a, b checkpoint.File) int { return cmp.Compare(a.Lo, b.Lo) })
 	return &stored{bucket: b, step: m.Step, files: files}
@@ -27,7 +29,7 @@ func FromCheckpoint(b checkpoint.Bucket, m *checkpoint.Manifest) Source {
 // Frequencies is FromCheckpoint for a job with a budget, with no tensors and a single weight in each row: how often
 // per step its value occurs.
 func Frequencies(b checkpoint.Bucket, m *checkpoint.Manifest) Source {
-	return frequencies{FromCheckpoint(b, m).(*stored)}
+	return frequencies{newStored(b, m)}
 }
 
 type frequencies struct{ *stored }
@@ -42,6 +44,30 @@ func (s frequencies) Head(ctx context.Context) (Head, error) {
 
 func (s frequencies) Read(ctx context.Context, i int, rows func(int, []shard.Key, []float32) error, _ func(uint16, []float32) error) error {
 	return s.with(ctx, i, func(_ io.Reader, c *fsm.CheckpointReader) error { return c.Frequencies(rows) })
+}
+
+// Counted reads the checkpoint of a job with a budget, with its weights and frequencies together.
+type Counted struct {
+	Head Head
+	from *stored
+}
+
+// OpenCounted reads the head of a checkpoint that lies in a bucket.
+func OpenCounted(ctx context.Context, b checkpoint.Bucket, m *checkpoint.Manifest) (c Counted, err error) {
+	c.from = newStored(b, m)
+	c.Head, err = c.from.Head(ctx)
+	return c, err
+}
+
+// Read is fsm.CheckpointReader.Counted for the file with a number, in the order of the keys. Several may be read at the same time.
+func (c Counted) Read(ctx context.Context, i, threads int, rows func(fsm.CountedRows) error, dense func(id uint16, weights []float32) error) error {
+	return c.from.with(ctx, i, func(file io.Reader, r *fsm.CheckpointReader) error {
+		err := r.Counted(threads, c.from.factors, rows, func(t fsm.DenseTensor, w []float32) error { return dense(t.ID, w) })
+		if err != nil {
+			return err
+		}
+		return checkpoint.AtEnd(file)
+	})
 }
 
 // stored reads the files of a checkpoint, each from start to end.
@@ -59,11 +85,10 @@ func (s *stored) Head(ctx context.Context) (h Head, err error) {
 		return h, damaged("the checkpoint has no files")
 	}
 	err = s.alone(ctx, 0, func(_ io.Reader, c *fsm.CheckpointReader) (err error) { // lazy tables have no increments
-		h = Head{Version: c.Header.Version, Schema: c.Header.Schema}
-		if !h.Schema.Lazy() {
-			return nil
+		h = Head{Version: c.Header.Version, Schema: c.Header.Schema, Concurrent: true}
+		if s.factors = c.Header.Factors; s.factors == nil && h.Schema.Lazy() {
+			s.factors, err = c.Factors()
 		}
-		s.factors, err = c.Factors()
 		h.Factors = s.factors
 		return err
 	})

@@ -88,7 +88,7 @@ func (a *Artifact) WithLayers(ctx context.Context, at int, layers []Layer, scrat
 	top := &tableFile{schema: empty.schema, precision: empty.precision}
 	a.tables[at] = top
 	defer func() { a.tables[at], err = empty, errors.Join(err, top.release()) }()
-	if err := top.openLayers(dir, layers, below); err != nil {
+	if err := top.openLayers(dir, layers, below, true); err != nil {
 		return err
 	}
 	return scan()

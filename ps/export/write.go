@@ -8,9 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"syscall"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/ps/fsm"
@@ -38,6 +37,8 @@ type Head struct {
 	Factors []table.Factor
 	// Sorted says that Read hands over the rows of a table by ascending key.
 	Sorted bool
+	// Concurrent says that several shards may be read at the same time. It does not go with Sorted.
+	Concurrent bool
 }
 
 // trained returns the head of a model whose training is over. Its tables are closed: a key without a
@@ -54,7 +55,7 @@ func trained(h Head) Head {
 	return h
 }
 
-// sortMemory is what sorting the rows of one shard's table may take. Two are under way at a time.
+// sortMemory is half of the memory that an export has for sorting.
 const sortMemory = 128 << 20
 
 // Write writes the model of a source as an artifact to dir, which must not exist.
@@ -69,8 +70,7 @@ func write(ctx context.Context, dir string, about About, src Source, memory int6
 		if err := about.attach(ctx, temporary, about.AttachedAt); err != nil {
 			return err
 		}
-		w := &writer{dir: temporary, about: about, dense: make([][]float32, len(about.Tensors)),
-			sorter: &sorter{dir: temporary, name: "a", memory: memory}, other: &sorter{dir: temporary, name: "b", memory: memory}}
+		w := &writer{dir: temporary, about: about, dense: make([][]float32, len(about.Tensors)), memory: memory}
 		m, err = w.write(ctx, src)
 		return errors.Join(err, w.close())
 	})
@@ -143,12 +143,9 @@ type writer struct {
 	about  About
 	tables []*tableWriter
 	dense  [][]float32
-	int8   bool    // for dense
-	sorter *sorter // of the table that is read
-	at     int     // its number; -1: none
-	// other has the rows that were read before, which writing puts into their file meanwhile.
-	other   *sorter
-	writing errgroup.Group
+	int8   bool       // for dense
+	memory int64      // as sortMemory
+	mu     sync.Mutex // guards dense while shards are read
 }
 
 func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
@@ -171,21 +168,7 @@ func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
 		}
 		w.tables = append(w.tables, t)
 	}
-	rows := w.rows
-	if head.Sorted {
-		rows = w.ascending
-	}
-	for i := range src.Shards() {
-		w.at = -1
-		err := src.Read(ctx, i, rows, w.tensor)
-		if err == nil {
-			err = w.sorted()
-		}
-		if err != nil {
-			return nil, fmt.Errorf("shard number %d: %w", i, err)
-		}
-	}
-	if err := w.writing.Wait(); err != nil {
+	if err := w.readShards(ctx, src, head); err != nil {
 		return nil, err
 	}
 	m := &Manifest{Format: format, About: w.about, KeyFunction: KeyFunction, Step: head.Version,
@@ -211,6 +194,9 @@ func (w *writer) write(ctx context.Context, src Source) (*Manifest, error) {
 
 // ascending writes rows that their shard has sorted.
 func (w *writer) ascending(at int, keys []shard.Key, weights []float32) error {
+	if at >= len(w.tables) {
+		return damaged("rows of table number %d of %d", at, len(w.tables))
+	}
 	t := w.tables[at]
 	width := t.schema.Width()
 	if len(weights) != len(keys)*width {
@@ -224,41 +210,14 @@ func (w *writer) ascending(at int, keys []shard.Key, weights []float32) error {
 	return nil
 }
 
-// rows takes rows of the shard that is read.
-func (w *writer) rows(at int, keys []shard.Key, weights []float32) error {
-	if at < w.at || at >= len(w.tables) {
-		return damaged("rows of table number %d behind those of number %d", at, w.at)
-	}
-	if at > w.at {
-		if err := w.sorted(); err != nil {
-			return err
-		}
-		w.at = at
-		w.sorter.begin(w.tables[at].schema.Width())
-	}
-	return w.sorter.add(keys, weights)
-}
-
-// sorted begins to write the rows of the table that was read.
-func (w *writer) sorted() error {
-	if w.at < 0 {
-		return nil
-	}
-	if err := w.writing.Wait(); err != nil {
-		return err
-	}
-	w.sorter, w.other = w.other, w.sorter
-	full, to := w.other, w.tables[w.at]
-	w.writing.Go(func() error { return errors.Join(full.finish(to.add), full.close()) })
-	return nil
-}
-
 // tensor takes a dense tensor. Those of no use in scoring, like the thresholds of
 // a supernet, have no place in the artifact.
 func (w *writer) tensor(id uint16, weights []float32) error {
 	if int(id) >= len(w.dense) {
 		return nil
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if t := w.about.Tensors[id]; len(weights) != t.Size() || w.dense[id] != nil {
 		return damaged("dense tensor %q has %d elements or is there twice, want %d", t.Name, len(weights), t.Size())
 	}
@@ -309,10 +268,6 @@ func writeFile(dir, name string, parts ...[]byte) (File, error) {
 // close lets go of what an error left open; the files that finish has closed
 // already are none of it.
 func (w *writer) close() error {
-	_ = w.writing.Wait() // its error was returned, or came second
-	if err := w.sorter.close(); err != nil {
-		return err
-	}
 	for _, t := range w.tables {
 		if err := t.file.Close(); err != nil && !errors.Is(err, os.ErrClosed) {
 			return err

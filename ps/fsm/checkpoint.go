@@ -24,6 +24,8 @@ const (
 	// checkpointVariance is the variance of the gradients, where the rates need it:
 	// a float64 for each layer.
 	checkpointVariance = 100
+	// headerFactorBytes is the size of the largest block of factors that a header repeats.
+	headerFactorBytes = 16 << 10
 )
 
 // CheckpointHeader is the first block of a checkpoint file, as JSON.
@@ -40,6 +42,9 @@ type CheckpointHeader struct {
 	Images int `json:"images"`
 	// Increment is nil in a full file.
 	Increment *Increment `json:"increment,omitempty"`
+	// Factors repeats those of a shard with lazy tables, so that its rows can be read in one pass. It is nil in files of
+	// earlier versions, and if they are too many for a header.
+	Factors []table.Factor `json:"factors,omitzero"`
 }
 
 // table describes the table that a block of rows belongs to, by its number: behind the tables come
@@ -108,6 +113,13 @@ func (v *View) writeCheckpoint(w io.Writer, inc *Increment) (CheckpointFile, err
 		h.DenseFloats = append(h.DenseFloats, len(d))
 	}
 	h.Images = len(v.images)
+	if schema.Lazy() && len(v.factors) <= headerFactorBytes {
+		factors, err := ParseFactors(v.factors)
+		if err != nil {
+			return CheckpointFile{}, fmt.Errorf("write checkpoint: %w", err)
+		}
+		h.Factors = append([]table.Factor{}, factors...)
+	}
 	header, err := json.Marshal(h)
 	if err != nil {
 		return CheckpointFile{}, fmt.Errorf("write checkpoint: %w", err)

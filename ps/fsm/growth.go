@@ -5,8 +5,8 @@ import (
 	"github.com/fathom-train/fathom/ps/wire"
 )
 
-// indexBytes is what a row takes in the index and beside its floats, from above.
-const indexBytes = 32
+// indexBytes is what a row takes in the index, from above.
+const indexBytes = 13
 
 // StateBytes returns what rows and dense tensors need, without spare room and
 // without the copies that a snapshot makes for a while.

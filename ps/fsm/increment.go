@@ -78,7 +78,9 @@ func (v *View) writeChanges(b *blockWriter) {
 		}
 		b.body = b.body[:0]
 		for j := 0; j < t.Blocks() && b.err == nil; j++ {
-			if b.body = t.ChangedBlock(b.body, j); len(b.body) > 4*blockFloats || len(b.body) > 0 && j == t.Blocks()-1 {
+			b.body = t.ChangedBlock(b.body, j)
+			b.err = t.Err()
+			if len(b.body) > 4*blockFloats || len(b.body) > 0 && j == t.Blocks()-1 {
 				b.block(blockRows, i, b.body)
 				b.body = b.body[:0]
 			}

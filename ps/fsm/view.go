@@ -145,6 +145,15 @@ func (s *State) view() *View {
 	return v
 }
 
+// SpillTo bounds the memory of the view, as table.View.SpillTo does.
+func (v *View) SpillTo(dir string) {
+	for _, t := range slices.Concat(v.tables, v.waiting) {
+		if t != nil {
+			t.SpillTo(dir)
+		}
+	}
+}
+
 // Release lets the view's memory go; a second call does nothing.
 func (v *View) Release() {
 	for i, t := range v.tables {
@@ -194,6 +203,7 @@ func (v *View) writeRows(b *blockWriter) {
 	for i, t := range slices.Concat(v.tables, v.waiting) {
 		for j := 0; t != nil && j < t.Blocks() && b.err == nil; j++ {
 			b.body = t.Block(b.body[:0], j)
+			b.err = t.Err()
 			b.block(blockRows, i, b.body)
 		}
 	}

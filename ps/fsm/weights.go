@@ -15,16 +15,13 @@ import (
 // the tensors. factors are those that Factors returns. The arguments of rows must
 // not be kept. It takes the memory of one block and of the tensors.
 func (c *CheckpointReader) Weights(factors []table.Factor, rows func(table int, keys []shard.Key, weights []float32) error, dense func(t DenseTensor, weights []float32) error) error {
-	var keys []shard.Key
-	var weights []float32
-	return c.contents(factors, func(which int, of *table.Table, block []byte) (err error) {
+	var decoded decodedRows
+	return c.contents(factors, func(which int, of *table.Table, block []byte) error {
 		if which >= len(c.Header.Schema.Tables) {
 			return nil // values that wait for a row
 		}
-		if keys, weights, err = appendRows(keys[:0], weights[:0], of, block, c.step()); err != nil {
-			return err
-		}
-		return rows(which, keys, weights)
+		decoded.read(of, block, c.step())
+		return rows(which, decoded.keys, decoded.weights)
 	}, func(t DenseTensor, data []float32) error { return dense(t, data[:t.Size]) })
 }
 
@@ -37,13 +34,10 @@ func (c *CheckpointReader) Frequencies(rows func(table int, keys []shard.Key, fr
 			return nil
 		}
 		if !of.Schema().Uses {
-			return damaged("table %q does not count how often its values occur", of.Schema().Name)
+			return errUncounted(of)
 		}
-		keys, frequencies = keys[:0], frequencies[:0]
-		for stored := range slices.Chunk(block, of.RowBytes()) {
-			row, _ := floatsOf(stored[8:8+4*of.RowFloats()], of.RowFloats()) // the length is right
-			keys, frequencies = append(keys, shard.Key(binary.LittleEndian.Uint64(stored))), append(frequencies, of.Frequency(row, c.step()))
-		}
+		keys = appendKeys(keys[:0], of, block)
+		frequencies = appendFrequencies(frequencies[:0], of, block, c.step())
 		return rows(which, keys, frequencies)
 	}, func(DenseTensor, []float32) error { return nil })
 }
@@ -122,26 +116,46 @@ func (c *CheckpointReader) emptyTable(which int, factors []table.Factor) (*table
 	return t, nil
 }
 
-// appendRows takes the keys and weights out of a block of rows.
-func appendRows(keys []shard.Key, weights []float32, t *table.Table, block []byte, step uint64) ([]shard.Key, []float32, error) {
-	var lazy []float32
-	for size := t.RowBytes(); len(block) > 0; block = block[size:] {
-		keys = append(keys, shard.Key(binary.LittleEndian.Uint64(block)))
-		row, err := floatsOf(block[8:8+4*t.RowFloats()], t.RowFloats())
-		if err != nil {
-			return nil, nil, err
+// decodedRows are the keys and weights of a block of rows.
+type decodedRows struct {
+	keys    []shard.Key
+	weights []float32
+	// whole is room for the rows of a lazy table with their slots.
+	whole []float32
+}
+
+// read replaces them. The block must have whole rows.
+func (d *decodedRows) read(t *table.Table, block []byte, step uint64) {
+	d.keys = appendKeys(d.keys[:0], t, block)
+	unpack := func(room []float32, floats int) []float32 {
+		room = slices.Grow(room[:0], len(d.keys)*floats)[:len(d.keys)*floats]
+		for i := range d.keys {
+			t.Unpack(room[i*floats:][:floats], storedRow(t, block[i*t.RowBytes():]))
 		}
-		if t.Lazy() {
-			lazy = append(lazy, t.Whole(row)...)
-		} else {
-			weights = append(weights, t.Whole(row)[:t.Width()]...)
-		}
+		return room
 	}
-	t.LeadRows(lazy, step)
-	for row := range slices.Chunk(lazy, t.RowBefore()) {
-		weights = append(weights, row[:t.Width()]...)
+	if !t.Lazy() {
+		d.weights = unpack(d.weights, t.Width())
+		return
 	}
-	return keys, weights, nil
+	d.whole, d.weights = unpack(d.whole, t.RowBefore()), d.weights[:0]
+	t.LeadRows(d.whole, step)
+	for row := range slices.Chunk(d.whole, t.RowBefore()) {
+		d.weights = append(d.weights, row[:t.Width()]...)
+	}
+}
+
+func appendKeys(keys []shard.Key, t *table.Table, block []byte) []shard.Key {
+	for stored := range slices.Chunk(block, t.RowBytes()) {
+		keys = append(keys, shard.Key(binary.LittleEndian.Uint64(stored)))
+	}
+	return keys
+}
+
+// storedRow returns the words of the first row of a block.
+func storedRow(t *table.Table, block []byte) []float32 {
+	row, _ := floatsOf(block[8:8+4*t.RowFloats()], t.RowFloats()) // the length is right
+	return row
 }
 
 // Factors reads the rest of a checkpoint file and returns the factors of the

@@ -17,6 +17,8 @@ import (
 type adapter struct {
 	state   *fsm.State
 	metrics *Metrics
+	// dir is Config.Dir.
+	dir string
 	// restore is Config.Load.
 	restore func(*fsm.State, io.Reader) error
 	// bytes counts the commands applied since the last snapshot began.
@@ -124,7 +126,9 @@ func (a *adapter) Snapshot() (raft.FSMSnapshot, error) {
 	if a.broken {
 		return nil, errNotLoaded
 	}
-	return &frozen{adapter: a, view: a.state.View(), bytes: a.bytes.Load()}, nil
+	view := a.state.View()
+	view.SpillTo(a.dir)
+	return &frozen{adapter: a, view: view, bytes: a.bytes.Load()}, nil
 }
 
 // Restore replaces the state by a snapshot. It only begins to: raft's main loop

@@ -167,7 +167,7 @@ func newGroup(cfg Config) *Group {
 	g.hurrying = new(atomic.Int32)
 	g.life, g.end = context.WithCancel(context.Background())
 	g.adapter = &adapter{
-		state: g.state, metrics: cfg.Metrics, restore: cfg.Load,
+		state: g.state, metrics: cfg.Metrics, dir: cfg.Dir, restore: cfg.Load,
 		onApplied: g.poke, onRestored: g.poke,
 		onCommitted:     func(index uint64) { g.trans.onCommitted(index) },
 		onEntry:         cfg.OnApply,

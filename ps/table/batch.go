@@ -37,7 +37,7 @@ type walk struct {
 	rest   []shard.Key
 	lines  int // of a row, to ask for
 	hashes [3][updateGroup]uint64
-	rows   [2][updateGroup]uint32 // none if not yet found
+	rows   [2][updateGroup]uint32 // guesses of the index
 	at     [group]unsafe.Pointer
 }
 
@@ -62,21 +62,22 @@ func (w *walk) next() {
 		w.at[i] = index.first(h)
 	}
 	prefetch(&w.at, n, 1)
-	var waiting [group]unsafe.Pointer // buckets of the keys that may wait for their row
-	n, absent := 0, 0
-	for i, k := range w.keys[1] {
-		row := index.peek(k, w.hashes[1][i])
+	var others [group]unsafe.Pointer // the keys of the rows, and the buckets of values that may wait for a row
+	n, m := 0, 0
+	for i := range w.keys[1] {
+		row := index.guess(w.hashes[1][i])
 		w.rows[1][i] = row
 		if row != none {
-			w.at[n] = w.table.at(row)
+			w.at[n], others[m] = w.table.at(row), unsafe.Pointer(w.table.key(row))
 			n++
+			m++
 		} else if w.table.waiting != nil {
-			waiting[absent] = w.table.waiting.index.first(w.hashes[1][i])
-			absent++
+			others[m] = w.table.waiting.index.first(w.hashes[1][i])
+			m++
 		}
 	}
 	prefetch(&w.at, n, w.lines)
-	prefetch(&waiting, absent, 1)
+	prefetch(&others, m, 1)
 }
 
 // lines returns the most cache lines that the first n bytes of rows can touch.

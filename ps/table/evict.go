@@ -10,7 +10,8 @@ import (
 // A memory budget is divided evenly among the regions of the keys (shard.Region), and no shard ends within a region. So
 // a shard decides by itself which rows leave, and the outcome is the same however the keys are sharded.
 
-// budgetedIndexBytes is what a budget charges for the place of a row in the index.
+// budgetedIndexBytes is what a budget charges for the place of a row in the index. It decides which rows leave, so it stays
+// as it is, although the index takes half of that.
 const budgetedIndexBytes = 24
 
 // reliefPart is the part of a full region that is freed at once, because finding its rows takes a pass over all keys.
@@ -66,7 +67,7 @@ func Evict(tables []*Table, budget int64, step uint64, gone func(table int, k sh
 				if t.common(k) {
 					continue
 				}
-				row := t.index.find(k, spread(k))
+				row := t.find(k, spread(k))
 				if at%2 == 0 {
 					gone(at/2, k, t.before(row))
 				}

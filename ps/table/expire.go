@@ -3,7 +3,6 @@ package table
 import (
 	"math"
 	"slices"
-	"unsafe"
 
 	"github.com/fathom-train/fathom/shard"
 )
@@ -74,12 +73,12 @@ func (t *Table) due(step uint64) (rows []uint32) {
 			continue
 		}
 		for _, b := range t.index.segments[i].buckets {
-			for j, n := range b.rows {
+			for _, n := range b.rows {
 				if n == 0 {
 					break
 				}
 				row := t.floats(t.at(n - 1))
-				if seen := uint64(math.Float32bits(*t.word(row, t.seen))); seen < last && !t.common(b.keys[j]) && !t.frozen(row) {
+				if seen := uint64(math.Float32bits(*t.word(row, t.seen))); seen < last && !t.common(*t.key(n - 1)) && !t.frozen(row) {
 					rows = append(rows, n-1)
 				}
 			}
@@ -93,7 +92,7 @@ func (t *Table) remove(row uint32) {
 	k, mem := *t.key(row), t.writable(row)
 	t.take(k)
 	t.unhash(k, mem)
-	t.index.remove(k, spread(k))
+	t.index.remove(spread(k), row)
 	if t.rows--; t.uses > 0 {
 		t.regions[shard.Region(k)]--
 	}
@@ -102,7 +101,7 @@ func (t *Table) remove(row uint32) {
 		moved := *t.key(last)
 		copy(t.floats(mem), t.floats(t.at(last)))
 		*t.key(row) = moved
-		t.index.move(moved, spread(moved), row)
+		t.index.move(spread(moved), last, row)
 		if int(row) < len(t.turns) {
 			t.turns[row] = turn(moved)
 		}
@@ -118,80 +117,4 @@ func (t *Table) trim() {
 		t.pool.giveBack(t.base[pages:])
 		t.base = t.base[:pages]
 	}
-}
-
-// move gives a key that is there another row.
-func (x *index) move(k shard.Key, h uint64, row uint32) {
-	b, at := x.segment(h).slot(k, h)
-	b.rows[at] = row + 1
-}
-
-// remove takes out a key that is there.
-func (x *index) remove(k shard.Key, h uint64) {
-	s := x.segment(h)
-	s.take(k, h)
-	s.count--
-	if n := len(s.buckets); n > smallSegment && 2*s.count < s.most {
-		s.resize(n * 5 / 8)
-	}
-}
-
-// slot returns where a key is that is there.
-func (s *segment) slot(k shard.Key, h uint64) (*bucket, int) {
-	for i := s.home(h); ; i = (i + 1) % len(s.buckets) {
-		b := &s.buckets[i]
-		for at, key := range b.keys {
-			if key == k && b.rows[at] != 0 {
-				return b, at
-			}
-		}
-	}
-}
-
-// take empties the slot of a key. Searches end at the first bucket with an empty slot, so a key
-// behind a full one that had no room there moves up, and leaves a slot in its turn.
-func (s *segment) take(k shard.Key, h uint64) {
-	b, at := s.slot(k, h)
-	for {
-		full := b.full()
-		b.drop(at)
-		if !full {
-			return
-		}
-		from, slot := s.passed(b)
-		if from == nil {
-			return
-		}
-		b.keys[bucketSlots-1], b.rows[bucketSlots-1] = from.keys[slot], from.rows[slot]
-		b, at = from, slot
-	}
-}
-
-// drop empties a slot; the last one that is not empty moves there.
-func (b *bucket) drop(at int) {
-	last := bucketSlots - 1
-	for b.rows[last] == 0 {
-		last--
-	}
-	b.keys[at], b.rows[at] = b.keys[last], b.rows[last]
-	b.keys[last], b.rows[last] = 0, 0
-}
-
-// passed finds a key whose search goes through a bucket that was full, to one behind it.
-func (s *segment) passed(b *bucket) (from *bucket, slot int) {
-	n := len(s.buckets)
-	i := int(uintptr(unsafe.Pointer(b))-uintptr(unsafe.Pointer(&s.buckets[0]))) / bucketBytes
-	for steps := 1; steps < n; steps++ {
-		j := (i + steps) % n
-		from = &s.buckets[j]
-		for slot, k := range from.keys {
-			if from.rows[slot] != 0 && (j-s.home(spread(k))+n)%n >= steps {
-				return from, slot
-			}
-		}
-		if !from.full() {
-			break
-		}
-	}
-	return nil, 0
 }

@@ -8,7 +8,7 @@ import (
 
 // gatherBlock is how many keys are looked up in the index before the first of
 // their rows is read. A processor remembers the address translations of some four
-// gigabytes. The index of a large table takes a quarter of the memory of its rows:
+// gigabytes. The index of a large table takes a tenth of the memory of its rows:
 // by turns, it keeps them for as long as it is read.
 const gatherBlock = 1024
 
@@ -30,7 +30,7 @@ func (t *Table) GatherOr(dst []float32, keys []shard.Key, absent func(dst []floa
 	var rows [gatherBlock]uint32
 	for len(keys) > 0 {
 		n := min(len(keys), gatherBlock)
-		t.index.findAll(rows[:n], keys[:n])
+		t.findAll(rows[:n], keys[:n])
 		t.read(dst[:n*t.width], keys[:n], rows[:n], absent)
 		dst, keys = dst[n*t.width:], keys[n:]
 	}
@@ -76,21 +76,26 @@ func (t *Table) ask(at *[group]unsafe.Pointer, rows []uint32, lines int) int {
 }
 
 // findAll looks up the rows of keys, none where there is none.
-func (x *index) findAll(rows []uint32, keys []shard.Key) {
+func (t *Table) findAll(rows []uint32, keys []shard.Key) {
 	var at [group]unsafe.Pointer
-	x.ask(&at, keys)
+	t.index.ask(&at, keys)
 	for lo := 0; lo < len(keys); lo += group {
 		if lo+group < len(keys) {
-			x.ask(&at, keys[lo+group:])
+			t.index.ask(&at, keys[lo+group:])
 		}
+		n := 0
 		for i, k := range keys[lo:min(lo+group, len(keys))] {
-			rows[lo+i] = x.peek(k, spread(k))
+			row := t.index.guess(spread(k))
+			rows[lo+i] = row
+			if row != none {
+				at[n] = unsafe.Pointer(t.key(row))
+				n++
+			}
 		}
+		prefetch(&at, n, 1)
 	}
 	for i, row := range rows {
-		if row == none {
-			rows[i] = x.find(keys[i], spread(keys[i]))
-		}
+		rows[i] = t.confirm(keys[i], spread(keys[i]), row)
 	}
 }
 

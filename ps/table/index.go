@@ -1,7 +1,7 @@
 package table
 
 import (
-	"math/bits"
+	"slices"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/shard"
@@ -11,39 +11,27 @@ import (
 // update pays for moving all keys of a large table.
 const (
 	segmentBits = 6
-	bucketSlots = 5
+	bucketSlots = 8
 	bucketBytes = 64
 )
 
-// bucket is one cache line: up to five keys with their rows, so that finding a
-// row takes one access to memory. Slots fill from the first on.
+// bucket is one cache line of slots, which fill from the first on. A slot has a row and a tag, which is 32 bits of the hash of
+// the row's key. The key itself is only in the row's page. The tag also tells the bucket, so a segment grows without the keys.
 type bucket struct {
-	keys [bucketSlots]shard.Key
+	tags [bucketSlots]uint32
 	rows [bucketSlots]uint32 // row number plus one, so that none is an empty slot's
-	_    uint32
 }
 
 var _ [bucketBytes]byte = [unsafe.Sizeof(bucket{})]byte{}
 
-// find returns the row of a key; none when it is not in this bucket. It compares
-// all keys and selects without branches: no processor foresees which one it is.
-// An empty slot looks as if it had key 0, so the first that is equal counts.
-func (b *bucket) find(k shard.Key) uint32 {
-	row, r0, r1, r2, r3, r4 := uint32(0), b.rows[0], b.rows[1], b.rows[2], b.rows[3], b.rows[4]
-	if b.keys[4] == k {
-		row = r4
-	}
-	if b.keys[3] == k {
-		row = r3
-	}
-	if b.keys[2] == k {
-		row = r2
-	}
-	if b.keys[1] == k {
-		row = r1
-	}
-	if b.keys[0] == k {
-		row = r0
+// first returns the row of the first slot with a tag, or none. It selects without branches, because no processor foresees
+// which slot that is.
+func (b *bucket) first(tag uint32) uint32 {
+	var row uint32
+	for i := bucketSlots - 1; i >= 0; i-- {
+		if own := b.rows[i]; b.tags[i] == tag {
+			row = own
+		}
 	}
 	return row - 1
 }
@@ -52,8 +40,8 @@ func (b *bucket) find(k shard.Key) uint32 {
 func (b *bucket) full() bool { return b.rows[bucketSlots-1] != 0 }
 
 // segment is an open-addressing table of buckets with linear probing. Its size
-// need not be a power of two, so it grows by a quarter and stays between five
-// and six eighths full: a row costs 17 to 21 bytes of index.
+// need not be a power of two, so it grows by a quarter and stays between 65
+// and 81 % full: a row costs 10 to 12 bytes of index.
 type segment struct {
 	buckets []bucket
 	memory  region
@@ -65,7 +53,7 @@ type index struct {
 	segments [1 << segmentBits]segment
 }
 
-// spread turns a key into a position: the segment in the top bits, the bucket
+// spread turns a key into a position: the segment in the top bits, the tag
 // below them. Keys of a shard share their top bits, so these must come from all
 // of the key.
 func spread(k shard.Key) uint64 {
@@ -78,76 +66,90 @@ func spread(k shard.Key) uint64 {
 
 func (x *index) segment(h uint64) *segment { return &x.segments[h>>(64-segmentBits)] }
 
-// home is the bucket where the search for a hash begins.
-func (s *segment) home(h uint64) int {
-	at, _ := bits.Mul64(h<<segmentBits, uint64(len(s.buckets)))
-	return int(at)
+func tagOf(h uint64) uint32 { return uint32(h >> (32 - segmentBits)) }
+
+// home is the bucket where the search for a tag begins.
+func (s *segment) home(tag uint32) int { return int(uint64(tag) * uint64(len(s.buckets)) >> 32) }
+
+// next is the bucket where it goes on.
+func (s *segment) next(i int) int {
+	if i+1 == len(s.buckets) {
+		return 0
+	}
+	return i + 1
 }
 
 // first returns the bucket where the search for a hash begins, or nil in an
 // empty segment.
 func (x *index) first(h uint64) unsafe.Pointer {
 	s := x.segment(h)
-	at, _ := bits.Mul64(h<<segmentBits, uint64(len(s.buckets)))
-	return unsafe.Add(unsafe.Pointer(unsafe.SliceData(s.buckets)), at*bucketBytes)
+	return unsafe.Add(unsafe.Pointer(unsafe.SliceData(s.buckets)), s.home(tagOf(h))*bucketBytes)
 }
 
-// peek returns the row of a key if it is in its first bucket, else none, and
-// asks for the next bucket if it may be there.
-func (x *index) peek(k shard.Key, h uint64) uint32 {
+// guess returns the row that the first bucket of a hash suggests, or none, and then asks for the next bucket if the row may be
+// there. Table.confirm makes it certain.
+func (x *index) guess(h uint64) uint32 {
 	s := x.segment(h)
 	if len(s.buckets) == 0 {
 		return none
 	}
-	i := s.home(h)
+	i := s.home(tagOf(h))
 	b := &s.buckets[i]
-	row := b.find(k)
+	row := b.first(tagOf(h))
 	if row == none && b.full() && i+1 < len(s.buckets) {
 		prefetchOne(unsafe.Pointer(&s.buckets[i+1]))
 	}
 	return row
 }
 
+// confirm returns the row of a key, or none, given a guess.
+func (t *Table) confirm(k shard.Key, h uint64, guess uint32) uint32 {
+	if guess != none && *t.key(guess) == k {
+		return guess
+	}
+	return t.find(k, h)
+}
+
 // find returns the row of a key, or none.
-func (x *index) find(k shard.Key, h uint64) uint32 {
-	s := x.segment(h)
+func (t *Table) find(k shard.Key, h uint64) uint32 {
+	s, tag := t.index.segment(h), tagOf(h)
 	if len(s.buckets) == 0 {
 		return none
 	}
-	for i := s.home(h); ; {
+	for i := s.home(tag); ; i = s.next(i) {
 		b := &s.buckets[i]
-		if row := b.find(k); row != none || !b.full() {
-			return row
+		for at := range b.tags {
+			if b.tags[at] == tag && b.rows[at] != 0 && *t.key(b.rows[at] - 1) == k {
+				return b.rows[at] - 1
+			}
 		}
-		if i++; i == len(s.buckets) {
-			i = 0
+		if !b.full() {
+			return none
 		}
 	}
 }
 
-// insert adds a key that is not there.
-func (x *index) insert(k shard.Key, h uint64, row uint32) {
+// insert adds the row of a key that is not there.
+func (x *index) insert(h uint64, row uint32) {
 	s := x.segment(h)
 	if s.count >= s.most {
 		s.grow()
 	}
-	s.place(k, h, row)
+	s.place(tagOf(h), row)
 	s.count++
 }
 
-func (s *segment) place(k shard.Key, h uint64, row uint32) {
-	i := s.home(h)
+func (s *segment) place(tag, row uint32) {
+	i := s.home(tag)
 	for s.buckets[i].full() {
-		if i++; i == len(s.buckets) {
-			i = 0
-		}
+		i = s.next(i)
 	}
 	b := &s.buckets[i]
 	j := 0
 	for b.rows[j] != 0 {
 		j++
 	}
-	b.keys[j], b.rows[j] = k, row+1
+	b.tags[j], b.rows[j] = tag, row+1
 }
 
 // smallSegment is the number of buckets up to which a segment doubles.
@@ -170,12 +172,12 @@ func (s *segment) resize(n int) {
 	clear(s.memory.mem) // a new page that is read before it is written takes two page faults
 	n = len(s.memory.mem) / bucketBytes
 	s.buckets = unsafe.Slice((*bucket)(unsafe.Pointer(unsafe.SliceData(s.memory.mem))), n)
-	s.most = n * bucketSlots * 3 / 4
+	s.most = n * bucketSlots * 13 / 16
 	for i := range old.buckets {
 		b := &old.buckets[i]
-		for j, k := range b.keys {
+		for j, tag := range b.tags {
 			if b.rows[j] != 0 {
-				s.place(k, spread(k), b.rows[j]-1)
+				s.place(tag, b.rows[j]-1)
 			}
 		}
 	}
@@ -197,4 +199,75 @@ func (x *index) size() int {
 		n += len(x.segments[i].memory.mem)
 	}
 	return n
+}
+
+// move gives the key of a hash another row.
+func (x *index) move(h uint64, from, to uint32) {
+	s := x.segment(h)
+	i, at := s.slot(tagOf(h), from)
+	s.buckets[i].rows[at] = to + 1
+}
+
+// remove takes out a row.
+func (x *index) remove(h uint64, row uint32) {
+	s := x.segment(h)
+	s.take(s.slot(tagOf(h), row))
+	s.count--
+	if n := len(s.buckets); n > smallSegment && 2*s.count < s.most {
+		s.resize(n * 5 / 8)
+	}
+}
+
+// slot returns the bucket and the slot of a row.
+func (s *segment) slot(tag, row uint32) (i, at int) {
+	for i = s.home(tag); ; i = s.next(i) {
+		if at = slices.Index(s.buckets[i].rows[:], row+1); at >= 0 {
+			return i, at
+		}
+	}
+}
+
+// take empties a slot. Searches end at the first bucket with an empty slot, so a row
+// behind a full one that had no room there moves up, and leaves a slot in its turn.
+func (s *segment) take(i, at int) {
+	for {
+		b := &s.buckets[i]
+		full := b.full()
+		b.drop(at)
+		if !full {
+			return
+		}
+		if i, at = s.passed(i); i < 0 {
+			return
+		}
+		b.tags[bucketSlots-1], b.rows[bucketSlots-1] = s.buckets[i].tags[at], s.buckets[i].rows[at]
+	}
+}
+
+// drop empties a slot; the last one that is not empty moves there.
+func (b *bucket) drop(at int) {
+	last := bucketSlots - 1
+	for b.rows[last] == 0 {
+		last--
+	}
+	b.tags[at], b.rows[at] = b.tags[last], b.rows[last]
+	b.tags[last], b.rows[last] = 0, 0
+}
+
+// passed finds a slot behind a bucket that was full, whose search goes through that bucket. from is -1 if there is none.
+func (s *segment) passed(i int) (from, slot int) {
+	n := len(s.buckets)
+	for steps := 1; steps < n; steps++ {
+		from = (i + steps) % n
+		b := &s.buckets[from]
+		for slot, tag := range b.tags {
+			if b.rows[slot] != 0 && (from-s.home(tag)+n)%n >= steps {
+				return from, slot
+			}
+		}
+		if !b.full() {
+			break
+		}
+	}
+	return -1, 0
 }

@@ -154,7 +154,7 @@ func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh b
 
 // findWhole looks up the rows of up to ledRows keys, and prefetches them with their slots.
 func (t *Table) findWhole(rows []uint32, keys []shard.Key) {
-	t.index.findAll(rows, keys)
+	t.findAll(rows, keys)
 	t.askWhole(rows)
 }
 

@@ -42,5 +42,5 @@ func (t *Table) Norms(keys []shard.Key, g []float32, step optim.Step, column int
 
 // Drops reports whether an update of a row would be dropped.
 func (t *Table) Drops(k shard.Key) bool {
-	return !t.opens(k) && t.index.find(k, spread(k)) == none
+	return !t.opens(k) && t.find(k, spread(k)) == none
 }

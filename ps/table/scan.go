@@ -25,7 +25,7 @@ func (t *Table) Scan(lo, hi int, f func(k shard.Key, weights []float32)) {
 func (t *Table) ScanKeys(keys []shard.Key, f func(k shard.Key, weights []float32)) {
 	var rows [gatherBlock]uint32
 	for some := range slices.Chunk(keys, len(rows)) {
-		t.index.findAll(rows[:len(some)], some)
+		t.findAll(rows[:len(some)], some)
 		t.scan(rows[:len(some)], func(i int, weights []float32) { f(some[i], weights) })
 	}
 }

@@ -63,6 +63,15 @@ func (t *Table) Whole(stored []float32) []float32 {
 	return t.unpack(make([]float32, t.wholeFloats), stored)
 }
 
+// Unpack is Whole into dst, which may also have room for the weights alone.
+func (t *Table) Unpack(dst, stored []float32) {
+	if t.runs == nil {
+		copy(dst, stored)
+	} else {
+		t.unpack(dst, stored)
+	}
+}
+
 // open is Whole for a row that is about to change. store must follow before the next one is opened.
 func (t *Table) open(mem unsafe.Pointer) []float32 {
 	if t.runs == nil {

@@ -206,7 +206,7 @@ func (t *Table) Close() {
 // Row returns the whole row of a key, slots included. It must not be changed
 // and is valid until the next Update, View or Close.
 func (t *Table) Row(k shard.Key) ([]float32, bool) {
-	row := t.index.find(k, spread(k))
+	row := t.find(k, spread(k))
 	if row == none {
 		return nil, false
 	}
@@ -234,16 +234,14 @@ func (t *Table) Update(k shard.Key, g []float32, step optim.Step) {
 	t.endUpdates(step)
 }
 
-// update is Update for a key with its hash and its row, none if that is not
-// known. Unless before is nil it gets the weights before the update. led may be a
+// update is Update for a key with its hash and a guess of its row, which may be
+// none. Unless before is nil it gets the weights before the update. led may be a
 // copy of a lazy table's row that has been led on. endUpdates must follow the last call.
 func (t *Table) update(before, led []float32, k shard.Key, h uint64, row uint32, g []float32, step optim.Step) {
 	if t.pending.has(k) {
 		t.updatePending(step)
 	}
-	if row == none {
-		row = t.index.find(k, h)
-	}
+	row = t.confirm(k, h, row)
 	var mem unsafe.Pointer
 	if row == none && !t.opens(k) {
 		if before != nil {
@@ -356,7 +354,7 @@ func (t *Table) InsertRow(k shard.Key, set func(row []float32)) {
 // ChangeRow lets set change the row of a key that has one, weights and slots.
 func (t *Table) ChangeRow(k shard.Key, set func(row []float32)) {
 	t.take(k)
-	mem := t.writable(t.index.find(k, spread(k)))
+	mem := t.writable(t.find(k, spread(k)))
 	t.unhash(k, mem)
 	set(t.open(mem))
 	t.store(k, mem, t.now)
@@ -386,7 +384,7 @@ func (t *Table) create(k shard.Key, h uint64) unsafe.Pointer {
 	mem := t.writable(n) // a view may have a row that stood here before
 	clear(unsafe.Slice((*byte)(mem), t.stride))
 	*t.key(n) = k
-	t.index.insert(k, h, n)
+	t.index.insert(h, n)
 	return mem
 }
 

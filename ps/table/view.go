@@ -13,7 +13,7 @@ import (
 // View is a table as it was when the view was taken. It is read in place, block
 // by block, while the table goes on: a row that is about to change is first put
 // aside, unless its block was read already. So a step pays for the rows it
-// reaches only, and memory is needed only for rows that changed, or left, meanwhile.
+// reaches only, and memory is needed only for rows that changed, or left, meanwhile. SpillTo bounds that.
 type View struct {
 	table *Table // for what never changes
 	pool  *pool
@@ -36,6 +36,7 @@ type View struct {
 	next  uint32 // never used so far
 	// found is where the rows of the block that is read were put aside.
 	found []uint32
+	spill spill
 }
 
 // entry is what precedes the floats of a row that was put aside.
@@ -72,6 +73,15 @@ func (v *View) keep(row uint32, mem unsafe.Pointer) {
 	if v.released || word.Load()&bit != 0 {
 		return
 	}
+	if v.spare == none && v.spill.due(v.next) {
+		v.spillAll()
+	}
+	v.add(row, v.table.keysOf(v.base[row>>v.table.rowBits])[row&(1<<v.table.rowBits-1)], v.row(mem))
+	word.Or(bit)
+}
+
+// add makes an entry for a row.
+func (v *View) add(row uint32, k shard.Key, content []byte) {
 	n := v.spare
 	if n == none {
 		n = v.next
@@ -84,9 +94,8 @@ func (v *View) keep(row uint32, mem unsafe.Pointer) {
 	}
 	bits := v.table.rowBits
 	e, head := v.entry(n), &v.heads[row>>bits]
-	e.next, e.slot, e.key, *head = *head, row&(1<<bits-1), v.table.keysOf(v.base[row>>bits])[row&(1<<bits-1)], n
-	copy(v.aside(n), v.row(mem))
-	word.Or(bit)
+	e.next, e.slot, e.key, *head = *head, row&(1<<bits-1), k, n
+	copy(v.aside(n), content)
 }
 
 // perPage is how many entries fit into a page.
@@ -121,7 +130,7 @@ func BlockRow(floats int) int { return (keyBytes + 4*floats + 7) &^ 7 }
 
 // Block appends block i to dst: whole rows in the order of their creation, each
 // its key (8 bytes), its weights and slots (float32, little-endian) and zeros up
-// to a multiple of eight bytes. A block can be read once.
+// to a multiple of eight bytes. A block can be read once. It is left out if that sets Err.
 func (v *View) Block(dst []byte, i int) []byte { return v.block(dst, i, nil) }
 
 // block is Block for the rows that have changed, or with nil for all.
@@ -133,6 +142,10 @@ func (v *View) block(dst []byte, i int, only *changes) []byte {
 	defer v.mu.Unlock()
 	for slot := range v.found {
 		v.found[slot] = none
+	}
+	if err := v.unspill(i); err != nil {
+		v.spill.err = fmt.Errorf("table %q: read the rows that were put aside: %w", t.schema.Name, err)
+		return dst
 	}
 	for e := v.heads[i]; e != none; e = v.entry(e).next {
 		v.found[v.entry(e).slot] = e
@@ -179,6 +192,7 @@ func (v *View) Release() {
 		v.released = true
 		v.pool.leave(v, v.pages)
 		v.pages, v.base = nil, nil
+		v.spill.close()
 	}
 }
 
@@ -200,7 +214,7 @@ func (t *Table) Load(block []byte) error {
 		}
 		k := shard.Key(binary.LittleEndian.Uint64(block))
 		h := spread(k)
-		if t.index.find(k, h) != none {
+		if t.find(k, h) != none {
 			return fmt.Errorf("table %q: key %#x twice", t.schema.Name, uint64(k))
 		}
 		mem := t.create(k, h)

@@ -3,11 +3,15 @@ package table
 import (
 	"bytes"
 	"encoding/binary"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/shard"
 	"pgregory.net/rapid"
 )
@@ -214,4 +218,85 @@ func TestRowsWiderThanAPage(t *testing.T) {
 		}
 	}
 	w.compare(t, tab)
+}
+
+// changedBesideView returns a view that spills to a folder, of a table all of whose rows have changed or left since, and what
+// the view must hold.
+func changedBesideView(t *testing.T, dir string) (tab *Table, v *View, want []byte) {
+	const rows = 200_000
+	tab = open(t, schema(1), 1)
+	for k := range shard.Key(rows) {
+		tab.Update(k, gradient(5, k, 1), optim.At(1))
+	}
+	before := tab.View()
+	want = blocks(before)
+	before.Release()
+	v = tab.View()
+	t.Cleanup(v.Release)
+	v.SpillTo(dir)
+	for k := range shard.Key(rows) {
+		if k = k * 7919 % rows; k%10 == 0 {
+			tab.drop(k)
+		} else {
+			tab.Update(k, gradient(5, k, 2), optim.At(2))
+		}
+	}
+	return tab, v, want
+}
+
+func TestAViewCopiesOnlyItsShareInMemory(t *testing.T) {
+	dir := t.TempDir()
+	tab, v, want := changedBesideView(t, dir)
+	if copied := len(v.pages) * v.pool.pageBytes; copied > asideBytesMin+2*pageMax || len(want) < 8*copied {
+		t.Errorf("a view of %d bytes has copied %d", len(want), copied)
+	}
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("a crash would leave %v, %v", left, err)
+	}
+	if !bytes.Equal(blocks(v), want) || v.Err() != nil {
+		t.Errorf("the view has other rows than the table had: %v", v.Err())
+	}
+	if perRow := tab.index.size() / tab.Rows(); perRow > 14 {
+		t.Errorf("the index takes %d bytes for a row", perRow)
+	}
+}
+
+func TestAViewSurvivesItsDiskOrSaysSo(t *testing.T) {
+	_, v, want := changedBesideView(t, filepath.Join(t.TempDir(), "missing"))
+	if !bytes.Equal(blocks(v), want) || v.Err() != nil {
+		t.Errorf("without a disk, the view has other rows than the table had: %v", v.Err())
+	}
+	_, v, _ = changedBesideView(t, t.TempDir())
+	if _, err := v.spill.file.WriteAt([]byte("damage"), v.spill.size/2); err != nil {
+		t.Fatal(err)
+	}
+	if blocks(v); v.Err() == nil {
+		t.Error("damaged copies were read without an error")
+	}
+}
+
+// The index has only 32 bits of a key's hash, so keys that agree in those must be told apart by their rows.
+func TestKeysWithOneTagHaveTheirOwnRows(t *testing.T) {
+	var twins []shard.Key
+	for k, seen := shard.Key(1), map[uint64]shard.Key{}; len(twins) == 0; k++ {
+		key := shard.Key(random.Word(7, uint64(k)))
+		if other, ok := seen[spread(key)>>(32-segmentBits)]; ok {
+			twins = []shard.Key{other, key}
+		}
+		seen[spread(key)>>(32-segmentBits)] = key
+	}
+	both, alone := open(t, schema(1), 1), open(t, schema(1), 1)
+	for step := uint64(1); step <= 2; step++ {
+		both.UpdateRows(nil, twins, nil, slices.Concat(gradient(5, twins[0], step), gradient(5, twins[1], step)), optim.At(step))
+		alone.Update(twins[1], gradient(5, twins[1], step), optim.At(step))
+	}
+	got, want := make([]float32, 5), make([]float32, 5)
+	both.Gather(got, twins[1:])
+	alone.Gather(want, twins[1:])
+	if both.drop(twins[0]); !slices.Equal(got, want) || both.Hash() != alone.Hash() {
+		t.Errorf("the second key reads %v, want %v", got, want)
+	}
+	if _, has := both.Row(twins[0]); has {
+		t.Error("the first key has a row after it has left")
+	}
 }

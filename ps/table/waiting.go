@@ -10,7 +10,7 @@ import (
 )
 
 // With MinCount above 1 a value has no row until it has occurred so often. Meanwhile it is
-// counted in a table of its own, whose rows are a number: some 30 bytes for each value, its place
+// counted in a table of its own, whose rows are a number: some 23 bytes for each value, its place
 // in the index included. Gradients of values without a row are dropped: whoever computes them
 // reads a common row instead, and pushes them there.
 
@@ -64,7 +64,7 @@ func (t *Table) absent(dst []float32) {
 
 // wait counts the occurrences of a key that has no row, and reports whether they are enough to admit it.
 func (t *Table) wait(k shard.Key, h uint64, step optim.Step, enough uint32) bool {
-	row, n := t.index.find(k, h), step.Count
+	row, n := t.find(k, h), step.Count
 	if row != none {
 		n += math.Float32bits(t.floats(t.at(row))[0])
 	}
@@ -91,7 +91,7 @@ func (t *Table) wait(k shard.Key, h uint64, step optim.Step, enough uint32) bool
 
 // drop takes out the row of a key, if it has one.
 func (t *Table) drop(k shard.Key) {
-	if row := t.index.find(k, spread(k)); row != none {
+	if row := t.find(k, spread(k)); row != none {
 		t.remove(row)
 	}
 }
@@ -102,7 +102,7 @@ func (t *Table) admit(k shard.Key, h uint64, step optim.Step) {
 	mem := t.create(k, h)
 	row := t.open(mem)
 	t.Init(row, k)
-	if waited := t.waiting.index.find(k, h); waited != none {
+	if waited := t.waiting.find(k, h); waited != none {
 		t.InheritUses(row, t.waiting, t.waiting.floats(t.waiting.at(waited)))
 		t.waiting.remove(waited)
 	}
@@ -117,7 +117,7 @@ func (t *Table) admit(k shard.Key, h uint64, step optim.Step) {
 // Growth returns how many bytes an update with so many occurrences of a key adds to rows, waiting
 // values and index, whose places take indexBytes each.
 func (t *Table) Growth(k shard.Key, count uint32, indexBytes int) int {
-	if t.index.find(k, spread(k)) != none || t.schema.Closed {
+	if t.find(k, spread(k)) != none || t.schema.Closed {
 		return 0
 	}
 	if !t.opens(k) {

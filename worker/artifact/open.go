@@ -18,6 +18,11 @@ func Open(ctx context.Context, location string) (*Models, error) {
 	return OpenWith(ctx, location, export.OpenAt)
 }
 
+// OpenLazily is Open with export.OpenLazily.
+func OpenLazily(ctx context.Context, location string) (*Models, error) {
+	return OpenWith(ctx, location, export.OpenLazily)
+}
+
 // Opener opens the artifact of a single model.
 type Opener func(ctx context.Context, location string) (*export.Artifact, error)
 

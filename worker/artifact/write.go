@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -158,27 +159,56 @@ func Incrementally(ctx context.Context, location, dir, name string, since *expor
 		if err != nil {
 			return err
 		}
-		about, err := About(j, from.TrainedSpec, head.Schema.Tables, head.Schema.Phase)
+		about, err := AboutCheckpoint(from, head)
 		if err == nil {
 			err = Attach(ctx, &about, j, location)
 		}
 		if err != nil {
 			return err
 		}
-		about.SpecDigest, about.StateHash, about.Fields = from.SpecDigest, from.StateHash, from.Fields
-		about.Scores, about.MeasuredScores = append(about.Scores, from.Scores...), from.MeasuredScores
+		write := func(src export.Source) (err error) {
+			m, err = writeTrained(ctx, j, dir, about, src)
+			return err
+		}
 		if since != nil {
 			if changes, err := export.Increment(ctx, b, from, about, name, since); err == nil {
-				src = changes
+				return write(changes)
 			} else if !errors.Is(err, export.ErrOtherModel) {
 				return err
 			}
 		}
-		m, err = writeTrained(ctx, j, dir, about, src)
-		return err
+		// A reader need not be allowed to list the folder, and can do without what other nodes have sorted.
+		if unsorted, err := export.Unsorted(ctx, b, from); err == nil && len(unsorted) == 0 {
+			if err = write(export.FromSorted(b, from)); !errors.Is(err, export.ErrSorted) {
+				return err
+			}
+			slog.Warn("the export reads the whole checkpoint", "checkpoint", location, "error", err)
+		}
+		return write(src)
 	})
 	if errors.Is(err, checkpoint.ErrDamaged) || errors.Is(err, fsm.ErrSnapshot) {
 		return nil, fmt.Errorf("%w; fathom checkpoint verify checks the others", err)
 	}
 	return m, err
+}
+
+// AboutCheckpoint is About for the model of a checkpoint, without the attached files.
+func AboutCheckpoint(from *checkpoint.Manifest, head export.Head) (export.About, error) {
+	j, err := CheckpointJob(from, nil)
+	if err != nil {
+		return export.About{}, err
+	}
+	about, err := About(j, from.TrainedSpec, head.Schema.Tables, head.Schema.Phase)
+	about.SpecDigest, about.StateHash, about.Fields = from.SpecDigest, from.StateHash, from.Fields
+	about.Scores, about.MeasuredScores = append(about.Scores, from.Scores...), from.MeasuredScores
+	return about, err
+}
+
+// FromSource is FromCheckpoint with the rows and tensors of a source.
+func FromSource(ctx context.Context, from *checkpoint.Manifest, dir string, about export.About, src export.Source) (*export.Manifest, error) {
+	j, err := CheckpointJob(from, nil)
+	if err != nil {
+		return nil, err
+	}
+	return writeTrained(ctx, j, dir, about, src)
 }

@@ -57,7 +57,7 @@ func WriteSynthetic(ctx context.Context, dir string, s job.Synthetic, format str
 		}
 	}
 	return create(filepath.Join(dir, "data.yaml"), func(w io.WriteSeeker) error {
-		_, err := io.WriteString(w, dataYAML(t.Conf, format))
+		_, err := io.WriteString(w, dataYAML(t, format))
 		return err
 	})
 }
@@ -147,8 +147,12 @@ func (c *csvWriter) Write(rec arrow.Record) error {
 func (c *csvWriter) Close() error { return nil }
 
 // dataYAML returns the data part of a job.
-func dataYAML(s job.Synthetic, format string) string {
+func dataYAML(t *synthetic.Teacher, format string) string {
 	var b strings.Builder
+	s := t.Conf
+	if s.LongTail && s.TestRows > 0 {
+		fmt.Fprintf(&b, "# The best possible AUC on the test split is the teacher's: %.4f.\n", t.AUC())
+	}
 	fmt.Fprintf(&b, "# Goes into a job file as spec.data, with data.root naming this directory.\nformat: %s\n", format)
 	for i, rows := range []int64{s.TrainRows, s.ValidRows, s.TestRows} {
 		if rows > 0 {
@@ -159,6 +163,8 @@ func dataYAML(s job.Synthetic, format string) string {
 	for _, f := range synthetic.Fields(s) {
 		if f.Type == schema.TypeNumeric {
 			fmt.Fprintf(&b, "- {name: %s, type: numeric, transform: %s}\n", f.Name, f.Transform)
+		} else if s.LongTail {
+			fmt.Fprintf(&b, "- {name: %s} # true dimension: %d\n", f.Name, t.Width(f.Name))
 		} else {
 			fmt.Fprintf(&b, "- {name: %s}\n", f.Name)
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -23,6 +24,9 @@ import (
 func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 	if e.GetVerifyLocation() != "" {
 		return h.Verifier.Errand(ctx, e)
+	}
+	if e.SortRange != nil {
+		return sortRange(ctx, e.GetCheckpoint(), int(e.GetSortRange()))
 	}
 	defer gemm.SetThreads(gemm.Threads()) // the steps take all processors
 	if len(e.GetCandidate()) > 0 {
@@ -44,6 +48,21 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 		return h.Add(ctx, e, true)
 	}
 	return h.explain(ctx, e)
+}
+
+// sortRange does the part of an export that needs only one range of the checkpoint at a location.
+func sortRange(ctx context.Context, location string, i int) error {
+	return artifact.WithCheckpoint(ctx, location, func(_ string, b checkpoint.Bucket, m *checkpoint.Manifest) error {
+		if err := checkpoint.Try(ctx, b); err != nil {
+			return fmt.Errorf("it cannot write to the checkpoint: %w", err)
+		}
+		return artifact.InScratch(func(dir string) error {
+			if err := os.Mkdir(dir, 0o700); err != nil {
+				return err
+			}
+			return export.SortRange(ctx, b, m, i, dir)
+		})
+	})
 }
 
 // explain writes the result of a published model.

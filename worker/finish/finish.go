@@ -88,16 +88,16 @@ func (m *Model) Explain(ctx context.Context) {
 	if m.Result.Artifact == nil || !m.Explainable() {
 		return
 	}
-	m.Unexplained(withArtifact(m.Result.Artifact.Dir, func(a *export.Artifact) error { return m.explain(ctx, a) }))
+	m.Unexplained(withArtifact(ctx, m.Result.Artifact.Dir, func(a *export.Artifact) error { return m.explain(ctx, a) }))
 }
 
 // ExplainWith is Explain with the artifact in dir, which must not have trained on the held-out records.
 func (m *Model) ExplainWith(ctx context.Context, dir string) error {
-	return withArtifact(dir, func(a *export.Artifact) error { return m.explainBy(ctx, a) })
+	return withArtifact(ctx, dir, func(a *export.Artifact) error { return m.explainBy(ctx, a) })
 }
 
-func withArtifact(dir string, do func(*export.Artifact) error) error {
-	a, err := export.Open(dir)
+func withArtifact(ctx context.Context, dir string, do func(*export.Artifact) error) error {
+	a, err := export.OpenLazily(ctx, dir)
 	if err != nil {
 		return err
 	}

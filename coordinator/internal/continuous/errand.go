@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	protobuf "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
@@ -45,7 +47,7 @@ type Runner struct {
 	Done, Error string
 }
 
-// Errands hands out errands, one at a time. They are in memory only.
+// Errands hands out errands: one at a time, or several that do not depend on each other. They are in memory only.
 type Errands struct {
 	// Runners lists the nodes, servers first.
 	Runners func() []Runner
@@ -62,7 +64,9 @@ type Errands struct {
 	orders sync.Map
 	// mu is held during an errand.
 	mu    sync.Mutex
-	count uint64
+	count atomic.Uint64
+	// ended guards what follows while several are under way.
+	ended sync.Mutex
 	last  string        // the node that has done the last one
 	took  time.Duration // there
 }
@@ -103,9 +107,17 @@ func ExplainElsewhere(ctx context.Context, order *proto.Errand) error {
 	return elsewhere(ctx, order, patience, "no node has explained the model")
 }
 
-// Score has a worker score a candidate of a serving budget, which may take as long as the training did.
-func (e *Errands) Score(ctx context.Context, order *proto.Errand, trained time.Duration) error {
-	return elsewhere(e.offer(ctx), order, time.Minute+trained, "no worker has scored a candidate")
+// Score has workers do tasks of a serving budget's search, each of which may take as long as the training did. done is called
+// after each.
+func (e *Errands) Score(ctx context.Context, orders []*proto.Errand, trained time.Duration, done func()) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	defer func(took time.Duration) { e.took = took }(e.took) // which is about exports
+	err := e.runAll(ctx, orders, errandPatience+time.Minute+trained, done)
+	if err != nil && ctx.Err() == nil {
+		e.Log.Warn("no worker has scored a candidate", "error", err)
+	}
+	return err
 }
 
 var errNoRunner = errors.New("no worker or server can do it")
@@ -144,50 +156,95 @@ func (e *Errands) delegate(ctx context.Context, order *proto.Errand) error {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.run(ctx, order, max(errandPatience+time.Duration(m.Rows())*rowPatience, 4*e.took))
+	patience := max(errandPatience+time.Duration(m.Rows())*rowPatience, 4*e.took)
+	if worthDividing(m) {
+		e.sort(ctx, order, m, patience)
+		defer e.forgetSorted(ctx, order)
+	}
+	return e.run(ctx, order, patience)
 }
 
-// runner picks an idle node: rather one that has not failed at this errand, rather the last one, which has the current model
-// open, and rather a worker, whose memory holds no shards. It has no name if there is none.
-func (e *Errands) runner(ctx context.Context, order *proto.Errand, failed []Runner) (found Runner) {
+// runner gives an errand to an idle node: rather one that has not failed at it, rather the last one, which has the current model
+// open, and rather a worker, whose memory holds no shards. It has no name if there is none. With queue, it waits for as long
+// as nodes are busy with other errands.
+func (e *Errands) runner(ctx context.Context, order *proto.Errand, failed []Runner, queue bool) (found Runner) {
+	e.ended.Lock()
+	last := e.last
+	e.ended.Unlock()
 	rank := func(n Runner) int {
 		switch {
 		case slices.ContainsFunc(failed, func(f Runner) bool { return f.Name == n.Name }):
 			return 3
-		case n.Name == e.last:
+		case n.Name == last:
 			return 0
 		case n.Worker && !slices.ContainsFunc(failed, func(f Runner) bool { return f.Worker }):
 			return 1
 		}
 		return 2
 	}
-	unfit := func(n Runner) bool { return e.Of(n.Name) != nil || len(order.GetCandidate()) > 0 && !n.Worker }
+	own := protobuf.CloneOf(order)
+	own.Id = fmt.Sprintf("%x-%d", e.Term, e.count.Add(1))
 	begin := time.Now()
 	await(ctx, func() bool {
-		if all := slices.DeleteFunc(e.Runners(), unfit); len(all) > 0 {
-			found = slices.MinFunc(all, func(a, b Runner) int { return rank(a) - rank(b) })
+		if time.Since(e.Elected) <= reportTime {
+			return false
 		}
-		return found.Name != "" && time.Since(e.Elected) > reportTime || time.Since(begin) > runnerWait
+		all := e.fit(order)
+		slices.SortStableFunc(all, func(a, b Runner) int { return rank(a) - rank(b) })
+		for _, n := range all {
+			if _, busy := e.orders.LoadOrStore(n.Name, own); !busy {
+				found = n
+				return true
+			}
+		}
+		if queue && len(all) > 0 {
+			begin = time.Now()
+		}
+		return time.Since(begin) > runnerWait
 	})
 	return found
 }
 
+// fit lists the nodes that can do an errand.
+func (e *Errands) fit(order *proto.Errand) []Runner {
+	return slices.DeleteFunc(e.Runners(), func(n Runner) bool { return len(order.GetCandidate()) > 0 && !n.Worker })
+}
+
+// runAll is run for errands of one kind, on as many nodes as there are. It calls done after each, and ends at the first that fails.
+func (e *Errands) runAll(ctx context.Context, orders []*proto.Errand, patience time.Duration, done func()) error {
+	all, ctx := errgroup.WithContext(ctx)
+	for i, order := range orders {
+		if i == 0 {
+			all.SetLimit(max(1, len(e.fit(order))))
+		}
+		all.Go(func() error {
+			err := e.run(ctx, order, patience)
+			if err == nil {
+				done()
+			}
+			return err
+		})
+	}
+	return all.Wait()
+}
+
 // run orders a node to do an errand, and another one whenever it fails or is late. It returns when one of them has done it.
 func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Duration) (err error) {
-	defer e.orders.Clear()
 	var asked []Runner
 	working := map[Runner]time.Time{} // since when
+	defer func() {
+		for n := range working {
+			e.orders.Delete(n.Name)
+		}
+	}()
 	for ; len(asked) < errandTries && ctx.Err() == nil; patience *= 2 {
-		n := e.runner(ctx, order, asked)
+		n := e.runner(ctx, order, asked, len(working) == 0)
 		if n.Name == "" && len(working) == 0 {
 			break
 		}
 		if asked = append(asked, n); n.Name != "" {
-			e.count++
 			working[n] = time.Now()
-			own := protobuf.CloneOf(order)
-			own.Id = fmt.Sprintf("%x-%d", e.Term, e.count)
-			if e.orders.Store(n.Name, own); e.Ordered != nil {
+			if e.Ordered != nil {
 				e.Ordered()
 			}
 		}
@@ -200,7 +257,9 @@ func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Du
 					delete(working, n)
 					e.orders.Delete(n.Name)
 				} else if ended {
+					e.ended.Lock()
 					done, e.last, e.took = true, n.Name, time.Since(since)
+					e.ended.Unlock()
 				}
 			}
 			return done || len(working) == 0 || time.Now().After(late)

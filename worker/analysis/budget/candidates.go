@@ -48,6 +48,11 @@ func (c *candidates) score(ctx context.Context, all []frontier.Candidate) (err e
 		if c.full, c.final, err = c.open(ctx); err != nil {
 			return err
 		}
+		for _, m := range []*full{c.full, c.final} {
+			if m != nil && m.large == nil && cmp.Or(c.final, c.full).rows() > sampledAbove {
+				m.large = wholeRange{m}
+			}
+		}
 		c.probed, c.finals = map[string]*probed{}, map[string]*probed{}
 	}
 	for _, one := range all {
@@ -62,11 +67,22 @@ func (c *candidates) score(ctx context.Context, all []frontier.Candidate) (err e
 		if err == nil {
 			err = c.store.Put(ctx, one, frontier.PointFile, text)
 		}
+		if err == nil && one.Encoded {
+			err = forgetEncoded(ctx, c.store, one, cmp.Or(c.final, c.full).large)
+		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// rows counts those of all tables.
+func (m *full) rows() (n uint64) {
+	for _, t := range m.Artifact.Manifest.Tables {
+		n += uint64(t.Rows)
+	}
+	return n
 }
 
 var errNoShape = errors.New("the model cannot be cut in this way")
@@ -106,21 +122,25 @@ func (c *candidates) teach(ctx context.Context) error {
 	return err
 }
 
-// newTeacher reads the lessons of the measured model, or those of the final one, which are the records of its final stage.
-func (c *candidates) newTeacher(ctx context.Context, m *full) (t *distill.Teacher, err error) {
+func (c *candidates) newTeacher(ctx context.Context, m *full) (*distill.Teacher, error) {
 	recalled, err := c.full.newRecall(ctx)
 	if err != nil {
 		return nil, err
 	}
+	return m.newTeacher(ctx, m == c.final, recalled)
+}
+
+// newTeacher reads the lessons of the measured model, or those of the final one, which are the records of its final stage.
+func (m *full) newTeacher(ctx context.Context, final bool, recalled *recall) (t *distill.Teacher, err error) {
 	data, err := dataset.Open(ctx, m.data, quiet)
 	if err != nil {
 		return nil, fmt.Errorf("the search of a budget reads the job's data: %w", err)
 	}
-	if m == c.final {
+	if final {
 		err = data.TrainOnHeldOut(ctx, m.Job)
 	}
 	if err == nil {
-		t, err = distill.NewTeacher(ctx, m.Model, data, distill.Lessons{Seen: m == c.final || !m.has("valid"), Change: recalled.into})
+		t, err = distill.NewTeacher(ctx, m.Model, data, distill.Lessons{Seen: final || !m.has("valid"), Change: recalled.into})
 	}
 	return t, errors.Join(err, data.Close())
 }
@@ -166,11 +186,8 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 			return p, err
 		}
 	}
-	file, err := tables.compact(ctx, &p, c.judge, exported)
-	if err != nil {
-		return p, err
-	}
-	return p, c.store.Put(ctx, one, frontier.ArtifactFile, file)
+	err = c.compact(ctx, &p, tables, exported)
+	return p, err
 }
 
 // probe measures the tables of a shape. Those that do the full model no good get no rows here either.

@@ -4,10 +4,12 @@ import (
 	"archive/zip"
 	"bytes"
 	"cmp"
+	"compress/flate"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"slices"
@@ -37,51 +39,93 @@ type probed struct {
 // manifestGrowth bounds what the numbers in a manifest add when its tables get rows: once, and for each table and task.
 const manifestGrowth, manifestGrowthEach = 400, 50
 
-// compact chooses the rows and bits of a point, fills in its scores, and returns its artifact as a zip file. That is of the
-// exported model, which is m itself or m after its final stage.
-func (m *probed) compact(ctx context.Context, p *frontier.Point, j *judge, exported *probed) ([]byte, error) {
-	c, err := exported.header(p.Candidate)
+// predictionError is the share of a ceiling that is left free if the size is only predicted.
+const predictionError = 0.01
+
+// compact chooses the rows and bits of a point, and fills in its scores, which are those of m. It stores the artifact of the
+// exported model, which is m itself or m after its final stage. If the point is only predicted, it stores how to encode that.
+func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported *probed) error {
+	j := c.judge
+	header, err := exported.header(p.Candidate)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	r := &report.Budget{Size: p.Budget, Full: report.SizesOf(exported.Artifact.Manifest), BeforeFinalStage: exported != m}
-	ceiling, sized := job.ParseBytes(p.Budget, uint64(r.Full.TableBytes))
-	if r.Limit = int64(ceiling); sized && !strings.HasSuffix(p.Budget, "%") {
-		empty, err := exported.fit(ctx, math.MaxInt64, math.MaxFloat32)
-		if err == nil {
-			_, err = exported.pack(p, c, *r, empty, j, j.test.full)
+	r := report.Budget{Size: p.Budget, Full: report.SizesOf(exported.Artifact.Manifest), BeforeFinalStage: exported != m}
+	p.Predicted = m.large != nil
+	if r.Limit, err = exported.limit(ctx, p, header, r, j); err != nil {
+		return err
+	}
+	limit, share := r.Limit, cmp.Or(p.TableLoss, negligibleLoss)
+	if p.TableLoss > 0 {
+		limit = math.MaxInt64
+	} else if p.Predicted {
+		limit -= int64(float64(limit) * min(1, predictionError+p.Slack))
+	}
+	all, err := exported.fit(ctx, limit, share)
+	if err != nil {
+		return err
+	}
+	if p.Encoded {
+		if _, err := exported.pack(p, header, r, all, j, j.test.full); err != nil {
+			return err
 		}
+		p.Predicted, p.PredictedBytes = false, p.Bytes
+		if all, err = exported.encode(ctx, c.store, p.Candidate, all); err != nil {
+			return err
+		}
+	}
+	judged := all
+	if exported != m {
+		if judged, err = m.fit(ctx, limit, share); err != nil {
+			return err
+		}
+	}
+	tested, err := m.score(ctx, p, j, judged)
+	if err != nil {
+		return err
+	}
+	file, err := exported.pack(p, header, r, all, j, tested)
+	if err != nil {
+		return err
+	}
+	if p.Predicted {
+		return keep(ctx, c.store, p.Candidate, ordersFile, exported.orders(all))
+	}
+	return c.store.Put(ctx, p.Candidate, frontier.ArtifactFile, file)
+}
+
+// limit returns the bytes that the budget of a point leaves for the tables.
+func (m *probed) limit(ctx context.Context, p *frontier.Point, header export.CompactModel, r report.Budget, j *judge) (int64, error) {
+	ceiling, sized := job.ParseBytes(p.Budget, uint64(r.Full.TableBytes))
+	if r.Limit = int64(ceiling); !sized || strings.HasSuffix(p.Budget, "%") {
+		return r.Limit, nil
+	}
+	empty, err := m.fit(ctx, math.MaxInt64, math.MaxFloat32)
+	if err == nil {
+		_, err = m.pack(p, header, r, empty, j, j.test.full)
+	}
+	return r.Limit - (p.Bytes - p.TableBytes) - int64(manifestGrowth+manifestGrowthEach*(len(empty)+len(m.Job.Spec.Data.Tasks))), err
+}
+
+// score is judge.judge for the model with some tables.
+func (m *probed) score(ctx context.Context, p *frontier.Point, j *judge, all []stored) (*probe.Score, error) {
+	var rows replaced
+	for i, s := range all {
+		t, err := m.standIn(ctx, i, s)
 		if err != nil {
 			return nil, err
 		}
-		r.Limit -= p.Bytes - p.TableBytes + int64(manifestGrowth+manifestGrowthEach*(len(empty)+len(m.Job.Spec.Data.Tasks)))
+		rows.tables = append(rows.tables, t)
 	}
-	limit := r.Limit
-	if p.TableLoss > 0 {
-		limit = math.MaxInt64
-	}
-	all, err := m.fit(ctx, limit, cmp.Or(p.TableLoss, negligibleLoss))
+	header, err := m.header(p.Candidate)
 	if err != nil {
 		return nil, err
 	}
-	var rows replaced
-	for _, s := range all {
-		rows.tables = append(rows.tables, s.CompactTable)
-	}
-	judged, err := m.header(p.Candidate)
-	if err != nil {
-		return nil, err
-	}
-	tested, err := j.judge(ctx, p, servedJob(m.Job, p.Budget), rows, judged.Dense)
+	tested, err := j.judge(ctx, p, servedJob(m.Job, p.Budget), rows, header.Dense)
 	if err != nil {
 		return nil, fault.Input(fmt.Errorf("with the budget %s: %w", p.Budget, err))
 	}
-	if exported != m {
-		if all, err = exported.fit(ctx, limit, cmp.Or(p.TableLoss, negligibleLoss)); err != nil {
-			return nil, err
-		}
-	}
-	return exported.pack(p, c, *r, all, j, tested)
+	return tested, nil
 }
 
 // header returns the artifact of a candidate without its rows and scores.
@@ -122,7 +166,7 @@ func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget,
 	}
 	var file bytes.Buffer
 	err := artifact.InScratch(func(dir string) error {
-		written, err := c.Write(dir + "-sizes")
+		written, err := writeSized(c, dir+"-sizes", all)
 		if err != nil {
 			return err
 		}
@@ -131,14 +175,26 @@ func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget,
 		if c.Manifest.Budget, err = json.Marshal(r); err != nil {
 			return err
 		}
-		if written, err = c.Write(dir); err != nil {
+		if written, err = writeSized(c, dir, all); err != nil {
 			return err
 		}
 		w := zip.NewWriter(&file)
+		w.RegisterCompressor(zip.Deflate, func(to io.Writer) (io.WriteCloser, error) { return flate.NewWriter(to, flate.BestSpeed) })
 		p.Fields = nil
 		return errors.Join(m.describe(p, written), w.AddFS(os.DirFS(dir)), w.Close())
 	})
 	return file.Bytes(), err
+}
+
+// writeSized writes an artifact, and returns its manifest with the sizes of the whole tables.
+func writeSized(c export.CompactModel, dir string, all []stored) (*export.Manifest, error) {
+	written, err := c.Write(dir)
+	for i := 0; i < len(all) && err == nil; i++ {
+		t := &written.Tables[i]
+		t.Rows, t.Parameters = all[i].rows, all[i].rows*int64(t.Schema.Width())
+		t.Bytes, t.File.Bytes = all[i].bytes, all[i].bytes
+	}
+	return written, err
 }
 
 // servedJob returns the job of a compact model. It takes rows as they are decoded, and the fallback stands in for missing ones.
@@ -161,8 +217,8 @@ func servedJob(j *job.Job, size string) *job.Job {
 }
 
 func (s stored) describe(of export.Table, leftOut string) report.BudgetTable {
-	t := report.BudgetTable{Name: of.Schema.Name, Rows: of.Rows, Kept: s.Rows, Bytes: s.Bytes(), LeftOut: leftOut,
-		Bits: float32(s.codeBits) / float32(max(1, s.Rows)), FalseMatches: float32(math.Ldexp(float64(s.Rows), -s.KeyBits))}
+	t := report.BudgetTable{Name: of.Schema.Name, Rows: of.Rows, Kept: s.rows, Bytes: s.bytes, LeftOut: leftOut,
+		Bits: float32(s.codeBits) / float32(max(1, s.rows)), FalseMatches: float32(math.Ldexp(float64(s.rows), -s.KeyBits))}
 	for _, form := range s.Forms {
 		t.Width = max(t.Width, len(form))
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
-	"github.com/fathom-train/fathom/worker/analysis/internal/distill"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -31,20 +30,21 @@ func WithCosts(ctx context.Context, model *probe.Model, counted []*dataset.Batch
 		if err == nil {
 			err = census.flush()
 		}
-		m, dir := &full{Model: model}, filepath.Join(scratch, "frequencies")
+		dir := filepath.Join(scratch, "frequencies")
 		if err == nil {
 			_, err = export.Write(ctx, dir, export.About{}, censusSource{census: census, perStep: 1})
-		}
-		if err == nil {
-			m.net, err = distill.Whole(m.Job, m.Dense)
-		}
-		if err == nil {
-			m.frequencies, err = export.Open(dir)
 		}
 		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, m.frequencies.Close()) }()
+		m, err := newFull(model)
+		if err == nil {
+			err = m.openFrequencies(ctx, dir)
+		}
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, m.counted.Close()) }()
 		c := Costs{m, make([]*vectors, len(m.Plan.Tables))}
 		for t := range c.tables {
 			if c.tables[t], err = m.newVectors(ctx, t); err != nil {

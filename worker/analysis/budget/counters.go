@@ -9,6 +9,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -19,9 +20,8 @@ type counters struct {
 	table      int
 	statistics []embedding.Statistic
 	total      tally
-	// kinds are the different tallies, with the number of rows that have them, and kindOf their places.
-	kinds  []kind
-	kindOf map[tally]int
+	// kinds are the different tallies, with the number of rows that have them.
+	kinds []kind
 }
 
 // tally is the negatives and the positives of a value.
@@ -56,21 +56,25 @@ func (t tally) exact() embedding.Tally {
 }
 
 func (m *full) newCounters(ctx context.Context, counter int) (*counters, error) {
-	c := &counters{table: len(m.Plan.Tables) + counter, statistics: m.Plan.Counters[counter].Statistics, kindOf: map[tally]int{}}
+	c := &counters{table: len(m.Plan.Tables) + counter, statistics: m.Plan.Counters[counter].Statistics}
 	c.sensitivity = newSensitivity(len(c.features(tally{})))
-	return c, m.scan(ctx, c.table, func(k shard.Key, row []float32, _ float32) {
-		t := tallyOf(row)
-		if k == embedding.TotalKey {
-			c.total = t
-			return
-		}
-		at, ok := c.kindOf[t]
-		if !ok {
-			at, c.kindOf[t], c.kinds = len(c.kinds), len(c.kinds), append(c.kinds, kind{tally: t})
-		}
-		c.kinds[at].rows++
-		c.count(t.class(), t[0]+t[1])
-	})
+	of, err := m.summary(ctx, c.table)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range slices.SortedFunc(maps.Keys(of.Tallies), func(a, b tally) int { return cmp.Compare(of.Tallies[a].Least, of.Tallies[b].Least) }) {
+		rows := float64(of.Tallies[t].Rows)
+		c.kinds = append(c.kinds, kind{tally: t, rows: rows})
+		c.count(t.class(), rows, float64(rows*float64(t[0]+t[1])))
+	}
+	total := client.Rows{Table: uint16(c.table), Width: embedding.CounterWidth, Keys: []shard.Key{embedding.TotalKey}, Values: make([]float32, embedding.CounterWidth)}
+	if err := m.Rows.Pull(ctx, 0, []client.Rows{total}, nil); err != nil {
+		return nil, err
+	}
+	if !embedding.Absent(total.Values) {
+		c.total = tallyOf(total.Values)
+	}
+	return c, nil
 }
 
 // features returns the numbers that the model gets for a tally.
@@ -138,15 +142,41 @@ func (c *counters) planWith(price float64, bits int, fingerprint float64) *plan 
 	}
 	p.bits = float64(tallyFormBits * len(counts))
 	p.addKeys(price, kept, c.unknown, counts)
-	p.encode = func(key shard.Key, row []float32, _ float32, _ []uint16) (int, float64) {
-		if key == embedding.TotalKey {
-			return formOf[c.total], math.Inf(1)
+	p.rule = func() rule {
+		r := tallyRule{formOf[c.total], map[tally]tallyCode{}}
+		for i := range c.kinds {
+			k := &c.kinds[i]
+			if share := keptShare(k); share > 0 {
+				r.Codes[k.tally] = tallyCode{formOf[k.rounded(bits)], share, k.losses[0]}
+			}
 		}
-		k := &c.kinds[c.kindOf[tallyOf(row)]]
-		if float64(uint16(key))+0.5 > keptShare(k)*(1<<16) {
-			return dropped, 0
-		}
-		return formOf[k.rounded(bits)], k.losses[0]
+		return r
 	}
 	return p
+}
+
+// tallyRule has the form of the row with the total, and the code of each tally that is kept.
+type tallyRule struct {
+	TotalForm int
+	Codes     map[tally]tallyCode
+}
+
+// tallyCode keeps a share of the rows with a tally.
+type tallyCode struct {
+	Form        int
+	Share, Gain float64
+}
+
+func (r tallyRule) encoder([][]export.Component) encoder {
+	codes := make([]uint16, len(tally{})) // a form has no bits
+	return func(k shard.Key, row []float32, _ float32) encoded {
+		if k == embedding.TotalKey {
+			return encoded{k, r.TotalForm, math.Inf(1), codes}
+		}
+		c := r.Codes[tallyOf(row)]
+		if float64(uint16(k))+0.5 > c.Share*(1<<16) {
+			return encoded{form: dropped}
+		}
+		return encoded{k, c.Form, c.Gain, codes}
+	}
 }

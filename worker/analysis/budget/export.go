@@ -48,8 +48,8 @@ func Export(ctx context.Context, location, dir string, o Options) (written *expo
 		if err != nil {
 			return err
 		}
-		c := &candidates{store: frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: from.StateHash},
-			open: func(ctx context.Context) (*full, *full, error) { return openModels(ctx, location, o.Root) }}
+		c := newCandidates(location, o.Root)
+		c.store = frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: from.StateHash}
 		if err := artifact.Attach(ctx, &c.attached, j, location); err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 			if !o.Keep {
 				c.store.Buckets = slices.Insert(c.store.Buckets, 0, own)
 			}
-			f, err := frontier.Search(*b, c.store.Scorer(ctx, func(all []frontier.Candidate) error { return c.score(ctx, all) }))
+			f, err := frontier.SearchFor(*b, c.store.Scorer(ctx, func(all []frontier.Candidate) error { return c.score(ctx, all) }), o.Point)
 			if err != nil {
 				return err
 			}
@@ -85,7 +85,9 @@ func (c *candidates) export(ctx context.Context, j *job.Job, dir string, o Optio
 			if o.Found != nil {
 				o.Found(f.Brief())
 			}
-			if p := f.Points[f.Chosen-1]; p.Method != frontier.Full {
+			if p := f.Points[f.Chosen-1]; p.Refused != "" {
+				return fault.Input(fmt.Errorf("point %d cannot be exported, because %s: name another one", f.Chosen, p.Refused))
+			} else if p.Method != frontier.Full {
 				written, err = c.unpack(ctx, p.Candidate, dir)
 			}
 			return err

@@ -72,7 +72,7 @@ func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err
 	if err != nil {
 		return nil, 0, err
 	}
-	if split == "valid" && m.whole {
+	if split == "valid" && m.trained == m {
 		err = m.leaveOut(ctx, tables, pieces, score)
 	}
 	return tables, score.LogLoss, err
@@ -180,7 +180,7 @@ func (m *probed) fit(ctx context.Context, limit int64, share float64) (best []st
 			if all[i], err = m.store(ctx, i, p); err != nil {
 				return nil, err
 			}
-			bytes += all[i].Bytes()
+			bytes += all[i].bytes
 		}
 		switch {
 		case bytes <= limit && bytes > most:

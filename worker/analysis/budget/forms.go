@@ -265,21 +265,44 @@ func (f *fitting) summary() *plan {
 		p.Basis, p.bits = f.frame.basis[:widest], p.bits+float64(16*widest*len(f.fallback))
 	}
 	p.addKeys(f.price, kept, f.unknown, counts)
-	var z []float32
-	var costs []float64
-	p.encode = func(_ shard.Key, row []float32, frequency float32, codes []uint16) (int, float64) {
-		class := f.classes[octave(frequency)]
-		if class == nil { // it is the row that unknown values have read
-			return dropped, 0
+	p.rule = func() rule {
+		r := vectorRule{f.frame.into, f.frame.scales, f.origin, f.price, f.rowBits, map[int]float64{}}
+		for number, c := range f.classes {
+			r.Weights[number] = c.weight
 		}
-		z = f.frame.components(z, row)
-		kernel.Axpy(-1, f.origin, z)
-		costs = f.costs(costs, z, class.weight)
-		form, _ := cheapest(costs)
-		if form != dropped {
-			f.errorIn(f.forms[form], z, codes)
-		}
-		return form, costs[0]
+		return r
 	}
 	return p
+}
+
+// vectorRule has what a row needs of a fitting that has ended.
+type vectorRule struct {
+	Into           [][]float32
+	Scales         []float64
+	Origin         []float32
+	Price, RowBits float64
+	// Weights has that of a row of each class.
+	Weights map[int]float64
+}
+
+func (r vectorRule) encoder(forms [][]export.Component) encoder {
+	f := &fitting{frame: &frame{into: r.Into, scales: r.Scales}, price: r.Price, rowBits: r.RowBits, forms: forms}
+	var z []float32
+	var costs []float64
+	codes := make([]uint16, len(r.Scales))
+	return func(k shard.Key, row []float32, frequency float32) encoded {
+		weight, known := r.Weights[octave(frequency)]
+		if !known { // it is the row that unknown values have read
+			return encoded{form: dropped}
+		}
+		z = f.frame.components(z, row)
+		kernel.Axpy(-1, r.Origin, z)
+		costs = f.costs(costs, z, weight)
+		form, _ := cheapest(costs)
+		if form == dropped {
+			return encoded{form: dropped}
+		}
+		f.errorIn(forms[form], z, codes)
+		return encoded{k, form, costs[0], codes[:len(forms[form])]}
+	}
 }

@@ -3,7 +3,10 @@
 // It scores the candidates that package frontier proposes (candidates.go), whose shapes come from package distill.
 // Probes on held-out records measure how much an error in a row would raise the loss (probes.go). All tables then get one
 // price for a bit. At that price each decides which rows it keeps and how many bits their keys and numbers get (vectors.go,
-// counters.go), and the price is moved until the files fit (fit.go). docs/budgets.md is the user's guide.
+// counters.go), and the price is moved until the files fit (fit.go).
+//
+// A large model is searched on a sample of its rows (sample.go), which predicts the sizes (predict.go), and only the chosen point
+// is encoded (encode.go). docs/budgets.md is the user's guide.
 package budget
 
 import (
@@ -11,6 +14,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -24,59 +28,62 @@ import (
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
-// full is a model with all its rows: as it was trained, or in a smaller shape.
+// full is a model before it loses rows and bits: as it was trained, or in a smaller shape.
 type full struct {
 	*probe.Model
 	// net says how its tables follow from those of the artifact.
 	net *distill.Net
-	// frequencies has the artifact's keys, each with the occurrences of its value per step.
-	frequencies *export.Artifact
+	// trained is the model that it was cut from, or else itself.
+	trained *full
+	// weights answers for the artifact's keys, and frequencies has the occurrences per step of their values.
+	weights, frequencies trainer.Weights
+	// counted is the artifact with the frequencies, and nil if there is none.
+	counted *export.Artifact
+	// summaries has one for each table of the artifact, which is nil until it is needed.
+	summaries []*summary
+	// large has the rows of a model that is searched on a sample, and is otherwise nil.
+	large ranges
+	// judgedByTable is for judged.
+	judgedByTable [][]shard.Key
 	*samples
-	// whole says that it is not cut.
-	whole bool
 }
 
-// openModels opens the model of a checkpoint as it was measured, and also after its final stage if it has had one.
-func openModels(ctx context.Context, location, root string) (measured, final *full, err error) {
-	m, location, err := artifact.NewestCheckpoint(ctx, location)
-	if err != nil {
-		return nil, nil, err
-	}
-	before, err := artifact.MeasuredCheckpoint(ctx, location, m)
-	if err != nil {
-		return nil, nil, err
-	}
-	if measured, err = openFull(ctx, cmp.Or(before, location), root); err != nil || before == "" {
-		return measured, nil, err
-	}
-	if final, err = openFull(ctx, location, root); err != nil {
-		return nil, nil, errors.Join(err, measured.close())
-	}
-	return measured, final, nil
+// newFull returns a model as it was trained, without its frequencies and its records.
+func newFull(of *probe.Model) (m *full, err error) {
+	m = &full{Model: of, weights: of.Artifact, summaries: make([]*summary, len(of.Artifact.Manifest.Tables))}
+	m.trained = m
+	m.net, err = distill.Whole(of.Job, of.Dense)
+	return m, err
 }
 
-// openFull opens the model of a checkpoint. root is where its data are, unless it is empty.
+// rootOf says where the data of a checkpoint's job are. root may be empty.
+func rootOf(trained *job.Job, location, root string) string {
+	if trained.Spec.Data.Events != nil {
+		root = artifact.EventsBeside(trained, location)
+	}
+	return cmp.Or(root, trained.Spec.Data.Root)
+}
+
+// openFull opens the model of a checkpoint with all its rows. root is where its data are, unless it is empty.
 func openFull(ctx context.Context, location, root string) (m *full, err error) {
 	err = artifact.WithCheckpoint(ctx, location, func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
 		trained, err := job.FromJSON(from.Spec)
 		if err != nil {
 			return err
 		}
-		if trained.Spec.Data.Events != nil {
-			root = artifact.EventsBeside(trained, location)
-		}
+		root = rootOf(trained, location, root)
 		return artifact.InScratch(func(dir string) (err error) {
 			if _, err := artifact.FromCheckpoint(ctx, location, dir); err != nil {
 				return err
 			}
 			if !trained.Spec.Budget.Any() { // the servers have not counted
-				m, err = openUncounted(ctx, dir, cmp.Or(root, trained.Spec.Data.Root), from.Measured != "")
+				m, err = openUncounted(ctx, dir, root, from.Measured != "")
 				return err
 			}
 			if _, err := export.Write(ctx, dir+"-frequencies", export.About{}, export.Frequencies(b, from)); err != nil {
 				return err
 			}
-			m, err = openCounted(ctx, dir, dir+"-frequencies", cmp.Or(root, trained.Spec.Data.Root))
+			m, err = openCounted(ctx, dir, dir+"-frequencies", root)
 			return err
 		})
 	})
@@ -85,25 +92,53 @@ func openFull(ctx context.Context, location, root string) (m *full, err error) {
 
 // openCounted opens a model and its frequencies. Their files may then be deleted.
 func openCounted(ctx context.Context, dir, frequencies, root string) (*full, error) {
-	a, j, err := artifact.OpenSingle(ctx, dir)
+	m, err := openArtifact(ctx, dir, root)
 	if err != nil {
 		return nil, err
 	}
-	a.Manifest.Attached = nil // they are outside the budget, and only the chosen model gets them
-	m := &full{samples: samplesOf(j, root), whole: true}
-	if m.Model, err = probe.Open(a, j); err == nil {
-		m.net, err = distill.Whole(j, m.Dense)
-	}
-	if err == nil {
-		m.frequencies, err = export.Open(frequencies)
-	}
-	if err != nil {
-		return nil, errors.Join(err, a.Close())
+	if err := m.openFrequencies(ctx, frequencies); err != nil {
+		return nil, errors.Join(err, m.close())
 	}
 	return m, nil
 }
 
-func (m *full) close() error { return errors.Join(m.Artifact.Close(), m.frequencies.Close()) }
+func (m *full) openFrequencies(ctx context.Context, dir string) error {
+	a, err := export.OpenLazily(ctx, dir)
+	if err == nil {
+		m.counted, m.frequencies = a, a
+	}
+	return err
+}
+
+// openArtifact opens a model that this process has written, without its frequencies.
+func openArtifact(ctx context.Context, dir, root string) (*full, error) {
+	a, err := export.OpenLazily(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	a.Manifest.Attached = nil // they are outside the budget, and only the chosen model gets them
+	j, err := artifact.JobOf(a)
+	if err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
+	of, err := probe.Open(a, j)
+	if err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
+	m, err := newFull(of)
+	if err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
+	m.samples = samplesOf(j, root)
+	return m, nil
+}
+
+func (m *full) close() error {
+	if m.counted == nil {
+		return m.Artifact.Close()
+	}
+	return errors.Join(m.Artifact.Close(), m.counted.Close())
+}
 
 func withFull(ctx context.Context, location, root string, do func(*full) error) error {
 	m, err := openFull(ctx, location, root)
@@ -115,8 +150,10 @@ func withFull(ctx context.Context, location, root string, do func(*full) error) 
 
 // shaped returns the trained model in another shape.
 func (m *full) shaped(n *distill.Net) *full {
-	rows := probe.NewRows(projected{m, n}, len(n.Sources))
-	return &full{&probe.Model{Artifact: m.Artifact, Job: n.Job, Plan: n.Plan, Rows: rows, Dense: n.Dense}, n, m.frequencies, m.samples, false}
+	cut := *m
+	cut.net = n
+	cut.Model = &probe.Model{Artifact: m.Artifact, Job: n.Job, Plan: n.Plan, Rows: probe.NewRows(projected{m, n}, len(n.Sources)), Dense: n.Dense}
+	return &cut
 }
 
 // projected are the rows of a shape.
@@ -171,7 +208,7 @@ func (m *full) frequenciesOf(ctx context.Context, table int, keys []shard.Key) (
 	return values, m.frequencies.Pull(ctx, 0, []client.Rows{{Table: uint16(m.net.Sources[table]), Width: 1, Keys: keys, Values: values}}, nil)
 }
 
-// scan calls f for every row of a table, by ascending key.
+// scan calls f for every row of a table, by ascending key. The model must not be a sample.
 func (m *full) scan(ctx context.Context, table int, f func(k shard.Key, row []float32, frequency float32)) error {
 	width := m.table(table).Schema.Width()
 	return m.Artifact.Scan(ctx, m.net.Sources[table], func(keys []shard.Key, weights []float32) error {
@@ -185,6 +222,25 @@ func (m *full) scan(ctx context.Context, table int, f func(k shard.Key, row []fl
 		}
 		return nil
 	})
+}
+
+// scanKeys is scan for those of some keys that have a row.
+func (m *full) scanKeys(ctx context.Context, table int, all []shard.Key, f func(k shard.Key, row []float32, frequency float32)) error {
+	source, width := m.Artifact.Manifest.Tables[m.net.Sources[table]].Schema, m.table(table).Schema.Width()
+	for keys := range slices.Chunk(all, probe.PieceRows) {
+		read := client.Rows{Table: source.ID, Width: source.Width(), Keys: keys, Values: make([]float32, len(keys)*source.Width())}
+		frequencies, err := m.frequenciesOf(ctx, table, keys)
+		if err = cmp.Or(err, m.weights.Pull(ctx, 0, []client.Rows{read}, nil)); err != nil {
+			return err
+		}
+		weights := m.net.Project(nil, table, read.Values)
+		for i, k := range keys {
+			if frequencies[i] > 0 {
+				f(k, weights[i*width:(i+1)*width], frequencies[i])
+			}
+		}
+	}
+	return nil
 }
 
 // replaced are weights in which some tables are compact. The others are nil.

@@ -2,6 +2,7 @@ package budget
 
 import (
 	"context"
+	"encoding/gob"
 	"math"
 
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -22,8 +23,31 @@ type plan struct {
 	export.Codebook
 	// rows, bits and loss are estimates for the whole table.
 	rows, bits, loss float64
-	// encode returns the form of a row, or dropped, and the loss that keeping it avoids. It writes the row's codes.
-	encode func(k shard.Key, row []float32, frequency float32, codes []uint16) (form int, gain float64)
+	// rule returns how its rows are encoded. It is nil without any forms.
+	rule func() rule
+}
+
+// rule is plain data, so that another worker can apply it.
+type rule interface {
+	// encoder returns a function for one goroutine, whose result is valid until its next call.
+	encoder(forms [][]export.Component) encoder
+}
+
+func init() {
+	gob.Register(vectorRule{})
+	gob.Register(tallyRule{})
+}
+
+type encoder func(k shard.Key, row []float32, frequency float32) encoded
+
+func (p *plan) encoder() encoder { return p.rule().encoder(p.Forms) }
+
+// encoded is a row with its form or dropped, its codes, and the loss that keeping it avoids.
+type encoded struct {
+	key   shard.Key
+	form  int
+	gain  float64
+	codes []uint16
 }
 
 // dropped is the form of a row that is not stored.
@@ -92,45 +116,69 @@ func emptyPlan(fallback []float32) *plan {
 // stored is a table as a plan has made it.
 type stored struct {
 	*export.CompactTable
-	// codeBits is the sum over its rows.
-	codeBits int64
+	plan *plan
+	// rows, bytes and codeBits are those of the whole table, also if it is only predicted.
+	rows, bytes, codeBits int64
+	// kept are the rows of a predicted table's strata.
+	kept []standing
 }
 
-// store encodes a table. Of rows with the same short key, the one that gains most is kept.
-func (m *full) store(ctx context.Context, table int, p *plan) (s stored, err error) {
-	width := m.table(table).Schema.Width()
-	w := export.NewCompactWriter(p.Codebook, int64(p.rows))
-	type encoded struct {
-		key   shard.Key
-		form  int
-		gain  float64
-		codes []uint16
+// store encodes a table, or predicts it if the model is large.
+func (m *full) store(ctx context.Context, table int, p *plan) (stored, error) {
+	if m.large != nil {
+		return m.predict(ctx, table, p)
 	}
-	held, next := encoded{form: dropped, codes: make([]uint16, width)}, encoded{codes: make([]uint16, width)}
-	flush := func() {
-		if held.form != dropped {
-			w.Add(held.key, held.form, held.codes)
-			s.codeBits += int64(codeBits(p.Forms[held.form]))
+	w := newTableWriter(p, m.table(table).Schema.Width(), int64(p.rows))
+	if len(p.Forms) > 0 {
+		encode := p.encoder()
+		if err := m.scan(ctx, table, func(k shard.Key, row []float32, frequency float32) { w.add(encode(k, row, frequency)) }); err != nil {
+			return stored{}, err
 		}
 	}
-	if len(p.Forms) > 0 {
-		err = m.scan(ctx, table, func(k shard.Key, row []float32, frequency float32) {
-			next.key = k
-			if next.form, next.gain = p.encode(k, row, frequency, next.codes); next.form == dropped || p.Short(k) == 0 {
-				return // an ONNX model gives all unknown texts the short key 0
-			}
-			if held.form == dropped || p.Short(k) != p.Short(held.key) {
-				flush()
-			} else if next.gain <= held.gain {
-				return
-			}
-			held, next = next, held
-		})
+	return w.finish()
+}
+
+// tableWriter takes rows by ascending key. Of those with the same short key, it keeps the one that gains most.
+type tableWriter struct {
+	stored
+	to    *export.CompactWriter
+	width int
+	held  encoded
+}
+
+// newTableWriter begins a table of about so many rows.
+func newTableWriter(p *plan, width int, rows int64) *tableWriter {
+	return &tableWriter{stored{plan: p}, export.NewCompactWriter(p.Codebook, rows), width, encoded{form: dropped}}
+}
+
+func (w *tableWriter) add(next encoded) {
+	short := w.plan.Short(next.key)
+	if next.form == dropped || short == 0 {
+		return // an ONNX model gives all unknown texts the short key 0
 	}
-	if flush(); err == nil {
-		s.CompactTable, err = export.OpenCompact(w.Bytes(), width)
+	if w.held.form == dropped || short != w.plan.Short(w.held.key) {
+		w.flush()
+	} else if next.gain <= w.held.gain {
+		return
 	}
-	return s, err
+	next.codes = append(w.held.codes[:0], next.codes...)
+	w.held = next
+}
+
+func (w *tableWriter) flush() {
+	if w.held.form != dropped {
+		w.to.Add(w.held.key, w.held.form, w.held.codes)
+		w.codeBits += int64(codeBits(w.plan.Forms[w.held.form]))
+	}
+}
+
+func (w *tableWriter) finish() (_ stored, err error) {
+	w.flush()
+	if w.CompactTable, err = export.OpenCompact(w.to.Bytes(), w.width); err != nil {
+		return stored{}, err
+	}
+	w.rows, w.bytes = w.Rows, w.Bytes()
+	return w.stored, nil
 }
 
 func codeBits(form []export.Component) (bits int) {

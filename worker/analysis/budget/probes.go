@@ -55,15 +55,14 @@ func newSensitivity(width int) *sensitivity {
 	return s
 }
 
-// count adds a row to its class.
-func (s *sensitivity) count(number int, frequency float32) *class {
+// count adds rows to their class, with the sum of their frequencies.
+func (s *sensitivity) count(number int, rows, frequency float64) {
 	c := s.classes[number]
 	if c == nil {
 		c = &class{}
 		s.classes[number] = c
 	}
-	c.rows, c.frequency = c.rows+1, c.frequency+float64(frequency)
-	return c
+	c.rows, c.frequency = c.rows+rows, c.frequency+frequency
 }
 
 // read adds the gradient of a row of a class, which is 0 for a value without a row.

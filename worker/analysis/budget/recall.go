@@ -56,23 +56,14 @@ func (m *full) missingIn(ctx context.Context, records *probe.Records, field, tab
 		frequency, reads float64
 	}
 	var total, known float64
-	of := &m.Plan.Tables[table]
-	err = m.frequencies.Scan(ctx, m.net.Sources[table], func(keys []shard.Key, frequencies []float32) error {
-		for i, k := range keys {
-			if slices.Contains(of.Common, k) || of.OOV && k == embedding.OOVKey {
-				continue
-			}
-			c := &classes[octave(frequencies[i])]
-			c.frequency += float64(frequencies[i])
-			total += float64(frequencies[i])
-			if len(c.keys) < sampledRows {
-				c.keys = append(c.keys, k)
-			}
-		}
-		return nil
-	})
+	of, err := m.summary(ctx, table)
 	if err != nil {
 		return nil, err
+	}
+	for _, class := range of.classes() {
+		keys := of.Strata[class].Keys
+		classes[class].keys, classes[class].frequency = keys[:min(len(keys), sampledRows)], of.frequency(class)
+		total += of.frequency(class)
 	}
 	var read []shard.Key
 	for _, b := range records.Pieces {

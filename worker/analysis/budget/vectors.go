@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
@@ -27,7 +26,7 @@ type sampled struct {
 	*class
 }
 
-// sampledRows is how many rows of each class the forms are fitted on. Keys are hashes, so the first ones are a fair sample.
+// sampledRows is how many rows of each class the forms are fitted on.
 const sampledRows = 256
 
 // copies is how many rows it stands for.
@@ -35,10 +34,7 @@ func (s sampled) copies() float64 { return max(1, s.rows/sampledRows) }
 
 func (m *full) newVectors(ctx context.Context, table int) (*vectors, error) {
 	of := &m.Plan.Tables[table]
-	v, shared := &vectors{sensitivity: newSensitivity(of.Width)}, of.Common
-	if of.OOV {
-		shared = []shard.Key{embedding.OOVKey}
-	}
+	v, shared := &vectors{sensitivity: newSensitivity(of.Width)}, sharedKeys(m.Plan, table)
 	rows := client.Rows{Table: uint16(table), Width: of.Width, Keys: shared, Values: make([]float32, len(shared)*of.Width)}
 	if err := m.Rows.Pull(ctx, 0, []client.Rows{rows}, nil); err != nil {
 		return nil, err
@@ -47,13 +43,15 @@ func (m *full) newVectors(ctx context.Context, table int) (*vectors, error) {
 	for row := range slices.Chunk(rows.Values, of.Width) {
 		kernel.Axpy(1/float32(len(shared)), row, v.absent)
 	}
-	return v, m.scan(ctx, table, func(k shard.Key, row []float32, frequency float32) {
-		if slices.Contains(shared, k) { // the fallback takes its place
-			return
-		}
-		if c := v.count(octave(frequency), frequency); c.rows <= sampledRows {
-			v.sample = append(v.sample, sampled{slices.Clone(row), c})
-		}
+	all, err := m.summary(ctx, table)
+	if err != nil {
+		return nil, err
+	}
+	for class, s := range all.Strata {
+		v.count(class, float64(s.Rows), all.frequency(class))
+	}
+	return v, m.scanKeys(ctx, table, all.least(sampledRows), func(_ shard.Key, row []float32, frequency float32) {
+		v.sample = append(v.sample, sampled{slices.Clone(row), v.classes[octave(frequency)]})
 	})
 }
 

@@ -24,9 +24,9 @@ type Worker struct {
 // idleTime is after how long without a candidate a Worker frees its memory.
 const idleTime = 10 * time.Second
 
-// Score adds the files of an errand's candidate to its checkpoint. root is as in Options.
+// Score adds the files of an errand's frontier.Task to its checkpoint. root is as in Options.
 func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error {
-	var one frontier.Candidate
+	var one frontier.Task
 	if err := json.Unmarshal(e.GetCandidate(), &one); err != nil {
 		return err
 	}
@@ -45,10 +45,13 @@ func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error 
 	return artifact.WithCheckpoint(ctx, e.GetCheckpoint(), func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
 		if w.open == nil || w.location != location || w.open.store.Hash != from.StateHash {
 			w.free()
-			w.open, w.location = &candidates{open: func(ctx context.Context) (*full, *full, error) { return openModels(ctx, location, root) }}, location
+			w.open, w.location = newCandidates(location, root), location
 		}
 		w.open.store = frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: from.StateHash}
-		return w.open.score(ctx, []frontier.Candidate{one})
+		if one.Pass != "" {
+			return w.open.pass(ctx, one, location, root, b, from)
+		}
+		return w.open.score(ctx, []frontier.Candidate{one.Candidate})
 	})
 }
 

@@ -72,7 +72,15 @@ func (c Candidate) withModel(ctx context.Context, location string, do func(*mode
 		if _, err := artifact.FromCheckpoint(ctx, location, dir); err != nil {
 			return err
 		}
-		return open(dir)
+		a, err := export.OpenLazily(ctx, dir) // it has just been written
+		if err != nil {
+			return err
+		}
+		j, err := artifact.JobOf(a)
+		if err == nil {
+			err = with(a, j)
+		}
+		return errors.Join(err, a.Close())
 	})
 }
 

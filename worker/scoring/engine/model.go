@@ -57,7 +57,7 @@ type Model struct {
 
 // Open loads and checks the model that a location stands for (see artifact.Resolve).
 func Open(ctx context.Context, location string) (*Model, error) {
-	all, err := artifact.Open(ctx, location)
+	all, err := artifact.OpenLazily(ctx, location) // loading verifies every row
 	if err != nil {
 		return nil, err
 	}

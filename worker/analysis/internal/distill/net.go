@@ -57,11 +57,17 @@ func Whole(j *job.Job, dense [][]float32) (*Net, error) {
 
 // Project returns the rows of a table, given those of its source. They are in the memory of dst unless the two are the same.
 func (n *Net) Project(dst []float32, table int, rows []float32) []float32 {
-	m := n.Maps[table]
+	if len(n.Maps[table]) == 0 {
+		return rows
+	}
+	return Project(dst, n.Maps[table], n.Plan.Tables[table].Width, rows)
+}
+
+// Project is Net.Project for one of its Maps, which leads to rows of so many weights.
+func Project(dst, m []float32, to int, rows []float32) []float32 {
 	if len(m) == 0 {
 		return rows
 	}
-	to := n.Plan.Tables[table].Width
 	from := len(m) / to
 	if dst = resized(dst, len(rows)/from*to); len(dst) > 0 {
 		gemm.Gemm(false, false, len(rows)/from, to, from, rows, from, m, to, dst, to, false)

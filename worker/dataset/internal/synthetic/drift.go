@@ -16,13 +16,13 @@ const (
 // age brings the teacher from day 0 to its day. The weights of new ids are drawn as those of
 // the first ones were, and scaled by the same factors.
 func (t *Teacher) age(linear, latent float64) {
-	days := float64(turn * float64(t.Conf.Day))
-	// Sine and cosine of the angle by the rational formula: products and quotients have the same
-	// bits on every platform.
-	square := float64(days * days)
-	keeps, takes := (1-square)/(1+square), 2*days/(1+square)
+	keeps, takes := turned(t.Conf.Day)
 	for i := range t.fields {
 		f := &t.fields[i]
+		if f.tail != nil {
+			f.tail.day = t.Conf.Day
+			continue
+		}
 		came := f.comeAndGo(random.Stream(t.Conf.Seed, random.Teacher, 3, uint64(i), 0), t.Conf.Day)
 		for id := range f.linear {
 			from := random.Stream(t.Conf.Seed, random.Teacher, 4, uint64(i), uint64(came[id]))
@@ -42,6 +42,22 @@ func (t *Teacher) age(linear, latent float64) {
 	}
 }
 
+// turned returns the cosine and the sine of the angle by which weights have turned on a day. The formula is rational, because
+// products and quotients have the same bits on every platform.
+func turned(day int) (keeps, takes float64) {
+	days := float64(turn * float64(day))
+	square := float64(days * days)
+	return (1 - square) / (1 + square), 2 * days / (1 + square)
+}
+
+// cameOn returns the last day, up to the given one, on which another id has taken the place of a number.
+func cameOn(stream uint64, id, day int) int {
+	for day > 0 && random.Unit(random.Word(stream, uint64(id)<<16+uint64(day))) >= turnover {
+		day--
+	}
+	return day
+}
+
 // comeAndGo names the ids that a categorical field has on a day, and returns since which day it
 // has each. The values of numeric fields stay.
 func (f *teacherField) comeAndGo(stream uint64, day int) (came []int) {
@@ -52,11 +68,7 @@ func (f *teacherField) comeAndGo(stream uint64, day int) (came []int) {
 	}
 	f.values = make([]int32, n)
 	for id := range n {
-		for d := day; d > 0 && came[id] == 0; d-- {
-			if random.Unit(random.Word(stream, uint64(id)<<16+uint64(d))) < turnover {
-				came[id] = d
-			}
-		}
+		came[id] = cameOn(stream, id, day)
 		f.values[id] = int32(id + n*came[id])
 	}
 	return came

@@ -81,8 +81,12 @@ func (g *generator) tile(stream uint64, lo, n int) {
 		f := &g.t.fields[i]
 		out := g.values[i][lo%source.BlockRows:][:n]
 		for r := range out {
-			id := int32(0)
-			if at := word + uint64(r)*g.words; f.numeric {
+			id, at := int32(0), word+uint64(r)*g.words
+			if f.tail != nil {
+				out[r] = g.addTail(f, r, random.Word(stream, at))
+				continue
+			}
+			if f.numeric {
 				out[r], id = count(f.ids.draw(random.Word(stream, at)), random.Word(stream, at+1))
 			} else {
 				id = f.ids.draw(random.Word(stream, at))
@@ -90,7 +94,7 @@ func (g *generator) tile(stream uint64, lo, n int) {
 			}
 			if f.width > 0 && int(id) < len(f.linear) {
 				g.linear[r] += float64(f.linear[id])
-				g.interact(f, r, int(id))
+				g.interact(r, f.latent[int(id)*f.width:][:f.width])
 			}
 		}
 		if word++; f.numeric {
@@ -107,11 +111,23 @@ func (g *generator) tile(stream uint64, lo, n int) {
 	}
 }
 
+// addTail draws the value of a field with a long tail, and adds its weights to the row's sums.
+func (g *generator) addTail(f *teacherField, r int, word uint64) (value int32) {
+	var room [1 + teacherDimMax]float32
+	weights := room[:1+f.width]
+	value = f.tail.lookUp(f.tail.draw(word), weights)
+	if f.width > 0 {
+		g.linear[r] += float64(weights[0])
+		g.interact(r, weights[1:])
+	}
+	return value
+}
+
 // interact adds an id's latent vector to the row's sums.
-func (g *generator) interact(f *teacherField, r, id int) {
-	sums := g.sums[r*g.t.dim:][:f.width]
+func (g *generator) interact(r int, latent []float32) {
+	sums := g.sums[r*g.t.dim:][:len(latent)]
 	squares := 0.0
-	for d, v := range f.latent[id*f.width:][:f.width] {
+	for d, v := range latent {
 		sums[d] += float64(v)
 		squares += float64(float64(v) * float64(v))
 	}

@@ -18,7 +18,7 @@ import (
 // whose latent vectors have a planted width per field: components from the
 // width on are zero. A field of width 0 has no influence at all. Only the first
 // signalIDs ids of a field carry signal: the rarer ones could not be learned
-// from a few hundred thousand rows, by any model.
+// from a few hundred thousand rows, by any model. With LongTail, all do.
 type Teacher struct {
 	Conf   job.Synthetic
 	fields []teacherField
@@ -37,11 +37,12 @@ type teacherField struct {
 	latent  []float32 // [len(linear), width]
 	// values are what the ids are called on the day; nil: by their numbers.
 	values []int32
+	// tail takes the place of all these tables, unless it is nil.
+	tail *tail
 }
 
 const (
 	signalIDs      = 200
-	vocabularyMax  = 1 << 24
 	countLevels    = 17
 	teacherDimMax  = 64
 	fieldCountMax  = 1000
@@ -77,8 +78,8 @@ func Check(s job.Synthetic) error {
 		return bad("numeric", s.Numeric, fmt.Sprintf("0 to %d", fieldCountMax))
 	case s.Categorical < 0 || s.Categorical > fieldCountMax:
 		return bad("categorical", s.Categorical, fmt.Sprintf("0 to %d", fieldCountMax))
-	case s.Vocabulary < 4 || s.Vocabulary > vocabularyMax:
-		return bad("vocabulary", s.Vocabulary, fmt.Sprintf("4 to %d", vocabularyMax))
+	case s.Vocabulary < 4 || s.Vocabulary > s.VocabularyMax():
+		return bad("vocabulary", s.Vocabulary, fmt.Sprintf("4 to %d", s.VocabularyMax()))
 	case !(s.Zipf >= 0.1 && s.Zipf <= 3):
 		return bad("zipf", s.Zipf, "0.1 to 3")
 	case s.TeacherDim < 1 || s.TeacherDim > teacherDimMax:
@@ -110,14 +111,20 @@ func NewTeacher(s job.Synthetic) (*Teacher, error) {
 		ids := 2 + int(schema.Bucket(1<<countLevels))
 		if f.numeric {
 			f.ids = newAlias(countWeights(countLevels, 5+i%4, criteoMissing[i%len(criteoMissing)]))
+		} else if s.LongTail {
+			f.tail = t.newTail(i)
 		} else {
 			n := cards[i-s.Numeric]
 			f.ids = newAlias(zipfWeights(n, s.Zipf))
 			ids = int(min(n, signalIDs))
 		}
 		w := widths[random.Permute(order, uint64(len(columns)), uint64(i))%uint64(len(widths))]
-		f.width = min(w, ids-1)
-		f.draw(random.Stream(s.Seed, random.Teacher, 1, uint64(i), 0), ids)
+		if f.tail != nil {
+			f.width = w
+		} else {
+			f.width = min(w, ids-1)
+			f.draw(random.Stream(s.Seed, random.Teacher, 1, uint64(i), 0), ids)
+		}
 		t.fields = append(t.fields, f)
 	}
 	linear, latent := t.calibrate()
@@ -194,6 +201,9 @@ func (t *Teacher) calibrate() (a, b float64) {
 	b = math.Sqrt(scaleTo(fm, fmVariance)) // the latent vectors enter twice
 	for i := range t.fields {
 		f := &t.fields[i]
+		if f.tail != nil {
+			f.tail.linear, f.tail.latent = a, b
+		}
 		for j := range f.linear {
 			f.linear[j] = float32(float64(f.linear[j]) * a)
 		}

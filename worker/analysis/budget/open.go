@@ -1,0 +1,108 @@
+package budget
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
+)
+
+// sampledAbove is frontier.SampledRows, except in tests.
+var sampledAbove uint64 = frontier.SampledRows
+
+// newCandidates returns those of the checkpoint at a location, without their store. root is as in Options.
+func newCandidates(location, root string) *candidates {
+	c := &candidates{}
+	c.open = func(ctx context.Context) (measured, final *full, err error) {
+		err = c.eachModel(ctx, location, root, func(at string, isFinal bool, sample *sampler) (err error) {
+			var m *full
+			if sample != nil {
+				m, err = sample.open(ctx)
+			} else {
+				m, err = openFull(ctx, at, root)
+			}
+			if isFinal {
+				final = m
+			} else {
+				measured = m
+			}
+			return err
+		})
+		if err != nil && measured != nil {
+			return nil, nil, errors.Join(err, measured.close())
+		}
+		return measured, final, err
+	}
+	return c
+}
+
+// eachModel calls do with the location of a checkpoint's model as it was measured, and then after its final stage if it has had one.
+// sample is nil if the model is to be opened with all its rows: a small one, or one whose values the servers have not counted.
+func (c *candidates) eachModel(ctx context.Context, location, root string, do func(at string, final bool, sample *sampler) error) error {
+	m, location, err := artifact.NewestCheckpoint(ctx, location)
+	if err != nil {
+		return err
+	}
+	before, err := artifact.MeasuredCheckpoint(ctx, location, m)
+	if err != nil {
+		return err
+	}
+	trained, err := job.FromJSON(m.Spec)
+	if err != nil {
+		return err
+	}
+	with := func(at string, final bool) error {
+		if m.Rows() <= sampledAbove || !trained.Spec.Budget.Any() {
+			return do(at, final, nil)
+		}
+		s, err := newSampler(ctx, at, root, c.store, final)
+		if err != nil {
+			return err
+		}
+		return errors.Join(do(at, final, s), s.close())
+	}
+	if err := with(cmp.Or(before, location), false); err != nil || before == "" {
+		return err
+	}
+	return with(location, true)
+}
+
+// pass does a task that is part of a pass, for the checkpoint in a bucket at a location.
+func (c *candidates) pass(ctx context.Context, t frontier.Task, location, root string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
+	if t.Range < 0 || t.Range >= len(from.Files) {
+		return fmt.Errorf("the checkpoint has no range number %d", t.Range)
+	}
+	if t.Pass != frontier.Encode {
+		return c.eachModel(ctx, location, root, func(_ string, _ bool, s *sampler) error {
+			if s == nil || t.Pass == frontier.Keys {
+				return nil
+			}
+			return s.pass(ctx).add(ctx, t.Range, len(from.Files)) // the measured model may have more ranges
+		})
+	}
+	predicted := t.Candidate
+	predicted.Encoded = false
+	orders, err := kept(ctx, c.store, predicted, ordersFile, func() ([]order, error) { return nil, errNoOrders })
+	if errors.Is(err, errNoOrders) {
+		return nil // the worker that scores the candidate makes them again, and then encodes all ranges
+	} else if err != nil {
+		return err
+	}
+	head, err := export.FromCheckpoint(b, from).Head(ctx)
+	if err != nil {
+		return err
+	}
+	about, err := artifact.AboutCheckpoint(from, head)
+	if err != nil {
+		return err
+	}
+	return encoding(ctx, c.store, t.Candidate, checkpointRanges{location, from, about}, orders).add(ctx, t.Range, len(from.Files))
+}
+
+var errNoOrders = errors.New("the orders of the candidate are missing")
