@@ -122,8 +122,10 @@ func (s *frontierSearch) detail() string {
 
 // keptShape is the shape that a warm start cuts the earlier model to. Its job is nil if the model stays as it is.
 type keptShape struct {
-	job     *job.Job
-	cuts    string
+	job  *job.Job
+	cuts string
+	// sifted says that the job has got a training budget for the rows of the shape.
+	sifted  bool
 	notices []string
 }
 
@@ -151,11 +153,23 @@ func foundShape(ctx context.Context, j, before *job.Job, location string, of *ch
 			return cmp.Or(err, errNotSearched)
 		}
 		shaped, err := job.FromJSON(shape.Spec)
-		if err == nil {
-			kept = keptShape{before.InShape(shaped), p.Cuts, []string{fmt.Sprintf("the model continues in its found shape, with %d of %d fields and about %d %% of its memory: "+
-				"the optimizers' state starts over", p.FieldCount, full.FieldCount, 100*p.ServerBytes/full.ServerBytes)}}
+		if err != nil {
+			return err
 		}
-		return err
+		kept = keptShape{job: before.InShape(shaped), cuts: p.Cuts}
+		memory := fmt.Sprintf("about %d %% of its memory", 100*p.ServerBytes/full.ServerBytes)
+		if j.Spec.Budget.Training == "" && before.Spec.Budget.Training == "" {
+			rows := map[string]int64{}
+			for _, f := range p.Fields {
+				rows[f.Name] = f.Rows
+			}
+			if kept.job.Spec.Budget.Training = kept.job.BudgetForRows(j, rows); kept.job.Spec.Budget.Training != "" {
+				kept.sifted = true
+				memory = fmt.Sprintf("a training budget of %s for its rows (--training-budget sets another, or none)", kept.job.Spec.Budget.Training)
+			}
+		}
+		kept.notices = []string{fmt.Sprintf("the model continues in its found shape, with %d of %d fields and %s: the optimizers' state starts over", p.FieldCount, full.FieldCount, memory)}
+		return nil
 	})
 	if errors.Is(err, errNotSearched) {
 		return keptShape{notices: []string{fmt.Sprint(errNotSearched, ", so this job trains the full model and searches again")}}, nil

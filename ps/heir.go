@@ -109,6 +109,9 @@ func reshape(ctx context.Context, h *fsm.Heir, searched frontier.Store, earlier,
 	if err = cmp.Or(err, rearrange(h, shape.Spec, spec)); err != nil {
 		return err
 	}
+	if j.Spec.From.Sifted {
+		h.Sift()
+	}
 	h.Reshape = func(source int) (p fsm.Projection) {
 		if at := slices.Index(shape.Sources, source); at >= 0 {
 			p.Schema.Name, p.Matrix = tables[at].Name, shape.Maps[at]

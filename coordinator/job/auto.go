@@ -28,6 +28,7 @@ const (
 	autoFMScale      = "model.fm_scale"
 	autoMinCount     = "embedding.min_count"
 	autoLinearRate   = "train.linear_rate_factor"
+	autoState        = "train.state_precision"
 	autoMinDelta     = "train.monitor.min_delta"
 	// autoEmbeddingDim is open where a field begins with vectors (WithVectors).
 	autoEmbeddingDim = "model.embedding_dim"
@@ -182,7 +183,7 @@ func aligned(a, b *Job) (_, _ *Job) {
 // release did, and its file is the same job as before.
 func (j *Job) predates(path string) bool {
 	value := valueAt(reflect.ValueOf(&j.Spec), path)
-	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate
+	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate || path == autoState
 	return added && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()
 }
 

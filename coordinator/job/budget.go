@@ -48,13 +48,14 @@ var budgetRules = map[string]rule{
 	"spec.data.logged[].name":      means("Its name."),
 	"spec.data.logged[].separator": means("The separator of its values."),
 	"spec.data.fields[].unused":    means("Keeps the field out of the model, while crosses and the identity of a record can still use it. A [search](budgets.md) sets it."),
-	"spec.budget.keep_shape":       means("Makes warm starts [continue in the shape](budgets.md#from-day-to-day) that the search of the earlier model's serving budget has chosen. The flag `--keep-shape` sets it."),
+	"spec.budget.keep_shape":       means("Makes warm starts [continue in the shape](budgets.md#from-day-to-day) that the search of the earlier model's serving budget has chosen. Without `training`, they also get a training budget for the rows that it has kept. The flag `--keep-shape` sets it."),
 	"spec.from.cuts":               means("Filled in by fathom for `spec.budget.keep_shape`. It names the shape that the earlier model is cut to."),
+	"spec.from.sifted":             means("Filled in like `cuts`. It says that the servers load only the rows which fit the training budget of that shape."),
 	"spec.budget.training":         means("The most memory that one replica of all tables takes on the parameter servers, such as `4GB`, with optimizer state, keys and indexes. When it is used up, the rarest values lose their rows. The flag `--training-budget` sets it."),
 	"spec.from.search_rows":        means("Filled in by fathom for a job with a budget. It is the number of rows of the model whose dimension search this job keeps, and tells when a new search is due."),
 	"spec.from.search_steps":       means("Filled in like `search_rows`. It is the number of steps that the searched model was trained for."),
 	"spec.train.state_precision": means("The format in which the parameter servers store embeddings and their optimizer state, with deterministic stochastic rounding. With `optimizer.every_row`, `bf16` and `int8` need lamb, adam or adamw with `version: 2`.").
-		of("", embedding.F32, model.BF16, embedding.Int8).byDefault("`f32`; `int8` with `spec.budget.training`, if the optimizer allows it"),
+		of("", embedding.F32, model.BF16, embedding.Int8).byDefault("`f32`; `int8` with [many ids](defaults.md#the-rules) or `spec.budget.training`, if the optimizer allows it"),
 }
 
 // ParseBytes reads a size such as 200MB or 512MiB, or a share of the whole such as 40%.
@@ -162,10 +163,45 @@ func (j *Job) keepBudgets(before *Job) {
 	if was.Budget.Training != "" {
 		setDefault(&s.Embedding.MinCount, was.Embedding.MinCount)
 	}
+	if j.inherits(autoState) && !replays(s.Train.Optimizer) {
+		s.Train.StatePrecision = was.Train.StatePrecision
+	}
 	if was.From != nil {
 		s.From.SearchRows, s.From.SearchSteps = was.From.SearchRows, was.From.SearchSteps
 	}
 	j.budgetDefaults()
+}
+
+const (
+	// rowsHeadroom is how many rows a found shape may hold for each that its search has kept. New values need room until they
+	// have shown how often they come, and the servers know only frequencies, while the search has also seen the weights.
+	rowsHeadroom = 4
+	// shapeBytesMin is the least budget of a shape. Below that, evicting rows saves nothing that matters.
+	shapeBytesMin = 4 << 20
+	// evictedRowBytes is what a budget charges for a row beyond its own memory, which is the difference to table.budgetedIndexBytes.
+	evictedRowBytes = 8 + 24 - indexBytesPerRow
+)
+
+// BudgetForRows returns the training budget with which a warm start continues in a shape whose search has kept so many rows of
+// each field. It is empty if that job cannot have one.
+func (j *Job) BudgetForRows(next *Job, kept map[string]int64) string {
+	budgeted := j.apart()
+	budgeted.Spec.Budget.Training = "1TB"
+	tables, err := budgeted.StoredTables()
+	frozen := slices.ContainsFunc(next.Spec.Data.Begun(), func(f Field) bool { return f.Vectors.Frozen })
+	if err != nil || frozen || max(j.Spec.Cluster.Shards, next.Spec.Cluster.Shards) > shard.Regions {
+		return ""
+	}
+	fields, bytes, least := j.Spec.Data.ResolvedFields(), int64(0), int64(shapeBytesMin)
+	for _, t := range tables {
+		row, err := budgeted.rowBytes(t)
+		if err != nil {
+			return ""
+		}
+		bytes += rowsHeadroom * kept[fields[t.Fields[0]].Name] * (row + evictedRowBytes)
+		least = max(least, 4*regionRowsMin*shard.Regions*row)
+	}
+	return fmt.Sprintf("%dMiB", (max(bytes, least)+1<<20-1)>>20)
 }
 
 // A search is due when the model has so many times the rows, or has had so many times the steps.

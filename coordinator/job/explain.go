@@ -32,7 +32,7 @@ func (j *Job) ExplainFor(w io.Writer, given Given, size Size) error {
 		return fmt.Errorf("explain job: %w", err)
 	}
 	idle := j.Idle(size.Records)
-	j, m := j.marked(given, size.Records)
+	j, m := j.withStateFor(size.IDs).marked(given, size.Records)
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "# job %s, resolved; values marked \"default\" were not given\n", j.Metadata.Name)
 	encoder := yaml.NewEncoder(&b)

@@ -113,14 +113,14 @@ func TestMemoryPerServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Memory{Row: 4*15 + 40, Rows: 1000 * 100, Dense: 24, Process: 256 << 20}
+	want := Memory{Row: 4*15 + 24, Rows: 1000 * 84, Dense: 24, Process: 256 << 20}
 	want.Total = want.Rows + want.Dense + want.Process
 	want.Wanted = want.Total
 	if diff := cmp.Diff(want, m); diff != "" {
 		t.Errorf("memory (-want +got):\n%s", diff)
 	}
-	// A server with all four shards copies one of them: five quarters of its rows fit into four fifths.
-	if m, err := j.MemoryPerServer([]int64{100_000_000}); err != nil || m.Wanted != m.Rows/4*5/4*5+m.Dense/4*5 {
+	// A server with all four shards copies a sixteenth of its rows, which together fit into four fifths.
+	if m, err := j.MemoryPerServer([]int64{100_000_000}); err != nil || m.Wanted != (m.Rows+m.Rows/16+m.Dense)/4*5 {
 		t.Errorf("a server with %d bytes of rows wants %d: %v", m.Rows, m.Wanted, err)
 	}
 	half, err := mustParse(t, "f", small, "spec.cluster.ps=6", "spec.cluster.shards=4").MemoryPerServer([]int64{1000})

@@ -32,6 +32,8 @@ type From struct {
 	SearchSteps uint64 `json:"search_steps,omitempty"`
 	// Cuts names the shape that the model is cut to first: see Budget.KeepShape. Filled in like the hash.
 	Cuts string `json:"cuts,omitempty"`
+	// Sifted says that only the rows which fit the training budget are taken over. Filled in like the hash.
+	Sifted bool `json:"sifted,omitempty"`
 	// Schedule says where the schedule of the learning rates begins.
 	Schedule string `json:"schedule,omitempty"`
 }

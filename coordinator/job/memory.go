@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/optim"
@@ -11,7 +12,7 @@ import (
 // estimate for sizing, from above:
 //
 //	share   = ceil(shards * replicas / servers) / shards
-//	row     = 4 * sum over columns of width * (1 + slots) + indexBytesPerRow
+//	row     = sum over columns of their weights and slots as they are stored + indexBytesPerRow
 //	rows    = sum over tables of rows * row
 //	network = 4 * sum over tensors of size * (1 + slots + pre-images)
 //	total   = share * (rows + network) + processBytes
@@ -23,17 +24,19 @@ type Memory struct {
 	// rows, its share of the tensors, and the process itself.
 	Rows, Dense, Process, Total int64
 	// Wanted is what the server should have: it takes new rows only while they, and as many as a
-	// snapshot of its largest shard may copy, fit into four fifths of its memory.
+	// snapshot and a checkpoint may copy, fit into four fifths of its memory.
 	Wanted int64
 }
 
 const (
-	// indexBytesPerRow is a row's key, its place in the index, and what is free in its page: 25 to 40
+	// indexBytesPerRow is a row's key, its place in the index, and what is free in its page: 18 to 24
 	// bytes. A test of package ps holds it against a table.
-	indexBytesPerRow = 40
+	indexBytesPerRow = 24
+	// copiedPart is the part of the rows that a snapshot and a checkpoint together may copy (table.AsidePart).
+	copiedPart = 16
 	// waitingBytes is a value that waits for its row: its key, its count, the last step with it, and
 	// its place in the index.
-	waitingBytes = 37
+	waitingBytes = 29
 	// processBytes is the program, and steps on their way: with 80,000 new rows of 17 weights in each.
 	processBytes = 256 << 20
 )
@@ -47,6 +50,11 @@ func (j *Job) MemoryPerServer(rows []int64) (Memory, error) {
 // MemoryOfServers is MemoryPerServer of some servers that have some of the shards
 // among them, such as a pool.
 func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error) {
+	var ids int64
+	for _, n := range rows {
+		ids += n
+	}
+	j = j.withStateFor(ids)
 	tables, err := j.StoredTables()
 	if err != nil {
 		return Memory{}, err
@@ -58,29 +66,9 @@ func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error)
 	var m Memory
 	var tableBytes, denseFloats int64
 	for i, t := range tables {
-		row := int64(indexBytesPerRow)
-		for _, c := range t.Columns {
-			n, err := floatsOf(c.Width, c.Optimizer)
-			if err != nil {
-				return Memory{}, fmt.Errorf("column %s: %w", c.Name, err)
-			}
-			if t.State == "" {
-				row += 4 * n
-			} else {
-				row += 2 * n // from above for int8
-			}
-			if c.Optimizer.EveryRow {
-				row += 4 // the last step it has seen, once per row: from above
-			}
-		}
-		if t.ExpireSteps > 0 {
-			row += 4 // the last step with its value
-		}
-		if j.Spec.Train.NewRowBoost > 0 {
-			row += 4 // the number of its updates
-		}
-		if j.Spec.Budget.Any() {
-			row += 8 // how often its value occurs
+		row, err := j.rowBytes(t)
+		if err != nil {
+			return Memory{}, err
 		}
 		m.Row = max(m.Row, row)
 		tableBytes += rows[i] * row
@@ -100,9 +88,63 @@ func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error)
 	m.Rows = j.ofServer(tableBytes, shards, servers)
 	m.Dense = j.ofServer(4*denseFloats, shards, servers)
 	m.Total = m.Rows + m.Dense + m.Process
-	copied := tableBytes / int64(j.Spec.Cluster.Shards)
-	m.Wanted = max(m.Total, (m.Rows+m.Dense+copied)/4*5)
+	m.Wanted = max(m.Total, (m.Rows+m.Dense+m.Rows/copiedPart)/4*5)
 	return m, nil
+}
+
+// rowBytes is what a row of a table takes on a server.
+func (j *Job) rowBytes(t Table) (int64, error) {
+	var numbers int64 // in bytes
+	lazy := false
+	for _, c := range t.Columns {
+		n, err := floatsOf(c.Width, c.Optimizer)
+		if err != nil {
+			return 0, fmt.Errorf("column %s: %w", c.Name, err)
+		}
+		numbers += storedBytes(t.State, c, n)
+		lazy = lazy || c.Optimizer.EveryRow
+	}
+	row := indexBytesPerRow + (numbers+3)&^3
+	if lazy {
+		row += 4 // the last step it has seen
+	}
+	if t.ExpireSteps > 0 {
+		row += 4 // the last step with its value
+	}
+	if j.Spec.Train.NewRowBoost > 0 {
+		row += 4 // the number of its updates
+	}
+	if j.Spec.Budget.Any() {
+		row += 8 // how often its value occurs
+	}
+	return row, nil
+}
+
+// storedBytes is what the so many weights and slots of a column take in a format: see table.Int8.
+func storedBytes(state string, c Column, numbers int64) int64 {
+	width := int64(c.Width)
+	switch {
+	case state == "":
+		return 4 * numbers
+	case state != embedding.Int8 || width < 3:
+		return 2 * numbers
+	case c.Optimizer.WithDefaults().HasMoments():
+		return 2*numbers - 2*(width-1)
+	}
+	return 2*numbers - (width - 1)
+}
+
+// withStateFor returns the job with the format of its rows as it will be for so many ids, if it leaves that open.
+func (j *Job) withStateFor(ids int64) *Job {
+	if !slices.Contains(j.Spec.Auto, autoState) {
+		return j
+	}
+	s := j.without(autoState)
+	s.Spec.Train.StatePrecision = ""
+	if (resolver{&s.Spec, Facts{Values: map[string]int64{"": ids}}, s}).manyIDs() {
+		s.Spec.Train.StatePrecision = embedding.Int8
+	}
+	return s
 }
 
 // ofServer is what the fullest of some servers holds of so many bytes. Shards are spread evenly, so

@@ -24,6 +24,8 @@ const (
 	leastSteps, epochSteps = 600, 40
 	// largeRecords is above how many records a job is large.
 	largeRecords = 20_000_000
+	// packedIDs is above how many ids their rows are stored in fewer bits.
+	packedIDs = 5_000_000
 	// rareRowsMax is how many rows of rare values cost too little to matter.
 	rareRowsMax = 100_000
 	// idValues is above how many values a field is an id. Counts this small are exact, however the data are read.
@@ -161,6 +163,8 @@ var regularizationRules = []defaultRule{
 			}
 			return r.tunes(&t.Optimizer) && r.From == nil && !excluded
 		}},
+	{autoState, "`int8` above 5 million ids, for LAMB and Adam, except in a search and with hashing. A warm start keeps that of the earlier model.",
+		"A row then takes half the memory, and the quality suite shows no loss.", func(r resolver) any { return only(r.manyIDs(), embedding.Int8) }},
 	{rowOptimizer + ".coupled", "`true` for LAMB.", "As an L2 penalty, weight decay shrinks rare values more than frequent ones.",
 		func(r resolver) any { return r.Train.Optimizer.Name == optim.LAMB }},
 	{rowOptimizer + autoDecay, "With `every_row`, 100 / R if there is an id, and otherwise 30 / R. It is 2,000 / R with batch normalization, and 5 / R without hidden layers.",
@@ -315,6 +319,16 @@ func (r resolver) ids() (names []string) {
 		}
 	}
 	return names
+}
+
+// manyIDs reports whether the rows are worth storing in 8 bits, and can be.
+func (r resolver) manyIDs() bool {
+	var ids int64
+	for _, n := range r.Values {
+		ids += n
+	}
+	o := &r.Train.Optimizer
+	return ids > packedIDs && r.tunes(o) && o.Version >= 2 && r.Search == nil && r.From == nil && r.Embedding.Method == embedding.Rows
 }
 
 func pairs(fields int) float64 { return float64(max(1, fields*(fields-1)/2)) }

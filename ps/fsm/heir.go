@@ -33,6 +33,8 @@ type Heir struct {
 
 	model *model
 	keys  shard.Range
+	// sieve is nil unless Sift was called.
+	sieve *table.Sieve
 	// converted says that rows were taken over from other tables than the job's.
 	converted bool
 	factors   []table.Factor // of the model before
@@ -69,6 +71,17 @@ func NewHeir(schema Schema, version uint64, keys shard.Range) (*Heir, error) {
 	}
 	l.model.wake()
 	return &Heir{model: l.model, keys: keys}, nil
+}
+
+// Sift has Add take over only the rows that fit the job's budget, so that the shard never holds the others.
+func (h *Heir) Sift() {
+	var tables []*table.Table
+	for _, t := range h.model.tables {
+		tables = append(tables, t.table)
+	}
+	if budget := h.model.schema.Budget; budget > 0 {
+		h.sieve = table.NewSieve(tables, budget)
+	}
 }
 
 // Add takes over what a file of a checkpoint has. factors are those that CheckpointReader.Factors
@@ -112,7 +125,9 @@ func (h *Heir) rows(to, from *table.Table, p Projection, block []byte, step uint
 		if err != nil {
 			return err
 		}
-		keys, rows = append(keys, k), append(rows, from.Whole(row)...)
+		if h.sieve == nil || h.sieve.Passes(to, k, from.Frequency(row, step)) {
+			keys, rows = append(keys, k), append(rows, from.Whole(row)...)
+		}
 	}
 	from.LeadRows(rows, step)
 	for i, k := range keys {
@@ -140,6 +155,9 @@ func (h *Heir) rows(to, from *table.Table, p Projection, block []byte, step uint
 			to.InheritAge(dst, from, row)
 			to.InheritUses(dst, from, row)
 		})
+	}
+	if h.sieve != nil {
+		h.sieve.Shake()
 	}
 	return nil
 }
@@ -260,7 +278,12 @@ func named(s table.Schema) embedding.Named {
 }
 
 // Finish returns the state, which the caller then owns; applied is the index its log begins behind.
-func (h *Heir) Finish(applied uint64) *State { return begun(&h.model, applied) }
+func (h *Heir) Finish(applied uint64) *State {
+	if h.sieve != nil {
+		h.sieve.Finish()
+	}
+	return begun(&h.model, applied)
+}
 
 // Close gives the memory back unless Finish handed it over.
 func (h *Heir) Close() {

@@ -32,10 +32,25 @@ type tenant struct {
 // Evict keeps the rows and waiting values of a shard's tables, which all have Uses, within their share of a budget for all
 // shards. Those with the fewest occurrences per byte leave. gone is called as in Expire, with the place of the table.
 func Evict(tables []*Table, budget int64, step uint64, gone func(table int, k shard.Key, before []float32)) {
+	share := budget / shard.Regions
+	evict(withWaiting(tables), share, share-share/reliefPart, step, func(t tenant, row uint32) {
+		if at := int(t.table); at%2 == 0 {
+			gone(at/2, t.key, tables[at/2].before(row))
+		}
+	})
+}
+
+// withWaiting lists each table, and then that of its waiting values, which may be nil.
+func withWaiting(tables []*Table) []*Table {
 	all := make([]*Table, 0, 2*len(tables))
 	for _, t := range tables {
 		all = append(all, t, t.waiting)
 	}
+	return all
+}
+
+// evict brings the regions that have above so many bytes down to so many. It calls leaving before it takes out a row.
+func evict(all []*Table, above, to int64, step uint64, leaving func(t tenant, row uint32)) {
 	var used [shard.Regions]int64
 	for _, t := range all {
 		if t == nil {
@@ -46,10 +61,9 @@ func Evict(tables []*Table, budget int64, step uint64, gone func(table int, k sh
 			used[region] += int64(rows) * cost
 		}
 	}
-	share := budget / shard.Regions
 	var full []int
 	for region, bytes := range used {
-		if bytes > share {
+		if bytes > above {
 			full = append(full, region)
 		}
 	}
@@ -61,16 +75,13 @@ func Evict(tables []*Table, budget int64, step uint64, gone func(table int, k sh
 				}
 				return cmp.Or(cmp.Compare(spread(a.key), spread(b.key)), cmp.Compare(a.table, b.table))
 			})
-			for left := used[regions[i]]; left > share-share/reliefPart && len(tenants) > 0; tenants = tenants[1:] {
-				at, k := int(tenants[0].table), tenants[0].key
-				t := all[at]
+			for left := used[regions[i]]; left > to && len(tenants) > 0; tenants = tenants[1:] {
+				t, k := all[tenants[0].table], tenants[0].key
 				if t.common(k) {
 					continue
 				}
 				row := t.find(k, spread(k))
-				if at%2 == 0 {
-					gone(at/2, k, t.before(row))
-				}
+				leaving(tenants[0], row)
 				t.remove(row)
 				t.expired++
 				left -= t.cost()

@@ -109,19 +109,18 @@ func (m *probed) limit(ctx context.Context, p *frontier.Point, header export.Com
 
 // score is judge.judge for the model with some tables.
 func (m *probed) score(ctx context.Context, p *frontier.Point, j *judge, all []stored) (*probe.Score, error) {
-	var rows replaced
-	for i, s := range all {
-		t, err := m.standIn(ctx, i, s)
-		if err != nil {
-			return nil, err
-		}
-		rows.tables = append(rows.tables, t)
+	if err := m.listJudged(ctx); err != nil {
+		return nil, err
+	}
+	tables, err := eachTable(len(all), func(i int) (*export.CompactTable, error) { return m.standIn(ctx, i, all[i]) })
+	if err != nil {
+		return nil, err
 	}
 	header, err := m.header(p.Candidate)
 	if err != nil {
 		return nil, err
 	}
-	tested, err := j.judge(ctx, p, servedJob(m.Job, p.Budget), rows, header.Dense)
+	tested, err := j.judge(ctx, p, servedJob(m.Job, p.Budget), replaced{tables: tables}, header.Dense)
 	if err != nil {
 		return nil, fault.Input(fmt.Errorf("with the budget %s: %w", p.Budget, err))
 	}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"math"
+	"runtime"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/parallel"
 )
 
 // table is one of a model's tables after the probes.
@@ -107,6 +109,11 @@ func (m *full) leaveOut(ctx context.Context, tables []*table, pieces []*dataset.
 	return nil
 }
 
+// eachTable works on so many tables with all processors.
+func eachTable[T any](n int, f func(table int) (T, error)) ([]T, error) {
+	return parallel.Map(n, runtime.GOMAXPROCS(0), f)
+}
+
 // choice has the plans of all tables at one price.
 type choice struct {
 	price       float64
@@ -119,12 +126,15 @@ func (m *probed) choose(price float64) choice {
 		return c
 	}
 	c := choice{price: price}
-	for _, t := range m.tables {
-		p := emptyPlan(t.absent)
-		if t.leftOut == "" {
-			p = t.plan(price)
+	c.plans, _ = eachTable(len(m.tables), func(i int) (*plan, error) { // which cannot fail
+		t := m.tables[i]
+		if t.leftOut != "" {
+			return emptyPlan(t.absent), nil
 		}
-		c.plans, c.bytes, c.loss = append(c.plans, p), c.bytes+float64(p.bits/8), c.loss+p.loss
+		return t.plan(price), nil
+	})
+	for _, p := range c.plans {
+		c.bytes, c.loss = c.bytes+float64(p.bits/8), c.loss+p.loss
 	}
 	m.choices[price] = c
 	return c
@@ -175,12 +185,13 @@ func (m *probed) fit(ctx context.Context, limit int64, share float64) (best []st
 		if c.price == last {
 			break
 		}
-		all, bytes := make([]stored, len(m.tables)), int64(0)
-		for i, p := range c.plans {
-			if all[i], err = m.store(ctx, i, p); err != nil {
-				return nil, err
-			}
-			bytes += all[i].bytes
+		all, err := eachTable(len(c.plans), func(i int) (stored, error) { return m.store(ctx, i, c.plans[i]) })
+		if err != nil {
+			return nil, err
+		}
+		var bytes int64
+		for _, s := range all {
+			bytes += s.bytes
 		}
 		switch {
 		case bytes <= limit && bytes > most:

@@ -43,8 +43,8 @@ type full struct {
 	summaries []*summary
 	// large has the rows of a model that is searched on a sample, and is otherwise nil.
 	large ranges
-	// judgedByTable is for judged.
-	judgedByTable [][]shard.Key
+	// judged has, by table of a large model, the ascending keys that the judged records read or that a recall puts into them.
+	judged [][]shard.Key
 	*samples
 }
 

@@ -64,13 +64,10 @@ func (m *full) standIn(ctx context.Context, table int, s stored) (*export.Compac
 	if len(s.kept) == 0 {
 		return s.CompactTable, nil
 	}
-	keys, err := m.judged(ctx, table)
-	if err != nil {
-		return nil, err
-	}
+	keys := m.trained.judged[m.net.Sources[table]]
 	var own []encoded
 	encode := s.plan.encoder()
-	err = m.scanKeys(ctx, table, keys, func(k shard.Key, row []float32, frequency float32) {
+	err := m.scanKeys(ctx, table, keys, func(k shard.Key, row []float32, frequency float32) {
 		if e := encode(k, row, frequency); e.form != dropped {
 			e.codes = slices.Clone(e.codes)
 			own = append(own, e)
@@ -99,21 +96,22 @@ func (m *full) standIn(ctx context.Context, table int, s stored) (*export.Compac
 	return whole.CompactTable, err
 }
 
-// judged returns the ascending keys of a table that the judged records read, or that a recall may put into them.
-func (m *full) judged(ctx context.Context, table int) ([]shard.Key, error) {
-	if m.trained.judgedByTable == nil {
-		all, err := m.trained.judgedKeys(ctx)
-		if err != nil {
-			return nil, err
-		}
-		for source := 0; source < len(all) && m.Job.Spec.From != nil; source++ {
-			of, err := m.trained.summary(ctx, source)
-			if err != nil {
-				return nil, err
-			}
-			all[source] = distinct(append(all[source], of.least(sampledRows)...))
-		}
-		m.trained.judgedByTable = all
+// listJudged fills in the keys that standIn needs.
+func (m *full) listJudged(ctx context.Context) error {
+	if m = m.trained; m.large == nil || m.judged != nil {
+		return nil
 	}
-	return m.trained.judgedByTable[m.net.Sources[table]], nil
+	all, err := m.judgedKeys(ctx)
+	if err != nil {
+		return err
+	}
+	for table := 0; table < len(all) && m.Job.Spec.From != nil; table++ {
+		of, err := m.summary(ctx, table)
+		if err != nil {
+			return err
+		}
+		all[table] = distinct(append(all[table], of.least(sampledRows)...))
+	}
+	m.judged = all
+	return nil
 }
