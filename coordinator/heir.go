@@ -74,6 +74,7 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	if err != nil {
 		return nil, err
 	}
+	next = next.WithRowsBefore(int64(of.Rows))
 	next.Spec.From.Cuts, next.Spec.From.Sifted = shape.cuts, shape.sifted
 	layout, err := newLayout(next)
 	if err != nil {

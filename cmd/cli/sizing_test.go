@@ -112,7 +112,7 @@ func TestReferenceJobsFitTheirMachines(t *testing.T) {
 	} {
 		sets, j, warnings := pods(t, c.flags...)
 		k := j.Spec.Cluster
-		held := c.ids * 244 * int64(k.Replicas) / int64(k.PS)
+		held := c.ids * 104 * int64(k.Replicas) / int64(k.PS) // 17 weights in 8 bits, with their moments, key and index
 		resources := func(set string) corev1.ResourceRequirements { return sets[set].Template.Spec.Containers[0].Resources }
 		server, coordinator, worker := resources("ps"), resources("coordinator"), resources("worker")
 		if got := server.Limits.Memory().Value(); got > c.memory || got < held*5/4 {

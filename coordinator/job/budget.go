@@ -163,7 +163,8 @@ func (j *Job) keepBudgets(before *Job) {
 	if was.Budget.Training != "" {
 		setDefault(&s.Embedding.MinCount, was.Embedding.MinCount)
 	}
-	if j.inherits(autoState) && !replays(s.Train.Optimizer) {
+	// After a model in float32 the rule decides, because the tables may have grown since: see WithRowsBefore.
+	if was.Train.roundsState() && !replays(s.Train.Optimizer) && j.inherits(autoState) {
 		s.Train.StatePrecision = was.Train.StatePrecision
 	}
 	if was.From != nil {
@@ -198,7 +199,10 @@ func (j *Job) BudgetForRows(next *Job, kept map[string]int64) string {
 		if err != nil {
 			return ""
 		}
-		bytes += rowsHeadroom * kept[fields[t.Fields[0]].Name] * (row + evictedRowBytes)
+		f := fields[t.Fields[0]]
+		if f.Statistic == "" || t.Columns[0].Name == embedding.CounterColumn { // the rows of a statistic are its counts
+			bytes += rowsHeadroom * kept[f.Name] * (row + evictedRowBytes)
+		}
 		least = max(least, 4*regionRowsMin*shard.Regions*row)
 	}
 	return fmt.Sprintf("%dMiB", (max(bytes, least)+1<<20-1)>>20)

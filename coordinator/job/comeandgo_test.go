@@ -42,7 +42,7 @@ func TestFieldsSayWhenValuesHaveRows(t *testing.T) {
 	if err := j.Explain(&b, nil, 0); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"takes 37 bytes instead of a row: 35 MiB on one server for every 1,000,000", "the values in the last 90 steps, 9,000 records"} {
+	for _, want := range []string{"takes 29 bytes instead of a row: 28 MiB on one server for every 1,000,000", "the values in the last 90 steps, 9,000 records"} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("%q is missing in\n%s", want, b.String())
 		}

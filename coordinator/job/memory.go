@@ -134,6 +134,14 @@ func storedBytes(state string, c Column, numbers int64) int64 {
 	return 2*numbers - (width - 1)
 }
 
+// WithRowsBefore returns a warm start from a model of so many rows, which count as its ids if they are enough for fewer bits.
+func (j *Job) WithRowsBefore(rows int64) *Job {
+	if s := j.withStateFor(rows); s.Spec.Train.roundsState() {
+		return s
+	}
+	return j
+}
+
 // withStateFor returns the job with the format of its rows as it will be for so many ids, if it leaves that open.
 func (j *Job) withStateFor(ids int64) *Job {
 	if !slices.Contains(j.Spec.Auto, autoState) {

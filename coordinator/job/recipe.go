@@ -163,7 +163,7 @@ var regularizationRules = []defaultRule{
 			}
 			return r.tunes(&t.Optimizer) && r.From == nil && !excluded
 		}},
-	{autoState, "`int8` above 5 million ids, for LAMB and Adam, except in a search and with hashing. A warm start keeps that of the earlier model.",
+	{autoState, "`int8` above 5 million ids, for LAMB and Adam, except in a search and with hashing. A warm start also gets it if the earlier model has it, or has so many rows.",
 		"A row then takes half the memory, and the quality suite shows no loss.", func(r resolver) any { return only(r.manyIDs(), embedding.Int8) }},
 	{rowOptimizer + ".coupled", "`true` for LAMB.", "As an L2 penalty, weight decay shrinks rare values more than frequent ones.",
 		func(r resolver) any { return r.Train.Optimizer.Name == optim.LAMB }},
@@ -328,7 +328,7 @@ func (r resolver) manyIDs() bool {
 		ids += n
 	}
 	o := &r.Train.Optimizer
-	return ids > packedIDs && r.tunes(o) && o.Version >= 2 && r.Search == nil && r.From == nil && r.Embedding.Method == embedding.Rows
+	return ids > packedIDs && r.tunes(o) && o.Version >= 2 && r.Search == nil && r.Embedding.Method == embedding.Rows
 }
 
 func pairs(fields int) float64 { return float64(max(1, fields*(fields-1)/2)) }

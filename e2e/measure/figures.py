@@ -12,6 +12,7 @@ from statistics import mean, median
 
 import generated
 import headline
+import large
 import race
 import simulated
 from programs import Result
@@ -156,5 +157,5 @@ def require_idle_cores() -> None:
         raise SystemExit(f"other processes use {busy:.1f} cores, so this timing is not stored: stop them, or leave out --store")
 
 
-TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures)
+TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures, large.large)
 FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, *TIMED)}

@@ -163,9 +163,9 @@ func (p *pool) setViews(views []*View) {
 	p.views.Store(&views)
 }
 
-// size returns the bytes of all slabs that the system has not got back.
+// size returns the bytes of all slabs that the system has not got back, without the huge pages that nothing has touched yet.
 func (p *pool) size() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.bytes - len(p.idle)*p.pageBytes
+	return p.bytes - len(p.idle)*p.pageBytes - len(p.rest)&^(hugePage-1)
 }

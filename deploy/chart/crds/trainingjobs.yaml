@@ -69,8 +69,9 @@ spec:
                     type: string
                   keep_shape:
                     description: Makes warm starts continue in the shape that the
-                      search of the earlier model's serving budget has chosen. The
-                      flag `--keep-shape` sets it.
+                      search of the earlier model's serving budget has chosen. Without
+                      `training`, they also get a training budget for the rows that
+                      it has kept. The flag `--keep-shape` sets it.
                     type: boolean
                   serving:
                     description: The largest size of the exported model, such as `200MB`,
@@ -742,6 +743,11 @@ spec:
                         maximum: 100
                         minimum: 0
                         type: integer
+                      long_tail:
+                        description: Gives every categorical field the whole vocabulary,
+                          and lets all ids bear on the label. Without it, only the
+                          200 most frequent ids of a field do.
+                        type: boolean
                       numeric:
                         description: The number of numeric fields.
                         maximum: 1000
@@ -774,7 +780,8 @@ spec:
                         type: integer
                       vocabulary:
                         description: The number of distinct ids in the largest field.
-                        maximum: 16777216
+                          Above 16,777,216 it needs `long_tail`.
+                        maximum: 2147483648
                         minimum: 4
                         type: integer
                       zipf:
@@ -1249,6 +1256,10 @@ spec:
                       steps that the searched model was trained for.
                     minimum: 0
                     type: integer
+                  sifted:
+                    description: Filled in like `cuts`. It says that the servers load
+                      only the rows which fit the training budget of that shape.
+                    type: boolean
                   state_hash:
                     description: The hash of the earlier model. If you set it, a model
                       with any other hash is refused. Otherwise fathom fills it in,

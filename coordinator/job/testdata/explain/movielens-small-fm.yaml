@@ -97,7 +97,7 @@ spec:
 #       - {name: logit, type: add, inputs: [first_order, bias, fm]}  # [1], 2 FLOPs
 # steps: known once the rows are counted, as are the settings above that depend on them; --train-rows N shows what they will be
 # parameters: 1 of the network, and 11 per row of the table
-# memory of one server, predicted: 164 MiB for every 1,000,000 rows of 172 bytes, less than 1 MiB for the network, 256 MiB for the process; give it 420 MiB
+# memory of one server, predicted: 149 MiB for every 1,000,000 rows of 156 bytes, less than 1 MiB for the network, 256 MiB for the process; give it 405 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 930,000 records a second, bound by the time from pull to update; with twice the servers 1,000,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
