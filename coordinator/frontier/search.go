@@ -224,6 +224,11 @@ func (s *search) settle() (chosen Point, ok bool) {
 		if s.fits(whole) && (s.budget.Serving != job.AutoBudget || whole.Shortfall <= 1 || chosen.Shortfall > 1) {
 			return whole, true
 		}
+		// The next point within the tolerance may be far larger, so a more careful one of this kind competes with it.
+		if careful := chosen.Candidate; whole.Shortfall > 1 && careful.TableLoss > levels[0]/16 {
+			careful.TableLoss /= 2
+			s.score(careful)
+		}
 	}
 }
 

@@ -153,7 +153,7 @@ func TestAnExportIsDividedAndSurvivesKills(t *testing.T) {
 	measure(t, nil, "export", "--checkpoint", last, "--out", again)
 	sameFiles(t, again, whole)
 
-	// A part reads the rows that it needs, and not the model.
+	// predict maps the rows that it needs, and does not read the model.
 	written, err := export.ReadManifest(whole)
 	must(t, err)
 	var indexed, all int64
@@ -161,7 +161,7 @@ func TestAnExportIsDividedAndSurvivesKills(t *testing.T) {
 		all += table.File.Bytes
 		indexed += table.File.Index.Offset
 	}
-	_, used := measure(t, nil, "predict", "--model", whole, "--split", "test", "--part", "0/50", "--out", os.DevNull)
+	_, used := measure(t, nil, "predict", "--model", whole, "--split", "test", "--out", os.DevNull)
 	if indexed < all/2 || used.read > all/2 {
 		t.Errorf("predict has read %d bytes of %d, of which %d have an index", used.read, all, indexed)
 	}

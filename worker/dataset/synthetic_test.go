@@ -40,6 +40,7 @@ func TestTeacherIsWithinItsTargets(t *testing.T) {
 	for _, c := range []job.Synthetic{
 		{Seed: 1}, {Seed: 2, Vocabulary: 1000, TeacherDim: 4},
 		{Seed: 3, Numeric: 2, Categorical: 6, Zipf: 1.3}, {Seed: 4, Categorical: 10, TeacherDim: 16},
+		{Seed: 5, Categorical: 12, Vocabulary: 1 << 31, Zipf: 1, LongTail: true},
 	} {
 		c.TrainRows, c.TestRows = 10000, 20000
 		s := open(t, job.Data{Format: "synthetic", Synthetic: &c})
@@ -260,5 +261,37 @@ func TestInspectIsBounded(t *testing.T) {
 	syn, err := Inspect(t.Context(), generatedData(100, 100), quiet())
 	if err != nil || syn.TeacherAUC == 0 || *syn.Fields[0].PlantedWidth != 0 && *syn.Fields[0].PlantedWidth > 8 {
 		t.Errorf("synthetic: %v", err)
+	}
+}
+
+// The click rates of rare ids in one half of the records predict the labels of the other half only with a long tail.
+func TestRareIDsOfALongTailBearOnTheLabel(t *testing.T) {
+	t.Parallel()
+	for _, tail := range []bool{false, true} {
+		c := job.Synthetic{Seed: 1, TrainRows: 200000, Categorical: 4, Vocabulary: 5000, Zipf: 0.5, LongTail: tail}
+		train, _ := open(t, job.Data{Format: "synthetic", Synthetic: &c}).Split("train")
+		var b Batch
+		if err := train.Read(t.Context(), &b, 0, train.Rows()); err != nil {
+			t.Fatal(err)
+		}
+		counts, clicks := map[shard.Key]float32{}, map[shard.Key]float32{}
+		for i, k := range b.Keys[:b.N/2*b.Fields] {
+			counts[k]++
+			clicks[k] += b.Labels[i/b.Fields] - 0.28
+		}
+		scores := make([]float32, b.N/2)
+		for i, k := range b.Keys[b.N/2*b.Fields:] {
+			if counts[k] < 30 {
+				scores[i/b.Fields] += clicks[k] / (counts[k] + 10)
+			}
+		}
+		for i, s := range scores {
+			scores[i] = 0.5 + s/8
+		}
+		acc := new(eval.Accumulator)
+		acc.Add(scores, b.Labels[b.N/2:], nil)
+		if auc := eval.Merge([]*eval.Accumulator{acc}).AUC; tail != (auc > 0.55) {
+			t.Errorf("long tail %v: the rare ids give an AUC of %.3f", tail, auc)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package continuous
 
 import (
 	"log/slog"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,4 +27,39 @@ func TestALateErrandGoesToAnotherNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestErrandsAreSharedAndALostNodeCostsOnlyItsOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, began := &Errands{Log: slog.New(slog.DiscardHandler)}, time.Now()
+		var mu sync.Mutex
+		since, begun := map[string]time.Time{}, map[string]int{}
+		e.Runners = func() (all []Runner) {
+			mu.Lock()
+			defer mu.Unlock()
+			for _, name := range []string{"a", "b", "c"} {
+				if name == "c" && time.Since(began) > 30*time.Second {
+					continue
+				}
+				r, order := Runner{Name: name}, e.Of(name)
+				if _, known := since[order.GetId()]; !known && order != nil {
+					since[order.GetId()] = time.Now()
+					begun[order.GetName()]++
+				}
+				if order != nil && time.Since(since[order.GetId()]) >= time.Minute {
+					r.Done = order.GetId()
+				}
+				all = append(all, r)
+			}
+			return all
+		}
+		var orders []*proto.Errand
+		for _, name := range "123456" {
+			orders = append(orders, &proto.Errand{Name: string(name)})
+		}
+		err := e.runAll(t.Context(), orders, time.Hour, func() {})
+		if took := time.Since(began); err != nil || len(since) != 7 || len(begun) != 6 || took > 3*time.Minute+time.Second {
+			t.Errorf("after %v, the errands were begun so often: %v: %v", took, begun, err)
+		}
+	})
 }

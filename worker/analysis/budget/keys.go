@@ -96,7 +96,11 @@ func (m *full) judgedKeys(ctx context.Context) ([][]shard.Key, error) {
 		}
 		pieces = slices.Concat(pieces, test.Pieces)
 	}
-	all := make([][]shard.Key, len(m.net.Sources))
+	all := make(recorder, len(m.net.Sources))
+	// Scoring may read more than the records, such as a catalog. That is the same for all pieces of a split.
+	if _, err := probe.Predictions(ctx, m.Job, all, m.Dense, pieces[0], pieces[len(pieces)-1]); err != nil {
+		return nil, err
+	}
 	var seen embedding.Samples
 	for _, b := range pieces {
 		s := embedding.Samples{N: b.N, Keys: b.Keys, Weights: b.Weights, Offsets: b.Offsets}
