@@ -25,8 +25,9 @@ const (
 	sideWeight = 0.3
 	// cutsMax bounds the cuts of a search.
 	cutsMax = 40
-	// refinements is how often a budget of auto halves the gap between a good point and the next level.
-	refinements = 2
+	// refinements is how often a budget of auto halves the gap between a good point and the next level. It goes on up to
+	// refinementsMax times while the good point is more than twice as large as the other.
+	refinements, refinementsMax = 2, 4
 	// negligible is the shortfall that a model within a ceiling gives up to be smaller.
 	negligible = 0.1
 	// leastSlack is the share of a ceiling that a second attempt gives up beyond the error of the first.
@@ -172,7 +173,11 @@ func (s *search) refine(planned []Point) float64 {
 		good++
 	}
 	low, high := bounds[good], bounds[good+1]
-	for range refinements {
+	far := func() bool {
+		larger, smaller := s.scored[s.at(low)].Bytes, s.scored[s.at(high)].Bytes
+		return smaller > 0 && larger > 2*smaller
+	}
+	for i := 0; i < refinements || i < refinementsMax && far(); i++ {
 		if level := math.Sqrt(low * high); s.score(s.at(level))[0].Shortfall <= 1 {
 			low = level
 		} else {
