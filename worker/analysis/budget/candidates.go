@@ -57,6 +57,7 @@ func (c *candidates) score(ctx context.Context, all []frontier.Candidate) (err e
 	}
 	for _, one := range all {
 		p, err := c.point(ctx, one)
+		c.forgetShapes()
 		if err = cmp.Or(ctx.Err(), err); errors.Is(err, errTooSmall) || errors.Is(err, errNoShape) {
 			p = frontier.Point{Refused: err.Error()}
 		} else if err != nil {
@@ -75,6 +76,17 @@ func (c *candidates) score(ctx context.Context, all []frontier.Candidate) (err e
 		}
 	}
 	return nil
+}
+
+// forgetShapes frees the rows that each shape has computed for the records. Otherwise the memory would grow with every shape.
+func (c *candidates) forgetShapes() {
+	for _, shapes := range []map[string]*probed{c.probed, c.finals} {
+		for cuts, p := range shapes {
+			if cuts != "" {
+				p.full.Rows.Forget()
+			}
+		}
+	}
 }
 
 // rows counts those of all tables.
@@ -142,6 +154,7 @@ func (m *full) newTeacher(ctx context.Context, final bool, recalled *recall) (t 
 	if err == nil {
 		t, err = distill.NewTeacher(ctx, m.Model, data, distill.Lessons{Seen: final || !m.has("valid"), Change: recalled.into})
 	}
+	m.Rows.Forget() // the teacher has those of its lessons
 	return t, errors.Join(err, data.Close())
 }
 

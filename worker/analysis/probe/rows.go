@@ -27,6 +27,9 @@ func NewRows(of trainer.Weights, tables int) *Rows {
 	return r
 }
 
+// Forget frees the rows that have been read. They are read again when they are needed.
+func (r *Rows) Forget() { *r = *NewRows(r.of, len(r.at)) }
+
 // Pull implements trainer.Weights.
 func (r *Rows) Pull(ctx context.Context, version uint64, wanted []client.Rows, dense [][]float32) error {
 	for _, w := range wanted {
