@@ -151,6 +151,7 @@ func (j *Job) Like(of *Job) *Job {
 		s.Spec.Data.Seen = of.Spec.Data.Seen
 	}
 	s.vectorsLike(of, true)
+	s.Spec.Data.keepTransforms(&of.Spec.Data)
 	s.Spec.Data = s.Spec.Data.FittedLike(of.Spec.Data)
 	return s
 }

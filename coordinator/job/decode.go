@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -152,7 +153,13 @@ func memberNamed(t reflect.Type, name string) (member, bool) {
 	return member{}, false
 }
 
+// fileLists may be written as a single name.
+var fileLists = []string{"spec.data.train", "spec.data.valid", "spec.data.test", "spec.data.catalog"}
+
 func (d *decoder) decodeSlice(n *yaml.Node, v reflect.Value, path string) {
+	if n.Kind == yaml.ScalarNode && n.ShortTag() == "!!str" && slices.Contains(fileLists, path) {
+		n = &yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{n}}
+	}
 	if n.Kind != yaml.SequenceNode {
 		d.fault(n, path, "expected a list of %s, found %s", plural(v.Type().Elem()), describe(n))
 		return

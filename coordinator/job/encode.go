@@ -52,6 +52,7 @@ func (j *Job) Digest() string {
 	spec.Data.Root = ""
 	spec.Data.CacheBytes = 0
 	for i, f := range spec.Data.Fields { // WithDefaults has copied them
+		spec.Data.Fields[i].TransformByDefault = false
 		if f.Vectors != nil && f.Vectors.Digest != "" {
 			spec.Data.Fields[i].Vectors = &Vectors{Frozen: f.Vectors.Frozen, Width: f.Vectors.Width, Digest: f.Vectors.Digest}
 		}

@@ -94,6 +94,7 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	next.keepSizes(before)
 	next.keepOrder(before)
 	next.keepForms(before)
+	next.Spec.Data.keepTransforms(&before.Spec.Data)
 	next.Spec.Data = next.Spec.Data.FittedLike(before.Spec.Data.withoutConstants())
 	next.Spec.Data.keepClock(&before.Spec.Data)
 	next.Spec.Data.Learned = before.Spec.Data.Learned

@@ -55,6 +55,8 @@ var effects = map[string]string{
 
 	"spec.data.fields[].name": compared, "spec.data.fields[].share": compared,
 	"spec.data.fields[].min_count": compared, "spec.data.fields[].expire_steps": compared,
+	"spec.data.fields[].transform_by_default": harmless,
+
 	"spec.data.fields[].vectors":     compared,
 	"spec.data.fields[].column":      "it keeps its embeddings, which fit only if the new column has the same values",
 	"spec.data.fields[].type":        otherValues,

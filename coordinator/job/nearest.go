@@ -19,7 +19,8 @@ func hintUnknown(name string, known []member) string {
 	}
 	elsewhere := ""
 	walkTypes(reflect.TypeFor[Job](), "", func(path string, _ reflect.Type) {
-		if elsewhere == "" && path[strings.LastIndexByte(path, '.')+1:] == name {
+		nearer := elsewhere == "" || strings.Count(path, ".") < strings.Count(elsewhere, ".")
+		if nearer && path[strings.LastIndexByte(path, '.')+1:] == name {
 			elsewhere = path
 		}
 	})
@@ -28,3 +29,12 @@ func hintUnknown(name string, known []member) string {
 	}
 	return "the fields here are " + strings.Join(siblings, ", ")
 }
+
+// notModels says how to get the networks that are known by a name, but are no value of spec.model.name.
+var notModels = map[string]string{
+	"din": attends, "dien": attends, "bst": attends, "sim": attends, "sasrec": attends,
+	"esmm": "give the later task a given (docs/tasks.md)",
+	"dssm": "give the job a task of type retrieval, which trains two_tower (docs/retrieval.md)",
+}
+
+const attends = "any model attends to a user's history with spec.model.history (docs/histories.md)"

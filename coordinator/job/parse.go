@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -50,13 +49,18 @@ func newDecoder(file string, text []byte, sets []string) (*decoder, *yaml.Node, 
 	if err != nil {
 		return nil, nil, err
 	}
+	return decoderOf(file, root, sets), root, nil
+}
+
+// decoderOf applies the sets to a tree, and returns a decoder with their faults.
+func decoderOf(file string, root *yaml.Node, sets []string) *decoder {
 	d := &decoder{file: file, given: map[string]position{}}
 	for i, s := range sets {
 		if err := applySet(root, i+1, s); err != nil {
 			d.faults = append(d.faults, placedFault{position{set: i + 1}, "", err.Error()})
 		}
 	}
-	return d, root, nil
+	return d
 }
 
 func parse(file string, text []byte, sets []string, stored bool) (*Job, Given, error) {
@@ -64,6 +68,10 @@ func parse(file string, text []byte, sets []string, stored bool) (*Job, Given, e
 	if err != nil {
 		return nil, nil, err
 	}
+	return d.parse(root, stored)
+}
+
+func (d *decoder) parse(root *yaml.Node, stored bool) (*Job, Given, error) {
 	d.resource(root)
 	var j Job
 	d.decode(root, reflect.ValueOf(&j).Elem(), "")
@@ -71,13 +79,11 @@ func parse(file string, text []byte, sets []string, stored bool) (*Job, Given, e
 		return nil, nil, d.sorted()
 	}
 	d.checkRequired()
-	if dir := j.Spec.Checkpoint.Dir; dir != "" && !strings.Contains(dir, "://") && !filepath.IsAbs(dir) && d.given["spec.checkpoint.dir"].set == 0 {
-		j.Spec.Checkpoint.Dir = filepath.Join(filepath.Dir(file), dir)
+	if dir := j.Spec.Checkpoint.Dir; dir != "" {
+		j.Spec.Checkpoint.Dir = d.beside("spec.checkpoint.dir", dir)
 	}
 	if j.Spec.Data.Format != FormatSynthetic || j.Spec.Data.Root != "" {
-		if p := d.given["spec.data.root"]; p.set == 0 && !filepath.IsAbs(j.Spec.Data.Root) && !strings.Contains(j.Spec.Data.Root, "://") {
-			j.Spec.Data.Root = filepath.Join(filepath.Dir(file), j.Spec.Data.Root)
-		}
+		j.Spec.Data.Root = d.beside("spec.data.root", j.Spec.Data.Root)
 	}
 	if !stored {
 		if j.Spec.Data.Format != FormatSynthetic {

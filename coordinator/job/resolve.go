@@ -59,6 +59,7 @@ func (j *Job) hasRecipe() bool { return j.Spec.Defaults >= 2 }
 // openRecipe lists in Spec.Auto what the job leaves to the rules, to pretrained vectors or to the model of a warm start.
 func (o opener) openRecipe() {
 	s := &o.job.Spec
+	s.Data.openTransforms()
 	scale := float32(0.01)
 	if s.Data.Retrieval() != nil {
 		scale = 0.05

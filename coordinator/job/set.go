@@ -1,12 +1,16 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/fathom-train/fathom/proto/text"
 )
 
 // applySet changes the tree as one --set path=value says, where value is YAML
@@ -14,7 +18,7 @@ import (
 // after the end appends, and the value null takes a member out. Whether the path exists is for the decoder to say, so
 // that a wrong name gets the same answer wherever it was written.
 func applySet(root *yaml.Node, number int, text string) error {
-	path, valueText, ok := strings.Cut(text, "=")
+	path, valueText, ok := strings.Cut(FullPath(text), "=")
 	if !ok || path == "" {
 		return fmt.Errorf("%q is not of the form path=value, like spec.train.epochs=3", short(text))
 	}
@@ -23,6 +27,10 @@ func applySet(root *yaml.Node, number int, text string) error {
 		return fmt.Errorf("%s: the value is not valid YAML: %w", clip(path), err)
 	}
 	mark(value, -number)
+	path, done, err := byIndex(root, path, number, value.ShortTag() == "!!null" && value.Value != "")
+	if done || err != nil {
+		return err
+	}
 	n := root
 	var parent *yaml.Node // of n, when n is a member of a mapping
 	_, known := rules[path]
@@ -55,6 +63,67 @@ func applySet(root *yaml.Node, number int, text string) error {
 	}
 	*n = *value
 	return nil
+}
+
+// FullPath returns an argument of --set with "spec." before its path, if that begins with a section of the spec.
+func FullPath(set string) string {
+	end := strings.IndexAny(set, ".[=")
+	if end > 0 && slices.ContainsFunc(fileMembers(reflect.TypeFor[Spec](), "spec"), func(m member) bool { return m.name == set[:end] }) {
+		return "spec." + set
+	}
+	return set
+}
+
+// overrides is the one list of named elements that need not have an element for a path to name it.
+const overrides = "spec.embedding.fields"
+
+// namedLists have elements that a path may call by their names, as in spec.data.fields.price.bins.
+var namedLists = []string{"spec.data.fields", "spec.data.dense", "spec.data.tasks", "spec.model.blocks", overrides}
+
+// byIndex replaces the name of an element in a path by its index. With takeOut, it removes an element at which the path ends,
+// and reports that this is done.
+func byIndex(root *yaml.Node, path string, number int, takeOut bool) (_ string, done bool, err error) {
+	at := slices.IndexFunc(namedLists, func(list string) bool { return strings.HasPrefix(path, list+".") })
+	if at < 0 {
+		return path, false, nil
+	}
+	prefix, list := namedLists[at], root
+	for step := range strings.SplitSeq(prefix, ".") {
+		if list, err = child(list, step, number); err != nil {
+			return "", false, fmt.Errorf("%s: %w", clip(path), err)
+		}
+	}
+	own(list, yaml.SequenceNode)
+	rest, index, name := path[len(prefix)+1:], -1, ""
+	var names []string
+	for i, element := range list.Content {
+		if n := lookUp(cmp.Or(element.Alias, element), "name"); n != nil {
+			names = append(names, n.Value)
+			if within(rest, n.Value) && len(n.Value) > len(name) { // names may have dots
+				index, name = i, n.Value
+			}
+		}
+	}
+	switch {
+	case index < 0 && prefix == overrides:
+		index, name = len(list.Content), cmp.Or(parentOf(rest), rest)
+		name = strings.TrimSuffix(name, ".head")
+		if err := applySet(root, number, fmt.Sprintf("%s[%d].name=%q", prefix, index, name)); err != nil {
+			return "", false, err
+		}
+	case index < 0:
+		name, _, _ = strings.Cut(rest, ".")
+		hint := "the job lists " + clip(cmp.Or(strings.Join(names, ", "), "none"))
+		if near := text.Nearest(name, names); near != "" {
+			hint = "did you mean " + clip(near) + "?"
+		}
+		return "", false, fmt.Errorf("%s has no element named %q; %s", prefix, short(name), hint)
+	}
+	if takeOut && rest == name {
+		list.Content = slices.Delete(list.Content, index, index+1)
+		return "", true, nil
+	}
+	return fmt.Sprintf("%s[%d]%s", prefix, index, rest[len(name):]), false, nil
 }
 
 func parseValue(text string) (*yaml.Node, error) {

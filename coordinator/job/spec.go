@@ -170,11 +170,13 @@ type Field struct {
 	Column string `json:"column,omitempty"`
 	// Type is categorical (default) or numeric.
 	Type string `json:"type,omitempty"`
-	// Transform of a numeric field: none (default; the value scales the field's
+	// Transform of a numeric field: none (the value scales the field's
 	// one row), log (the same with sign(x)*ln(1+|x|)), bucket (categorical
 	// floor(ln(x)^2) for x > 2, floor(x) otherwise, as for Criteo), TransformQuantile
 	// or TransformStandard.
 	Transform string `json:"transform,omitempty"`
+	// TransformByDefault says that the job has left the transform to the defaults of version 2.
+	TransformByDefault bool `json:"transform_by_default,omitempty"`
 	// Bins is the most bins of a quantile field, or of each quantile field in a cross.
 	Bins int `json:"bins,omitempty"`
 	// Edges are the ascending edges of a quantile field's bins; empty until they are fitted.

@@ -86,7 +86,11 @@ func (c *checker) ranges(file any) {
 	walkValues(reflect.ValueOf(file).Elem(), "", func(path string, v reflect.Value) {
 		r := rules[pattern(path)]
 		if len(r.oneOf) > 0 && !slices.Contains(r.oneOf, v.String()) {
-			c.fault(path, "%s", notOneOf(v.String(), r.oneOf))
+			message := notOneOf(v.String(), r.oneOf)
+			if how := notModels[strings.ToLower(v.String())]; how != "" && path == "spec.model.name" {
+				message = fmt.Sprintf("%q is not a model of its own: %s", v.String(), how)
+			}
+			c.fault(path, "%s", message)
 		}
 		if !r.ranged {
 			return
@@ -160,6 +164,9 @@ func (c *checker) data(d *Data) {
 		c.fault("spec.data.train", "is required: list the files to train on")
 	}
 	f := d.format()
+	if !slices.Contains(rules["spec.data.format"].oneOf, d.Format) {
+		return // that is reported, and all else depends on it
+	}
 	if !delimited(f) {
 		if d.Header != nil {
 			c.fault("spec.data.header", "only %s files can have a header", those(delimited))

@@ -6,7 +6,7 @@ kind: TrainingJob
 metadata:
   name: anime-deepfm
 spec:
-  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
+  defaults: 2
   data:
     root: .
     format: csv
@@ -24,13 +24,5 @@ spec:
     name: deepfm
     embedding_dim: 10
     hidden: [128, 64]
-    batch_norm: true
-    dropout: 0.2
   train:
-    epochs: 5
-    batch_size: 4096
-    lanes: 4
     seed: 2021
-    optimizer: {name: lamb, learning_rate: 0.01, trust_floor: 0.1}
-    embedding_init: {kind: normal, scale: 0.01}
-  calibration: {method: platt}

@@ -5,7 +5,7 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: anime-search}
 spec:
-  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
+  defaults: 2
   data:
     root: .
     format: csv

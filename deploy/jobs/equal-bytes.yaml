@@ -4,19 +4,11 @@ apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
 metadata: {name: equal-bytes}
 spec:
-  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
+  defaults: 2
   data:
     format: synthetic
     synthetic: {train_rows: 400000, valid_rows: 100000, test_rows: 200000, numeric: 4, categorical: 12, vocabulary: 50000, seed: 7}
   model: {name: dcnv2, embedding_dim: 16, hidden: [64, 32], cross_layers: 2}
   train:
-    epochs: 5
-    batch_size: 1024
-    lanes: 2
     seed: 1
-    restore_best: true
-    early_stopping: {patience: 1}
-    optimizer: {name: adam, learning_rate: 0.001}
-    embedding_init: {kind: normal, scale: 0.01}
   cluster: {workers: 1, ps: 1, replicas: 1, shards: 2}
-  calibration: {method: platt}

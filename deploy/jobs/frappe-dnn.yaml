@@ -9,7 +9,7 @@ kind: TrainingJob
 metadata:
   name: frappe-dnn
 spec:
-  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
+  defaults: 1  # so that nothing is added to the published recipe; new jobs should have 2
   data:
     root: .
     format: csv

@@ -14,7 +14,7 @@ kind: TrainingJob
 metadata:
   name: frappe-search
 spec:
-  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
+  defaults: 2
   data:
     root: .
     format: csv

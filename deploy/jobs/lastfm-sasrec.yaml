@@ -6,7 +6,7 @@ kind: TrainingJob
 metadata:
   name: lastfm-sasrec
 spec:
-  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
+  defaults: 2
   data:
     root: .
     format: parquet

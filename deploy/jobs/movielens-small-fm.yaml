@@ -6,7 +6,7 @@ kind: TrainingJob
 metadata:
   name: movielens-small-fm
 spec:
-  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
+  defaults: 2
   data:
     root: .
     format: csv
@@ -23,10 +23,4 @@ spec:
     name: fm
     embedding_dim: 10
   train:
-    epochs: 9
-    batch_size: 1024
-    lanes: 4
     seed: 2021
-    optimizer: {name: lamb, learning_rate: 0.01, trust_floor: 0.1}
-    embedding_init: {kind: normal, scale: 0.01}
-  calibration: {method: platt}

@@ -10,7 +10,7 @@ kind: TrainingJob
 metadata:
   name: search-quickstart
 spec:
-  defaults: 1  # adds nothing to the optimizer below; new jobs should have 2
+  defaults: 2
   data:
     format: synthetic
     synthetic:

@@ -477,6 +477,11 @@ spec:
                           - quantile
                           - standard
                           type: string
+                        transform_by_default:
+                          description: Filled in by fathom. It says that the job has
+                            left `transform` out, so that a warm start keeps the earlier
+                            model's.
+                          type: boolean
                         type:
                           description: Whether the column holds categories, such as
                             ids, or numbers.

@@ -110,6 +110,9 @@ var (
 // Name makes the job's name out of that of the data, else out of their folders, else out of the label.
 func (d *Draft) Name() string {
 	file := d.data.Train[0]
+	if filepath.IsAbs(d.root) && !filepath.IsAbs(file) && !bucket.IsURL(file) {
+		file = filepath.Join(d.root, file)
+	}
 	if abs, err := filepath.Abs(file); err == nil && !bucket.IsURL(file) {
 		file = abs
 	}

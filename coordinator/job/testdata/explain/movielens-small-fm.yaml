@@ -4,7 +4,7 @@ kind: TrainingJob
 metadata:
   name: movielens-small-fm
 spec:
-  defaults: 1
+  defaults: 2
   data:
     root: ../../deploy/jobs
     format: csv
@@ -28,62 +28,40 @@ spec:
   model:
     name: fm
     embedding_dim: 10
-  embedding: # default
-    tables: shared
-    method: rows
-    precision: f32
+  embedding:
+    method: rows # default
+    precision: f32 # default
   train:
-    epochs: 9
-    batch_size: 1024
-    lanes: 4
     seed: 2021
-    monitor: # default
-      metric: auc
-      per_epoch: 1
-      min_delta: 0.000001
-      min_epochs: 0
+    monitor:
+      min_epochs: 0 # default
     mode: sync # default
-    pipeline_depth: 1 # default
     compute: f32 # default
     positive_weight: 1 # default
     optimizer:
-      name: lamb
-      learning_rate: 0.01
-      beta1: 0.9 # default
-      beta2: 0.999 # default
-      epsilon: 0.000001 # default
+      name: lamb # default
       granularity: row # default
       convention: tfa # default
-      trust_floor: 0.1
-      schedule: constant # default
-    dense_optimizer: # default
-      name: lamb
-      learning_rate: 0.01
-      beta1: 0.9
-      beta2: 0.999
-      epsilon: 0.000001
-      granularity: row
-      convention: tfa
-      trust_floor: 0.1
-      schedule: constant
+    dense_optimizer:
+      name: lamb # default
+      beta1: 0.9 # default
+      granularity: row # default
+      convention: tfa # default
     scale_rule: none # default
     clip_norm: 0 # default
     noise_scale: 0 # default
-    embedding_init:
+    embedding_init: # default
       kind: normal
       scale: 0.01
-  cluster: # default
-    workers: 2
-    ps: 3
-    replicas: 3
-    shards: 4
+  cluster:
+    workers: 2 # default
+    ps: 3 # default
+    replicas: 3 # default
   checkpoint: # default
     every_steps: 0
     every_minutes: 0
     keep: 3
-  calibration:
-    method: platt
-  auto: [cluster.shards, train.bias_init, data.shuffle_version] # default
+  calibration: {}
 # the network as blocks; --network prints only this, to be pasted over spec.model and edited:
 #   model:
 #     name: custom
@@ -95,11 +73,82 @@ spec:
 #       - {name: embedding, type: embedding}  # [4 x 10]
 #       - {name: fm, type: fm, inputs: [embedding]}  # [1], 120 FLOPs
 #       - {name: logit, type: add, inputs: [first_order, bias, fm]}  # [1], 2 FLOPs
+# the defaults and their reasons; those with ~ are guesses until the data are read, and are not in the job above:
+# ~ train.optimizer.version: 2
+#       A step then costs only the rows that its batch reads.
+# ~ train.dense_optimizer.version: 2
+#       The moments of unused weights must not become subnormal numbers, which are slow.
+# ~ train.epochs: 10
+#       A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.
+# ~ train.batch_size: 8192
+#       Large batches are cheaper, but a model learns by the step.
+# ~ train.pipeline_depth: 1
+#       Workers go on while a step is committed, and many workers get further in that time.
+# ~ train.lanes: 4
+#       Each lane can occupy a worker, and costs one gradient of the network.
+# ~ train.monitor.metric: "log_loss"
+#       The loss is less noisy than the AUC.
+# ~ train.monitor.per_epoch: 2
+#       A long epoch shows its progress, and can return to an earlier model.
+# ~ train.monitor.min_delta: 0.00001
+#       Smaller gains are not worth another epoch.
+# ~ train.early_stopping: {"patience":3}
+#       A few steps without a gain may be chance.
+# ~ train.restore_best: true
+#       Early stopping ends after the best model.
+# ~ calibration.method: "platt"
+#       Regularization distorts the probabilities.
+# ~ train.optimizer.every_row: true
+#       Weight decay must reach the rows of rare values.
+# ~ train.optimizer.coupled: true
+#       As an L2 penalty, weight decay shrinks rare values more than frequent ones.
+# ~ train.optimizer.weight_decay: 0.000005
+#       Hidden layers would memorize rare values.
+# ~ train.average_weights: true
+#       The average removes the noise of a high learning rate. In a single pass, the model still improves too fast for that.
+# ~ train.optimizer.average_steps: 123
+#       The average is the model at each validation.
+# ~ train.optimizer.trust_floor: 1
+#       Weights near zero must be able to move.
+# ~ train.optimizer.trust_max: 0.1
+#       Large weights must not take large steps.
+# ~ train.optimizer.learning_rate: 0.15
+#       A rate can be as high as large batches and averaging keep the noise low.
+# ~ train.optimizer.beta2: 0.999
+#       A long memory steadies small batches, but slows down a growing one, whose gradients shrink.
+# ~ train.optimizer.epsilon: 0.000001
+#       It must stay below the gradient of a value that occurs once in a batch. In a warm start, it keeps single records from moving their rows far.
+# ~ train.optimizer.look_ahead: 2
+#       Stale gradients and momentum together make the weights oscillate.
+# ~ train.optimizer.schedule: "linear"
+#       The last steps must be small, but the newest file must still count.
+# ~ train.optimizer.decay_steps: 1231
+#       The schedule ends with the training.
+# ~ train.dense_optimizer.trust_floor: 1
+#       Weights near zero must be able to move.
+# ~ train.dense_optimizer.trust_max: 0.1
+#       Large weights must not take large steps.
+# ~ train.dense_optimizer.learning_rate: 0.06
+#       A rate can be as high as large batches and averaging keep the noise low.
+# ~ train.dense_optimizer.beta2: 0.999
+#       A long memory steadies small batches, but slows down a growing one, whose gradients shrink.
+# ~ train.dense_optimizer.epsilon: 0.000001
+#       It must stay below the gradient of a value that occurs once in a batch.
+# ~ train.dense_optimizer.look_ahead: 2
+#       Stale gradients and momentum together make the weights oscillate.
+# ~ train.dense_optimizer.schedule: "linear"
+#       The last steps must be small, but the newest file must still count.
+# ~ train.dense_optimizer.decay_steps: 1231
+#       The schedule ends with the training.
+# ~ train.optimizer.beta1: 0.9
+#       A row's momentum moves only when its value occurs, which may be days later.
+# ~ train.frequent_share: 1
+#       The rows that most records read would all correct the same error, and overshoot together.
 # steps: known once the rows are counted, as are the settings above that depend on them; --train-rows N shows what they will be
 # parameters: 1 of the network, and 11 per row of the table
-# memory of one server, predicted: 149 MiB for every 1,000,000 rows of 156 bytes, less than 1 MiB for the network, 256 MiB for the process; give it 405 MiB
+# memory of one server, predicted: 195 MiB for every 1,000,000 rows of 204 bytes, less than 1 MiB for the network, 256 MiB for the process; give it 451 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
-# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 930,000 records a second, bound by the time from pull to update; with twice the servers 1,000,000
+# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 3,800,000 records a second, bound by the time from pull to update; with twice the servers 4,900,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: ef4210f5d152aa6fac8f4a382eef3fdfbdc5ebec196bf152feb934b6ec6e6904 until the rows are counted, then that of the job with all values
+# digest: 0c403cd1c9863e4cb726706c9f1879d98051465d65f29fa6bc85d0bffba926e7 until the rows are counted, then that of the job with all values
