@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -105,7 +104,7 @@ func (c *checkpoints) tend(ctx context.Context, now time.Time) {
 	if r.place == nil || !r.place.Formed || r.phase() == proto.Phase_PHASE_STARTING || !r.located() {
 		return
 	}
-	if (r.position.split == splitTrain || r.position.split == job.SplitBlend) && r.position.lastStep == r.position.start {
+	if (r.position.countsStatistics() || r.position.fitsBlend()) && r.position.lastStep == r.position.start {
 		return // nothing is trained yet
 	}
 	if a := c.attempt; a != nil {

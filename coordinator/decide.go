@@ -46,7 +46,7 @@ func (l *leader) decide(now time.Time) *write {
 		}
 		return l.next(r, now, nil)
 	case proto.Phase_PHASE_EVALUATING:
-		if r.position.split == job.SplitBlend {
+		if r.position.fitsBlend() {
 			return l.blended(r, now)
 		}
 		return l.evaluated(r, now)
@@ -121,7 +121,7 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 	switch {
 	case r.position.inFinalStage():
 		return l.nextInFinalStage(r, now, keep)
-	case r.position.split == splitTrain:
+	case r.position.countsStatistics():
 		return l.move(r, now, keep, r.train)
 	case training && r.rows(splitValid) > 0 && !(more && r.job.Spec.Data.InTime()):
 		return l.move(r, now, keep, func(p *position) { r.evaluate(p, splitValid) })
@@ -139,8 +139,19 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 	return l.close(r, now, score, keep)
 }
 
+// A position is stored with the name of the split that it reads. These are the stages that the names stand for, in their order.
+
+// countsStatistics reports whether the job passes over its training records before the first step.
+func (p *position) countsStatistics() bool { return p.split == splitTrain }
+
 // closing reports whether the trained model is scored for the last time.
-func (p *position) closing() bool { return p.split == splitCalibrated || p.split == splitTest }
+func (p *position) closing() bool { return p.split == splitCalibrated || p.tests() }
+
+// tests reports whether that is on the test split.
+func (p *position) tests() bool { return p.split == splitTest }
+
+// fitsBlend reports whether the towers of an event log are trained, and its blend is fitted.
+func (p *position) fitsBlend() bool { return p.split == job.SplitBlend }
 
 // close does what follows training: it goes back to the best model, validates that with its calibration, tests it, and
 // begins the final stage or ends the job.
@@ -159,7 +170,7 @@ func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *p
 		then.Split = job.SplitBlend
 	case !r.position.closing() && r.calibrationAt(then.LastStep) != nil:
 		then.Split = splitCalibrated
-	case r.position.split != splitTest && r.rows(splitTest) > 0:
+	case !r.position.tests() && r.rows(splitTest) > 0:
 		then.Split = splitTest
 	case len(r.job.FinalSplits()) > 0:
 		return l.beginFinalStage(r, now, then.LastStep, keep)

@@ -180,7 +180,7 @@ func (all *firstPasses) detail() string {
 	for _, shape := range slices.Sorted(maps.Keys(all.byShape)) {
 		pass := all.byShape[shape]
 		if done, pieces := pass.round.Progress(); pieces > 0 {
-			return fmt.Sprintf("inspects the data: %d of %d pieces of round %d are done", done, pieces, pass.rounds)
+			return fmt.Sprintf("reads the data: %d of %d pieces of round %d are done", done, pieces, pass.rounds)
 		}
 	}
 	return ""

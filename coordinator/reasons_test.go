@@ -28,7 +28,7 @@ func TestReasonsOfServersAreTold(t *testing.T) {
 		ctl := c.control("c0")
 		name := submit(t, ctl, spec(t, "full", nil))
 		await(t, ctl, name, func(s *proto.JobStatus) bool {
-			return s.GetDetail() == "forms the shards: 0 of 2 are ready (ps-0, shard 0: no space left on device; ps-0, shard 1: no space left on device)"
+			return s.GetDetail() == "starts the shards: 0 of 2 are ready (ps-0, shard 0: no space left on device; ps-0, shard 1: no space left on device)"
 		})
 		close(full)
 		await(t, ctl, name, func(s *proto.JobStatus) bool {

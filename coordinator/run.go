@@ -160,7 +160,7 @@ func (r *run) beginPhase() {
 		n := r.job.Spec.Cluster.Shards
 		r.evaluation = r.newEvaluation(splitSurvey, 0, n, &rowCounts{shards: make([]*search.Survey, n)})
 	}
-	if r.position.split == job.SplitBlend {
+	if r.position.fitsBlend() {
 		r.evaluation = r.newEvaluation(job.SplitBlend, 0, 1, &fittedBlend{})
 	} else if r.phase() == proto.Phase_PHASE_EVALUATING {
 		lo, hi := r.scored()

@@ -12,7 +12,6 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/coordinator/client"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -146,7 +145,7 @@ func (l *leader) does(r *run, now time.Time) string {
 	if r.phase() != proto.Phase_PHASE_EVALUATING {
 		return r.search.detail()
 	}
-	if r.position.split == job.SplitBlend {
+	if r.position.fitsBlend() {
 		return "fits the blend on the newest events"
 	}
 	e := r.evaluation
@@ -154,7 +153,7 @@ func (l *leader) does(r *run, now time.Time) string {
 	if r.position.split == splitTrain {
 		what = "scores it before it trains on it"
 	}
-	return fmt.Sprintf("%s: %s, %d of %d blocks", r.whereabouts(), what, e.blocks-e.share.Left(), e.blocks)
+	return fmt.Sprintf("%s: %s, %d%% scored", r.whereabouts(), what, 100*(e.blocks-e.share.Left())/max(1, e.blocks))
 }
 
 // whereabouts names the epoch that is under way, or in the order of time the part.
@@ -220,7 +219,7 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 		} else if shared := r.passes.detail(); shared != "" {
 			waits = append(waits, shared)
 		} else {
-			waits = append(waits, fmt.Sprintf("inspects the data: %d of %d workers are done", len(workers)-inspecting, len(workers)))
+			waits = append(waits, fmt.Sprintf("reads the data: %d of %d workers are done", len(workers)-inspecting, len(workers)))
 		}
 	}
 	if r.place != nil && !r.place.Formed {
@@ -230,7 +229,7 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 				formed++
 			}
 		}
-		waits = append(waits, fmt.Sprintf("forms the shards: %d of %d are ready", formed, len(r.place.Shards)))
+		waits = append(waits, fmt.Sprintf("starts the shards: %d of %d are ready", formed, len(r.place.Shards)))
 	}
 	if r.checkpoints.resuming && r.position.resumes {
 		waits = append(waits, strings.TrimSuffix("looks for a checkpoint to continue from: "+r.checkpoints.unlisted, ": "))

@@ -1,4 +1,7 @@
-// Package supernet owns what makes one model stand for many: prefix masks that
+// Package supernet serves only the strategies of spec.search. The search of --budget is in coordinator/frontier, and its supernet in
+// worker/analysis/internal/distill.
+//
+// The package owns what makes one model stand for many: prefix masks that
 // keep the first dimensions of an embedding, pruning thresholds that drop whole
 // rows, and soft gates that learn how much a dimension is worth. Forward and
 // backward passes stand side by side, as in compute/layer, and are checked

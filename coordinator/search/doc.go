@@ -1,4 +1,6 @@
-// Package search finds how wide every field's embedding needs to be. It is pure:
+// Package search serves only the strategies of spec.search. The search of --budget is in coordinator/frontier and worker/analysis/budget.
+//
+// The package finds how wide every field's embedding needs to be. It is pure:
 // it proposes candidates and takes their scores, and who scores them, how and
 // where is not its business.
 //

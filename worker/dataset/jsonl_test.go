@@ -36,7 +36,7 @@ func refused(t *testing.T, text string, d job.Data, want string) {
 
 func TestJSONLinesGiveTheValuesOfCSV(t *testing.T) {
 	t.Parallel()
-	d := newest("csv", job.Field{Name: "user"}, job.Field{Name: "os", Column: "device.os"}, job.Field{Name: "price", Type: "numeric"},
+	d := newest("csv", job.Field{Name: "user"}, job.Field{Name: "os", Column: "device.os"}, job.Field{Name: "price", Type: "numeric", Transform: "log"},
 		job.Field{Name: "tags", Separator: "|"}, job.Field{Name: "seen", Column: "history.item", Separator: "|"})
 	want := mustOpen(t, "label,user,device.os,price,tags,history.item\n"+
 		"1,18446744073709551615,ios,1.5,a|b,\n0,Zürich/😀,,,c|d,7|8\n1,100000,web,2000,,9\n0,true,\"NaN \"\"x\",,e|f,\n", d).Digest()

@@ -72,6 +72,9 @@ func LookAt(ctx context.Context, d job.Data, split string, rows int) (*Table, er
 	if len(t.Columns) == 0 && len(unusable) > 0 {
 		return nil, files[0].Bad("no column can be used; column %q: %s", unusable[0].Name, unusable[0].Why)
 	}
+	if err := checkWidth(files[0], len(t.Columns)); err != nil {
+		return nil, err
+	}
 	var twice []string
 	t.Columns, twice = nameable(t.Columns)
 	for _, name := range twice {
@@ -146,3 +149,14 @@ func NormalText(text string) string { return string(spellings.Value(new([]byte),
 
 // spellings takes only the empty text for a missing value.
 var spellings = normal.New([]string{""}, job.RulesDefault)
+
+// columnsMax is the most columns among which fields are chosen. A job that lists its own fields may read wider files.
+const columnsMax = 4 * job.FieldsMax
+
+func checkWidth(f source.File, columns int) error {
+	if columns <= columnsMax {
+		return nil
+	}
+	return f.Bad("it has %d columns, but fathom chooses among at most %d, and a job has at most %d fields: "+
+		"if they are one-hot encoded, give each category as one column of values; otherwise list the fields in a job", columns, columnsMax, job.FieldsMax)
+}

@@ -323,7 +323,7 @@ func TestNewRulesChangeNoOrdinaryValue(t *testing.T) {
 		if before.Digest() != now.Digest() {
 			t.Errorf("%s: digest %s, before %s", format, now.Digest(), before.Digest())
 		}
-		checkNotices(t, now, "")
+		checkNotices(t, now, "field price: its numbers are up to 187 and go into the model as they are: set transform to quantile, log or bucket")
 	}
 }
 

@@ -231,6 +231,9 @@ func (v *Values) Spellings(column int, text string) (all []string) {
 	return all
 }
 
+// Unusual reports whether the last value was one that a file would get a notice for.
+func (v *Values) Unusual() bool { return len(v.e.Events) > 0 }
+
 func (v *Values) begin(column int) {
 	v.records[column]++
 	v.e.Faults, v.e.Events = v.e.Faults[:0], v.e.Events[:0]

@@ -27,7 +27,9 @@ const (
 	unknownShown = 4
 	// rangeHigh is the size of a numeric value from which on a model hardly learns when
 	// it goes in as it is.
-	rangeHigh = 1e4
+	rangeHigh = 30
+	// adviceValues is how many values of a field it takes to draw advice from their unknown share.
+	adviceValues = 20
 )
 
 // vocabulary knows which values of every field the training split has, and counts how
@@ -222,6 +224,8 @@ type UnknownValues struct {
 	Field string  `json:"field"`
 	Split string  `json:"split"`
 	Share float64 `json:"share"`
+	// Values is how many the share is of, or 0 if that is not known.
+	Values int64 `json:"-"`
 }
 
 // unknown lists the shares, split by split in the order of the fields.
@@ -230,7 +234,7 @@ func (v *vocabulary) unknown() (all []UnknownValues) {
 		for i := range v.fields {
 			f := &v.fields[i]
 			if n := f.of[split]; n > 0 {
-				all = append(all, UnknownValues{f.Name, split, float64(f.lack[split]) / float64(n)})
+				all = append(all, UnknownValues{Field: f.Name, Split: split, Share: float64(f.lack[split]) / float64(n)})
 			}
 		}
 	}
@@ -364,17 +368,15 @@ func lackNotices(split string, unknown []UnknownValues, lacked, lacks string) []
 		parts = append(parts, fmt.Sprintf("and %d more", more))
 	}
 	n := Notice{Unmet: true, Text: "values of " + split + " that " + lacked + ": " + strings.Join(parts, ", ")}
-	high := 0
-	for high < len(some) && some[high].Share >= unknownHigh {
-		high++
+	var names []string
+	for _, u := range some {
+		if u.Share >= unknownHigh && (u.Values == 0 || u.Values >= adviceValues) && len(names) < unknownShown {
+			names = append(names, text.Line(u.Field))
+		}
 	}
-	if high == 0 {
+	if len(names) == 0 {
 		n.Text += "; that is usual for ids, and otherwise check their spelling"
 		return []Notice{n}
-	}
-	names := make([]string, min(high, unknownShown))
-	for i := range names {
-		names[i] = text.Line(some[i].Field)
 	}
 	n.Split = split
 	n.Text += fmt.Sprintf("; %s most values of %s: are these the same columns, with their values spelled alike? If so, consider removing such fields",

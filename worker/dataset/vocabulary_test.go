@@ -27,7 +27,7 @@ func TestVocabularyTellsUnknownValues(t *testing.T) {
 	v.add("train", unitOf(s, []string{"a", "b"}, []string{"1", "1"}))
 	v.add("train", unitOf(s, []string{"c", "b"}, []string{"2", "1"}))
 	v.add("valid", unitOf(s, []string{"a", "c", "d", "b"}, []string{"1.0", "2.0", "1.0", "2"}))
-	want := []UnknownValues{{"user", "valid", 0.25}, {"item", "valid", 0.75}}
+	want := []UnknownValues{{Field: "user", Split: "valid", Share: 0.25}, {Field: "item", Split: "valid", Share: 0.75}}
 	if diff := cmp.Diff(want, v.unknown()); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}

@@ -20,16 +20,45 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
+// errandKind is what an errand asks for. The message tells it only by which of its fields are set.
+type errandKind int
+
+const (
+	verifyFiles errandKind = iota
+	sortWeights
+	searchBudget
+	judgeModel
+	addModel
+	explainModel
+)
+
+func kindOf(e *proto.Errand) errandKind {
+	switch {
+	case e.GetVerifyLocation() != "":
+		return verifyFiles
+	case e.SortRange != nil:
+		return sortWeights
+	case len(e.GetCandidate()) > 0:
+		return searchBudget
+	case e.GetName() == "":
+		return judgeModel
+	case e.GetJob() == nil:
+		return addModel
+	}
+	return explainModel
+}
+
 // Errand takes a step for a coordinator, on a worker or a server.
 func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
-	if e.GetVerifyLocation() != "" {
+	kind := kindOf(e)
+	switch kind {
+	case verifyFiles:
 		return h.Verifier.Errand(ctx, e)
-	}
-	if e.SortRange != nil {
+	case sortWeights:
 		return sortRange(ctx, e.GetCheckpoint(), int(e.GetSortRange()))
 	}
 	defer gemm.SetThreads(gemm.Threads()) // the steps take all processors
-	if len(e.GetCandidate()) > 0 {
+	if kind == searchBudget {
 		return h.search.Score(ctx, e, h.DataRoot)
 	}
 	// The node's role may not allow it to write.
@@ -37,14 +66,14 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 	if err != nil {
 		return fmt.Errorf("it cannot write to the model store: %w", err)
 	}
-	if e.GetName() == "" {
+	if kind == judgeModel {
 		_, err := h.Judge(ctx, e, true)
 		return err
 	}
 	if err := sameStore(ctx, e); err != nil {
 		return err
 	}
-	if e.GetJob() == nil {
+	if kind == addModel {
 		return h.Add(ctx, e, true)
 	}
 	return h.explain(ctx, e)

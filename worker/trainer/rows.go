@@ -132,7 +132,7 @@ func (t *Trainer) countOnce(s *slot) {
 // round gives the embeddings that the slot has read the precision of the model. That of a
 // supernet is never stored.
 func (t *Trainer) round(s *slot) {
-	if t.super != nil {
+	if t.search.super != nil {
 		return
 	}
 	for i := range s.tables {

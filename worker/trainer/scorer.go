@@ -155,7 +155,7 @@ type Filler interface {
 func (s *Scorer) fill(r *dataset.Records) bool {
 	t, entries := s.t, r.N*r.Fields
 	w, ok := t.cfg.Weights.(Filler)
-	if !ok || !t.plain || t.super != nil || len(t.ofRows)+len(t.ofInput)+len(t.plan.Counters)+len(t.plan.Tables[0].Common) > 0 ||
+	if !ok || !t.plain || t.search.super != nil || len(t.ofRows)+len(t.ofInput)+len(t.plan.Counters)+len(t.plan.Tables[0].Common) > 0 ||
 		kernel.Singles(r.Offsets, r.Weights) != entries {
 		return false
 	}

@@ -41,8 +41,8 @@ func (t *Trainer) load(ctx context.Context, s *slot, step uint64, lane int) erro
 	t.numberRecords(s)
 	t.find(s)
 	t.drawFolds(s)
-	if t.softGates != nil { // they learn on the validation split
-		return t.softGates.load(ctx, s)
+	if t.search.softGates != nil { // they learn on the validation split
+		return t.search.softGates.load(ctx, s)
 	}
 	return nil
 }
@@ -86,8 +86,8 @@ func (t *Trainer) compute(ctx context.Context, s *slot) error {
 	if err := t.guardGradients(ctx, s); err != nil {
 		return err
 	}
-	if t.softGates != nil {
-		return t.softGates.train(s)
+	if t.search.softGates != nil {
+		return t.search.softGates.train(s)
 	}
 	return nil
 }
@@ -95,8 +95,8 @@ func (t *Trainer) compute(ctx context.Context, s *slot) error {
 // forwardBackward leaves the gradients of the dense tensors and of the model's input, and
 // the sum of the sample losses.
 func (t *Trainer) forwardBackward(ctx context.Context, s *slot) error {
-	if t.everyWidth != nil {
-		return t.everyWidth.forwardBackward(ctx, s)
+	if t.search.everyWidth != nil {
+		return t.search.everyWidth.forwardBackward(ctx, s)
 	}
 	t.growGradients(s.data.N)
 	logits := t.forward(s, true)

@@ -86,11 +86,7 @@ type Trainer struct {
 	packings []wire.Packing
 	// ofRows and ofInput are the stages in front of the gather and behind it.
 	ofRows, ofInput []stage
-	// What searches need of the trainer besides these; nil in jobs without it.
-	super       *super
-	sampleGates *sampleGates
-	softGates   *softGates
-	everyWidth  *everyWidth
+	search          searchStages
 	// separate is the model if a lane's samples go through it in pieces, else nil.
 	separate model.Separate
 	// packed are the ids of the dense tensors that travel in bfloat16.
@@ -112,6 +108,14 @@ type Trainer struct {
 	spare   spares[[][]float32] // sets of dense buffers
 	// twins compute lanes beside this Trainer.
 	twins []*Trainer
+}
+
+// searchStages are what spec.search needs of a Trainer. Each is nil unless the job's strategy uses it.
+type searchStages struct {
+	super       *super
+	sampleGates *sampleGates
+	softGates   *softGates
+	everyWidth  *everyWidth
 }
 
 // New prepares the model and its buffers.
@@ -155,12 +159,12 @@ func build(cfg Config, train *dataset.Split) (*Trainer, error) {
 	t.addSupernet()
 	t.addSubstitutes()
 	t.addRoundings()
-	if t.super == nil {
+	if t.search.super == nil {
 		for i := range plan.Tables {
 			t.packings = append(t.packings, packingOf(&plan.Tables[i]))
 		}
 	}
-	if t.plain && t.super == nil && t.sampleGates == nil {
+	if t.plain && t.search.super == nil && t.search.sampleGates == nil {
 		t.separate, _ = net.(model.Separate)
 	}
 	histories, _ := model.Histories(net)

@@ -14,6 +14,8 @@ import (
 
 // Unknown counts, by field, the values of records that a model has no row for.
 type Unknown struct {
+	// Kept has, by table, the share of the trained rows that a serving budget has kept. It may be nil.
+	Kept map[string]float64
 	// name is what messages call the records.
 	name     string
 	has      func(table int, keys []shard.Key) ([]bool, error)
@@ -101,7 +103,11 @@ func (m *Unknown) Notices() []dataset.Notice {
 		if f := m.fields[field]; f.ExpectsNewValues() || f.Transform == job.TransformQuantile { // no spelling makes them unknown
 			continue
 		}
-		if _, comeAndGo := m.plan.Holders(field); comeAndGo {
+		tables, comeAndGo := m.plan.Holders(field)
+		if slices.ContainsFunc(tables, func(t int) bool { return m.removalExplains(t, u) }) {
+			continue
+		}
+		if comeAndGo {
 			rare = append(rare, u)
 		} else {
 			never = append(never, u)
@@ -110,11 +116,28 @@ func (m *Unknown) Notices() []dataset.Notice {
 	return append(dataset.UnknownNotices(m.name, never), dataset.RowlessNotices(m.name, rare)...)
 }
 
+// removalExplains reports whether a budget may be why a field's values lack rows. It keeps the most frequent ones, so at least their
+// share of the values should be known.
+func (m *Unknown) removalExplains(table int, u dataset.UnknownValues) bool {
+	if table >= len(m.plan.Tables) {
+		return m.Kept != nil // counters are thinned out too
+	}
+	kept, ok := m.Kept[m.plan.Tables[table].Name]
+	expected := kept * float64(u.Values)
+	return ok && kept < 1 && (1-u.Share >= kept/2 || expected < 10)
+}
+
+// Reset forgets the values that have been counted.
+func (m *Unknown) Reset() {
+	clear(m.of)
+	clear(m.lack)
+}
+
 // Shares lists the shares of the values without a row, field by field.
 func (m *Unknown) Shares() (all []dataset.UnknownValues) {
 	for i, f := range m.fields {
 		if m.of[i] > 0 {
-			all = append(all, dataset.UnknownValues{Field: f.Name, Split: m.name, Share: float64(m.lack[i]) / float64(m.of[i])})
+			all = append(all, dataset.UnknownValues{Field: f.Name, Split: m.name, Share: float64(m.lack[i]) / float64(m.of[i]), Values: m.of[i]})
 		}
 	}
 	return all

@@ -1,6 +1,10 @@
 // Package events turns an event log into training records, and into what a recommender needs beside its towers: counts,
 // neighbors and histories. All of it is a pure function of the events, whatever their order in the files.
 // docs/formats/artifact.md describes the files that reach the artifact.
+//
+// A log has no test split, but its newest events are stored under that name, because a data set knows only three splits. A job
+// has three stages. The towers train on "train" and are validated on "valid". The blend is fitted and measured on held-out
+// events (job.SplitBlend). The towers then train on the newest events (job.SplitNewest), which dataset.Set.TrainOnTest reads from "test".
 package events
 
 import (

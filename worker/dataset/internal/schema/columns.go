@@ -40,13 +40,22 @@ func normalName(name string) string { return norm.NFC.String(strings.TrimFunc(na
 // SlotsOf maps named columns to columns of the record batch; -1 is for none.
 func SlotsOf(names []string, s *Schema) ([]int, error) {
 	slots := make([]int, len(names))
-	for i := range slots {
+	exact := make(map[string]int, len(names)) // -1 for a name that is there twice
+	for i, name := range names {
 		slots[i] = -1
+		if _, twice := exact[name]; twice {
+			exact[name] = -1
+		} else {
+			exact[name] = i
+		}
 	}
 	for c, want := range append([]string{s.Label}, s.Columns...) {
-		i, err := FindColumn(names, want)
-		if err != nil {
-			return nil, err
+		i, found := exact[want]
+		if !found || i < 0 {
+			var err error
+			if i, err = FindColumn(names, want); err != nil {
+				return nil, err
+			}
 		}
 		if slots[i] >= 0 {
 			return nil, fmt.Errorf("column %q is read under two names, as %q too", names[i], want)

@@ -44,7 +44,7 @@ func (t *Trainer) addSupernet() {
 	for _, parts := range t.plan.Fields {
 		p.tables = append(p.tables, parts[0].Table)
 	}
-	t.super = p
+	t.search.super = p
 	if spec.Pruning != nil {
 		p.thresholds = newThresholds(spec.Pruning, t, p)
 		t.ofRows = append(t.ofRows, p.thresholds)
@@ -54,12 +54,12 @@ func (t *Trainer) addSupernet() {
 		t.ofRows = append(t.ofRows, p.uses)
 	}
 	if spec.HeldGates() {
-		t.softGates = newSoftGates(t, p)
-		t.ofInput = append(t.ofInput, t.softGates)
+		t.search.softGates = newSoftGates(t, p)
+		t.ofInput = append(t.ofInput, t.search.softGates)
 	}
 	sampler := t.sampler()
 	if sampler.Sampling == supernet.EveryWidth {
-		t.everyWidth = &everyWidth{t: t, sampler: sampler, distillation: spec.Distillation}
+		t.search.everyWidth = &everyWidth{t: t, sampler: sampler, distillation: spec.Distillation}
 		return
 	}
 	drawn, fields := &prefixes{sampler: sampler, column: p.column, dim: p.dim, plan: t.plan}, j.Spec.Data.ResolvedFields()

@@ -25,7 +25,7 @@ type everyWidth struct {
 // forwardBackward leaves the gradients of the mean loss over the widths, and the summed
 // sample losses at full width.
 func (e *everyWidth) forwardBackward(ctx context.Context, s *slot) error {
-	t, p := e.t, e.t.super
+	t, p := e.t, e.t.search.super
 	widths := e.sampler.Choices[0]
 	widths = widths[len(widths)-e.sampler.Open(s.step, len(widths)):]
 	share := 1 / float32(len(widths))
@@ -66,7 +66,7 @@ func (e *everyWidth) forwardBackward(ctx context.Context, s *slot) error {
 func (e *everyWidth) prepare(s *slot) {
 	t := e.t
 	t.growGradients(s.data.N)
-	e.input = append(e.input[:0], t.input[t.super.column]...)
+	e.input = append(e.input[:0], t.input[t.search.super.column]...)
 	e.uniform, e.teacher = grow(e.uniform, s.data.Fields), grow(e.teacher, len(t.dLogits))
 	if e.ddense == nil {
 		e.ddense, e.dInput = t.newDense(), make([][]float32, len(t.columns))

@@ -75,7 +75,7 @@ func (t *Trainer) addSampleGates() {
 		c.learn = j.Spec.Search.Gates
 		c.start = t.cfg.Start + uint64(float64(c.learn.Warmup)*float64(j.Steps(t.train.Rows())))
 	}
-	t.sampleGates, t.ofInput = c, append(t.ofInput, c)
+	t.search.sampleGates, t.ofInput = c, append(t.ofInput, c)
 }
 
 // tensors are those of the network among all dense ones.
@@ -174,7 +174,7 @@ func (c *sampleGates) numbers(clusters []search.Cluster) ([]float32, error) {
 // have open at the version. shares has for every field and dimension the share of the
 // samples that have it open, 0 when no cluster does.
 func (t *Trainer) cluster(ctx context.Context, version uint64) (clusters []search.Cluster, shares []float32, err error) {
-	c := t.sampleGates
+	c := t.search.sampleGates
 	split, ok := t.cfg.Data.Split("valid")
 	if !ok {
 		return nil, nil, fmt.Errorf("the data have no valid split, whose samples are grouped")

@@ -22,9 +22,9 @@ type stored struct {
 
 // addRoundings adds them if the job's search chooses precisions.
 func (t *Trainer) addRoundings() {
-	if t.super != nil && len(t.cfg.Job.Spec.Search.Precisions) > 0 {
-		t.super.roundings = &roundings{of: t.super}
-		t.ofRows = append(t.ofRows, t.super.roundings)
+	if t.search.super != nil && len(t.cfg.Job.Spec.Search.Precisions) > 0 {
+		t.search.super.roundings = &roundings{of: t.search.super}
+		t.ofRows = append(t.ofRows, t.search.super.roundings)
 	}
 }
 

@@ -20,13 +20,13 @@ func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version 
 	if err := t.checkRequest(o); err != nil {
 		return nil, err
 	}
-	p := t.super
+	p := t.search.super
 	dropped := make([][][]int, len(o.Candidates))
 	acc := make([]*eval.Accumulator, len(o.Candidates))
 	for i := range acc {
 		acc[i], dropped[i] = &eval.Accumulator{}, p.dropped(o, i)
 	}
-	if c := t.sampleGates; c != nil {
+	if c := t.search.sampleGates; c != nil {
 		var err error
 		if c.scored, err = c.numbers(o.Clusters); err != nil {
 			return nil, err
@@ -77,26 +77,26 @@ func (t *Trainer) EvaluateCandidates(ctx context.Context, split string, version 
 
 // drop zeroes some dimensions of each field in the model's input.
 func (t *Trainer) drop(s *slot, dims [][]int) {
-	supernet.MaskDims(t.input[t.super.column], s.data.N, t.super.dim, dims)
+	supernet.MaskDims(t.input[t.search.super.column], s.data.N, t.search.super.dim, dims)
 	t.plan.EachEvent(t.input, s.samples(), func(_, field int, vector []float32) {
 		for _, d := range dims[field] {
 			vector[d] = 0
 		}
 	})
-	model.OnlyDimensions(t.net, t.super.used(dims))
+	model.OnlyDimensions(t.net, t.search.super.used(dims))
 }
 
 // checkRequest refuses an order that does not fit the job's tables.
 func (t *Trainer) checkRequest(o search.ScoreRequest) error {
-	if t.super == nil {
+	if t.search.super == nil {
 		return fmt.Errorf("job %s trains no supernet", t.cfg.Job.Metadata.Name)
 	}
 	switch n := len(o.Candidates); {
-	case len(o.Above) > 0 && t.super.uses == nil:
+	case len(o.Above) > 0 && t.search.super.uses == nil:
 		return fmt.Errorf("candidates that drop rows, which job %s does not rank", t.cfg.Job.Metadata.Name)
 	case len(o.Above) > 0 && len(o.Above) != n:
 		return fmt.Errorf("%d candidates with the kept rows of %d", n, len(o.Above))
-	case len(o.Precisions) > 0 && t.super.roundings == nil:
+	case len(o.Precisions) > 0 && t.search.super.roundings == nil:
 		return fmt.Errorf("candidates with rounded weights, which job %s does not choose", t.cfg.Job.Metadata.Name)
 	case len(o.Precisions) > 0 && len(o.Precisions) != n:
 		return fmt.Errorf("%d candidates with the precisions of %d", n, len(o.Precisions))

@@ -19,7 +19,7 @@ const gramMax = 1 << 18
 // table the rows that one shard (its place in the routes) holds at the version, those that the
 // thresholds keep, and what thresholds and gates have learned.
 func (t *Trainer) Survey(ctx context.Context, version uint64, at int) (*search.Survey, error) {
-	p := t.super
+	p := t.search.super
 	if p == nil {
 		return nil, fmt.Errorf("job %s trains no supernet", t.cfg.Job.Metadata.Name)
 	}
@@ -27,7 +27,7 @@ func (t *Trainer) Survey(ctx context.Context, version uint64, at int) (*search.S
 	if err := t.surveyTensors(ctx, version, s); err != nil {
 		return nil, err
 	}
-	if t.sampleGates != nil && at == 0 {
+	if t.search.sampleGates != nil && at == 0 {
 		if err := t.surveyGates(ctx, version, s); err != nil {
 			return nil, err
 		}
@@ -88,7 +88,7 @@ func (p *super) surveyRow(of *search.TableSurvey, limits, row []float32, instead
 
 // surveyTensors sets the thresholds that rows share, and the soft gates.
 func (t *Trainer) surveyTensors(ctx context.Context, version uint64, s *search.Survey) (err error) {
-	p := t.super
+	p := t.search.super
 	if h := p.thresholds; h != nil && h.tensor >= 0 {
 		if s.Thresholds, err = t.tensor(ctx, version, h.tensor); err != nil {
 			return err
@@ -97,15 +97,15 @@ func (t *Trainer) surveyTensors(ctx context.Context, version uint64, s *search.S
 			kernel.SigmoidSlice(s.Thresholds, s.Thresholds)
 		}
 	}
-	if t.softGates == nil {
+	if t.search.softGates == nil {
 		return nil
 	}
-	values, err := t.tensor(ctx, version, t.softGates.tensor)
+	values, err := t.tensor(ctx, version, t.search.softGates.tensor)
 	if err != nil {
 		return err
 	}
 	s.Gates = make([][]float32, len(s.Tables))
-	per := len(values) / t.softGates.Fields
+	per := len(values) / t.search.softGates.Fields
 	for f, table := range p.tables { // of fields that share a table, the first
 		if s.Gates[table] == nil {
 			s.Gates[table] = values[f*per : (f+1)*per]
@@ -123,12 +123,12 @@ func (t *Trainer) surveyGates(ctx context.Context, version uint64, s *search.Sur
 		return err
 	}
 	s.Clusters, s.ByDimension, s.Gates = clusters, true, make([][]float32, len(s.Tables))
-	for f, table := range t.super.tables {
+	for f, table := range t.search.super.tables {
 		if s.Gates[table] == nil {
-			s.Gates[table] = make([]float32, t.super.dim)
+			s.Gates[table] = make([]float32, t.search.super.dim)
 		}
 		for d := range s.Gates[table] {
-			s.Gates[table][d] = max(s.Gates[table][d], shares[f*t.super.dim+d])
+			s.Gates[table][d] = max(s.Gates[table][d], shares[f*t.search.super.dim+d])
 		}
 	}
 	return nil

@@ -1,0 +1,88 @@
+package finish
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/analysis/budget"
+	"github.com/fathom-train/fathom/worker/artifact/untrained"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+func TestAnErrandIsKnownByItsFields(t *testing.T) {
+	for want, e := range map[errandKind]*proto.Errand{
+		verifyFiles:  {VerifyLocation: "store/000001", Name: "000001"},
+		sortWeights:  {Checkpoint: "c", SortRange: new(uint32(0))},
+		searchBudget: {Checkpoint: "c", Candidate: []byte("{}")},
+		judgeModel:   {Checkpoint: "c", Models: "store"},
+		addModel:     {Checkpoint: "c", Models: "store", Name: "000001"},
+		explainModel: {Models: "store", Name: "000001", Job: &proto.JobStatus{}},
+	} {
+		if got := kindOf(e); got != want {
+			t.Errorf("%v is of kind %d, want %d", e, got, want)
+		}
+	}
+}
+
+// done returns the model of a job whose data are gone, and which has left no checkpoint.
+func done(t *testing.T, sets ...string) *Model {
+	t.Helper()
+	j, err := job.Parse(filepath.Join(t.TempDir(), "job.yaml"), []byte(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: tiny},
+spec: {data: {format: csv, train: [a.csv], valid: [b.csv], fields: [{name: user}]}, model: {name: fm}}}`), sets)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := New(&proto.JobStatus{Job: "tiny", Spec: j.JSON()}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Result.Splits = map[string]uint64{"train": 1000, "valid": 1000}
+	m.Result.Metrics["valid"] = report.Quality{AUC: 0.7, Samples: 1000, MeanLabel: new(0.5)}
+	return m
+}
+
+func (m *Model) exportUntrained(t *testing.T, o budget.Options) error {
+	dir := filepath.Join(t.TempDir(), "artifact")
+	_, err := m.Export(t.Context(), dir, o, func() (*export.Manifest, error) {
+		return untrained.Write(t.Context(), dir, m.Job, func(func(*dataset.Batch) bool) {})
+	})
+	return err
+}
+
+func TestOnlyABudgetNeedsTheCheckpoint(t *testing.T) {
+	for _, c := range []struct {
+		set, serving string
+		refused      bool
+	}{{"", "", false}, {"", "auto", true}, {"budget.serving=1MB", "", true}, {"budget.serving=1MB", "none", false}} {
+		m := done(t, strings.Fields(c.set)...)
+		err := m.exportUntrained(t, budget.Options{Serving: c.serving})
+		if c.refused != (m.Result.Artifact == nil) || c.refused != (err != nil) || c.refused && !strings.Contains(err.Error(), "no checkpoint") {
+			t.Errorf("%+v: %+v, %v", c, m.Result.Artifact, err)
+		}
+	}
+}
+
+func TestLostDataCostTheExplanationAndNotTheModel(t *testing.T) {
+	m := done(t)
+	if err := m.exportUntrained(t, budget.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	m.Explain(t.Context())
+	if w := m.Result.Warnings; len(w) != 1 || !strings.Contains(w[0], "fathom diagnose --model") || m.Result.Artifact.Bytes <= m.Result.Artifact.FileBytes {
+		t.Errorf("the result has %q and %+v", w, m.Result.Artifact)
+	}
+}
+
+func TestAWarmStartThatCannotBeCheckedHasNotPassed(t *testing.T) {
+	m := done(t, "from.model="+t.TempDir())
+	err := errors.Join(m.exportUntrained(t, budget.Options{}), m.Judge(t.Context()))
+	if m.Result.Gate == nil || m.Result.Gate.Passed {
+		t.Errorf("the verdict is %+v: %v", m.Result.Gate, err)
+	}
+}

@@ -1,0 +1,53 @@
+package blend
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/internal/events"
+	"github.com/fathom-train/fathom/worker/internal/nearest"
+)
+
+func TestEachSourceGetsItsItemsIntoTheList(t *testing.T) {
+	// The log has a to e. The catalog has lost e, and gained n. Only c points where the user's vector does.
+	const catalog = "abcdn"
+	counts := &events.Counts{Items: []events.Item{
+		{ID: "a", Total: 90, Recent: 1, Neighbors: []events.Neighbor{{Item: 3, Share: 0.6}, {Item: 4, Share: 0.4}}},
+		{ID: "b", Total: 20, Recent: 9}, {ID: "c", Total: 9, Recent: 3}, {ID: "d", Total: 5, Recent: 2}, {ID: "e", Total: 99, Recent: 99},
+	}}
+	index := nearest.New([]float32{0, 1, 0, 1, 1, 0, 0, 1, 0, 1}, 2)
+	b := New(job.Data{Rules: job.RulesDefault}, counts, index, func(place int) string { return catalog[place : place+1] })
+	for _, c := range []struct {
+		name, history, barred string
+		seen, unseen          bool
+		weights               Weights
+		k, explore            int
+		want                  string
+	}{
+		{name: "a guest gets recent popularity", unseen: true, weights: Weights{total: 1}, k: 4, want: "bcda"},
+		{name: "the towers", history: "a", unseen: true, weights: Weights{Cosine: 1}, k: 1, want: "c"},
+		{name: "the neighbors", history: "a", unseen: true, weights: Weights{Neighbors: 1}, k: 1, want: "d"},
+		{name: "the history is left out", history: "ab", unseen: true, weights: Weights{total: 1}, k: 9, want: "cdn"},
+		{name: "repeats", history: "ab", seen: true, unseen: true, weights: Weights{total: 1}, k: 2, want: "ab"},
+		{name: "only the history, newest first", history: "ade", seen: true, weights: Weights{ownLast: 1}, k: 9, want: "da"},
+		{name: "a filter", barred: "bd", unseen: true, k: 2, want: "ca"},
+		{name: "a new item takes the last place", unseen: true, k: 3, explore: 1, want: "bcn"},
+		{name: "unless it is filtered", barred: "n", unseen: true, k: 3, explore: 1, want: "bcd"},
+	} {
+		q := Query{Vector: []float32{1, 0}, K: c.k, Seen: c.seen, Unseen: c.unseen}
+		q.Allows = func(place int) bool { return !strings.Contains(c.barred, catalog[place:place+1]) }
+		for _, id := range c.history {
+			number, _ := b.Number(string(id))
+			q.History = append(q.History, number)
+		}
+		var got []byte
+		for _, hit := range b.Explore(q, q.Order(b.Candidates(q), c.weights), c.explore, 1) {
+			got = append(got, catalog[hit.Item])
+		}
+		if !slices.Equal(got, []byte(c.want)) {
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
+	}
+}
