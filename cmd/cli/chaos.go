@@ -55,7 +55,8 @@ code is 1.`,
 	addSets(cmd, &f.run.job.sets)
 	cmd.Flags().Uint64Var(&f.Seed, "seed", 1, "seed of the faults")
 	cmd.Flags().IntVar(&f.Faults, "faults", 20, "number of faults to inject")
-	cmd.Flags().BoolVar(&f.Leaders, "leaders", false, "only kill the server that leads shard 0")
+	cmd.Flags().BoolVar(&f.Leaders, "leaders", false, "only kill the parameter server that leads shard 0")
+	cmd.Flags().DurationVar(&f.Hang, "hang", 0, "stop the leader of shard 0 for this long instead of killing it, as if its machine no longer responded")
 	cmd.Flags().StringVar(&f.Hash, "hash", "", "hash of the undisturbed model, if known; this skips the first training")
 	cmd.Flags().StringVar(&f.run.workdir, "workdir", "", "directory of logs and data (default a new one in the temporary directory)")
 	cmd.Flags().BoolVar(&f.run.insecure, "insecure", false, "disable TLS between the processes, so that every user of this machine can reach them")
@@ -67,6 +68,9 @@ code is 1.`,
 func (f *chaosFlags) check() error {
 	if f.Faults < 1 {
 		return usageError{errors.New("--faults must be at least 1"), ""}
+	}
+	if f.Hang < 0 {
+		return usageError{errors.New("--hang must not be negative"), ""}
 	}
 	if f.Hash != "" && len(f.Hash) != 32 {
 		return usageError{fmt.Errorf("--hash %q is not a model hash: these have 32 hex digits", f.Hash), ""}

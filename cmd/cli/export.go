@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
@@ -77,6 +79,9 @@ CHANGES --since OLD --out DIR rebuilds the new artifact, byte for byte.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if out == "" {
 				return fault.Input(errors.New("--out DIR is missing: name the directory or URL to write"))
+			}
+			if strings.EqualFold(filepath.Ext(out), ".onnx") && !cmd.Flags().Changed("format") {
+				return fault.Input(errors.New("--out names a directory, and the default format is fathom's own: for DIR/model.onnx, give --format onnx --out DIR"))
 			}
 			if from != "" && len(args) > 0 {
 				return fault.Input(errors.New("give either a job or --checkpoint"))
@@ -203,7 +208,7 @@ func (a *app) tellArtifact(output output, dir string, m *export.Manifest, found 
 		}{report.ArtifactOf(dir, m), b, found})
 	}
 	fmt.Fprintf(a.out, "%s, step %d: %s in %s\n", m.Name, m.Step, report.ArtifactOf(dir, m).Sizes(), dir)
-	for _, line := range append(b.Lines(), report.FrontierLines(found)...) {
+	for _, line := range report.SmallLines(b, found) {
 		fmt.Fprintln(a.out, line)
 	}
 	return nil

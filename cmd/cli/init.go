@@ -82,7 +82,7 @@ With --example, fathom writes a job for generated data or a public data set inst
 	cmd.Flags().BoolVar(&f.events, "events", false, "the data are an event log, even if a column looks like a label: write a job that recommends items")
 	cmd.Flags().StringArrayVar(&f.catalog, "catalog", nil, "`FILE` with one record for each item of an event log that may be recommended (repeatable; default: the items of the log)")
 	cmd.Flags().StringArrayVar(&f.columns, "column", nil, "`ROLE=COLUMN` names a column of an event log: "+strings.Join(draft.Roles(), ", ")+" (repeatable; default: found by its name)")
-	cmd.Flags().StringVar(&f.example, "example", "", "write this example: "+strings.Join(exampleNames(), ", "))
+	cmd.Flags().StringVar(&f.example, "example", "", "write the example with this `NAME`, such as quickstart; fathom init without arguments lists all")
 	f.reading.add(cmd)
 	return cmd
 }

@@ -2,10 +2,12 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // interrupts turns signals into a context that ends at the first one; the
@@ -15,6 +17,21 @@ type interrupts struct {
 	cancel context.CancelCauseFunc
 
 	kill atomic.Pointer[func()]
+	// patient says that the command may take long to stop in order. So may one that has called onSecond.
+	patient atomic.Bool
+}
+
+// interruptGrace is how long a command has to notice Ctrl-C.
+const interruptGrace = 3 * time.Second
+
+// overdue ends a command that has not noticed Ctrl-C, or tells the user of a patient one what it waits for.
+func (i *interrupts) overdue() {
+	if i.patient.Load() || i.kill.Load() != nil {
+		fmt.Fprintln(os.Stderr, "fathom: still stopping; press Ctrl-C again to end at once")
+		return
+	}
+	tellError(os.Stderr, errInterrupted)
+	os.Exit(exitInterrupted)
 }
 
 // newInterrupts returns interrupts nobody has raised yet.
@@ -29,9 +46,12 @@ func watchInterrupts() (i *interrupts, stop func()) {
 	signals := make(chan os.Signal, 2) // so that a quick second one is not lost
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go func() {
-		for range signals {
+		for s := range signals {
 			if second := i.raise(); second {
 				os.Exit(exitInterrupted)
+			}
+			if s == os.Interrupt {
+				time.AfterFunc(interruptGrace, i.overdue)
 			}
 		}
 	}()

@@ -29,20 +29,21 @@ func (a *app) loadJob(path string, sets []string) (*job.Job, error) {
 
 // loadGiven is loadJob, and reports what the file and the sets give.
 func (a *app) loadGiven(path string, sets []string) (*job.Job, job.Given, error) {
-	text, err := a.jobText(path)
+	s, err := a.source(path, sets, false)
 	if err != nil {
 		return nil, nil, err
 	}
-	return resolveJob(path, text, sets)
+	return resolveJob(path, s.text, s.sets)
 }
 
 // loadSubmitted is loadJob for a coordinator, whose file on Kubernetes is a resolved job. That omits settings that are zero or
 // false, which would get their defaults if it were resolved again.
 func (a *app) loadSubmitted(path string, sets []string) (*job.Job, error) {
-	text, err := a.jobText(path)
+	s, err := a.source(path, sets, false)
 	if err != nil {
 		return nil, err
 	}
+	text, sets := s.text, s.sets
 	var compact bytes.Buffer
 	if j, err := job.FromJSON(text); err == nil && len(sets) == 0 && json.Compact(&compact, text) == nil && bytes.Equal(compact.Bytes(), j.JSON()) {
 		return j, nil

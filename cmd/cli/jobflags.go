@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator"
@@ -99,7 +100,21 @@ func (f *jobFlags) checkOnly(cmd *cobra.Command, names ...string) error {
 }
 
 func addSets(cmd *cobra.Command, sets *[]string) {
-	cmd.Flags().StringArrayVar(sets, "set", nil, "override a job setting, such as spec.train.epochs=2 (repeatable)")
+	cmd.Flags().StringArrayVar(sets, "set", nil, "override a job setting, such as train.epochs=2 or data.fields.price.bins=8 (repeatable)")
+}
+
+// spellOutSets gives the paths of --set their full spelling, which every version of a cluster knows.
+func spellOutSets(cmd *cobra.Command) error {
+	flag := cmd.Flags().Lookup("set")
+	if flag == nil {
+		return nil
+	}
+	list := flag.Value.(pflag.SliceValue)
+	sets := list.GetSlice()
+	for i, set := range sets {
+		sets[i] = job.FullPath(set)
+	}
+	return list.Replace(sets)
 }
 
 // addBudgets adds the flags that stand for a --set of spec.budget.

@@ -80,7 +80,7 @@ answer, and 75 if it was not ready in time. With --diff it is 1 if there are cha
 and 2 after an error.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, err := a.readWithFlags(cmd, args[0], f.job.sets, &f.site)
+			text, err := a.readWithFlags(cmd, args[0], &f.job, &f.site)
 			if err != nil {
 				return err
 			}

@@ -17,8 +17,11 @@ import (
 )
 
 // readWithFlags reads a job file, and sets the flags that it gives and the command line does not.
-func (a *app) readWithFlags(cmd *cobra.Command, path string, sets []string, site *siteFlags) ([]byte, error) {
-	text, err := a.jobText(path)
+func (a *app) readWithFlags(cmd *cobra.Command, path string, f *jobFlags, site *siteFlags) ([]byte, error) {
+	s, err := a.source(path, f.sets, f.follow || f.from != "")
+	text, sets := s.text, s.sets
+	f.sets = sets
+	printEscaped(a.err, s.guesses)
 	if on := cmd.Flag("on"); err != nil || on != nil && on.Value.String() == onLocal {
 		return text, err
 	}
@@ -33,6 +36,9 @@ func (a *app) readWithFlags(cmd *cobra.Command, path string, sets []string, site
 		if err := flag.Value.Set(own); err != nil {
 			return nil, err
 		}
+	}
+	if s.completed && r.Spec.Launch.Follow {
+		return nil, fault.Input(errShortDaily)
 	}
 	others, err := setLaunchFlags(cmd, r.Spec.Launch, site)
 	for _, name := range others {

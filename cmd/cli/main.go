@@ -94,7 +94,8 @@ func (a *app) newRoot() (root *cobra.Command, started *bool) {
 the embedding tables on replicated parameter servers. Training is deterministic: a
 job produces a bit-identical model on any cluster size, even if processes crash.
 
-To get started, run fathom init train.csv, or fathom init --example quickstart`,
+To get started, run fathom run train.csv. To see and edit the job first, run
+fathom init train.csv, or fathom init --example quickstart.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	})
@@ -104,7 +105,8 @@ To get started, run fathom init train.csv, or fathom init --example quickstart`,
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	addGroup(root, "use", "Train and use models:", a.newInit(), a.newRun(), a.newTune(), a.newExport(), a.newRuns(), a.newJob(), a.newData(), a.newSearch(), a.newPredict(), a.newRecommend(), a.newServe(), a.newStore(), a.newEmbed(), a.newDiagnose())
+	addGroup(root, "use", "Train and use models:", a.newInit(), a.newRun(), a.newPredict(), a.newRecommend(), a.newServe(), a.newTune(), a.newExport())
+	addGroup(root, "inspect", "Inspect jobs, data and models:", a.newRuns(), a.newJob(), a.newData(), a.newDiagnose(), a.newSearch(), a.newEmbed(), a.newStore())
 	addGroup(root, "kubernetes", "On Kubernetes:", a.newLaunch(), a.newScale(), a.newSuspend(), a.newResume(), a.newRestart(), a.newRecover(), a.newEvents(), a.newPortForward(), a.newDelete(), a.newManifest(), a.newOperator())
 	addGroup(root, "control", "Control a running cluster:",
 		a.newSubmit(), a.newList(), a.newStatus(), a.newWatch(), a.newPage(), a.newLogs(), a.newCancel(), a.newCheckpoint(), a.newReshard(), a.newHash(), a.newDiff(), a.newNodes(), a.newNode(), a.newFollow())
@@ -114,7 +116,7 @@ To get started, run fathom init train.csv, or fathom init --example quickstart`,
 	root.SetCompletionCommandGroupID("other")
 
 	started = new(bool)
-	markStarted(root, started)
+	a.markStarted(root, started)
 	return root, started
 }
 
@@ -134,17 +136,21 @@ func addGroup(root *cobra.Command, id, title string, cmds ...*cobra.Command) {
 }
 
 // markStarted wraps every command's work so that it notes that it began, and checks the paths in its flags.
-func markStarted(c *cobra.Command, started *bool) {
+func (a *app) markStarted(c *cobra.Command, started *bool) {
 	if work := c.RunE; work != nil {
 		c.RunE = func(cmd *cobra.Command, args []string) error {
 			*started = true
+			a.interrupts.patient.Store(c.GroupID == "process" || c.GroupID == "kubernetes" || c.Name() == "serve")
 			if err := refuseURLs(cmd); err != nil {
+				return err
+			}
+			if err := spellOutSets(cmd); err != nil {
 				return err
 			}
 			return work(cmd, args)
 		}
 	}
 	for _, sub := range c.Commands() {
-		markStarted(sub, started)
+		a.markStarted(sub, started)
 	}
 }

@@ -101,7 +101,7 @@ The command can be repeated, also with a new image. The workers' Job then gets a
 new name, and the coordinators delete the old one.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, err := a.readWithFlags(cmd, args[0], flags.sets, &f.site)
+			text, err := a.readWithFlags(cmd, args[0], &flags, &f.site)
 			if err != nil {
 				return err
 			}

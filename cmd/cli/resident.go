@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -27,7 +30,9 @@ func (a *app) newResident() *cobra.Command {
 		Long: `Run predict, recommend and embed many times, and keep their models loaded.
 
 Each line of the standard input is a command line, as a JSON list. It is answered by
-a line with a JSON object: the exit code and the messages. Results need --out.`,
+a line with a JSON object: the exit code and the messages. Results need --out. A
+line may also be an object with a model and the columns of a few records. Its answer
+has their scores, unless they need the command predict.`,
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE:   func(cmd *cobra.Command, _ []string) error { return a.reside(cmd.Context()) },
@@ -39,17 +44,26 @@ func (a *app) reside(ctx context.Context) (err error) {
 	floor := make([]byte, 32<<20) // never written; it keeps the garbage collector from running at every command
 	defer runtime.KeepAlive(floor)
 	var messages strings.Builder
-	inner := &app{in: strings.NewReader(""), out: &messages, err: &messages, resident: &resident{models: map[string]io.Closer{}}}
+	inner := &app{in: strings.NewReader(""), out: &messages, err: &messages, resident: &resident{models: map[string]io.Closer{}, few: map[*artifact.Models]*predict.Few{}}}
 	defer func() {
 		for _, m := range inner.resident.models {
 			err = errors.Join(err, m.Close())
 		}
 	}()
 	for in, out := json.NewDecoder(a.in), json.NewEncoder(a.out); ; messages.Reset() {
-		var args []string
-		if err := in.Decode(&args); err == io.EOF {
+		var line json.RawMessage
+		err := in.Decode(&line)
+		if err == io.EOF {
 			return nil
-		} else if err != nil || len(args) == 0 {
+		}
+		if err == nil && line[0] == '{' {
+			if err := out.Encode(inner.resident.scoreFew(ctx, line)); err != nil {
+				return err
+			}
+			continue
+		}
+		var args []string
+		if err = cmp.Or(err, json.Unmarshal(line, &args)); err != nil || len(args) == 0 {
 			return fault.Input(errors.Join(errors.New("a line of the standard input is no JSON list of arguments"), err))
 		}
 		root := &cobra.Command{Use: "fathom", SilenceErrors: true, SilenceUsage: true}
@@ -71,6 +85,37 @@ type resident struct {
 	scorer *predict.Predictions // of the last prediction
 	// catalog identifies the model and the file of the catalog that was loaded last.
 	catalog string
+	few     map[*artifact.Models]*predict.Few
+}
+
+// fewAnswer is that of a command that has succeeded. It has no scores if the records need the command predict.
+type fewAnswer struct {
+	Code     int    `json:"code"`
+	Messages string `json:"messages"`
+	*predict.Scored
+}
+
+// scoreFew answers a line with a few records.
+func (r *resident) scoreFew(ctx context.Context, line []byte) fewAnswer {
+	var asked struct {
+		Model   string
+		Records int
+		Columns map[string][]any
+	}
+	in := json.NewDecoder(bytes.NewReader(line))
+	in.UseNumber()
+	if err := in.Decode(&asked); err != nil || asked.Records < 1 {
+		return fewAnswer{}
+	}
+	model, _, err := openKept(ctx, r, artifact.OpenLazily, asked.Model)
+	if err == nil && r.few[model] == nil {
+		r.few[model], err = predict.NewFew(model)
+	}
+	if err != nil {
+		delete(r.few, model)
+		return fewAnswer{} // predict reports it
+	}
+	return fewAnswer{Scored: r.few[model].Score(ctx, asked.Columns, asked.Records)}
 }
 
 // openKept opens a model, unless r has it. r is nil in a process that runs one command.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -54,6 +55,8 @@ type runFlags struct {
 	tensorboard string
 	output      output
 	log         logLevel
+	// verbose prints the whole result, and more about the cluster.
+	verbose bool
 	// insist says that --workers was given.
 	insist bool
 }
@@ -61,9 +64,14 @@ type runFlags struct {
 func (a *app) newRun() *cobra.Command {
 	var f runFlags
 	cmd := &cobra.Command{
-		Use:   "run JOB.yaml",
-		Short: "Train a job on this machine",
+		Use:     "run (JOB.yaml | DATA)",
+		Aliases: []string{"train"},
+		Short:   "Train a job on this machine",
 		Long: `Train a job on this machine.
+
+DATA is a file, a folder or a URL with one table. It stands for the job that fathom
+init writes. A short job, such as data: {train: clicks.csv, label: clicked}, is
+filled in likewise. The whole job is then stored as job.yaml in the working directory.
 
 This starts a local cluster, trains the job, prints the result and stops the cluster.
 The working directory then contains the trained model in artifact, a report for the
@@ -74,10 +82,12 @@ With --budget 5% or --budget 200MB, the exported model is fitted into that size,
 the result compares it with the full one (docs/budgets.md).
 
 To continue an interrupted or killed run, use --resume --workdir DIR without a job
-file. No acknowledged update is lost, because the servers' logs have them all. Add
---set spec.data.root=DIR if the data have moved. With --from-checkpoint, or if the
-logs are gone, the run continues from the newest checkpoint, and the cluster may have
-another size.`,
+file. It ends with the same model as without the interruption. Add --set data.root=DIR
+if the data have moved. With --from-checkpoint, or if the parameter servers' data are
+gone, the run continues from the newest checkpoint, and the cluster may have another size.`,
+		Example: `  fathom run clicks.csv --workdir run
+  fathom run job.yaml --set train.epochs=2 --budget auto
+  fathom run job.yaml --from run --set data.train=today.csv`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.job.check(cmd); err != nil {
@@ -95,7 +105,7 @@ another size.`,
 				return a.resumeOrFollow(cmd.Context(), args, f.job.sets, &f)
 			}
 			if len(args) == 0 {
-				return fault.Input(errors.New("no job is named: fathom run JOB.yaml"))
+				return fault.Input(errors.New("no job is named: fathom run JOB.yaml, or fathom run DATA"))
 			}
 			if f.job.from != "" && f.restore != "" {
 				return fault.Input(errors.New("--restore continues with the same data, --from with other data: give one of them"))
@@ -107,9 +117,16 @@ another size.`,
 			if f.job.follow {
 				return a.runFollowing(cmd.Context(), args[0], sets, &f)
 			}
-			j, given, err := a.loadGiven(args[0], sets)
+			source, err := a.source(args[0], sets, false)
 			if err != nil {
 				return err
+			}
+			j, given, err := resolveJob(args[0], source.text, source.sets)
+			if err != nil {
+				return err
+			}
+			for _, guess := range source.guesses {
+				a.tellRun(&f, "%s", text.Line(guess))
 			}
 			if f.compare {
 				if err := train.CheckCompare(j); err != nil {
@@ -119,10 +136,10 @@ another size.`,
 			if notice := j.Coupled(given); notice != "" {
 				a.tellRun(&f, "%s: %s", j.Metadata.Name, notice)
 			}
-			if train.OneServer(j, given) {
-				a.tellRun(&f, "%s: one server, because copies on the same disk protect nothing; --replicas 3 makes three", j.Metadata.Name)
+			if train.OneServer(j, given) && f.verbose {
+				a.tellRun(&f, "%s: one parameter server, because copies on the same disk protect nothing; --replicas 3 makes three", j.Metadata.Name)
 			}
-			if processors := runtime.GOMAXPROCS(0); train.OneWorker(j, given, processors) {
+			if processors := runtime.GOMAXPROCS(0); train.OneWorker(j, given, processors) && f.verbose {
 				a.tellRun(&f, "%s: one worker, which is the fastest with %d processors", j.Metadata.Name, processors)
 			}
 			train.OneShard(cmd.Context(), j, runtime.GOMAXPROCS(0))
@@ -149,11 +166,23 @@ another size.`,
 			if err := train.Prepare(j, dir); err != nil {
 				return err
 			}
+			if source.completed {
+				if err := source.store(args[0], dir); err != nil {
+					return err
+				}
+			}
 			return a.run(cmd.Context(), j, dir, f.restore, &f)
 		},
 	}
-	addSizes(cmd)
+	cmd.Flags().SortFlags = false // the everyday ones come first
 	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of logs, data and result (default a new one in the temporary directory)")
+	cmd.Flags().Func("label", "`COLUMN` to predict, the same as --set data.label=COLUMN (default for DATA: found by its name or values)", func(name string) error {
+		return cmd.Flags().Set("set", "spec.data.label="+strconv.Quote(name))
+	})
+	cmd.Flags().BoolVarP(&f.verbose, "verbose", "v", false, "also print the feature importance, the tables, the frontier of a budget and the CPU times")
+	f.output.add(cmd)
+	f.job.add(cmd, fromAnywhere, publishesFollowed+" (default models in the working directory)")
+	addSizes(cmd)
 	cmd.Flags().BoolVar(&f.keep, "keep", false, "keep the parameter servers' data directories when the job is done")
 	cmd.Flags().BoolVar(&f.noExport, "no-export", false, "do not write the trained model to artifact/ in the working directory")
 	cmd.Flags().BoolVar(&f.compare, "compare", false, "with --budget or a search, also train baselines of the same size: the same dimension for all fields, and the hashing trick")
@@ -162,7 +191,6 @@ another size.`,
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "continue with the run in --workdir")
 	cmd.Flags().BoolVar(&f.fromCheckpoint, "from-checkpoint", false, "resume from the newest checkpoint instead of the servers' logs")
 	cmd.Flags().StringVar(&f.restore, "restore", "", "checkpoint of a job with the same data and tables to start from, such as the kept supernet of another search; given a folder of checkpoints, the newest is used")
-	f.job.add(cmd, fromAnywhere, publishesFollowed+" (default models in the working directory)")
 	cmd.Flags().BoolVar(&f.failOnGate, "fail-on-gate", false, "with --from: exit with status 65 if the new files or the new model fail the publishing gate")
 	cmd.MarkFlagsMutuallyExclusive("follow", "fail-on-gate")
 	cmd.MarkFlagsMutuallyExclusive("follow", "no-export")
@@ -170,7 +198,6 @@ another size.`,
 	cmd.MarkFlagsMutuallyExclusive("follow", "profile")
 	cmd.Flags().Var(&f.page, "page", "address of the training page, or off (default a free port on 127.0.0.1; off with -o json)")
 	cmd.Flags().StringVar(&f.tensorboard, "tensorboard", "", "write TensorBoard event files to this directory, with one TensorBoard run per job")
-	f.output.add(cmd)
 	f.log.add(cmd)
 	return cmd
 }
@@ -228,7 +255,9 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	var models []*finish.Model
 	var times *report.Profile
 	cpu, err := a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
-		tell("%s: for fathom nodes, status and logs:\n  export %s", j.Metadata.Name, environment(c))
+		if f.verbose || !isTerminal(a.err) { // scripts read it from the log
+			tell("%s: for fathom nodes, status and logs:\n  export %s", j.Metadata.Name, environment(c))
+		}
 		training.Cluster, training.Control = c, control
 		go board.WatchCluster(ctx, control)
 		if models, times, err = training.Seeds(ctx, j); err != nil {
@@ -279,6 +308,9 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 			tell("%s: %s", r.Job, trouble)
 		}
 	}
+	if f.output == outputText && !f.verbose {
+		told = report.Brief(told, j, shownPath(dir))
+	}
 	if err := a.printFollowed(f.output, told); err != nil {
 		return err
 	}
@@ -286,6 +318,18 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		return gateFailure(v.Reasons())
 	}
 	return nil
+}
+
+// shownPath is relative if it lies below the current directory.
+func shownPath(path string) string {
+	here, err := os.Getwd()
+	if err != nil {
+		return path
+	}
+	if below, err := filepath.Rel(here, path); err == nil && filepath.IsLocal(below) {
+		return below
+	}
+	return path
 }
 
 // tellRun tells people, not programs, something about the run.

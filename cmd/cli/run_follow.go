@@ -30,11 +30,11 @@ func (f *jobFlags) request(path string, text []byte, sets []string, models strin
 // followJob returns the request that starts a follower, and its parsed job. here says that the cluster is
 // local, and so gets the default number of servers of fathom run.
 func (a *app) followJob(path string, sets []string, f *jobFlags, here bool) (*proto.FollowJob, *job.Job, error) {
-	text, err := a.jobText(path)
+	s, err := a.source(path, sets, true)
 	if err != nil {
 		return nil, nil, err
 	}
-	return f.followText(path, text, sets, here)
+	return f.followText(path, s.text, s.sets, here)
 }
 
 // followText is followJob for a text that was read already.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -69,17 +70,17 @@ func (a *app) newRunsPage() *cobra.Command {
 		Use:   "page RUN...",
 		Short: "Write the page of a run, or one that compares several",
 		Long: `Write the report of a run, or a page that compares the curves, metrics and settings of
-several runs. Name a run by its number in the list of fathom runs. A job name or a
-day, such as 2026-12-20, selects all matching runs, the newest first.`,
+several runs. Name a run by its working directory, or by its number in the list of
+fathom runs. A job name or a day, such as 2026-12-20, selects all matching runs, the newest first.`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			all, err := a.keptRuns()
 			if err != nil {
 				return err
 			}
 			page := report.Page{Title: "Runs"}
 			for _, arg := range args {
-				some, err := chosen(all, arg)
+				some, err := chosen(cmd.Context(), all, arg)
 				if err != nil {
 					return err
 				}
@@ -104,7 +105,7 @@ day, such as 2026-12-20, selects all matching runs, the newest first.`,
 }
 
 // chosen are the runs that an argument means.
-func chosen(all []*runs.Kept, arg string) (some []*report.Run, err error) {
+func chosen(ctx context.Context, all []*runs.Kept, arg string) (some []*report.Run, err error) {
 	if n, err := strconv.Atoi(arg); err == nil && n >= 1 && n <= len(all) {
 		return []*report.Run{all[n-1].Run}, nil
 	}
@@ -115,10 +116,19 @@ func chosen(all []*runs.Kept, arg string) (some []*report.Run, err error) {
 	for _, id := range runs.Find(ids, arg) {
 		some = append(some, all[slices.Index(ids, id)].Run)
 	}
-	if len(some) == 0 {
-		return nil, fault.Input(fmt.Errorf("run %q: want a number from 1 to %d, as fathom runs lists them, a job, or a day", arg, len(all)))
+	if len(some) > 0 {
+		return some, nil
 	}
-	return some, nil
+	r, err := report.Read(ctx, filepath.Join(arg, report.ResultFile))
+	if err != nil || r.ModelHash == "" {
+		return nil, fault.Input(fmt.Errorf("run %q: want a number from 1 to %d, as fathom runs lists them, a job, a day, or the working directory of one finished model", arg, len(all)))
+	}
+	for _, k := range all { // which has its curves, too
+		if k.Result.ModelHash == r.ModelHash && k.Result.WallSeconds == r.WallSeconds {
+			return []*report.Run{k.Run}, nil
+		}
+	}
+	return []*report.Run{{Result: r}}, nil
 }
 
 // keptRuns are the runs of this user, newest first. One that cannot be read is told and left out.

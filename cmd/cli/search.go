@@ -20,7 +20,8 @@ func (a *app) newSearch() *cobra.Command {
 		Long: `Explain the embedding dimension (width) that a search chose for each field.
 
 RESULT.json is the file that fathom run wrote, its working directory, or the URL that
-fathom launch published to. For each field, the output shows:
+fathom launch published to. After --budget, the output has the frontier and what the
+largest fields have kept (docs/budgets.md). After spec.search, it shows for each field:
 
   - the chosen width, share of rows and precision;
   - its effective rank in the supernet, which estimates how many dimensions the
@@ -53,8 +54,12 @@ func (a *app) explainSearch(ctx context.Context, path string) error {
 	if err != nil {
 		return fault.Input(err)
 	}
+	if r.Frontier != nil || r.Budget != nil {
+		a.printLines(report.SmallLines(r.Budget, r.Frontier)[1:])
+		return nil
+	}
 	if r.Search == nil || r.Search.Best == nil {
-		return fault.Input(fmt.Errorf("%s is the result of a job without a search", path))
+		return fault.Input(fmt.Errorf("%s is the result of a job without a search: train with --budget auto to get one", path))
 	}
 	a.printLines(r.ExplainSearch())
 	return nil

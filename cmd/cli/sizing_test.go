@@ -52,7 +52,7 @@ func TestRequestsFollowFromTheJob(t *testing.T) {
 	if cpus, memory := requested(t); cpus < 1 || cpus > 2 || memory < 3 || memory > 4 {
 		t.Errorf("a small job requests %v CPUs and %v GiB", cpus, memory)
 	}
-	if cpus, memory := requested(t, "--set", "spec.data.synthetic.vocabulary=3000000", "--set", "spec.data.synthetic.train_rows=3000000", "--server-memory", "32"); cpus != 12.5 || memory != 3*32+2*4+2.5 {
+	if cpus, memory := requested(t, "--set", "spec.data.synthetic.vocabulary=8000000", "--set", "spec.data.synthetic.train_rows=8000000", "--server-memory", "32"); cpus != 12.5 || memory != 3*32+2*4+2.5 {
 		t.Errorf("large tables request %v CPUs and %v GiB", cpus, memory)
 	}
 	if cpus, _ := requested(t, "--set", "spec.model.hidden=[2048, 1024]"); cpus != 12.5 {

@@ -33,11 +33,12 @@ func (a *app) newSubmit() *cobra.Command {
 			if flags.follow {
 				return a.submitFollowing(cmd.Context(), args[0], sets, &flags, &f)
 			}
-			text, err := a.jobText(args[0])
+			s, err := a.source(args[0], sets, false)
 			if err != nil {
 				return err
 			}
-			j, err := a.resolveForCluster(args[0], text, sets, false)
+			printEscaped(a.err, s.guesses)
+			j, err := a.resolveForCluster(args[0], s.text, s.sets, false)
 			if err != nil {
 				return err
 			}

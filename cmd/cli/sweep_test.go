@@ -22,7 +22,7 @@ func TestRunTrainsEverySeedAndTellsTheSpread(t *testing.T) {
 	f := &fakeControl{watched: []*proto.JobStatus{jobtest.Done()}}
 	a, out, errs := newTestApp(t, f)
 	c := &fakeCluster{died: map[string]int{"ps-1": 1}}
-	code, dir := runCommand(t, a, c, "--set", "spec.train.seeds=[1, 2, 3]")
+	code, dir := runCommand(t, a, c, "--verbose", "--set", "spec.train.seeds=[1, 2, 3]")
 	if code != 0 {
 		t.Fatalf("code %d, errors:\n%s", code, errs.String())
 	}

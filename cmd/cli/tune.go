@@ -108,15 +108,16 @@ const rootSet = "spec.data.root="
 
 // beginTuning returns the state of a new tuning.
 func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
-	file, err := a.readJob(path)
-	if err != nil {
-		return nil, fault.Input(fmt.Errorf("read job: %w", err))
-	}
-	j, _, err := resolveJob(path, file, f.job.sets)
+	file, err := a.source(path, f.job.sets, false)
 	if err != nil {
 		return nil, err
 	}
-	s, err := tune.New(j, path, file, f.job.sets, f.pins)
+	j, _, err := resolveJob(path, file.text, file.sets)
+	if err != nil {
+		return nil, err
+	}
+	printEscaped(a.err, file.guesses)
+	s, err := tune.New(j, path, file.text, file.sets, f.pins)
 	if err != nil {
 		return nil, fault.Input(err)
 	}

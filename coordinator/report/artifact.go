@@ -1,7 +1,7 @@
 package report
 
 import (
-	"fmt"
+	"cmp"
 
 	"github.com/fathom-train/fathom/proto/text/show"
 
@@ -11,6 +11,8 @@ import (
 // Artifact describes an artifact that was written.
 type Artifact struct {
 	Dir string `json:"dir"`
+	// Bytes is the size of all its files.
+	Bytes int64 `json:"bytes"`
 	// TableBytes are those of the tables' weights, DenseBytes of the network's.
 	TableBytes int64 `json:"table_bytes"`
 	DenseBytes int64 `json:"dense_bytes"`
@@ -23,6 +25,7 @@ type Artifact struct {
 // ArtifactOf sums up the manifest of the artifact in dir.
 func ArtifactOf(dir string, m *export.Manifest) *Artifact {
 	r := &Artifact{Dir: dir, FileBytes: m.Dense.Bytes, Step: m.Step, StateHash: m.StateHash}
+	r.Bytes, _ = m.Bytes() // a manifest that has been written can be encoded
 	for _, t := range m.Tables {
 		r.TableBytes += t.Bytes
 		r.FileBytes += t.File.Bytes
@@ -33,10 +36,8 @@ func ArtifactOf(dir string, m *export.Manifest) *Artifact {
 	return r
 }
 
-// Sizes reports them to people.
-func (r *Artifact) Sizes() string {
-	return fmt.Sprintf("%s of tables and %s of dense tensors", show.Bytes(r.TableBytes), show.Bytes(r.DenseBytes))
-}
+// Sizes is the one size that people are told.
+func (r *Artifact) Sizes() string { return show.Bytes(cmp.Or(r.Bytes, r.FileBytes)) }
 
 // decodedBytes estimates what a server with one core decodes of a compact model: the network, and a cache of all rows up to
 // its limit (see trainer.Scorer.CacheRows).

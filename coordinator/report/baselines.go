@@ -70,7 +70,11 @@ func (r *Result) comparedNotes() (notes []string) {
 
 // smallLines end a summary with what a budget has made of the model, and with the comparison.
 func (r *Result) smallLines() []string {
-	lines := append(r.Budget.Lines(), FrontierLines(r.Frontier)...)
+	return append(SmallLines(r.Budget, r.Frontier), r.baselineLines()...)
+}
+
+// baselineLines compare the model with those that --compare has trained.
+func (r *Result) baselineLines() (lines []string) {
 	if rows := r.comparedRows(); rows != nil {
 		lines = append(append(lines, ""), show.Columns("lrrrrr", rows)...)
 	}

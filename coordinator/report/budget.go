@@ -126,17 +126,19 @@ func (b *Budget) String() string {
 		show.Bytes(b.Compact.FileBytes), show.Bytes(b.Full.FileBytes), b.Difference.Split, MetricTitle(metric), compact.Cell(metric), full.Cell(metric))
 }
 
-func (b *Budget) modelRows() [][]string {
+// modelRows compare the two models. A frontier has their sizes, so only a budget without one needs withSizes.
+func (b *Budget) modelRows(withSizes bool) [][]string {
 	size := func(name string, full, compact int64) []string {
 		return []string{name, show.Bytes(full), show.Bytes(compact), fmt.Sprintf("%.1f %%", 100*float64(compact)/float64(full)), ""}
 	}
 	d := b.Difference
 	rows := [][]string{{"budget " + b.Size, "full model", "exported", "compared", "95 % interval"},
-		size("tables", b.Full.TableBytes, b.Compact.TableBytes),
-		size("files with network", b.Full.FileBytes, b.Compact.FileBytes),
 		size("memory in serve", b.Full.ServeBytes, b.Compact.ServeBytes),
 		{d.Split + " auc", precise("%.5f", b.Full.AUC), precise("%.5f", b.Compact.AUC), precise("%+.5f", d.AUC), precise("+- %.5f", d.AUCMargin)},
 		{d.Split + " log loss", fmt.Sprintf("%.5f", b.Full.LogLoss), fmt.Sprintf("%.5f", b.Compact.LogLoss), fmt.Sprintf("%+.5f", d.LogLoss), precise("+- %.5f", d.LogLossMargin)}}
+	if withSizes {
+		rows = slices.Insert(rows, 1, size("tables", b.Full.TableBytes, b.Compact.TableBytes))
+	}
 	for _, t := range b.Full.Tasks {
 		metric, full := t.Headline()
 		_, compact := b.Compact.Of(t.Task).Headline()
@@ -181,11 +183,18 @@ func (b *Budget) notes() (notes []string) {
 }
 
 // Lines is the report for a terminal, after an empty line. The budget may be nil.
-func (b *Budget) Lines() []string {
+func (b *Budget) Lines() []string { return b.lines(true) }
+
+// SmallLines show a budget and its frontier in a terminal, after an empty line. Either may be nil.
+func SmallLines(b *Budget, f *frontier.Frontier) []string {
+	return append(b.lines(f == nil), FrontierLines(f)...)
+}
+
+func (b *Budget) lines(withSizes bool) []string {
 	if b == nil {
 		return nil
 	}
-	lines := append([]string{""}, show.Columns("lrrrr", b.modelRows())...)
+	lines := append([]string{""}, show.Columns("lrrrr", b.modelRows(withSizes))...)
 	for _, note := range b.notes() {
 		lines = append(lines, show.Wrap(note, 80)...)
 	}

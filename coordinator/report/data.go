@@ -17,7 +17,7 @@ const topShown = 3
 // WriteData writes what is known about a job's data for people.
 func WriteData(w io.Writer, r *dataset.Report) {
 	fmt.Fprintf(w, "format %s, digest %s\n\n", r.Format, r.Digest)
-	rows := [][]string{{"split", "rows", "positives", "share"}}
+	rows := [][]string{{"split", "records", "positives", "share"}}
 	for _, s := range r.Splits {
 		share := "-"
 		if s.Rows > 0 {
@@ -60,7 +60,7 @@ func writeParts(w io.Writer, parts []dataset.Part) {
 		return
 	}
 	fmt.Fprintf(w, "\ntrained one after the other: %s files\n", show.Grouped(uint64(len(parts))))
-	rows := [][]string{{"part", "rows", "positives", "share"}}
+	rows := [][]string{{"part", "records", "positives", "share"}}
 	for i, p := range parts {
 		switch left := len(parts) - partsShown; {
 		case left <= 0 || i < partsShown/2 || i >= left+partsShown/2:
@@ -110,6 +110,9 @@ func fieldRow(f dataset.FieldReport, unknown string) []string {
 	if !f.DistinctExact {
 		distinct = "~" + distinct
 	}
+	if f.Type == "numeric" { // its keys are no values
+		distinct = "-"
+	}
 	return []string{f.Name, f.Type, storedText(f.Stored), distinct, fmt.Sprintf("%.4f", f.Missing), unknown, fmt.Sprintf("%.1f", f.ValuesPerRow), fieldValues(f)}
 }
 
@@ -118,6 +121,9 @@ func fieldRow(f dataset.FieldReport, unknown string) []string {
 func fieldValues(f dataset.FieldReport) string {
 	if f.Min != nil && f.Max != nil && f.Mean != nil {
 		return fmt.Sprintf("%.4g to %.4g, mean %.4g", *f.Min, *f.Max, *f.Mean)
+	}
+	if f.Type == "numeric" && f.Distinct <= 2 { // times, whose keys only say whether there is one
+		return ""
 	}
 	var top []string
 	for _, v := range f.Top[:min(topShown, len(f.Top))] {

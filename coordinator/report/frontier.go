@@ -53,6 +53,9 @@ func frontierNote(f *frontier.Frontier) string {
 			exported += ", and hidden layers of " + strings.ReplaceAll(fmt.Sprint(p.Hidden), " ", ", ")
 		}
 		exported += "."
+		if p.FieldCount < full.FieldCount {
+			exported += " A cross may still read the column of a removed field."
+		}
 	}
 	scored := "the " + full.Score.Split + " split"
 	if full.Score.Task != "" {

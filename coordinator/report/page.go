@@ -184,7 +184,7 @@ func newSection(run *Run) section {
 		s.Scores, s.Tasks, s.SimpleNotes = nil, [][][]string{c.rows()}, append(c.notes(), "the curves are those of the towers alone")
 	}
 	if b := r.Budget; b != nil {
-		s.Small, s.SmallNotes = [][][]string{b.modelRows(), b.tableRows()}, append(b.notes(), "All other scores on this page are those of the full model.")
+		s.Small, s.SmallNotes = [][][]string{b.modelRows(r.Frontier == nil), b.tableRows()}, append(b.notes(), "All other scores on this page are those of the full model.")
 	}
 	if r.Frontier != nil {
 		s.addFrontier(r.Frontier)
@@ -263,7 +263,7 @@ func (r *Result) scoreRows() [][]string {
 }
 
 func (r *Result) tableRows() [][]string {
-	rows := [][]string{{"table", "rows", "parameters", "bytes", "with slots"}}
+	rows := [][]string{{"table", "rows", "parameters", "bytes", "in training"}}
 	var parameters, size, state uint64
 	for _, t := range r.Tables {
 		count := ""

@@ -32,6 +32,8 @@ type Result struct {
 	// Metrics holds the last score of every split that was evaluated. FinalStage says of which model.
 	Metrics map[string]Quality `json:"metrics"`
 	Epochs  []Epoch            `json:"epochs"`
+	// KeptEpoch is the one whose model was kept, if the job has validations.
+	KeptEpoch uint64 `json:"kept_epoch,omitempty"`
 	// FinalStage is there if the model has trained on the held-out records. Compared, Importance and Calibration are then of
 	// the model before that.
 	FinalStage *FinalStage `json:"final_stage,omitempty"`
@@ -214,6 +216,9 @@ func (r *Result) addScores(scores []*proto.Score, stage string, restored bool) {
 		q, valid := QualityOf(s), s.GetSplit() == "valid" && !s.GetCalibrated()
 		if !valid || s.GetBest() || !restored {
 			r.Metrics[s.GetSplit()] = q
+		}
+		if valid && (s.GetBest() || !restored) {
+			r.KeptEpoch = s.GetEpoch()
 		}
 		if valid {
 			r.Epochs = append(r.Epochs, Epoch{Epoch: s.GetEpoch(), Step: s.GetVersion(),

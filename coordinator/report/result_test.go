@@ -27,6 +27,7 @@ func TestResultHoldsTheJobsOutcome(t *testing.T) {
 		Job: "small", SpecDigest: "d1", ModelHash: "00112233445566778899aabbccddeeff",
 		Metrics:          map[string]Quality{"valid": second, "test": {AUC: 0.70, LogLoss: 0.56, Samples: 100}},
 		Epochs:           []Epoch{{Epoch: 1, Step: 10, Valid: &Quality{AUC: 0.61, LogLoss: 0.65, Samples: 100}}, {Epoch: 2, Step: 20, Valid: &second}},
+		KeptEpoch:        2,
 		Tables:           []Table{{"linear", 1234, 1234, 4936, 14808}, {"dense", 0, 1, 4, 12}},
 		SamplesPerSecond: 500, WallSeconds: 8, TrainSeconds: 4,
 		CPUSeconds: map[string]float64{"ps": 2.5, "worker": 4}, Processes: map[string]int{"ps": 3, "worker": 2},

@@ -107,7 +107,7 @@ func (r *Result) tableLines() []string { return show.Columns("lrrrr", r.tableRow
 
 func (r *Result) effortLines() []string {
 	lines := []string{
-		fmt.Sprintf("speed    %s samples/s in training (%s), cpu path %s", show.Rate(r.SamplesPerSecond), show.Seconds(r.TrainSeconds), r.Versions.CPU),
+		fmt.Sprintf("speed    %s samples/s in training (%s), instruction set %s", show.Rate(r.SamplesPerSecond), show.Seconds(r.TrainSeconds), r.Versions.CPU),
 		fmt.Sprintf("cluster  workers %d, servers %d, shards %d, replicas %d", r.Cluster.Workers, r.Cluster.PS, r.Cluster.Shards, r.Cluster.Replicas),
 	}
 	lines = append(lines, usageLines(r.CPUSeconds, r.Restarts)...)

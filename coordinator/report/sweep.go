@@ -119,8 +119,8 @@ func (s *Sweep) sizeLine() string {
 	return line
 }
 
-// WriteSummary writes the sweep for people, in lines of at most 80 characters.
-func (s *Sweep) WriteSummary(w io.Writer) {
+// scoreLines have the scores of every seed, and their means.
+func (s *Sweep) scoreLines() []string {
 	metric := s.Seeds[0].Result.Headline()
 	rows := [][]string{{"seed", "split", metric, "log loss", "epochs", "model"}}
 	for _, one := range s.Seeds {
@@ -138,11 +138,16 @@ func (s *Sweep) WriteSummary(w io.Writer) {
 				fmt.Sprintf("%s +- %s", m.AUC, m.AUCDeviation), fmt.Sprintf("%.4f +- %.4f", m.LogLoss, m.LogLossDeviation), "", ""})
 		}
 	}
-	fmt.Fprintf(w, "%s: done with %d seeds\n\n", s.Job, len(s.Seeds))
-	lines := append(show.Columns("llllrl", rows), s.taskLines()...)
+	lines := slices.Concat([]string{fmt.Sprintf("%s: done with %d seeds", s.Job, len(s.Seeds)), ""}, show.Columns("llllrl", rows), s.taskLines())
 	if note := s.Seeds[0].Result.finalNote(); note != "" {
 		lines = append(lines, show.Wrap(note, 80)...)
 	}
+	return lines
+}
+
+// WriteSummary writes the sweep for people, in lines of at most 80 characters.
+func (s *Sweep) WriteSummary(w io.Writer) {
+	lines := s.scoreLines()
 	if first := s.Seeds[0].Result; first.Importance != nil || len(first.Warnings) > 0 {
 		lines = slices.Concat(lines, []string{"", fmt.Sprintf("with seed %d:", s.Seeds[0].Seed)}, first.comparisonLines(), first.Importance.lines(), warningLines(first.Warnings, nil))
 	}

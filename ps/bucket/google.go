@@ -1,7 +1,7 @@
 //go:build !s3only && !nocloud
 
-// The libraries of Google's and Azure's stores are a third of what a test binary is linked from. The tag s3only leaves
-// them out where many are linked.
+// The libraries of Google's and Azure's stores are a third of what the program is linked from. The tag s3only leaves
+// them out, for a quick first build and for tests.
 
 package bucket
 

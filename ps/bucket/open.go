@@ -64,7 +64,7 @@ func Open(ctx context.Context, l Location) (*blob.Bucket, error) {
 	}
 	c := clouds[l.Scheme]
 	if c == nil {
-		return nil, fmt.Errorf("open %s: this program was built without %s://", l, l.Scheme)
+		return nil, fmt.Errorf("open %s: this program was built without %s://: build it without the tags s3only and nocloud, as docs/install.md shows", l, l.Scheme)
 	}
 	b, err := c.open(ctx, &url.URL{Scheme: l.Scheme, Host: l.Bucket, RawQuery: l.settings})
 	if err != nil {

@@ -99,12 +99,27 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 	} else if p.scorer, err = models.Scorer(); err != nil {
 		return nil, errors.Join(err, data.Close())
 	}
-	first := models.Members[0]
-	if p.met, err = trainer.NewUnknown(first.Job, scored, first.Has); err != nil {
+	if p.met, err = newUnknown(models.Members[0]); err != nil {
 		return nil, errors.Join(err, data.Close())
 	}
 	p.segments = explain.Segments{Data: d, Split: split, Unknown: p.met}
 	return p, nil
+}
+
+// newUnknown returns a counter of the values that a model has no row for.
+func newUnknown(m artifact.Member) (*trainer.Unknown, error) {
+	met, err := trainer.NewUnknown(m.Job, scored, m.Has)
+	if err != nil {
+		return nil, err
+	}
+	budget, err := report.BudgetOf(m.Manifest)
+	if budget != nil {
+		met.Kept = map[string]float64{}
+		for _, t := range budget.Tables {
+			met.Kept[t.Name] = float64(t.Kept) / float64(max(1, t.Rows))
+		}
+	}
+	return met, err
 }
 
 // Evaluate returns the metrics that fathom predict finds on a split of the data d.

@@ -79,6 +79,9 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 	x.release()
 	x.writeScores(method, q)
 	h := w.Header()
+	if x.reader.blank != nil {
+		h.Set("Fathom-Warning", "the records have none of the model's columns")
+	}
 	name(h, q.Model())
 	h.Set("Content-Type", "application/json")
 	h.Set("Content-Length", strconv.Itoa(len(x.answer)))

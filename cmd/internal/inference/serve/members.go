@@ -76,6 +76,7 @@ func (d *reader) members(what string, read func(c int) error) error {
 			d.direct = append(d.direct, m.column)
 			return read(m.column)
 		}
+		d.stray = true
 		return d.visit(name, m, place{})
 	})
 	if err != nil {

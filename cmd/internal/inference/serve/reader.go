@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -39,6 +40,9 @@ type reader struct {
 	id                []byte // as JSON; empty: none
 	// objection is the first thing that a strict request is refused for.
 	objection error
+	// blank says that the request has none of the model's columns, and stray that it has another name. Empty records are scored.
+	blank error
+	stray bool
 
 	// meanings has those of the members of the record before, and member is the number of the next one: see members.go.
 	meanings []meaning
@@ -70,6 +74,7 @@ func (d *reader) read(r *engine.Request, body *bytes.Buffer, tensors bool) error
 	d.json.Reset(body, lenient...)
 	columns := len(r.Columns())
 	d.request, d.strict, d.objection = r, false, nil
+	d.blank, d.stray = nil, false
 	d.ofContext = append(d.ofContext[:0], make([]bool, columns)...)
 	d.excused = append(d.excused[:0], make([]bool, columns)...)
 	d.meanings, d.waiting, d.asides = d.meanings[:0], d.waiting[:0], slices.Grow(d.asides[:0], columns)[:columns]
@@ -88,6 +93,12 @@ func (d *reader) read(r *engine.Request, body *bytes.Buffer, tensors bool) error
 	if _, err := d.json.ReadToken(); !errors.Is(err, io.EOF) {
 		return errors.New("the request is not valid JSON: something follows its end")
 	}
+	if r.N > 0 && !d.strict {
+		d.blank = checkSomeColumn(r)
+	}
+	if d.blank != nil && d.stray {
+		return d.blank
+	}
 	for c := range columns {
 		if d.ofContext[c] {
 			continue
@@ -100,6 +111,24 @@ func (d *reader) read(r *engine.Request, body *bytes.Buffer, tensors bool) error
 		return d.objection
 	}
 	return nil
+}
+
+// checkSomeColumn reports a request that has none of the model's columns. All its records would get one score, whatever they say.
+func checkSomeColumn(r *engine.Request) error {
+	var names []string
+	for c, name := range r.Columns() {
+		if r.Kind(c) == dataset.ExtraColumn {
+			continue
+		}
+		if r.Count(c) > 0 {
+			return nil
+		}
+		names = append(names, name)
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the request has none of the model's columns, which are %s: check their spelling, or set one to null", show.Clip(strings.Join(names, ", "), 200))
 }
 
 // object calls member with the name of every member of an object, whose value it reads.

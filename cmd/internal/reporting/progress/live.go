@@ -84,7 +84,7 @@ func Lines(s *proto.JobStatus, restarts map[string]int, width int) []string {
 		head += "  " + s.GetDetail()
 	}
 	lines := []string{head}
-	if s.GetSteps() > 0 {
+	if s.GetSteps() > 0 && s.GetPhase() != proto.Phase_PHASE_DONE { // early stopping leaves it partly full
 		lines = append(lines, bar(s, width))
 	}
 	var facts []string
@@ -99,7 +99,7 @@ func Lines(s *proto.JobStatus, restarts map[string]int, width int) []string {
 	}
 	if v := report.LatestScore(s, "valid"); v != nil {
 		metric, value := report.QualityOf(v).Headline()
-		facts = append(facts, fmt.Sprintf("valid %s %s (epoch %d)", metric, value, v.GetEpoch()))
+		facts = append(facts, fmt.Sprintf("valid %s %s (epoch %d)", metric, value, epochOf(s, v)))
 	}
 	if len(facts) > 0 {
 		lines = append(lines, strings.Join(facts, "   "))
@@ -115,6 +115,16 @@ func Lines(s *proto.JobStatus, restarts map[string]int, width int) []string {
 		lines = append(lines, "restarted: "+strings.Join(names, ", "))
 	}
 	return lines
+}
+
+// epochOf returns the epoch of the model that has a score. After the job has gone back to its best one, that is not the last.
+func epochOf(s *proto.JobStatus, score *proto.Score) uint64 {
+	for _, earlier := range s.GetScores() {
+		if score.GetVersion() > 0 && earlier.GetVersion() == score.GetVersion() && earlier.GetStage() == score.GetStage() && earlier.GetFinal() == score.GetFinal() {
+			return earlier.GetEpoch()
+		}
+	}
+	return score.GetEpoch()
 }
 
 // epoch is how far the job is, in epochs or in parts.

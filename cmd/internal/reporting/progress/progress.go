@@ -139,7 +139,10 @@ func eventText(e event) string {
 // are lowered.
 func scoreText(s *proto.JobStatus, c *proto.Score) string {
 	q := report.QualityOf(c)
-	of := fmt.Sprintf("epoch %d: %s", c.GetEpoch(), c.GetSplit())
+	of := fmt.Sprintf("epoch %d: %s", epochOf(s, c), c.GetSplit())
+	if c.GetFinal() {
+		of = "after the final stage: " + c.GetSplit()
+	}
 	if c.GetCalibrated() {
 		of = "calibrated: " + c.GetSplit()
 	}

@@ -18,10 +18,12 @@ import (
 type Options struct {
 	Seed    uint64
 	Faults  int
-	Leaders bool   // no other fault than killing the server that leads shard 0
-	Hash    string // of the model, if known: then the job is not trained undisturbed first
-	Dir     string // of the clusters' files
-	Log     io.Writer
+	Leaders bool // no other fault than killing the server that leads shard 0
+	// Hang, unless it is zero, is how long that server is stopped instead of being killed.
+	Hang time.Duration
+	Hash string // of the model, if known: then the job is not trained undisturbed first
+	Dir  string // of the clusters' files
+	Log  io.Writer
 	// Train trains the job on a cluster of its own, with its files in dir, and returns the
 	// last status, nil when it was not trained, and how often which process was started
 	// again. An error beside a status is of the cluster's stop. The faults are made
@@ -50,7 +52,10 @@ func Run(ctx context.Context, j *job.Job, o Options) (*Report, error) {
 		r.Expected, r.UndisturbedSeconds = s.GetModelHash(), wallSeconds(s)
 	}
 	fmt.Fprintf(o.Log, "%s: trains with %d faults of seed %d\n", r.Job, o.Faults, o.Seed)
-	m := &Maker{plan: draw(o.Seed, o.Faults, o.Leaders, j.Spec.Cluster), told: func(f Outcome) { fmt.Fprintf(o.Log, "  %s\n", f) }}
+	m := &Maker{plan: draw(o.Seed, o.Faults, o.Leaders || o.Hang > 0, j.Spec.Cluster), told: func(f Outcome) { fmt.Fprintf(o.Log, "  %s\n", f) }}
+	for i := 0; i < len(m.plan) && o.Hang > 0; i++ {
+		m.plan[i].hangs, m.plan[i].lasts = true, o.Hang
+	}
 	s, restarts, err := o.Train(ctx, filepath.Join(o.Dir, Disturbed), m)
 	if s == nil {
 		return nil, err

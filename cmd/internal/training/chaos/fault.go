@@ -15,6 +15,8 @@ type fault struct {
 	kind  faultKind
 	names []string // processes; of kindLeader: none, it is found out
 	lasts time.Duration
+	// hangs says that a leader is stopped and not killed.
+	hangs bool
 	// at is the part of the job's steps after which it happens.
 	at float64
 }

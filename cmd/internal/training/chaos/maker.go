@@ -137,6 +137,9 @@ func (m *Maker) make(ctx context.Context, f fault, at shardStep) Outcome {
 	if f.kind == kindLeader {
 		names = []string{at.leader}
 		o.Fault = fmt.Sprintf("kill -9 %s, leader of shard 0", at.leader)
+		if f.hangs {
+			f.kind, o.Fault = kindStop, fmt.Sprintf("stop %s, leader of shard 0, for %.1fs", at.leader, f.lasts.Seconds())
+		}
 	}
 	signal := syscall.SIGKILL
 	if f.kind == kindStop {

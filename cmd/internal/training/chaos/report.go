@@ -33,6 +33,13 @@ type recovery struct {
 	Max    float64 `json:"max"`
 }
 
+func (r recovery) String() string {
+	if r.Max == 0 {
+		return "none has paused training for 0.2s or more"
+	}
+	return fmt.Sprintf("training continued after %.2fs (median), %.2fs (longest)", r.Median, r.Max)
+}
+
 // finish computes what follows from the rest.
 func (r *Report) finish() {
 	r.Same = r.Got == r.Expected && r.Got != ""
@@ -67,7 +74,7 @@ func (r *Report) Write(w io.Writer) error {
 	for _, line := range show.Columns("rlrlr", rows) {
 		fmt.Fprintln(w, line)
 	}
-	fmt.Fprintf(w, "\n%d of %d faults made; training continued after %.2fs (median), %.2fs (longest)\n", r.Made, len(r.Faults), r.Recovery.Median, r.Recovery.Max)
+	fmt.Fprintf(w, "\n%d of %d faults made; %s\n", r.Made, len(r.Faults), r.Recovery)
 	if r.UndisturbedSeconds > 0 {
 		fmt.Fprintf(w, "undisturbed run %s, this one %s\n", show.Seconds(r.UndisturbedSeconds), show.Seconds(r.DisturbedSeconds))
 	}

@@ -11,5 +11,5 @@ import (
 
 // Run refuses.
 func Run(context.Context, *operator.Operator, Options) error {
-	return errors.New("this fathom was built with the tag nooperator: build it without")
+	return errors.New("this fathom was built without the operator: use the container image, or build it without the tag nooperator, as docs/install.md shows")
 }

@@ -1,0 +1,128 @@
+package report
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/proto/text/show"
+)
+
+// Brief returns the outcome of a job in one screen. dir is the working directory, as the user should type it.
+func Brief(o Outcome, j *job.Job, dir string) Outcome { return brief{o, j, dir} }
+
+type brief struct {
+	of  Outcome
+	job *job.Job
+	dir string
+}
+
+// briefParts is how many of the last parts of a job in time order are shown.
+const briefParts = 3
+
+func (b brief) WriteSummary(w io.Writer) {
+	var lines, paths []string
+	switch o := b.of.(type) {
+	case *Result:
+		lines, paths = o.briefLines(), b.nextLines(o)
+	case *Sweep:
+		lines = slices.Concat(o.scoreLines(), warningLines(o.Seeds[0].Result.Warnings, nil), o.Profile.Lines(), []string{""})
+		for _, one := range o.Seeds {
+			if compared := one.Result.baselineLines(); len(compared) > 0 {
+				lines = slices.Concat(lines, []string{fmt.Sprintf("with seed %d:", one.Seed)}, compared, []string{""})
+			}
+			paths = append(paths, b.exportedLines(one.Result)...)
+		}
+	}
+	for _, l := range lines {
+		fmt.Fprintln(w, show.Clip(l, 80))
+	}
+	paths = append(paths, "report   "+text.Line(filepath.Join(b.dir, PageFile)))
+	for _, l := range paths { // they are whole, so that they can be copied
+		fmt.Fprintln(w, l)
+	}
+}
+
+func (r *Result) briefLines() []string {
+	lines := []string{fmt.Sprintf("%s: done in %s", r.Job, show.Seconds(r.WallSeconds))}
+	if len(r.Parts) > 0 {
+		lines = slices.Concat(lines, []string{""}, PartLines(r.Parts, briefParts))
+	}
+	if compared := r.comparisonLines(); compared != nil && r.taskTables() == nil {
+		lines = append(lines, compared...)
+	} else if len(r.Parts) == 0 || len(r.Metrics) > 0 {
+		lines = slices.Concat(lines, []string{""}, r.measured().scoreLines())
+	}
+	if share, ok := r.teacherShare(); ok {
+		lines = append(lines, fmt.Sprintf("%.2f of the way from 0.5 to the teacher's %.4f", share, r.TeacherAUC))
+	}
+	lines = slices.Concat(lines, r.finalLines(), warningLines(r.Warnings, nil), r.baselineLines(), r.Profile.Lines(), []string{""}, r.searchLines())
+	for _, l := range r.Gate.Lines() {
+		lines = append(lines, show.Wrap(l, 80)...)
+	}
+	if r.KeptEpoch > 0 {
+		kept := fmt.Sprintf("kept     epoch %d of %d", r.KeptEpoch, r.Epochs[len(r.Epochs)-1].Epoch)
+		if r.Stopped != "" {
+			kept += "; training stopped early"
+		}
+		lines = append(lines, kept)
+	}
+	if len(r.Restarts) > 0 {
+		lines = append(lines, usageLines(nil, r.Restarts)[1:]...)
+	}
+	if line := r.budgetLine(); line != "" {
+		lines = append(lines, line)
+	}
+	return append(lines, "model    "+r.ModelHash)
+}
+
+// budgetLine says what the exported model has saved, and what it has lost. It is empty without a budget.
+func (r *Result) budgetLine() string {
+	f := r.Frontier
+	if f == nil || f.Chosen == 0 || r.Artifact == nil {
+		return ""
+	}
+	if f.Chosen == 1 {
+		return "budget   no smaller model is known to be as good as the full one"
+	}
+	s := f.Points[f.Chosen-1].Score
+	return fmt.Sprintf("budget   %.1f times smaller than the full model, %s %s %+.4f +- %.4f",
+		float64(f.Points[0].Bytes)/float64(r.Artifact.Bytes), s.Split, MetricTitle(s.Metric), s.Difference, s.Margin)
+}
+
+// exportedLines give the size and the place of a model, if it was exported.
+func (b brief) exportedLines(r *Result) []string {
+	if r.Artifact == nil {
+		return nil
+	}
+	path := r.Artifact.Dir
+	if whole, err := filepath.Abs(b.dir); err == nil {
+		path = filepath.Join(b.dir, strings.TrimPrefix(path, whole))
+	}
+	return []string{fmt.Sprintf("exported %s, %s", text.Line(path), r.Artifact.Sizes())}
+}
+
+// nextLines add the commands that most users want next.
+func (b brief) nextLines(r *Result) []string {
+	lines, dir := b.exportedLines(r), text.Shell(b.dir)
+	if r.Frontier != nil {
+		lines = append(lines, "frontier fathom search explain "+dir)
+	}
+	switch data := b.job.Spec.Data; {
+	case r.Artifact == nil:
+		return lines
+	case data.Events != nil:
+		return append(lines, "next     fathom serve --model "+dir)
+	case data.Format == job.FormatSynthetic && r.Splits["test"] > 0:
+		return append(lines, "next     fathom predict --model "+dir+" --split test --out scores.csv")
+	case data.Format == job.FormatSynthetic:
+		return append(lines, "next     fathom serve --model "+dir)
+	case data.Retrieval() != nil:
+		return append(lines, "next     fathom recommend --model "+dir+" --catalog ITEMS --data USERS")
+	}
+	return append(lines, "next     fathom predict --model "+dir+" --data FILE")
+}
