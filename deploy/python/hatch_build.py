@@ -22,6 +22,7 @@ PLATFORMS = {
     "darwin/amd64": "macosx_12_0_x86_64",
     "darwin/arm64": "macosx_12_0_arm64",
 }
+LEAN = "s3only,nooperator"  # as in the README, so that what it has compiled is used again
 SOURCES = "go"  # the folder of the Go module in a source distribution
 
 
@@ -51,10 +52,11 @@ class BinaryHook(BuildHookInterface[Any]):
         binary = os.environ.get("FATHOM_WHEEL_BINARY")
         if not binary:
             binary = os.path.join(self.scratch.name, "fathom")
-            build = ["go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", binary, "./cmd/fathom"]
+            tags = os.environ.get("FATHOM_BUILD_TAGS", LEAN)
+            build = ["go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s", f"-tags={tags}", "-o", binary, "./cmd/fathom"]
             if not (repository / ".git").exists():  # Go would stamp it with the revision of any repository around the tree
                 build.insert(2, "-buildvcs=false")
-            subprocess.run(build, cwd=repository, env=os.environ | {"CGO_ENABLED": "0"}, check=True)
+            subprocess.run(build, cwd=repository, env=os.environ | {"CGO_ENABLED": "0", "GOGC": "400"}, check=True)
         built = dict(re.findall(r"\t(GOOS|GOARCH)=(\w+)", subprocess.check_output(["go", "version", "-m", binary], text=True)))
         platform = f"{built['GOOS']}/{built['GOARCH']}"
         if platform not in PLATFORMS:

@@ -7,6 +7,8 @@ The fathom binary does all the work, so the models are those of the command line
 `fathom.sklearn`.
 """
 
+from importlib import metadata as _metadata
+
 from ._client import Client
 from ._cluster import RemoteJob, launch, submit
 from ._command import FathomError, FathomWarning, InputError, version
@@ -28,3 +30,13 @@ __all__ = [
     "tune",
     "version",
 ]
+
+
+def __getattr__(name: str) -> str:
+    """Provide `__version__`, which is that of the package, or of the binary if the package is not installed."""
+    if name != "__version__":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    try:
+        return _metadata.version("fathom-train")
+    except _metadata.PackageNotFoundError:
+        return version()

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -21,6 +22,13 @@ StrPath = str | os.PathLike[str]
 EXIT_INPUT = 64
 STOP_SECONDS = 20
 WARNINGS_REMEMBERED = 1000
+
+# The flags of init that messages name, and their arguments.
+ARGUMENTS = {"type": "types", "column": "columns"} | {
+    flag: flag.replace("-", "_")
+    for flag in ["label", "positive-label", "clock", "events", "catalog", "weight", "group", "delimiter", "encoding", "decimal"]
+}
+_FLAGS = re.compile(rf'"[^"\n]*"|\bfathom [a-z]+ [^;\n]*|(?<![\w-])--({"|".join(ARGUMENTS)})(?![\w-])')
 
 _shown: dict[Any, Any] = {}
 # A fork during the start of a process would inherit pipes whose end we wait for.
@@ -105,7 +113,15 @@ def check(code: int, lines: Sequence[str]) -> None:
     if code != 0:
         told = [line.removeprefix("fathom: ") for line in lines if line.startswith("fathom: ")]
         message = "\n".join(told or [f"fathom ended with status {code}", *lines[:40]])
-        raise (InputError if code == EXIT_INPUT else FathomError)(message, code)
+        raise (InputError if code == EXIT_INPUT else FathomError)(in_python(message), code)
+
+
+def in_python(message: str) -> str:
+    """Replace the flags in a message by the arguments that stand for them. Those of a whole command, and quoted texts, stay."""
+    if unknown := re.match(r"unknown flag: --([\w-]+)", message):
+        return f"unknown argument {unknown[1].replace('-', '_')!r}: for a setting of the job, give settings={{PATH: VALUE}}"
+    message = re.sub(r"\nusage: .*", "", message)
+    return re.sub(_FLAGS, lambda found: f"`{ARGUMENTS[found[1]]}`" if found[1] else found[0], message)
 
 
 def run(arguments: Sequence[str], on_event: Callable[[Json], None] | None = None) -> str:

@@ -15,6 +15,7 @@ Data = Any
 """A table of pandas, Polars or Arrow, a dictionary of columns, a list of records, or one or several paths and URLs."""
 
 BATCH_ROWS = 65536
+FEW_RECORDS = 64
 
 
 def location(path: StrPath) -> str:
@@ -56,6 +57,24 @@ def to_arrow(data: Data, guessed: Callable[[str], bool] = lambda _: False) -> pa
     except pa.ArrowException as error:
         raise InputError(f"the data cannot be converted to an Arrow table: {error}") from error
     raise InputError(f"fathom cannot read data of type {type(data).__name__}: give a table with named columns, or paths and URLs")
+
+
+def few(data: Data, names: Collection[str]) -> dict[str, list[Any]] | None:
+    """Return some columns of a short list of records, if JSON carries their values exactly as Arrow would. Otherwise return None."""
+    if type(data) is not list or not 0 < len(data) <= FEW_RECORDS or not all(type(record) is dict for record in data):
+        return None
+    columns = {name: [record.get(name) for record in data] for name in names if any(name in record for record in data)}
+    return columns if all(map(_plain, columns.values())) else None
+
+
+def _plain(values: list[Any]) -> bool:
+    present = [value for value in values if value is not None]
+    kinds = set(map(type, present))
+    if kinds == {float}:
+        return all(abs(value) < 2**53 for value in present)  # a larger one may be a rounded id, which gets a warning
+    if kinds == {str}:
+        return all(map(str.isprintable, present))  # which excludes halves of surrogate pairs
+    return kinds in (set(), {int}, {bool})
 
 
 def _column(name: object, values: Any, strict: bool) -> pa.Array:

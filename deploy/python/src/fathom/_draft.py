@@ -7,7 +7,7 @@ from pathlib import Path
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from ._command import InputError, Json, flags, run, warn
+from ._command import InputError, Json, flags, in_python, run, warn
 
 # With fewer records, neither a validation split nor the guesses of init mean much.
 SMALL_ROWS = 500
@@ -93,4 +93,4 @@ def write_job(
     if every_column and (lost := [name for name in features if name not in made]):
         raise InputError(f"fathom cannot use the columns {lost[:8]}: convert them, or remove them from X\n{_doubts(summary)}")
     if doubts := _doubts(summary):
-        warn(doubts)
+        warn(in_python(doubts))

@@ -21,6 +21,7 @@ Label = str | Sequence[str] | None
 RECIPE_FILE = "recipe.json"
 # These options belong to fathom init.
 READING = ("positive_label", "format", "delimiter", "encoding", "decimal", "quotes", "no_header")
+NETWORK = ("model", "embedding_dim", "hidden", "dropout", "batch_size", "learning_rate")
 
 
 @dataclass
@@ -71,6 +72,16 @@ def merged(*settings: Mapping[str, Any] | None) -> Json:
     for later in map(by_path, settings):
         joined = {path: value for path, value in joined.items() if path not in later} | later
     return joined
+
+
+def network(**arguments: Any) -> Json:
+    """Return the settings that the arguments in NETWORK stand for. A learning rate replaces the default optimizer by Adam."""
+    rate = arguments["learning_rate"]
+    adam = None if rate is None else {"name": "adam", "learning_rate": rate}
+    named = {f"model.{key}": arguments[key] for key in ("embedding_dim", "hidden", "dropout")}
+    named |= {"model.name": arguments["model"], "train.batch_size": arguments["batch_size"]}
+    named |= {"train.optimizer": adam, "train.dense_optimizer": adam}
+    return {path: value for path, value in named.items() if value is not None}
 
 
 def new_folder(path: StrPath | None) -> Folder:
@@ -138,13 +149,14 @@ def prepare(
     group: str | None = None,
     epochs: int | None = None,
     seed: int | None = None,
+    name: str | None = None,
     _every_column: bool = False,
     **options: Any,
 ) -> Recipe:
     """Write the tables and the job into a directory. Options that init does not take become flags of the command."""
-    for name, column in {"weight": weight, "group": group}.items():
+    for role, column in {"weight": weight, "group": group}.items():
         if not isinstance(column, str | None):
-            raise InputError(f"{name} must be the name of a column: add its values to the data")
+            raise InputError(f"{role} must be the name of a column: add its values to the data")
     tables = directory / "table"
     tables.mkdir()
     table = _data.to_arrow(data, lambda name: job is None and name not in (*(types or {}), group)) if _data.in_memory(data) else None
@@ -152,7 +164,8 @@ def prepare(
     splits = {name: _data.files(split, tables / f"{name}.arrow") for name, split in given.items() if split is not None}
     guesses = {"label": label, "type": types, "group": group} | {name: options.pop(name, None) for name in (*READING, "events", "clock")}
     guesses["column"] = options.pop("columns", None)
-    named = {"data.weight": weight, "train.epochs": epochs, "train.seed": seed}
+    named = {"data.weight": weight, "train.epochs": epochs, "train.seed": seed, "metadata.name": name}
+    named |= network(**{key: options.pop(key, None) for key in NETWORK})
     if isinstance(holdout := merged(settings).get("spec.data.holdout"), Mapping) and not holdout.keys() & {"column", "group"}:
         named["data.holdout.group"] = group  # this holdout replaces the one that init writes
     settings = merged(settings, {path: value for path, value in named.items() if value is not None})

@@ -20,7 +20,7 @@ from ._command import FathomError, InputError, Json, StrPath, flags, quoted, run
 from ._data import Data
 from ._draft import inputs
 from ._folders import Folder, Snapshot, Watched
-from ._job import Recipe, merged, new_folder, read_json
+from ._job import RECIPE_FILE, Recipe, merged, new_folder, read_json
 from ._resident import Resident
 from ._running import REPORT, RESULT, RUN, begin, execute
 
@@ -46,6 +46,7 @@ class Model:
         self.hash: str = self._manifest["state_hash"]
         single = read_json(path / "member-1" / MANIFEST)["manifest"] if "members" in self._manifest else self._manifest
         self.spec: Json = single["spec"]["spec"]
+        self._columns = list(inputs(self.spec))
         self.result = read_json(records / RESULT)
         self._report = (records / REPORT).read_text(encoding="utf-8") if (records / REPORT).exists() else None
         # The training data and the checkpoints are too large to copy. They are used only while they are those of this model.
@@ -84,6 +85,18 @@ class Model:
         names = {"samples": "samples", "auc": "auc", "gauc": "gauc", "log_loss": "logloss"}  # as in result.json
         scores = [*self._manifest.get("measured_scores", []), *self._manifest["scores"]]
         return {s["split"]: {names[key]: s[key] for key in s if key in names} | s.get("values", {}) for s in scores}
+
+    @property
+    def validations(self) -> list[Json]:
+        """The validation curve, with the epoch, the step and the metrics of each validation. `pandas.DataFrame` makes a table of it."""
+        curve = [({"epoch": e["epoch"], "step": e["step"]}, e.get("valid", {})) for e in self.result.get("epochs", [])]
+        return [at | {name: value for name, value in q.items() if name != "values"} | q.get("values", {}) for at, q in curve]
+
+    @property
+    def best_epoch(self) -> int | None:
+        """The epoch whose model was kept, counted from 1. It is None without validations, or if the result was not saved."""
+        best = [e["epoch"] for e in self.result.get("epochs", []) if e.get("best") or not self.spec["train"].get("restore_best")]
+        return int(best[-1]) if best else None
 
     @property
     def size(self) -> int:
@@ -142,12 +155,29 @@ class Model:
         gives a table, with a column for each, and so does `keep`, which names columns of the data to copy.
         Options are flags that say how to read files, such as delimiter=";".
         """
+        if keep is None and not options and (scores := self._predict_few(data)) is not None:
+            return scores
         job, records = self.spec["data"], _records(data)
         labels = {job.get("label"), *(task.get("column") for task in job.get("tasks", []))} - set(inputs(self.spec))
         kept, asked = _kept(records, keep)
         table = self._ask("predict", records, without=labels, keep=asked, output="arrow", **options)
         table = table.select([i for i, f in enumerate(table.schema) if i < len(asked) or not f.nullable])  # labels are nullable
         return _data.like(data, _beside(kept, table), aligned=True)
+
+    def _predict_few(self, data: Data) -> Data:
+        """Score a short list of plain records without files. Return None if they need the command."""
+        if (columns := _data.few(data, self._columns)) is None:
+            return None
+        path = self._snapshot.directory()
+        answer = self._resident.ask({"model": str(path), "records": len(data), "columns": columns}, [path])
+        if "scores" not in answer:
+            return None
+        if answer["notices"]:
+            warn("\n".join(answer["notices"]))
+        scores = [pa.chunked_array([output], pa.float32()) for output in answer["scores"]]
+        if len(scores) == 1:
+            return scores[0]
+        return pa.table(scores, schema=pa.schema(pa.field(name, pa.float32(), nullable=False) for name in answer["outputs"]))
 
     def recommend(
         self,
@@ -272,11 +302,19 @@ class Model:
             options |= {"values": _data.files(values, known), "data": _data.files(data, given)}
             run(["export", *flags(model=self.path, out=_data.location(path), **options)])
 
-    def save(self, path: StrPath) -> None:
-        """Copy the artifact to a new directory, with its job, result and report. `fathom.load` and all commands can read it."""
+    def save(self, path: StrPath, *, overwrite: bool = False) -> None:
+        """Copy the artifact to a new directory, with its job, result and report. `fathom.load` and all commands can read it.
+
+        With `overwrite`, it replaces a model that was saved there. It never replaces a directory that has other files.
+        """
         target = Path(_data.location(path))
-        if not target.is_absolute() or target.exists():
-            raise InputError(f"cannot save to {path}: name a local directory that does not exist yet, or use export for a URL")
+        if not target.is_absolute() or (target.exists() and not overwrite):
+            raise InputError(
+                f"cannot save to {path}: name a local directory that does not exist yet, or give overwrite=True; export takes a URL"
+            )
+        target = target.resolve()
+        if target.exists() and not _holds_only_model(target):
+            raise InputError(f"cannot overwrite {path}, because it is not just a saved model: name another directory")
         target.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=target.parent, prefix=".fathom-") as partial:  # a model appears whole or not at all
             self._snapshot.write(copy := Path(partial, "model"))
@@ -286,7 +324,15 @@ class Model:
                 (copy / REPORT).write_text(self._report, encoding="utf-8")
             if self._recipe:
                 replace(self._recipe, arguments=[]).write(copy)
-            copy.rename(target)
+            if target.exists():
+                target.rename(old := Path(partial, "old"))
+                try:
+                    copy.rename(target)
+                except BaseException:
+                    old.rename(target)
+                    raise
+            else:
+                copy.rename(target)
 
     def log_to_mlflow(self, name: str = "model", **options: Any) -> str:
         """Log the settings, curves, scores, report and model to the active MLflow run or a new one. Return the model's URI.
@@ -363,6 +409,17 @@ def _recommended(path: Path) -> pa.Table:
 
 def _artifact(directory: Path) -> Path | None:
     return next((path for path in (directory / "ensemble", directory / "artifact", directory) if (path / MANIFEST).exists()), None)
+
+
+def _holds_only_model(directory: Path) -> bool:
+    """Report whether a directory is empty, or has nothing but what `save` writes."""
+    if not directory.is_dir():
+        return False
+    named = json.dumps(read_json(directory / MANIFEST))
+    usual = (MANIFEST, RESULT, REPORT, RECIPE_FILE, "gate.json")
+    others = [path for path in directory.iterdir() if path.name not in usual and json.dumps(path.name) not in named]
+    members = all(path.name.startswith("member-") and _holds_only_model(path) for path in others)
+    return members and ("state_hash" in named or not any(directory.iterdir()))
 
 
 def _unpickle(files: Mapping[str, bytes]) -> Model:

@@ -8,7 +8,7 @@ import weakref
 from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
 
-from ._command import FathomError, check, start
+from ._command import FathomError, Json, check, start
 
 
 class Resident:
@@ -33,6 +33,13 @@ class Resident:
 
     def run(self, arguments: Sequence[str], models: Collection[Path]) -> list[str]:
         """Run a command that opens some models, and return its messages."""
+        answer = self.ask(arguments, models)
+        messages: list[str] = answer["messages"].splitlines()
+        check(answer["code"], messages)
+        return messages
+
+    def ask(self, arguments: Sequence[str] | Json, models: Collection[Path]) -> Json:
+        """Return the answer to a command, or to a few records."""
         with self._lock():
             if self._owner != os.getpid() or not all(path.exists() for path in self._loaded):  # a deleted model would stay in memory
                 self.close()
@@ -40,12 +47,9 @@ class Resident:
             self._loaded.update(models)
         if not line:
             raise FathomError("the process that holds the model has died twice: check that the machine has enough memory")
-        answer = json.loads(line)
-        messages: list[str] = answer["messages"].splitlines()
-        check(answer["code"], messages)
-        return messages
+        return dict(json.loads(line))
 
-    def _send(self, arguments: Sequence[str]) -> bytes | None:
+    def _send(self, arguments: Sequence[str] | Json) -> bytes | None:
         """Return the answer to a command, or None if the process has died."""
         if self._process is None:  # without buffers, because a fork would inherit their locks and repeat their contents
             self._process, self._owner = start(["resident"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0), os.getpid()

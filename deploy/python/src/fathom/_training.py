@@ -23,6 +23,10 @@ def train(
     group: str | None = None,
     epochs: int | None = None,
     seed: int | None = None,
+    model: str | None = None,
+    embedding_dim: int | None = None,
+    learning_rate: float | None = None,
+    name: str | None = None,
     settings: Mapping[str, Any] | None = None,
     warm_start: Model | StrPath | None = None,
     workdir: StrPath | None = None,
@@ -40,6 +44,10 @@ def train(
         group: A column, such as the user, whose groups a random holdout keeps whole. It is a feature only if `types` names it.
         epochs: The largest number of passes over the data.
         seed: The random seed of the training.
+        model: The network, such as "dcnv2". The default is "deepfm".
+        embedding_dim: The number of weights in an embedding.
+        learning_rate: Replaces the default optimizer by Adam with this learning rate.
+        name: The name of the run in its report and in `fathom runs`: lower-case letters, digits and hyphens.
         settings: Any settings of the job file, such as {"train.epochs": 3, "model": {"name": "dcnv2"}}.
         warm_start: A model to start from. `Model.update` also takes over its job.
         workdir: A new directory that keeps the job, the logs and the model. By default they are deleted with the Model.
@@ -47,7 +55,8 @@ def train(
         **options: `types` overrides the types of columns, as in {"zip": "categorical"}. `budget` is a size for the model, such
             as "5%". `job` is a job file or its spec as a dictionary, instead of the guesses of init. `catalog` has the items
             of a recommender. `events=True` says that the data are an event log, and `columns` names its columns, as in
-            {"user": "buyer"}. `clock` names the column with the time of a record.
+            {"user": "buyer"}. `clock` names the column with the time of a record. `hidden`, `dropout` and `batch_size` are
+            the settings with these names.
             All other options are flags of the two commands, such as positive_label="yes" or workers=4.
     """
     if isinstance(warm_start, Model):
@@ -56,6 +65,7 @@ def train(
         place = _data.location(warm_start)
         options["from_"] = Path(place, RUN) if Path(place, RUN, RESULT).exists() else place
     options.update(valid=valid, test=test, weight=weight, group=group, epochs=epochs, seed=seed, settings=settings)
+    options.update(model=model, embedding_dim=embedding_dim, learning_rate=learning_rate, name=name)
     return Model._trained(begin("run", workdir, progress, data, label, **options))
 
 

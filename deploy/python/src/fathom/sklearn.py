@@ -16,7 +16,7 @@ from . import _data
 from ._command import InputError, Json, warn
 from ._data import Data
 from ._draft import SMALL_ROWS, column_of
-from ._job import merged
+from ._job import NETWORK, merged, network
 from ._training import train
 
 __all__ = ["FathomClassifier", "FathomRegressor"]
@@ -123,12 +123,7 @@ class _Estimator(BaseEstimator):
         seed = self.random_state
         if seed is not None and not isinstance(seed, numbers.Integral):
             seed = check_random_state(seed).randint(2**31 - 1)
-        adam = None if self.learning_rate is None else {"name": "adam", "learning_rate": self.learning_rate}
-        named = merged(
-            {"model": {"name": self.model, "embedding_dim": self.embedding_dim, "hidden": self.hidden, "dropout": self.dropout}},
-            {"train": {"epochs": self.epochs, "batch_size": self.batch_size, "seed": seed}},
-            {"train.optimizer": adam, "train.dense_optimizer": adam},
-        )
+        named = network(**{key: getattr(self, key) for key in NETWORK}) | {"train.epochs": self.epochs, "train.seed": seed}
         splits: Json = {"data.holdout": {"valid": self.validation_fraction}}
         if validated:
             splits = {"data.holdout": None}
