@@ -2,27 +2,35 @@
 help:
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
 
-# Without tables for debuggers, the first build is quicker and the binary a third smaller. Stack traces and profiles keep their names.
-# With GOGC, the compiler collects its garbage less often.
-compile := GOGC=400 go build -trimpath -gcflags=all=-dwarf=false -ldflags='-s -w'
+# The README, the Python package and CI compile with these flags too, so that each package is compiled once. Without tables for
+# debuggers, the first build is quicker. Stack traces and profiles keep their names. With GOGC, the compiler collects less often.
+flags := -trimpath -gcflags=all=-dwarf=false
+lean := -tags=s3only,nooperator
+compile := CGO_ENABLED=0 GOGC=400 go build $(flags) -ldflags=-s
 
-build: ## build the static binary bin/fathom
-	CGO_ENABLED=0 $(compile) -o bin/fathom ./cmd/fathom
+build: ## build the static binary bin/fathom, without the operator and the clients of Google Cloud Storage and Azure
+	$(compile) $(lean) -o bin/fathom ./cmd/fathom
+
+full: ## build bin/fathom with everything
+	$(compile) -o bin/fathom ./cmd/fathom
 
 TAG ?= registry.example/fathom:dev
 image: ## write container images for amd64 and arm64 to bin/image (TAG=name:tag), without a daemon
-	CGO_ENABLED=0 GOARCH=amd64 $(compile) -o bin/fathom-amd64 ./cmd/fathom
-	CGO_ENABLED=0 GOARCH=arm64 $(compile) -o bin/fathom-arm64 ./cmd/fathom
+	GOARCH=amd64 $(compile) -o bin/fathom-amd64 ./cmd/fathom
+	GOARCH=arm64 $(compile) -o bin/fathom-arm64 ./cmd/fathom
 	go run ./cmd/image -out bin/image -tag $(TAG) bin/fathom-amd64 bin/fathom-arm64
 
 release: ## write the archives, wheels and images for all platforms to bin/release, with checksums (needs micromamba)
 	.ci/release
 
-check: ## what to run after an edit: format, vet, staticcheck and the tests that start no processes
+quick: ## what to run after an edit: format, vet and the short tests of the packages that have changed
+	CGO_ENABLED=0 GOFLAGS='$(flags) $(lean)' .ci/quick
+
+check: ## for the whole tree: format, vet, staticcheck and the tests that start no processes
 	.ci/run format vet static unit
 
 test: ## run every test
-	go test ./...
+	CGO_ENABLED=0 go test $(flags) $(lean) -timeout=30m ./...
 
 stress: ## find tests that fail on a busy machine: every test RUNS times (default 30), or those of PACKAGES
 	.ci/stress $(or $(RUNS),30) $(or $(PACKAGES),./...)
@@ -42,14 +50,13 @@ race: ## run the tests of the concurrent packages under the race detector
 lint: ## check format, vet and staticcheck
 	.ci/run format vet static
 
-quickstart: ## train the example on a local cluster
-	go run ./cmd/fathom run deploy/jobs/quickstart.yaml
+quickstart: build ## train the example on a local cluster
+	bin/fathom run deploy/jobs/quickstart.yaml
 
 MODELS ?= $(filter-out search,$(patsubst deploy/jobs/frappe-%.yaml,%,$(wildcard deploy/jobs/frappe-*.yaml)))
 three-seeds := [2021, 2022, 2023]
-models: ## train the Frappe jobs MODELS (default all) on the files in DATA, once per seed of SEEDS; CLUSTER= flags of fathom run
+models: build ## train the Frappe jobs MODELS (default all) on the files in DATA, once per seed of SEEDS; CLUSTER= flags of fathom run
 	@test -n "$(DATA)" || { echo 'make models DATA=DIR: say where train.csv, valid.csv and test.csv of Frappe are'; exit 2; }
-	go build -o bin/fathom ./cmd/fathom
 	@for model in $(MODELS); do \
 	  echo "== $$model"; \
 	  bin/fathom run deploy/jobs/frappe-$$model.yaml --log-level warn --set spec.data.root=$(abspath $(DATA)) \
@@ -66,4 +73,4 @@ proto: ## regenerate the *.pb.go files (needs protoc, protoc-gen-go, protoc-gen-
 	protoc --go_out=. --go_opt=module=github.com/fathom-train/fathom \
 	  --go-grpc_out=. --go-grpc_opt=module=github.com/fathom-train/fathom proto/*.proto cmd/internal/inference/serve/triton/*.proto
 
-.PHONY: quality check stress help build image release models test race lint quickstart ci proto sim defects faults
+.PHONY: quick full quality check stress help build image release models test race lint quickstart ci proto sim defects faults
