@@ -58,6 +58,7 @@ func SearchFor(budget job.Budget, scorer Scorer, number int) (*Frontier, error) 
 		return nil, s.err
 	}
 	s.shrink()
+	s.score(Candidate{Cuts: string(Uniform)}) // now, because only the worker that has made the cuts has read the training records
 	s.plain = s.score(Candidate{Method: TablesOnly, Budget: budget.Serving, TableLoss: levels[1]})[0]
 	var planned []Candidate
 	for _, level := range levels {

@@ -80,13 +80,18 @@ func newSampler(ctx context.Context, location, root string, store frontier.Store
 
 func (s *sampler) close() error { return s.blank.close() }
 
+// sampleCacheBytes bounds the decoded records that are kept. The search reads few of a large job's records again.
+const sampleCacheBytes = 64 << 20
+
 // withoutRows opens the model with empty tables. Tensors that it does not get are zeros.
 func (s *sampler) withoutRows(ctx context.Context, dense map[uint16][]float32) (m *full, err error) {
 	err = artifact.InScratch(func(dir string) error {
 		if _, err := artifact.FromSource(ctx, s.manifest, dir, s.about, tensorSource{s.head, s.about.Tensors, dense}); err != nil {
 			return err
 		}
-		m, err = openArtifact(ctx, dir, s.root)
+		if m, err = openArtifact(ctx, dir, s.root); err == nil {
+			m.data.CacheBytes = min(m.data.CacheBytes, sampleCacheBytes)
+		}
 		return err
 	})
 	return m, err
