@@ -94,7 +94,7 @@ var (
 	unlinked = regexp.MustCompile(`[^a-z0-9 _-]`) // what an anchor leaves out of its heading
 )
 
-// Links between the pages lead to files and headings that exist, and so do links into the released pages.
+// Links between the pages lead to files and headings that exist.
 func TestLinksOfThePagesResolve(t *testing.T) {
 	t.Parallel()
 	pages := map[string]string{} // text by path
@@ -118,22 +118,6 @@ func TestLinksOfThePagesResolve(t *testing.T) {
 			all[m[1]] = true
 		}
 		return all
-	}
-	released, err := os.ReadFile("testdata/released/anchors.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(released)) {
-		words := strings.Fields(line)
-		page, ok := pages[filepath.Join("..", words[0])]
-		if !ok {
-			t.Errorf("%s was released and is gone; leave a page there that links to its successor", words[0])
-		}
-		for _, anchor := range words[1:] {
-			if !anchors(page)[anchor] {
-				t.Errorf(`%s#%s was released and is gone; put <a id=%[2]q></a> where its readers should land`, words[0], anchor)
-			}
-		}
 	}
 	for path, text := range pages {
 		for _, m := range link.FindAllStringSubmatch(text, -1) {

@@ -14,6 +14,7 @@ import generated
 import headline
 import large
 import race
+import screen
 import simulated
 from programs import Result
 from shell import Shell
@@ -45,7 +46,6 @@ def sizes(sh: Shell) -> Iterator[Result]:
     sh("fathom init train.csv")
     for method, command in {
         "full model": "run job.yaml --workdir full",
-        "budget auto": "export --model full --serving-budget auto --out auto",
         "budget of 30 KB": "export --model full --serving-budget 30KB --out tiny",
         "4 bits per weight": "export --model full --precision int4 --out int4",
         "dimension 4": "run job.yaml --set spec.model.embedding_dim=4 --set spec.embedding.min_count=3 --workdir four",
@@ -141,10 +141,12 @@ def serving(sh: Shell) -> Iterator[Result]:
 
 def failures(sh: Shell) -> Iterator[Result]:
     sh("fathom init --example quickstart")
-    command = "fathom chaos quickstart.yaml --leaders --faults 6 --set spec.data.synthetic.train_rows=500000"
-    r = json.loads(sh(f"{command} --workdir chaos -o json"))
-    pauses = {"median pause, s": float(r["recovery_seconds"]["median"]), "longest pause, s": float(r["recovery_seconds"]["max"])}
-    yield {"killed": "the leader of a shard", "kills": r["made"], **pauses, "command": command}
+    for fault, flags in ("is killed", "--faults 6"), ("stops responding", "--faults 2 --hang 30s"):
+        command = f"fathom chaos quickstart.yaml --leaders {flags} --set data.synthetic.train_rows=500000"
+        r = json.loads(sh(f"{command} -o json"))
+        pauses = [one.get("recovery_seconds", 0) for one in r["faults"] if one["made"]]
+        told = {"median pause, s": float(median(pauses)) or "under 0.2", "longest pause, s": float(max(pauses)) or "under 0.2"}
+        yield {"the leader of a shard": fault, "faults": r["made"], **told, "command": command}
 
 
 def require_idle_cores() -> None:
@@ -157,5 +159,5 @@ def require_idle_cores() -> None:
         raise SystemExit(f"other processes use {busy:.1f} cores, so this timing is not stored: stop them, or leave out --store")
 
 
-TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures, large.large)
+TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures, large.large, screen.screen)
 FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, *TIMED)}

@@ -21,8 +21,8 @@ from shell import Shell
 # The records that give about so many rows, and the free disk space that the larger model needs.
 RECORDS = {100_000_000: 21_600_000, 50_000_000: 10_400_000}
 DISK_BYTES = 90e9
-# A row takes at least this much on a server, so the cap is below half of the training state.
-CAP_BYTES_PER_ROW = 35
+# A row takes more than twice this on a parameter server, so the cap is below half of the training state.
+CAP_BYTES_PER_ROW = 41
 
 JOB = """apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob
@@ -66,15 +66,22 @@ def capped(sh: Shell, command: str, cap: int, done: Callable[[], bool] = lambda:
     log = sh.work / "output.txt"
     env = os.environ | {"FATHOM_RUNS": str(sh.work / "runs"), "FATHOM_DATA_CACHE": str(sh.work / "cache"), "TMPDIR": str(sh.work)}
     looks = [Look(time.time())]
-    with log.open("w") as out, subprocess.Popen([sh.places.fathom, *command.split()[1:]], cwd=sh.work, env=env, stdout=out, stderr=out) as p:
+    with (
+        log.open("w") as out,
+        subprocess.Popen([sh.places.fathom, *command.split()[1:]], cwd=sh.work, env=env, stdout=out, stderr=out) as p,
+    ):
         while p.poll() is None:
             looks.append(look := Look(time.time()))
             look.add(p.pid)
             most = max(look.memory.values(), default=0)
             if most > cap:
                 p.kill()
-                raise SystemExit(f"{command}: a process has {most / 1e6:.0f} MB, and the cap is {cap / 1e6:.0f} MB:\n{log.read_text()[-2000:]}")
+                raise SystemExit(
+                    f"{command}: a process has {most / 1e6:.0f} MB, and the cap is {cap / 1e6:.0f} MB:\n{log.read_text()[-2000:]}"
+                )
             if done():
+                looks.append(last := Look(time.time()))
+                last.add(p.pid)
                 p.send_signal(signal.SIGTERM)
                 return looks
             time.sleep(0.1)
@@ -135,12 +142,14 @@ def serve(sh: Shell, name: str, flags: str, cap: int) -> Result:
 
     def answers() -> bool:
         try:
-            with direct.open(urllib.request.Request(f"http://{address}/v1/predict", record, {"Content-Type": "application/json"}), timeout=60):
+            with direct.open(
+                urllib.request.Request(f"http://{address}/v1/predict", record, {"Content-Type": "application/json"}), timeout=60
+            ):
                 return True
         except urllib.error.HTTPError as refusal:
             if refusal.code != 503:  # which means that it is still loading
                 raise
-        except urllib.error.URLError:  # it does not listen yet
+        except (urllib.error.URLError, TimeoutError):  # it does not listen yet, or lets requests wait while it loads
             pass
         return False
 

@@ -11,6 +11,7 @@ import tempfile
 from pathlib import Path
 
 import chart
+import screen
 import tables
 from figures import FIGURES, TIMED, require_idle_cores
 from programs import PROGRAMS, Result, Trial
@@ -20,7 +21,8 @@ from suite import ALL, BINARY, GROUPS, ROOT, Places
 RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measure/figures.jsonl"
 PAGES = [ROOT / page for page in ("README.md", "docs/quality.md", "docs/benchmarks.md", "docs/optimizers.md", "docs/scaling.md")]
 CHART = ROOT / "docs/images/auc-over-cpu-time.svg"
-GENERATED = [*PAGES, CHART]
+SCREEN = ROOT / "docs/images/screen.svg"
+GENERATED = [*PAGES, CHART, SCREEN]
 SPIKE_MAX = 0.1
 
 
@@ -61,6 +63,8 @@ def store(file: Path, result: Result, *key: str) -> None:
 
 
 def current(page: Path) -> str:
+    if page == SCREEN:
+        return screen.draw(stored(FIGURE_RESULTS))
     if page == CHART:
         return chart.draw(stored(FIGURE_RESULTS))
     return tables.manual(page.read_text(), stored(), stored(FIGURE_RESULTS))

@@ -80,6 +80,33 @@ def _wins(results: list[Result]) -> str:
     return _markdown(rows, 1)
 
 
+def _headline(results: list[Result], figures: list[Result]) -> str:
+    """The four figures of the README, from the tables that explain them."""
+    rows = {one["table"]: one["rows"] for one in figures}
+    ours, catboost = (mean(r["score"] for r in results if (r["set"], r["program"]) == ("ratings", name)) for name in ("fathom", "catboost"))
+    amazon = next(row for row in rows["budgets"] if row["data"] == "amazon")
+    seconds = [[row["CPU s"] for row in rows["movielens"] if row["program"].startswith(name)][-1] for name in ("fathom", "PyTorch")]
+    pause = rows["failures"][0]["longest pause, s"]
+    table = [
+        ["figure", "compared with", "fathom", "the other"],
+        ["[AUC on later ratings](docs/quality.md#later-records)", "CatBoost", f"{ours:.3f}", f"{catboost:.3f}"],
+        [
+            "[KB of a model with `--budget auto`](docs/benchmarks.md#size-and-accuracy)",
+            "the full model",
+            f"{amazon['exported, KB']:,}",
+            f"{amazon['full, KB']:,}",
+        ],
+        ["[CPU seconds for MovieLens 1M](docs/benchmarks.md#from-a-csv-file-to-an-auc)", "tuned PyTorch", *(f"{s:.0f}" for s in seconds)],
+        [
+            "[longest pause after a leader is killed, s](docs/benchmarks.md#pauses-after-a-failure)",
+            "",
+            pause if isinstance(pause, str) else f"{pause:.1f}",
+            "",
+        ],
+    ]
+    return _markdown(table, 2)
+
+
 def manual(page: str, results: list[Result], figures: list[Result]) -> str:
     """Replace what the page has between the marks of each table."""
     origins = {(r["program"], r.get("version", r["commit"]), r["processor"]) for r in results if r["program"] != "truth"}
@@ -90,6 +117,7 @@ def manual(page: str, results: list[Result], figures: list[Result]) -> str:
         "time": _markdown([[row[0], *row[2:]] for row in _rows(GROUPS["time"], APART, results)], 1),
         "origins": _markdown([["program", "version or commit", "processor"], *map(list, sorted(origins))], 3),
         "wins": _wins(results),
+        "headline": _headline(results, figures),
     }
     made |= dict.fromkeys(FIGURES, "No measurement is stored.\n") | {one["table"]: figure(one) for one in figures}
     return re.sub(r"(<!-- table: (.*?) -->\n).*?(<!-- end -->)", lambda m: m[1] + made[m[2]] + m[3], page, flags=re.DOTALL)

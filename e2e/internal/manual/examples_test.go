@@ -24,8 +24,6 @@ func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
 var notRun = map[string]string{
 	"kubernetes.md":    "e2e/kubernetes runs its commands on a cluster",
 	"object-stores.md": "e2e/internal/stores runs its commands against emulators",
-	"accuracy.md":      "it has moved",
-	"quantization.md":  "it has moved",
 	"README.md":        "it is the index",
 	"operator.md":      "e2e/kubernetes runs the operator on a cluster",
 	"upgrading.md":     "e2e/kubernetes upgrades a cluster",
@@ -38,9 +36,6 @@ var notRun = map[string]string{
 	"cli.md":           "it is a reference",
 	"glossary.md":      "it is a reference",
 	"faq.md":           "it is a reference",
-	"adding.md":        "it has moved",
-	"second-day.md":    "it has moved",
-	"watching.md":      "it has moved",
 	"tutorial.md":      "all of its examples run first",
 }
 
@@ -51,7 +46,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 	steps := examples(t, "docs/tutorial.md")
 	// Only the tutorial's first training gets all records. Every fifth is enough for the many later ones, and keeps all days.
 	const thin = `awk 'NR % 5 == 1' clicks.csv > fifth.csv && mv fifth.csv clicks.csv`
-	run(t, tutorial, slices.Insert(steps, len(steps)-1, thin)...)
+	checkOutputs(t, "docs/tutorial.md", run(t, tutorial, slices.Insert(steps, len(steps)-1, thin)...))
 
 	t.Run("README.md", func(t *testing.T) {
 		t.Parallel()
@@ -71,7 +66,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 				t.Parallel()
 				dir := t.TempDir()
 				copyInto(t, dir, tutorial+"/.")
-				run(t, dir, examples(t, "docs/"+name)[0])
+				checkOutputs(t, "docs/"+name, run(t, dir, examples(t, "docs/"+name)[0]))
 			})
 		}
 	}
@@ -80,8 +75,25 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 var (
 	shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
 	// The tests are running already, and the test binary is fathom.
-	goCommand = regexp.MustCompile(`(?m)^go (build|test) .*$`)
+	goCommand   = regexp.MustCompile(`(?m)^([A-Z_]+=\S+ )*go (build|test) .*?(&&|$)`)
+	outputBlock = regexp.MustCompile("(?ms)^```(?:text|json|yaml) output\n(.*?)^```$")
 )
+
+// checkOutputs fails unless the examples of a page have printed every line of its blocks that are marked as output.
+func checkOutputs(t *testing.T, page, printed string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root, page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, block := range outputBlock.FindAllStringSubmatch(string(text), -1) {
+		for line := range strings.Lines(block[1]) {
+			if !strings.Contains(printed, strings.TrimSpace(line)) {
+				t.Fatalf("%s shows the output %q, but its examples print:\n%s", page, line, printed)
+			}
+		}
+	}
+}
 
 // examples returns the shell examples of a page.
 func examples(t *testing.T, page string) (blocks []string) {
@@ -107,7 +119,7 @@ func copyInto(t *testing.T, dir string, paths ...string) {
 }
 
 // run runs examples in one shell. They get a loopback address of their own, because other programs may listen on localhost's ports.
-func run(t *testing.T, dir string, examples ...string) {
+func run(t *testing.T, dir string, examples ...string) (stdout string) {
 	t.Helper()
 	host, _ := process.Loopback(t)
 	script := strings.NewReplacer("localhost", host, "127.0.0.1", host, "fathom serve ", "fathom serve --listen "+host+":8080 --grpc "+host+":8081 ").
@@ -128,5 +140,21 @@ func run(t *testing.T, dir string, examples ...string) {
 	t.Cleanup(func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }) // usually nothing is left
 	if code := p.Wait(2 * process.Limit); code != 0 {
 		t.Fatalf("exit code %d\n%s\n%s", code, process.Tail(p.Stdout.String(), 2000), process.Tail(p.Stderr.String(), 4000))
+	}
+	return p.Stdout.String()
+}
+
+// One set of flags means that a package is compiled once, for the first run, the tests and the Python package.
+func TestAllBuildsShareTheirFlags(t *testing.T) {
+	for file, times := range map[string]int{"README.md": 2, "Makefile": 1, "deploy/python/hatch_build.py": 1, ".ci/run": 1} {
+		text, err := os.ReadFile(filepath.Join(root, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, flag := range []string{"CGO_ENABLED", "s3only,nooperator", "-trimpath", "-gcflags=all=-dwarf=false"} {
+			if strings.Count(string(text), flag) < times {
+				t.Errorf("%s compiles without %s", file, flag)
+			}
+		}
 	}
 }
