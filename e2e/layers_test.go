@@ -67,7 +67,7 @@ var layers = map[string][]string{
 	"ps/bucket": {"proto/text"},
 	// tracing tells OpenTelemetry of the parts of a step, for workers and servers.
 	"ps/tracing": {},
-	"ps/replica": {"proto/identity", "ps/frame", "ps/fsm", "ps/wire"},
+	"ps/replica": {"ps/table", "proto/identity", "ps/frame", "ps/fsm", "ps/wire"},
 	// relay adds up and hands out slices of the dense tensors.
 	"ps/internal/relay": {"proto", "ps/wire", "ps/fsm"},
 	"ps/client":         {"ps/internal/relay", "shard", "compute/exact", "proto", "ps/wire", "ps/frame", "ps/table", "ps/fsm"},
@@ -93,7 +93,7 @@ var layers = map[string][]string{
 	"coordinator/client":           {"proto"},
 
 	"coordinator/internal/stored":     {"ps/checkpoint"},
-	"coordinator/internal/continuous": {"ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
+	"coordinator/internal/continuous": {"coordinator/frontier", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
 	"coordinator": {"coordinator/frontier", "proto/version", "ps/bucket", "shard", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
 		"coordinator/job", "coordinator/task", "coordinator/placement", "coordinator/internal/monitor", "coordinator/internal/continuous", "coordinator/internal/stored", "coordinator/store", "coordinator/client", "ps/checkpoint", "ps/newfile",
 		"coordinator/internal/firstpass",
@@ -192,7 +192,7 @@ var layers = map[string][]string{
 	"worker/analysis/probe": {"worker/internal/parallel", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
 	"worker/analysis/explain": {"coordinator/client", "worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
-	"worker/analysis/budget": {"worker/artifact/untrained", "worker/analysis/internal/distill", "ps/table", "coordinator/frontier", "compute/eval", "proto", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
+	"worker/analysis/budget": {"ps/fsm", "worker/internal/parallel", "worker/artifact/untrained", "worker/analysis/internal/distill", "ps/table", "coordinator/frontier", "compute/eval", "proto", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/embedding", "compute/kernel", "compute/model", "compute/random", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/analysis/quantize": {"worker/analysis/budget", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"worker/analysis/linear", "coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
@@ -264,7 +264,7 @@ var layers = map[string][]string{
 // owners lists the packages that may import a third-party module; a module
 // that is not listed belongs to nobody and must not be imported.
 var owners = map[string][]string{
-	"github.com/apache/arrow/go/v17": {"cmd/internal/inference/predict", "e2e/invariants", "e2e/scale", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/source", "worker/dataset/internal/synthetic", "worker/dataset", "worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc", "worker/dataset/internal/columnstest", "worker/dataset/internal/delta", "ps/export",
+	"github.com/apache/arrow/go/v17": {"worker/analysis/budget", "cmd/internal/inference/predict", "e2e/invariants", "e2e/scale", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/source", "worker/dataset/internal/synthetic", "worker/dataset", "worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc", "worker/dataset/internal/columnstest", "worker/dataset/internal/delta", "ps/export",
 		"cmd/internal/inference/serve"}, // whose tests read the request log with a reader that is not ours
 	"github.com/parquet-go/parquet-go":       {"worker/dataset/internal/parquet"}, // thrift
 	"github.com/klauspost/compress":          {"worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc", "worker/dataset/internal/place"},
@@ -277,6 +277,7 @@ var owners = map[string][]string{
 	"go.etcd.io/etcd":                        {"coordinator/store"},
 	"go.etcd.io/raft":                        {"coordinator/store"},
 	"go.uber.org/zap":                        {"coordinator/store"},
+	"github.com/spf13/pflag":                 {"cmd/cli"},
 	"github.com/spf13/cobra":                 {"cmd/cli"},
 	"github.com/mattn/go-isatty":             {"cmd/internal/reporting/progress"},
 	"github.com/prometheus/client_golang":    {"ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
@@ -307,14 +308,14 @@ var owners = map[string][]string{
 	"golang.org/x/oauth2":                    {"ps/bucket"},
 	"google.golang.org/api":                  {"ps/bucket"},
 	"github.com/aws/aws-sdk-go-v2":           {"ps/bucket"},
-	"golang.org/x/sync":                      {"worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
+	"golang.org/x/sync":                      {"coordinator/internal/continuous", "ps/fsm", "worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
 	"golang.org/x/sys":                       {"worker/scoring/internal/mapped", "e2e/scale", "compute/kernel", "compute/gemm", "ps", "ps/export", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/reporting/progress", "cmd/internal/platform/process"},
 }
 
 // testModules are for tests only, of every package.
 var testModules = []string{
 	"github.com/johannesboyne/gofakes3", "github.com/aws/aws-sdk-go-v2", "github.com/Azure/azure-sdk-for-go", "github.com/klauspost/compress",
-	"github.com/google/go-cmp", "github.com/spf13/pflag", "golang.org/x/net", "k8s.io/api", "k8s.io/apimachinery", "k8s.io/pod-security-admission", "sigs.k8s.io/yaml", "pgregory.net/rapid", "go.uber.org/goleak", "github.com/anishathalye/porcupine",
+	"github.com/google/go-cmp", "golang.org/x/net", "k8s.io/api", "k8s.io/apimachinery", "k8s.io/pod-security-admission", "sigs.k8s.io/yaml", "pgregory.net/rapid", "go.uber.org/goleak", "github.com/anishathalye/porcupine",
 	"google.golang.org/grpc", "google.golang.org/protobuf", "github.com/prometheus/client_golang",
 }
 
@@ -445,7 +446,7 @@ func TestPackagesImportOnlyTheirLayers(t *testing.T) {
 		check("", p.Imports, allowed)
 		allowed = below(p.name()) // a test may build what its package is only handed
 		check(" (test)", p.TestImports, allowed)
-		check(" (test)", p.XTestImports, allowed)
+		check(" (test)", p.XTestImports, append(allowed, "worker/artifact/untrained")) // which writes models for tests
 	}
 }
 

@@ -77,7 +77,7 @@ func (c *capturer) capture(ctx context.Context, o *proto.CheckpointOrder) *proto
 		return r
 	}
 	defer view.Release()
-	view.SpillTo(c.hosted.server.cfg.DataDir)
+	view.SpillTo(replica.SpillDir(c.hosted.server.cfg.DataDir))
 	file, err := c.hosted.writeShard(ctx, o, view)
 	if errors.Is(err, fsm.ErrOpenLanes) {
 		r.Missed = true

@@ -25,7 +25,7 @@ func TestDataInspect(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("code %d, errors %q", code, errs)
 	}
-	for _, want := range []string{"train     4          2  0.5000", "ann (2)", "0.2500", "3 to 5, mean 4"} {
+	for _, want := range []string{"train        4          2  0.5000", "ann (2)", "0.2500", "3 to 5, mean 4"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing in:\n%s", want, out)
 		}

@@ -143,7 +143,7 @@ def serve(sh: Shell, name: str, flags: str, cap: int) -> Result:
     def answers() -> bool:
         try:
             with direct.open(
-                urllib.request.Request(f"http://{address}/v1/predict", record, {"Content-Type": "application/json"}), timeout=60
+                urllib.request.Request(f"http://{address}/v1/predict", record, {"Content-Type": "application/json"}), timeout=0.5
             ):
                 return True
         except urllib.error.HTTPError as refusal:

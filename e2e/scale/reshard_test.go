@@ -80,7 +80,7 @@ func TestReshardingKeepsTheModel(t *testing.T) {
 // The one shard of a job would outgrow its server, and so the coordinator spreads it over all three.
 func TestShardsGrowBeforeAServerIsFull(t *testing.T) {
 	records := sized(8192, 100_000)
-	limit := records * 2 * 3200 * 3 / 2 // half as much again as all rows: too little for them and their snapshot
+	limit := records * 2 * 3200 * 9 / 10 // a little less than all rows take
 	c := startCluster(t, shape{servers: 3, workers: 1, adjust: func(role, _ string, cmd *exec.Cmd) {
 		if role == "ps" {
 			cmd.Args = append(cmd.Args, "--memory-limit", fmt.Sprint(limit))

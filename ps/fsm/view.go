@@ -146,10 +146,10 @@ func (s *State) view() *View {
 }
 
 // SpillTo bounds the memory of the view, as table.View.SpillTo does.
-func (v *View) SpillTo(dir string) {
+func (v *View) SpillTo(disk table.Disk) {
 	for _, t := range slices.Concat(v.tables, v.waiting) {
 		if t != nil {
-			t.SpillTo(dir)
+			t.SpillTo(disk)
 		}
 	}
 }

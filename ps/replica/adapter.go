@@ -127,7 +127,7 @@ func (a *adapter) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, errNotLoaded
 	}
 	view := a.state.View()
-	view.SpillTo(a.dir)
+	view.SpillTo(SpillDir(a.dir))
 	return &frozen{adapter: a, view: view, bytes: a.bytes.Load()}, nil
 }
 

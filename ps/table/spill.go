@@ -6,8 +6,6 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
-	"log/slog"
-	"os"
 	"slices"
 
 	"github.com/fathom-train/fathom/shard"
@@ -21,12 +19,26 @@ const AsidePart = 32
 
 const asideBytesMin = 1 << 20
 
+// Disk is where a view spills to. This package does not touch files itself.
+type Disk interface {
+	Create() (DiskFile, error)
+	// Failed is told why a view keeps its copies in memory after all.
+	Failed(error)
+}
+
+// DiskFile is a temporary file.
+type DiskFile interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
+}
+
 // spill is the file of a view. It has a row's number, its key and its words for each entry.
 type spill struct {
-	dir string
+	disk Disk
 	// most is how many entries stay in memory; 0: all.
 	most uint32
-	file *os.File // nil until it is needed
+	file DiskFile // nil until it is needed
 	size int64
 	// runs has the places of the entries of each block.
 	runs [][]extent
@@ -41,12 +53,12 @@ type extent struct {
 // spilledHead is what precedes the words of a row in the file.
 const spilledHead = 4 + keyBytes
 
-// SpillTo lets the view keep the rows that it puts aside in a nameless file in a directory, beyond its AsidePart.
-func (v *View) SpillTo(dir string) {
+// SpillTo lets the view keep the rows that it puts aside on a disk, beyond its AsidePart.
+func (v *View) SpillTo(disk Disk) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	entry := entryBytes + v.table.stride
-	v.spill.dir = dir
+	v.spill.disk = disk
 	v.spill.most = uint32(max(v.rows*v.table.RowBytes()/AsidePart, asideBytesMin) / entry)
 }
 
@@ -63,7 +75,7 @@ func (s *spill) due(entries uint32) bool { return s.most > 0 && entries >= s.mos
 func (v *View) spillAll() {
 	runs, err := v.writeEntries()
 	if err != nil {
-		slog.Warn("a snapshot keeps its copies of changed rows in memory", "table", v.table.schema.Name, "error", err)
+		v.spill.disk.Failed(err)
 		v.spill.most = 0
 		return
 	}
@@ -80,10 +92,7 @@ func (v *View) spillAll() {
 func (v *View) writeEntries() (runs []extent, err error) {
 	s := &v.spill
 	if s.file == nil {
-		if s.file, err = os.CreateTemp(s.dir, "aside-"); err != nil {
-			return nil, err
-		}
-		if err := os.Remove(s.file.Name()); err != nil {
+		if s.file, err = s.disk.Create(); err != nil {
 			return nil, err
 		}
 		s.runs = make([][]extent, len(v.heads))

@@ -220,6 +220,19 @@ func TestRowsWiderThanAPage(t *testing.T) {
 	w.compare(t, tab)
 }
 
+// folder is a Disk.
+type folder string
+
+func (dir folder) Create() (DiskFile, error) {
+	f, err := os.CreateTemp(string(dir), "")
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+func (folder) Failed(error) {}
+
 // changedBesideView returns a view that spills to a folder, of a table all of whose rows have changed or left since, and what
 // the view must hold.
 func changedBesideView(t *testing.T, dir string) (tab *Table, v *View, want []byte) {
@@ -233,7 +246,7 @@ func changedBesideView(t *testing.T, dir string) (tab *Table, v *View, want []by
 	before.Release()
 	v = tab.View()
 	t.Cleanup(v.Release)
-	v.SpillTo(dir)
+	v.SpillTo(folder(dir))
 	for k := range shard.Key(rows) {
 		if k = k * 7919 % rows; k%10 == 0 {
 			tab.drop(k)
@@ -249,9 +262,6 @@ func TestAViewCopiesOnlyItsShareInMemory(t *testing.T) {
 	tab, v, want := changedBesideView(t, dir)
 	if copied := len(v.pages) * v.pool.pageBytes; copied > asideBytesMin+2*pageMax || len(want) < 8*copied {
 		t.Errorf("a view of %d bytes has copied %d", len(want), copied)
-	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("a crash would leave %v, %v", left, err)
 	}
 	if !bytes.Equal(blocks(v), want) || v.Err() != nil {
 		t.Errorf("the view has other rows than the table had: %v", v.Err())

@@ -28,7 +28,7 @@ func TestAFirstJobExplainsItsModel(t *testing.T) {
 	dir := t.TempDir()
 	job, work := filepath.Join(dir, "job.yaml"), filepath.Join(dir, "run")
 	cli(t, 0, "init", writeFile(t, "visits.csv", string(text)), "--positive-label", "<30", "--type", "doctor=categorical", "--type", "color=categorical", "--out", job)
-	out, errs := cli(t, 0, "run", job, "--workdir", work, "--page", "off", "--set", "spec.train={epochs: 1, optimizer: {name: sgd, learning_rate: 0.000001}}")
+	out, errs := cli(t, 0, "run", job, "--workdir", work, "--verbose", "--page", "off", "--set", "spec.train={epochs: 1, optimizer: {name: sgd, learning_rate: 0.000001}}")
 	said := strings.Join(strings.Fields(out+errs), " ")
 	for _, want := range []string{"not in the training files: doctor", "the linear baseline beats the model", "feature importance", "this model"} {
 		if strings.Count(said, want) != 1 {

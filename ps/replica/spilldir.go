@@ -1,0 +1,29 @@
+package replica
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+
+	"github.com/fathom-train/fathom/ps/table"
+)
+
+// SpillDir is a directory in which views keep their copies of changed rows.
+type SpillDir string
+
+// Create implements table.Disk with a file that has no name, so that a crash leaves nothing behind.
+func (dir SpillDir) Create() (table.DiskFile, error) {
+	f, err := os.CreateTemp(string(dir), "aside-")
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(f.Name()); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// Failed implements table.Disk.
+func (dir SpillDir) Failed(err error) {
+	slog.Warn("a snapshot keeps its copies of changed rows in memory", "directory", string(dir), "error", err)
+}
