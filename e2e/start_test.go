@@ -15,7 +15,7 @@ func TestADataFileIsAJob(t *testing.T) {
 	data, dir := visits(t, "visits.csv", 1, 3000, 1), filepath.Join(t.TempDir(), "run")
 	said, _ := cli(t, 0, "train", data, "--workdir", dir, "--set", "train.epochs=2", "--budget", "auto", "--page", "off")
 	for _, want := range []string{"linear baseline", "kept     epoch", "exported " + dir + "/artifact, ", "fathom predict --model " + dir} {
-		if !strings.Contains(said, want) || strings.Count(said, "\n") > 24 || strings.Count(said, "iB") != 1 {
+		if !strings.Contains(said, want) || strings.Count(said, "\n") > 28 || strings.Count(said, "iB") != 1 {
 			t.Fatalf("want %q and one size in one screen:\n%s", want, said)
 		}
 	}

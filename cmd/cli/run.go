@@ -179,7 +179,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.Flags().Func("label", "`COLUMN` to predict, the same as --set data.label=COLUMN (default for DATA: found by its name or values)", func(name string) error {
 		return cmd.Flags().Set("set", "spec.data.label="+strconv.Quote(name))
 	})
-	cmd.Flags().BoolVarP(&f.verbose, "verbose", "v", false, "also print the feature importance, the tables, the frontier of a budget and the CPU times")
+	cmd.Flags().BoolVarP(&f.verbose, "verbose", "v", false, "also print the calibration, the tables, the frontier of a budget and the CPU times")
 	f.output.add(cmd)
 	f.job.add(cmd, fromAnywhere, publishesFollowed+" (default models in the working directory)")
 	addSizes(cmd)

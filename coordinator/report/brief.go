@@ -21,8 +21,8 @@ type brief struct {
 	dir string
 }
 
-// briefParts is how many of the last parts of a job in time order are shown.
-const briefParts = 3
+// So many of the last parts of a job in time order are shown, and so many features, which is enough to see a leak of the label.
+const briefParts, briefFeatures = 3, 3
 
 func (b brief) WriteSummary(w io.Writer) {
 	var lines, paths []string
@@ -60,7 +60,8 @@ func (r *Result) briefLines() []string {
 	if share, ok := r.teacherShare(); ok {
 		lines = append(lines, fmt.Sprintf("%.2f of the way from 0.5 to the teacher's %.4f", share, r.TeacherAUC))
 	}
-	lines = slices.Concat(lines, r.finalLines(), warningLines(r.Warnings, nil), r.baselineLines(), r.Profile.Lines(), []string{""}, r.searchLines())
+	lines = slices.Concat(lines, r.finalLines(), r.Importance.topLines(briefFeatures), warningLines(r.Warnings, nil))
+	lines = slices.Concat(lines, r.baselineLines(), r.Profile.Lines(), []string{""}, r.searchLines())
 	for _, l := range r.Gate.Lines() {
 		lines = append(lines, show.Wrap(l, 80)...)
 	}
@@ -90,8 +91,11 @@ func (r *Result) budgetLine() string {
 		return "budget   no smaller model is known to be as good as the full one"
 	}
 	s := f.Points[f.Chosen-1].Score
-	return fmt.Sprintf("budget   %.1f times smaller than the full model, %s %s %+.4f +- %.4f",
-		float64(f.Points[0].Bytes)/float64(r.Artifact.Bytes), s.Split, MetricTitle(s.Metric), s.Difference, s.Margin)
+	saved := fmt.Sprintf("%.1f times smaller", float64(f.Points[0].Bytes)/float64(r.Artifact.Bytes))
+	if removed := f.Points[0].FieldCount - f.Points[f.Chosen-1].FieldCount; removed > 0 {
+		saved += fmt.Sprintf(", %d of %d fields removed", removed, f.Points[0].FieldCount)
+	}
+	return fmt.Sprintf("budget   %s, %s %s %+.4f", saved, s.Split, MetricTitle(s.Metric), s.Difference)
 }
 
 // exportedLines give the size and the place of a model, if it was exported.

@@ -72,7 +72,16 @@ func (i *Importance) chart(most int) *importanceChart {
 }
 
 func (i *Importance) lines() []string {
-	c := i.chart(featuresPrinted)
+	lines := i.topLines(featuresPrinted)
+	if lines != nil && len(i.Features) > featuresPrinted {
+		lines = append(lines, fmt.Sprintf("%d more are in %s", len(i.Features)-featuresPrinted, ResultFile))
+	}
+	return lines
+}
+
+// topLines show the most important features, after an empty line.
+func (i *Importance) topLines(most int) []string {
+	c := i.chart(most)
 	if c == nil {
 		return nil
 	}
@@ -80,9 +89,5 @@ func (i *Importance) lines() []string {
 	for _, b := range c.Bars {
 		rows = append(rows, []string{show.Clip(text.Line(b.Name), 36), b.Loss, strings.Repeat("#", int(b.Percent*0.3+0.5))})
 	}
-	lines := append([]string{"", "feature importance: " + strings.ToLower(c.What) + " by shuffling, on " + c.Records}, show.Columns("lrl", rows)...)
-	if c.More > 0 {
-		lines = append(lines, fmt.Sprintf("%d more are in %s", c.More, ResultFile))
-	}
-	return lines
+	return append([]string{"", "feature importance: " + strings.ToLower(c.What) + " by shuffling, on " + c.Records}, show.Columns("lrl", rows)...)
 }
