@@ -153,6 +153,7 @@ func (a *app) tellEnsemble(output output, dir string, e *export.Ensemble, member
 	all := &report.Artifact{Dir: dir, StateHash: e.StateHash, Step: members[0].Step}
 	for _, m := range members {
 		one := report.ArtifactOf(dir, m)
+		all.Bytes += one.Bytes
 		all.TableBytes, all.DenseBytes, all.FileBytes = all.TableBytes+one.TableBytes, all.DenseBytes+one.DenseBytes, all.FileBytes+one.FileBytes
 	}
 	if output == outputJSON {

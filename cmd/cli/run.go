@@ -87,7 +87,7 @@ if the data have moved. With --from-checkpoint, or if the parameter servers' dat
 gone, the run continues from the newest checkpoint, and the cluster may have another size.`,
 		Example: `  fathom run clicks.csv --workdir run
   fathom run job.yaml --set train.epochs=2 --budget auto
-  fathom run job.yaml --from run --set data.train=today.csv`,
+  fathom run job.yaml --from run --set data.train=today.csv --set 'data.holdout={valid: 0.1}'`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.job.check(cmd); err != nil {

@@ -57,7 +57,7 @@ func (a *app) source(path string, sets []string, daily bool) (s jobSource, err e
 }
 
 var errShortDaily = errors.New("--from and --follow need a whole job, because the guesses for a short one change with the data: " +
-	"use job.yaml of the earlier working directory with --set data.train=FILE, or write one with fathom init")
+	"use job.yaml of the earlier working directory with --set data.train=FILE --set 'data.holdout={valid: 0.1}', or write one with fathom init")
 
 var (
 	initFlag = regexp.MustCompile(`[\s(]--[a-z]`)

@@ -251,7 +251,8 @@ func (s *search) encode(p Point) Point {
 	if c.TableLoss == 0 && whole.Refused == "" && s.quick(whole) && !s.fits(whole) {
 		c.Encoded = false
 		c.Slack = min(1, float64(2*c.Slack)+float64(max(0, whole.Bytes-p.Bytes))/float64(max(1, whole.TableBytes))+leastSlack)
-		if whole = (Point{Refused: "it does not fit"}); p.Slack < 1 {
+		whole = Point{Refused: "it does not fit"}
+		if p.Slack < 1 {
 			whole = s.encode(s.score(c)[0])
 		}
 	}
@@ -267,7 +268,8 @@ func (s *search) frontier(shown []Point) *Frontier {
 		return slices.IndexFunc(f.Points, func(p Point) bool { return p.Method == q.Method && p.Cuts == q.Cuts && p.Bytes == q.Bytes })
 	}
 	chosen, ok := s.settle()
-	if f.Candidates = len(s.scored); !ok { // it shows how far the budget is off
+	f.Candidates = len(s.scored)
+	if !ok { // it shows how far the budget is off
 		chosen = slices.MinFunc(s.points, bySize)
 	}
 	for _, p := range slices.Insert(shown, 0, chosen) {

@@ -97,7 +97,8 @@ func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported
 // limit returns the bytes that the budget of a point leaves for the tables.
 func (m *probed) limit(ctx context.Context, p *frontier.Point, header export.CompactModel, r report.Budget, j *judge) (int64, error) {
 	ceiling, sized := job.ParseBytes(p.Budget, uint64(r.Full.TableBytes))
-	if r.Limit = int64(ceiling); !sized || strings.HasSuffix(p.Budget, "%") {
+	r.Limit = int64(ceiling)
+	if !sized || strings.HasSuffix(p.Budget, "%") {
 		return r.Limit, nil
 	}
 	empty, err := m.fit(ctx, math.MaxInt64, math.MaxFloat32)
