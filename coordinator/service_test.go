@@ -273,17 +273,16 @@ func TestEvaluationIsRepeatedByANewLeader(t *testing.T) {
 		_, stop := c.coordinator("c0")
 		ctl := c.control("c0")
 		c.servers("c0")
-		c.worker("worker-0", simWorker{digest: "d"}, "c0")
+		busy := c.worker("worker-0", simWorker{digest: "d"}, "c0")
 		lazy := c.worker("worker-1", simWorker{digest: "d", blocked: true}, "c0")
 		name := submit(t, ctl, spec(t, "again", func(j *job.Job) { j.Spec.Train.Epochs = 1 }))
-		got := await(t, ctl, name, func(s *proto.JobStatus) bool {
-			return strings.Contains(s.GetDetail(), "test split") && !strings.Contains(s.GetDetail(), " 0 of")
-		})
-		t.Log(got.GetDetail())
+		await(t, ctl, name, func(s *proto.JobStatus) bool { return strings.Contains(s.GetDetail(), "test split") })
 		stop()
+		busy.stop() // or it could finish the job before the new leader is asked
 		c.coordinator("c0")
 		await(t, ctl, name, inPhase(proto.Phase_PHASE_EVALUATING))
 		lazy.stop()
+		c.worker("worker-0", simWorker{digest: "d"}, "c0")
 		done := await(t, ctl, name, inPhase(proto.Phase_PHASE_DONE))
 		if s := done.GetScores(); len(s) != 2 || s[1].GetSamples() != simTestRows {
 			t.Errorf("scores %v", s)
