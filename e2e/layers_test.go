@@ -121,11 +121,11 @@ var layers = map[string][]string{
 	"worker/dataset/internal/synthetic": {"compute/eval", "compute/kernel", "compute/random", "coordinator/job", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/schema", "worker/dataset/internal/source"},
 	"worker/trainer": {"compute/gemm", "ps/tracing", "shard", "compute/exact", "compute/supernet", "coordinator/search", "compute/random", "compute/kernel", "compute/optim", "compute/layer", "compute/model", "compute/eval",
 		"compute/embedding", "ps/wire", "ps/client", "coordinator/job", "worker/dataset"},
-	"worker": {"worker/artifact", "worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "coordinator/report", "compute/kernel", "ps/bucket", "ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
+	"worker": {"worker/artifact", "worker/internal/events", "worker/internal/blend", "coordinator/report", "compute/kernel", "ps/bucket", "ps/tracing", "shard", "proto", "proto/identity", "compute/random", "compute/gemm", "compute/optim", "compute/model", "compute/eval",
 		"ps/wire", "ps/client", "coordinator/job", "coordinator/search", "coordinator/client", "worker/dataset", "worker/trainer"},
 
 	"worker/scoring":                   {"worker/scoring/engine", "worker/dataset"},
-	"worker/internal/blend":            {"worker/internal/nearest", "worker/internal/events", "worker/dataset", "coordinator/job", "compute/random", "compute/kernel"},
+	"worker/internal/blend":            {"worker/trainer", "coordinator/report", "compute/model", "worker/internal/nearest", "worker/internal/events", "worker/dataset", "coordinator/job", "compute/random", "compute/kernel"},
 	"worker/internal/events":           {"proto/text/show", "compute/random", "ps/export", "ps/checkpoint", "worker/dataset", "coordinator/job", "compute/kernel"},
 	"worker/internal/nearest":          {"compute/kernel"},
 	"worker/internal/parallel":         {},
@@ -192,7 +192,7 @@ var layers = map[string][]string{
 	"worker/analysis/probe": {"worker/internal/parallel", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
 	"worker/analysis/explain": {"coordinator/client", "worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
-	"worker/analysis/budget": {"ps/fsm", "worker/internal/parallel", "worker/artifact/untrained", "worker/analysis/internal/distill", "ps/table", "coordinator/frontier", "compute/eval", "proto", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
+	"worker/analysis/budget": {"worker/internal/blend", "ps/fsm", "worker/internal/parallel", "worker/artifact/untrained", "worker/analysis/internal/distill", "ps/table", "coordinator/frontier", "compute/eval", "proto", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/embedding", "compute/kernel", "compute/model", "compute/random", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/analysis/quantize": {"worker/analysis/budget", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"worker/analysis/linear", "coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
@@ -205,8 +205,9 @@ var layers = map[string][]string{
 	"worker/scoring/internal/nearest":     {"compute/kernel"},
 	"worker/scoring/engine":               {"worker/scoring/internal/mapped", "worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "compute/random", "worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"worker/scoring/internal/mapped":      {"proto/text/show"},
+	"cmd/internal/inference/intake":       {"worker/scoring/engine", "worker/dataset", "coordinator/job", "ps/checkpoint", "proto/fault"},
 	"cmd/internal/inference/serve/triton": {},
-	"cmd/internal/inference/serve":        {"compute/model", "worker/artifact", "worker/scoring/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
+	"cmd/internal/inference/serve":        {"cmd/internal/inference/intake", "compute/random", "coordinator/job", "compute/model", "worker/artifact", "worker/scoring/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
 	"cmd/internal/training/train": {"worker/finish", "proto/text", "worker/analysis/budget", "worker/artifact", "proto/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "proto/text/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},
@@ -215,7 +216,7 @@ var layers = map[string][]string{
 		"cmd/internal/reporting/live", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/training/train", "compute/eval", "compute/gemm", "compute/model",
 		"coordinator/client", "coordinator/job", "proto", "proto/text", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "worker/trainer"},
 	// gate decides whether the model of a job may be published.
-	"worker/analysis/gate": {"worker/internal/events", "coordinator/client", "compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
+	"worker/analysis/gate": {"worker/internal/blend", "worker/internal/events", "coordinator/client", "compute/eval", "compute/model", "worker/trainer", "compute/kernel", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/random", "coordinator/job", "proto", "ps/bucket", "ps/checkpoint", "ps/export", "shard", "worker/dataset"},
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
 	"worker/finish": {"coordinator/frontier", "compute/gemm", "coordinator/job", "coordinator/report", "proto", "proto/fault", "proto/text",
@@ -229,7 +230,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/embedded": {"coordinator", "coordinator/store", "deploy/certs", "proto/identity"},
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
-	"cmd/cli": {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
+	"cmd/cli": {"cmd/internal/inference/intake", "cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
 		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/publish", "worker/analysis/gate", "cmd/internal/training/hashes",
 		"coordinator/report/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",
@@ -265,7 +266,7 @@ var layers = map[string][]string{
 // that is not listed belongs to nobody and must not be imported.
 var owners = map[string][]string{
 	"github.com/apache/arrow/go/v17": {"worker/analysis/budget", "cmd/internal/inference/predict", "e2e/invariants", "e2e/scale", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/source", "worker/dataset/internal/synthetic", "worker/dataset", "worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc", "worker/dataset/internal/columnstest", "worker/dataset/internal/delta", "ps/export",
-		"cmd/internal/inference/serve"}, // whose tests read the request log with a reader that is not ours
+		"cmd/internal/inference/serve"}, // it logs lists, and its tests read the request log with a reader that is not ours
 	"github.com/parquet-go/parquet-go":       {"worker/dataset/internal/parquet"}, // thrift
 	"github.com/klauspost/compress":          {"worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc", "worker/dataset/internal/place"},
 	"github.com/RoaringBitmap/roaring/v2":    {"worker/dataset", "worker/dataset/internal/delta", "worker/dataset/internal/place", "worker/dataset/internal/source"},
@@ -280,10 +281,12 @@ var owners = map[string][]string{
 	"github.com/spf13/pflag":                 {"cmd/cli"},
 	"github.com/spf13/cobra":                 {"cmd/cli"},
 	"github.com/mattn/go-isatty":             {"cmd/internal/reporting/progress"},
-	"github.com/prometheus/client_golang":    {"ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
+	"github.com/prometheus/client_golang":    {"cmd/internal/inference/intake", "ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
 	"google.golang.org/grpc":                 {"cmd/internal/platform/operator", "cmd/internal/reporting/follow", "coordinator/internal/continuous", "proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process"},
 	"go.opentelemetry.io/otel":               {"ps/tracing"},
-	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"},                                                     // of its test
+	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"}, // of its test
+	"github.com/redis/go-redis/v9":           {"cmd/internal/inference/intake"},
+	"golang.org/x/time":                      {"cmd/internal/inference/intake"},
 	"github.com/go-json-experiment/json":     {"cmd/internal/inference/serve", "worker/dataset/internal/source"}, // until it is encoding/json/v2
 	"golang.org/x/text":                      {"worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/place"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,6 +20,8 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // newFollow returns the commands that inspect and correct a follower (fathom run --follow).
@@ -74,7 +77,7 @@ func (a *app) followCommand(use, short string, args cobra.PositionalArgs, reques
 				}
 				r, err := request(told, args)
 				if err == nil && r != nil {
-					told, err = c.Follow(cmd.Context(), r)
+					told, err = a.changeFollower(cmd.Context(), c, told, r)
 				}
 				if err != nil {
 					return err
@@ -89,6 +92,25 @@ func (a *app) followCommand(use, short string, args cobra.PositionalArgs, reques
 	}
 	f.add(cmd)
 	return cmd
+}
+
+// changeFollower sends a request, and warns if it goes back to a model from before some users were removed.
+func (a *app) changeFollower(ctx context.Context, c client.API, was *proto.Follower, r *proto.FollowRequest) (*proto.Follower, error) {
+	warnings := map[uint64]string{} // by model, because the newest one may be deleted at once
+	for _, l := range was.GetLinks() {
+		if l.GetState() == "trained" && (r.GetBackTo() != 0 || len(r.GetLeaveOut()) > 0) {
+			earlier := checkpoint.Join(was.GetModels(), fmt.Sprintf("%06d", l.GetNumber()))
+			warnings[l.GetNumber()] = artifact.Revived(ctx, checkpoint.Join(was.GetModels(), was.GetNewest()), earlier)
+		}
+	}
+	is, err := c.Follow(ctx, r)
+	for _, l := range slices.Backward(is.GetLinks()) {
+		if l.GetState() == "trained" {
+			a.warnOf(warnings[l.GetNumber()])
+			break
+		}
+	}
+	return is, err
 }
 
 // modelBefore returns the number of the model that args name, by default the one before the newest.

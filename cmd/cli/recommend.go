@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/predict"
+	"github.com/fathom-train/fathom/cmd/internal/inference/serve"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
@@ -21,6 +22,7 @@ type recommendFlags struct {
 	predictFlags
 	query            engine.Query
 	catalog, filter  []string
+	seen, boosts     []string
 	rank             string
 	similar, measure bool
 	resident         *resident
@@ -64,12 +66,17 @@ docs/retrieval.md.`,
 	flags.StringArrayVar(&f.files, "data", nil, "file, glob, folder or URL with the users, or - for the standard input; repeatable, and more files may follow as arguments")
 	flags.IntVarP(&f.query.K, "top", "k", 10, "how many items each user gets")
 	flags.StringSliceVar(&f.query.Exclude, "exclude", nil, "ids of items that nobody gets")
-	flags.StringArrayVar(&f.filter, "filter", nil, "COLUMN=VALUE: only items with this value; repeat it for more columns, or for alternatives in one")
-	flags.StringVar(&f.query.Seen, "seen", "", "the items of a user's history: exclude, allow or only (default: allow if the task has repeats, else exclude)")
+	flags.StringArrayVar(&f.filter, "filter", nil, "COLUMN=VALUE: only items with this value, or with 'price=< 20' and 'color=!= red' those that pass; repeat it for more columns, or for alternatives in one")
+	flags.StringArrayVar(&f.boosts, "boost", nil, `favor some items, such as '{"filter": {"brand": "acme"}, "by": 2}' (repeatable)`)
+	flags.StringToIntVar(&f.query.Limit, "limit", nil, "COLUMN=N: at most N items of a list share a value, such as a brand")
+	flags.IntVar(&f.query.Offset, "offset", 0, "how many items come before each list, on earlier pages")
+	flags.StringSliceVar(&f.query.Like, "item", nil, "ids of items, such as those of a cart: each user gets similar ones")
+	flags.StringSliceVar(&f.seen, "seen", nil, "the items of a user's history: exclude, allow, only, or the actions whose items are left out (default: allow if the task has repeats, else exclude)")
 	flags.IntVar(&f.query.Explore, "explore", 0, "with the model of an event log: how many of the last places go to new items")
 	flags.BoolVar(&f.similar, "similar", false, "the data have items instead of users: find the most similar ones")
 	flags.BoolVar(&f.measure, "measure", false, "the data also have the item that each user chose next: write the recall and NDCG of the lists, with --rank before and after ranking")
 	cmd.MarkFlagsMutuallyExclusive("similar", "measure")
+	cmd.MarkFlagsMutuallyExclusive("similar", "item")
 	flags.StringVar(&f.rank, "rank", "", "directory or URL of a ranking model that reorders the candidates")
 	flags.IntVar(&f.query.Candidates, "candidates", 0, "with --rank: how many candidates it scores (default 100)")
 	flags.StringVar(&f.query.Output, "rank-by", "", "with --rank: the task that decides the order (default the first)")
@@ -93,6 +100,14 @@ func (f *recommendFlags) check() error {
 		q.Candidates = cmp.Or(q.Candidates, engine.DefaultCandidates(q.K))
 	case q.Candidates != 0 || q.Output != "":
 		return errors.New("--candidates and --rank-by need --rank DIR")
+	}
+	serve.SetSeen(&f.query, f.seen)
+	for _, text := range f.boosts {
+		boost, err := serve.ParseBoost(text)
+		if err != nil {
+			return fmt.Errorf("--boost: %w", err)
+		}
+		f.query.Boosts = append(f.query.Boosts, boost)
 	}
 	f.query.Filter = map[string][]string{}
 	for _, text := range f.filter {
@@ -156,6 +171,9 @@ func (a *app) retrieve(ctx context.Context, f *predictFlags, write func(context.
 	fmt.Fprintln(a.err, strings.TrimSpace(fmt.Sprintf("%s: %s records\n%s", r.Model.Name, show.Grouped(r.Records), r.Formulas.Warning())))
 	if r.Strangers > 0 {
 		fmt.Fprintf(a.err, "%s of them got popular items, because the model knows neither their id nor an item of their history\n", show.Grouped(r.Strangers))
+	}
+	if r.Unmatched > 0 {
+		fmt.Fprintf(a.err, "warning: in %s records, %s\n", show.Grouped(r.Unmatched), r.Model.StrangerWarning())
 	}
 	for _, w := range r.Warnings {
 		fmt.Fprintln(a.err, "warning:", w)

@@ -53,6 +53,7 @@ type runFlags struct {
 	page     pageAddress
 	// tensorboard is where event files go; empty: nowhere.
 	tensorboard string
+	serve       string
 	output      output
 	log         logLevel
 	// verbose prints the whole result, and more about the cluster.
@@ -101,6 +102,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err := process.CheckOpenFiles(); err != nil {
 				return err
 			}
+			f.job.follow = f.job.follow || f.serve != ""
 			if f.resume {
 				return a.resumeOrFollow(cmd.Context(), args, f.job.sets, &f)
 			}
@@ -197,6 +199,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.MarkFlagsMutuallyExclusive("follow", "compare")
 	cmd.MarkFlagsMutuallyExclusive("follow", "profile")
 	cmd.Flags().Var(&f.page, "page", "address of the training page, or off (default a free port on 127.0.0.1; off with -o json)")
+	cmd.Flags().StringVar(&f.serve, "serve", "", "for an event log: --follow, serve the models at this address, such as localhost:8080, and train on the events that are sent there")
 	cmd.Flags().StringVar(&f.tensorboard, "tensorboard", "", "write TensorBoard event files to this directory, with one TensorBoard run per job")
 	f.log.add(cmd)
 	return cmd

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -98,6 +99,9 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	if f.tensorboard != "" || f.page != "" && f.page != noPage {
 		return fault.Input(errors.New("--page and --tensorboard are for a run that ends: with --follow, fathom page shows the cluster"))
 	}
+	if f.serve != "" && !loopback(f.serve) {
+		return fault.Input(fmt.Errorf("--serve %s: want an address of this machine, such as localhost:8080; for others, run fathom serve --events", f.serve))
+	}
 	dir, err := filepath.Abs(f.workdir)
 	if err != nil {
 		return fmt.Errorf("working directory: %w", err)
@@ -108,9 +112,19 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 		j, err = train.Followed(dir)
 	} else {
 		f.job.publish = cmp.Or(f.job.publish, filepath.Join(dir, train.ModelsDir))
-		if what, j, err = a.followJob(path, sets, &f.job, true); err == nil {
+		what, j, err = a.followJob(path, sets, &f.job, true)
+		if err == nil && f.serve != "" {
+			var more []string
+			if more, err = setsForServing(j, dir); err == nil {
+				what, j, err = a.followJob(path, slices.Concat(sets, more), &f.job, true)
+			}
+		}
+		if err == nil {
 			err = train.PrepareFollowing(j, dir)
 		}
+	}
+	if err == nil && f.serve != "" && !slices.Contains(j.Spec.Data.Train, filepath.Join(dir, servedEventsDir)) {
+		err = fault.Input(errors.New("the follower began without --serve, so it would not train on the events: name the job file too"))
 	}
 	if err != nil {
 		return err
@@ -124,7 +138,10 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	defer p.Close()
 	_, err = a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
 		tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
-		return a.tellFollowing(ctx, control, what, f.output)
+		if err := a.beginFollowing(ctx, control, what, f.output); err != nil {
+			return err
+		}
+		return a.whileServing(ctx, control, j, dir, f, func(ctx context.Context) error { return a.tellEvents(ctx, control, new(follow.Events), f.output) })
 	})
 	return a.explainFailure(err, dir)
 }
@@ -132,8 +149,8 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 // followPause is the interval at which a follower's state is polled.
 const followPause = time.Second
 
-// tellFollowing starts or resumes a follower, and prints its events until ctx ends or it is stopped.
-func (a *app) tellFollowing(ctx context.Context, c client.API, what *proto.FollowJob, o output) error {
+// beginFollowing starts or resumes a follower.
+func (a *app) beginFollowing(ctx context.Context, c client.API, what *proto.FollowJob, o output) error {
 	f, err := c.Follow(ctx, &proto.FollowRequest{Begin: what}) // without one it is as before
 	if err != nil {
 		return err
@@ -141,7 +158,7 @@ func (a *app) tellFollowing(ctx context.Context, c client.API, what *proto.Follo
 	if o == outputText {
 		fmt.Fprintln(a.err, followLine(f))
 	}
-	return a.tellEvents(ctx, c, new(follow.Events), o)
+	return nil
 }
 
 // tellEvents prints the follower's events that have not been printed yet, and then each new one.

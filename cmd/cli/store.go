@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -50,7 +51,9 @@ func (a *app) storeCommand(use string, args cobra.PositionalArgs, short, more st
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := artifact.OpenStore(cmd.Context(), args[0])
 			if err == nil && change != nil {
-				err = change(cmd.Context(), s, args[1:])
+				var warning string
+				warning, err = s.Changing(cmd.Context(), func() error { return change(cmd.Context(), s, args[1:]) })
+				a.warnOf(warning)
 			}
 			if err != nil {
 				return err
@@ -87,4 +90,11 @@ func (a *app) tellVersions(o output, versions []artifact.Version) error {
 	}
 	a.printLines(show.Columns("lllll", rows))
 	return nil
+}
+
+// warnOf prints a warning, unless it is empty.
+func (a *app) warnOf(warning string) {
+	if warning != "" {
+		fmt.Fprintln(a.err, "warning:", warning)
+	}
 }

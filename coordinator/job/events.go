@@ -2,6 +2,7 @@ package job
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/optim"
@@ -14,6 +15,10 @@ type Events struct {
 	Item   string `json:"item"`
 	Time   string `json:"time"`
 	Action string `json:"action,omitempty"`
+	// Actions has the weights of some actions, or "never". See Weight.
+	Actions map[string]any `json:"actions,omitempty"`
+	// Interval is how many seconds a follower waits between two updates.
+	Interval int `json:"interval_seconds,omitempty"`
 	// Holdout is the share of the newest events, which are first measured on and then trained on for FinalEpochs.
 	Holdout     float64 `json:"holdout"`
 	FinalEpochs int     `json:"final_epochs"`
@@ -33,6 +38,41 @@ const (
 	HistoryItems   = "hist_item"
 	HistoryActions = "hist_action"
 )
+
+// ChoiceWeight is the column with the weights of the records, if the actions have any.
+const ChoiceWeight = "fathom_weight"
+
+// ActionNever is the setting of an action that hides the item from its user.
+const ActionNever = "never"
+
+// actionWeightMax bounds the weight of an action.
+const actionWeightMax = 1000
+
+// Weight returns that of an action. One above 0 is a choice, which the model learns to predict. It is negative for ActionNever.
+func (e *Events) Weight(action string) float32 {
+	switch weight := e.Actions[action].(type) {
+	case float64:
+		return float32(weight)
+	case int:
+		return float32(weight)
+	case string:
+		return -1
+	}
+	return 1
+}
+
+// Weighted reports whether some choices count more than others.
+func (e *Events) Weighted() bool {
+	for action := range e.Actions {
+		if weight := e.Weight(action); weight > 0 && weight != 1 {
+			return true
+		}
+	}
+	return false
+}
+
+// HasHistories reports whether the artifact has those of the users.
+func (e *Events) HasHistories() bool { return e.Histories == nil || *e.Histories }
 
 // The last two stages of a job with events, as orders name their splits.
 const (
@@ -57,7 +97,10 @@ func (d Data) Records(root string) Data {
 		return d
 	}
 	d.Events, d.Format, d.Header, d.Delimiter, d.Quotes, d.Decimal, d.Encoding = nil, FormatParquet, nil, "", "", "", ""
-	d.Train, d.Catalog, d.MaxBadRecords = []string{"newest/*.parquet"}, []string{EventItems}, 0
+	d.Train, d.Catalog, d.MaxBadRecords, d.OfLog = []string{"newest/*.parquet"}, []string{EventItems}, 0, true
+	if e.Weighted() {
+		d.Weight = ChoiceWeight
+	}
 	if !e.Continues {
 		d.Train, d.Valid, d.Test = []string{"train/*.parquet"}, []string{"valid.parquet"}, d.Train
 	}
@@ -87,13 +130,16 @@ func (j *Job) eventDefaults() {
 	d.Events.Continues, j.Spec.Checkpoint.AtEnd = j.Spec.From != nil, true
 	setDefault(&d.Events.Holdout, 0.1)
 	setDefault(&d.Events.FinalEpochs, 3)
-	setDefault(&d.Events.Histories, new(true))
+	if !d.Events.Continues { // or else it is as in the earlier model
+		setDefault(&d.Events.Histories, new(true))
+	}
 	// A record with a history is large, and the users are in random order already.
 	setDefault(&d.ShuffleWindowRows, 1<<17)
 	setDefault(&d.CacheBytes, 64<<20)
 }
 
 // keepEvents takes over the blend of the earlier model, which a few new events should move only a little.
+// It also takes over what the job leaves out about actions and histories.
 func (d *Data) keepEvents(was *Data) error {
 	if d.Events == nil {
 		return nil
@@ -102,6 +148,10 @@ func (d *Data) keepEvents(was *Data) error {
 		return errors.New("the model was not trained on an event log, so it has no histories to continue: train on the whole log, without --from")
 	}
 	d.Events.Blend = was.Events.Blend
+	setDefault(&d.Events.Histories, was.Events.Histories)
+	if d.Events.Actions == nil && d.Events.Action != "" {
+		d.Events.Actions = was.Events.Actions
+	}
 	return nil
 }
 
@@ -121,6 +171,7 @@ func (c *checker) events(j *Job) {
 	if e.Digest != "" && !stateHash.MatchString(e.Digest) || len(e.Blend) != 0 && len(e.Blend) != BlendWeights {
 		c.fault(path, "fathom fills in digest and blend: leave them out")
 	}
+	c.actions(e)
 	const byTime, alike, goesOn = "the newest events are held out: remove it", "every event counts alike: remove it", "training goes on with the newest events: "
 	ends := func(o *optim.Config) bool {
 		return o != nil && (o.Schedule == optim.Linear || o.Schedule == optim.Cosine)
@@ -130,7 +181,7 @@ func (c *checker) events(j *Job) {
 		path, why string
 	}{
 		{len(d.Valid) > 0, "data.valid", byTime}, {len(d.Test) > 0, "data.test", byTime}, {d.Holdout != nil, "data.holdout", byTime}, {d.InTime(), "data.order", byTime},
-		{d.Weight != "", "data.weight", alike}, {d.Group != "", "data.group", alike}, {d.Retrieval().Column != "", "data.tasks[0].column", alike},
+		{d.Weight != "", "data.weight", "weights belong to the actions: use its setting actions"}, {d.Group != "", "data.group", alike}, {d.Retrieval().Column != "", "data.tasks[0].column", alike},
 		{d.Rules < RulesNormal, "data.rules", "ids need their normal form: remove it"},
 		{d.HasStatistics(), "data.fields", "the blend has the counts: remove the statistics"},
 		{len(d.Begun()) > 0, "data.fields", "pretrained vectors belong into the catalog: make them a dense input"},
@@ -150,16 +201,35 @@ func (c *checker) events(j *Job) {
 	}
 }
 
+func (c *checker) actions(e *Events) {
+	const path = "spec.data.events.actions"
+	if len(e.Actions) > 0 && e.Action == "" {
+		c.fault(path, "needs the column of the actions: name it as spec.data.events.action")
+	}
+	for _, action := range slices.Sorted(maps.Keys(e.Actions)) {
+		valid := e.Actions[action] == ActionNever
+		switch e.Actions[action].(type) {
+		case int, float64:
+			valid = e.Weight(action) >= 0 && e.Weight(action) <= actionWeightMax
+		}
+		if !valid {
+			c.fault(path, "action %.40q needs a weight from 0 to %d, or the word %s", action, actionWeightMax, ActionNever)
+		}
+	}
+}
+
 var eventRules = map[string]rule{
-	"spec.data.events":              means("Says that the training files are an [event log](event-logs.md), from which the workers build the records of a retrieval task.").byDefault("none"),
-	"spec.data.events.user":         means("The column with the id of the user."),
-	"spec.data.events.item":         means("The column with the id of the item."),
-	"spec.data.events.time":         means("The column with the time: timestamps, dates, or numbers that grow with time."),
-	"spec.data.events.action":       means("The column with the kind of event, such as view or purchase. Histories have it as `hist_action`.").byDefault("none"),
-	"spec.data.events.holdout":      means("The share of the newest events, on which the model is measured before it trains on them. In a warm start, these are all new events.").in(0.0001, 0.5).byDefault("`0.1`"),
-	"spec.data.events.final_epochs": means("How many epochs the model trains on the newest events.").in(1, 100).byDefault("`3`"),
-	"spec.data.events.histories":    means("Whether the artifact has the users' histories, which are [personal data](event-logs.md#personal-data).").byDefault("`true`"),
-	"spec.data.events.forget":       means("Files with the user column of the log. The events of these users are dropped, also those that an earlier model has stored.").byDefault("none"),
-	"spec.data.events.digest":       means("Identifies the records that were built. fathom fills it in."),
-	"spec.data.events.blend":        means("The fitted weights of the final order. fathom fills them in."),
+	"spec.data.events":                  means("Says that the training files are an [event log](event-logs.md), from which the workers build the records of a retrieval task.").byDefault("none"),
+	"spec.data.events.user":             means("The column with the id of the user."),
+	"spec.data.events.item":             means("The column with the id of the item."),
+	"spec.data.events.time":             means("The column with the time: timestamps, dates, or numbers that grow with time."),
+	"spec.data.events.action":           means("The column with the kind of event, such as view or purchase. Histories have it as `hist_action`.").byDefault("none"),
+	"spec.data.events.actions":          means("What each [action](event-logs.md#actions) means, such as `{purchase: 5, view: 1, impression: 0, dislike: never}`. A number is its weight, and `never` hides the item from that user.").byDefault("every action has the weight 1, or in a warm start that of the earlier model"),
+	"spec.data.events.interval_seconds": means("How long a follower waits after the start of one update before it takes new files.").in(0, 1e7).byDefault("`0`"),
+	"spec.data.events.holdout":          means("The share of the newest events, on which the model is measured before it trains on them. In a warm start, these are all new events.").in(0.0001, 0.5).byDefault("`0.1`"),
+	"spec.data.events.final_epochs":     means("How many epochs the model trains on the newest events.").in(1, 100).byDefault("`3`"),
+	"spec.data.events.histories":        means("Whether the artifact has the users' histories, which are [personal data](event-logs.md#personal-data).").byDefault("`true`, or in a warm start as in the earlier model"),
+	"spec.data.events.forget":           means("Files with the user column of the log. The events of these users are dropped, also those that an earlier model has stored, and in all later warm starts.").byDefault("none"),
+	"spec.data.events.digest":           means("Identifies the records that were built. fathom fills it in."),
+	"spec.data.events.blend":            means("The fitted weights of the final order. fathom fills them in."),
 }

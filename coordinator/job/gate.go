@@ -32,9 +32,12 @@ const (
 	CheckFileAUC      = "file_auc"
 	CheckModelAUC     = "model_auc"
 	CheckModelLogLoss = "model_log_loss"
+	// The last two are about an event log.
+	CheckTimes = "times"
+	CheckLists = "lists"
 )
 
-var gateChecks = []string{CheckRecords, CheckLabelRate, CheckDuplicates, CheckMissing, CheckUnknown, CheckCardinality, CheckFileAUC, CheckModelAUC, CheckModelLogLoss}
+var gateChecks = []string{CheckRecords, CheckLabelRate, CheckDuplicates, CheckMissing, CheckUnknown, CheckCardinality, CheckFileAUC, CheckModelAUC, CheckModelLogLoss, CheckTimes, CheckLists}
 
 // Gated reports whether the publishing gate applies to the job. Generated data have no files to check.
 func (j *Job) Gated() bool {
@@ -84,7 +87,7 @@ var gateRules = func() map[string]rule {
 	return map[string]rule{
 		"spec.gate":         means("The thresholds of the [publishing gate](publishing-gate.md), which checks new files and models in incremental training. These settings do not affect the trained model. A threshold of 0 stands for its default.").byDefault("on, with the defaults below"),
 		"spec.gate.enabled": means("Set it to `false` to turn the gate off.").byDefault("`true`"),
-		"spec.gate.skip":    means("Checks to turn off: any of `records`, `label_rate`, `duplicates`, `missing`, `unknown`, `cardinality`, `file_auc`, `model_auc` and `model_log_loss`.").byDefault("none"),
+		"spec.gate.skip":    means("Checks to turn off: any of `records`, `label_rate`, `duplicates`, `missing`, `unknown`, `cardinality`, `file_auc`, `model_auc`, `model_log_loss`, `times` and `lists`.").byDefault("none"),
 
 		"spec.gate.records_ratio":       threshold("The factor by which a file's number of records may lie outside the range of the recent files.", 1e6, usual.RecordsRatio),
 		"spec.gate.label_rate_ratio":    threshold("The factor by which a file's share of positive labels, or of negative ones, the share of a class, or the mean of numeric labels may lie outside the range of the recent files.", 1e6, usual.LabelRateRatio),

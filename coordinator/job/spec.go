@@ -81,6 +81,8 @@ type Data struct {
 	Catalog []string `json:"catalog,omitempty"`
 	// Events makes the training files an event log.
 	Events *Events `json:"events,omitempty"`
+	// OfLog says that the files are the Records of an event log. It is no setting.
+	OfLog bool `json:"-"`
 	// Order is OrderTime, or empty: the records of all training files are shuffled together.
 	Order string `json:"order,omitempty"`
 	// Holdout takes the splits that name no files out of the training files.

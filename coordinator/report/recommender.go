@@ -3,6 +3,8 @@ package report
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/proto"
@@ -17,6 +19,23 @@ type Recommender struct {
 	// Methods begin with Served.
 	Methods []Lists   `json:"methods"`
 	Blend   []float32 `json:"blend"`
+	Span    *LogSpan  `json:"span,omitempty"`
+	// Last is what the finished model is checked against.
+	Last LastStep `json:"last_step,omitzero"`
+}
+
+// LogSpan is the time in which a log is dense, with the half-life of recent popularity. All are texts for people.
+type LogSpan struct {
+	From     string `json:"from"`
+	To       string `json:"to"`
+	HalfLife string `json:"half_life"`
+}
+
+// LastStep has the recall on the very newest events: of the served lists, and of the list for guests.
+type LastStep struct {
+	Events      int     `json:"events"`
+	Recall      float64 `json:"recall"`
+	GuestRecall float64 `json:"guest_recall"`
 }
 
 // Lists are the scores of one method.
@@ -28,6 +47,8 @@ type Lists struct {
 	Coverage float64 `json:"coverage"`
 	// RecallOf has that of each kind of event that occurs.
 	RecallOf map[string]float64 `json:"recall_of"`
+	// RecallOfAction has that of the choices that include each action.
+	RecallOfAction map[string]float64 `json:"recall_of_action,omitempty"`
 }
 
 // Some of the methods, and the kinds of events.
@@ -61,14 +82,36 @@ func (r *Recommender) rows() [][]string {
 	return rows
 }
 
-func (r *Recommender) notes() []string {
-	return []string{
-		fmt.Sprintf("these scores are from before the model trained on the newest events, and were measured on %s of them", show.Grouped(r.Events)),
-		"the last three columns are recalls, and the history of a bare id ends where the newest events begin"}
+// actionsShown bounds the actions in the notes.
+const actionsShown = 8
+
+func (r *Recommender) notes() (notes []string) {
+	if r.Events == 0 {
+		notes = []string{"the update has no new choice to measure on"}
+	} else {
+		notes = []string{
+			fmt.Sprintf("these scores are from before the model trained on the newest events, and were measured on %s of them", show.Grouped(r.Events)),
+			"the last three columns are recalls, and a bare id lacks the events since its counts were taken"}
+	}
+	var actions []string
+	recalls := r.Methods[0].RecallOfAction
+	for _, action := range slices.Sorted(maps.Keys(recalls)) {
+		actions = append(actions, fmt.Sprintf("%.20q %.4f", action, recalls[action]))
+	}
+	if len(actions) > 1 {
+		notes = append(notes, "the model's recall by action is "+strings.Join(actions[:min(len(actions), actionsShown)], ", "))
+	}
+	if s := r.Span; s != nil {
+		notes = append(notes, fmt.Sprintf("the log spans %s to %s, and popularity has a half-life of %s", s.From, s.To, s.HalfLife))
+	}
+	return notes
 }
 
-func (r *Recommender) lines() []string {
-	return append(append(show.Columns("lrrrrrr", r.rows()), ""), show.Wrap(strings.Join(r.notes(), "; "), 80)...)
+func (r *Recommender) lines() (lines []string) {
+	if r.Events > 0 {
+		lines = append(show.Columns("lrrrrrr", r.rows()), "")
+	}
+	return append(lines, show.Wrap(strings.Join(r.notes(), "; "), 80)...)
 }
 
 // Warnings name the simple methods that win.

@@ -90,6 +90,13 @@ groups:
         annotations:
           summary: A server cannot read or load the newest version of model {{ $labels.model }}, and answers with an older one.
           action: Its log and GET /v1/models say why.
+      - alert: FathomServingFallsBehind
+        expr: fathom_serve_events_up == 0 or fathom_serve_catalog_stale == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A server cannot exchange events or load its changed catalog, so its lists are out of date.
+          action: Its log says why.
       - alert: FathomModelIsOld
         # Two days suit daily training. Remove this rule for models that are not retrained.
         expr: max by (cluster, namespace, fathom_cluster, model) (fathom_serve_model_age_seconds) > 2 * 86400

@@ -172,6 +172,20 @@ tests:
               summary: A server cannot read or load the newest version of model m, and answers with an older one.
               action: Its log and GET /v1/models say why.
 
+  - name: one server loses Redis, and another one only for a moment
+    interval: 1m
+    input_series:
+      - {series: 'fathom_serve_events_up{instance="a",part="redis"}', values: '1 0x20'}
+      - {series: 'fathom_serve_events_up{instance="b",part="redis"}', values: '1 0 1x20'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: FathomServingFallsBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, part: redis}
+            exp_annotations:
+              summary: A server cannot exchange events or load its changed catalog, so its lists are out of date.
+              action: Its log says why.
+
   - name: a daily model is not published any more, and files pile up
     interval: 5m
     input_series:

@@ -13,8 +13,10 @@ from statistics import mean, median
 import generated
 import headline
 import large
+import logs
 import race
 import screen
+import shop
 import simulated
 from programs import Result
 from shell import Shell
@@ -159,5 +161,6 @@ def require_idle_cores() -> None:
         raise SystemExit(f"other processes use {busy:.1f} cores, so this timing is not stored: stop them, or leave out --store")
 
 
-TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures, large.large, screen.screen)
-FIGURES = {measure.__name__: measure for measure in (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, *TIMED)}
+TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
+UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs)
+FIGURES = {measure.__name__: measure for measure in (*UNTIMED, *TIMED)}

@@ -19,7 +19,10 @@ from shell import Shell
 from suite import ALL, BINARY, GROUPS, ROOT, Places
 
 RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measure/figures.jsonl"
-PAGES = [ROOT / page for page in ("README.md", "docs/quality.md", "docs/benchmarks.md", "docs/optimizers.md", "docs/scaling.md")]
+PAGES = [
+    ROOT / "README.md",
+    *(ROOT / f"docs/{page}.md" for page in ("quality", "benchmarks", "optimizers", "scaling", "event-logs", "shop")),
+]
 CHART = ROOT / "docs/images/auc-over-cpu-time.svg"
 SCREEN = ROOT / "docs/images/screen.svg"
 GENERATED = [*PAGES, CHART, SCREEN]

@@ -28,7 +28,7 @@ var (
 	// Coordinators read what the one that leads knows, for the page that each of them serves.
 	readers = []Role{Admin, Viewer, Coordinator}
 	admins  = []Role{Admin}
-	askers  = []Role{Client, Admin, Viewer}
+	askers  = []Role{Client, Tracker, Admin, Viewer}
 )
 
 // tritonCalls begins the names of the calls that Triton adds to the Open Inference Protocol. The inference server
@@ -76,6 +76,8 @@ var Rules = map[string]Rule{
 	tritonCalls + "ModelStatistics":  {Roles: askers},
 	tritonCalls + "ModelStreamInfer": {Roles: askers},
 	tritonCalls + "RepositoryIndex":  {Roles: askers},
+
+	"/v1/events": {Roles: []Role{Tracker, Admin}},
 
 	"/metrics": {Roles: people},
 	"/logs":    {Roles: people},

@@ -26,12 +26,15 @@ const (
 	Worker      Role = "worker"      // may pull and push
 	Serve       Role = "serve"       // answers requests with a trained model
 	Client      Role = "client"      // may send such requests
+	Tracker     Role = "tracker"     // may also send events, from which the model learns
 	Admin       Role = "admin"       // a person who may do everything
 	Viewer      Role = "viewer"      // a person, or a monitor, who may look
 )
 
 // Roles returns all roles.
-func Roles() []Role { return []Role{Etcd, Coordinator, PS, Worker, Serve, Client, Admin, Viewer} }
+func Roles() []Role {
+	return []Role{Etcd, Coordinator, PS, Worker, Serve, Client, Tracker, Admin, Viewer}
+}
 
 // Valid reports whether r is one of Roles.
 func (r Role) Valid() bool {

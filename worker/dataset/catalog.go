@@ -1,14 +1,15 @@
 package dataset
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -34,23 +35,33 @@ type Catalog struct {
 
 	data   job.Data
 	values *Values
+	ids    IDs
 	// text has all cells, row by row, and starts says where each begins. The garbage collector need not scan these.
 	text   []byte
 	starts []int
 }
 
-// catalogPiece is how many items make one batch.
-const catalogPiece = 2048
+// CatalogPiece is how many items make one batch.
+const CatalogPiece = 2048
 
 // ReadCatalog reads that of a job whose transforms are fitted. With all, it also keeps the columns that the model does not read.
 func ReadCatalog(ctx context.Context, d job.Data, all bool) (*Catalog, error) {
-	c := &Catalog{Items: Items{Places: map[shard.Key]int32{}}, starts: []int{0}}
+	return readCatalog(ctx, d, all, true)
+}
+
+// ListCatalog is ReadCatalog with all columns and without the Pieces, which take much memory. See Batch.
+func ListCatalog(ctx context.Context, d job.Data) (*Catalog, error) {
+	return readCatalog(ctx, d, true, false)
+}
+
+func readCatalog(ctx context.Context, d job.Data, all, pieces bool) (*Catalog, error) {
+	c := &Catalog{starts: []int{0}, ids: IDsOf(d)}
 	err := c.read(ctx, d, all)
 	if err == nil {
 		c.values, err = NewValues(d)
 	}
 	if err == nil {
-		err = c.encode()
+		err = c.encode(pieces)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the catalog: %w", err)
@@ -114,27 +125,46 @@ func isUTF8(ctx context.Context, in *place.Files, d job.Data) bool {
 	return err == nil && utf8.Valid(text) && utf8.RuneCount(text) < len(text)
 }
 
-// encode fills in the Items.
-func (c *Catalog) encode() error {
+// Batch encodes some items.
+func (c *Catalog) Batch(items []int) (*Records, error) {
+	return c.batch(items, c.data.TowerColumns(true))
+}
+
+func (c *Catalog) batch(items []int, columns []string) (*Records, error) {
+	values, r := c.values.Another(), new(Records)
+	for _, name := range columns {
+		to, from := values.Column([]byte(name)), c.Column(name)
+		for _, item := range items {
+			if err := c.Add(values, to, item, from); err != nil {
+				return nil, err
+			}
+		}
+	}
+	values.Take(r, len(items))
+	return r, nil
+}
+
+// encode fills in the Places, and perhaps the Pieces.
+func (c *Catalog) encode(pieces bool) error {
 	if c.Len() == 0 {
 		return &InputError{Msg: "it has no items"}
 	}
 	id, columns := c.data.ItemID(), c.data.TowerColumns(true)
+	if !pieces {
+		columns = c.Columns[:1]
+	}
 	missing := shard.NewHasher(c.data.Fields[id].KeyName()).Missing()
-	for lo := 0; lo < c.Len(); lo += catalogPiece {
-		c.values.Reset()
-		n := min(catalogPiece, c.Len()-lo)
-		for _, name := range columns {
-			to, from := c.values.Column([]byte(name)), c.Column(name)
-			for i := range n {
-				if err := c.Add(c.values, to, lo+i, from); err != nil {
-					return err
-				}
-			}
+	c.Places = make(map[shard.Key]int32, c.Len())
+	for lo := 0; lo < c.Len(); lo += CatalogPiece {
+		items := make([]int, min(CatalogPiece, c.Len()-lo))
+		for i := range items {
+			items[i] = lo + i
 		}
-		r := new(Records)
-		c.values.Take(r, n)
-		for i := range n {
+		r, err := c.batch(items, columns)
+		if err != nil {
+			return err
+		}
+		for i := range items {
 			keys := r.Values(i, id)
 			if len(keys) != 1 || keys[0] == missing {
 				return &InputError{Msg: fmt.Sprintf("record %d needs one id in column %q", lo+i+1, c.Columns[0])}
@@ -144,8 +174,10 @@ func (c *Catalog) encode() error {
 			}
 			c.Places[keys[0]] = int32(lo + i)
 		}
-		r.Keys = slices.Clip(r.Keys)
-		c.Pieces = append(c.Pieces, new(block.Batch(r.Batch)))
+		if pieces {
+			r.Keys = slices.Clip(r.Keys)
+			c.Pieces = append(c.Pieces, new(block.Batch(r.Batch)))
+		}
 	}
 	return nil
 }
@@ -212,32 +244,64 @@ func (v *Values) AddCell(column int, cell, format string) error {
 
 var decimal = regexp.MustCompile(`^-?\d+\.\d+$`)
 
-// Having returns a test of whether an item has one of some values in a column, or in its list. It is for one goroutine.
-func (c *Catalog) Having(name string, values []string) (func(item int) bool, error) {
+// Find returns the place of a column, or an error that names the others.
+func (c *Catalog) Find(name string) (int, error) {
 	column, err := schema.FindColumn(c.Columns, name)
 	if err != nil {
-		return nil, &InputError{Msg: "the catalog: " + err.Error()}
+		return 0, &InputError{Msg: "the catalog: " + err.Error()}
 	}
-	s, wanted := c.values.e.Schema, map[string]bool{}
-	var scratch []byte
-	form := func(v string) []byte {
-		text := s.Normal.Value(&scratch, cells.UnsafeBytes(v))
-		if column > 0 && bytes.HasSuffix(text, []byte("0")) && decimal.Match(text) { // JSON sends the price 9.90 as 9.9
-			return bytes.TrimRight(text, "0")
-		}
-		return text
+	return column, nil
+}
+
+// Key is the same for all spellings of a value of a column, and 0 for a missing one.
+func (c *Catalog) Key(column int, value string) uint64 {
+	if value = strings.TrimSpace(value); column > 0 && strings.HasSuffix(value, "0") && decimal.MatchString(value) {
+		value = strings.TrimSuffix(strings.TrimRight(value, "0"), ".") // JSON sends the price 9.90 as 9.9
 	}
-	for _, v := range values {
-		wanted[string(form(v))] = true
-	}
-	is := func(v string) bool { return wanted[string(form(v))] }
-	_, separator := s.Reads(c.Columns[column])
-	return func(item int) bool {
+	return c.ids.Key(value)
+}
+
+// Keys returns a function that appends those of an item's cell in a column: its own, and those of the values in its list.
+func (c *Catalog) Keys(column int) func(to []uint64, item int) []uint64 {
+	_, separator := c.values.e.Schema.Reads(c.Columns[column])
+	return func(to []uint64, item int) []uint64 {
 		cell := c.Cell(item, column)
-		if separator == "" && !strings.HasPrefix(cell, "[") {
-			return is(cell)
+		if to = append(to, c.Key(column, cell)); separator == "" && !strings.HasPrefix(cell, "[") {
+			return to
 		}
-		items, _ := encode.SplitEvents(cell, separator)
-		return is(cell) || slices.ContainsFunc(items, is)
+		values, _ := encode.SplitEvents(cell, separator) // a broken list has only its own text
+		for _, value := range values {
+			if key := c.Key(column, value); !slices.Contains(to, key) {
+				to = append(to, key)
+			}
+		}
+		return to
+	}
+}
+
+// Amount reads a cell or a bound as a number, and a date as its seconds since 1970.
+func (c *Catalog) Amount(text string) (x float64, ok bool) {
+	if text = strings.TrimSpace(text); c.data.Decimal == "," && strings.Contains(text, ",") {
+		text, _ = DecimalPoint(text) // what is no number stays none
+	}
+	if x, err := strconv.ParseFloat(text, 64); err == nil {
+		return x, !math.IsNaN(x)
+	}
+	at, ok := ParseTime(text, "", c.data.DateOrder)
+	return float64(at.UnixMicro()) / 1e6, ok
+}
+
+// Having returns a test of whether an item has one of some values in a column, or in its list.
+func (c *Catalog) Having(name string, values []string) (func(item int) bool, error) {
+	column, err := c.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	keys, wanted := c.Keys(column), map[uint64]bool{}
+	for _, v := range values {
+		wanted[c.Key(column, v)] = true
+	}
+	return func(item int) bool {
+		return slices.ContainsFunc(keys(nil, item), func(key uint64) bool { return wanted[key] })
 	}, nil
 }

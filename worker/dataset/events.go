@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
@@ -48,6 +50,15 @@ type Event struct {
 	User, Item     uint64
 	ItemID, Action string
 	Time           int64
+	UserID         string
+	// Rounded says that a floating-point number has lost digits of the user's id or the item's.
+	Rounded bool
+}
+
+// RoundedIDs is the notice about so many events that are Rounded.
+func RoundedIDs(n int64, e *job.Events) string {
+	return fmt.Sprintf("%s in column %q or %q beyond what the floating-point numbers of the file can tell apart, so different ids are read as one: store ids as integers or text",
+		counted(n, "event has a whole number", "events have whole numbers"), e.User, e.Item)
 }
 
 // ReadEvents calls f with the events in a share of the training files. It returns how many bad records it has skipped.
@@ -71,15 +82,18 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 		broken := r.Broken
 		for n := 0; n < int(r.Rec.NumRows()) && err == nil; n++ {
 			var row [4]string
+			rounded := false
 			for c := range columns {
-				row[c] = cells.Shown(r.Rec.Column(1+s.schema.Fields[c].Col), n)
+				column := r.Rec.Column(1 + s.schema.Fields[c].Col)
+				row[c] = cells.Shown(column, n)
+				rounded = rounded || c < 2 && encode.RoundedCell(column, row[c])
 			}
-			at, wrong := eventTime(row[2], &d)
+			at, wrong := EventTime(row[2], &d)
 			for ; len(broken) > 0 && broken[0].Row == n; broken = broken[1:] {
 				wrong = errors.New(broken[0].Msg)
 			}
 			if wrong == nil {
-				err = f(Event{ids.Key(row[0]), ids.Key(row[1]), strings.TrimSpace(row[1]), strings.TrimSpace(row[3]), at})
+				err = f(Event{ids.Key(row[0]), ids.Key(row[1]), strings.TrimSpace(row[1]), strings.TrimSpace(row[3]), at, strings.TrimSpace(row[0]), rounded})
 			} else if bad++; bad > d.MaxBadRecords {
 				where := r.At(n, -1)
 				where.Msg = wrong.Error() + "; correct it, or raise spec.data.max_bad_records"
@@ -94,8 +108,8 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 	return bad, err
 }
 
-// eventTime takes a number for seconds, or for a smaller unit if it is too large for that.
-func eventTime(text string, d *job.Data) (int64, error) {
+// EventTime returns microseconds. It takes a number for seconds, or for a smaller unit if it is too large for that.
+func EventTime(text string, d *job.Data) (int64, error) {
 	if text = strings.TrimSpace(text); d.Decimal == "," && !strings.Contains(text, " ") {
 		text = strings.Replace(text, ",", ".", 1)
 	}
@@ -113,6 +127,21 @@ func eventTime(text string, d *job.Data) (int64, error) {
 	return t.UnixMicro(), nil
 }
 
+// clockFrom is the start of 1990 in microseconds. A log that ends earlier has numbers in an unknown unit.
+const clockFrom = 631_152_000_000_000
+
+// IsClock reports whether the times of a log with some end are dates, and not just numbers that grow.
+func IsClock(end int64) bool { return end >= clockFrom }
+
+// VisitPause is the longest pause within one visit of a user, in a log that spans some time.
+func VisitPause(from, to int64) int64 {
+	pause := (30 * time.Minute).Microseconds()
+	if !IsClock(to) {
+		pause = min(pause, (to-from)/1000)
+	}
+	return pause
+}
+
 // ID returns the value as a text for IDs.Key.
 func (x Value) ID() string {
 	text, _ := x.appendText(nil) // a missing one has none
@@ -120,6 +149,14 @@ func (x Value) ID() string {
 		text = x.text
 	}
 	return string(text)
+}
+
+// Rounded reports whether the value is a float that is too large to tell whole numbers apart.
+func (x Value) Rounded() bool { return x.kind == valueFloat && encode.Rounded(x.float, x.bits) }
+
+// ReadsIDs reports whether a field takes the values of a column for categories.
+func (v *Values) ReadsIDs(column int) bool {
+	return slices.ContainsFunc(v.readers[column], func(i int) bool { return !v.e.Schema.Fields[i].Numeric && v.e.Schema.Fields[i].Part == "" })
 }
 
 // SplitList returns the values of a cell that Texts has read, such as [a, b]. Any other text is one value, or none if it is empty.

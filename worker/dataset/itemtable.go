@@ -65,7 +65,7 @@ func (t *ItemTable) Write(to io.Writer, more []string, fill func(add func(row []
 	var fields []arrow.Field
 	for c, name := range slices.Concat(t.Columns, more) {
 		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
-		if c >= len(t.Columns) || c > 0 && slices.ContainsFunc(t.Rows, func(row []string) bool { return isPlainList(row[c]) }) {
+		if c >= len(t.Columns) || c > 0 && slices.ContainsFunc(t.Rows, func(row []string) bool { return c < len(row) && isPlainList(row[c]) }) {
 			f.Type = arrow.ListOf(f.Type)
 		}
 		fields = append(fields, f)

@@ -33,6 +33,7 @@ func (s *Set) readItems(ctx context.Context, d job.Data) error {
 	lacking, repeated, err := s.countItems(ctx, s.splits["train"], d)
 	switch {
 	case err != nil:
+	case d.OfLog: // the whole log was compared with the catalog, and a small update may well lack its items
 	case lacking > 0 && lacking == s.items.Counted:
 		return &InputError{Msg: fmt.Sprintf("the catalog has no item of data.train: check its column %q", c.Columns[0])}
 	case lacking > s.items.Counted/100:
@@ -52,8 +53,8 @@ func (s *Set) countItems(ctx context.Context, train *Split, d job.Data) (lacking
 	field, seen := d.ItemID(), d.SeenItems()
 	var b Batch
 	for run := int64(0); run < train.Rows(); run += max(countedRun, train.Rows()/countedRuns) {
-		for lo, end := run, min(run+countedRun, train.Rows()); lo < end; lo += catalogPiece {
-			if err := train.Read(ctx, &b, lo, min(lo+catalogPiece, end)); err != nil {
+		for lo, end := run, min(run+countedRun, train.Rows()); lo < end; lo += CatalogPiece {
+			if err := train.Read(ctx, &b, lo, min(lo+CatalogPiece, end)); err != nil {
 				return 0, 0, err
 			}
 			for i := range b.N {

@@ -43,6 +43,9 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 			}
 		}
 	}
+	if err == nil {
+		c.Recommender = r.Recommender
+	}
 	return &Model{r, c}, err
 }
 

@@ -4,12 +4,17 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"time"
 
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // Event is something that a user has done with an item. Action may be empty.
-type Event struct{ Item, Action string }
+type Event struct {
+	Item, Action string
+	// An event with a Time is merged with the stored history, and counts once if that has it. Others follow the history, in their order.
+	Time time.Time
+}
 
 // addUser adds the record of a user. The result is nil unless the model is of an event log.
 func addUser(r *engine.Request, user Record, fresh []Event) (*engine.User, error) {
@@ -17,7 +22,7 @@ func addUser(r *engine.Request, user Record, fresh []Event) (*engine.User, error
 	if m.Data.Events == nil && len(fresh) > 0 {
 		return nil, engine.ErrNoEvents
 	} else if m.Data.Events == nil {
-		return nil, addRecord(r, m.UserColumns(m.Catalog), user)
+		return nil, addRecord(r, m.UserColumns(r.Catalog()), user)
 	}
 	u, err := m.UserOf(func(name string) ([]string, bool, error) {
 		v := indirect(reflect.ValueOf(user[name]))
@@ -31,7 +36,11 @@ func addUser(r *engine.Request, user Record, fresh []Event) (*engine.User, error
 		return nil, fmt.Errorf("there is no column %q: check its spelling, or set it to nil for a new user", m.Data.Events.User)
 	}
 	for _, e := range fresh {
-		u.Add(e.Item, e.Action)
+		if e.Time.IsZero() {
+			u.Add(e.Item, e.Action)
+		} else {
+			u.Timed = append(u.Timed, engine.Event{Item: e.Item, Action: e.Action, Time: e.Time.UnixMicro()})
+		}
 	}
 	return u, r.AddUser(u)
 }
@@ -47,6 +56,9 @@ func texts(v reflect.Value) (all []string, err error) {
 		x, err := scalar(indirect(v.Index(i)))
 		if err != nil {
 			return nil, err
+		}
+		if x.Rounded() {
+			return nil, errRounded
 		}
 		all = append(all, x.ID())
 	}

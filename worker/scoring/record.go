@@ -20,6 +20,7 @@ import (
 //
 // A value is an integer, float, bool, string, []byte, time.Time or json.Number, or a pointer to one. A missing value is
 // nil. A slice is a list, a history or a dense input, and a map from strings to numbers is a list with weights.
+// An id must not be a float beyond 2^53, as json.Unmarshal makes of a long number: it may have become another id.
 // A column such as device.os may also be given as nested maps, and its path may lead through one slice of maps.
 type Record = map[string]any
 
@@ -96,12 +97,17 @@ func nested(v reflect.Value, path string) (_ reflect.Value, ok bool) {
 	return v, !v.IsValid() // all values within nil are missing
 }
 
+var errRounded = errors.New("the id is a float that is too large to hold all its digits: give an integer or a string, and decode JSON with json.Decoder.UseNumber")
+
 // addValue adds a single value, a list, or a list with weights to a column.
 func addValue(to *dataset.Values, column int, v reflect.Value) (err error) {
 	var items []dataset.Value
 	var weights []float64
 	read := func(v reflect.Value) dataset.Value {
 		x, bad := scalar(indirect(v))
+		if x.Rounded() && to.ReadsIDs(column) {
+			bad = errRounded
+		}
 		err = cmp.Or(err, bad)
 		return x
 	}

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
@@ -21,6 +22,9 @@ import (
 type Model struct {
 	current engine.Current
 	outputs []string
+	// catalog is that of the Options.
+	catalog   []string
+	reloading sync.Mutex
 }
 
 // Options are the optional settings of Open.
@@ -45,13 +49,13 @@ func Open(ctx context.Context, location string, options *Options) (*Model, error
 		return nil, err
 	}
 	if err = ctx.Err(); err == nil && len(options.Catalog) > 0 {
-		err = e.LoadCatalog(ctx, "", options.Catalog, engine.CatalogText{})
+		err = e.ReplaceCatalog(ctx, options.Catalog, engine.CatalogText{})
 	}
 	if err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
 	e.Patient = true
-	m := &Model{outputs: e.Head.Columns()}
+	m := &Model{outputs: e.Head.Columns(), catalog: slices.Clone(options.Catalog)}
 	return m, m.current.Set(e)
 }
 
@@ -106,12 +110,18 @@ func (m *Model) Predict(ctx context.Context, records []Record) ([][]float32, err
 
 // Query says which items are wanted. Its zero value asks for the best ten.
 type Query struct {
-	// K is the number of items.
-	K int
+	// K is the number of items, and Offset how many come before them, on earlier pages of that length.
+	K, Offset int
 	// Exclude lists the ids of items to leave out.
 	Exclude []string
-	// Filter has, by column of the catalog, the values of which an item needs one.
+	// Filter has, by column of the catalog, values of which an item needs one, and conditions such as "< 20" or "!= red", all
+	// of which it must pass.
 	Filter map[string][]string
+	// Boosts favor some items. Limit has, by column of the catalog, how many items may share a value.
+	Boosts []Boost
+	Limit  map[string]int
+	// Like lists items, such as those of a cart, to which the result is similar.
+	Like []string
 	// Ranker, if set, scores the best candidates and decides their order. It takes the item's columns from the catalog.
 	Ranker *Model
 	// Candidates is how many items the Ranker scores. The default is 100, or K if that is more.
@@ -119,11 +129,19 @@ type Query struct {
 	// RankBy is the output of the Ranker that decides. The default is its first.
 	RankBy string
 	// Seen says what becomes of the items of the user's history: "exclude", "allow" or "only".
-	Seen string
-	// Events are appended to the user's history, and Explore is how many of the last places go to new items. Both need the
+	// With SeenActions instead, only the items with one of these actions are left out.
+	Seen        string
+	SeenActions []string
+	// Events are added to the user's history, and Explore is how many of the last places go to new items. Both need the
 	// model of an event log.
 	Events  []Event
 	Explore int
+}
+
+// Boost multiplies the odds of the items that pass a filter, or behind a ranker their scores.
+type Boost struct {
+	Filter map[string][]string
+	By     float64
 }
 
 // Item is a recommended item. Its ID is written as in the catalog.
@@ -142,30 +160,56 @@ func (m *Model) Recommend(ctx context.Context, user Record, q Query) ([]Item, er
 		if err != nil {
 			return nil, fmt.Errorf("the user: %w", err)
 		}
-		hits, err := r.Recommend(ctx, query)
-		if err != nil {
-			return nil, err
-		} else if q.Ranker == nil {
-			return hits[0], nil
+		if q.Ranker != nil {
+			query.Ranker = func(_ int, hits []engine.Hit) ([]engine.Hit, error) { return q.rank(ctx, r, user, u, hits) }
 		}
-		ranker, err := q.Ranker.begin(ctx)
-		if err != nil {
-			return nil, err
-		}
-		defer ranker.Close() // read only
-		columns := slices.DeleteFunc(ranker.Model().UserColumns(r.Model().Catalog), r.Model().Supplies)
-		if err := cmp.Or(addRecord(ranker, columns, user), u.Describe(r.Model(), ranker)); err != nil {
-			return nil, fmt.Errorf("the user: %w", err)
-		}
-		return ranker.Rank(ctx, r.Model().Catalog, hits[0], query)
+		return firstList(r.Recommend(ctx, query))
 	})
 }
 
-// Similar returns the items that are most like one of the catalog. The query may have K, Exclude and Filter.
+func firstList(lists [][]engine.Hit, err error) ([]engine.Hit, error) {
+	if err != nil {
+		return nil, err
+	}
+	return lists[0], nil
+}
+
+// rank scores some candidates of a request.
+func (q Query) rank(ctx context.Context, r *engine.Request, user Record, u *engine.User, hits []engine.Hit) ([]engine.Hit, error) {
+	ranker, err := q.Ranker.begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer ranker.Close() // read only
+	columns := slices.DeleteFunc(ranker.Model().UserColumns(r.Catalog()), r.Model().Supplies)
+	if err := cmp.Or(addRecord(ranker, columns, user), u.Describe(r.Model(), ranker)); err != nil {
+		return nil, fmt.Errorf("the user: %w", err)
+	}
+	return ranker.Rank(ctx, r.Catalog(), hits, engine.Query{K: len(hits), Output: q.RankBy})
+}
+
+// Similar returns the items that are most like one, together with those of q.Like. The catalog need not list them any more.
+// The query has nothing about a user.
 func (m *Model) Similar(ctx context.Context, item string, q Query) ([]Item, error) {
 	return m.items(ctx, q, func(r *engine.Request, query engine.Query) ([]engine.Hit, error) {
-		return r.Model().Similar(ctx, item, query)
+		query.Like = append([]string{item}, q.Like...)
+		return firstList(r.Recommend(ctx, query))
 	})
+}
+
+// ReloadCatalog reads the files of Options.Catalog again, while other calls go on. After an error, the old items stay.
+func (m *Model) ReloadCatalog(ctx context.Context) error {
+	if len(m.catalog) == 0 {
+		return errors.New("the model was opened without Options.Catalog")
+	}
+	r, err := m.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer r.Close() // read only
+	m.reloading.Lock()
+	defer m.reloading.Unlock()
+	return r.Model().ReplaceCatalog(ctx, m.catalog, engine.CatalogText{})
 }
 
 // items returns those that find chooses from the catalog.
@@ -175,11 +219,15 @@ func (m *Model) items(ctx context.Context, q Query, find func(*engine.Request, e
 		return nil, err
 	}
 	defer r.Close() // read only
-	catalog := r.Model().Catalog
+	catalog := r.Catalog()
 	if catalog == nil {
 		return nil, cmp.Or(r.Model().Retrieves(), errors.New("the model has no items to recommend: open it with Options.Catalog"))
 	}
-	query := engine.Query{K: cmp.Or(q.K, 10), Exclude: q.Exclude, Filter: q.Filter, Output: q.RankBy, Seen: q.Seen, Explore: q.Explore}
+	query := engine.Query{K: cmp.Or(q.K, 10), Exclude: q.Exclude, Filter: q.Filter, Output: q.RankBy, Seen: q.Seen, Explore: q.Explore,
+		Offset: q.Offset, Limit: q.Limit, Like: q.Like, SeenActions: q.SeenActions}
+	for _, b := range q.Boosts {
+		query.Boosts = append(query.Boosts, engine.Boost(b))
+	}
 	if q.Ranker != nil {
 		query.Candidates = cmp.Or(q.Candidates, engine.DefaultCandidates(query.K))
 	} else if q.Candidates != 0 || q.RankBy != "" {

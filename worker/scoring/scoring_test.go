@@ -111,6 +111,8 @@ func TestBadRecordsAreRefused(t *testing.T) {
 		{with("id", net.IPv4zero), "type net.IP"},
 		{with("id", [16]byte{}), "type [16]uint8"},
 		{with("id", "\xff"), "UTF-8"},
+		{with("id", float64(1<<53)), "UseNumber"},
+		{with("page.tags", []float32{1, 1 << 24}), "UseNumber"},
 		{with("price", time.Second), "unit"},
 		{with("price", "cheap"), "cheap"},
 		{with("price", []int{1, 2}), "one number"},

@@ -87,6 +87,8 @@ type follower struct {
 	// trouble is what the last try to go on ended with; notBefore is when a job may begin.
 	trouble   string
 	notBefore time.Time
+	// taken is when this leader last began a job.
+	taken time.Time
 	// failed is when a job last came to no model, or when this leader took over.
 	failed time.Time
 

@@ -151,6 +151,15 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	return nil
 }
 
+// waitsForInterval reports whether it is too early for a job on new files. Repeated jobs and full ones do not wait. The caller holds mu.
+func (f *follower) waitsForInterval(changed []chain.Link) bool {
+	e := f.job.Spec.Data.Events
+	if e == nil || len(changed) != 1 || changed[0].Job != "" || len(changed[0].Files) == chain.FilesMax {
+		return false
+	}
+	return time.Since(f.taken) < time.Duration(e.Interval)*time.Second
+}
+
 // takeFiles begins the next job: its record and which files it has are one write.
 func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	m.mu.Lock()
@@ -160,6 +169,9 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	}
 	all, before, shards := f.chain, f.version, f.record.Shards
 	changed, head := all.Take(f.seen), all.Head()
+	if f.waitsForInterval(changed) {
+		changed = nil // until the next look
+	}
 	f.fresh = changed != nil
 	m.mu.Unlock()
 	if changed == nil {
@@ -194,6 +206,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		if err != nil {
 			return nil, err
 		}
+		f.taken = time.Now()
 		link.Job, link.JobNumber = j.Metadata.Name, number
 		for _, file := range link.Files {
 			m.Log.Info("a file is taken", "file", file.Name, "job", link.Job, "late", file.Late)

@@ -270,6 +270,12 @@ spec:
                         description: The column with the kind of event, such as view
                           or purchase. Histories have it as `hist_action`.
                         type: string
+                      actions:
+                        description: 'What each action means, such as `{purchase:
+                          5, view: 1, impression: 0, dislike: never}`. A number is
+                          its weight, and `never` hides the item from that user.'
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       blend:
                         description: The fitted weights of the final order. fathom
                           fills them in.
@@ -289,7 +295,7 @@ spec:
                       forget:
                         description: Files with the user column of the log. The events
                           of these users are dropped, also those that an earlier model
-                          has stored.
+                          has stored, and in all later warm starts.
                         items:
                           type: string
                         type: array
@@ -304,6 +310,12 @@ spec:
                         maximum: 0.5
                         minimum: 0.0001
                         type: number
+                      interval_seconds:
+                        description: How long a follower waits after the start of
+                          one update before it takes new files.
+                        maximum: 10000000
+                        minimum: 0
+                        type: integer
                       item:
                         description: The column with the id of the item.
                         type: string
@@ -1351,7 +1363,7 @@ spec:
                   skip:
                     description: 'Checks to turn off: any of `records`, `label_rate`,
                       `duplicates`, `missing`, `unknown`, `cardinality`, `file_auc`,
-                      `model_auc` and `model_log_loss`.'
+                      `model_auc`, `model_log_loss`, `times` and `lists`.'
                     items:
                       type: string
                     type: array

@@ -1,5 +1,8 @@
 """A recommender from an event log."""
 
+from pathlib import Path
+
+import duckdb
 import numpy as np
 import pandas as pd
 import pytest
@@ -16,7 +19,7 @@ def log(day: int) -> pd.DataFrame:
     return pd.DataFrame({"who": user, "item": user % 5 * 20 + random.integers(20, size=n), "time": time})
 
 
-def test_an_event_log_becomes_a_recommender() -> None:
+def test_an_event_log_becomes_a_recommender(tmp_path: Path) -> None:
     catalog = pd.DataFrame({"item": range(100), "aisle": [f"a{i // 20}" for i in range(100)]})
     model = fathom.train(log(0), catalog=catalog, columns={"user": "who"}, epochs=4)
     best = model.recommend([7, 215]).to_pandas()
@@ -30,5 +33,36 @@ def test_an_event_log_becomes_a_recommender() -> None:
         assert [x["item"] for x in client.recommend(215, events=[{"item": 3}], seen="only")] == ["3"]
         assert [x["item"] for x in client.recommend({"hist_item": [4]}, user=7, seen="only")] == ["4"]
         assert [x["item"] for x in client.recommend(item=3)] == model.recommend([3], similar=True)["item"].to_pylist()
+        rules = {"filter": {"item": ">= 10"}, "boost": [{"filter": {"aisle": "a4"}, "by": 1e4}], "limit": {"aisle": 3}, "offset": 10}
+        page = [x["item"] for x in client.recommend(7, **rules)]
+        assert page == model.recommend([7], **rules)["item"].to_pylist()
+        assert [int(item) // 20 for item in page[:3]] == [4, 4, 4]
         with pytest.raises(fathom.InputError, match="no user"):
-            client.recommend(7, item=3)
+            client.recommend(item=3, seen="only")
+
+    logged = ["--events", tmp_path / "events", "--log-requests", tmp_path / "log", "--log-sample", "1"]
+    with serving("--model", model.path, *logged) as ready:
+        client = fathom.Client(f"http://{ready['http']}")
+        for user in range(40):
+            shown = client.recommend(user, k=5)
+            assert client.send_events([{"user": user, "item": x["item"]} for x in shown[: user % 2]]) == user % 2
+        assert client.send_events(pd.DataFrame({"user": [300], "item": [9], "time": [pd.Timestamp("2026-01-03")]}), durable=True) == 1
+        assert [x["item"] for x in client.recommend(300, seen="only")] == ["9"]
+    check_click_rates(tmp_path)
+
+
+def check_click_rates(folder: Path) -> None:
+    """Half of 40 users have clicked one of five items. One more has been shown one item."""
+    db = duckdb.connect()
+    db.sql(f"""
+        CREATE VIEW shown AS SELECT *, who AS user_id FROM '{folder}/log/*.shown/*.parquet';
+        CREATE VIEW events AS SELECT who::VARCHAR AS user_id, item::VARCHAR AS item, time::TIMESTAMPTZ AS time, request_id
+        FROM '{folder}/events/served-*'""")
+    db.sql((Path(__file__).parents[2] / "sql/click_rates.sql").read_text())
+    ((users, shown, rate, low, high),) = db.sql("SELECT users, shown, click_rate, low, high FROM click_rates").fetchall()
+    clicks, items = np.array([0, 1] * 20 + [0]), np.array([5] * 40 + [1])
+    margin = 1.96 * np.linalg.norm(clicks - 20 / 201 * items) / 201
+    assert (users, shown) == (41, 201)
+    assert (rate, low, high) == pytest.approx((20 / 201, 20 / 201 - margin, 20 / 201 + margin))
+    rows = db.sql("SELECT user_id, hist_item, item, label FROM labelled").to_arrow_table()
+    assert len(fathom.train(rows, label="label", epochs=1).predict(rows)) == 201

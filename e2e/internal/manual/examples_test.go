@@ -30,6 +30,7 @@ var notRun = map[string]string{
 	"quality.md":       "the step quality of .ci/run runs its quick part",
 	"datasets.md":      "its commands download data",
 	"event-logs.md":    "e2e/internal/interop runs its SQL in DuckDB",
+	"shop.md":          "e2e/serving tests its requests, and deploy/python/tests its SQL",
 	"python.md":        "deploy/python/tests runs its examples",
 	"go.md":            "worker/scoring has its example as a test",
 	"architecture.md":  "it is no guide",

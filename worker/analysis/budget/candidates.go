@@ -180,7 +180,7 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 		return p, nil
 	}
 	if c.judge == nil {
-		if c.judge, err = newJudge(ctx, c.full); err != nil {
+		if c.judge, err = newJudge(ctx, c.full, cmp.Or(c.final, c.full).Job); err != nil {
 			return p, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
+	"github.com/fathom-train/fathom/worker/internal/blend"
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
@@ -21,7 +22,12 @@ type judge struct {
 	valid, test scored
 	// recalled stands for what the validation records lack, and may be nil.
 	recalled *recalled
+	// lists is nil unless the model is of an event log, whose served lists are judged instead of its towers.
+	lists *blend.Trial
 }
+
+// fewChoices is the least number of held-out ones that can show that a smaller model has lists as good.
+const fewChoices = 200
 
 // scored are records with the full model's score.
 type scored struct {
@@ -30,14 +36,20 @@ type scored struct {
 	full  *probe.Score
 }
 
-func newJudge(ctx context.Context, m *full) (j *judge, err error) {
+// newJudge takes the measured model, and the job of the final one.
+func newJudge(ctx context.Context, m *full, final *job.Job) (j *judge, err error) {
 	read := func(most int64, splits ...string) (s scored, err error) {
 		if s.Records, s.split, err = m.records(ctx, most, splits...); err == nil {
-			s.full, err = probe.ScoreOf(ctx, m.Job, m.Rows, m.Dense, s.Pieces)
+			s.full, err = j.score(ctx, m.Job, m.Rows, m.Dense, s)
 		}
 		return s, err
 	}
 	j = &judge{monitor: m.Job.Spec.Train.Monitor}
+	if e := final.Spec.Data.Events; e != nil {
+		if j.lists, err = blend.NewTrial(ctx, m.Job.WithBlend(e.Blend), m.samples.data.Root); err != nil {
+			return nil, err
+		}
+	}
 	if j.valid, err = read(probedRecords, "valid"); err != nil {
 		return nil, err
 	}
@@ -50,6 +62,22 @@ func newJudge(ctx context.Context, m *full) (j *judge, err error) {
 		}
 	}
 	return j, nil
+}
+
+// score measures a model on some records, or by its lists.
+func (j *judge) score(ctx context.Context, of *job.Job, rows trainer.Weights, dense [][]float32, on scored) (*probe.Score, error) {
+	if j.lists == nil || j.lists.Len() == 0 {
+		return probe.ScoreOf(ctx, of, rows, dense, on.Pieces)
+	}
+	towers, err := probe.Towers(ctx, of, rows, dense)
+	if err != nil {
+		return nil, err
+	}
+	ranks, err := j.lists.Ranks(ctx, towers)
+	if err != nil {
+		return nil, err
+	}
+	return probe.NewScore(of.Head(), ranks, slices.Repeat([]float32{1}, j.lists.Len())), nil
 }
 
 // mainMetric is that of a task. The accuracy of classes would hide all that does not change the likeliest one.
@@ -67,7 +95,7 @@ func mainMetric(s *probe.Score) string {
 
 // judge fills in the scores of a point, and returns those that it reports. Every task counts, with its main metric and the monitored one.
 func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows trainer.Weights, dense [][]float32) (*probe.Score, error) {
-	s, err := probe.ScoreOf(ctx, of, rows, dense, j.valid.Pieces)
+	s, err := j.score(ctx, of, rows, dense, j.valid)
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +110,9 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 	if len(shortfalls) > 0 {
 		p.Shortfall = slices.Max(shortfalls)
 	}
+	if j.lists != nil && j.lists.Len() < fewChoices {
+		p.Shortfall = max(p.Shortfall, 2) // beyond the tolerance
+	}
 	if j.recalled != nil {
 		predictions, err := probe.Predictions(ctx, of, rows, dense, j.recalled.records)
 		if err != nil {
@@ -90,7 +121,7 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 		p.Shortfall = max(p.Shortfall, j.recalled.shortfall(predictions))
 	}
 	if j.test != j.valid {
-		if s, err = probe.ScoreOf(ctx, of, rows, dense, j.test.Pieces); err != nil {
+		if s, err = j.score(ctx, of, rows, dense, j.test); err != nil {
 			return nil, err
 		}
 	}

@@ -75,6 +75,9 @@ type checks struct {
 	retrieval bool
 	// otherClasses are the tasks whose list of classes is not the current model's.
 	otherClasses []string
+	// columns are those of an event log, or nil, and itemColumns those of its catalog.
+	columns     *job.Events
+	itemColumns []string
 }
 
 func (c checks) fail(f report.GateFailure, format string, args ...any) {
@@ -133,8 +136,8 @@ func (c checks) records(m *measured, h history) {
 	least, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return float64(f.Records), !f.First })
 	n, lo, hi := float64(m.Records), float64(least.Records), float64(most.Records)
 	if ok && (n*c.RecordsRatio < lo && lo-n > sigmas*math.Sqrt(lo+n) || n > hi*c.RecordsRatio && n-hi > sigmas*math.Sqrt(hi+n)) {
-		c.fail(report.GateFailure{Check: job.CheckRecords, File: m.Name}, "it has %s records, and recent files had %s",
-			show.Grouped(m.Records), span(show.Grouped(least.Records), show.Grouped(most.Records)))
+		c.fail(report.GateFailure{Check: job.CheckRecords, File: m.Name}, "it has %s %s, and recent files had %s",
+			show.Grouped(m.Records), c.unit(), span(show.Grouped(least.Records), show.Grouped(most.Records)))
 	}
 }
 
@@ -163,6 +166,9 @@ func (c checks) labelRate(m *measured, h history) {
 }
 
 func (c checks) duplicates(m *measured, h history) {
+	if c.columns != nil { // equal events count once, and equal records are of different users
+		return
+	}
 	failure := report.GateFailure{Check: job.CheckDuplicates, File: m.Name}
 	for _, f := range h.files {
 		if sameRecords(f, m.FileStats) {
@@ -179,9 +185,17 @@ func (c checks) duplicates(m *measured, h history) {
 func (c checks) missing(m *measured, h history, field string) {
 	_, most, ok := h.extremes(func(f report.FileStats) (v float64, ok bool) { v, ok = f.Missing[field]; return })
 	now, was := m.Missing[field], most.Missing[field]
-	if ok && dropped(1-now, 1-was, c.PresentDrop) && differ(now, size(m.FileStats), was, size(most)) {
-		c.fail(report.GateFailure{Check: job.CheckMissing, File: m.Name, Field: field},
-			"field %s is missing in %s of its records, and was in at most %s of recent files", field, percent(now), percent(was))
+	if !ok || !dropped(1-now, 1-was, c.PresentDrop) || !differ(now, size(m.FileStats), was, size(most)) {
+		return
+	}
+	failure := report.GateFailure{Check: job.CheckMissing, File: m.Name, Field: field}
+	switch {
+	case c.columns == nil || field != job.HistoryItems && field != job.HistoryActions:
+		c.fail(failure, "%s is missing in %s of its %s, and was in at most %s of recent files", c.called(field), percent(now), c.unit(), percent(was))
+	case field == job.HistoryItems:
+		failure.Field = c.columns.User
+		c.fail(failure, "%s of its events are the first of users whom the model does not know, and at most %s were in recent files: check how column %s spells the ids",
+			percent(now), percent(was), c.columns.User)
 	}
 }
 
@@ -194,7 +208,7 @@ func (c checks) unknown(m *measured, h history, field string) {
 	// A value is known or not in all of its records, so the sample is as large as the number of values.
 	if ok && dropped(1-now, 1-was, c.KnownDrop) && now-was > sigmas*math.Sqrt(was*(1-was)/m.independent[field]) {
 		c.fail(report.GateFailure{Check: job.CheckUnknown, File: m.Name, Field: field},
-			"%s of its values of field %s are unknown to the model, and at most %s were in recent files", percent(now), field, percent(was))
+			"%s of its values of %s are unknown to the model, and at most %s were in recent files", percent(now), c.called(field), percent(was))
 	}
 }
 
@@ -206,8 +220,8 @@ func (c checks) cardinality(m *measured, h history, field string) {
 	rises := cmp.Or(m.leastCardinality[field], now) > hi*c.CardinalityRatio && (hi >= 2 || !m.fitted[field])
 	// A day may well have fewer values than a long history.
 	if ok && (rises || now*c.CardinalityRatio < lo && !(least.First && len(h.files) == 1)) {
-		c.fail(report.GateFailure{Check: job.CheckCardinality, File: m.Name, Field: field}, "the effective number of values of field %s is %s, and was %s in recent files",
-			field, whole(now), span(whole(lo), whole(hi)))
+		c.fail(report.GateFailure{Check: job.CheckCardinality, File: m.Name, Field: field}, "the effective number of values of %s is %s, and was %s in recent files",
+			c.called(field), whole(now), span(whole(lo), whole(hi)))
 	}
 }
 

@@ -136,3 +136,18 @@ func TestModelChecks(t *testing.T) {
 		}
 	}
 }
+
+func TestListsFailOnlyBeyondChance(t *testing.T) {
+	reported := report.LastStep{Events: 500, Recall: 0.5, GuestRecall: 0.3}
+	for found, want := range map[report.LastStep]int{
+		{Events: 500, Recall: 0.6, GuestRecall: 0.28}: 0,
+		{Events: 500, Recall: 0.6, GuestRecall: 0.03}: 1,
+		{Events: 500, Recall: 0.2, GuestRecall: 0.03}: 2,
+		{Events: 5, Recall: 0.2, GuestRecall: 0}:      0,
+	} {
+		c := checks{verdict: &report.Verdict{}}
+		if c.lists(found, reported); len(c.verdict.Failures) != want {
+			t.Errorf("%+v: got %v, want %d failures", found, c.verdict.Failures, want)
+		}
+	}
+}

@@ -20,7 +20,6 @@ import (
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/internal/events"
 )
 
 // Unreadable is the check that fails when a file or a model cannot be read for checking. It cannot be skipped.
@@ -37,6 +36,8 @@ type Candidate struct {
 	Measured string
 	// MeasuredAUC is what that model has reached on held-out records; 0: unknown.
 	MeasuredAUC float64
+	// Recommender is the report of an event log, or nil.
+	Recommender *report.Recommender
 	// Open, if set, is asked first for the model at a location: this one's, or the one that it continues from. It may
 	// return nil. The gate does not close the artifact.
 	Open func(ctx context.Context, location string) (*export.Artifact, error)
@@ -81,21 +82,15 @@ type examination struct {
 	inventory dataset.Inventory
 	// fit is the AUC of a model from scratch on its first training file.
 	fit float64
-	// log has the files of an event log. The Job then has the records of their newest events instead, which count as one file.
-	log []dataset.Arrived
+	// With an event log, the Job has the records of its newest events instead, which count as one file.
+	log eventLog
 }
 
 func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, error) {
 	e := &examination{Candidate: c, checks: checks{Gate: c.Job.Spec.Gate.Filled(), verdict: &report.Verdict{}, retrieval: c.Job.Spec.Data.Retrieval() != nil}}
-	if j := *c.Job; j.Spec.Data.Events != nil {
-		var err error
-		if e.log, err = dataset.Arrivals(ctx, j.Spec.Data); err != nil {
+	if c.Job.Spec.Data.Events != nil {
+		if err := e.openLog(ctx); err != nil {
 			return nil, err
-		}
-		d := j.Spec.Data.Records(events.Location(&j, ""))
-		d.Train, d.Valid, d.Test = events.Last(append(d.Train, d.Test...), 1), nil, nil
-		if j.Spec.Data, e.Job = d, &j; len(e.log) > 1 {
-			e.Skip = append(slices.Clip(e.Skip), job.CheckRecords)
 		}
 	}
 	before := &record{}
@@ -121,8 +116,16 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	}
 	err := c.withModel(ctx, own, func(trained *model) error {
 		e.trained, e.shared = trained, sharedTasks(c.Job.Spec.Data, c.Job.Spec.Data)
+		if err := e.checkLists(ctx); err != nil {
+			return err
+		}
 		if c.Job.Spec.From == nil {
 			return e.checkFiles(ctx, measureOnly)
+		}
+		if e.log.job != nil {
+			if err := e.checkTimes(ctx); err != nil || e.log.few() {
+				return err
+			}
 		}
 		return c.withModel(ctx, earlier, func(current *model) error {
 			e.setCurrent(current)
@@ -145,10 +148,13 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	if i := slices.IndexFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == Unreadable }); i >= 0 && c.Elsewhere {
 		return nil, fmt.Errorf("publishing gate: %s", e.verdict.Failures[i])
 	}
+	if e.log.few() {
+		e.note("the update has fewer than %d new choices, so its events are not compared with those of other files", fewChoices)
+	}
 	e.verdict.Passed = len(e.verdict.Failures) == 0
 	all := slices.Concat(before.Files, e.verdict.Files)
 	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
-	if measureOnly {
+	if measureOnly && !slices.ContainsFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == job.CheckLists }) {
 		r.Verdict = nil
 	}
 	return r, nil
@@ -177,7 +183,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		return fault.Input(errors.New("its training files are gone"))
 	}
 	ranges := int64(len(files))
-	if len(e.log) > 0 {
+	if len(e.log.files) > 0 {
 		files = files[:1] // a random share of the users
 	}
 	inOrder, begin := len(e.Parts) == len(files), 0
@@ -202,10 +208,8 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		} else if err != nil {
 			return err
 		}
-		if n := len(e.log); n > 0 {
-			if m.Name, m.Records = Name(e.log[0].Name), m.Records*ranges; n > 1 { // a follower then tries halves of them
-				m.Name += fmt.Sprintf(" and %d more", n-1)
-			}
+		if len(e.log.files) > 0 {
+			m.Name, m.Records = e.log.name(), m.Records*ranges
 		}
 		// A job may train on the last days again. Those have been checked, but something must be new.
 		if slices.ContainsFunc(e.learned, func(f report.FileStats) bool { return f.Name == m.Name && sameRecords(f, m.FileStats) }) {
@@ -214,7 +218,7 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 			}
 			continue
 		}
-		m.First = e.current == nil && i == 0 || len(e.log) > 1
+		m.First = e.current == nil && i == 0 || e.log.irregular()
 		switch {
 		case progressive && e.Parts[i].Quality != nil && (measureOnly || len(e.verdict.Failures) == 0):
 			m.setQuality(*e.Parts[i].Quality, int64(e.Parts[i].Records))

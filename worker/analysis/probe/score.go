@@ -41,6 +41,12 @@ func ScoreOf(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]fl
 	return scoreBy(ctx, scorer, j, records)
 }
 
+// Towers returns what runs the network of a retrieval task on batches.
+func Towers(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32) (func(*dataset.Batch) ([]float32, error), error) {
+	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})
+	return func(b *dataset.Batch) ([]float32, error) { return scorer.Towers(ctx, &dataset.Records{Batch: *b}) }, err
+}
+
 // Predictions returns those that ScoreOf measures, record after record.
 func Predictions(ctx context.Context, j *job.Job, rows trainer.Weights, dense [][]float32, records ...*dataset.Batch) (all []float32, err error) {
 	scorer, err := trainer.NewScorer(j, rows, dense, model.Weights{})

@@ -67,21 +67,26 @@ type Blender struct {
 	logs   [][3]float32
 	// popular has all places by their recent counts, and fresh those of the new items.
 	popular, fresh []int32
+	chosen         nearest.Set
 	tallies        sync.Pool
 }
 
 // New returns one for a catalog. id names the item of each vector.
 func New(d job.Data, c *events.Counts, index *nearest.Index, id func(place int) string) *Blender {
-	c = &events.Counts{Items: slices.Clip(c.Items)}
 	b := &Blender{counts: c, index: index, ids: dataset.IDsOf(d), places: slices.Repeat([]int32{-1}, len(c.Items))}
-	b.numbers = c.Numbers(b.ids)
+	b.numbers, b.chosen = c.Numbers(b.ids), nearest.NoneOf(index.Len())
 	for place := range int32(index.Len()) {
 		key := b.ids.Key(id(int(place)))
 		n, counted := b.numbers[key]
-		if !counted { // the catalog is newer than the model
-			n, c.Items, b.places = int32(len(c.Items)), append(c.Items, events.Item{}), append(b.places, 0)
+		var item events.Item
+		if counted {
+			item = c.Items[n]
+		} else { // the catalog is newer than the model
+			n, b.places = int32(len(b.places)), append(b.places, 0)
 		}
-		item := &c.Items[n]
+		if item.Total > 0 {
+			b.chosen.Add(int(place))
+		}
 		b.numbers[key], b.places[n], b.totals, b.popular = n, place, append(b.totals, item.Total), append(b.popular, place)
 		b.logs = append(b.logs, [3]float32{kernel.Log(item.Total + 1), kernel.Log(item.Recent + 0.1), kernel.Log(item.Latest + 0.1)})
 		if !b.Trained(int(place)) {
@@ -118,7 +123,13 @@ type Query struct {
 	K       int
 	// Seen and Unseen allow the items of the history, and the others.
 	Seen, Unseen bool
-	Allows       func(place int) bool
+	// Among has the places that may be listed. Allows, unless it is nil, bars some more.
+	Among  nearest.Set
+	Allows func(place int) bool
+}
+
+func (q *Query) admits(place int) bool {
+	return q.Among.Has(place) && (q.Allows == nil || q.Allows(place))
 }
 
 // tally is what a history says of an item.
@@ -159,7 +170,7 @@ func (b *Blender) tally(t *tallies, history []int32) (scale [2]float32) {
 		if len(history)-i > neighborEvents {
 			continue
 		}
-		for _, other := range b.counts.Items[n].Neighbors {
+		for _, other := range b.neighbors(n) {
 			if place := b.places[other.Item]; place >= 0 {
 				to := &t.of(place).neighbors
 				to[0], to[1] = to[0]+float32(near[0]*other.Share), to[1]+float32(near[1]*other.Share)
@@ -170,10 +181,19 @@ func (b *Blender) tally(t *tallies, history []int32) (scale [2]float32) {
 	return scale
 }
 
+func (b *Blender) neighbors(number int32) []events.Neighbor {
+	if int(number) >= len(b.counts.Items) {
+		return nil
+	}
+	return b.counts.Items[number].Neighbors
+}
+
 // Candidate is an item with the inputs of its score.
 type Candidate struct {
 	Place  int32
 	Inputs Weights
+	// untried says that neither the log nor the history has the item.
+	untried bool
 }
 
 // Candidates returns at least q.K items if that many are allowed, the popular ones first.
@@ -183,16 +203,23 @@ func (b *Blender) Candidates(q Query) []Candidate {
 	scale := b.tally(t, q.History)
 	allows := func(place int) bool {
 		has := t.all[t.at[place]].own[0] > 0
-		return (has && q.Seen || !has && q.Unseen) && q.Allows(place)
+		return (has && q.Seen || !has && q.Unseen) && q.admits(place)
 	}
 	var places, near, own []int32
 	for i := 0; q.Unseen && i < len(b.popular) && len(places) < max(fromPopular, q.K); i++ {
-		if place := int(b.popular[i]); allows(place) && (b.Chosen(place) || len(places) < q.K) {
+		place := int(b.popular[i])
+		if !q.Among.Has(place) {
+			continue
+		}
+		if !b.Chosen(place) && len(places) >= q.K { // those without events come last
+			break
+		}
+		if allows(place) {
 			places = append(places, b.popular[i])
 		}
 	}
 	if q.Unseen && len(q.History) > 0 { // an item without events was never a negative, so its cosine is too high
-		query := nearest.Query{Vector: q.Vector, Allows: func(place int) bool { return b.Chosen(place) && allows(place) }}
+		query := nearest.Query{Vector: q.Vector, Among: q.Among.And(b.chosen), Allows: allows}
 		for _, h := range b.index.Search([]nearest.Query{query}, max(fromTowers, q.K))[0] {
 			places = append(places, int32(h.Item))
 		}
@@ -209,7 +236,7 @@ func (b *Blender) Candidates(q Query) []Candidate {
 	all := make([]Candidate, 0, len(places))
 	for _, place := range places {
 		if x := t.of(place); !x.taken {
-			x.taken, all = true, append(all, Candidate{place, b.inputs(&q, x, scale)})
+			x.taken, all = true, append(all, Candidate{place, b.inputs(&q, x, scale), !b.Chosen(int(place)) && x.own[0] == 0})
 		}
 	}
 	return all
@@ -247,26 +274,33 @@ func (q Query) Order(all []Candidate, w Weights) []nearest.Hit {
 		w = Weights{Recent: 1}
 	}
 	hits := make([]nearest.Hit, len(all))
+	lowest, untried := float32(math.Inf(1)), float32(math.Inf(-1))
 	for i := range all {
 		hits[i] = nearest.Hit{Item: int(all[i].Place), Score: all[i].score(&w)}
+		if all[i].untried {
+			untried = max(untried, hits[i].Score)
+		} else {
+			lowest = min(lowest, hits[i].Score)
+		}
+	}
+	// The weights were not fitted on items without events, so these come after all others.
+	for i := 0; i < len(all) && untried > lowest; i++ {
+		if all[i].untried {
+			hits[i].Score -= untried - lowest + 1
+		}
 	}
 	return events.Best(hits, q.K, func(h nearest.Hit) float32 { return h.Score })
 }
 
-// Explore gives the last n places of a list to new items, and keeps the scores. Each seed draws ten times as
-// many, of which the towers choose, so that all new items get their turn.
-func (b *Blender) Explore(q Query, list []nearest.Hit, n int, seed uint64) []nearest.Hit {
+// Explore returns new items for n places, the best first. Each seed draws ten times as many, of which the towers choose, so
+// that all new items get their turn.
+func (b *Blender) Explore(q Query, n int, seed uint64) []int {
 	var drawn []int
 	for i := 0; i < len(b.fresh) && len(drawn) < 10*n && q.Unseen; i++ {
 		place := int(b.fresh[random.Permute(seed, uint64(len(b.fresh)), uint64(i))])
-		if q.Allows(place) && !slices.ContainsFunc(list, func(h nearest.Hit) bool { return h.Item == place }) &&
-			!slices.ContainsFunc(q.History, func(had int32) bool { return b.Place(had) == place }) {
+		if q.admits(place) && !slices.ContainsFunc(q.History, func(had int32) bool { return b.Place(had) == place }) {
 			drawn = append(drawn, place)
 		}
 	}
-	drawn = events.Best(drawn, min(n, len(list)), func(place int) float32 { return kernel.Dot(q.Vector, b.index.Vector(place)) })
-	for i, place := range drawn {
-		list[len(list)-len(drawn)+i].Item = place
-	}
-	return list
+	return events.Best(drawn, len(drawn), func(place int) float32 { return kernel.Dot(q.Vector, b.index.Vector(place)) })
 }

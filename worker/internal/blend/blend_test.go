@@ -32,19 +32,23 @@ func TestEachSourceGetsItsItemsIntoTheList(t *testing.T) {
 		{name: "the history is left out", history: "ab", unseen: true, weights: Weights{total: 1}, k: 9, want: "cdn"},
 		{name: "repeats", history: "ab", seen: true, unseen: true, weights: Weights{total: 1}, k: 2, want: "ab"},
 		{name: "only the history, newest first", history: "ade", seen: true, weights: Weights{ownLast: 1}, k: 9, want: "da"},
+		{name: "an item without events comes last", history: "a", unseen: true, weights: Weights{total: -1}, k: 9, want: "dcbn"},
 		{name: "a filter", barred: "bd", unseen: true, k: 2, want: "ca"},
 		{name: "a new item takes the last place", unseen: true, k: 3, explore: 1, want: "bcn"},
 		{name: "unless it is filtered", barred: "n", unseen: true, k: 3, explore: 1, want: "bcd"},
 	} {
-		q := Query{Vector: []float32{1, 0}, K: c.k, Seen: c.seen, Unseen: c.unseen}
+		q := Query{Vector: []float32{1, 0}, K: c.k, Seen: c.seen, Unseen: c.unseen, Among: nearest.AllOf(len(catalog))}
 		q.Allows = func(place int) bool { return !strings.Contains(c.barred, catalog[place:place+1]) }
 		for _, id := range c.history {
 			number, _ := b.Number(string(id))
 			q.History = append(q.History, number)
 		}
 		var got []byte
-		for _, hit := range b.Explore(q, q.Order(b.Candidates(q), c.weights), c.explore, 1) {
+		for _, hit := range q.Order(b.Candidates(q), c.weights) {
 			got = append(got, catalog[hit.Item])
+		}
+		for _, place := range b.Explore(q, c.explore, 1) {
+			got[len(got)-1] = catalog[place]
 		}
 		if !slices.Equal(got, []byte(c.want)) {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)

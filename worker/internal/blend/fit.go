@@ -8,6 +8,7 @@ import (
 type Example struct {
 	Candidates []Candidate
 	Right      int
+	Weight     float64
 }
 
 const inputs = len(Weights{})
@@ -55,14 +56,14 @@ func newton(examples []Example, w, prior Weights) (loss float64, step [inputs]fl
 			shares = append(shares, e.Candidates[k].score(&w))
 		}
 		kernel.SoftmaxRows(shares, len(shares))
-		loss -= float64(kernel.Log(max(shares[e.Right], 1e-30)))
+		loss -= float64(e.Weight * float64(kernel.Log(max(shares[e.Right], 1e-30))))
 		var mean, x [inputs]float64
 		for k, p := range shares {
 			for i, input := range &e.Candidates[k].Inputs {
 				if x[i] = float64(input - e.Candidates[e.Right].Inputs[i]); x[i] == 0 {
 					continue
 				}
-				weighted := float64(float64(p) * x[i])
+				weighted := float64(e.Weight * float64(p) * x[i])
 				mean[i] += weighted
 				for j := range i + 1 {
 					curvature[i][j] += float64(weighted * x[j])
@@ -72,7 +73,7 @@ func newton(examples []Example, w, prior Weights) (loss float64, step [inputs]fl
 		for i := range inputs {
 			step[i] += mean[i]
 			for j := range i + 1 {
-				curvature[i][j] -= float64(mean[i] * mean[j])
+				curvature[i][j] -= float64(mean[i]*mean[j]) / e.Weight
 			}
 		}
 	}

@@ -13,7 +13,7 @@ func TestFitFindsTheWeightsThatChose(t *testing.T) {
 	examples := make([]Example, 3000)
 	for n := range examples {
 		e, best := &examples[n], math.Inf(-1)
-		e.Candidates = make([]Candidate, 8)
+		e.Candidates, e.Weight = make([]Candidate, 8), float64(1+n%3)/2
 		for k := range e.Candidates {
 			for i, common := 0, r.NormFloat64(); i < inputs; i++ {
 				e.Candidates[k].Inputs[i] = float32(common + r.NormFloat64())

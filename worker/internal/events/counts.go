@@ -22,26 +22,36 @@ const (
 
 // period measures ages by the events, and never by the clock.
 type period struct {
-	End, Duration int64
+	Span
 	// NeighborsFrom is when the newest neighborEvents begin.
 	NeighborsFrom int64
 }
 
-// periodOf takes sorted times, which stand for so many events each. It ignores the extremes, which may be of wrong clocks.
-func periodOf(times []int64, each float64) period {
-	p, n := period{Duration: 1, NeighborsFrom: math.MinInt64}, len(times)
-	if n > 0 {
-		p.End = times[n-1-n/1000]
-		p.Duration = max(1, p.End-times[n/1000])
-	}
-	if kept := int(neighborEvents / each); kept < n {
-		p.NeighborsFrom = times[n-1-kept]
-	}
-	return p
+func (p period) weight(at int64, halfLife float64) float64 {
+	return kernel.Exp64(max(-60, -math.Ln2*float64(max(0, p.To-at))/(halfLife*float64(p.Duration()))))
 }
 
-func (p period) weight(at int64, halfLife float64) float64 {
-	return kernel.Exp64(max(-60, -math.Ln2*float64(max(0, p.End-at))/(halfLife*float64(p.Duration))))
+// part is what one user has added to the counts of an item.
+type part struct {
+	// counted is when a choice was last added to the total.
+	counted        int64
+	recent, latest float64
+}
+
+// add raises the sums of an item by a choice. A user counts once in a half-life, and for recency only with the heaviest choice.
+// It reports whether the choice counts.
+func (p period) add(sums *[3]float64, parts map[int32]part, c choice) bool {
+	was, again := parts[c.Item]
+	is := part{was.counted, max(was.recent, float64(c.weight)*p.weight(c.Time, recentLife)), max(was.latest, float64(c.weight)*p.weight(c.Time, latestLife))}
+	counts := !again || c.Time-was.counted >= p.HalfLife()
+	if counts {
+		is.counted = c.Time
+		sums[0]++
+	}
+	sums[1] += is.recent - was.recent
+	sums[2] += is.latest - was.latest
+	parts[c.Item] = is
+	return counts
 }
 
 // link is an event among those of all users. It credits the links [from, visit), and visit is the first one of its own time.
@@ -60,33 +70,36 @@ var visitWeights = func() (w [predecessors + 1]float32) {
 	return w
 }()
 
-// count writes the counts, of all events or only the early ones. One worker adds them in the order of the users.
-func (w *piece) count(ctx context.Context, early bool) error {
-	name, p := CountsFile, w.Final
-	if early {
-		name, p = earlyFile, w.Early
+// count writes the counts before a step of the held-out choices, or the final ones. One worker adds them in the order of the users.
+func (w *piece) count(ctx context.Context, step int) error {
+	name, p, until := stepFile(step), w.Periods[step], w.Folder.stepBegins(step)
+	if step == len(w.Periods)-1 {
+		name = CountsFile
 	}
 	sums := make([][3]float64, len(w.names.Items))
 	var links []link
-	err := w.allUsers(ctx)(func(_ uint64, history []Event) error {
-		first, l, before := int32(len(links)), link{}, int64(math.MinInt64)
-		for _, e := range history {
-			if early && e.Newest {
+	err := w.allUsers(ctx)(func(user uint64, history []Event) error {
+		first, l, before, credit := int32(len(links)), link{}, int64(math.MinInt64), float32(0)
+		_, choices := w.choices(user, history)
+		parts := map[int32]part{}
+		for _, c := range choices {
+			if c.Newest && c.Time >= until {
 				continue
 			}
-			s := &sums[e.Item]
-			s[0], s[1], s[2] = s[0]+1, s[1]+p.weight(e.Time, recentLife), s[2]+p.weight(e.Time, latestLife)
-			if e.Time < p.NeighborsFrom || len(links) == 2*neighborEvents {
+			counts := p.add(&sums[c.Item], parts, c)
+			if c.Time < p.NeighborsFrom || len(links) == 2*neighborEvents {
 				continue
 			}
-			if n := int32(len(links)); e.Time != before {
-				l, before = link{from: max(first, n-predecessors), visit: n, visits: l.visits + 1}, e.Time
+			if n := int32(len(links)); c.Time != before {
+				l, before = link{from: max(first, n-predecessors), visit: n, visits: l.visits + 1}, c.Time
 				for _, earlier := range links[l.from:] {
 					l.weight += visitWeights[l.visits-earlier.visits]
 				}
-				l.weight = float32(p.weight(e.Time, neighborLife)) / max(1, l.weight)
+				credit = float32(p.weight(c.Time, neighborLife)) / max(1, l.weight)
 			}
-			l.item = e.Item
+			if l.item, l.weight = c.Item, 0; counts {
+				l.weight = float32(credit * c.weight)
+			}
 			links = append(links, l)
 		}
 		return nil
@@ -115,7 +128,7 @@ func (c *Counts) findNeighbors(ctx context.Context, links []link) error {
 	for item := 0; item < len(c.Items) && ctx.Err() == nil; item++ {
 		total := float64(neighborPrior)
 		add := func(other int32, weight float32) {
-			if sums[other] == 0 {
+			if sums[other] == 0 && weight > 0 {
 				found = append(found, Neighbor{Item: other})
 			}
 			sums[other], total = sums[other]+float64(weight), total+float64(weight)

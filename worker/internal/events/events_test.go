@@ -107,7 +107,7 @@ func TestRecordsDependOnlyOnEarlierEvents(t *testing.T) {
 }
 
 func TestAnUpdateSkipsWhatTheModelHas(t *testing.T) {
-	const known, fresh = 9000, 300
+	const known, fresh = 7000, 300
 	var lines []string
 	for i := range known + fresh { // u0 has more events than a stored history
 		lines = append(lines, fmt.Sprintf("u%d,i%d,%d,", i%2*(i%200), i%61, i/7))
@@ -116,11 +116,15 @@ func TestAnUpdateSkipsWhatTheModelHas(t *testing.T) {
 	_, earlier := records(t, nil, nil, lines[:known])
 	want, _ := records(t, earlier, nil, lines[known:])
 	got, f := records(t, earlier, nil, lines)
-	if !slices.Equal(got, want) || len(got) != fresh {
-		t.Errorf("the whole log gives %d records and its new part %d, want the same %d", len(got), len(want), fresh)
+	if !slices.Equal(got, want) || len(got) < fresh/2 { // only some of those of u0 count
+		t.Errorf("the whole log gives %d records and its new part %d, want the same", len(got), len(want))
 	}
-	if _, queries, err := f.HeldOut(t.Context()); must(queries, err).Len() != fresh || !strings.Contains(fmt.Sprint(f.Notices), "9,000") {
-		t.Errorf("%d events are measured on, and the notices are %q", queries.Len(), f.Notices)
+	measured := 0
+	for _, step := range must(f.HeldOut(t.Context())) {
+		measured += step.Len()
+	}
+	if measured != len(want) || f.Update.Events != fresh || !strings.Contains(fmt.Sprint(f.Notices), "7,000") {
+		t.Errorf("%d choices of %d events are measured on, and the notices are %q", measured, f.Update.Events, f.Notices)
 	}
 	if _, _, err := build(t, earlier, nil, lines[:known]); !errors.As(err, new(*dataset.InputError)) {
 		t.Errorf("a log without new events: got %v, want a fault of the input", err)
@@ -129,9 +133,10 @@ func TestAnUpdateSkipsWhatTheModelHas(t *testing.T) {
 
 func TestEarlyCountsLackTheNewestEvents(t *testing.T) {
 	_, f := records(t, nil, nil, []string{"u,a,0,", "u,b,4,", "u,c,4,", "v,d,4,", "u,d,9,"})
-	c, queries, err := f.HeldOut(t.Context())
+	queries := must(f.HeldOut(t.Context()))[0]
+	c := must(queries.Counts(t.Context(), false))
 	var got []string
-	for _, item := range must(c, err).Items {
+	for _, item := range c.Items {
 		got = append(got, fmt.Sprintf("%s %v %.2f", item.ID, item.Total, item.Recent))
 		for _, n := range item.Neighbors {
 			got = append(got, fmt.Sprintf("%s>%s 1/%.1f", item.ID, c.Items[n.Item].ID, 1/n.Share))
@@ -140,6 +145,93 @@ func TestEarlyCountsLackTheNewestEvents(t *testing.T) {
 	want := []string{"a 1 0.00", "a>b 1/7.0", "a>c 1/7.0", "b 1 1.00", "b>a 1/11.0", "c 1 1.00", "c>a 1/11.0", "d 1 1.00"}
 	if slices.Sort(got); !slices.Equal(got, want) || queries.Len() != 1 {
 		t.Errorf("got %q and %d queries, want %q and one", got, queries.Len(), want)
+	}
+}
+
+func TestAVisitToAnItemIsOneChoice(t *testing.T) {
+	at := func(minute int, item, action string) string {
+		return fmt.Sprintf("u,%s,%d,%s", item, 1_700_000_000+60*minute, action)
+	}
+	lines := []string{at(0, "a", "view"), at(1, "b", "shown"), at(2, "a", "buy"), at(3, "c", "dislike"), at(9000, "d", "view"), at(9100, "a", "view")}
+	j, f, err := build(t, nil, []string{"spec.data.events.actions={buy: 5, shown: 0, dislike: never}"}, lines)
+	d := must(j, err).Spec.Data.Records(f.Location)
+	d.Test = append(d.Train, d.Test...)
+	var got []string
+	for row, err := range dataset.Texts(t.Context(), d, []string{"item", d.Weight, job.HistoryItems}) {
+		got = append(got, strings.ReplaceAll(strings.Join(must(row, err), " "), `"`, ""))
+	}
+	for _, item := range must(f.counts(t.Context(), CountsFile)).Items {
+		got = append(got, fmt.Sprint(item.ID, item.Total))
+	}
+	if slices.Sort(got); !slices.Equal(got, []string{"a 1 [a,a,d]", "a 5 []", "a2", "b0", "c0", "d 1 [a,a]", "d1"}) {
+		t.Errorf("the records and the totals are %q", got)
+	}
+}
+
+func TestAStoredHistoryHasAllItems(t *testing.T) {
+	var history []Event
+	for i := range 3 * HistoryMax {
+		history = append(history, Event{Time: int64(i), Item: int32(min(i/2, 50))})
+	}
+	stored := kept(history)
+	if len(stored) != HistoryMax+50 || stored[0] != history[1] || !slices.Equal(Last(stored, HistoryMax), Last(history, HistoryMax)) {
+		t.Errorf("%d events are stored, the first %v", len(stored), stored[0])
+	}
+	if s := StoredOf(stored); !s.Has(history[500]) || s.Has(Event{Time: 2500, Item: 7}) {
+		t.Error("an update would take an old event again, or skip a late one")
+	}
+}
+
+func TestTheSpanIgnoresWrongClocksAndKeepsRealPauses(t *testing.T) {
+	const start, events = 1_700_000_000 * second, 10_000
+	for seed := range uint64(50) {
+		r := rand.New(rand.NewPCG(seed, 1))
+		var times []int64
+		days := 20 + r.Int64N(400)
+		for range events { // by day only, with a peak shortly before the end
+			on := r.Int64N(days)
+			if r.IntN(8) == 0 {
+				on = days - days/20 - 1
+			}
+			times = append(times, start+on*day+r.Int64N(day/3))
+		}
+		first, last := slices.Min(times), slices.Max(times)
+		for range r.IntN(events / 100) {
+			times = append(times, []int64{0, start - r.Int64N(start), last + r.Int64N(3*days*day), last + 3650*day}[r.IntN(4)])
+		}
+		slices.Sort(times)
+		if s := denseSpan(times); s.Outside(first) || s.Outside(last) || s.To > last+2*s.HalfLife() || s.Duration() > (last-first)*5/4 {
+			t.Errorf("seed %d: the span is %s to %s, and the log %s to %s", seed, s.Show(s.From), s.Show(s.To), s.Show(first), s.Show(last))
+		}
+	}
+}
+
+func TestAnUpdateLeavesOutWhatTheEarlierModelDid(t *testing.T) {
+	was := must(job.Parse("/job.yaml", []byte(jobText), []string{"spec.data.events.histories=false", "spec.data.events.actions={a: never}"}))
+	next := must(job.Parse("/job.yaml", []byte(jobText), []string{"spec.from.model=/earlier"}))
+	if e := must(next.GoOn(was, 0, "")).Spec.Data.Events; e.HasHistories() || e.Weight("a") >= 0 {
+		t.Errorf("the update has the settings %+v", e)
+	}
+}
+
+func TestWrittenEventsAreReadBack(t *testing.T) {
+	sent := []dataset.SentEvent{{User: "007 a", Item: "=1+2", Action: "view", Time: 1_700_000_000_000_001}, {User: `é,"b";`, Item: "[x", Time: 5}}
+	for _, format := range []string{"csv", "tsv", "jsonl", "parquet"} {
+		dir := t.TempDir()
+		d := must(job.Parse(dir+"/job.yaml", []byte(jobText), []string{"spec.data.format=" + format, "spec.data.train=[log." + format + "]"})).Spec.Data
+		w := must(dataset.NewEventWriter(d))
+		want := slices.DeleteFunc(slices.Clone(sent), func(e dataset.SentEvent) bool { return w.Check(e) != nil })
+		var file bytes.Buffer
+		must(0, w.Write(&file, want))
+		must(0, os.WriteFile(dir+"/log."+format, file.Bytes(), 0o600))
+		var got []dataset.SentEvent
+		_, err := dataset.ReadEvents(t.Context(), d, job.Share{}, func(e dataset.Event) error {
+			got = append(got, dataset.SentEvent{User: e.UserID, Item: e.ItemID, Action: e.Action, Time: e.Time})
+			return nil
+		})
+		if err != nil || !slices.Equal(got, want) || len(want) < 2 && format != "tsv" {
+			t.Errorf("%s: got %v, want %v: %v", format, got, want, err)
+		}
 	}
 }
 

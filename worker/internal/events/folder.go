@@ -26,6 +26,10 @@ type Folder struct {
 	// Files are all but the records.
 	Files   []export.File `json:"files"`
 	Notices []string      `json:"notices,omitempty"`
+	// Steps has when each step of the held-out choices begins, except for the first.
+	Steps []int64 `json:"steps,omitempty"`
+	// Update is nil in the folders of e942a15f.
+	Update *Update `json:"update,omitempty"`
 }
 
 // OpenFolder reads the summary of a folder. The error wraps fs.ErrNotExist unless that is complete.
@@ -44,8 +48,12 @@ func OpenFolder(ctx context.Context, location string) (*Folder, error) {
 // Served lists the files that belong into the artifact.
 func (f *Folder) Served(e *job.Events) []export.File {
 	return slices.DeleteFunc(slices.Clone(f.Files), func(file export.File) bool {
-		return file.Name != job.EventItems && file.Name != CountsFile && (file.Name != UsersFile || !*e.Histories)
+		return !slices.Contains([]string{job.EventItems, CountsFile, aboutFile}, file.Name) && (file.Name != UsersFile || !e.HasHistories())
 	})
+}
+
+func (f *Folder) has(name string) bool {
+	return slices.ContainsFunc(f.Files, func(file export.File) bool { return file.Name == name })
 }
 
 // read compares a file with its checksum, if use reads all of it.
@@ -73,20 +81,6 @@ func LoadCounts(ctx context.Context, of *export.About, name string) (c *Counts, 
 		c, err = parseCounts(file)
 	}
 	return c, errors.Join(err, free())
-}
-
-// HeldOut returns the counts from before the newest events, and a sample of those. Each is the last event of a history.
-func (f *Folder) HeldOut(ctx context.Context) (*Counts, Users, error) {
-	c, err := f.counts(ctx, earlyFile)
-	if err != nil {
-		return nil, Users{}, err
-	}
-	file, err := f.whole(ctx, queriesFile)
-	if err != nil {
-		return nil, Users{}, err
-	}
-	queries, err := ParseUsers(file, c)
-	return c, queries, err
 }
 
 var errComplete = errors.New("other workers have completed the records")

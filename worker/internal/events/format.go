@@ -25,13 +25,14 @@ import (
 const (
 	CountsFile = "counts.bin"
 	UsersFile  = "users.bin"
-	// earlyFile has the counts before the newest events. queriesFile has a sample of those, each after its history.
-	earlyFile, queriesFile = "early.bin", "queries.bin"
+	aboutFile  = "log.json"
+	// queriesFile has a sample of the newest choices. Each is two entries of its user: the history, and the events of the choice.
+	queriesFile = "queries.bin"
 	// summaryFile is written last.
 	summaryFile = "prepared.json"
 )
 
-// HistoryMax is how many of a user's newest events are stored and read.
+// HistoryMax is how many of a user's newest events are stored whole.
 const HistoryMax = 1000
 
 // Event is one of a user. Item and Action are places in Counts.
@@ -52,7 +53,7 @@ type Counts struct {
 // Item is what the log says of one.
 type Item struct {
 	ID string
-	// Total counts its events. In Recent they fade with time, and in Latest faster.
+	// Total counts its choices. In Recent they fade with time, and in Latest faster.
 	Total, Recent, Latest float32
 	Neighbors             []Neighbor
 }

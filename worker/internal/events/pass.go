@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -40,17 +41,40 @@ type plan struct {
 	Shares, Ranges int
 	// Sums tell whether a share has changed since its survey.
 	Sums []uint64
-	// The newest events begin at Cut. Those whose hash is at most Sampled are measured on, which are about Queries.
+	Span Span
+	// The newest choices begin at Cut. Those whose hash is at most Sampled are measured on, which are about Queries.
 	Cut, Queries int64
 	Sampled      uint64
-	Early, Final period
-	Folder       Folder
+	// Quotas bound the users among all choices, and NewestQuotas among the newest.
+	Quotas, NewestQuotas quotas
+	// Periods has that of the counts before each step, and then that of the final counts.
+	Periods []period
+	// Removes says that the earlier model has the history of a user who is now removed.
+	Removes bool
+	Folder  Folder
 }
 
 type result struct {
-	Survey  survey
+	Survey survey
+	Sorted sorted
+	Files  []export.File
+}
+
+// sorted is what the sorting of some ranges has found.
+type sorted struct {
 	Overlap overlap
-	Files   []export.File
+	// Early and Newest count the choices.
+	Early, Newest int64
+	// Outside counts the log's events with wrong times, and Example is the latest of these times.
+	Outside, Example int64
+}
+
+func (s *sorted) add(more sorted) {
+	if more.Outside > 0 && (s.Outside == 0 || more.Example > s.Example) {
+		s.Example = more.Example
+	}
+	s.Overlap = overlap{s.Overlap.Known + more.Overlap.Known, s.Overlap.New + more.Overlap.New}
+	s.Early, s.Newest, s.Outside = s.Early+more.Early, s.Newest+more.Newest, s.Outside+more.Outside
 }
 
 // Merge begins the next round. The Index of the last one is the job's Events.Digest.
@@ -67,17 +91,17 @@ func (p *Pass) Merge(ctx context.Context, state []byte, encoded [][]byte, _ int)
 		return at.round(), err
 	}
 	err = decode(state, &at)
-	surveys, all := make([]survey, len(encoded)), overlap{}
+	surveys, all := make([]survey, len(encoded)), sorted{}
 	for i := 0; i < len(encoded) && err == nil; i++ {
 		var r result
 		err = decode(encoded[i], &r)
 		surveys[i], at.Folder.Files = r.Survey, append(at.Folder.Files, r.Files...)
-		all = overlap{all.Known + r.Overlap.Known, all.New + r.Overlap.New}
+		all.add(r.Sorted)
 	}
 	if err == nil && at.Round == surveying {
 		err = p.settle(ctx, &at, surveys)
-	} else if err == nil && all.Known > 0 && !at.Folder.complete(ctx) {
-		err = at.discount(all)
+	} else if err == nil && at.Round == sorting && !at.Folder.complete(ctx) {
+		err = at.takeSorted(all, p.Job.Spec.Data)
 	} else if err == nil && at.Round == counting {
 		err = at.Folder.finish(ctx)
 	}
@@ -90,9 +114,27 @@ func (p *Pass) Merge(ctx context.Context, state []byte, encoded [][]byte, _ int)
 	return at.round(), nil
 }
 
+// takeSorted corrects the plan by the exact numbers.
+func (at *plan) takeSorted(s sorted, d job.Data) error {
+	// Clients may well send an event twice, so the files of servers need no new one.
+	e, served := d.Events, !slices.ContainsFunc(d.Train, func(file string) bool { return !dataset.IsServed(file) })
+	switch {
+	case e.Continues && s.Overlap.New == 0 && !at.Removes && !served:
+		const refusal = "the earlier model already has all %s events of the log, and no user is left to remove: continue with files that have newer events, or train from scratch"
+		return inputError(refusal, show.Grouped(s.Overlap.Known))
+	case !e.Continues && (s.Early == 0 || s.Newest == 0):
+		return inputError("the log is too short to hold out its newest choices: check column %q, or raise spec.data.events.holdout", e.Time)
+	}
+	u := at.Folder.Update
+	u.Events, u.Choices, u.Outside, u.Example = u.Events-s.Overlap.Known, s.Newest, s.Outside, s.Example
+	at.noteSorted(s, e)
+	at.sample(s.Newest)
+	return nil
+}
+
 func (at plan) round() dataset.Round {
 	r := dataset.Round{State: encode(at)}
-	for n := range [...]int{at.Shares + 1, at.Shares + 1, at.Ranges, 3}[at.Round] {
+	for n := range [...]int{at.Shares + 1, at.Shares + 1, at.Ranges, len(at.Periods) + 1}[at.Round] {
 		piece := at
 		piece.Number, piece.Folder.Files = n, slices.DeleteFunc(slices.Clone(at.Folder.Files), func(f export.File) bool {
 			return strings.HasPrefix(f.Name, chunks) && (at.Round != sorting || !strings.HasPrefix(f.Name, chunksOf(n)))
@@ -106,9 +148,11 @@ func (at plan) round() dataset.Round {
 type piece struct {
 	*Pass
 	plan
-	// names has the items and actions, without counts.
+	// names has the items and actions, without counts. keys has those of the items, and weights those of the actions.
 	names   *Counts
-	overlap overlap
+	keys    []uint64
+	weights []float32
+	sorted  sorted
 }
 
 const namesFile = scratch + "names"
@@ -124,21 +168,24 @@ func (p *Pass) Piece(ctx context.Context, work []byte) (found []byte, _ bool, er
 		return encode(result{Survey: s}), false, err
 	}
 	before := len(w.Folder.Files)
-	switch w.names, err = w.Folder.counts(ctx, namesFile); {
+	if w.names, err = w.Folder.counts(ctx, namesFile); err == nil {
+		w.keys, w.weights = w.names.keys(dataset.IDsOf(p.Job.Spec.Data)), w.names.Weights(p.Job.Spec.Data.Events)
+	}
+	switch {
 	case err != nil:
 	case w.Round == scattering:
 		err = w.scatter(ctx)
 	case w.Round == sorting:
 		err = w.sort(ctx)
-	case w.Number < 2:
-		err = w.count(ctx, w.Number == 0)
+	case w.Number < len(w.Periods):
+		err = w.count(ctx, w.Number)
 	default:
 		err = w.writeUsers(ctx)
 	}
 	if err != nil && w.Folder.complete(ctx) { // others were faster, and have deleted its input
 		err = nil
 	}
-	return encode(result{Overlap: w.overlap, Files: w.Folder.Files[before:]}), false, err
+	return encode(result{Sorted: w.sorted, Files: w.Folder.Files[before:]}), false, err
 }
 
 func encode(v any) []byte {

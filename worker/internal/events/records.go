@@ -1,7 +1,6 @@
 package events
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -10,6 +9,8 @@ import (
 	"maps"
 	"math/bits"
 	"slices"
+	"sort"
+	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/random"
@@ -52,11 +53,11 @@ func (w *piece) scatter(ctx context.Context) error {
 		size, chunk = 0, chunk+1
 		return nil
 	}
-	t, err := w.each(ctx, func(e dataset.Event, earlier bool) error {
+	t, err := w.each(ctx, map[uint64]bool{}, func(e dataset.Event, earlier bool) error {
 		r, _ := bits.Mul64(e.User, uint64(w.Ranges))
 		action, _ := slices.BinarySearch(w.names.Actions, e.Action)
 		size -= len(buffers[r])
-		buffers[r] = appendUser(buffers[r], e.User, []Event{{e.Time, numbers[e.Item], uint16(action), !earlier && e.Time >= w.Cut}})
+		buffers[r] = appendUser(buffers[r], e.User, []Event{{e.Time, numbers[e.Item], uint16(action), !earlier && w.Span.at(e.Time) >= w.Cut}})
 		if size += len(buffers[r]); size < scatterBytes {
 			return nil
 		}
@@ -104,28 +105,23 @@ func (w *piece) sort(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	keys, all, has := w.names.keys(dataset.IDsOf(w.Job.Spec.Data)), slices.Sorted(maps.Keys(byUser)), map[bool]bool{}
-	var sorted []byte
+	all := slices.Sorted(maps.Keys(byUser))
+	var file []byte
 	for _, user := range all {
-		if w.Earlier != nil {
-			byUser[user] = w.overlap.drop(byUser[user])
-		}
-		byUser[user] = inOrder(user, byUser[user], keys)
-		for _, e := range byUser[user] {
-			has[e.Newest] = true
-		}
-		sorted = appendUser(sorted, user, byUser[user])
+		byUser[user] = w.arrange(user, byUser[user])
+		file = appendUser(file, user, byUser[user])
 	}
-	err = w.createWith(ctx, sortedOf(w.Number), sorted)
+	err = w.createWith(ctx, sortedOf(w.Number), file)
 	for _, split := range []string{"train", job.SplitNewest} {
 		newest := split == job.SplitNewest
-		if err != nil || !has[newest] || !newest && w.Earlier != nil {
+		if err != nil || newest && w.sorted.Newest == 0 || !newest && (w.sorted.Early == 0 || w.Earlier != nil) {
 			continue
 		}
-		err = w.writeRecords(ctx, fmt.Sprintf("%s/%05d.parquet", split, w.Number), TowerEvents(w.Job), func(yield func(Event, []Event) bool) {
+		err = w.writeRecords(ctx, recordsOf(split, w.Number), TowerEvents(w.Job), func(yield func(choice, []Event) bool) {
 			for _, user := range all {
-				for e, earlier := range withEarlier(byUser[user]) {
-					if e.Newest == newest && !yield(e, earlier) {
+				read, choices := w.choices(user, byUser[user])
+				for _, c := range choices {
+					if c.Newest == newest && !yield(c, read[:c.earlier]) {
 						return
 					}
 				}
@@ -135,52 +131,77 @@ func (w *piece) sort(ctx context.Context) error {
 	return err
 }
 
-// inOrder sorts a history by time, and a basket by a hash, so that cutting it favors no ids. Equal events count once.
-func inOrder(user uint64, history []Event, keys []uint64) []Event {
+func recordsOf(split string, userRange int) string {
+	return fmt.Sprintf("%s/%05d.parquet", split, userRange)
+}
+
+// arrange makes a history of a user's events, and counts what it has.
+func (w *piece) arrange(user uint64, history []Event) []Event {
+	if w.Earlier != nil {
+		history = w.sorted.Overlap.drop(history)
+	}
+	for i, e := range history {
+		if w.Span.Outside(e.Time) && (e.Newest || w.Earlier == nil) {
+			w.sorted.add(sorted{Outside: 1, Example: e.Time})
+			history[i].Newest = false
+		}
+	}
 	compare := func(a, b Event) int {
 		if a.Time != b.Time {
-			return cmp.Compare(a.Time, b.Time)
+			return cmp.Or(cmp.Compare(w.Span.at(a.Time), w.Span.at(b.Time)), cmp.Compare(a.Time, b.Time))
 		}
-		return cmp.Or(cmp.Compare(random.Word(user, keys[a.Item]), random.Word(user, keys[b.Item])), cmp.Compare(a.Action, b.Action))
+		return cmp.Or(CompareInBasket(user, w.keys[a.Item], w.keys[b.Item]), cmp.Compare(a.Action, b.Action))
 	}
 	slices.SortStableFunc(history, compare)
-	return slices.CompactFunc(history, func(a, b Event) bool { return compare(a, b) == 0 })
-}
-
-// withEarlier yields each event with the strictly earlier ones.
-func withEarlier(history []Event) iter.Seq2[Event, []Event] {
-	return func(yield func(Event, []Event) bool) {
-		visit := 0
-		for i, e := range history {
-			if e.Time != history[visit].Time {
-				visit = i
-			}
-			if !yield(e, history[:visit:visit]) {
-				return
-			}
+	history = slices.CompactFunc(history, func(a, b Event) bool { return compare(a, b) == 0 }) // equal events count once
+	_, choices := w.choices(user, history)
+	for _, c := range choices {
+		if c.Newest {
+			w.sorted.Newest++
+		} else {
+			w.sorted.Early++
 		}
 	}
+	return history
 }
 
-// writeRecords joins events with the catalog, and gives each the last n events of its history.
-func (w *piece) writeRecords(ctx context.Context, name string, n int, records iter.Seq2[Event, []Event]) error {
+// CompareInBasket orders the keys of items that a user has at one time. It goes by a hash, so that cutting a history favors no ids.
+func CompareInBasket(user, a, b uint64) int {
+	return cmp.Compare(random.Word(user, a), random.Word(user, b))
+}
+
+// noItem is the item of the one record of an update without choices.
+const noItem = -1
+
+// writeRecords joins choices with the catalog, and gives each the last n events of its history.
+func (w *piece) writeRecords(ctx context.Context, name string, n int, records iter.Seq2[choice, []Event]) error {
 	d := w.Job.Spec.Data
 	catalog, err := dataset.ReadItemTable(ctx, d.Records(w.Folder.Location), false)
 	if err != nil {
 		return err
 	}
-	rows, listed := make([][]string, len(w.names.Items)), catalog.Rows
+	rows, listed, width := make([][]string, len(w.names.Items)), catalog.Rows, len(catalog.Columns)
 	for i, item := range w.names.Items { // both are sorted by key
 		if rows[i] = []string{item.ID}; len(listed) > 0 && listed[0][0] == item.ID {
 			rows[i], listed = listed[0], listed[1:]
 		}
 	}
+	if d.Events.Weighted() {
+		catalog.Columns = append(catalog.Columns, job.ChoiceWeight)
+	}
 	return w.Folder.create(ctx, name, func(to io.Writer) error {
 		return catalog.Write(to, []string{job.HistoryItems, job.HistoryActions}[:len(d.TowerColumns(false))], func(add func([]string, ...[]string) error) error {
 			var h History
-			for e, earlier := range records {
+			row := make([]string, width+1)
+			for c, earlier := range records {
+				if clear(row); c.Item != noItem {
+					copy(row, rows[c.Item])
+				}
+				if d.Events.Weighted() {
+					row[width] = strconv.FormatFloat(float64(c.weight), 'g', -1, 32)
+				}
 				h = w.names.Named(History{h.Items[:0], h.Actions[:0]}, Last(earlier, n))
-				if err := cmp.Or(add(rows[e.Item], h.Items, h.Actions), ctx.Err()); err != nil {
+				if err := cmp.Or(add(row, h.Items, h.Actions), ctx.Err()); err != nil {
 					return err
 				}
 			}
@@ -189,18 +210,20 @@ func (w *piece) writeRecords(ctx context.Context, name string, n int, records it
 	})
 }
 
-// writeUsers writes the histories for serving, and the sample of the newest events.
+// writeUsers writes the histories for serving, and the sample of the newest choices.
 func (w *piece) writeUsers(ctx context.Context) error {
 	var sample, entry []byte
 	err := w.Folder.create(ctx, UsersFile, func(to io.Writer) error {
 		sample = nil
 		return w.allUsers(ctx)(func(user uint64, history []Event) error {
-			for e, earlier := range withEarlier(history) {
-				if e.Newest && (len(sample) == 0 || hashOf(user, uint64(e.Item), e.Time) <= w.Sampled) {
-					sample = appendUser(sample, user, append(Last(earlier, HistoryMax), e))
+			_, choices := w.choices(user, history)
+			for _, c := range choices {
+				if c.Newest && (len(sample) == 0 || hashOf(user, uint64(c.Item), c.Time) <= w.Sampled) {
+					earlier := sort.Search(len(history), func(i int) bool { return w.Span.at(history[i].Time) >= c.Time })
+					sample = appendUser(appendUser(sample, user, kept(history[:earlier])), user, c.events)
 				}
 			}
-			entry = appendUser(entry[:0], user, Last(history, HistoryMax))
+			entry = appendUser(entry[:0], user, kept(history))
 			_, err := to.Write(entry)
 			return err
 		})
@@ -208,20 +231,39 @@ func (w *piece) writeUsers(ctx context.Context) error {
 	if err == nil {
 		err = w.createWith(ctx, queriesFile, sample)
 	}
-	if err != nil || w.Earlier != nil {
+	switch {
+	case err != nil:
 		return err
+	case w.Earlier == nil:
+		return w.writeValidation(ctx, sample)
+	case w.Folder.Update.Choices > 0:
+		return nil
 	}
+	// Every model is the result of a training. One record without an item or a history has no negatives, and so teaches nothing.
+	return w.writeRecords(ctx, recordsOf(job.SplitNewest, 0), 0, func(yield func(choice, []Event) bool) {
+		yield(choice{Event: Event{Item: noItem}, weight: 1}, nil)
+	})
+}
+
+// writeValidation writes the records of the sample.
+func (w *piece) writeValidation(ctx context.Context, sample []byte) error {
 	n := HistoryMax // a validation leaves out the items of the whole history
 	if w.Job.Spec.Data.Retrieval().Repeats {
 		n = TowerEvents(w.Job)
 	}
-	written := w.writeRecords(ctx, "valid.parquet", n, func(yield func(Event, []Event) bool) {
-		err = w.names.eachUser(bytes.NewReader(sample), func(_ uint64, query []Event) error {
-			if last := len(query) - 1; !yield(query[last], query[:last]) {
-				return io.ErrShortWrite
+	entries, err := ParseUsers(sample, w.names)
+	written := w.writeRecords(ctx, "valid.parquet", n, func(yield func(choice, []Event) bool) {
+		for i := 0; i < entries.Len() && err == nil; i += 2 {
+			history, first := entries.At(i)
+			events, second := entries.At(i + 1)
+			if err = cmp.Or(first, second); err != nil {
+				return
 			}
-			return nil
-		})
+			c := choice{Event: events[0], weight: Heaviest(events, w.weights)}
+			if !yield(c, slices.DeleteFunc(history, func(e Event) bool { return w.weights[e.Action] <= 0 })) {
+				return
+			}
+		}
 	})
 	return cmp.Or(written, err)
 }

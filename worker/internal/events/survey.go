@@ -12,7 +12,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -31,36 +30,43 @@ type tally struct {
 
 // survey merges to the same result in any order.
 type survey struct {
-	Tally   tally
-	Items   map[uint64]string
+	Tally tally
+	// Choices counts the events whose action has a weight, and Rounded those of the log with an id that a float has rounded.
+	Choices, Rounded int64
+	Items            map[uint64]string
+	// Actions says of each whether the earlier model has it.
 	Actions map[string]bool
-	// Sample has the events with the lowest hashes.
-	Sample []moment
+	// Removed has the users whose events were dropped, and says of each whether the earlier model has some.
+	Removed map[uint64]bool
+	// Sample has the choices with the lowest hashes, and Own is the same for those of an update alone.
+	Sample, Own []moment
 }
 
 type moment struct {
-	Hash    uint64
-	Time    int64
-	Earlier bool
+	Hash, User uint64
+	UserID     string
+	Time       int64
+	Earlier    bool
 }
 
 func hashOf(user, item uint64, at int64) uint64 {
 	return random.Word(random.Word(user, item), uint64(at))
 }
 
-// each calls f with the events of the piece's share.
-func (w *piece) each(ctx context.Context, f func(e dataset.Event, earlier bool) error) (t tally, err error) {
+// each calls f with the events of the piece's share. It notes in found the users whose events it drops.
+func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e dataset.Event, earlier bool) error) (t tally, err error) {
 	d, earlier := w.Job.Spec.Data, w.Number == w.Shares
 	ids := dataset.IDsOf(d)
-	forgotten, err := forgottenUsers(ctx, d)
-	if err != nil {
-		return t, fmt.Errorf("spec.data.events.forget: %w", err)
+	var about About
+	if _, about.Removed, err = w.removed(ctx); err != nil {
+		return t, err
 	}
 	take := func(e dataset.Event) error {
 		switch {
 		case e.User == 0 || e.Item == 0:
 			t.Anonymous++
-		case forgotten[e.User]:
+		case about.Removes(e.User):
+			found[e.User] = earlier
 			t.Forgotten++
 		default:
 			t.Events, t.Sum = t.Events+1, t.Sum+random.Word(hashOf(e.User, e.Item, e.Time), ids.Key(e.Action))
@@ -110,37 +116,29 @@ func (c *Counts) Numbers(ids dataset.IDs) map[uint64]int32 {
 	return numbers
 }
 
-func forgottenUsers(ctx context.Context, d job.Data) (users map[uint64]bool, err error) {
-	if d.Test = d.Events.Forget; len(d.Test) == 0 {
-		return nil, nil
-	}
-	if d, err = dataset.Fit(ctx, d); err != nil {
-		return nil, err
-	}
-	users, ids := map[uint64]bool{}, dataset.IDsOf(d)
-	for row, err := range dataset.Texts(ctx, d, []string{d.Events.User}) {
-		if err != nil {
-			return nil, err
-		}
-		users[ids.Key(row[0])] = true
-	}
-	return users, nil
+func newSurvey() survey {
+	return survey{Items: map[uint64]string{}, Actions: map[string]bool{}, Removed: map[uint64]bool{}}
 }
 
-func newSurvey() survey { return survey{Items: map[uint64]string{}, Actions: map[string]bool{}} }
-
 func (w *piece) survey(ctx context.Context) (s survey, err error) {
-	s, bound := newSurvey(), uint64(math.MaxUint64)
-	s.Tally, err = w.each(ctx, func(e dataset.Event, earlier bool) error {
+	s, bound, settings := newSurvey(), uint64(math.MaxUint64), w.Job.Spec.Data.Events
+	s.Tally, err = w.each(ctx, s.Removed, func(e dataset.Event, earlier bool) error {
 		s.addItem(e.Item, e.ItemID)
+		if s.Actions[e.Action] = earlier; len(s.Actions) > actionsMax {
+			return inputError("column %q has more than %d different actions: name a column with kinds of events, or none", settings.Action, actionsMax)
+		}
+		if e.Rounded {
+			s.Rounded++
+		}
+		if settings.Weight(e.Action) <= 0 {
+			return nil
+		}
+		s.Choices++
 		if h := hashOf(e.User, e.Item, e.Time); h <= bound {
-			if s.Sample = append(s.Sample, moment{h, e.Time, earlier}); len(s.Sample) == 2*sampledTimes {
-				s.trim()
+			if s.Sample = append(s.Sample, moment{h, e.User, e.UserID, e.Time, earlier}); len(s.Sample) == 2*sampledTimes {
+				s.Sample = trimmed(s.Sample)
 				bound = s.Sample[sampledTimes-1].Hash
 			}
-		}
-		if s.Actions[e.Action] = true; len(s.Actions) > actionsMax {
-			return inputError("column %q has more than %d different actions: name a column with kinds of events, or none", w.Job.Spec.Data.Events.Action, actionsMax)
 		}
 		return nil
 	})
@@ -154,27 +152,32 @@ func (s *survey) addItem(key uint64, id string) {
 	}
 }
 
-func (s *survey) trim() {
-	slices.SortStableFunc(s.Sample, func(a, b moment) int { return cmp.Compare(a.Hash, b.Hash) })
-	s.Sample = s.Sample[:min(len(s.Sample), sampledTimes)]
+// trimmed keeps the moments with the lowest hashes. An event that the earlier model has comes before its copy in the log.
+func trimmed(sample []moment) []moment {
+	slices.SortFunc(sample, func(a, b moment) int { return cmp.Or(cmp.Compare(a.Hash, b.Hash), cmp.Compare(a.UserID, b.UserID)) })
+	return sample[:min(len(sample), sampledTimes)]
 }
 
-func (s *survey) add(more survey) {
+func (s *survey) add(more survey, continues bool) {
 	a, b := s.Tally, more.Tally
 	s.Tally = tally{a.Events + b.Events, a.Earlier + b.Earlier, a.Bad + b.Bad, a.Anonymous + b.Anonymous, a.Forgotten + b.Forgotten, a.Sum + b.Sum}
+	s.Choices, s.Rounded = s.Choices+more.Choices, s.Rounded+more.Rounded
 	for key, id := range more.Items {
 		s.addItem(key, id)
 	}
-	maps.Copy(s.Actions, more.Actions)
-	s.Sample = append(s.Sample, more.Sample...)
-	s.trim()
+	maps.Copy(s.Actions, more.Actions) // the share of the earlier model comes last
+	maps.Copy(s.Removed, more.Removed)
+	s.Sample = trimmed(append(s.Sample, more.Sample...))
+	if continues && b.Earlier == 0 {
+		s.Own = trimmed(append(s.Own, more.Sample...))
+	}
 }
 
 // settle completes the plan, and begins the folder.
 func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	s, d := newSurvey(), p.Job.Spec.Data
 	for _, more := range surveys {
-		s.add(more)
+		s.add(more, d.Events.Continues)
 		at.Sums = append(at.Sums, more.Tally.Sum)
 	}
 	if s.Tally.Bad > d.MaxBadRecords {
@@ -187,10 +190,13 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	if err != nil {
 		return err
 	}
-	at.note(s.Tally.Bad, "bad records that are skipped")
-	at.note(s.Tally.Anonymous, "events that are skipped because they lack a user or an item")
-	at.note(s.Tally.Forgotten, "events that are dropped because of spec.data.events.forget")
+	listed, removed, err := p.removed(ctx)
+	if err != nil {
+		return err
+	}
+	at.noteSurvey(&s, d.Events, listed)
 	at.note(unlisted, "items of the log that are never recommended, because the catalog lacks them")
+	at.Removes = slices.Contains(slices.Collect(maps.Values(s.Removed)), true)
 	names := &Counts{Actions: slices.Sorted(maps.Keys(s.Actions))}
 	for _, key := range slices.Sorted(maps.Keys(s.Items)) {
 		names.Items = append(names.Items, Item{ID: s.Items[key]})
@@ -203,11 +209,20 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	if err := names.write(sum); err != nil {
 		return err
 	}
-	if at.Folder.Digest = fmt.Sprintf("%.16x", sum.Sum(nil)); at.Folder.Digest != cmp.Or(d.Events.Digest, at.Folder.Digest) {
+	// A job that e942a15f has begun names its folder by the first part of the digest.
+	first := fmt.Sprintf("%.16x", sum.Sum(nil))
+	fmt.Fprintln(sum, "fathom events 2", names.Weights(d.Events), removed)
+	if at.Folder.Digest = fmt.Sprintf("%.16x", sum.Sum(nil)); d.Events.Digest == first {
+		at.Folder.Digest = first
+	}
+	if at.Folder.Digest != cmp.Or(d.Events.Digest, at.Folder.Digest) {
 		return inputError("the events or the catalog are not those that the job began with: restore them, or begin a new job without spec.data.events.digest")
 	}
 	at.Folder.Location = Location(p.Job, at.Folder.Digest)
 	if err := at.Folder.create(ctx, namesFile, names.write); err != nil {
+		return err
+	}
+	if err := at.Folder.create(ctx, aboutFile, About{&at.Span, removed}.write); err != nil {
 		return err
 	}
 	return at.Folder.create(ctx, job.EventItems, func(w io.Writer) error {
@@ -225,46 +240,6 @@ func Location(j *job.Job, digest string) string {
 	settled := *j
 	settled.Spec.Data = j.Spec.Data.WithFits([]job.Fit{{Events: digest}})
 	return checkpoint.Join(j.Spec.Checkpoint.Dir, settled.EventsFolder())
-}
-
-// divide decides the ranges of the users and the periods.
-func (at *plan) divide(s *survey, e *job.Events) error {
-	newest := s.Tally.Events - s.Tally.Earlier
-	if newest == 0 {
-		return inputError("the log has no event with both a user and an item: check the columns %q and %q", e.User, e.Item)
-	}
-	var all, early []int64
-	slices.SortFunc(s.Sample, func(a, b moment) int { return cmp.Compare(a.Time, b.Time) })
-	for _, m := range s.Sample {
-		if all = append(all, m.Time); m.Earlier {
-			early = append(early, m.Time)
-		}
-	}
-	each := float64(s.Tally.Events) / float64(len(all))
-	if at.Cut = math.MinInt64; !e.Continues {
-		at.Cut = max(all[int(float64(len(all))*(1-e.Holdout))], all[0]+1)
-		n, _ := slices.BinarySearch(all, at.Cut)
-		if early, newest = all[:n], int64(each*float64(len(all)-n)); newest == 0 {
-			return inputError("all events have the same time, so none can be predicted from earlier ones: check column %q", e.Time)
-		}
-	}
-	at.Queries = min(max(2000, 400_000_000/int64(len(s.Items))), 8000) // each is compared with all items
-	at.sample(newest)
-	at.Ranges, at.Early, at.Final = int((s.Tally.Events-1)/rangeEvents)+1, periodOf(early, each), periodOf(all, each)
-	return nil
-}
-
-// sample decides which of so many newest events are measured on.
-func (at *plan) sample(newest int64) {
-	if at.Sampled = math.MaxUint64; newest > at.Queries {
-		at.Sampled = math.MaxUint64 / uint64(newest) * uint64(at.Queries)
-	}
-}
-
-func (at *plan) note(n int64, what string) {
-	if n > 0 {
-		at.Folder.Notices = append(at.Folder.Notices, what+": "+show.Grouped(n))
-	}
 }
 
 // catalog returns the job's, sorted by key, and adds its items to the survey. Without one, all items of the log are listed.

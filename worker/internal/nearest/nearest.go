@@ -65,11 +65,21 @@ type Hit struct {
 	Score float32
 }
 
-// Query is a vector to search for. Allows is asked only about vectors that may be among the best.
+// Query is a vector to search for, among a set of vectors or all. Allows is asked only about those that may be among the best,
+// and may be nil too.
 type Query struct {
 	Vector []float32
+	Among  Set
 	Allows func(item int) bool
 }
+
+// Admits reports whether a vector may be found.
+func (q *Query) Admits(i int) bool {
+	return (q.Among == nil || q.Among.Has(i)) && (q.Allows == nil || q.Allows(i))
+}
+
+// sparse is how many codes are scanned in the time that one exact product takes.
+const sparse = 8
 
 // search is a Query under way.
 type search struct {
@@ -97,19 +107,29 @@ func (x *Index) begin(q Query) search {
 // Search returns up to k hits for each query, the best first. Of equal ones, the earlier vector wins.
 func (x *Index) Search(queries []Query, k int) [][]Hit {
 	searches, best := make([]search, len(queries)), make([][]Hit, len(queries))
+	var scanning []int
 	for i, q := range queries {
 		searches[i] = x.begin(q)
+		if q.Among == nil || sparse*q.Among.Len() > x.Len() {
+			scanning = append(scanning, i)
+			continue
+		}
+		for item := range q.Among.All() {
+			if h := (Hit{item, kernel.Dot(q.Vector, x.Vector(item))}); (len(best[i]) < k || h.Score > best[i][k-1].Score) && q.Admits(item) {
+				best[i] = searches[i].offer(best[i], h, k)
+			}
+		}
 	}
 	var products [chunk]int32
-	for first, n := 0, x.Len(); first < n; first += chunk {
+	for first, n := 0, x.Len(); first < n && len(scanning) > 0; first += chunk {
 		codes := x.codes[first*len(x.scales):][:chunk*len(x.scales)]
-		for q := range searches {
+		for _, q := range scanning {
 			s := &searches[q]
 			if float64(kernel.DotCodes(products[:], codes, s.codes)) < s.least {
 				continue
 			}
 			for i, p := range products[:min(chunk, n-first)] {
-				if float64(p) >= s.least && s.Allows(first+i) {
+				if float64(p) >= s.least && s.Admits(first+i) {
 					best[q] = s.offer(best[q], Hit{first + i, kernel.Dot(s.Vector, x.Vector(first+i))}, k)
 				}
 			}

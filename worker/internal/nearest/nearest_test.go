@@ -19,11 +19,14 @@ func TestSearchIsExact(t *testing.T) {
 		for i := range vectors {
 			vectors[i] = float32(1 + spread*r.NormFloat64())
 		}
-		x, q := New(vectors[width:], width), Query{vectors[:width], func(item int) bool { return item%3 > 0 }}
+		x, q := New(vectors[width:], width), Query{vectors[:width], NoneOf(n), func(item int) bool { return item%3 > 0 }}
+		for i, every := 0, 1+r.IntN(2*sparse); i < n; i += every { // so that some sets are scanned, and others not
+			q.Among.Add(i)
+		}
 		kernel.Scale(float32(r.IntN(5)-2), q.Vector)
 		var want []Hit
 		for i := range n {
-			if q.Allows(i) {
+			if q.Among.Has(i) && i%3 > 0 {
 				want = append(want, Hit{i, kernel.Dot(q.Vector, x.Vector(i))})
 			}
 		}
@@ -42,7 +45,7 @@ func BenchmarkTop10OfAMillion(b *testing.B) {
 	x := New(vectors[256*64:], 64)
 	var queries []Query
 	for v := range slices.Chunk(vectors[:256*64], 64) {
-		queries = append(queries, Query{v, func(int) bool { return true }})
+		queries = append(queries, Query{Vector: v})
 	}
 	for _, n := range []int{1, 256} {
 		b.Run(fmt.Sprint("queries=", n), func(b *testing.B) {

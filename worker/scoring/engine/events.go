@@ -1,9 +1,11 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,7 +21,10 @@ import (
 type eventLog struct {
 	counts *events.Counts
 	users  events.Users
+	about  events.About
 	ids    dataset.IDs
+	// from is the hash of the model that this one updates, or empty.
+	from string
 	// towerEvents is how many of a history the user's tower gets.
 	towerEvents int
 	free        func() error
@@ -36,6 +41,9 @@ func (l *eventLog) close() error {
 func (m *Model) loadEvents(ctx context.Context, j *job.Job) (err error) {
 	l, about := &m.log, &m.artifact.Manifest.About
 	l.ids, l.towerEvents = dataset.IDsOf(m.Data), events.TowerEvents(j)
+	if j.Spec.From != nil {
+		l.from = j.Spec.From.StateHash
+	}
 	if l.counts, err = events.LoadCounts(ctx, about, events.CountsFile); err != nil {
 		return err
 	}
@@ -44,9 +52,14 @@ func (m *Model) loadEvents(ctx context.Context, j *job.Job) (err error) {
 		l.users, err = events.ParseUsers(file, l.counts)
 	}
 	if err == nil {
-		err = m.readCatalog(ctx, m.Data.Records(about.AttachedAt))
+		l.about, err = events.LoadAbout(ctx, about)
 	}
-	m.own = m.Catalog
+	if err == nil {
+		m.own, err = dataset.ListCatalog(ctx, m.Data.Records(about.AttachedAt))
+	}
+	if err == nil {
+		m.Catalog, err = m.newCatalog(ctx, m.own)
+	}
 	return err
 }
 
@@ -56,13 +69,33 @@ type User struct {
 	// Items and Actions are a history, oldest event first. Actions may be empty. Unless it is Whole, it follows the stored one.
 	Items, Actions []string
 	Whole          bool
-	// AddUser sets Known if the model has a history of the ID, and lists the Items that it has never met in Unknown.
+	// Timed are events in any order, which are merged with the stored history. Live are those that a server has kept, which
+	// count only together with the stored history.
+	Timed, Live []Event
+	// AddUser sets Known if there is a stored or live history of the ID, and lists the items that the model has never met in Unknown.
 	Known   bool
 	Unknown []string
 
+	// history has the choices, and numbers their items. all has every event of an item that is known.
 	history events.History
 	numbers []int32
+	all     []numbered
 }
+
+// Event is one with its time, in microseconds since 1970.
+type Event struct {
+	Item, Action string
+	Time         int64
+}
+
+// numbered is an event with the number of its item, which is -1 if that is not known.
+type numbered struct {
+	Event
+	number int32
+}
+
+// History returns the items that the user has chosen, oldest first, once AddUser has merged them.
+func (u *User) History() []string { return u.history.Items }
 
 // UserOf reads a user from the columns that a record has. column returns the values of one, and whether it is there.
 func (m *Model) UserOf(column func(name string) ([]string, bool, error)) (*User, error) {
@@ -102,27 +135,139 @@ var ErrNoEvents = fault.Input(errors.New("user, events and explore need a model 
 
 // AddUser adds a record to a request to the model of an event log.
 func (r *Request) AddUser(u *User) error {
-	l, b := &r.model.log, r.model.Catalog.blender
-	stored, err := l.users.Find(l.ids.Key(u.ID))
+	l, b := &r.model.log, r.catalog.blender
+	key := l.ids.Key(u.ID)
+	stored, err := l.users.Find(key)
 	if err != nil {
 		return err
 	}
-	if u.Known = len(stored) > 0; !u.Whole {
-		u.history = l.counts.Named(u.history, stored)
-		for _, e := range stored {
-			u.numbers = append(u.numbers, e.Item)
+	if l.about.Removes(key) {
+		u.Live = nil
+	}
+	u.Known = len(stored)+len(u.Live) > 0
+	for i, action := range u.actions() {
+		u.all = append(u.all, numbered{Event{Item: u.Items[i], Action: action}, -1})
+	}
+	if u.Whole {
+		u.all = append(u.all, l.merged(key, nil, u.Timed, b)...)
+	} else {
+		u.all = append(l.merged(key, stored, slices.Concat(u.Live, u.Timed), b), u.all...)
+	}
+	for i := range u.all {
+		e, known := &u.all[i], true
+		if e.number < 0 {
+			e.number, known = b.Number(e.Item)
+		}
+		if !known {
+			if e.number = -1; e.Item != "" {
+				u.Unknown = append(u.Unknown, e.Item)
+			}
+		}
+		if r.model.Data.Events.Weight(e.Action) <= 0 {
+			continue
+		}
+		u.history = events.History{Items: append(u.history.Items, e.Item), Actions: append(u.history.Actions, e.Action)}
+		if known {
+			u.numbers = append(u.numbers, e.number)
 		}
 	}
-	for _, id := range u.Items {
-		if n, known := b.Number(id); known {
-			u.numbers = append(u.numbers, n)
-		} else if id != "" {
-			u.Unknown = append(u.Unknown, id)
-		}
-	}
-	u.history = events.History{Items: append(u.history.Items, u.Items...), Actions: append(u.history.Actions, u.actions()...)}
 	r.N, r.users = len(r.users)+1, append(r.users, u)
 	return u.history.AddTo(r.Values, l.towerEvents)
+}
+
+// lacking returns the events that a stored history does not have.
+func (l *eventLog) lacking(stored []events.Event, fresh []Event, b *blend.Blender) []Event {
+	if len(fresh) == 0 || len(stored) == 0 {
+		return slices.Clone(fresh)
+	}
+	history := events.StoredOf(stored)
+	return slices.DeleteFunc(slices.Clone(fresh), func(e Event) bool {
+		item, listed := b.Number(e.Item)
+		action, logged := slices.BinarySearch(l.counts.Actions, e.Action)
+		if !listed || !logged {
+			item = -1
+		}
+		return history.Has(events.Event{Time: e.Time, Item: item, Action: uint16(action)})
+	})
+}
+
+// merged returns the history that an update with some fresh events would store.
+func (l *eventLog) merged(user uint64, stored []events.Event, fresh []Event, b *blend.Blender) []numbered {
+	all, outside := make([]numbered, len(stored), len(stored)+len(fresh)), 0
+	for i, e := range stored {
+		all[i] = numbered{Event{l.counts.Items[e.Item].ID, l.counts.Actions[e.Action], e.Time}, e.Item}
+		if l.about.Span != nil && l.about.Span.Outside(e.Time) { // these come first, whatever their times say
+			outside = i + 1
+		}
+	}
+	for _, e := range l.lacking(stored, fresh, b) {
+		all = append(all, numbered{e, -1})
+	}
+	if len(all) == len(stored) {
+		return all
+	}
+	compare := func(a, b numbered) int {
+		if a.Time != b.Time {
+			return cmp.Compare(a.Time, b.Time)
+		}
+		return cmp.Or(events.CompareInBasket(user, l.ids.Key(a.Item), l.ids.Key(b.Item)), cmp.Compare(a.Action, b.Action))
+	}
+	slices.SortStableFunc(all[outside:], compare)
+	return slices.CompactFunc(all, func(a, b numbered) bool { return compare(a, b) == 0 })
+}
+
+// hidden returns the places of the items that a user never gets, or has met with one of some actions.
+func (r *Request) hidden(u *User, actions []string) map[int]bool {
+	places := map[int]bool{}
+	for _, e := range u.all {
+		if e.number >= 0 && (r.model.Data.Events.Weight(e.Action) < 0 || slices.Contains(actions, e.Action)) {
+			places[r.catalog.blender.Place(e.number)] = true
+		}
+	}
+	return places
+}
+
+// Lacking returns those of a user's events that the model of an event log does not have yet. A removed user has none. The
+// user is a key of dataset.IDs.
+func (m *Model) Lacking(user uint64, fresh []Event) ([]Event, error) {
+	if m.Removes(user) {
+		return nil, nil
+	}
+	stored, err := m.log.users.Find(user)
+	return m.log.lacking(stored, fresh, m.CurrentCatalog().blender), err
+}
+
+// Removes reports whether the model was trained to forget a user.
+func (m *Model) Removes(user uint64) bool { return m.log.about.Removes(user) }
+
+// Revived warns if the model lacks a removal of the one that it replaces. Otherwise it is empty.
+func (m *Model) Revived(before *Model) string { return events.Revived(before.log.about, m.log.about) }
+
+// Continues reports whether the model is an update of another one, and so has all its events.
+func (m *Model) Continues(other *Model) bool { return m.log.from != "" && m.log.from == other.Hash }
+
+// LogEnd returns the time of the log's newest events, and whether its times are dates. For a model of e942a15f, it returns
+// an earlier time.
+func (m *Model) LogEnd() (end int64, clock bool) {
+	if span := m.log.about.Span; span != nil {
+		return span.To, span.Clock()
+	}
+	if m.log.users.Len() > 0 {
+		if history, err := m.log.users.At(0); err == nil && len(history) > 0 { // a request reports the damage
+			return history[0].Time, events.Span{To: history[0].Time}.Clock()
+		}
+	}
+	return 0, true
+}
+
+// Actions lists those that the log or the job has, in ascending order.
+func (m *Model) Actions() []string {
+	if m.Data.Events == nil {
+		return nil
+	}
+	all := slices.AppendSeq(slices.Clone(m.log.counts.Actions), maps.Keys(m.Data.Events.Actions))
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), func(action string) bool { return action == "" })
 }
 
 // Supplies reports whether the model gives a column of the user to its ranker. See User.Describe.
@@ -143,17 +288,11 @@ func (u *User) Describe(m *Model, ranker *Request) error {
 	return u.history.AddTo(ranker.Values, events.HistoryMax)
 }
 
-// blended returns the list of a user.
-func (m *Model) blended(u *User, q blend.Query, explore int) []Hit {
-	b := m.Catalog.blender
-	q.History = u.numbers
-	list := q.Order(b.Candidates(q), blend.WeightsOf(m.Data.Events))
-	if explore == 0 {
-		return list
-	}
+// seedOf draws the new items that a user gets to see. They change with the history and the model.
+func (m *Model) seedOf(u *User) uint64 {
 	seed := random.Word(m.log.ids.Key(u.ID), m.Step)
 	for _, n := range u.numbers {
 		seed = random.Word(seed, uint64(n))
 	}
-	return b.Explore(q, list, explore, seed)
+	return seed
 }

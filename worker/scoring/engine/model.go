@@ -50,7 +50,9 @@ type Model struct {
 	small    together
 	// log and own are those of the model of an event log.
 	log eventLog
-	own *Catalog
+	own *dataset.Catalog
+	// replaced is the catalog since ReplaceCatalog.
+	replaced atomic.Pointer[Catalog]
 	// users is a reference count: one for the opener, and one for each open request.
 	users atomic.Int64
 }
@@ -196,6 +198,7 @@ func (m *Model) Request() *Request {
 	}
 	r := m.requests.Get().(*Request)
 	r.Reset()
+	r.catalog = m.CurrentCatalog()
 	return r
 }
 

@@ -26,6 +26,7 @@ type Request struct {
 	Fault *Fault
 
 	model   *Model
+	catalog *Catalog
 	records dataset.Records
 	scores  []float32
 	tally   tally
@@ -110,6 +111,7 @@ func (r *Request) Close() error {
 	if m.Done != nil && !r.Stages.Read.IsZero() {
 		m.Done(r)
 	}
+	r.catalog = nil
 	m.requests.Put(r)
 	return m.Close()
 }

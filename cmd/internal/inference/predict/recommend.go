@@ -20,7 +20,8 @@ import (
 
 // listed is the answer for a record.
 type listed struct {
-	hits []engine.Hit
+	// retrieved has the first candidates of a ranker, in the order in which they were found.
+	hits, retrieved []engine.Hit
 	// user is nil unless the model is of an event log.
 	user *engine.User
 }
@@ -35,7 +36,7 @@ func (r *Retrieval) userColumns(ctx context.Context) ([]string, error) {
 	if err != nil || slices.Contains(has, job.HistoryItems) {
 		return has, err
 	}
-	if !*e.Histories {
+	if !e.HasHistories() {
 		return nil, fault.Input(fmt.Errorf("the model was trained with histories: false, so the data need the column %s", job.HistoryItems))
 	}
 	return []string{e.User}, nil
@@ -71,12 +72,44 @@ func (r *Retrieval) retrieve(ctx context.Context, own []string, rows [][]string,
 				return &dataset.RecordError{Record: i, Msg: err.Error()}
 			}
 		}
+		if r.Ranker != nil {
+			query.Ranker = func(i int, hits []engine.Hit) ([]engine.Hit, error) {
+				if all[i].retrieved == nil {
+					all[i].retrieved = slices.Clone(hits)
+				}
+				return r.rank(ctx, rows, i, all[i].user, hits, query.Output)
+			}
+		}
 		hits, err := q.Recommend(ctx, query)
 		for i := range hits {
-			all[i].hits = hits[i]
+			if all[i].hits = hits[i]; q.Stranger(i) {
+				r.Unmatched++
+			}
 		}
 		return err
 	})
+}
+
+// rankerColumns lists those that the ranker reads from the files.
+func (r *Retrieval) rankerColumns() []string {
+	if r.Ranker == nil {
+		return nil
+	}
+	return slices.DeleteFunc(r.Ranker.UserColumns(r.Model.Catalog), r.Model.Supplies)
+}
+
+// rank implements engine.Query.Ranker for one of some records.
+func (r *Retrieval) rank(ctx context.Context, rows [][]string, i int, u *engine.User, hits []engine.Hit, output string) ([]engine.Hit, error) {
+	err := r.ask(r.Ranker, r.rankerColumns(), rows[i:i+1], func(q *engine.Request) (err error) {
+		if err = u.Describe(r.Model, q); err == nil {
+			hits, err = q.Rank(ctx, r.Model.Catalog, hits, engine.Query{K: len(hits), Output: output})
+		}
+		return err
+	})
+	if bad := new(dataset.RecordError); errors.As(err, &bad) {
+		bad.Record = i
+	}
+	return hits, err
 }
 
 func (r *Retrieval) addUser(q *engine.Request, own, row []string) (*engine.User, error) {
@@ -98,9 +131,9 @@ func (r *Retrieval) addUser(q *engine.Request, own, row []string) (*engine.User,
 	return u, err
 }
 
-// eachList calls f with the final list of each record, and with the one before the ranker. The record also has more columns.
-func (r *Retrieval) eachList(ctx context.Context, query engine.Query, more []string, f func(row []string, l listed, retrieved []engine.Hit) error) error {
-	columns, catalog := r.userColumns, r.Model.Catalog
+// eachList calls f with the list of each record. The record also has more columns.
+func (r *Retrieval) eachList(ctx context.Context, query engine.Query, more []string, f func(row []string, l listed) error) error {
+	columns := r.userColumns
 	if r.Similar {
 		columns = r.itemColumn
 	}
@@ -108,26 +141,11 @@ func (r *Retrieval) eachList(ctx context.Context, query engine.Query, more []str
 	if err != nil {
 		return err
 	}
-	var ranker []string
-	if r.Ranker != nil {
-		ranker = slices.DeleteFunc(r.Ranker.UserColumns(catalog), r.Model.Supplies)
-	}
-	return r.each(ctx, slices.Concat(own, ranker, more), func(rows [][]string) error {
+	return r.each(ctx, slices.Concat(own, r.rankerColumns(), more), func(rows [][]string) error {
 		all, err := r.retrieve(ctx, own, rows, query)
 		for i := 0; i < len(rows) && err == nil; i++ {
-			l := all[i]
-			if r.Ranker != nil {
-				err = r.ask(r.Ranker, ranker, rows[i:i+1], func(q *engine.Request) (err error) {
-					if err = l.user.Describe(r.Model, q); err == nil {
-						l.hits, err = q.Rank(ctx, catalog, slices.Clone(l.hits), query)
-					}
-					return err
-				})
-			}
-			if err == nil {
-				r.Records++
-				err = f(rows[i], l, all[i].hits)
-			}
+			r.Records++
+			err = f(rows[i], all[i])
 		}
 		return err
 	})
@@ -142,7 +160,7 @@ func (r *Retrieval) WriteItems(ctx context.Context, to *bufio.Writer, query engi
 	if r.Format == "csv" {
 		w.Write(head) // Flush tells its error
 	}
-	err := r.eachList(ctx, query, nil, func(row []string, l listed, _ []engine.Hit) error { return r.writeItems(to, w, r.kept(row), l) })
+	err := r.eachList(ctx, query, nil, func(row []string, l listed) error { return r.writeItems(to, w, r.kept(row), l) })
 	if err != nil {
 		return err
 	}
@@ -187,9 +205,12 @@ func (r *Retrieval) WriteRecall(ctx context.Context, to *bufio.Writer, query eng
 	if err != nil {
 		return err
 	}
-	err = r.eachList(ctx, query, item, func(row []string, l listed, retrieved []engine.Hit) error {
+	err = r.eachList(ctx, query, item, func(row []string, l listed) error {
+		if r.Ranker == nil {
+			l.retrieved = l.hits
+		}
 		right, listed := r.Model.Catalog.Place(r.cell(row, item[0]))
-		for i, hits := range [][]engine.Hit{retrieved, retrieved, l.hits}[:len(stages)] {
+		for i, hits := range [][]engine.Hit{l.retrieved, l.retrieved, l.hits}[:len(stages)] {
 			if s, at := &stages[i], slices.IndexFunc(hits, func(h engine.Hit) bool { return h.Item == right }); listed && at >= 0 && at < s.K {
 				s.Recall, s.NDCG = s.Recall+1, s.NDCG+math.Ln2/kernel.Ln(float64(at+2))
 			}

@@ -28,7 +28,9 @@ type Retrieval struct {
 	Similar bool
 	// Records counts those that are done, and Strangers the users of whose id or items the model knows nothing.
 	Records, Strangers int64
-	Warnings           []string
+	// Unmatched counts those that bring a history, of which the model knows no item.
+	Unmatched int64
+	Warnings  []string
 
 	columns []string // that are read
 }

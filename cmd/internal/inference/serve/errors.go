@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -28,11 +29,11 @@ func (f failure) Unwrap() error { return f.error }
 func fail(w http.ResponseWriter, err error) {
 	f := failure{status: http.StatusBadRequest}
 	errors.As(err, &f)
-	if errors.Is(err, engine.ErrBusy) {
+	if errors.Is(err, engine.ErrBusy) || errors.Is(err, intake.ErrRate) {
 		f.status = http.StatusTooManyRequests
 		w.Header().Set("Retry-After", "1")
 	}
-	if errors.Is(err, engine.ErrDamaged) {
+	if errors.Is(err, engine.ErrDamaged) || errors.Is(err, intake.ErrBacklog) || errors.Is(err, intake.ErrNotDurable) {
 		f.status = http.StatusServiceUnavailable
 	}
 	if errors.As(err, new(*engine.Fault)) {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
@@ -35,6 +36,9 @@ type followed struct {
 	log      *slog.Logger
 	metrics  *metrics
 	observer *observer
+	events   *intake.Intake // nil: it takes none
+	// catalogError is why the files of the catalog are not in service, or empty.
+	catalogError atomic.Pointer[string]
 
 	// taking is held while versions are loaded, which may take minutes.
 	taking sync.Mutex
@@ -57,6 +61,7 @@ func (s *Server) open(ctx context.Context, from Source) (*followed, error) {
 	if err := f.apply(ctx, w, time.Now()); err != nil {
 		return nil, errors.Join(err, f.close())
 	}
+	f.noteCatalog(nil)
 	f.observer = s.metrics.observer(f.name, s.requests, s.Log)
 	return f, nil
 }
@@ -213,6 +218,9 @@ func (u *update) serve(v *version, rollback bool) {
 	if old := is.current; old != nil && old.at != v.at {
 		u.log.Info("another model answers", "model", u.name, "version", v.id(), "hash", v.model.Hash, "step", v.model.Step, "before", old.model.Hash, "from", v.at)
 		is.history = append(is.history[max(0, len(is.history)+1-historyMax):], old.ref)
+		if is.revived = v.model.Revived(old.model); is.revived != "" {
+			u.log.Warn(is.revived, "model", u.name, "version", v.id())
+		}
 		if is.left = ""; rollback {
 			is.left = old.at
 		}
@@ -234,12 +242,18 @@ func (u *update) retain(also []*version) {
 // commit puts the changes so far into service.
 func (u *update) commit() {
 	is := u.next
-	u.standing.Store(is)
+	changed := !slices.Equal(u.standing.Swap(is).loaded, is.loaded)
 	u.next = is.clone()
 	for _, v := range u.dropped {
 		if err := v.Set(nil); err != nil {
 			u.log.Error("an unloaded model could not be closed", "model", u.name, "error", err)
 		}
+	}
+	if len(u.dropped) > 0 && u.events != nil {
+		u.events.Prune()
+	}
+	if changed && is.current.model.CurrentCatalog() != nil {
+		settleHeap()
 	}
 	for _, at := range u.failed {
 		what := "a model cannot be loaded, so another version stays in service"

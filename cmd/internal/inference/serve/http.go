@@ -35,6 +35,8 @@ func (s *Server) routes() http.Handler {
 	// The roles that may cancel a job may also roll back.
 	back := s.Identity.HandlerAs(http.HandlerFunc(s.back), proto.Control_Cancel_FullMethodName)
 	all.Handle("POST /v1/models/{model}/back", http.NewCrossOriginProtection().Handler(back))
+	const events = "/v1/events"
+	all.Handle("POST "+events, http.NewCrossOriginProtection().Handler(s.Identity.HandlerAs(http.HandlerFunc(s.takeEvents), events)))
 	all.Handle("/", s.Identity.HandlerAs(mux, proto.GRPCInferenceService_ModelInfer_FullMethodName, "/v2/health/live", "/v2/health/ready"))
 	if s.Local {
 		return withErrors(localOnly(all), s.metrics.failed)

@@ -49,15 +49,30 @@ type requestLog struct {
 	paused time.Time // until then
 }
 
-// logged is a request with the name of its folder.
+// logged is a request or a list, with the name of its folder. Of a list, Answered has only the time and the number of rows.
 type logged struct {
 	folder string
+	bytes  int64
 	dataset.Answered
+	shown *shown
 }
+
+// logWriter writes a file of one schema.
+type logWriter interface {
+	fits(*logged) bool
+	write(*logged) error
+	Bytes() int64
+	Close() error
+}
+
+type sentFile struct{ *dataset.SentFile }
+
+func (f sentFile) fits(a *logged) bool   { return a.shown == nil && f.Fits(a.Sent) }
+func (f sentFile) write(a *logged) error { return f.Write(&a.Answered) }
 
 // logFile is a file that is being written, under a hidden name.
 type logFile struct {
-	*dataset.SentFile
+	logWriter
 	file    *os.File
 	folder  string
 	began   time.Time
@@ -85,10 +100,12 @@ func newRequestLog(c Config, m *metrics) (*requestLog, error) {
 
 // choose decides at random whether a request is logged, with all its records.
 func (l *requestLog) choose(q *engine.Request) {
-	if l != nil && rand.Float64() < l.share {
+	if l.draws() {
 		q.Keep()
 	}
 }
+
+func (l *requestLog) draws() bool { return l != nil && rand.Float64() < l.share }
 
 // identify notes the first id that is not empty, if the request is to be logged.
 func identify(q *engine.Request, names ...string) {
@@ -103,17 +120,32 @@ func (l *requestLog) add(name string, r *engine.Request) {
 	if l == nil || s == nil || r.N == 0 {
 		return
 	}
-	if l.waiting.Add(s.Bytes()) <= logWaitingBytes {
-		s.Head = r.Model().Head
-		a := dataset.Answered{Sent: s, Records: r.N, Scores: slices.Clone(r.Scores()), Model: r.Model().Hash, Time: r.Stages.Begun}
+	s.Head = r.Model().Head
+	if s.Irregular() {
+		name += irregularSuffix
+	}
+	a := dataset.Answered{Sent: s, Records: r.N, Scores: slices.Clone(r.Scores()), Model: r.Model().Hash, Time: r.Stages.Begun}
+	l.offer(logged{folder: name, bytes: s.Bytes(), Answered: a})
+}
+
+// addList takes a list that was drawn.
+func (l *requestLog) addList(name string, s *shown) {
+	if len(s.items) > 0 {
+		l.offer(logged{name + shownSuffix, s.bytes(), dataset.Answered{Records: len(s.items), Time: s.time}, s})
+	}
+}
+
+// offer never waits.
+func (l *requestLog) offer(a logged) {
+	if l.waiting.Add(a.bytes) <= logWaitingBytes {
 		select {
-		case l.incoming <- logged{name, a}:
+		case l.incoming <- a:
 			return
 		default:
 		}
 	}
-	l.waiting.Add(-s.Bytes())
-	l.lost.Add(float64(r.N))
+	l.waiting.Add(-a.bytes)
+	l.lost.Add(float64(a.Records))
 }
 
 // close writes what is left; later requests are not logged.
@@ -153,12 +185,9 @@ func (l *requestLog) run() {
 
 // write adds a request to a file with its schema.
 func (l *requestLog) write(a *logged) {
-	defer l.waiting.Add(-a.Bytes())
-	if a.Irregular() {
-		a.folder += irregularSuffix
-	}
+	defer l.waiting.Add(-a.bytes)
 	var f *logFile
-	if i := slices.IndexFunc(l.files, func(f *logFile) bool { return f.folder == a.folder && f.Fits(a.Sent) }); i >= 0 {
+	if i := slices.IndexFunc(l.files, func(f *logFile) bool { return f.folder == a.folder && f.fits(a) }); i >= 0 {
 		f = l.files[i]
 	} else if a.Time.Before(l.paused) {
 		l.lost.Add(float64(a.Records))
@@ -172,7 +201,7 @@ func (l *requestLog) write(a *logged) {
 		l.files = append(l.files, f)
 	}
 	f.records += a.Records
-	if err := f.Write(&a.Answered); err != nil {
+	if err := f.write(a); err != nil {
 		l.drop(f, err)
 	} else if f.Bytes() >= logFileBytes {
 		l.finish(f)
@@ -182,7 +211,7 @@ func (l *requestLog) write(a *logged) {
 // begin creates a file for a request.
 func (l *requestLog) begin(a *logged) (*logFile, error) {
 	dir := filepath.Join(l.dir, a.folder)
-	if a.Irregular() {
+	if a.shown == nil && a.Irregular() {
 		l.log.Warn("requests have several values in a column that is not known as a list, so they are logged in a folder of their own", "folder", dir)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -193,15 +222,21 @@ func (l *requestLog) begin(a *logged) (*logFile, error) {
 		return nil, err
 	}
 	f := &logFile{file: file, folder: a.folder, began: a.Time}
-	if f.SentFile, err = dataset.NewSentFile(file, a.Sent, nil); err != nil {
+	if a.shown != nil {
+		f.logWriter = newShownFile(file, a.shown)
+		return f, nil
+	}
+	sent, err := dataset.NewSentFile(file, a.Sent, nil)
+	if err != nil {
 		return nil, errors.Join(err, file.Close(), os.Remove(file.Name()))
 	}
+	f.logWriter = sentFile{sent}
 	return f, nil
 }
 
 // finish completes a file and gives it its visible name.
 func (l *requestLog) finish(f *logFile) {
-	err := f.SentFile.Close()
+	err := f.logWriter.Close()
 	if err == nil {
 		err = f.file.Sync()
 	}

@@ -21,7 +21,7 @@ type metrics struct {
 	seconds                   *prometheus.HistogramVec
 	records, refused, changes *prometheus.CounterVec
 	failed, logged            *prometheus.CounterVec
-	step, stale               *prometheus.GaugeVec
+	step, stale, catalogStale *prometheus.GaugeVec
 }
 
 func newMetrics(to prometheus.Registerer) *metrics {
@@ -33,16 +33,17 @@ func newMetrics(to prometheus.Registerer) *metrics {
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: "fathom", Subsystem: "serve", Name: "request_seconds",
 			Help:    "Time of answered requests, by stage: read the records, wait for a processor, score, write the answer.",
 			Buckets: prometheus.ExponentialBuckets(0.00005, 2, 16)}, []string{"model", "stage"}),
-		records: prometheus.NewCounterVec(prometheus.CounterOpts(opts("records_total", "Records scored.")), model),
-		refused: prometheus.NewCounterVec(prometheus.CounterOpts(opts("refused_total", "Requests without scores: too many came, or their deadline passed.")), model),
-		failed:  prometheus.NewCounterVec(prometheus.CounterOpts(opts("errors_total", "Requests answered with an error, by the status of HTTP or gRPC.")), []string{"code"}),
-		logged:  prometheus.NewCounterVec(prometheus.CounterOpts(opts("logged_records_total", "Records of sampled requests: written to a file, or lost.")), []string{"outcome"}),
-		changes: prometheus.NewCounterVec(prometheus.CounterOpts(opts("model_changes_total", "Models loaded after the first one.")), model),
-		step:    prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_step", "Training step of the current version.")), model),
-		stale:   prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_stale", "1 while the model store cannot be read or a version that it asks for cannot be loaded, else 0.")), model),
+		records:      prometheus.NewCounterVec(prometheus.CounterOpts(opts("records_total", "Records scored.")), model),
+		refused:      prometheus.NewCounterVec(prometheus.CounterOpts(opts("refused_total", "Requests without scores: too many came, or their deadline passed.")), model),
+		failed:       prometheus.NewCounterVec(prometheus.CounterOpts(opts("errors_total", "Requests answered with an error, by the status of HTTP or gRPC.")), []string{"code"}),
+		logged:       prometheus.NewCounterVec(prometheus.CounterOpts(opts("logged_records_total", "Records of sampled requests: written to a file, or lost.")), []string{"outcome"}),
+		changes:      prometheus.NewCounterVec(prometheus.CounterOpts(opts("model_changes_total", "Models loaded after the first one.")), model),
+		step:         prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_step", "Training step of the current version.")), model),
+		stale:        prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("model_stale", "1 while the model store cannot be read or a version that it asks for cannot be loaded, else 0.")), model),
+		catalogStale: prometheus.NewGaugeVec(prometheus.GaugeOpts(opts("catalog_stale", "1 while the files of --catalog cannot be loaded, else 0.")), model),
 	}
 	if to != nil {
-		to.MustRegister(m.seconds, m.records, m.refused, m.failed, m.logged, m.changes, m.step, m.stale)
+		to.MustRegister(m.seconds, m.records, m.refused, m.failed, m.logged, m.changes, m.step, m.stale, m.catalogStale)
 	}
 	return m
 }

@@ -1,9 +1,11 @@
 package serve
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -20,9 +22,12 @@ type ModelStatus struct {
 	Refused string     `json:"refused,omitempty"`
 	Error   string     `json:"error,omitempty"`
 	Retry   *time.Time `json:"retry,omitempty"`
-	// Warning is set if the store has not recorded a rollback.
-	Warning  string          `json:"warning,omitempty"`
-	Versions []VersionStatus `json:"versions"`
+	// Warning is set if the store has not recorded a rollback, or if one has brought removed users back.
+	Warning string `json:"warning,omitempty"`
+	// Items counts those of the catalog in service, and CatalogError is why its changed files are not.
+	Items        int             `json:"items,omitempty"`
+	CatalogError string          `json:"catalog_error,omitempty"`
+	Versions     []VersionStatus `json:"versions"`
 }
 
 // VersionStatus describes a loaded version.
@@ -48,6 +53,12 @@ func (f *followed) status() ModelStatus {
 	if _, local := is.local[is.left]; local {
 		s.Warning = "the rollback holds only in this process, until it restarts, because it could not be written to a model store " +
 			"(the log says why): use fathom store back"
+	}
+	if is.revived != "" {
+		s.Warning = strings.TrimPrefix(s.Warning+"; "+is.revived, "; ")
+	}
+	if c := v.model.CurrentCatalog(); c != nil {
+		s.Items, s.CatalogError = c.Len(), *cmp.Or(f.catalogError.Load(), new(string))
 	}
 	for _, v := range is.all() {
 		one := VersionStatus{Version: v.id(), Hash: v.model.Hash, From: v.at, Published: v.published.UTC()}

@@ -3,212 +3,162 @@ package serve
 import (
 	"bytes"
 	"cmp"
+	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
+	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
+	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// wish is the body of POST /v1/recommend.
-type wish struct {
-	Context json.RawMessage    `json:"context"`
-	User    *id                `json:"user"`
-	Events  []event            `json:"events"`
-	Item    *id                `json:"item"`
-	Seen    string             `json:"seen"`
-	Explore int                `json:"explore"`
-	K       int                `json:"k"`
-	Exclude scalars            `json:"exclude"`
-	Filter  map[string]scalars `json:"filter"`
-	Rank    *struct {
-		Model      string `json:"model"`
-		Version    string `json:"version"`
-		Output     string `json:"output"`
-		Candidates int    `json:"candidates"`
-	} `json:"rank"`
-}
-
-// wishBytesMax limits a wish, whose lists take many times as much memory.
-const wishBytesMax = 1 << 20
-
-// scalars is a value or a list of values, as texts.
-type scalars []string
-
-func (s *scalars) UnmarshalJSON(text []byte) error {
-	if text[0] != '[' {
-		text = fmt.Appendf(nil, "[%s]", text)
-	}
-	var values []any
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	err := d.Decode(&values)
-	for _, v := range values {
-		switch v.(type) {
-		case []any, map[string]any:
-			return errors.New("exclude, a history and each column of a filter take a value or a list of values")
-		case nil:
-			v = ""
-		}
-		*s = append(*s, fmt.Sprint(v))
-	}
-	return err
-}
-
-// id is a text or a number.
-type id string
-
-func (x *id) UnmarshalJSON(text []byte) error {
-	if text[0] == '[' || text[0] == '{' {
-		return errors.New("an id is a text or a number")
-	}
-	var s scalars
-	err := s.UnmarshalJSON(text)
-	*x = id(strings.Join(s, ""))
-	return err
-}
-
-// event is an item's id, or an object that also has the action.
-type event struct{ Item, Action id }
-
-func (e *event) UnmarshalJSON(text []byte) (err error) {
-	if d := json.NewDecoder(bytes.NewReader(text)); text[0] == '{' {
-		d.DisallowUnknownFields()
-		err = d.Decode((*struct{ Item, Action id })(e))
-	} else {
-		err = e.Item.UnmarshalJSON(text)
-	}
-	if err == nil && e.Item == "" {
-		return errors.New("an event needs an item")
-	}
-	return err
-}
-
-func readWish(body []byte) (*wish, engine.Query, error) {
-	if len(body) > wishBytesMax {
-		return nil, engine.Query{}, failure{http.StatusRequestEntityTooLarge, fmt.Errorf("the request has more than %d bytes: send shorter lists", wishBytesMax)}
-	}
-	w, d := &wish{Context: []byte("{}"), K: 10}, json.NewDecoder(bytes.NewReader(standardJSON(body)))
-	d.DisallowUnknownFields()
-	err := d.Decode(w)
-	if _, end := d.Token(); err == nil && end != io.EOF {
-		err = errors.New("something follows its end")
-	}
-	if err != nil {
-		return nil, engine.Query{}, fmt.Errorf(`want a request such as {"user": "u17"} or {"context": {...}, "k": 10}, perhaps with exclude, filter and rank: %.200v`, err)
-	}
-	q := engine.Query{K: w.K, Exclude: w.Exclude, Seen: w.Seen, Explore: w.Explore, Filter: map[string][]string{}}
-	for column, values := range w.Filter {
-		q.Filter[column] = values
-	}
-	if w.Rank != nil {
-		q.Candidates, q.Output = cmp.Or(w.Rank.Candidates, engine.DefaultCandidates(w.K)), w.Rank.Output
-	}
-	return w, q, nil
-}
-
 // recommendation is the answer to a wish.
 type recommendation struct {
+	// ID is that of the request, or a new one if the list is logged.
+	ID    string        `json:"id,omitempty"`
 	Items []engine.Item `json:"items"`
 	// Missing lists the user's columns that the context lacks, so that a misspelled one does not go unnoticed.
 	Missing []string `json:"missing,omitempty"`
 	// Known and Unknown are those of an engine.User.
 	Known   *bool    `json:"known_user,omitempty"`
 	Unknown []string `json:"unknown_items,omitempty"`
+	Warning string   `json:"warning,omitempty"`
+}
+
+// listing is a wish that is being answered.
+type listing struct {
+	*Server
+	*wish
+	exchange *exchange
+	answer   recommendation
+	// request is to the retrieval model, and logUser its user if that model is of an event log.
+	request *engine.Request
+	logUser *engine.User
+	// ranker is the hash of the model that has ranked the items, or empty.
+	ranker string
 }
 
 // recommend answers POST /v1/recommend.
 func (s *Server) recommend(w http.ResponseWriter, r *http.Request) {
-	x, found := exchanges.Get().(*exchange), new(recommendation)
-	err := x.read(w, r)
+	l := &listing{Server: s, exchange: exchanges.Get().(*exchange)}
+	err := l.exchange.read(w, r)
 	if err == nil {
-		err = s.find(found, x, r, w.Header())
+		err = l.find(r, w.Header())
 	}
-	if x.close(); err != nil {
+	if l.exchange.close(); err != nil {
 		fail(w, err)
 		return
 	}
-	answer(w, found)
+	answer(w, &l.answer)
 }
 
-func (s *Server) find(to *recommendation, x *exchange, r *http.Request, h http.Header) error {
-	w, query, err := readWish(x.body.Bytes())
+func (l *listing) find(r *http.Request, h http.Header) (err error) {
+	var query engine.Query
+	if l.wish, query, err = readWish(l.exchange.body.Bytes()); err != nil {
+		return err
+	}
+	logs := l.requests.draws()
+	if l.answer.ID = string(l.ID); logs {
+		l.answer.ID = cmp.Or(l.answer.ID, r.Header.Get(requestHeader), rand.Text())
+	}
+	f, err := l.retriever(r.URL.Query().Get("model"), r.URL.Query().Get("version"))
 	if err != nil {
 		return err
 	}
-	user, err := s.retriever(r.URL.Query().Get("model"), r.URL.Query().Get("version"))
-	if err != nil {
-		return err
-	}
-	defer user.Close()
-	name(h, user.Model())
-	catalog := user.Model().Catalog
-	var logged *engine.User
-	switch personal := w.User != nil || len(w.Events) > 0; {
-	case w.Item != nil && (personal || string(w.Context) != "{}"):
-		err = errors.New("item asks for similar items, which are for no user: leave out user, events and context")
-	case w.Item != nil:
-		hits, err := user.Model().Similar(r.Context(), string(*w.Item), query)
-		to.Items = catalog.Named(hits)
-		return err
-	case user.Model().Data.Events != nil:
-		logged, err = to.readLogged(user, w)
-	case personal:
+	q := l.request
+	defer q.Close()
+	name(h, q.Model())
+	switch {
+	case !l.personal():
+	case q.Model().Data.Events != nil:
+		l.logUser, err = l.answer.readLogged(q, l.wish, f.events)
+	case l.User != nil || len(l.wish.Events) > 0:
 		err = engine.ErrNoEvents
 	default:
-		err = to.readUser(x, user, w.Context, user.Model())
+		err = l.answer.readUser(l.exchange, q, l.Context, q)
 	}
 	if err != nil {
 		return err
 	}
-	hits, err := user.Recommend(r.Context(), query)
+	if l.Rank != nil {
+		query.Ranker = func(_ int, hits []engine.Hit) ([]engine.Hit, error) {
+			return l.rank(r.Context(), hits, query.Output, cmp.Or(l.answer.ID, r.Header.Get(requestHeader)))
+		}
+	}
+	lists, err := q.Recommend(r.Context(), query)
 	if err != nil {
 		return err
 	}
-	if w.Rank != nil {
-		ranked, err := s.begin(w.Rank.Model, w.Rank.Version)
-		if err != nil {
-			return err
-		}
-		defer ranked.Close()
-		identify(ranked, r.Header.Get(requestHeader))
-		if err := cmp.Or(to.readUser(x, ranked, w.Context, user.Model()), logged.Describe(user.Model(), ranked)); err != nil {
-			return err
-		}
-		if hits[0], err = ranked.Rank(r.Context(), catalog, hits[0], query); err != nil {
-			return err
-		}
+	if l.answer.Items = q.Catalog().Named(lists[0]); l.personal() && q.Stranger(0) {
+		l.answer.Warning = q.Model().StrangerWarning()
 	}
-	to.Items = catalog.Named(hits[0])
+	if logs {
+		l.requests.addList(f.name, l.shown())
+	}
 	return nil
 }
 
-// retriever begins a request to a model with a catalog, whose name may be left out if there is only one.
-func (s *Server) retriever(model, version string) (*engine.Request, error) {
-	if able := s.retrievers(); model == "" && len(able) == 1 {
-		model = able[0]
-	}
-	m, err := s.model(model)
+// rank implements engine.Query.Ranker.
+func (l *listing) rank(ctx context.Context, hits []engine.Hit, output, id string) ([]engine.Hit, error) {
+	ranked, err := l.begin(l.Rank.Model, l.Rank.Version)
 	if err != nil {
 		return nil, err
 	}
-	q, err := m.request(version)
-	if err == nil && q.Model().Catalog == nil {
-		defer q.Close()
-		return nil, cmp.Or(q.Model().Retrieves(), errors.New("the server has no items to recommend: start it with --catalog FILE"))
+	defer ranked.Close()
+	identify(ranked, id)
+	l.ranker = ranked.Model().Hash
+	if err := cmp.Or(l.answer.readUser(l.exchange, ranked, l.Context, l.request), l.logUser.Describe(l.request.Model(), ranked)); err != nil {
+		return nil, err
 	}
-	return q, err
+	return ranked.Rank(ctx, l.request.Catalog(), hits, engine.Query{K: len(hits), Output: output})
+}
+
+// shown describes the answer for the log.
+func (l *listing) shown() *shown {
+	m, user, context := l.request.Model(), "", string(l.Context)
+	s := &shown{columns: [2]string{"user", l.request.Catalog().Columns[0]}, time: l.request.Stages.Begun, items: l.answer.Items, offset: l.Offset}
+	if e := m.Data.Events; e != nil {
+		s.columns[0] = e.User
+	}
+	if u := l.logUser; u != nil {
+		user, s.history = u.ID, slices.Clone(u.History()[max(0, len(u.History())-shownHistory):])
+	}
+	if context == "{}" {
+		context = ""
+	}
+	s.texts = [...]string{l.answer.ID, m.Version, m.Hash, l.ranker, context, user}
+	return s
+}
+
+// retriever begins the request to a model with a catalog, whose name may be left out if there is only one.
+func (l *listing) retriever(model, version string) (*followed, error) {
+	if able := l.retrievers(); model == "" && len(able) == 1 {
+		model = able[0]
+	}
+	f, err := l.model(model)
+	if err != nil {
+		return nil, err
+	}
+	if is := f.standing.Load(); version == "" && len(l.split) > 0 {
+		user := dataset.IDsOf(is.current.model.Data).Key(cmp.Or(l.user(is.current.model), string(l.ID), rand.Text()))
+		version = l.split.versionOf(user, is)
+	}
+	if l.request, err = f.request(version); err == nil && l.request.Catalog() == nil {
+		defer l.request.Close()
+		return nil, cmp.Or(l.request.Model().Retrieves(), errors.New("the server has no items to recommend: start it with --catalog FILE"))
+	}
+	return f, err
 }
 
 // readUser makes a context the only record of a request.
-func (to *recommendation) readUser(x *exchange, q *engine.Request, context []byte, retriever *engine.Model) error {
+func (to *recommendation) readUser(x *exchange, q *engine.Request, context []byte, retriever *engine.Request) error {
 	err := x.reader.read(q, bytes.NewBuffer(fmt.Appendf(nil, `{"candidates":[],"context":%s}`, context)), false)
-	for _, column := range slices.DeleteFunc(q.Model().UserColumns(retriever.Catalog), retriever.Supplies) {
+	for _, column := range slices.DeleteFunc(q.Model().UserColumns(retriever.Catalog()), retriever.Model().Supplies) {
 		if q.Count(q.Column([]byte(column))) == 0 && !slices.Contains(to.Missing, column) {
 			to.Missing = append(to.Missing, column)
 		}
@@ -218,7 +168,7 @@ func (to *recommendation) readUser(x *exchange, q *engine.Request, context []byt
 }
 
 // readLogged is readUser for the model of an event log. It leaves in the context what only a ranker reads.
-func (to *recommendation) readLogged(q *engine.Request, w *wish) (*engine.User, error) {
+func (to *recommendation) readLogged(q *engine.Request, w *wish, live *intake.Intake) (*engine.User, error) {
 	var columns map[string]json.RawMessage
 	if json.Unmarshal(w.Context, &columns) != nil {
 		return nil, errors.New("context must be an object with the user's columns")
@@ -238,9 +188,17 @@ func (to *recommendation) readLogged(q *engine.Request, w *wish) (*engine.User, 
 		u.ID = string(*w.User)
 	}
 	for _, e := range w.Events {
-		u.Add(string(e.Item), string(e.Action))
+		if e.Time == "" {
+			u.Add(string(e.Item), e.Action.trimmed())
+			continue
+		}
+		at, err := dataset.EventTime(string(e.Time), &q.Model().Data)
+		if err != nil {
+			return nil, fmt.Errorf("events: %w", err)
+		}
+		u.Timed = append(u.Timed, engine.Event{Item: string(e.Item), Action: e.Action.trimmed(), Time: at})
 	}
-	if u.ID == "" && !u.Whole && len(u.Items) == 0 {
+	if u.Live = live.Of(u.ID); u.ID == "" && !u.Whole && len(w.Events) == 0 {
 		to.Missing = []string{"user"}
 	}
 	if err := q.AddUser(u); err != nil {
@@ -256,7 +214,7 @@ func (to *recommendation) readLogged(q *engine.Request, w *wish) (*engine.User, 
 func (s *Server) retrievers() []string {
 	var able []string
 	for _, name := range slices.Sorted(maps.Keys(s.models)) {
-		if s.models[name].standing.Load().current.model.Catalog != nil {
+		if s.models[name].standing.Load().current.model.CurrentCatalog() != nil {
 			able = append(able, name)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/status"
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/identity"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
@@ -48,7 +49,7 @@ type Config struct {
 	// Listen and GRPC are the addresses of the two protocols.
 	Listen, GRPC string
 	Models       []Source
-	// Catalog names the files with the items of the retrieval models. They are read whenever one is loaded.
+	// Catalog names the files with the items of the retrieval models. They are read again whenever they change.
 	Catalog []string
 	// Decimal is their decimal separator, or empty for that of training.
 	Decimal string
@@ -68,7 +69,11 @@ type Config struct {
 	LogShare    float64
 	// LogKeep are columns that the log keeps although no model reads them.
 	LogKeep []string
-	Log     *slog.Logger
+	// Events says where POST /v1/events keeps them. Without a folder, it takes none.
+	Events intake.Config
+	// Split shares the users of POST /v1/recommend among versions, by texts such as canary=10.
+	Split []string
+	Log   *slog.Logger
 }
 
 // Source is a model to serve: the directory or URL of an artifact or a store, and the name that requests use.
@@ -81,6 +86,8 @@ type Server struct {
 	models   map[string]*followed
 	metrics  *metrics
 	requests *requestLog // nil: none are logged
+	eventsOf *followed   // the model that takes events, or nil
+	split    split
 	http     *http.Server
 	grpc     *grpc.Server
 	// stopping is set at shutdown, when requests should go to other servers.
@@ -132,6 +139,14 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 	if len(c.Catalog) > 0 && len(s.retrievers()) == 0 {
 		return s, fault.Input(errors.New("--catalog needs a model with a task of type retrieval; see docs/retrieval.md"))
 	}
+	if s.split, err = s.parseSplit(c.Split); err != nil {
+		return s, err
+	}
+	if c.Events.Folder != "" {
+		if err := s.openEvents(ctx); err != nil {
+			return s, err
+		}
+	}
 	if c.Registry != nil {
 		c.Registry.MustRegister(drift(s.models))
 	}
@@ -165,11 +180,20 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	var following sync.WaitGroup
 	for _, m := range s.models {
 		following.Go(func() { m.follow(follow) })
+		if len(s.Catalog) > 0 && m.standing.Load().current.model.CurrentCatalog() != nil {
+			following.Go(func() { m.followCatalog(follow) })
+		}
+	}
+	var lost error
+	taking, stopTaking := context.WithCancel(context.WithoutCancel(ctx)) // open requests still bring events
+	if s.eventsOf != nil {
+		following.Go(func() { lost = s.eventsOf.events.Run(taking) })
 	}
 	defer func() {
 		stop()
+		stopTaking()
 		following.Wait() // nobody else changes models while they are closed
-		err = errors.Join(err, s.close())
+		err = errors.Join(err, lost, s.close())
 	}()
 	served := make(chan error, 2)
 	go func() {

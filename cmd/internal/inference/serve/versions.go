@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
@@ -28,6 +29,9 @@ type version struct {
 	model     *engine.Model
 	published time.Time
 	usage     usage
+	// catalogFiles are those that were last read for it, and catalogError is why they are not in service.
+	catalogFiles []dataset.Arrived
+	catalogError error
 }
 
 // id is how requests and metrics name the version: by its name in the store, else by its training step.
@@ -61,6 +65,8 @@ type standing struct {
 	history []ref
 	// left is the version that was rolled back in favor of the current one, if any.
 	left string
+	// revived warns if the current version has users whom the one before had removed.
+	revived string
 	// local has the rollbacks that no store has recorded: the replacement of each location.
 	local map[string]ref
 	// refused has the wanted artifacts that cannot be loaded, by location. The key "" stands for the store itself.
@@ -78,7 +84,7 @@ type refusal struct {
 const historyMax = 50
 
 func (s *standing) clone() *standing {
-	return &standing{s.current, slices.Clone(s.loaded), maps.Clone(s.labels), slices.Clone(s.history), s.left, maps.Clone(s.local), maps.Clone(s.refused)}
+	return &standing{s.current, slices.Clone(s.loaded), maps.Clone(s.labels), slices.Clone(s.history), s.left, s.revived, maps.Clone(s.local), maps.Clone(s.refused)}
 }
 
 // at returns the loaded version at a location, or nil. One with a damaged table cache does not count, so it is loaded again.
@@ -191,9 +197,13 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 		m.Accept([]string{m.Data.Logged[i].Name})
 	}
 	if err = m.Try(ctx); err == nil && len(f.catalog) > 0 && m.Head.Retrieval != nil {
-		err = m.LoadCatalog(ctx, "", f.catalog, engine.CatalogText{Decimal: f.decimal})
+		files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
+		err = f.loadCatalog(ctx, v, files)
 	}
-	if warning := m.Catalog.Warning(); warning != "" {
+	if err == nil && f.events != nil {
+		err = f.events.Prepare(ctx, m, before.model)
+	}
+	if warning := m.CurrentCatalog().Warning(); warning != "" {
 		f.log.Warn(warning, "model", f.name)
 	}
 	if err == nil {

@@ -76,7 +76,7 @@ func (e Event) what() string {
 				before += fmt.Sprintf("%s: %s before it was trained on: AUC %s, log loss %.4f\n", e.Job, text.Line(p.Name), p.Quality.AUC, p.Quality.LogLoss)
 			}
 		}
-		if r := e.Recommender; r != nil {
+		if r := e.Recommender; r != nil && r.Events > 0 {
 			before += fmt.Sprintf("%s: the newest events before they were trained on: recall@%d %.4f\n", e.Job, r.K, r.Methods[0].Recall)
 		}
 		if e.Budget != nil {

@@ -40,10 +40,11 @@ type Draft struct {
 	label   *label // the first of labels
 	labels  []*label
 	fields  []field
-	taken   map[string]bool // the names of columns and fields
-	holdout string          // why the splits are as they are
-	remarks []string        // what the user should check
-	repeats float64         // the share of an event log's events that repeat an item of their user
+	taken   map[string]bool  // the names of columns and fields
+	holdout string           // why the splits are as they are
+	remarks []string         // what the user should check
+	repeats float64          // the share of an event log's choices that repeat an item of their user
+	actions map[string]int64 // how many events each of its actions has
 }
 
 func columnsOf(t *dataset.Table, format string) []*column {

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -22,19 +20,63 @@ func Roles() []string { return []string{"user", "item", "time", "action"} }
 var (
 	userWords   = strings.Fields(`user uid customer cust visitor member client account buyer shopper reviewer listener reader player household session`)
 	itemWords   = strings.Fields(`item iid product sku stock article movie film video track song artist book isbn asin game page content venue place poi business url`)
-	actionNames = strings.Fields(`action event type eventtype eventname actiontype behavior behaviour behaviortype interaction interactiontype`)
+	actionNames = strings.Fields(`action event type eventtype eventname actiontype behavior behaviour behaviortype interaction interactiontype feedback feedbacktype activity activitytype`)
 )
 
-// idOf returns the column whose name is the earliest of some words, perhaps followed by a word such as id.
-func idOf(columns []*column, words []string) *column {
+// idsOf returns the columns whose name is one of some words, perhaps followed by a word such as id. Earlier words come first.
+func idsOf(columns []*column, words []string) (all []*column) {
 	for _, word := range words {
 		for _, suffix := range []string{"id", "", "code", "key", "no", "number", "name"} {
-			if i := slices.IndexFunc(columns, func(c *column) bool { return strings.Join(wordsOf(c.name), "") == word+suffix }); i >= 0 {
-				return columns[i]
+			for _, c := range columns {
+				if strings.Join(wordsOf(c.name), "") == word+suffix {
+					all = append(all, c)
+				}
 			}
 		}
 	}
-	return nil
+	return all
+}
+
+// idOf returns the first of idsOf, or nil.
+func idOf(columns []*column, words []string) *column { return cmp.Or(idsOf(columns, words)...) }
+
+// objectionToID says why the values of a column are not the users or the items of a log, or is empty. others could be that too.
+func (c *column) objectionToID(others []*column) string {
+	others = slices.DeleteFunc(slices.Clone(others), func(o *column) bool { return o == c || o.unique() || o.named(occasions...) })
+	switch {
+	case len(c.counts) < 2:
+		return "it does not vary"
+	case c.unique():
+		return "it differs in nearly every event"
+	case slices.ContainsFunc(others, func(o *column) bool { return 2*c.present < o.present }):
+		return fmt.Sprintf("%.0f%% of its values are missing", 100-100*float64(c.present)/float64(len(c.texts)))
+	case len(c.counts) <= manyValues && slices.ContainsFunc(others, func(o *column) bool { return 5*len(c.counts) <= len(o.counts) }):
+		return fmt.Sprintf("it has only %d different values", len(c.counts))
+	}
+	return ""
+}
+
+// findID returns the candidate for a role whose values fit, or the first if none does. It remarks on the others.
+func (d *Draft) findID(role string, candidates []*column) *column {
+	found := cmp.Or(candidates...)
+	if i := slices.IndexFunc(candidates, func(c *column) bool { return c.objectionToID(candidates) == "" }); i >= 0 {
+		found = candidates[i]
+	}
+	var others []string
+	for _, c := range candidates {
+		switch not := c.objectionToID(candidates); {
+		case c == found && not != "":
+			d.warn("%s is taken for the %s, although %s; choose with --column %[2]s=NAME", quote(c.name), role, not)
+		case not != "":
+			others = append(others, fmt.Sprintf("not %s, because %s", quote(c.name), not))
+		case c != found:
+			others = append(others, quote(c.name)+" could be it too")
+		}
+	}
+	if len(others) > 0 {
+		d.remarks = append(d.remarks, fmt.Sprintf("%s: %s; %s; choose with --column %[1]s=NAME", role, quote(found.name), strings.Join(others, "; ")))
+	}
+	return found
 }
 
 // findEvents gives the columns of an event log their roles.
@@ -50,7 +92,13 @@ func (d *Draft) findEvents(columns []*column, given map[string]string) (*job.Eve
 	if remark != "" && given["time"] == "" {
 		d.remarks = append(d.remarks, remark)
 	}
-	guesses := []*column{idOf(free, userWords), idOf(free, itemWords),
+	id := func(role string, words []string) *column {
+		if given[role] != "" {
+			return nil
+		}
+		return d.findID(role, idsOf(free, words))
+	}
+	guesses := []*column{id("user", userWords), id("item", itemWords),
 		cmp.Or(clock, idOf(free, []string{"time", "timestamp", "ts"})),
 		first(func(c *column) bool {
 			return slices.Contains(actionNames, strings.Join(wordsOf(c.name), "")) && len(c.counts) > 1 && len(c.counts) <= manyValues
@@ -93,7 +141,8 @@ func proposeEvents(ctx context.Context, t *dataset.Table, o Options) (_ *Draft, 
 	if labelled || !o.Events && (idOf(named, userWords) == nil || idOf(named, itemWords) == nil) {
 		return nil, false, nil
 	}
-	columns, d := columnsOf(t, o.Data.Format), &Draft{data: o.Data}
+	columns, d := columnsOf(t, o.Data.Format), &Draft{data: o.Data, taken: map[string]bool{}}
+	findDecimal(columns, &d.data)
 	if remark := findDates(columns, &d.data); remark != "" {
 		d.warn("%s", remark)
 	}
@@ -103,99 +152,10 @@ func proposeEvents(ctx context.Context, t *dataset.Table, o Options) (_ *Draft, 
 	} else if err != nil {
 		return nil, false, fault.Input(err)
 	}
-	if err := d.findRepeats(ctx, t.Estimated); err != nil {
+	if err := d.readEvents(ctx, t.Estimated); err != nil {
 		return nil, false, err
 	}
 	return d, false, d.findItemFields(ctx, o.Types)
-}
-
-// repeatsMin is the share of repeated events from which a user's own items are recommended.
-const repeatsMin = 0.01
-
-// findRepeats reads all events of some pairs of user and item, because a sample of the lines would hide that pairs recur.
-func (d *Draft) findRepeats(ctx context.Context, events int64) error {
-	pairs, visits, data := map[[2]uint64]bool{}, map[[3]uint64]bool{}, d.data
-	data.MaxBadRecords = math.MaxInt64
-	bad, err := dataset.ReadEvents(ctx, data, job.Share{}, func(e dataset.Event) error {
-		if pair := random.Word(e.User, e.Item); e.User != 0 && e.Item != 0 && pair%uint64(1+events/500_000) == 0 {
-			pairs[[2]uint64{e.User, e.Item}], visits[[3]uint64{e.User, e.Item, uint64(e.Time)}] = true, true
-		}
-		return nil
-	})
-	if err == nil && bad > 0 {
-		if _, err = dataset.ReadEvents(ctx, d.data, job.Share{}, func(dataset.Event) error { return nil }); len(visits) > 0 {
-			d.warn("%d records are bad, the first at %v", bad, err)
-			err = nil
-		}
-	}
-	d.repeats = float64(len(visits)-len(pairs)) / float64(max(1, len(visits)))
-	return err
-}
-
-// findItemFields makes the fields of the item's tower, its id first.
-func (d *Draft) findItemFields(ctx context.Context, types map[string]string) error {
-	id, columns := field{Field: job.Field{Name: d.data.Events.Item}}, []*column(nil)
-	if len(d.data.Catalog) > 0 {
-		catalog, err := dataset.Recognise(ctx, job.Data{Rules: d.data.Rules, Root: d.data.Root, Train: d.data.Catalog, Encoding: d.data.Encoding})
-		var t *dataset.Table
-		if err == nil {
-			t, err = dataset.Look(ctx, catalog)
-		}
-		if err != nil {
-			return fmt.Errorf("--catalog: %w", err)
-		}
-		columns = columnsOf(t, catalog.Format)
-		if id.of = cmp.Or(columnNamed(columns, id.Name), columnNamed(columns, "id"), idOf(columns, itemWords)); id.of == nil {
-			return fault.Input(fmt.Errorf("the catalog needs a column %q with the ids of the items; its columns are %s", id.Name, names(columns)))
-		}
-		id.Name = id.of.name
-	}
-	for _, name := range slices.Sorted(maps.Keys(types)) {
-		if columnNamed(columns, name) == nil || types[name] == typeBoth || types[name] == typeTime {
-			return fault.Input(fmt.Errorf("--type %s: with an event log, it makes a column of the catalog numeric or categorical, or drops it", name))
-		}
-	}
-	d.fields = []field{id}
-	for _, c := range slices.DeleteFunc(columns, func(c *column) bool { return c == id.of }) {
-		d.fields = append(d.fields, d.itemField(c, types[c.name])...)
-	}
-	return nil
-}
-
-// itemField keeps a column of the catalog if it says what items have in common.
-func (d *Draft) itemField(c *column, kind string) []field {
-	f, separator := field{Field: job.Field{Name: c.name}, of: c}, c.separator()
-	if 5*len(slices.DeleteFunc(c.values(), func(t string) bool { return !strings.Contains(t, "|") })) > len(c.counts) {
-		separator = "|"
-	}
-	switch {
-	case kind == typeDrop:
-		f = f.leave("by --type")
-	case len(c.counts) < 2 || c.name == "":
-		f = f.leave("it has no name, or does not vary")
-	case c.vectorSize(kind == typeNumeric) > 0:
-		return d.addVector(c)
-	case c.lists() && !c.every(func(t string) bool { return !strings.Contains(t, "{") }):
-		f = f.leave("objects, or lists with weights")
-	case c.lists():
-		f = c.listField(f)
-	case kind == typeNumeric || kind == "" && c.numeric() && len(c.odd) == 0 && len(c.counts) > fewValues && c.hint() != idHint:
-		f = f.asNumber()
-	case separator != "" && separator != " ":
-		f.Separator, f.why = separator, "several values for an item"
-	case kind == "" && 2*len(c.counts) > c.present:
-		f = f.leave("few items share a value")
-	default:
-		f = f.asCategory()
-	}
-	return []field{f}
-}
-
-func (d *Draft) repeatsRemark() string {
-	if d.repeats < repeatsMin {
-		return fmt.Sprintf("%.1f%% of the events repeat an item of their user, so items that a user has had are not recommended", 100*d.repeats)
-	}
-	return fmt.Sprintf("%.1f%% of the events repeat an item of their user, so such items are recommended again", 100*d.repeats)
 }
 
 func (d *Draft) roles() string {
@@ -213,7 +173,15 @@ func (d *Draft) writeEvents(w *writer) {
 		w.line(2, "catalog: "+list(d.data.Catalog))
 	}
 	w.line(2, "# The model stores the users' histories, which are personal data. Add histories: false to leave them out.")
-	w.line(2, "events: {"+d.roles()+"}")
+	if e := d.data.Events; e.Action == "" {
+		w.line(2, "events: {"+d.roles()+"}")
+	} else {
+		w.line(2, "events:")
+		for i, column := range []string{e.User, e.Item, e.Time, e.Action} {
+			w.line(3, Roles()[i]+": "+quote(column))
+		}
+		d.writeActions(w)
+	}
 	var item []string
 	for _, f := range slices.DeleteFunc(slices.Clone(d.fields), func(f field) bool { return f.left }) {
 		item = append(item, f.Name)

@@ -51,7 +51,7 @@ func optionsOf(given job.Data) Options {
 		o.Label, o.MoreLabels = labels[0], labels[1:]
 	}
 	if e := given.Events; e != nil {
-		for role, column := range map[string]string{"user": e.User, "item": e.Item, "time": e.Time} {
+		for role, column := range map[string]string{"user": e.User, "item": e.Item, "time": e.Time, "action": e.Action} {
 			if column != "" {
 				o.Columns[role] = column
 			}

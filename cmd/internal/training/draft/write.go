@@ -210,6 +210,7 @@ func (d *Draft) Data() []byte {
 func (d *Draft) Summary() (lines []string) {
 	if d.data.Events != nil {
 		lines = []string{"event log with " + d.roles(), "repeats: " + d.repeatsRemark()}
+		lines = append(lines, d.actionLines()...)
 	}
 	for _, l := range d.labels {
 		lines = append(lines, l.summary()...)

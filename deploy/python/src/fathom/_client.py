@@ -11,9 +11,12 @@ from pathlib import Path
 from typing import Any
 
 from . import _data
-from ._command import FathomError, InputError, Json, StrPath
+from ._command import FathomError, InputError, Json, StrPath, warn
 from ._data import Data
 from ._job import plain
+
+# So many events stay below the size limit of a request, even with long ids.
+EVENTS_AT_ONCE = 500
 
 
 class Client:
@@ -53,20 +56,37 @@ class Client:
         """Return the best items for one user, each with item and score.
 
         `context` has the user's columns, or is the id for the model of an event log. The options are the other members of
-        the request, such as events, exclude, filter and rank, or item for similar items.
+        the request, such as events, exclude, filter, boost, limit, offset and rank, or item for similar items.
         """
         user: Json = {"context": dict(context)} if hasattr(context, "keys") else {"user": context}
         return list(self._post("recommend", {**user, "k": k, **options})["items"])
+
+    def send_events(self, events: Data, *, durable: bool = False) -> int:
+        """Tell a server with --events what users have done, and return how many events it has taken.
+
+        Each event of the list or the table has user and item, and may have action, time and request. With `durable`, the call
+        returns once the events are in the server's folder.
+        """
+        if not isinstance(events, list):
+            events = _data.to_arrow(events).to_pylist()
+        taken = 0
+        for first in range(0, len(events), EVENTS_AT_ONCE):
+            answer = self._post("events", {"events": events[first : first + EVENTS_AT_ONCE], "durable": durable})
+            taken += answer["taken"]
+        return taken
 
     def _post(self, route: str, body: Json) -> Any:
         text = json.dumps(body, default=plain).encode()
         request = urllib.request.Request(f"{self._url}/v1/{route}?{self._query}", text, {"Content-Type": "application/json"})
         try:
             with urllib.request.urlopen(request, timeout=self._timeout, context=self._tls) as response:
-                return json.load(response)
+                answer = json.load(response)
         except urllib.error.HTTPError as error:
             with error:
                 told = json.load(error).get("error") if error.headers.get_content_type() == "application/json" else None
             raise (InputError if error.code == HTTPStatus.BAD_REQUEST else FathomError)(told or str(error), error.code) from None
         except OSError as error:
             raise FathomError(f"{self._url} does not answer: {error}") from error
+        if "warning" in answer:
+            warn(answer["warning"])
+        return answer

@@ -20,7 +20,7 @@ from ._command import FathomError, InputError, Json, StrPath, flags, quoted, run
 from ._data import Data
 from ._draft import inputs
 from ._folders import Folder, Snapshot, Watched
-from ._job import RECIPE_FILE, Recipe, merged, new_folder, read_json
+from ._job import RECIPE_FILE, Recipe, merged, new_folder, plain, read_json
 from ._resident import Resident
 from ._running import REPORT, RESULT, RUN, begin, execute
 
@@ -194,7 +194,8 @@ class Model:
 
         The result has the columns row (the user's position, from 0), rank (from 1), item (its id as text) and score. `rank` is
         a model that reorders the candidates, and `keep` names columns of the users to copy.
-        Options are flags, such as filter={"genre": ["Drama", "Comedy"]}, seen="exclude" or similar=True.
+        Options are flags, such as filter={"genre": ["Drama", "Comedy"]}, seen="exclude", limit={"brand": 2} or similar=True. A boost
+        is as in a request, such as boost=[{"filter": {"brand": "acme"}, "by": 2}].
 
         The model of an event log needs no catalog, and adds the column known_user. For it, a list has ids of users, and not paths.
         """
@@ -209,6 +210,7 @@ class Model:
                     shutil.move(given, folder.path / name)
                 items = [str(folder.path / name)]
         options["exclude"] = [quoted(item) for item in ([exclude] if isinstance(exclude, str) else exclude)]
+        options["boost"] = [json.dumps(boost, default=plain) for boost in options.get("boost", [])]
         kept, asked = _kept(records := _records(users), keep)
         table = self._ask("recommend", records, rank=rank, catalog=items, top=k, keep=asked, output="json", **options)
         return _data.like(users, _beside({name: column.take(table["row"]) for name, column in kept.items()}, table))

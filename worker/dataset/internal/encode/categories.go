@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
@@ -73,12 +74,43 @@ func (e *Encoder) Value(row, i int, v []byte) []byte {
 		return v
 	}
 	normal := n.Unusual(&e.text, v)
-	if len(normal) >= largeDigits && bytes.ContainsAny(v, ".eE") {
-		if x, err := strconv.ParseFloat(string(normal), 64); err == nil && math.Abs(x) >= 1<<53 {
-			e.event(row, i, fault.OddLarge, 1)
-		}
+	if len(normal) >= largeDigits && roundedText(string(normal), bytes.ContainsAny(v, ".eE"), 64) {
+		e.event(row, i, fault.OddLarge, 1)
 	}
 	return normal
+}
+
+// Rounded reports whether a float of so many bits is a whole number that may stand for several.
+func Rounded(v float64, bits int) bool {
+	exact := float64(1 << 53)
+	switch bits {
+	case 16:
+		exact = 1 << 11
+	case 32:
+		exact = 1 << 24
+	}
+	return math.Abs(v) >= exact && v == math.Trunc(v)
+}
+
+// roundedText is Rounded for the text of a number, if that was written as a float.
+func roundedText(number string, float bool, bits int) bool {
+	if !float {
+		return false
+	}
+	x, err := strconv.ParseFloat(number, 64)
+	return err == nil && Rounded(x, bits)
+}
+
+// RoundedCell is Rounded for a value of a column, as cells.Shown has written it.
+func RoundedCell(a arrow.Array, text string) bool {
+	stored := a.DataType()
+	if dictionary, ok := stored.(*arrow.DictionaryType); ok {
+		stored = dictionary.ValueType
+	}
+	if t, ok := stored.(arrow.FixedWidthDataType); ok && arrow.IsFloating(t.ID()) {
+		return roundedText(text, true, t.BitWidth())
+	}
+	return roundedText(strings.TrimSpace(text), strings.ContainsAny(text, ".+"), 64) // a code such as 12e345 is no number
 }
 
 // largeDigits is the number of digits from which on a float64 may stand for several
@@ -106,10 +138,9 @@ func (e *Encoder) encodeTyped(i int, f *schema.Field, c *Column, a arrow.Array) 
 	case *array.Float64, *array.Float32, *array.Float16:
 		bits := a.DataType().(arrow.FixedWidthDataType).BitWidth()
 		values, err := e.Floats(a)
-		exact := map[int]float64{16: 1 << 11, 32: 1 << 24, 64: 1 << 53}[bits]
 		for r, v := range values {
 			c.Keys[r] = e.FloatKey(f, v, max(bits, 32))
-			if math.Abs(v) >= exact && v == math.Trunc(v) {
+			if Rounded(v, bits) {
 				e.event(r, i, fault.OddLarge, 1)
 			}
 		}

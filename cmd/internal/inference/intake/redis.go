@@ -1,0 +1,165 @@
+package intake
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
+)
+
+// PasswordEnv names the variable with the password of Redis, which other users could see in a command line.
+const PasswordEnv = "FATHOM_REDIS_PASSWORD"
+
+const (
+	// sharedFor is how long Redis keeps events beyond the time in which they reach the folder.
+	sharedFor = 10 * time.Minute
+	// redisPause is how long a read waits for events, and the time between two attempts.
+	redisPause = time.Second
+	// unsentMax bounds the events that wait for Redis.
+	unsentMax = 100_000
+)
+
+var quietRedis = sync.OnceFunc(logging.Disable) // the client would print every failed attempt
+
+// sharing passes events between servers through a Redis stream. It only makes them arrive sooner than through the folder, so
+// it may lose some.
+type sharing struct {
+	*Intake
+	client *redis.Client
+	stream string
+	// last is the id of the last entry that was read.
+	last    string
+	health  health
+	unsent  chan []dataset.SentEvent
+	backlog atomic.Int64
+	// refused is why the last attempt to send has failed, or nil.
+	refused atomic.Pointer[error]
+}
+
+// newSharing reads what the stream has. A server that is down is no error.
+func newSharing(ctx context.Context, in *Intake, name string) (*sharing, error) {
+	o, err := redis.ParseURL(in.Redis)
+	if err != nil { // it may quote the password
+		return nil, fault.Input(errors.New("--events-redis: want a URL such as redis://HOST:6379/0, or with TLS rediss://HOST:6379/0"))
+	}
+	quietRedis()
+	o.Password, o.ContextTimeoutEnabled = cmp.Or(o.Password, os.Getenv(PasswordEnv)), true
+	o.DialTimeout, o.DialerRetries, o.MaxRetries = cmp.Or(o.DialTimeout, redisPause), 1, -1
+	s := &sharing{Intake: in, client: redis.NewClient(o), stream: "fathom:events:" + name, last: "0", unsent: make(chan []dataset.SentEvent, unsentMax)}
+	s.health = health{Intake: in, part: "redis", consequence: "Redis cannot be used, so the events of other servers come only through the folder"}
+	ctx, cancel := context.WithTimeout(ctx, 10*redisPause)
+	defer cancel()
+	for more := true; more && err == nil; {
+		more, err = s.receive(ctx, -1)
+	}
+	s.health.note(err)
+	return s, nil
+}
+
+// send never waits.
+func (s *sharing) send(events []dataset.SentEvent) {
+	if s == nil {
+		return
+	}
+	if s.backlog.Add(int64(len(events))) > unsentMax {
+		s.backlog.Add(-int64(len(events)))
+		s.metrics.count("unshared", len(events))
+		return
+	}
+	s.unsent <- events
+}
+
+func (s *sharing) run(ctx context.Context) {
+	var both sync.WaitGroup
+	both.Go(func() { s.publish(ctx) })
+	for ctx.Err() == nil {
+		_, err := s.receive(ctx, redisPause)
+		if ctx.Err() == nil {
+			s.health.note(cmp.Or(err, *cmp.Or(s.refused.Load(), new(error))))
+		}
+		if err != nil {
+			pause(ctx, redisPause)
+		}
+	}
+	both.Wait()
+	if err := s.client.Close(); err != nil {
+		s.log.Warn("the connection to Redis could not be closed", "error", err)
+	}
+}
+
+// publish sends what waits as one entry, and tries until it works or ctx ends.
+func (s *sharing) publish(ctx context.Context) {
+	var events []dataset.SentEvent
+	for ctx.Err() == nil {
+		if len(events) == 0 {
+			select {
+			case <-ctx.Done():
+				return
+			case first := <-s.unsent:
+				events = slices.Clone(first)
+			}
+		}
+		for len(s.unsent) > 0 && len(events) < BatchMax {
+			events = append(events, <-s.unsent...)
+		}
+		err := s.append(ctx, events)
+		if s.refused.Store(&err); err != nil {
+			pause(ctx, redisPause)
+			continue
+		}
+		s.backlog.Add(-int64(len(events)))
+		events = nil
+	}
+}
+
+func (s *sharing) append(ctx context.Context, events []dataset.SentEvent) error {
+	text, err := json.Marshal(events)
+	if err != nil {
+		return err
+	}
+	kept := sharedFor + 2*s.Flush
+	oldest := strconv.FormatInt(time.Now().Add(-kept).UnixMilli(), 10)
+	_, err = s.client.Pipelined(ctx, func(p redis.Pipeliner) error {
+		p.XAdd(ctx, &redis.XAddArgs{Stream: s.stream, MinID: oldest, Values: []any{"server", s.writer.id, "events", text}})
+		p.Expire(ctx, s.stream, kept)
+		return nil
+	})
+	return err
+}
+
+// receive takes in some entries, and reports whether there were any. It waits for them unless block is negative.
+func (s *sharing) receive(ctx context.Context, block time.Duration) (bool, error) {
+	streams, err := s.client.XRead(ctx, &redis.XReadArgs{Streams: []string{s.stream, s.last}, Count: 100, Block: block}).Result()
+	if errors.Is(err, redis.Nil) || err == nil && len(streams) == 0 {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	var all []dataset.SentEvent
+	for _, entry := range streams[0].Messages {
+		if s.last = entry.ID; entry.Values["server"] == s.writer.id {
+			continue
+		}
+		var events []dataset.SentEvent
+		text, _ := entry.Values["events"].(string) // anything else is no JSON
+		if json.Unmarshal([]byte(text), &events) != nil || slices.ContainsFunc(events, func(e dataset.SentEvent) bool { return s.Check(e) != nil }) {
+			s.log.Warn("an entry in Redis is skipped, because no server of this model has written it", "stream", s.stream, "entry", entry.ID)
+			continue
+		}
+		all = append(all, events...)
+	}
+	return true, s.models(func(models []*engine.Model) error { return s.memory.add(models, all) })
+}

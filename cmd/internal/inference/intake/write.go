@@ -1,0 +1,147 @@
+package intake
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+const (
+	// waitingMax bounds the events that are not in the folder yet. A quarter of it makes a file before its time.
+	waitingMax = 400_000
+	// filePause is the least time between two files, and writeTimeout the most that one may take.
+	filePause, writeTimeout = time.Second, 20 * time.Second
+	// fileTime is the format of the time in a file's name.
+	fileTime = "20060102T150405.000Z"
+)
+
+// ErrNotDurable is the error of a client who has waited for its events to be written.
+var ErrNotDurable = errors.New("the events count in this server's lists, but are not in their folder yet: send them again")
+
+// batch is the events of one attempt to write a file.
+type batch struct {
+	events []dataset.SentEvent
+	done   chan struct{}
+	err    error
+}
+
+func (b *batch) wait(ctx context.Context) error {
+	select {
+	case <-b.done:
+		if b.err != nil { // the log has the cause, which may name private places
+			return ErrNotDurable
+		}
+		return nil
+	case <-ctx.Done():
+		return ErrNotDurable
+	}
+}
+
+// writer puts events into the folder. What it fails to write goes into the next file.
+type writer struct {
+	*Intake
+	format *dataset.EventWriter
+	// id tells this server's files from those of others.
+	id string
+	// soon asks for the next file before its time.
+	soon chan struct{}
+
+	mu      sync.Mutex
+	next    *batch
+	waiting int
+}
+
+// newWriter tries whether it may write.
+func newWriter(ctx context.Context, in *Intake) (w *writer, err error) {
+	w = &writer{Intake: in, id: strings.ToLower(rand.Text()[:8]), soon: make(chan struct{}, 1), next: &batch{done: make(chan struct{})}}
+	if w.format, err = dataset.NewEventWriter(in.data); err != nil {
+		return nil, err
+	}
+	return w, w.create(ctx, ".fathom-events", func(io.Writer) error { return nil })
+}
+
+func (w *writer) create(ctx context.Context, name string, write func(io.Writer) error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
+	defer cancel()
+	b, err := checkpoint.Open(ctx, w.Folder)
+	if err != nil {
+		return err
+	}
+	return errors.Join(b.Create(ctx, name, write), b.Close())
+}
+
+// add returns the batch of the events, or nil if too many wait.
+func (w *writer) add(events []dataset.SentEvent, urgent bool) *batch {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.waiting+len(events) > waitingMax {
+		return nil
+	}
+	w.next.events, w.waiting = append(w.next.events, events...), w.waiting+len(events)
+	w.metrics.waiting.Set(float64(w.waiting))
+	if urgent || w.waiting > waitingMax/4 {
+		select {
+		case w.soon <- struct{}{}:
+		default:
+		}
+	}
+	return w.next
+}
+
+func (w *writer) run(ctx context.Context) error {
+	h := health{Intake: w.Intake, part: "write", consequence: "events cannot be written to their folder, so a crash would lose them"}
+	h.note(nil)
+	tick := time.NewTicker(w.Flush)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		case <-w.soon:
+		}
+		h.note(w.flush(ctx))
+		pause(ctx, filePause)
+	}
+	if err := w.flush(ctx); err != nil {
+		return fmt.Errorf("%d events are lost, because they could not be written to their folder: %w", w.waiting, err)
+	}
+	return nil
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+func (w *writer) flush(ctx context.Context) error {
+	w.mu.Lock()
+	b := w.next
+	w.next = &batch{done: make(chan struct{})}
+	w.mu.Unlock()
+	defer close(b.done)
+	if len(b.events) == 0 {
+		return nil
+	}
+	name := fmt.Sprintf("%s%s-%s.%s", dataset.ServedEvents, time.Now().UTC().Format(fileTime), w.id, w.data.Format)
+	b.err = w.create(ctx, name, func(to io.Writer) error { return w.format.Write(to, b.events) })
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if b.err != nil {
+		w.next.events = append(b.events, w.next.events...)
+		return b.err
+	}
+	w.waiting -= len(b.events)
+	w.metrics.waiting.Set(float64(w.waiting))
+	w.metrics.count("written", len(b.events))
+	return nil
+}

@@ -1,0 +1,140 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/scoring/engine"
+)
+
+// durableTimeout is how long a client may wait for its events to be written. It is less than answerTimeout.
+const durableTimeout = 25 * time.Second
+
+// sentEvents is the body of POST /v1/events.
+type sentEvents struct {
+	Events []struct {
+		User    id `json:"user"`
+		Item    id `json:"item"`
+		Action  id `json:"action"`
+		Time    id `json:"time"`
+		Request id `json:"request"`
+	} `json:"events"`
+	Durable bool `json:"durable"`
+}
+
+// receipt is the answer to it.
+type receipt struct {
+	Taken int `json:"taken"`
+	// Removed counts the events that are dropped, because their users are removed.
+	Removed int    `json:"removed,omitempty"`
+	Warning string `json:"warning,omitempty"`
+}
+
+// openEvents reads the events that the one model of an event log lacks.
+func (s *Server) openEvents(ctx context.Context) (err error) {
+	for _, f := range s.models {
+		if f.standing.Load().current.model.Data.Events == nil {
+			continue
+		}
+		if s.eventsOf != nil {
+			return fault.Input(errors.New("--events is for one model of an event log, and there are several: serve them as versions of one store, or with a server each"))
+		}
+		s.eventsOf = f
+	}
+	f := s.eventsOf
+	if f == nil {
+		return fault.Input(errors.New("--events needs a model that was trained on an event log; see docs/event-logs.md"))
+	}
+	f.events, err = intake.New(ctx, s.Events, f.name, f.withModels, s.Registry, s.Log)
+	return err
+}
+
+// withModels implements intake.Models.
+func (f *followed) withModels(use func([]*engine.Model) error) error {
+	for {
+		is := f.standing.Load()
+		if used, err := holdingAll(is.all(), use); used {
+			return err
+		}
+		if is == f.standing.Load() { // else a version was unloaded just now
+			return failure{http.StatusServiceUnavailable, errStops}
+		}
+	}
+}
+
+// holdingAll calls use, unless one of the versions is no longer loaded.
+func holdingAll(versions []*version, use func([]*engine.Model) error) (used bool, err error) {
+	var models []*engine.Model
+	for _, v := range versions {
+		q := v.Request()
+		if q == nil {
+			return false, nil
+		}
+		defer q.Close() // read only
+		models = append(models, q.Model())
+	}
+	return true, use(models)
+}
+
+// takeEvents answers POST /v1/events.
+func (s *Server) takeEvents(w http.ResponseWriter, r *http.Request) {
+	if s.eventsOf == nil {
+		fail(w, failure{http.StatusNotFound, errors.New("the server takes no events: start it with --events FOLDER")})
+		return
+	}
+	if name := r.URL.Query().Get("model"); name != "" && name != s.eventsOf.name {
+		fail(w, failure{http.StatusNotFound, fmt.Errorf("the server takes events only for model %s", s.eventsOf.name)})
+		return
+	}
+	x, body := exchanges.Get().(*exchange), new(sentEvents)
+	err := x.read(w, r)
+	if err == nil {
+		err = decodeSmall(x.body.Bytes(), body, `{"events": [{"user": "u17", "item": "p3", "time": "2026-04-08T10:00:00Z"}]}`)
+	}
+	defer x.close()
+	var found receipt
+	if err == nil {
+		found, err = s.eventsOf.take(r.Context(), body)
+	}
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	answer(w, found)
+}
+
+func (f *followed) take(ctx context.Context, body *sentEvents) (found receipt, err error) {
+	if body.Events == nil {
+		return found, errors.New(`the request needs the member "events", with a list`)
+	}
+	if len(body.Events) > intake.BatchMax {
+		return found, failure{http.StatusRequestEntityTooLarge, fmt.Errorf("the request has more than %d events: send fewer at a time", intake.BatchMax)}
+	}
+	all, now, actions := make([]dataset.SentEvent, len(body.Events)), time.Now(), f.standing.Load().current.model.Actions()
+	for i, e := range body.Events {
+		all[i] = dataset.SentEvent{User: e.User.trimmed(), Item: e.Item.trimmed(), Action: e.Action.trimmed(), Request: e.Request.trimmed()}
+		// Events without a time keep their order.
+		if all[i].Time, err = f.events.Time(e.Time.trimmed(), now.Add(time.Duration(i)*time.Microsecond)); err == nil {
+			err = f.events.Check(all[i])
+		}
+		if err != nil {
+			return found, fmt.Errorf("event %d: %w; no event of the request was taken", i+1, err)
+		}
+		if action := all[i].Action; action != "" && !slices.Contains(actions, action) {
+			found.Warning = fmt.Sprintf("the model does not know the action %.40q, so it counts as a choice: its actions are %.200s", action, strings.Join(actions, ", "))
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, durableTimeout)
+	defer cancel()
+	found.Removed, err = f.events.Add(ctx, all, body.Durable)
+	found.Taken = len(all) - found.Removed
+	return found, err
+}

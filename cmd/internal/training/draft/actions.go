@@ -1,0 +1,141 @@
+package draft
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+var (
+	// rejections are the actions by which users say that they do not want an item. nonChoices say nothing about that.
+	rejections = strings.Fields(`dislike disliked thumbsdown thumbdown downvote hide hidden block blocked notinterested dismiss dismissed return returned refund refunded`)
+	nonChoices = strings.Fields(`impression impressions shown exposure skip skipped remove removed removefromcart cartremove removefromwishlist unlike unfavorite unfollow cancel cancelled canceled`)
+)
+
+// proposedWeight returns the setting of an action that its name suggests.
+func proposedWeight(action string) any {
+	words := wordsOf(action)
+	named := func(names []string) bool {
+		return slices.Contains(names, strings.Join(words, "")) || slices.ContainsFunc(words, func(w string) bool { return slices.Contains(names, w) })
+	}
+	switch {
+	case named(rejections):
+		return job.ActionNever
+	case named(nonChoices):
+		return 0
+	}
+	return 1
+}
+
+// repeatsMin is the share of repeated choices from which a user's own items are recommended.
+const repeatsMin = 0.01
+
+// readEvents counts the actions and the repeats. It reads all events of some pairs of user and item, because a sample of the
+// lines would hide that pairs recur.
+func (d *Draft) readEvents(ctx context.Context, events int64) error {
+	data, pairs, rounded := d.data, map[[2]uint64][]int64{}, int64(0)
+	data.MaxBadRecords, d.actions = math.MaxInt64, map[string]int64{}
+	chosen := map[string]bool{}
+	bad, err := dataset.ReadEvents(ctx, data, job.Share{}, func(e dataset.Event) error {
+		if d.actions[e.Action] == 0 && len(d.actions) <= manyValues {
+			chosen[e.Action] = proposedWeight(e.Action) == 1
+		}
+		if _, listed := chosen[e.Action]; listed {
+			d.actions[e.Action]++
+		}
+		if e.Rounded {
+			rounded++
+		}
+		if pair := [2]uint64{e.User, e.Item}; e.User != 0 && e.Item != 0 && chosen[e.Action] && random.Word(e.User, e.Item)%uint64(1+events/500_000) == 0 {
+			pairs[pair] = append(pairs[pair], e.Time)
+		}
+		return nil
+	})
+	if err == nil && bad > 0 {
+		if _, err = dataset.ReadEvents(ctx, d.data, job.Share{}, func(dataset.Event) error { return nil }); len(pairs) > 0 {
+			d.warn("%d records are bad, the first at %v", bad, err)
+			err = nil
+		}
+	}
+	if rounded > 0 {
+		d.warn("%s", dataset.RoundedIDs(rounded, d.data.Events))
+	}
+	d.repeats = repeatsOf(pairs)
+	return err
+}
+
+// repeatsOf returns the share of the visits to an item that are not the user's first. pairs has the times of each user and item.
+func repeatsOf(pairs map[[2]uint64][]int64) float64 {
+	all := slices.Concat(slices.Collect(maps.Values(pairs))...)
+	if len(all) == 0 {
+		return 0
+	}
+	slices.Sort(all)
+	pause, again := dataset.VisitPause(all[len(all)/20], all[len(all)-1-len(all)/20]), 0
+	for _, times := range pairs {
+		slices.Sort(times)
+		for i := 1; i < len(times); i++ {
+			if times[i]-times[i-1] > pause {
+				again++
+			}
+		}
+	}
+	return float64(again) / float64(again+len(pairs))
+}
+
+func (d *Draft) repeatsRemark() string {
+	if d.repeats < repeatsMin {
+		return fmt.Sprintf("%.1f%% of the choices repeat an item from an earlier visit, so items that a user has had are not recommended", 100*d.repeats)
+	}
+	return fmt.Sprintf("%.1f%% of the choices repeat an item from an earlier visit, so such items are recommended again", 100*d.repeats)
+}
+
+// namedActions returns those of the log, the most frequent first, with the share of each as a text.
+func (d *Draft) namedActions() (actions []string, share func(string) string) {
+	var all int64
+	for action, n := range d.actions {
+		if all += n; action != "" {
+			actions = append(actions, action)
+		}
+	}
+	slices.SortFunc(actions, func(a, b string) int { return cmp.Or(cmp.Compare(d.actions[b], d.actions[a]), cmp.Compare(a, b)) })
+	return actions, func(action string) string { return fmt.Sprintf("%.3g%%", 100*float64(d.actions[action])/float64(all)) }
+}
+
+// actionLines are those of the summary.
+func (d *Draft) actionLines() (lines []string) {
+	actions, share := d.namedActions()
+	var listed []string
+	for _, action := range actions {
+		listed = append(listed, quote(action)+" "+share(action))
+		switch proposedWeight(action) {
+		case job.ActionNever:
+			lines = append(lines, quote(action)+" is no choice, and hides the item from that user")
+		case 0:
+			lines = append(lines, quote(action)+" is no choice, so the model does not learn from it")
+		}
+	}
+	if len(listed) == 0 {
+		return nil
+	}
+	return append([]string{"actions: " + some(listed, fewValues)}, lines...)
+}
+
+// writeActions writes the setting, within spec.data.events.
+func (d *Draft) writeActions(w *writer) {
+	actions, share := d.namedActions()
+	for i, action := range actions {
+		if i == 0 {
+			w.line(3, "actions:  # the weight of each: 0 is no choice, and never also hides the item from that user")
+		}
+		w.line(4, fmt.Sprintf("%s: %v  # %s of the events", quote(action), proposedWeight(action), share(action)))
+	}
+}

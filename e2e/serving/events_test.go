@@ -1,0 +1,251 @@
+//go:build linux
+
+package serving
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/fathom-train/fathom/e2e/process"
+)
+
+var cli = process.CLI
+
+// lists returns those of some users.
+func (s *server) lists() (all []string) {
+	for user := range 60 {
+		all = append(all, s.list(wish{"user": fmt.Sprint("u", user)})...)
+	}
+	return all
+}
+
+func (s *server) end(signal syscall.Signal) {
+	if err := s.Cmd.Process.Signal(signal); err != nil {
+		s.t.Fatal(err)
+	}
+	s.Wait(limit)
+}
+
+func TestAListFollowsFromTheModelAndTheEvents(t *testing.T) {
+	t.Parallel()
+	past, fresh := shopEvents(1, 3000, 0, 30), shopEvents(2, 600, 29, 33)
+	fresh = append(fresh, event{`a "guest", at last`, "p7", "view", shopStart + 33*day})
+	shop := newShop(t, past)
+	shop.train("first", 0)
+	shop.publish("first")
+	flags := []string{"--model", shop.at("store"), "--events", shop.at("live"), "--events-flush=1h"}
+	s := serve(t, flags...)
+	stale := s.lists()
+	if s.send(false, past...); !slices.Equal(s.lists(), stale) {
+		t.Error("events that the model has change its lists")
+	}
+
+	// The truth is a request that brings the whole history.
+	var want []string
+	whole := slices.Concat(past, fresh)
+	slices.SortStableFunc(whole, func(a, b event) int { return int(a.Time - b.Time) })
+	for user := range 60 {
+		items, actions := []string{}, []string{}
+		for _, e := range whole {
+			if e.User == fmt.Sprint("u", user) {
+				items, actions = append(items, e.Item), append(actions, e.Action)
+			}
+		}
+		want = append(want, s.list(wish{"context": wish{"hist_item": items, "hist_action": actions}})...)
+	}
+	check := func(s *server, when string) {
+		t.Helper()
+		if !slices.Equal(s.lists(), want) || slices.Equal(want, stale) || len(s.list(wish{"user": fresh[600].User, "seen": "only"})) != 1 {
+			t.Errorf("%s, the lists are not those of the whole histories", when)
+		}
+	}
+	s.send(false, fresh[200:]...)
+	s.send(true, fresh[:400]...)
+	check(s, "with events out of order and twice")
+	s.end(syscall.SIGKILL)
+	s.start(flags...)
+	check(s, "after a kill that follows a durable request")
+
+	other := serve(t, flags...)
+	check(other, "on a second server")
+	s.send(false, event{"late", "p1", "view", shopStart + 33*day})
+	s.end(syscall.SIGTERM)
+	other.until("it has read the last file of the first server", func() bool { return len(other.list(wish{"user": "late", "seen": "only"})) == 1 })
+
+	// Under load, an update takes the events over, and a rollback needs them again.
+	_, first, _ := other.tryList(wish{"user": "u0"})
+	var load sync.WaitGroup
+	done := make(chan struct{})
+	load.Go(func() {
+		for {
+			items, hash, err := other.tryList(wish{"user": "u0"})
+			if err = errors.Join(err, other.trySend(false, fresh[0])); err != nil || hash == first && !slices.Equal(items, want[:10]) {
+				t.Errorf("while the models change, the list is %v: %v", items, err)
+				return
+			}
+			select {
+			case <-done:
+				return
+			case <-time.After(20 * time.Millisecond):
+			}
+		}
+	})
+	defer load.Wait()
+	defer close(done)
+	shop.train("second", 0, "--from="+shop.at("first"), "--set=spec.data.train="+shop.at("live"), "--fail-on-gate")
+	shop.publish("second")
+	other.until("it has dropped the events", func() bool { return other.shows(other.metrics+"/metrics", "fathom_serve_events_held 0\n") })
+	cli(t, 0, "store", "back", shop.at("store"))
+	other.until("the first model answers", func() bool { _, hash, _ := other.tryList(wish{"user": "u0"}); return hash == first })
+	check(other, "after a rollback")
+}
+
+func TestWritingEventsIsGuarded(t *testing.T) {
+	t.Parallel()
+	shop := newShop(t, shopEvents(1, 1000, 0, 30))
+	shop.train("run", 0)
+	one := event{"u1", "p1", "view", shopStart}
+	refused := func(err error, want string) {
+		t.Helper()
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+	refused(serve(t, "--model", shop.at("run")).trySend(false, one), "--events FOLDER")
+
+	s := reserve(t)
+	cli(t, 0, "certs", "create", "--ca", shop.at("ca"), "--cluster", "shop")
+	cli(t, 0, "certs", "issue", "serve", "serve", "--ca", shop.at("ca"), "--out", shop.at("serve"), "--host", s.host)
+	as := func(role string) client {
+		cli(t, 0, "certs", "issue", role, "web", "--ca", shop.at("ca"), "--out", shop.at(role))
+		own, err := tls.LoadX509KeyPair(shop.at(role+"/tls.crt"), shop.at(role+"/tls.key"))
+		authority, unread := os.ReadFile(shop.at("ca/ca.crt"))
+		if err = errors.Join(err, unread); err != nil {
+			t.Fatal(err)
+		}
+		config := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{own}}
+		config.RootCAs.AppendCertsFromPEM(authority)
+		return s.connect(config)
+	}
+	s.client = as("client")
+	s.start("--model", shop.at("run"), "--credentials", shop.at("serve"), "--events", shop.at("live"), "--events-rate=1")
+	refused(s.trySend(false, one), "403")
+	s.client = as("tracker")
+	refused(s.trySend(false, event{"new", "p1", "view", shopStart}, event{"u1", "", "view", shopStart}), "event 2: it needs a user and an item")
+	refused(s.trySend(false, event{"u1", "p1", "view", 9_000_000_000}), "ahead of the server's clock")
+	refused(s.trySend(false, event{"u1", "p1\np2", "view", shopStart}), "control character")
+	refused(s.trySend(false, slices.Repeat([]event{one}, 10_001)...), "413")
+	if own := s.list(wish{"user": "new", "seen": "only"}); len(own) > 0 {
+		t.Errorf("a refused request has left %v", own)
+	}
+	s.send(false, slices.Repeat([]event{one}, 9000)...)
+	if err := s.trySend(false, slices.Repeat([]event{one}, 9000)...); !errors.Is(err, errBusy) {
+		t.Errorf("beyond the rate, got %v", err)
+	}
+	s.send(true, one) // nothing is being written afterwards
+	if err := errors.Join(os.Rename(shop.at("live"), shop.at("gone")), os.WriteFile(shop.at("live"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	refused(s.trySend(true, one), "not in their folder yet")
+}
+
+func TestVersionsShareTheUsers(t *testing.T) {
+	t.Parallel()
+	shop := newShop(t, shopEvents(1, 1000, 0, 30))
+	shop.train("first", 0)
+	shop.publish("first")
+	cli(t, 0, "store", "label", shop.at("store"), "stable", "first")
+	shop.train("second", 0, "--set=spec.train.seed=2")
+	shop.publish("second")
+	newer := shop.result("second").ModelHash
+	canaries := func(split string) (users []int) {
+		s := serve(t, "--model", shop.at("store"), "--split", split)
+		for user := range 500 {
+			if _, hash, err := s.tryList(wish{"user": user}); err != nil {
+				t.Fatal(err)
+			} else if hash == newer {
+				users = append(users, user)
+			}
+		}
+		return users
+	}
+	few, more := canaries("stable=90,current=10"), canaries("stable=70,current=30")
+	if len(few) < 30 || len(few) > 70 || len(more) < 120 || len(more) > 180 || slices.ContainsFunc(few, func(user int) bool { return !slices.Contains(more, user) }) {
+		t.Errorf("a tenth of the users are %v, and three tenths %v", few, more)
+	}
+}
+
+func TestOneCommandRunsTheLoop(t *testing.T) {
+	t.Parallel()
+	shop, s := newShop(t, shopEvents(1, 1000, 0, 30)), reserve(t)
+	s.client = s.connect(nil)
+	r := process.StartRunIn(t, shop.at("loop"), nil, append([]string{"run", shop.at("job.yaml"), "--serve", s.http, "--set=spec.data.events.interval_seconds=1"}, small...)...)
+	s.Process = r.Process
+	s.until("it serves", func() bool { return s.shows(s.http+"/v1/models", `"version":"1"`) })
+	// Neither a single event nor one that the model already has is held back.
+	for _, version := range []string{"2", "3"} {
+		s.send(true, event{"new", "p1", "view", shopStart + 30*day})
+		s.until("the update is in service", func() bool { return s.shows(s.http+"/v1/models", `"version":"`+version+`"`) })
+	}
+	writeText(t, shop.at("asked.csv"), "user\nnew\n")
+	if out, _ := cli(t, 0, "recommend", "--model", shop.at("loop"), "--data", shop.at("asked.csv"), "--seen=only"); !strings.Contains(out, "1,1,p1,") {
+		t.Errorf("the model lacks the event:\n%s", out)
+	}
+}
+
+func TestServersShareEventsThroughRedis(t *testing.T) {
+	t.Parallel()
+	program := os.Getenv("FATHOM_VALKEY")
+	if program == "" {
+		t.Skip("needs the path of valkey-server or redis-server in FATHOM_VALKEY: run .ci/run valkey")
+	}
+	shop := newShop(t, shopEvents(1, 1000, 0, 30))
+	shop.train("run", 0)
+	_, next := process.Loopback(t)
+	address := next()
+	host, port, _ := net.SplitHostPort(address) // Loopback has joined them
+	startRedis := func() *process.Process {
+		return process.Start(t, exec.Command(program, "--bind", host, "--port", port, "--save", "", "--dir", shop.dir, "--requirepass", "secret"))
+	}
+	sharing := func(folder string) *server { // with a folder of its own, only Redis can bring the events of others
+		return serve(t, "--model", shop.at("run"), "--events", shop.at(folder), "--events-redis", "redis://:secret@"+address)
+	}
+	up := func(s *server, value string) {
+		s.until("the metric is "+value, func() bool { return s.shows(s.metrics+"/metrics", `fathom_serve_events_up{part="redis"} `+value) })
+	}
+	has := func(s *server, user string) bool { return len(s.list(wish{"user": user, "seen": "only"})) == 1 }
+
+	redis, first, second := startRedis(), sharing("first"), sharing("second")
+	first.send(false, event{"early", "p1", "view", shopStart + 31*day})
+	second.until("the event has come", func() bool { return has(second, "early") })
+	if !has(sharing("third"), "early") {
+		t.Error("a server that starts later lacks the event")
+	}
+
+	if err := redis.Cmd.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	redis.Wait(limit)
+	up(first, "0")
+	if first.send(false, event{"meanwhile", "p2", "view", shopStart + 31*day}); !has(first, "meanwhile") || !has(second, "early") {
+		t.Error("without Redis, the servers lack events that they have had")
+	}
+	startRedis()
+	second.until("the event has come after the outage", func() bool { return has(second, "meanwhile") })
+	up(first, "1")
+	first.end(syscall.SIGTERM)
+	if log := first.Stderr.String(); !strings.Contains(log, "Redis cannot be used") || strings.Contains(log, "secret") {
+		t.Errorf("the log should tell of the outage, and not the password:\n%s", log)
+	}
+}

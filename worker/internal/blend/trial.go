@@ -1,0 +1,184 @@
+package blend
+
+import (
+	"context"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/worker/dataset"
+	"github.com/fathom-train/fathom/worker/internal/events"
+	"github.com/fathom-train/fathom/worker/internal/nearest"
+	"github.com/fathom-train/fathom/worker/trainer"
+)
+
+// Towers runs the network of a model on a batch.
+type Towers = func(*dataset.Batch) ([]float32, error)
+
+// Trial asks a model for the lists of a sample of the newest choices, as a server would. The fit of the blend, the report, a
+// budget and the publishing gate all measure with it.
+type Trial struct {
+	job     *job.Job
+	about   events.About
+	catalog *dataset.Catalog
+	steps   []events.Step
+}
+
+// NewTrial opens the folder of a job's event log.
+func NewTrial(ctx context.Context, j *job.Job, location string) (*Trial, error) {
+	f, err := events.OpenFolder(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	t := &Trial{job: j}
+	if t.steps, err = f.HeldOut(ctx); err != nil {
+		return nil, err
+	}
+	if t.about, err = f.About(ctx); err != nil {
+		return nil, err
+	}
+	t.catalog, err = dataset.ReadCatalog(ctx, j.Spec.Data.Records(location), false)
+	return t, err
+}
+
+// Len is the number of choices in the sample.
+func (t *Trial) Len() (n int) {
+	for _, s := range t.steps {
+		n += s.Len()
+	}
+	return n
+}
+
+// question is a held-out choice, with the candidates of its list.
+type question struct {
+	Query
+	user       uint64
+	candidates []Candidate
+	// right is the place of its item, or -1.
+	right   int
+	weight  float32
+	kind    string
+	actions []string
+	// own is the list of the baseline that repeats the history, and guest that of a user without one.
+	own, guest []nearest.Hit
+}
+
+// asking is one step of a trial with one model.
+type asking struct {
+	*Blender
+	job    *job.Job
+	step   events.Step
+	counts *events.Counts
+	towers Towers
+}
+
+// eachStep calls f for some steps. With final, all of them get the counts of the artifact.
+func (t *Trial) eachStep(ctx context.Context, towers Towers, steps []events.Step, final bool, f func(*asking) error) error {
+	vectors, err := trainer.ItemVectors(&t.catalog.Items, towers)
+	if err != nil {
+		return err
+	}
+	index := nearest.New(vectors, len(vectors)/t.catalog.Len())
+	for _, step := range steps {
+		counts, err := step.Counts(ctx, final)
+		if err != nil {
+			return err
+		}
+		b := New(t.job.Spec.Data, counts, index, func(place int) string { return t.catalog.Cell(place, 0) })
+		if err := f(&asking{b, t.job, step, counts, towers}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ask finds the candidates of the step's questions. With stale, the histories end where the step begins.
+func (a *asking) ask(stale bool) ([]question, error) {
+	values, err := dataset.NewValues(a.job.Spec.Data)
+	if err != nil {
+		return nil, err
+	}
+	all, n := make([]question, a.step.Len()), 0
+	weights, k := a.counts.Weights(a.job.Spec.Data.Events), a.job.Spec.Data.Retrieval().K
+	guest := Query{K: k, Unseen: true, Among: a.chosen}
+	popular := guest.Order(a.Candidates(guest), Weights{})
+	for batch := range slices.Chunk(all, 1024) {
+		values.Reset()
+		for i := range batch {
+			held, err := a.step.Query(n)
+			if n++; err != nil {
+				return nil, err
+			}
+			if stale {
+				held.History = slices.DeleteFunc(held.History, func(e events.Event) bool { return !a.step.Knows(e) })
+			}
+			var read []events.Event
+			batch[i], read = a.questionOf(held, weights)
+			batch[i].own, batch[i].guest = a.ownItems(read, popular, k), popular
+			if err := a.counts.Named(events.History{}, read).AddTo(values, events.TowerEvents(a.job)); err != nil {
+				return nil, err
+			}
+		}
+		var records dataset.Records
+		values.Take(&records, len(batch))
+		vectors, err := a.towers(&records.Batch)
+		if err != nil {
+			return nil, err
+		}
+		for i, width := 0, len(vectors)/len(batch); i < len(batch); i++ {
+			q := &batch[i]
+			q.Vector = vectors[i*width:][:width/2]
+			q.candidates = a.Candidates(q.Query)
+		}
+	}
+	return all, nil
+}
+
+// questionOf also returns the events of the history that the model reads.
+func (a *asking) questionOf(held events.Query, weights []float32) (q question, read []events.Event) {
+	task, item, hidden := a.job.Spec.Data.Retrieval(), held.Choice[0].Item, map[int]bool{}
+	q = question{user: held.User, right: a.Place(item), weight: events.Heaviest(held.Choice, weights), kind: report.FirstTime}
+	// Items without earlier events are misses: the catalog may list them only because they are about to be chosen.
+	q.Query = Query{K: task.K, Seen: task.Repeats, Unseen: true, Among: a.chosen, Allows: func(place int) bool { return !hidden[place] }}
+	for _, e := range held.Choice {
+		q.actions = append(q.actions, a.counts.Actions[e.Action])
+	}
+	for _, e := range held.History {
+		if weights[e.Action] < 0 {
+			hidden[a.Place(e.Item)] = true
+		} else if weights[e.Action] > 0 {
+			read, q.History = append(read, e), append(q.History, e.Item)
+		}
+	}
+	if len(read) == 0 {
+		q.kind = report.NewUser
+	} else if slices.Contains(q.History, item) {
+		q.kind = report.Repeat
+	}
+	return q, read
+}
+
+// ownItems ranks the items of a history by their events, which fade with each later visit. Popular items fill the list.
+func (a *asking) ownItems(history []events.Event, popular []nearest.Hit, k int) []nearest.Hit {
+	var places []int
+	sums, weight := map[int]float32{}, float32(1)
+	add := func(place int, weight float32) {
+		if _, has := sums[place]; !has && place >= 0 && a.Chosen(place) {
+			places = append(places, place)
+		}
+		sums[place] += weight
+	}
+	for i, e := range slices.Backward(history) {
+		if add(a.Place(e.Item), weight); i > 0 && history[i-1].Time != e.Time {
+			weight = float32(weight * 0.95)
+		}
+	}
+	for _, h := range popular {
+		add(h.Item, 0)
+	}
+	var list []nearest.Hit
+	for _, place := range events.Best(places, k, func(place int) float32 { return sums[place] }) {
+		list = append(list, nearest.Hit{Item: place})
+	}
+	return list
+}

@@ -1,0 +1,110 @@
+package events
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"sort"
+)
+
+// The held-out choices are divided into a few steps by their time. Each is measured with the counts from just before it,
+// which are about as old as those of a model in service.
+
+// stepShare is about the share of a log's choices in one step.
+const stepShare, stepsMax = 0.02, 5
+
+// stepFile names the counts before a step.
+func stepFile(step int) string {
+	if step == 0 {
+		return "early.bin"
+	}
+	return fmt.Sprintf("early-%d.bin", step)
+}
+
+// Query is a held-out choice, with the strictly earlier events of its user.
+type Query struct {
+	User    uint64
+	History []Event
+	// Choice has an event for each action with the item.
+	Choice []Event
+}
+
+// Step is a part of the sample of the held-out choices.
+type Step struct {
+	folder *Folder
+	number int
+	file   Users
+	// entries has the place of each query's choice in the file.
+	entries []int
+}
+
+// HeldOut returns the steps that have a query, the oldest first.
+func (f *Folder) HeldOut(ctx context.Context) (steps []Step, err error) {
+	names, err := f.counts(ctx, stepFile(0))
+	if err != nil {
+		return nil, err
+	}
+	text, err := f.whole(ctx, queriesFile)
+	if err != nil {
+		return nil, err
+	}
+	file, err := ParseUsers(text, &Counts{Actions: names.Actions, Items: make([]Item, len(names.Items))})
+	entries, each := make([][]int, len(f.Steps)+1), 2
+	if f.Update == nil {
+		each = 1
+	}
+	for i := each - 1; i < file.Len(); i += each {
+		choice, err := file.At(i)
+		if err != nil || len(choice) == 0 {
+			return nil, errDamaged
+		}
+		step := sort.Search(len(f.Steps), func(k int) bool { return f.Steps[k] > choice[0].Time })
+		entries[step] = append(entries[step], i)
+	}
+	for number, own := range entries {
+		if len(own) > 0 {
+			steps = append(steps, Step{f, number, file, own})
+		}
+	}
+	return steps, err
+}
+
+// Len is the number of queries.
+func (s Step) Len() int { return len(s.entries) }
+
+// Query returns one of them.
+func (s Step) Query(i int) (q Query, err error) {
+	entry := s.entries[i]
+	q.User = s.file.Key(entry)
+	if q.Choice, err = s.file.At(entry); err != nil {
+		return q, err
+	}
+	if last := len(q.Choice) - 1; s.folder.Update == nil { // e942a15f wrote the history and its event as one entry
+		q.History, q.Choice = q.Choice[:last], q.Choice[last:]
+		return q, nil
+	}
+	q.History, err = s.file.At(entry - 1)
+	return q, err
+}
+
+// Counts returns those from before the step, or with final those of the artifact.
+func (s Step) Counts(ctx context.Context, final bool) (*Counts, error) {
+	if final {
+		return s.folder.counts(ctx, CountsFile)
+	}
+	return s.folder.counts(ctx, stepFile(s.number))
+}
+
+// Knows reports whether a model that was trained just before the step has an event.
+func (s Step) Knows(e Event) bool { return !e.Newest || e.Time < s.folder.stepBegins(s.number) }
+
+// stepBegins is the time from which on the counts of a step lack the newest events. The final counts are one step more.
+func (f *Folder) stepBegins(step int) int64 {
+	switch {
+	case step == 0:
+		return math.MinInt64
+	case step > len(f.Steps):
+		return math.MaxInt64
+	}
+	return f.Steps[step-1]
+}

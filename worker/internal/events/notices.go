@@ -1,0 +1,69 @@
+package events
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+func (at *plan) tell(format string, a ...any) {
+	at.Folder.Notices = append(at.Folder.Notices, fmt.Sprintf(format, a...))
+}
+
+func (at *plan) note(n int64, what string) {
+	if n > 0 {
+		at.tell("%s: %s", what, show.Grouped(n))
+	}
+}
+
+// noteSurvey tells what stands out in the log. listed has the ascending keys of the users that the job removes.
+func (at *plan) noteSurvey(s *survey, e *job.Events, listed []uint64) {
+	at.note(s.Tally.Bad, "bad records that are skipped")
+	at.note(s.Tally.Anonymous, "events that are skipped because they lack a user or an item")
+	if s.Rounded > 0 {
+		at.tell("%s", dataset.RoundedIDs(s.Rounded, e))
+	}
+	if len(e.Forget) > 0 {
+		found := slices.DeleteFunc(slices.Clone(listed), func(user uint64) bool { _, has := s.Removed[user]; return !has })
+		advice := ""
+		if len(found) < len(listed) {
+			advice = "; the others were removed before, have no events, or are spelled in another way"
+		}
+		at.tell("users in spec.data.events.forget: %s listed, %s found and removed%s", show.Grouped(len(listed)), show.Grouped(len(found)), advice)
+	}
+	at.note(s.Tally.Forgotten, "events that are dropped because of spec.data.events.forget")
+	var absent, unlisted []string
+	for _, action := range slices.Sorted(maps.Keys(e.Actions)) {
+		if _, has := s.Actions[action]; !has && !e.Continues {
+			absent = append(absent, action)
+		}
+	}
+	for _, action := range slices.Sorted(maps.Keys(s.Actions)) {
+		if _, has := e.Actions[action]; !has && !s.Actions[action] && (e.Continues || len(e.Actions) > 0) {
+			unlisted = append(unlisted, action)
+		}
+	}
+	const shown = 5
+	if len(absent) > 0 {
+		at.tell("spec.data.events.actions names actions that the log lacks, such as %.40q: check their spelling", absent[:min(len(absent), shown)])
+	}
+	if len(unlisted) > 0 {
+		at.tell("actions that spec.data.events.actions does not name, such as %.40q, count as choices of weight 1", unlisted[:min(len(unlisted), shown)])
+	}
+}
+
+// noteSorted tells what only the sorted histories show.
+func (at *plan) noteSorted(s sorted, e *job.Events) {
+	at.note(s.Overlap.Known, "events that are skipped because the earlier model already has them")
+	if s.Outside > 0 {
+		at.tell("events with a time far outside the log's span, such as %s in column %q, which count as the oldest because their clock seems wrong: %s",
+			at.Span.Show(s.Example), e.Time, show.Grouped(s.Outside))
+	}
+	if s.Newest == 0 {
+		at.tell("the update has no new choice, so it changes only the histories and the counts")
+	}
+}
