@@ -63,7 +63,7 @@ func (r *run) trainingAt(p *position, step uint64) {
 			s.Scores = append(s.Scores, score)
 		}
 	}
-	p.factor = monitor.Judge(&r.job.Spec.Train, p.stageScores()).Factor
+	p.factor = monitor.JudgeJob(r.job, p.stageScores()).Factor
 	s.LearningRateFactor, s.Stopped = p.factor, ""
 }
 

@@ -101,7 +101,7 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 		}
 	}
 	if r.position.split == splitValid {
-		verdict := monitor.Judge(&r.job.Spec.Train, append(r.position.stageScores(), score))
+		verdict := monitor.JudgeJob(r.job, append(r.position.stageScores(), score))
 		score.Best = verdict.Best == score
 		if score.Best && r.restoresBest() {
 			if _, ok := r.checkpoints.at(r.position.lastStep); !ok {

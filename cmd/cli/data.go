@@ -82,7 +82,17 @@ const informingRows = 50_000
 // informingFields is the most fields that get this table: its cost grows with the square of their number.
 const informingFields = 64
 
+// asTrained returns the data without scoring values, so that every field has what training sees.
+func asTrained(d job.Data) job.Data {
+	d.Fields = slices.Clone(d.Fields)
+	for i := range d.Fields {
+		d.Fields[i].ScoringValue = ""
+	}
+	return d
+}
+
 func inspect(ctx context.Context, d job.Data, log *slog.Logger) (*inspected, error) {
+	d = asTrained(d)
 	data, err := dataset.Open(ctx, d, log)
 	if err != nil {
 		return nil, err

@@ -96,7 +96,7 @@ func (a *app) diagnoseData(ctx context.Context, f *diagnoseFlags, args []string)
 	if err != nil {
 		return err
 	}
-	data, err := dataset.OpenScoring(ctx, d, "train", process.NewLogger(a.err, slog.LevelWarn))
+	data, err := dataset.OpenScoring(ctx, asTrained(d), "train", process.NewLogger(a.err, slog.LevelWarn))
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ With --example, fathom writes a job for generated data or a public data set inst
 	cmd.Flags().StringVar(&f.positive, "positive-label", "", `the value of the first label that counts as positive, such as yes or "<30", or a condition such as ">= 4"`)
 	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(draft.Types(), ", ")+" (repeatable)")
 	cmd.Flags().StringVar(&f.weight, "weight", "", "`COLUMN` of the sample weights; it does not become a feature")
-	cmd.Flags().StringVar(&f.group, "group", "", "`COLUMN` of groups, such as users, that a random holdout keeps whole; it is a feature only with --type")
+	cmd.Flags().StringVar(&f.group, "group", "", "`COLUMN` of the groups within which records are ranked, such as requests or users; a random holdout keeps them whole")
 	cmd.Flags().Func("clock", "`COLUMN` with the time of a record, or an empty text for none (default: found by its values)", func(name string) error {
 		f.clock = &name
 		return nil

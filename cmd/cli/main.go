@@ -105,7 +105,7 @@ fathom init train.csv, or fathom init --example quickstart.`,
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	addGroup(root, "use", "Train and use models:", a.newInit(), a.newRun(), a.newPredict(), a.newRecommend(), a.newServe(), a.newTune(), a.newExport())
+	addGroup(root, "use", "Train and use models:", a.newInit(), a.newRun(), a.newEvaluate(), a.newPredict(), a.newRecommend(), a.newServe(), a.newTune(), a.newExport())
 	addGroup(root, "inspect", "Inspect jobs, data and models:", a.newRuns(), a.newJob(), a.newData(), a.newDiagnose(), a.newSearch(), a.newEmbed(), a.newStore())
 	addGroup(root, "kubernetes", "On Kubernetes:", a.newLaunch(), a.newScale(), a.newSuspend(), a.newResume(), a.newRestart(), a.newRecover(), a.newEvents(), a.newPortForward(), a.newDelete(), a.newManifest(), a.newOperator())
 	addGroup(root, "control", "Control a running cluster:",

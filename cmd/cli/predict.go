@@ -25,9 +25,9 @@ import (
 // predictFlags are the flags of fathom predict.
 type predictFlags struct {
 	model, split, root, out, format, part string
-	files, keep                           []string
+	files, keep, background               []string
 	reading                               reading
-	escapeFormulas                        bool
+	escapeFormulas, explain               bool
 }
 
 var predictFormats = []string{"csv", "json", "parquet", "arrow"}
@@ -50,6 +50,9 @@ The output has one line per record, in the order of the files: the columns named
 standard error, or in the output with -o json: AUC, log loss, and the share of values
 that did not occur in training. A model with tasks has a column for each of their outputs.
 
+--explain adds the contribution of every input column. The contributions and the base
+value add up to the logit of the prediction; see docs/evaluation.md.
+
 --part I/N scores one of N parts of the input, so that N machines can share the work;
 see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their order.`,
 		Args:        cobra.ArbitraryArgs,
@@ -70,6 +73,8 @@ see docs/scaling.md. The outputs of parts 0 to N-1 have all records, in their or
 	cmd.Flags().StringVarP(&f.format, "output", "o", "csv", "output format: csv, json, parquet or arrow; inferred from the extension of --out if omitted")
 	cmd.Flags().StringSliceVar(&f.keep, "keep", nil, "input columns to copy to the output, such as an id")
 	cmd.Flags().StringVar(&f.part, "part", "", "score only part I of N, written I/N and counted from 0: a share of the files, or of the records if there are fewer than N files")
+	cmd.Flags().BoolVar(&f.explain, "explain", false, "add the Shapley value of every input column; a record then costs about 2,000 predictions")
+	cmd.Flags().StringArrayVar(&f.background, "background", nil, "`FILE` with typical records for --explain to compare with, of which it takes 32 (default: one record of missing values)")
 	f.addEscapeFormulas(cmd)
 	f.reading.add(cmd)
 	return cmd
@@ -102,6 +107,8 @@ func (f *predictFlags) check() error {
 		return errors.New("give either --data or --split")
 	case len(f.keep) > 0 && f.split != "":
 		return errors.New("--keep needs --data: splits of the job are scored without their other columns")
+	case len(f.background) > 0 && !f.explain:
+		return errors.New("--background needs --explain")
 	case f.part != "" && f.split != "":
 		return errors.New("--part needs --data")
 	case !slices.Contains(predictFormats, f.format):
@@ -152,11 +159,15 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err != nil {
 		return err
 	}
+	background, err := f.backgroundData(ctx, model.Members[0].Job.Spec.Data)
+	if err != nil {
+		return err
+	}
 	a.warnIfSeen(model.Members[0].Job, f.split)
 	log := slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	kept := cmp.Or(a.resident, &resident{})
 	scorer, err := predict.New(ctx, model, d, split, predict.Options{Format: f.format, Keep: f.keep,
-		Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part, Reported: f.split, Log: log, Before: kept.scorer})
+		Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part, Reported: f.split, Explain: f.explain, Background: background, Log: log, Before: kept.scorer})
 	if err != nil {
 		return err
 	}
@@ -208,4 +219,14 @@ func (f *predictFlags) data(ctx context.Context, d job.Data) (_ job.Data, split 
 		d.Quotes, d.Decimal = cmp.Or(f.reading.quotes, d.Quotes), cmp.Or(f.reading.decimal, d.Decimal)
 	}
 	return d, "test", err
+}
+
+// backgroundData describes the files of --background, or is nil.
+func (f predictFlags) backgroundData(ctx context.Context, of job.Data) (*job.Data, error) {
+	if len(f.background) == 0 {
+		return nil, nil
+	}
+	f.files, f.split = f.background, ""
+	d, _, err := f.data(ctx, of)
+	return &d, err
 }

@@ -67,7 +67,7 @@ func (a *app) reside(ctx context.Context) (err error) {
 			return fault.Input(errors.Join(errors.New("a line of the standard input is no JSON list of arguments"), err))
 		}
 		root := &cobra.Command{Use: "fathom", SilenceErrors: true, SilenceUsage: true}
-		root.AddCommand(inner.newPredict(), inner.newRecommend(), inner.newEmbed())
+		root.AddCommand(inner.newEvaluate(), inner.newPredict(), inner.newRecommend(), inner.newEmbed())
 		root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fault.Input(err) })
 		root.SetOut(&messages)
 		root.SetArgs(args)

@@ -54,11 +54,12 @@ func (p pair) weight() float64   { return float64(math.Float32frombits(uint32(p)
 type member struct {
 	group uint64
 	pair  pair
+	grade uint8
 }
 
 // before orders members by group, then as pairs.
 func (m member) before(o member) int {
-	return cmp.Or(cmp.Compare(m.group, o.group), cmp.Compare(m.pair, o.pair))
+	return cmp.Or(cmp.Compare(m.group, o.group), cmp.Compare(m.pair, o.pair), cmp.Compare(m.grade, o.grade))
 }
 
 // Add takes the probabilities, the labels (1 is positive, 0 negative) and the
@@ -76,6 +77,16 @@ func (a *Accumulator) Add(scores, labels []float32, groups []uint64) {
 // AddWeighted is Add for one sample with a finite weight. Its group is the first of groups, if there is any. A sample of
 // weight 0 is left out.
 func (a *Accumulator) AddWeighted(score, label, weight float32, groups []uint64) {
+	var grade float32
+	if label > 0.5 {
+		grade = 1
+	}
+	a.AddGraded(score, label, grade, weight, groups)
+}
+
+// AddGraded is AddWeighted with the label that the NDCG takes. There is no NDCG unless all of these are whole numbers from 0 to
+// GradeMax.
+func (a *Accumulator) AddGraded(score, label, grade, weight float32, groups []uint64) {
 	if weight == 0 {
 		return
 	}
@@ -88,7 +99,7 @@ func (a *Accumulator) AddWeighted(score, label, weight float32, groups []uint64)
 		p, ofLabel = p|1<<32, float64(score)
 	}
 	if len(groups) > 0 {
-		a.grouped = append(a.grouped, member{groups[0], p})
+		a.grouped = append(a.grouped, member{groups[0], p, gradeOf(grade)})
 	} else {
 		a.pairs = append(a.pairs, p)
 	}

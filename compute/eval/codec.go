@@ -26,13 +26,15 @@ var ErrCorrupt = errors.New("corrupt evaluation block")
 //
 //	uvarint: group - previous group, uvarint: samples, samples x uvarint: pair - previous pair
 //
-// These pairs are without their weights. Unless all are 1, the weights follow in the same order, 4 bytes each.
+// Unless every grade is the label, there is a third magic, and the grades follow in the same order, 1 byte each.
+// These pairs are without their weights. Unless all are 1, the weights follow as well, 4 bytes each.
 //
 // Every accumulator has one encoding, and every accepted encoding is that one.
 // A block is either with or without groups.
 const (
 	magic      = "fev1"
 	magicGroup = "fevg"
+	magicGrade = "fevr"
 	headerSize = 4 + 8 + 8 + 8
 	sumSize    = 4
 	pairMax    = one<<1 | 1
@@ -49,9 +51,13 @@ func (a *Accumulator) Append(dst []byte) []byte {
 	a.sort()
 	start := len(dst)
 	dst = slices.Grow(dst, headerSize+2*a.Samples()+sumSize)
-	if len(a.grouped) == 0 {
+	graded := a.graded()
+	switch {
+	case len(a.grouped) == 0:
 		dst = append(dst, magic...)
-	} else {
+	case graded:
+		dst = append(dst, magicGrade...)
+	default:
 		dst = append(dst, magicGroup...)
 	}
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(a.Samples()))
@@ -61,7 +67,11 @@ func (a *Accumulator) Append(dst []byte) []byte {
 	for _, p := range a.pairs {
 		dst, previous = binary.AppendUvarint(dst, uint64(p>>32-previous>>32)), p
 	}
-	if dst = appendGroups(dst, a.grouped); a.weighted() {
+	dst = appendGroups(dst, a.grouped)
+	for i := 0; graded && i < len(a.grouped); i++ {
+		dst = append(dst, a.grouped[i].grade)
+	}
+	if a.weighted() {
 		a.each(func(p *pair) { dst = binary.LittleEndian.AppendUint32(dst, uint32(*p)) })
 	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
@@ -79,6 +89,11 @@ func (a *Accumulator) each(f func(*pair)) {
 func (a *Accumulator) weighted() (is bool) {
 	a.each(func(p *pair) { is = is || p.weighted() })
 	return is
+}
+
+// graded reports whether some grade differs from its label.
+func (a *Accumulator) graded() bool {
+	return slices.ContainsFunc(a.grouped, func(m member) bool { return int(m.grade) != m.pair.label() })
 }
 
 // appendGroups appends sorted members.
@@ -102,7 +117,7 @@ func appendGroups(dst []byte, all []member) []byte {
 }
 
 // Parse decodes what Append wrote. It refuses anything else with an error that
-// wraps ErrCorrupt, and allocates at most 16 bytes per byte of input.
+// wraps ErrCorrupt, and allocates at most 24 bytes per byte of input.
 func Parse(b []byte) (*Accumulator, error) {
 	if bytes.HasPrefix(b, []byte(magicParts)) {
 		return parseParts(b)
@@ -111,10 +126,10 @@ func Parse(b []byte) (*Accumulator, error) {
 }
 
 func parseBlock(b []byte) (*Accumulator, error) {
-	if len(b) < headerSize+sumSize || string(b[:4]) != magic && string(b[:4]) != magicGroup {
+	if len(b) < headerSize+sumSize || !slices.Contains([]string{magic, magicGroup, magicGrade}, string(b[:4])) {
 		return nil, fmt.Errorf("%w: no header in %d bytes", ErrCorrupt, len(b))
 	}
-	groups := string(b[:4]) == magicGroup
+	groups := string(b[:4]) != magic
 	body, sum := b[:len(b)-sumSize], binary.LittleEndian.Uint32(b[len(b)-sumSize:])
 	if crc32.Checksum(body, castagnoli) != sum {
 		return nil, fmt.Errorf("%w: checksum differs", ErrCorrupt)
@@ -135,6 +150,9 @@ func parseBlock(b []byte) (*Accumulator, error) {
 	} else {
 		a.pairs, body, err = parsePairs(body, int(samples))
 	}
+	if err == nil && string(b[:4]) == magicGrade {
+		body, err = a.parseGrades(body)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -144,6 +162,9 @@ func parseBlock(b []byte) (*Accumulator, error) {
 			return nil, err
 		}
 	}
+	if !slices.IsSortedFunc(a.grouped, member.before) {
+		return nil, fmt.Errorf("%w: weights or grades are out of order", ErrCorrupt)
+	}
 	if !(a.lossSum >= 0 && a.lossSum <= lossMax*weight) {
 		return nil, fmt.Errorf("%w: loss sum %v of %d samples", ErrCorrupt, a.lossSum, samples)
 	}
@@ -152,6 +173,20 @@ func parseBlock(b []byte) (*Accumulator, error) {
 
 // lossMax bounds the loss of one sample: -log(clamp) is 16.12.
 const lossMax = 17
+
+// parseGrades gives the members their grades.
+func (a *Accumulator) parseGrades(b []byte) (rest []byte, err error) {
+	if len(b) < len(a.grouped) {
+		return nil, fmt.Errorf("%w: the grades are cut off", ErrCorrupt)
+	}
+	for i := range a.grouped {
+		a.grouped[i].grade = b[i]
+	}
+	if !a.graded() || slices.Max(b[:len(a.grouped)]) > noGrade {
+		return nil, fmt.Errorf("%w: the grades are out of range, or needless", ErrCorrupt)
+	}
+	return b[len(a.grouped):], nil
+}
 
 // parseWeights gives the pairs their weights, and returns the sum of these.
 func (a *Accumulator) parseWeights(b []byte) (sum float64, err error) {
@@ -163,7 +198,7 @@ func (a *Accumulator) parseWeights(b []byte) (sum float64, err error) {
 		*p, b = *p>>32<<32|pair(binary.LittleEndian.Uint32(b)), b[4:]
 		sum, least = sum+p.weight(), min(least, p.weight())
 	})
-	if !(least > 0) || math.IsInf(sum, 0) || !a.weighted() || !slices.IsSorted(a.pairs) || !slices.IsSortedFunc(a.grouped, member.before) {
+	if !(least > 0) || math.IsInf(sum, 0) || !a.weighted() || !slices.IsSorted(a.pairs) {
 		return 0, fmt.Errorf("%w: weights are out of range or out of order", ErrCorrupt)
 	}
 	return sum, nil
@@ -202,7 +237,7 @@ func parseGroups(b []byte, n int) (all []member, rest []byte, err error) {
 			if bits, b, err = next(b, bits, pairMax); err != nil {
 				return nil, nil, fmt.Errorf("pair of group %#x: %w", group, err)
 			}
-			all = append(all, member{group, pair(bits<<32 | one)})
+			all = append(all, member{group, pair(bits<<32 | one), uint8(bits & 1)})
 		}
 	}
 	return all, b, nil

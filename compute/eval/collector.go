@@ -16,7 +16,7 @@ type Scratch interface {
 }
 
 // Collector takes numbered blocks in any order and gives the result of Merge, in bounded memory. What does not fit goes
-// to a temporary file: 4 bytes for a sample, or 16 if it has a group, and 8 or 24 with weights. It is safe for concurrent use.
+// to a temporary file: 4 bytes for a sample, or 17 if it has a group, and 8 or 25 with weights. It is safe for concurrent use.
 type Collector struct {
 	// Memory is how many bytes of samples are held. With 0 all are, and the other two fields are not used.
 	Memory int
@@ -88,11 +88,11 @@ func (c *Collector) Result() (r Result, err error) {
 	for _, loss := range c.losses {
 		r.LogLoss += loss
 	}
-	r.GAUC, r.GroupedSamples = areaOfGroups(c.members.ascending(&err))
 	pairs := c.pairs.ascending(&err)
 	c.bins = r.rank(pairs)
 	c.unit, r.LogLoss = r.Weight/r.Effective, r.LogLoss/cmp.Or(r.Weight, 1)
 	r.Values = valuesOf(pairs)
+	r.measureGroups(c.members.ascending(&err))
 	if c.file != nil {
 		err = errors.Join(err, c.file.Close())
 	}

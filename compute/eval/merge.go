@@ -115,33 +115,6 @@ func (r *Result) rank(pairs iter.Seq[pair]) []logitBin {
 	return bins.used()
 }
 
-// areaOfGroups returns the weighted mean AUC of the groups of sorted members that have both classes, and the number of their
-// samples. The sum is made in the order of the groups.
-func areaOfGroups(all iter.Seq[member]) (mean float64, samples uint64) {
-	var (
-		sum, weight float64
-		group, size uint64
-		a           area
-	)
-	endGroup := func() {
-		if w := a.positives + a.negatives; a.positives > 0 && a.negatives > 0 {
-			sum, weight, samples = sum+float64(w*a.auc()), weight+w, samples+size
-		}
-		a, size = area{}, 0
-	}
-	for m := range all {
-		if m.group != group {
-			endGroup()
-		}
-		group, size = m.group, size+1
-		a.add(m.pair)
-	}
-	if endGroup(); samples == 0 {
-		return 0, 0
-	}
-	return sum / weight, samples
-}
-
 // area computes the AUC of pairs that come in ascending order. Without weights, its sums are exact up to 130 million samples.
 type area struct {
 	negatives, positives float64

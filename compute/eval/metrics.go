@@ -50,7 +50,7 @@ var metrics = []Metric{
 	{Name: MAE, Less: true, OneLabel: true, Doc: "its mean absolute error"},
 	{Name: Accuracy, OneLabel: true, Doc: "of a multiclass task"},
 	{Name: Recall, OneLabel: true, Doc: "how often a retrieval task has the right item among its first k"},
-	{Name: NDCG, OneLabel: true, Doc: "the same, discounted by its rank"},
+	{Name: NDCG, OneLabel: true, Doc: "the same, discounted by its rank; for other tasks, the NDCG@10 within the groups of spec.data.group"},
 }
 
 // Metrics returns all metrics.

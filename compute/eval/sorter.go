@@ -23,9 +23,11 @@ type order[T any] struct {
 var (
 	pairOrder = order[pair]{cmp.Compare[pair], slices.Sort[[]pair], 8, pair.weighted, appendPair, readPair}
 
-	memberOrder = order[member]{member.before, func(all []member) { slices.SortFunc(all, member.before) }, 16, func(m member) bool { return m.pair.weighted() },
-		func(b []byte, m member) []byte { return appendPair(binary.BigEndian.AppendUint64(b, m.group), m.pair) },
-		func(b []byte) member { return member{binary.BigEndian.Uint64(b), readPair(b[8:])} }}
+	memberOrder = order[member]{member.before, func(all []member) { slices.SortFunc(all, member.before) }, 17, func(m member) bool { return m.pair.weighted() },
+		func(b []byte, m member) []byte {
+			return appendPair(append(binary.BigEndian.AppendUint64(b, m.group), m.grade), m.pair)
+		},
+		func(b []byte) member { return member{binary.BigEndian.Uint64(b), readPair(b[9:]), b[8]} }}
 )
 
 func appendPair(b []byte, p pair) []byte { return binary.BigEndian.AppendUint64(b, uint64(p)) }

@@ -76,7 +76,7 @@ func (h *Head) MeasureWeighted(acc *eval.Accumulator, predictions, labels, weigh
 		for i, y := range h.labelled(k, labels, weights) {
 			p := h.measured(&o, predictions, i)
 			score, label := t.ranked(p, y.label)
-			if part.AddWeighted(score, label, y.weight, groups[min(i, len(groups)):]); score == score {
+			if part.AddGraded(score, label, y.label, y.weight, groups[min(i, len(groups)):]); score == score {
 				t.tally(sums, p, y.label, float64(y.weight))
 			}
 		}

@@ -119,8 +119,11 @@ func (t Task) WithDefaults() Task {
 
 // HasMetric reports whether the task is measured by one of eval.Metrics.
 func (t Task) HasMetric(name string) bool {
+	if ordered := t.Type == Binary || t.Type == Regression; name == eval.GAUC || name == eval.NDCG && ordered {
+		return ordered
+	}
 	i := slices.IndexFunc(taskTypes, func(of taskType) bool { return slices.Contains(of.metrics, name) })
-	return (i < 0 || taskTypes[i].name == t.Type) && (name != eval.GAUC || t.Type == Binary || t.Type == Regression)
+	return i < 0 || taskTypes[i].name == t.Type
 }
 
 // Binarized returns the label of 0 or 1 that stands for a label where only two are possible, as in the target statistics

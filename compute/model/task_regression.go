@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 
 	"github.com/fathom-train/fathom/compute/eval"
@@ -141,7 +142,9 @@ func (d deviance) tally(sums []float64, p []float32, y float32, weight float64) 
 func (d deviance) finish(r *eval.Result) {
 	mean := func(sum int) float64 { return r.Sums[sum] / r.Weight }
 	r.LogLoss, r.MeanLabel, r.MeanScore, r.Reliability = mean(sumLoss), mean(sumLabels), mean(sumPredictions), nil
-	r.Values = map[string]float64{eval.RMSE: math.Sqrt(mean(sumSquaredErrors)), eval.MAE: mean(sumErrors)}
+	values := map[string]float64{eval.RMSE: math.Sqrt(mean(sumSquaredErrors)), eval.MAE: mean(sumErrors)}
+	maps.Copy(values, r.Values) // the NDCG
+	r.Values = values
 	constant := d.scaled(float32(r.MeanLabel))
 	r.BaseLoss = d.likelihood(constant, constant) - mean(sumPerfect)
 }

@@ -29,6 +29,9 @@ func (j Job) WithDefaults() Job {
 		j.Spec.Data.Fields = slices.DeleteFunc(slices.Clone(j.Spec.Data.Fields), func(f Field) bool { return f.Clock && f.Unused })
 	}
 	j.Spec.Data = j.Spec.Data.withDefaults()
+	if j.Spec.Train.Listwise > 0 {
+		setDefault(&j.Spec.Data.ShuffleRunRows, DefaultRunRows)
+	}
 	setDefault(&j.Spec.Model.Name, j.defaultModel())
 	j.Spec.Model = j.Spec.Model.WithDefaults()
 	if j.Spec.Search != nil || j.rowsComeAndGo() {
@@ -129,6 +132,9 @@ func (f Field) withDefaults() Field {
 	case "categorical":
 		setDefault(&f.Pooling, "mean")
 		setDefault(&f.MaxValues, 64)
+	case TypeText:
+		setDefault(&f.Pooling, "mean")
+		setDefault(&f.MaxValues, 256)
 	}
 	return f
 }

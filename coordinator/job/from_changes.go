@@ -38,7 +38,7 @@ var effects = map[string]string{
 	"spec.data.delimiter": harmless, "spec.data.encoding": harmless, "spec.data.quotes": harmless, "spec.data.group": harmless,
 	"spec.data.decimal": harmless, "spec.data.date_order": harmless,
 	"spec.data.synthetic": harmless, "spec.data.max_bad_records": harmless, "spec.data.shuffle_window_rows": harmless,
-	"spec.data.shuffle_version": harmless, "spec.data.identity": compared,
+	"spec.data.shuffle_version": harmless, "spec.data.shuffle_run_rows": harmless, "spec.train.listwise": harmless, "spec.data.identity": compared,
 	"spec.data.cache_bytes": harmless, "spec.data.rules": harmless, // GoOn keeps the earlier rules
 	"spec.data.learned": harmless, "spec.data.logged": harmless, "spec.data.seen": harmless, "spec.data.fields[].clock": harmless, "spec.train.final_stage": harmless,
 	"spec.data.label": otherTarget,
@@ -56,6 +56,7 @@ var effects = map[string]string{
 	"spec.data.fields[].name": compared, "spec.data.fields[].share": compared,
 	"spec.data.fields[].min_count": compared, "spec.data.fields[].expire_steps": compared,
 	"spec.data.fields[].transform_by_default": harmless,
+	"spec.data.fields[].scoring_value":        "the level of the scores shifts until the model is calibrated again",
 
 	"spec.data.fields[].vectors":     compared,
 	"spec.data.fields[].column":      "it keeps its embeddings, which fit only if the new column has the same values",

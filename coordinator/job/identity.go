@@ -111,6 +111,9 @@ func (d Data) identityParts() []string {
 		if f.Transform == TransformQuantile || f.Transform == TransformStandard {
 			f.Transform = "none" // they are read alike
 		}
+		if f.Type == TypeText {
+			f.Transform = TypeText
+		}
 		parts = append(parts, strings.Join([]string{f.KeyName(), f.Transform, f.Part, f.Separator}, "\x00"))
 	}
 	slices.Sort(parts)

@@ -93,8 +93,14 @@ var lengthRules = []defaultRule{
 }
 
 var stoppingRules = []defaultRule{
-	{autoMetric, "`log_loss`. `auc` with `positive_weight`, and `ndcg` for retrieval.",
-		"The loss is less noisy than the AUC.", func(r resolver) any {
+	{autoMetric, "`log_loss`. `gauc` with a group, otherwise `auc` with `positive_weight` or a `scoring_value`, and `ndcg` for retrieval.",
+		"The loss is less noisy than the AUC, but with a group only the order within it counts.", func(r resolver) any {
+			switch {
+			case r.Data.Group != "" && r.Data.hasMetric(Monitor{Metric: MetricGAUC, Task: r.Train.Monitor.Task}):
+				return MetricGAUC
+			case len(r.Data.FixedColumns()) > 0:
+				return MetricAUC
+			}
 			return only(!r.retrieves() && r.Train.PositiveWeight == 1, MetricLogLoss)
 		}},
 	{"train.monitor.per_epoch", "One for every 500,000 records, from 1 to 8. 1 in a warm start.",
@@ -314,7 +320,7 @@ var lastRules = []defaultRule{
 func (r resolver) ids() (names []string) {
 	for _, f := range r.Data.Fields {
 		n, counted := r.Values[f.Name]
-		if f.Type == "categorical" && !f.Crossed() && f.Statistic+f.Part+f.Sequence == "" && (n > idValues || !counted) {
+		if f.Type != "numeric" && !f.Crossed() && f.Statistic+f.Part+f.Sequence == "" && (n > idValues || !counted) {
 			names = append(names, f.Name)
 		}
 	}

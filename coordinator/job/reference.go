@@ -58,7 +58,7 @@ const (
 // rules has one entry for every field of the job, by pattern; a test compares
 // it with the types. Ranges of the model, the optimizers and the initial
 // distribution are checked by their own packages.
-var rules = merge(jobRules, dataRules, identityRules, transformRules, taskRules, denseRules, historyRules, retrievalRules, eventRules, finalRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules, resourceRules,
+var rules = merge(jobRules, dataRules, identityRules, transformRules, rankingRules, taskRules, denseRules, historyRules, retrievalRules, eventRules, finalRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules, resourceRules,
 	optimizerRules("spec.train.optimizer"), optimizerRules("spec.train.dense_optimizer"))
 
 func merge(parts ...map[string]rule) map[string]rule {
@@ -176,7 +176,7 @@ var dataRules = map[string]rule{
 	"spec.data.missing":             means("The strings that mean a missing value. The empty string always does; write `[\"\"]` to make it the only one.").byDefault("`NaN`, `nan`, `NULL`, `null`, `None`, `\\N`, `N/A`, `n/a`, `#N/A`, `<NA>`"),
 	"spec.data.positive_label":      means("The label value that counts as positive, such as `yes`, or a condition on a number, such as `>= 4`. `<30` is a condition if the labels are numbers and a text otherwise; `= <30` is always the text. Every other value counts as negative.").byDefault("labels are 0 and 1, -1 and 1, or false and true"),
 	"spec.data.weight":              means("A column of [sample weights](splits.md#sample-weights), which apply to training, calibration and all metrics. Only their ratios matter. Supported for " + those(named) + " data.").byDefault("none: every record has weight 1"),
-	"spec.data.group":               means("The column that defines the groups, such as users, for the metric `gauc`. Supported for " + those(named) + " data.").byDefault("none"),
+	"spec.data.group":               means("The column of the [groups](ranking.md) within which records are ranked, such as the request or the user. For libsvm and libffm it is `qid`.").byDefault("none"),
 	"spec.data.negative_rate":       means("Negative downsampling: the fraction of negative training records to keep. The odds of every prediction are multiplied by this rate, so that predictions stay calibrated for the full data.").in(0, 1),
 	"spec.data.max_bad_records":     means("The number of malformed records that may be skipped before the job fails.").in(0, rowsMax),
 	"spec.data.shuffle_window_rows": means("The size of the shuffle buffer, in records. For an event log, the default is 131,072.").in(1, 1<<30),
@@ -186,11 +186,11 @@ var dataRules = map[string]rule{
 	"spec.data.fields[]":             means("A field is one input feature. It reads one column, or combines other fields, and looks up its values in an embedding table."),
 	"spec.data.fields[].name":        means("The name of the field. It is hashed together with each value to find the value's row, so equal values of different fields have different rows.").mustBeGiven(),
 	"spec.data.fields[].column":      means("The column to read, or a path such as `device.os` to a [field inside a struct](data.md#fields-inside-structs). For libffm it is the field number. For libsvm it is a feature index, a range of indices `lo-hi`, or `*` for all.").byDefault("the field's name"),
-	"spec.data.fields[].type":        means("Whether the column holds categories, such as ids, or numbers.").of("categorical", "numeric"),
+	"spec.data.fields[].type":        means("Whether the column holds categories such as ids, numbers, or [text](features.md#text).").of("categorical", "numeric", TypeText),
 	"spec.data.fields[].transform":   means("How a numeric field is [encoded](features.md#numbers).\n`none`: the field has one embedding, which is multiplied by the value x.\n`log`: the embedding is multiplied by sign(x) ln(1 + |x|).\n`bucket`: x becomes a category, floor(ln(x)^2) if x > 2 and floor(x) otherwise.\n`quantile`: the embedding is interpolated between those of the two nearest `edges`, and a trend over all bins is added.\n`standard`: the embedding is multiplied by (x - `mean`) / `deviation`.").of("", "none", "log", "bucket", TransformQuantile, TransformStandard).byDefault("`quantile` with `defaults: 2` in a format with columns, and otherwise `none`. A warm start keeps that of the earlier model"),
 	"spec.data.fields[].separator":   means("Makes a categorical field multi-valued by splitting its text at this string.").byDefault("one value per column"),
-	"spec.data.fields[].pooling":     means("How the embeddings of a multi-valued field are combined into one.").of("", "mean", "sum").byDefault("`mean` for categorical fields"),
-	"spec.data.fields[].max_values":  means("The maximum number of values of this field in one record. Longer lists are truncated.").in(0, 65535).byDefault("`64` for categorical fields, and `1000` in a sequence"),
+	"spec.data.fields[].pooling":     means("How the embeddings of a multi-valued field are combined into one.").of("", "mean", "sum").byDefault("`mean` for categorical fields and text"),
+	"spec.data.fields[].max_values":  means("The maximum number of values of this field in one record. Longer lists are truncated.").in(0, 65535).byDefault("`64` for categorical fields, `256` for text, and `1000` in a sequence"),
 	"spec.data.fields[].keep_values": means("Which end of a list survives truncation to `max_values`. Use `last` for histories that are written oldest first.").of("", KeepFirst, KeepLast).byDefault("`first`"),
 	"spec.data.fields[].forms":       means("How the field's times, decimals or booleans were written when the model was first trained, so that [other spellings](data.md#one-score-for-every-format) can be converted. Filled in by fathom at a warm start. `text` turns the conversion off, and `list` reads a text such as `['a', 'b']` as a list.").byDefault("those of the model in `spec.from`"),
 	"spec.data.fields[].share":       means("The name of another field whose embeddings this field uses, for example to let a click history share those of the item id.").byDefault("none: the field has its own embeddings"),

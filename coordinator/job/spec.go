@@ -105,7 +105,7 @@ type Data struct {
 	Tasks []Task `json:"tasks,omitempty"`
 	// Weight names the column of the samples' weights: how much they count in training and in the metrics.
 	Weight string `json:"weight,omitempty"`
-	// Group names the column of the groups of the metric gauc, such as the user.
+	// Group names the column of the groups within which records are ranked, such as the request or the user.
 	Group string `json:"group,omitempty"`
 	// NegativeRate is the share of the negatives of the training split that is
 	// used (default 1); scores are corrected for it.
@@ -144,14 +144,19 @@ type Data struct {
 	MaxBadRecords int64 `json:"max_bad_records"`
 	// ShuffleWindowRows is how many rows are permuted together (default 1048576).
 	ShuffleWindowRows int64 `json:"shuffle_window_rows"`
+	// ShuffleRunRows is how many consecutive rows stay together when they are shuffled; 0: none do.
+	ShuffleRunRows int64 `json:"shuffle_run_rows,omitempty"`
 	// ShuffleVersion is the version of the sample order, one of the constants Shuffle...; 0 is the first.
 	ShuffleVersion int `json:"shuffle_version,omitempty"`
 	// CacheBytes bounds the decoded records a worker keeps in memory (default 1 GiB).
 	CacheBytes int64 `json:"cache_bytes"`
 	// TestShare leaves out the test files of other shares. It is for fathom predict, and no setting of a job.
 	TestShare Share `json:"-"`
-	// Lacking lists the label columns that the files to be scored do not have. It is no setting either.
+	// Lacking lists the columns of labels and of fields with a ScoringValue that are not read from the files to be scored. It is no
+	// setting either.
 	Lacking []string `json:"-"`
+	// Shown lists further columns to read for dataset.Split.Texts, and is no setting.
+	Shown []string `json:"-"`
 	// Removed are unused fields that are read only to tell the split of a record. See Job.ForScoring.
 	Removed []Field `json:"-"`
 }
@@ -170,7 +175,7 @@ type Field struct {
 	Name string `json:"name"`
 	// Column is the column read (default: the field's name).
 	Column string `json:"column,omitempty"`
-	// Type is categorical (default) or numeric.
+	// Type is categorical (default), numeric or TypeText.
 	Type string `json:"type,omitempty"`
 	// Transform of a numeric field: none (the value scales the field's
 	// one row), log (the same with sign(x)*ln(1+|x|)), bucket (categorical
@@ -219,9 +224,14 @@ type Field struct {
 	Unused bool `json:"unused,omitempty"`
 	// Clock marks the quantile field that has the time of a record. Statistics then count only earlier periods.
 	Clock bool `json:"clock,omitempty"`
+	// ScoringValue replaces the value of the column everywhere but in training; empty: nothing does.
+	ScoringValue string `json:"scoring_value,omitempty"`
 	// Vectors are pretrained embeddings; nil means that all rows are initialized at random.
 	Vectors *Vectors `json:"vectors,omitempty"`
 }
+
+// TypeText is the type of a field whose values are the words of a text.
+const TypeText = "text"
 
 // SyntheticDayMax is the last day that data can be generated of: the names of ids fit 31 bits.
 const SyntheticDayMax = 100
@@ -297,6 +307,8 @@ type Train struct {
 	Transfer string `json:"transfer,omitempty"`
 	// PositiveWeight is the weight of the samples of label 1 (default 1).
 	PositiveWeight float32 `json:"positive_weight"`
+	// Listwise is the weight of a softmax loss within each group; 0: there is none.
+	Listwise float32 `json:"listwise,omitempty"`
 	// Optimizer updates the embedding rows, DenseOptimizer (default: the same)
 	// the tensors of the network.
 	Optimizer      optim.Config  `json:"optimizer"`

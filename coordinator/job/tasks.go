@@ -64,7 +64,9 @@ func (c *checker) tasks(j *Job) {
 	}
 	_, err := model.NewHead(d.Tasks)
 	c.nested("spec.data", reflect.ValueOf(*d), err)
-	c.needsColumns("spec.data.tasks", d)
+	if grades := len(d.Tasks) == 1 && d.Tasks[0].Type == model.Regression; !grades || !d.format().Sparse() || d.Rules < RulesNormal {
+		c.needsColumns("spec.data.tasks", d) // otherwise its label is the number in front of a line
+	}
 	for _, other := range []struct {
 		given     bool
 		path, why string

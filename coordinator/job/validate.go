@@ -50,6 +50,7 @@ func (j *Job) Validate() error {
 	c.growth(j)
 	c.gate(j.Spec.Gate.Filled())
 	c.order(j)
+	c.listwise(j)
 	c.auto(j)
 	if len(c.faults) == 0 {
 		// Sizes that only the whole model has, like that of the first layer.
@@ -184,6 +185,8 @@ func (c *checker) data(d *Data) {
 			if wrong := notGenerated(d, extra.column); wrong != "" {
 				c.fault(extra.path, "%s", wrong)
 			}
+		case f.Sparse() && extra.path == "spec.data.group":
+			c.query(extra.path, extra.column, d)
 		case f.Sparse():
 			c.fault(extra.path, "format %s has no named columns: remove it, or convert the files", d.Format)
 		case f.Columns && extra.column == d.Label:
@@ -256,8 +259,9 @@ func (c *checker) monitor(t *Train, d *Data) {
 	if p := t.Plateau; p != nil && !(p.Factor > 0 && p.Factor < 1) {
 		c.fault("spec.train.plateau.factor", "%v does not lower the learning rates: choose one between 0 and 1", p.Factor)
 	}
-	if m, _ := eval.MetricNamed(t.Monitor.Metric); m.Grouped && d.Group == "" {
-		c.fault("spec.train.monitor.metric", "%s needs groups: name their column in spec.data.group", m.Name)
+	metric, _ := eval.MetricNamed(t.Monitor.Metric)
+	if grouped := metric.Grouped || metric.Name == eval.NDCG && d.Retrieval() == nil; grouped && d.Group == "" {
+		c.fault("spec.train.monitor.metric", "%s needs groups: name their column in spec.data.group", metric.Name)
 	}
 	if m := t.Monitor; m.MinEpochs > max(0, t.Epochs) {
 		c.fault("spec.train.monitor.min_epochs", "%d is more than the %d epochs there are", m.MinEpochs, t.Epochs)

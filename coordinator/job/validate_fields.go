@@ -39,6 +39,12 @@ func (c *checker) fields(d *Data) {
 		}
 		c.kind(path, f)
 		c.transform(path, f)
+		if f.Type == TypeText {
+			c.needsColumns(path+".type", d)
+		}
+		if f.ScoringValue != "" {
+			c.scoringValue(path, d, f)
+		}
 	}
 	for i, f := range d.Fields {
 		if f.Share != "" {
@@ -94,7 +100,10 @@ func (c *checker) kind(path string, f Field) {
 		if f.MaxValues > 1 {
 			c.fault(path+".max_values", "a numeric field has one value")
 		}
-	case "categorical":
+	case "categorical", TypeText:
+		if f.Type == TypeText && f.Separator+f.Sequence+f.Forms != "" {
+			c.fault(path+".type", "a text is split into its words: remove separator, sequence and forms, or the type")
+		}
 		if f.Transform != "" {
 			c.fault(path+".transform", "only numeric fields have a transform; add type: numeric")
 		}
@@ -105,7 +114,7 @@ func (c *checker) kind(path string, f Field) {
 }
 
 // byValue reports whether every value of the field has a row of its own.
-func (f Field) byValue() bool { return f.Type == "categorical" || f.Transform == "bucket" }
+func (f Field) byValue() bool { return f.Type != "numeric" || f.Transform == "bucket" }
 
 func (c *checker) share(path string, d *Data, f Field, first map[string]int) {
 	i, ok := first[f.Share]

@@ -60,7 +60,7 @@ func (r *Result) briefLines() []string {
 	if share, ok := r.teacherShare(); ok {
 		lines = append(lines, fmt.Sprintf("%.2f of the way from 0.5 to the teacher's %.4f", share, r.TeacherAUC))
 	}
-	lines = slices.Concat(lines, r.finalLines(), r.Importance.topLines(briefFeatures), warningLines(r.Warnings, nil))
+	lines = slices.Concat(lines, r.groupLines(), r.finalLines(), r.Importance.topLines(briefFeatures), warningLines(r.Warnings, nil))
 	lines = slices.Concat(lines, r.baselineLines(), r.Profile.Lines(), []string{""}, r.searchLines())
 	for _, l := range r.Gate.Lines() {
 		lines = append(lines, show.Wrap(l, 80)...)

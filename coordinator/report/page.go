@@ -82,6 +82,8 @@ type section struct {
 	// Tasks has a table for each split in the place of Scores.
 	Tasks   [][][]string
 	Network *drawing
+	// Groups has the metrics within groups.
+	Groups [][]string
 	// Simple compares the model with the simple baselines.
 	Simple      [][]string
 	SimpleNotes []string
@@ -136,6 +138,7 @@ func newSection(run *Run) section {
 	if s.Tasks, s.Network = r.measured().taskTables(), networkOf(run.Spec); len(s.Tasks) > 0 {
 		s.Scores = nil
 	}
+	s.Groups = r.measured().groupRows()
 	if note := r.finalNote(); note != "" {
 		s.Notes = append(s.Notes, "The "+strings.TrimPrefix(note, "final stage: the ")+".")
 	}

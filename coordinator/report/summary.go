@@ -24,7 +24,7 @@ func (r *Result) WriteSummary(w io.Writer) {
 		lines = append(lines, "")
 	}
 	if len(r.Parts) == 0 || len(r.Metrics) > 0 {
-		lines = append(lines, r.measured().scoreLines()...)
+		lines = slices.Concat(lines, r.measured().scoreLines(), r.groupLines())
 	}
 	if r.Stopped != "" && r.Recommender == nil {
 		lines = append(lines, fmt.Sprintf("stopped early after step %s: %s", show.Grouped(r.stepsBefore()), r.Stopped))

@@ -22,7 +22,7 @@ func (q Quality) Of(task string) Quality {
 // Headline returns the metric that a task is usually judged by.
 func (q Quality) Headline() (metric string, value Measure) {
 	for _, m := range eval.Metrics() {
-		if v, has := q.Values[m.Name]; has && len(q.Tasks) <= 1 {
+		if v, has := q.Values[m.Name]; has && len(q.Tasks) <= 1 && m.Name != eval.NDCG {
 			return m.Name, Measure(v)
 		}
 	}

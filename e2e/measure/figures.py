@@ -15,6 +15,7 @@ import headline
 import large
 import logs
 import race
+import ranking
 import screen
 import shop
 import simulated
@@ -162,5 +163,5 @@ def require_idle_cores() -> None:
 
 
 TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
-UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs)
+UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking)
 FIGURES = {measure.__name__: measure for measure in (*UNTIMED, *TIMED)}

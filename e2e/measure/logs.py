@@ -72,7 +72,7 @@ def hits(sh: Shell, model: str, queries: pd.DataFrame, column: str) -> np.ndarra
 
 def replayed(sh: Shell, model: str, later: pd.DataFrame, queries: pd.DataFrame) -> np.ndarray:
     """Ask by id alone, and send the server each later event once its time has passed."""
-    events = later.sort_values("time", kind="stable")
+    events = later[["user", "item", "time"]].sort_values("time", kind="stable")
     rows, sent, hit = events.to_dict("records"), 0, np.zeros(len(queries), bool)
     with sh.serving(f"--model {model} --events {model}-events --events-rate 1000000") as server:
         for query in queries.sort_values("time").itertuples():

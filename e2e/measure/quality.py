@@ -21,7 +21,7 @@ from suite import ALL, BINARY, GROUPS, ROOT, Places
 RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measure/figures.jsonl"
 PAGES = [
     ROOT / "README.md",
-    *(ROOT / f"docs/{page}.md" for page in ("quality", "benchmarks", "optimizers", "scaling", "event-logs", "shop")),
+    *(ROOT / f"docs/{page}.md" for page in ("quality", "benchmarks", "optimizers", "scaling", "event-logs", "shop", "ranking")),
 ]
 CHART = ROOT / "docs/images/auc-over-cpu-time.svg"
 SCREEN = ROOT / "docs/images/screen.svg"

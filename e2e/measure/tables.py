@@ -58,7 +58,7 @@ def figure(stored: Result) -> str:
     def cell(column: str, value: str | float) -> str:
         if isinstance(value, str):
             return f"`{value}`" if column == "command" else value
-        return format(value, "," if isinstance(value, int) else ".4f" if re.search("AUC|recall|error", column) else ".2f")
+        return format(value, "," if isinstance(value, int) else ".4f" if re.search("AUC|NDCG|recall|error", column) else ".2f")
 
     described = [column for column in ("training", "command") if column in stored["rows"][0]]
     first, *numbers = (column for column in stored["rows"][0] if column not in (*described, "curve"))

@@ -36,6 +36,8 @@ type Set struct {
 	derived      *derive.Plan // nil if batches are delivered as they were read
 	format       string
 	windowRows   int64
+	runRows      int64
+	fixed        fixedValues
 	inTime       bool // see Part
 	splits       map[string]*Split
 	cache        *cache
@@ -169,7 +171,11 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	if err != nil {
 		return nil, err
 	}
-	s := &Set{files: source.NewFiles(log), schema: sc, fields: fields, numbers: numbersOf(d), format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
+	fixed, err := fixedValuesOf(sc)
+	if err != nil {
+		return nil, err
+	}
+	s := &Set{runRows: d.ShuffleRunRows, fixed: fixed, files: source.NewFiles(log), schema: sc, fields: fields, numbers: numbersOf(d), format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
 	s.chooses = d.ChoosesIdentity() && !scoring
 	s.entries = map[string][]unitEntry{}
 	s.cache = newCache(d.CacheBytes, s.read)

@@ -13,6 +13,9 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/apache/arrow/go/v17/arrow"
+	"github.com/apache/arrow/go/v17/arrow/ipc"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
@@ -61,8 +64,8 @@ type EventWriter struct {
 // NewEventWriter refuses the logs whose files it cannot write.
 func NewEventWriter(d job.Data) (*EventWriter, error) {
 	format, e := job.FormatNamed(d.Format), d.Events
-	if d.Format == job.FormatArrow || d.Encoding != "" || d.Header != nil && !*d.Header {
-		return nil, &InputError{Msg: "events are written as the model's log is, and that must be Parquet, JSON Lines, or text in UTF-8 with a header: convert the log, and train again"}
+	if d.Encoding != "" || d.Header != nil && !*d.Header {
+		return nil, &InputError{Msg: "events are written as the model's log is, and that must be Parquet, Arrow, JSON Lines, or text in UTF-8 with a header: convert the log, and train again"}
 	}
 	w := &EventWriter{d: d, columns: []string{e.User, e.Item, e.Time}}
 	if e.Action != "" {
@@ -110,8 +113,11 @@ func (w *EventWriter) Write(to io.Writer, all []SentEvent) error {
 		}
 		return err
 	}
-	if w.d.Format == job.FormatParquet {
-		return (&ItemTable{Columns: w.columns}).Write(to, nil, rows)
+	switch table := (&ItemTable{Columns: w.columns}); w.d.Format {
+	case job.FormatParquet:
+		return table.Write(to, nil, rows)
+	case job.FormatArrow:
+		return table.write(func(s *arrow.Schema) RecordWriter { return ipc.NewWriter(to, ipc.WithSchema(s)) }, nil, rows)
 	}
 	text := bufio.NewWriter(to)
 	if w.delimiter != "" {

@@ -156,7 +156,10 @@ func (x Value) Rounded() bool { return x.kind == valueFloat && encode.Rounded(x.
 
 // ReadsIDs reports whether a field takes the values of a column for categories.
 func (v *Values) ReadsIDs(column int) bool {
-	return slices.ContainsFunc(v.readers[column], func(i int) bool { return !v.e.Schema.Fields[i].Numeric && v.e.Schema.Fields[i].Part == "" })
+	return slices.ContainsFunc(v.readers[column], func(i int) bool {
+		f := &v.e.Schema.Fields[i]
+		return !f.Numeric && !f.Words && f.Part == ""
+	})
 }
 
 // SplitList returns the values of a cell that Texts has read, such as [a, b]. Any other text is one value, or none if it is empty.

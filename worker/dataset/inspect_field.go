@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 
@@ -132,9 +133,12 @@ func shownTexts(f *schema.Field, n *normal.Normalizer, a arrow.Array, r int) []s
 	texts := encode.ValueTexts(f, a, r)
 	known := texts[:0]
 	for _, t := range texts {
-		if v := n.Value(&buf, []byte(t)); len(v) > 0 {
+		if v := n.Value(&buf, []byte(t)); len(v) > 0 && !f.Words {
 			known = append(known, string(v[:min(len(v), valueBytesMax)]))
 		}
+	}
+	if f.Words {
+		known = slices.Collect(Words(string(n.Value(&buf, []byte(strings.Join(texts, " "))))))
 	}
 	if over := len(known) - f.ValuesMax; over > 0 && f.KeepLast {
 		return known[over:]
@@ -148,6 +152,9 @@ func (t *fieldStats) report(f *schema.Field) FieldReport {
 	rep.Distinct, rep.DistinctExact = t.keys.distinct()
 	rep.Missing = float64(t.missing) / float64(max(t.rows, 1))
 	rep.ValuesPerRow = float64(t.values) / float64(max(t.rows-t.missing, 1))
+	if f.Words {
+		rep.Type = job.TypeText
+	}
 	if f.Numeric {
 		rep.Type = schema.TypeNumeric
 		if t.numbers > 0 {

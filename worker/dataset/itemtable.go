@@ -62,6 +62,11 @@ func isPlainList(cell string) bool {
 
 // Write writes a Parquet file with the columns of the table, and more that have lists. fill calls add with each record.
 func (t *ItemTable) Write(to io.Writer, more []string, fill func(add func(row []string, lists ...[]string) error) error) error {
+	return t.write(func(s *arrow.Schema) RecordWriter { return parquet.NewWriter(to, s, more...) }, more, fill)
+}
+
+// write is Write in any format.
+func (t *ItemTable) write(open func(*arrow.Schema) RecordWriter, more []string, fill func(add func(row []string, lists ...[]string) error) error) error {
 	var fields []arrow.Field
 	for c, name := range slices.Concat(t.Columns, more) {
 		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
@@ -71,7 +76,7 @@ func (t *ItemTable) Write(to io.Writer, more []string, fill func(add func(row []
 		fields = append(fields, f)
 	}
 	b := array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema(fields, nil))
-	w := parquet.NewWriter(to, b.Schema(), more...)
+	w := open(b.Schema())
 	addList := func(c int, values []string) {
 		list := b.Field(c).(*array.ListBuilder)
 		list.Append(true)

@@ -56,6 +56,7 @@ func (p *Split) Order(j *job.Job) *Order {
 				all[i] = order.Unit{Rows: u.rows, Positives: int(u.positives), Marks: u.marks}
 			}
 			d := order.NewDeal(all, o.batch, o.lanes, p.set.windowRows)
+			d.Run = p.set.runRows
 			p.set.log.Debug("the lanes read their own records", "part", part+1, "streams_per_lane", d.Streams())
 			return d
 		})

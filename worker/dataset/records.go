@@ -48,6 +48,11 @@ func (v *Values) Total(n int) (total int) {
 // Take overwrites r with n records. A column with one record counts for all of them, and one
 // without any is missing.
 func (v *Values) Take(r *Records, n int) {
+	for _, f := range v.fixed {
+		if c := &v.e.Cols[f.field]; c.Rows() == 0 {
+			c.One(f.key, f.weight)
+		}
+	}
 	for i := range v.e.Schema.Fields {
 		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
 		if c.Rows() == 0 && f.Sequence {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"math"
-	"slices"
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -100,6 +99,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 			out.raw, out.Whole = *out.pick(half, nil, ""), false
 		}
 	}
+	s.set.fixed.apply((*Batch)(&out.raw))
 	return out, nil
 }
 
@@ -146,30 +146,7 @@ func (s *Sampler) unitsOf(ctx context.Context, split string, some bool) (all []*
 func (s *Sample) Labels() []float32 { return s.raw.Labels }
 
 // Columns returns the columns that the model reads, each once.
-func (s *Sample) Columns() (all []string) {
-	seen := map[string]bool{}
-	for i, f := range s.set.schema.Fields {
-		if !seen[f.Column] && s.lead(i) == i {
-			all, seen[f.Column] = append(all, f.Column), true
-		}
-	}
-	for _, in := range s.set.schema.Dense {
-		if !seen[in.Column] {
-			all, seen[in.Column] = append(all, in.Column), true
-		}
-	}
-	return all
-}
-
-// lead returns the first field of a field's sequence, which stands for all of them, or else the field itself.
-func (s *Sample) lead(field int) int {
-	for _, fields := range s.set.schema.Sequences {
-		if slices.Contains(fields, field) {
-			return fields[0]
-		}
-	}
-	return field
-}
+func (s *Sample) Columns() []string { return s.set.schema.InputColumns() }
 
 // All is Batch of all records. The result must not be changed.
 func (s *Sample) All() *Batch {
@@ -205,7 +182,7 @@ func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 	block.Reset(to, len(rows), from.Fields)
 	var donated []int
 	for f := range from.Fields {
-		if donors != nil && s.set.schema.Fields[s.lead(f)].Column == column {
+		if donors != nil && s.set.schema.LeadColumn(f) == column {
 			donated = append(donated, f)
 		}
 	}

@@ -47,6 +47,7 @@ func (s *Set) show(b *block.Block) error {
 		if s.derived != nil || len(batch.Dense) > 0 {
 			(*Batch)(batch).hashRawNumbers()
 		}
+		s.fixed.apply((*Batch)(batch))
 		if err := s.deliver((*Batch)(batch)); err != nil {
 			return err
 		}
@@ -89,6 +90,9 @@ func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 		if labelled, err = hasLabel(files[0], &d); err != nil {
 			return nil, err
 		}
+	}
+	if len(d.Train) == 0 { // a holdout needs the true values to tell the split of a record
+		d.Lacking = slices.Concat(d.Lacking, d.FixedColumns())
 	}
 	s, sources, err := prepare(ctx, d, true, labelled, log)
 	if err != nil {

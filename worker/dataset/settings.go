@@ -49,7 +49,7 @@ func (h *hints) take(e *encode.Encoder, r *cells.Records) {
 			found.noteDigits(s, f.Name, a)
 		}
 		at := cells.TextOf(a)
-		for row := 0; at != nil && !f.Numeric && !f.Sequence && !f.Bracketed && !f.Forms.Has(spelling.Text) && row < min(a.Len(), hintRows); row++ {
+		for row := 0; at != nil && !f.Numeric && !f.Words && !f.Sequence && !f.Bracketed && !f.Forms.Has(spelling.Text) && row < min(a.Len(), hintRows); row++ {
 			if v := at(row); a.IsValid(row) && bytes.HasPrefix(v, []byte{'['}) {
 				if items, ok := spelling.Items(string(v)); ok && len(items) > 1 {
 					found.Lists[f.Name] = string(v)
@@ -155,7 +155,7 @@ func (s *Set) settingNotices() (all []Notice) {
 			note("no training record has a value in column %q: check the column, or remove the field", f.Column)
 		case len(s.found.Hints.Digits[f.Name]) > 0:
 			note("its numbers are read as a count since 1970, but look like the digits of dates: if they are, set time_format: %s", s.found.Hints.Digits[f.Name][0])
-		case f.several || f.ValuesMax == 1 || s.schema.Sparse:
+		case f.several || f.Words || f.ValuesMax == 1 || s.schema.Sparse:
 		case f.Separator != "":
 			note("its separator %q splits no value of the training data: correct or remove it", f.Separator)
 		case f.Sequence:
@@ -166,7 +166,7 @@ func (s *Set) settingNotices() (all []Notice) {
 		if f.Hash != shard.NewHasher(f.Name) {
 			continue // it looks the values up in another field's embeddings
 		}
-		how := fieldReading{source.ColumnRead(s.format, f.Field), f.Separator, f.Part, f.Statistic, f.Numeric, f.Sum, f.KeepLast, int(f.Transform), f.ValuesMax}
+		how := fieldReading{source.ColumnRead(s.format, f.Field), f.Separator, f.Part, f.Statistic, f.Numeric, f.Words, f.Sum, f.KeepLast, int(f.Transform), f.ValuesMax}
 		if other, ok := first[how]; !ok {
 			first[how] = f.Name
 		} else if how.column != f.Column {
@@ -191,6 +191,6 @@ func (s *Set) settingNotices() (all []Notice) {
 // fieldReading is all that decides which values a field has.
 type fieldReading struct {
 	column, separator, part, statistic string
-	numeric, sum, keepLast             bool
+	numeric, words, sum, keepLast      bool
 	transform, valuesMax               int
 }

@@ -73,11 +73,12 @@ func (p *Split) Positives() (int64, bool) {
 	return p.positives, len(p.set.schema.Tasks) == 0 || p.set.schema.Tasks[0].Binary && !p.set.schema.Retrieval
 }
 
-// Read fills dst with the rows [lo, hi) in the order of the files.
+// Read fills dst with the rows [lo, hi) in the order of the files. They are for scoring, so a field with a scoring value has that.
 func (p *Split) Read(ctx context.Context, dst *Batch, lo, hi int64) error {
 	if err := p.readRaw(ctx, dst, lo, hi); err != nil {
 		return err
 	}
+	p.set.fixed.apply(dst)
 	return p.set.deliver(dst)
 }
 
@@ -144,6 +145,7 @@ func (p *Split) shuffle(seed, epoch uint64) *order.Shuffle {
 		}
 	}
 	q := order.New(p.sizes, p.parts, p.set.windowRows, seed, epoch)
+	q.Run = p.set.runRows
 	p.shuffles = slices.Insert(p.shuffles, 0, q)
 	p.shuffles = p.shuffles[:min(len(p.shuffles), shufflesMax)]
 	return q

@@ -132,6 +132,7 @@ func openTexts(ctx context.Context, d job.Data, columns []string, files []source
 	for _, c := range columns {
 		d.Fields = append(d.Fields, job.Field{Name: c})
 	}
+	d.Shown = nil
 	d.Label, d.Tasks, d.Dense = "\x00", nil, nil // none: the label may be one of the columns
 	s, _, err := prepare(ctx, d, true, false, slog.New(slog.DiscardHandler))
 	if err != nil {

@@ -63,7 +63,7 @@ func (v *Values) WithLists(columns []string) *Values {
 	next := v.Another()
 	next.kinds = slices.Clone(v.kinds)
 	for _, name := range columns {
-		if c := v.Column([]byte(name)); c >= 0 && v.kinds[c] == TextColumn {
+		if c := v.Column([]byte(name)); c >= 0 && v.kinds[c] == TextColumn && !v.readsWords(c) {
 			next.kinds[c] = ListColumn
 		}
 	}

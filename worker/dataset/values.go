@@ -31,6 +31,7 @@ type Values struct {
 	columns []encode.Column // of the model, if derived is not nil
 	fields  []job.Field
 	numbers numbers
+	fixed   fixedValues
 	dense   [][]float32 // by dense input, record after record
 	sent    *Sent       // what is kept as it was sent; nil: nothing
 	logged  []job.LoggedColumn
@@ -73,7 +74,7 @@ func Bool(x bool) Value {
 
 // NewValues returns a reader of the columns that the fields of d read.
 func NewValues(d job.Data) (*Values, error) {
-	d.Weight, d.Group, d.Holdout, d.Lacking = "", "", nil, d.LabelColumns()
+	d.Weight, d.Group, d.Holdout, d.Lacking = "", "", nil, append(d.LabelColumns(), d.FixedColumns()...)
 	s, err := schema.New(d, d.ResolvedFields())
 	if err != nil {
 		return nil, err
@@ -84,8 +85,13 @@ func NewValues(d job.Data) (*Values, error) {
 	if v.derived, err = derive.New(d.Fields); err != nil {
 		return nil, err
 	}
+	if v.fixed, err = fixedValuesOf(s); err != nil {
+		return nil, err
+	}
 	for i, f := range s.Fields {
-		v.readers[f.Col] = append(v.readers[f.Col], i)
+		if !f.Unread {
+			v.readers[f.Col] = append(v.readers[f.Col], i)
+		}
 	}
 	return v, nil
 }
@@ -93,7 +99,7 @@ func NewValues(d job.Data) (*Values, error) {
 // Another returns an empty reader of the same columns, which shares all that never changes. Several goroutines may call it.
 func (v *Values) Another() *Values {
 	return &Values{e: encode.New(v.e.Schema), names: v.names, kinds: v.kinds, index: v.index, readers: v.readers, derived: v.derived, records: make([]int, len(v.records)),
-		fields: v.fields, logged: v.logged, numbers: v.numbers, dense: make([][]float32, len(v.dense))}
+		fields: v.fields, fixed: v.fixed, logged: v.logged, numbers: v.numbers, dense: make([][]float32, len(v.dense))}
 }
 
 // Columns are the names of the columns; their places are what the other methods take.
@@ -129,6 +135,8 @@ func (v *Values) Add(column int, x Value) error {
 			v.e.AddEvents(0, i, f, c, cells.UnsafeString(x.text))
 		case f.Sequence:
 			v.addEvents(i, x)
+		case f.Words:
+			v.addWords(i, x)
 		case f.Numeric:
 			c.One(v.e.Number(0, f, v.number(f, x)))
 		case f.Separator != "" && x.kind == valueText:
@@ -168,6 +176,13 @@ func (v *Values) AddList(column int, items []Value, weights []float64) error {
 			}
 			continue
 		}
+		if f.Words {
+			if weights != nil {
+				v.e.Fault(0, 1+f.Col, "field %q takes a text, and this is an object", f.Name)
+			}
+			v.addWords(i, items...)
+			continue
+		}
 		if f.Numeric {
 			v.e.Fault(0, 1+f.Col, "numeric field %q takes one number, and this is a list", f.Name)
 			continue
@@ -191,7 +206,7 @@ func (v *Values) AddList(column int, items []Value, weights []float64) error {
 // It must be called before Another.
 func (v *Values) Single(field string) {
 	for i := range v.e.Schema.Fields {
-		if f := &v.e.Schema.Fields[i]; f.Name == field {
+		if f := &v.e.Schema.Fields[i]; f.Name == field && !f.Unread {
 			f.Single = v.kinds[f.Col] == TextColumn
 		}
 	}

@@ -1,18 +1,42 @@
 package trainer
 
 import (
+	"slices"
+
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/layer"
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
 )
+
+// calibration is that of a job's single label, and a head with those of its tasks.
+type calibration struct {
+	job.Calibration
+	head *model.Head
+}
+
+// calibrationInTraining returns what a job trains through. With a scoring value it is none: the calibration then makes up for
+// that value, while training sees the true ones.
+func calibrationInTraining(j *job.Job, head *model.Head) calibration {
+	if len(j.Spec.Data.FixedColumns()) == 0 {
+		return calibration{j.Spec.Calibration, head}
+	}
+	raw := *j
+	raw.Spec.Data.Tasks = slices.Clone(j.Spec.Data.Tasks)
+	for i := range raw.Spec.Data.Tasks {
+		raw.Spec.Data.Tasks[i].Slope, raw.Spec.Data.Tasks[i].Offset = 0, 0
+	}
+	return calibration{head: raw.Head()}
+}
 
 // loss returns the sum of the losses of the network's logits, and writes their gradients times scale to
 // t.dLogits. A warm start trains through the calibration that it inherits, so that it continues the model that was served.
 func (t *Trainer) loss(logits, labels, weights []float32, scale float32) float64 {
 	if !t.head.Plain {
-		t.probs = t.head.Predict(t.probs, logits)
-		return t.head.Loss(t.dLogits, t.probs, labels, weights, scale)
+		t.probs = t.learned.head.Predict(t.probs, logits)
+		return t.learned.head.Loss(t.dLogits, t.probs, labels, weights, scale)
 	}
-	c := t.cfg.Job.Spec.Calibration
+	c := t.learned.Calibration
 	if c.Slope == 0 {
 		return layer.WeightedBCE(logits, labels, weights, t.dLogits, scale)
 	}

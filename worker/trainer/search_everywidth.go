@@ -37,7 +37,7 @@ func (e *everyWidth) forwardBackward(ctx context.Context, s *slot) error {
 		copy(t.input[p.column], e.input)
 		supernet.MaskFields(t.input[p.column], s.data.N, p.dim, e.uniform)
 		logits := t.forward(s, true)
-		loss := t.loss(logits, s.data.Truth(0, s.data.N), t.sampleWeights(&s.data), share/float32(s.batch))
+		loss := t.batchLoss(logits, &s.data, share/float32(s.batch))
 		if i == len(widths)-1 {
 			s.lossSum = loss
 			if err := t.guardLoss(ctx, s, logits); err != nil {

@@ -28,6 +28,9 @@ func (t *Trainer) load(ctx context.Context, s *slot, step uint64, lane int) erro
 	}
 	s.step, s.lane, s.epoch, s.lo, s.hi, s.batch = step, lane, uint64(epoch), lo, hi, batch
 	s.added.lanes = s.added.lanes[:0]
+	if err := t.checkLists(ctx); err != nil {
+		return err
+	}
 	if err := t.order.ReadEpoch(ctx, &s.data, t.cfg.Job.Spec.Train.Seed, s.epoch, lo, hi); err != nil {
 		return fmt.Errorf("read the samples of step %d lane %d: %w", step, lane, err)
 	}
@@ -103,7 +106,7 @@ func (t *Trainer) forwardBackward(ctx context.Context, s *slot) error {
 	if t.head.Retrieval != nil {
 		s.lossSum = t.inBatch.Loss(&t.cfg.Job.Spec.Data, t.dLogits, logits, &s.data, 1/float32(s.batch))
 	} else {
-		s.lossSum = t.loss(logits, s.data.Truth(0, s.data.N), t.sampleWeights(&s.data), 1/float32(s.batch))
+		s.lossSum = t.batchLoss(logits, &s.data, 1/float32(s.batch))
 	}
 	if err := t.guardLoss(ctx, s, logits); err != nil {
 		return err

@@ -10,6 +10,7 @@ package trainer
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/model"
@@ -108,6 +109,11 @@ type Trainer struct {
 	spare   spares[[][]float32] // sets of dense buffers
 	// twins compute lanes beside this Trainer.
 	twins []*Trainer
+
+	learned calibration
+	// targets are those of the listwise term, and listed says that checkLists has passed.
+	targets []float32
+	listed  atomic.Bool
 }
 
 // searchStages are what spec.search needs of a Trainer. Each is nil unless the job's strategy uses it.
@@ -146,6 +152,7 @@ func build(cfg Config, train *dataset.Split) (*Trainer, error) {
 	model.OnlyDimensions(net, plan.Used())
 	t := &Trainer{cfg: cfg, train: train, steps: sequence(cfg.Job, train), net: net, columns: net.Columns(), plan: plan, plain: plan.Plain()}
 	t.head = cfg.Job.Head().ForLabel(cfg.Job.Spec.Calibration.Slope, cfg.Job.Spec.Calibration.Offset, t.negativeRate())
+	t.learned = calibrationInTraining(cfg.Job, t.head)
 	if train != nil {
 		t.order = train.Order(cfg.Job)
 	}
@@ -164,7 +171,7 @@ func build(cfg Config, train *dataset.Split) (*Trainer, error) {
 			t.packings = append(t.packings, packingOf(&plan.Tables[i]))
 		}
 	}
-	if t.plain && t.search.super == nil && t.search.sampleGates == nil {
+	if t.plain && t.search.super == nil && t.search.sampleGates == nil && cfg.Job.Spec.Train.Listwise == 0 {
 		t.separate, _ = net.(model.Separate)
 	}
 	histories, _ := model.Histories(net)

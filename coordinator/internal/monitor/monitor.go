@@ -29,6 +29,17 @@ type Verdict struct {
 
 // Judge looks at all scores of a job; those of other splits are passed over.
 func Judge(t *job.Train, scores []*proto.Score) Verdict {
+	return judge(t, t.PositiveWeight == 1, scores)
+}
+
+// JudgeJob is Judge that knows of fields with a scoring value, which make all predictions too high until they are calibrated.
+func JudgeJob(j *job.Job, scores []*proto.Score) Verdict {
+	t := &j.Spec.Train
+	return judge(t, t.PositiveWeight == 1 && len(j.Spec.Data.FixedColumns()) == 0, scores)
+}
+
+// judge is Judge. trueOdds says that the predictions are meant to have the odds of the data.
+func judge(t *job.Train, trueOdds bool, scores []*proto.Score) Verdict {
 	v := Verdict{Factor: 1}
 	without := 0 // validations in a row without improvement
 	metric, _ := eval.MetricNamed(t.Monitor.Metric)
@@ -37,7 +48,7 @@ func Judge(t *job.Train, scores []*proto.Score) Verdict {
 			continue // there is nothing to judge by
 		}
 		switch {
-		case v.Best == nil || better(t, s, v.Best):
+		case v.Best == nil || better(t.Monitor, trueOdds, s, v.Best):
 			v.Best, without = s, 0
 			continue
 		case int(s.GetEpoch()) <= t.Monitor.MinEpochs:
@@ -56,12 +67,11 @@ func Judge(t *job.Train, scores []*proto.Score) Verdict {
 
 // better reports whether a is an improvement on b. Whatever the metric, a model that predicts better than a constant is
 // one on a model that does not, unless the job asks for other odds than those of the data.
-func better(t *job.Train, a, b *proto.Score) bool {
-	a, b = a.Of(t.Monitor.Task), b.Of(t.Monitor.Task)
-	if t.PositiveWeight == 1 && useful(a) != useful(b) {
+func better(m job.Monitor, trueOdds bool, a, b *proto.Score) bool {
+	a, b = a.Of(m.Task), b.Of(m.Task)
+	if trueOdds && useful(a) != useful(b) {
 		return useful(a)
 	}
-	m := t.Monitor
 	return Value(m.Metric, a) >= Value(m.Metric, b)+m.MinDelta
 }
 
@@ -74,8 +84,13 @@ func measured(s *proto.Score, m eval.Metric) bool {
 	return !s.GetOneLabel() || m.OneLabel && s.GetSamples() > 0
 }
 
-// Value is the monitored value of a score; more is better.
+// Value is the monitored value of a score; more is better. Where no group has different labels, the loss stands in for a
+// metric within groups.
 func Value(metric string, s *proto.Score) float64 {
+	_, hasNDCG := s.GetValues()[eval.NDCG]
+	if metric == job.MetricGAUC && s.GetGauc() == 0 && s.GetGaucSamples() == 0 || metric == eval.NDCG && !hasNDCG {
+		metric = job.MetricLogLoss
+	}
 	switch metric {
 	case job.MetricLogLoss:
 		return -s.GetLogLoss()

@@ -440,6 +440,11 @@ spec:
                           - mean
                           - sum
                           type: string
+                        scoring_value:
+                          description: The value that the field has whenever the model
+                            scores, such as the first position. Training reads the
+                            column, and records to be scored need not have it.
+                          type: string
                         separator:
                           description: Makes a categorical field multi-valued by splitting
                             its text at this string.
@@ -495,11 +500,12 @@ spec:
                             model's.
                           type: boolean
                         type:
-                          description: Whether the column holds categories, such as
-                            ids, or numbers.
+                          description: Whether the column holds categories such as
+                            ids, numbers, or text.
                           enum:
                           - categorical
                           - numeric
+                          - text
                           type: string
                         unused:
                           description: Keeps the field out of the model, while crosses
@@ -562,9 +568,9 @@ spec:
                     - synthetic
                     type: string
                   group:
-                    description: The column that defines the groups, such as users,
-                      for the metric `gauc`. Supported for csv, tsv, jsonl, parquet,
-                      arrow and synthetic data.
+                    description: The column of the groups within which records are
+                      ranked, such as the request or the user. For libsvm and libffm
+                      it is `qid`.
                     type: string
                   header:
                     description: Whether CSV and TSV files start with a line of column
@@ -729,6 +735,13 @@ spec:
                     items:
                       type: string
                     type: array
+                  shuffle_run_rows:
+                    description: Shuffles runs of so many consecutive records instead
+                      of single ones, so that groups stay together. It should be several
+                      times the size of a group.
+                    maximum: 65536
+                    minimum: 0
+                    type: integer
                   shuffle_version:
                     description: The version of the sample order. With `1` every worker
                       reads all data, and with `2` only its share. They differ only
@@ -2718,6 +2731,14 @@ spec:
                     maximum: 1048576
                     minimum: 0
                     type: number
+                  listwise:
+                    description: 'The weight of a listwise term in the loss: the cross
+                      entropy of a softmax over the consecutive records of a group,
+                      beside the pointwise loss of weight 1. It needs `spec.data.group`,
+                      and a first label that is binary.'
+                    maximum: 100
+                    minimum: 0
+                    type: number
                   mode:
                     description: '`sync` waits for all lanes of a step, and trains
                       a bit-identical model on every run and cluster. `async` applies
@@ -2741,8 +2762,9 @@ spec:
                           squared error of a regression), mae (its mean absolute error),
                           accuracy (of a multiclass task), recall (how often a retrieval
                           task has the right item among its first k), ndcg (the same,
-                          discounted by its rank), or auc-log_loss (the AUC minus
-                          the log loss).'
+                          discounted by its rank; for other tasks, the NDCG@10 within
+                          the groups of spec.data.group), or auc-log_loss (the AUC
+                          minus the log loss).'
                         enum:
                         - auc
                         - log_loss

@@ -41,17 +41,17 @@ def cli(*arguments):
 
 
 @contextlib.contextmanager
-def daemon(*arguments):
+def daemon(*arguments, stop=subprocess.Popen.kill):
     """Yields the members of the line with which a process says that it is ready."""
     with subprocess.Popen([binary(), *map(str, arguments)], stdout=subprocess.PIPE, text=True) as process:
         try:
             yield dict(re.findall(r"(\w+)=(\S+)", next(line for line in process.stdout if line.startswith("ready"))))
         finally:
-            process.kill()
+            stop(process)
 
 
 def serving(*arguments):
-    return daemon("serve", "--listen=127.0.0.1:0", "--grpc=127.0.0.1:0", *arguments)
+    return daemon("serve", "--listen=127.0.0.1:0", "--grpc=127.0.0.1:0", *arguments, stop=subprocess.Popen.terminate)  # it closes its logs
 
 
 def until(condition):

@@ -5,6 +5,7 @@ from pathlib import Path
 import duckdb
 import numpy as np
 import pandas as pd
+import pyarrow as pa
 import pytest
 from conftest import serving
 
@@ -54,10 +55,11 @@ def test_an_event_log_becomes_a_recommender(tmp_path: Path) -> None:
 def check_click_rates(folder: Path) -> None:
     """Half of 40 users have clicked one of five items. One more has been shown one item."""
     db = duckdb.connect()
+    db.register("served", pa.concat_tables(pa.ipc.open_stream(file).read_all() for file in folder.glob("events/served-*")))
     db.sql(f"""
         CREATE VIEW shown AS SELECT *, who AS user_id FROM '{folder}/log/*.shown/*.parquet';
         CREATE VIEW events AS SELECT who::VARCHAR AS user_id, item::VARCHAR AS item, time::TIMESTAMPTZ AS time, request_id
-        FROM '{folder}/events/served-*'""")
+        FROM served""")
     db.sql((Path(__file__).parents[2] / "sql/click_rates.sql").read_text())
     ((users, shown, rate, low, high),) = db.sql("SELECT users, shown, click_rate, low, high FROM click_rates").fetchall()
     clicks, items = np.array([0, 1] * 20 + [0]), np.array([5] * 40 + [1])

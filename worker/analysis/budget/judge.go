@@ -45,6 +45,9 @@ func newJudge(ctx context.Context, m *full, final *job.Job) (j *judge, err error
 		return s, err
 	}
 	j = &judge{monitor: m.Job.Spec.Train.Monitor}
+	if metric := j.monitor.Metric; metric == eval.GAUC || metric == eval.NDCG && m.Job.Spec.Data.Retrieval() == nil {
+		j.monitor.Metric = eval.LogLoss // the sampled records have no groups
+	}
 	if e := final.Spec.Data.Events; e != nil {
 		if j.lists, err = blend.NewTrial(ctx, m.Job.WithBlend(e.Blend), m.samples.data.Root); err != nil {
 			return nil, err

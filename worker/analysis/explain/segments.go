@@ -52,7 +52,7 @@ type tallies struct {
 // Add takes in the labelled records that have one value in a field.
 func (g *Segments) Add(scores []float32, b *dataset.Batch) {
 	for i, f := range g.Unknown.Fields() {
-		if f.Type == "numeric" || f.Crossed() {
+		if f.Type == "numeric" || f.Type == job.TypeText || f.Crossed() {
 			continue
 		}
 		if len(g.fields) == 0 {
@@ -168,7 +168,7 @@ func addSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *j
 	if err != nil {
 		return err
 	}
-	g := Segments{Data: j.Spec.Data, Split: split, inventory: data.Inventory}
+	g := Evaluation{Head: j.Head(), Segments: Segments{Data: j.Spec.Data, Split: split, inventory: data.Inventory}}
 	if g.Unknown, err = trainer.NewUnknown(j, split, a.Has); err != nil {
 		return err
 	}
@@ -183,7 +183,9 @@ func addSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *j
 		if err = cmp.Or(err, g.Unknown.Add(b)); err != nil {
 			return err
 		}
-		g.Add(scores, b)
+		if err := g.Add(Scored{Batch: b, Predictions: scores}); err != nil {
+			return err
+		}
 	}
 	r.Calibration.Segments, err = g.Worst(ctx, uint64(len(rows)))
 	return err

@@ -49,6 +49,9 @@ func isSparse(format string) bool { return format == "libsvm" || format == "libf
 // formats that have nothing else, and the given ones.
 func (b *builder) setLists(names []string) error {
 	for _, f := range b.fields {
+		if f.Type == job.TypeText {
+			return fmt.Errorf("%w: field %s is a text, and ONNX has no operator that finds the same words: use fathom serve, or train on a column of words with a separator", ErrOptions, f.Name)
+		}
 		if hasTexts(f) && (f.Sequence != "" || f.Separator != "" || slices.Contains(strings.Split(f.Forms, ","), "list") || isSparse(b.job.Spec.Data.Format)) {
 			b.lists[f.Name] = true
 		}
@@ -195,7 +198,12 @@ func (b *builder) each(fields []int, of func(f job.Field) graph.Value) graph.Val
 
 // numberInputs adds the inputs of numeric fields and returns them [n, fields].
 func (b *builder) numberInputs(fields []int) graph.Value {
-	return b.withMissing(b.each(fields, func(f job.Field) graph.Value { return b.Input(f.Name, graph.Float32, "n", "1") }))
+	return b.withMissing(b.each(fields, func(f job.Field) graph.Value {
+		if f.ScoringValue != "" {
+			return b.fixedInput(f)
+		}
+		return b.Input(f.Name, graph.Float32, "n", "1")
+	}))
 }
 
 // signedLog is sign(x) ln(1+|x|).

@@ -35,6 +35,7 @@ type builder struct {
 	finds  []*lookup
 	lists  map[string]bool
 	texts  map[string]*vocabulary // by field; nil: inputs are keys
+	fixed  map[string]graph.Value // by field: see setFixed
 	// fresh are keys without a row that get one, by table, ascending.
 	fresh map[int][]shard.Key
 	// events has the keys of the sequence fields, and real says by sequence which of them are no padding.
@@ -57,6 +58,9 @@ func newBuilder(ctx context.Context, from *export.Artifact, j *job.Job, o Option
 		return nil, err
 	}
 	if err := b.setLists(o.Lists); err != nil {
+		return nil, err
+	}
+	if err := b.setFixed(); err != nil {
 		return nil, err
 	}
 	if o.Values != nil {

@@ -127,6 +127,7 @@ func (b *builder) inputKeys(field int) []shard.Key {
 		for v := range cmp.Or(len(f.Edges), lastYear+1) {
 			keys = append(keys, h.Mixed(uint64(v)))
 		}
+	case f.Type != "numeric" && f.ScoringValue != "": // no file can lead to its other rows
 	case f.Type != "numeric":
 		for _, k := range b.texts[f.Name].keys {
 			if k != noKey {

@@ -22,24 +22,28 @@ type vocabulary struct {
 	read   dataset.Records // the value that was read last
 }
 
+// newVocabulary returns an empty one, which reads the items of a list one by one.
+func newVocabulary(d job.Data, f job.Field) (*vocabulary, error) {
+	one := f
+	one.Name, one.Separator, one.Share, one.Sequence, one.ScoringValue = nameOfRows(f), "", "", "", ""
+	d.Fields, d.Dense = []job.Field{one}, nil
+	reader, err := dataset.NewValues(d)
+	return &vocabulary{field: f, keys: map[string]shard.Key{}, reader: reader}, err
+}
+
 // readValues reads the values that the files of d have of the categorical fields, by their names.
 func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[string]*vocabulary, error) {
 	all := map[string]*vocabulary{}
 	var fields []*vocabulary
 	var columns []string
 	for _, f := range d.ResolvedFields() {
-		if !hasTexts(f) {
+		if !hasTexts(f) || f.ScoringValue != "" {
 			continue
 		}
-		one := d
-		one.Fields, one.Dense = []job.Field{f}, nil
-		one.Fields[0].Separator, one.Fields[0].Share, one.Fields[0].Sequence = "", "", "" // items are read one by one
-		one.Fields[0].Name = nameOfRows(f)
-		reader, err := dataset.NewValues(one)
+		v, err := newVocabulary(d, f)
 		if err != nil {
 			return nil, err
 		}
-		v := &vocabulary{field: f, keys: map[string]shard.Key{}, reader: reader}
 		if err := v.addItem(f.Padding); err != nil {
 			return nil, err
 		}
@@ -147,6 +151,9 @@ func (b *builder) setTexts(all map[string]*vocabulary) error {
 // category adds the input of a categorical field and returns keys: the input has them itself unless
 // the texts of its values are known.
 func (b *builder) category(f job.Field, length string) graph.Value {
+	if f.ScoringValue != "" {
+		return b.fixedInput(f)
+	}
 	v := b.texts[f.Name]
 	if v == nil {
 		return b.Input(f.Name, graph.Int64, "n", length)

@@ -27,7 +27,7 @@ type columnar struct {
 	bytes int
 }
 
-func newColumnar(to io.Writer, format string, names []string, copier *dataset.Copier, head *model.Head) (_ *columnar, err error) {
+func newColumnar(to io.Writer, format string, names []string, numbers int, copier *dataset.Copier, head *model.Head) (_ *columnar, err error) {
 	var fields, kept []arrow.Field
 	if copier != nil {
 		kept = copier.Fields
@@ -37,7 +37,7 @@ func newColumnar(to io.Writer, format string, names []string, copier *dataset.Co
 			return nil, fault.Input(fmt.Errorf("--keep %s: the output has a column of that name already, and a file of Arrow or Parquet allows only one; leave it out", name))
 		}
 		f := arrow.Field{Name: name, Type: arrow.BinaryTypes.String, Nullable: true}
-		switch task := i - len(kept) - head.Width; {
+		switch task := i - len(kept) - numbers; {
 		case i < len(kept):
 			f = kept[i]
 		case task < 0:

@@ -54,6 +54,9 @@ func (p *Predictions) appendObject(b []byte, kept []string, predictions, labels 
 	if b = append(b, "\n  {"...); len(kept) > 0 {
 		b = append(appendJSON(append(b, `"keep": `...), byName(p.Keep, kept)), ", "...)
 	}
+	if x := p.explaining; x != nil {
+		b = append(appendJSON(append(b, `"explanation": `...), x.JSON(x.latest)), ", "...)
+	}
 	if b = append(b, `"prediction": `...); p.head.Plain {
 		if b = appendNumber(b, predictions[0]); len(labels) > 0 && labels[0] == labels[0] {
 			b = appendNumber(append(b, `, "label": `...), labels[0])

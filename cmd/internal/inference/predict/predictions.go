@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"log/slog"
 	"maps"
@@ -42,7 +41,10 @@ type Options struct {
 	Reported string
 	// Part is the share of the test files to score, or of their records if there are fewer files than parts.
 	Part job.Share
-	Log  *slog.Logger
+	// Explain adds the contribution of every column to each prediction. Background has test files to compare with, or is nil.
+	Explain    bool
+	Background *job.Data
+	Log        *slog.Logger
 	// Before may be closed Predictions of the same models, whose networks and buffers are taken over.
 	Before *Predictions
 	// metricsOnly leaves out the unknown values and the segments.
@@ -62,16 +64,18 @@ type Predictions struct {
 	to *bufio.Writer
 	// labelled says that records have labels; kept returns the values of the columns
 	// to keep, record by record.
-	labelled bool
-	kept     func() ([]string, error, bool)
-	copier   *dataset.Copier // takes the place of kept for Parquet and Arrow
-	met      *trainer.Unknown
-	segments explain.Segments
-	worst    []report.Segment
-	rows     int64
-	result   eval.Result
-	line     []byte
-	table    *columnar // nil for text
+	labelled   bool
+	kept       func() ([]string, error, bool)
+	copier     *dataset.Copier // takes the place of kept for Parquet and Arrow
+	met        *trainer.Unknown
+	evaluation explain.Evaluation
+	asking     *asking // nil except in Answer
+	worst      []report.Segment
+	rows       int64
+	result     eval.Result
+	line       []byte
+	table      *columnar   // nil for text
+	explaining *explaining // nil without Explain
 }
 
 // scored names the records that are scored in messages.
@@ -102,7 +106,7 @@ func New(ctx context.Context, models *artifact.Models, d job.Data, split string,
 	if p.met, err = newUnknown(models.Members[0]); err != nil {
 		return nil, errors.Join(err, data.Close())
 	}
-	p.segments = explain.Segments{Data: d, Split: split, Unknown: p.met}
+	p.evaluation = explain.Evaluation{Head: p.head, Segments: explain.Segments{Data: d, Split: split, Unknown: p.met}}
 	return p, nil
 }
 
@@ -128,7 +132,7 @@ func Evaluate(ctx context.Context, models *artifact.Models, d job.Data, split st
 	if err != nil {
 		return eval.Result{}, err
 	}
-	err = p.Write(ctx, bufio.NewWriter(io.Discard))
+	err = p.score(ctx)
 	return p.result, errors.Join(err, p.Close())
 }
 
@@ -138,6 +142,11 @@ func (p *Predictions) Close() error { return p.data.Close() }
 // Write writes one line for every record, in their order.
 func (p *Predictions) Write(ctx context.Context, to *bufio.Writer) (err error) {
 	p.to = to
+	if p.Explain {
+		if err := p.prepareExplanations(ctx); err != nil {
+			return err
+		}
+	}
 	if p.typed() && len(p.Keep) > 0 {
 		if p.copier, err = dataset.NewCopier(ctx, p.source, p.Keep); err != nil {
 			return err
@@ -185,11 +194,9 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 	for lo, block := first, 0; lo < end; lo, block = lo+job.EvaluationBlockRows, block+1 {
 		acc := &eval.Accumulator{}
 		hi := min(lo+job.EvaluationBlockRows, end)
-		err := p.scorer.Scan(ctx, records, lo, hi, func(_ int64, probabilities []float32, b *dataset.Batch) error {
-			for i := range b.N {
-				if err := p.add(probabilities[i*p.head.Width:][:p.head.Width], b.Truth(i, i+1)); err != nil {
-					return err
-				}
+		err := p.scorer.Scan(ctx, records, lo, hi, func(first int64, probabilities []float32, b *dataset.Batch) error {
+			if err := p.writeBatch(ctx, records, first, probabilities, b); err != nil {
+				return err
 			}
 			if p.head.Retrieval == nil {
 				p.head.MeasureWeighted(acc, probabilities, b.Truth(0, b.N), b.Samples, b.Groups)
@@ -197,11 +204,10 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 			if p.metricsOnly {
 				return nil
 			}
-			if err := p.met.Add(b); err != nil || !p.labelled || !p.head.Plain {
+			if err := p.met.Add(b); err != nil || !p.labelled {
 				return err
 			}
-			p.segments.Add(probabilities, b)
-			return nil
+			return p.evaluate(ctx, first, probabilities, b)
 		})
 		if err == nil && p.head.Retrieval != nil && p.labelled {
 			err = p.measureRanks(ctx, acc, records, lo, hi)
@@ -214,8 +220,27 @@ func (p *Predictions) score(ctx context.Context) (err error) {
 	if p.result, err = p.head.Result(blocks); err != nil {
 		return err
 	}
-	p.worst, err = p.segments.Worst(ctx, p.result.Samples)
+	p.worst, err = p.evaluation.Worst(ctx, p.result.Samples)
 	return err
+}
+
+// writeBatch writes the records of a batch that begins at a row of the split, unless they are only measured.
+func (p *Predictions) writeBatch(ctx context.Context, records *dataset.Split, first int64, predictions []float32, b *dataset.Batch) error {
+	if p.to == nil {
+		p.rows += int64(b.N)
+		return nil
+	}
+	for i := range b.N {
+		if p.explaining != nil {
+			if err := p.explaining.explain(ctx, records, first, i, b.N); err != nil {
+				return err
+			}
+		}
+		if err := p.add(predictions[i*p.head.Width:][:p.head.Width], b.Truth(i, i+1)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // measureRanks measures a retrieval model on the records of a block that Trainer.Evaluate takes.
@@ -239,9 +264,9 @@ func (p *Predictions) begin() (err error) {
 		p.to.WriteString("{\"predictions\": [")
 		return nil
 	}
-	names := slices.Concat(p.Keep, p.head.Columns(), p.labelColumns())
+	names := slices.Concat(p.Keep, p.numberColumns(), p.labelColumns())
 	if p.typed() {
-		p.table, err = newColumnar(p.to, p.Format, names, p.copier, p.head)
+		p.table, err = newColumnar(p.to, p.Format, names, len(p.numberColumns()), p.copier, p.head)
 		return err
 	}
 	p.line = appendCSV(p.line[:0], p.Formulas.cells(names))
@@ -272,11 +297,11 @@ func (p *Predictions) add(predictions, labels []float32) error {
 	}
 	switch p.rows++; {
 	case p.table != nil:
-		return p.table.add(predictions, labels)
+		return p.table.add(p.numbers(predictions), labels)
 	case p.Format == "json":
 		p.line = p.appendObject(p.line[:0], kept, predictions, labels)
 	default:
-		p.line = p.appendLine(p.line[:0], kept, predictions, labels)
+		p.line = p.appendLine(p.line[:0], kept, p.numbers(predictions), labels)
 	}
 	_, err = p.to.Write(p.line)
 	return err
@@ -338,8 +363,17 @@ func (p *Predictions) compare() (reported checkpoint.Score, same, ok bool) {
 	}
 	same = reported.Samples == p.result.Samples && math.Float64bits(reported.AUC) == math.Float64bits(p.result.AUC) &&
 		math.Float64bits(reported.LogLoss) == math.Float64bits(p.result.LogLoss) && math.Float64bits(reported.GAUC) == math.Float64bits(p.result.GAUC) &&
-		maps.Equal(reported.Values, p.result.Values)
+		sameValues(reported.Values, p.result.Values)
 	return reported, same, ok && p.labelled
+}
+
+// sameValues compares the other metrics. Releases up to e942a15f have reported no NDCG within groups.
+func sameValues(reported, found map[string]float64) bool {
+	if _, has := reported[eval.NDCG]; !has {
+		found = maps.Clone(found)
+		delete(found, eval.NDCG)
+	}
+	return maps.Equal(reported, found)
 }
 
 // Summary returns the metrics and warnings as lines of text.

@@ -74,12 +74,16 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 	if err = checkMethod(method, q.Model().Head); err == nil {
 		_, err = q.Score(r.Context())
 	}
+	var explanations []byte
+	if err == nil {
+		explanations, err = x.reader.explanations(r.Context(), q)
+	}
 	if err != nil {
 		fail(w, err)
 		return
 	}
 	x.release()
-	x.writeScores(method, q)
+	x.writeScores(method, q, explanations)
 	h := w.Header()
 	if x.reader.blank != nil {
 		h.Set("Fathom-Warning", "the records have none of the model's columns")
@@ -91,7 +95,7 @@ func (s *Server) predict(w http.ResponseWriter, r *http.Request, model, version,
 }
 
 // writeScores puts the body of the response into x.answer.
-func (x *exchange) writeScores(method string, q *engine.Request) {
+func (x *exchange) writeScores(method string, q *engine.Request, explanations []byte) {
 	b := append(x.answer[:0], '{')
 	if id := x.reader.id; len(id) > 0 {
 		b = append(append(append(b, `"id":`...), id...), ',')
@@ -105,6 +109,9 @@ func (x *exchange) writeScores(method string, q *engine.Request) {
 		b = appendColumns(append(b, `"outputs":`...), q)
 	default:
 		b = appendRows(append(b, `"predictions":`...), q)
+	}
+	if explanations != nil {
+		b = append(append(b, `,"explanations":`...), explanations...)
 	}
 	x.answer = append(b, "}\n"...)
 }

@@ -38,6 +38,9 @@ type reader struct {
 	// tensors: a list of one value is that value, as in a tensor of shape [records, 1]. columnar: the request had inputs.
 	tensors, columnar bool
 	id                []byte // as JSON; empty: none
+	// explain asks for explanations, and background is the JSON of the records that they compare with.
+	explain    bool
+	background []byte
 	// objection is the first thing that a strict request is refused for.
 	objection error
 	// blank says that the request has none of the model's columns, and stray that it has another name. Empty records are scored.
@@ -70,6 +73,7 @@ func (d *reader) read(r *engine.Request, body *bytes.Buffer, tensors bool) error
 		body = bytes.NewBuffer(text)
 	}
 	d.tensors, d.columnar, d.id = tensors, false, d.id[:0]
+	d.explain, d.background = false, nil
 	d.json = &d.whole.json
 	d.json.Reset(body, lenient...)
 	columns := len(r.Columns())
@@ -205,11 +209,12 @@ func (d *reader) body() error {
 		case "signature_name": // of TensorFlow Serving, whose models have several outputs
 			return d.json.SkipValue()
 		case "strict":
-			v, err := d.json.ReadToken()
-			if err == nil && v.Kind() != 't' && v.Kind() != 'f' {
-				return errors.New("strict: want true or false")
-			}
-			d.strict = err == nil && v.Bool()
+			return d.flag("strict", &d.strict)
+		case "explain":
+			return d.flag("explain", &d.explain)
+		case "background":
+			v, err := d.json.ReadValue()
+			d.background = bytes.Clone(v)
 			return err
 		}
 		return fmt.Errorf("the request has no member %q: want records, or context and candidates", show.Clip(string(name), 40))
@@ -217,6 +222,16 @@ func (d *reader) body() error {
 	if err == nil && !listed {
 		err = errors.New(`the request has no records: send {"records": [{...}]}, or {"context": {...}, "candidates": [{...}]}`)
 	}
+	return err
+}
+
+// flag reads a member that is true or false.
+func (d *reader) flag(name string, to *bool) error {
+	v, err := d.json.ReadToken()
+	if err == nil && v.Kind() != 't' && v.Kind() != 'f' {
+		return fmt.Errorf("%s: want true or false", name)
+	}
+	*to = err == nil && v.Bool()
 	return err
 }
 

@@ -193,6 +193,7 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 	}
 	v := &version{ref: r, model: m}
 	m.Accept(f.keep)
+	m.Accept(m.Data.FixedColumns())                     // a strict request may have them, and the next training needs them in the log
 	for i := 0; i < len(m.Data.Logged) && f.logs; i++ { // tomorrow's job trains the full model
 		m.Accept([]string{m.Data.Logged[i].Name})
 	}

@@ -50,7 +50,7 @@ func (d *Draft) findItemFields(ctx context.Context, types map[string]string) (er
 	}
 	for _, name := range slices.Sorted(maps.Keys(types)) {
 		if columnNamed(columns, name) == nil || types[name] == typeBoth || types[name] == typeTime {
-			return fault.Input(fmt.Errorf("--type %s: with an event log, it makes a column of the catalog numeric or categorical, or drops it", name))
+			return fault.Input(fmt.Errorf("--type %s: with an event log, it makes a column of the catalog numeric, categorical or text, or drops it", name))
 		}
 	}
 	for _, c := range slices.DeleteFunc(columns, func(c *column) bool { return c == id.of }) {
@@ -73,17 +73,24 @@ func (f field) ofItems() field {
 	tagged := 5*len(slices.DeleteFunc(c.values(), func(t string) bool { return !strings.Contains(t, "|") })) > len(c.counts)
 	switch {
 	case f.given && f.left || c.unusable != "" || c.name == "":
+	case f.Type == typeText && f.given:
+		return f.asTitle()
 	case c.lists() && !c.every(func(t string) bool { return !strings.Contains(t, "{") }):
 		return f.leave("objects, or lists with weights")
 	case c.lists() || f.Type == typeNumeric:
 	case c.isTime() && !f.given:
 		return f.asNumber().kept("the date of an item")
 	case tagged:
-		f.Separator = "|"
+		f.Type, f.Separator = "", "|"
 		return f.kept("several values for an item")
 	case c.separator() != "" && c.separator() != " ":
-		f.Separator = c.separator()
+		f.Type, f.Separator = "", c.separator()
 		return f.kept("several values for an item")
+	case f.Type == typeText:
+		return f.asTitle()
+	case f.Separator == " " && 2*len(c.counts) > c.present && c.prose():
+		f.Separator = ""
+		return f.asText().asTitle()
 	case !f.given && !f.left && 2*len(c.counts) > c.present:
 		return f.leave("few items share a value")
 	}

@@ -67,9 +67,10 @@ func (d *Draft) choose(s *sample) {
 	c := &chooser{Draft: d, s: s, model: newAdditive(s.targets, s.folds(d.fields))}
 	c.gainMin = max(gainMin, gainShare*c.model.constant)
 	singles := c.settleNumbers(c.fitSingles())
+	c.settleTexts()
 	var made []field
 	for _, one := range singles {
-		if f := d.fields[one.of[0]]; f.Type != typeNumeric && !f.several() && one.values > rateValues && one.gain > c.gainMin && one.rated {
+		if f := d.fields[one.of[0]]; f.Type != typeNumeric && !f.several() && f.ScoringValue == "" && one.values > rateValues && one.gain > c.gainMin && one.rated {
 			made = append(made, c.fieldOf(one))
 		}
 	}
@@ -85,7 +86,7 @@ func (c *chooser) fitSingles() (singles []candidate) {
 	const rounds = 4
 	fine := make([]coded, len(c.fields))
 	for i, f := range c.fields {
-		if f.left || c.doubts(f) {
+		if f.left || c.doubts(f) || f.Type == typeText {
 			continue
 		}
 		var one coded
@@ -214,7 +215,10 @@ func (c *chooser) mayCross(fields []int, both coded) bool {
 // most alone, and every chosen cross with one more of them.
 func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 	byGain := func(a, b candidate) int { return cmp.Compare(b.gain, a.gain) }
-	members := slices.DeleteFunc(slices.Clone(singles), func(one candidate) bool { return c.fields[one.of[0]].several() })
+	members := slices.DeleteFunc(slices.Clone(singles), func(one candidate) bool {
+		f := c.fields[one.of[0]]
+		return f.several() || f.ScoringValue != "" // a cross would be read only at one position, of which it has seen little
+	})
 	slices.SortStableFunc(members, byGain)
 	members = members[:min(len(members), membersMax)]
 	var open []candidate

@@ -45,6 +45,8 @@ type Draft struct {
 	remarks []string         // what the user should check
 	repeats float64          // the share of an event log's choices that repeat an item of their user
 	actions map[string]int64 // how many events each of its actions has
+	// listwise says that the loss gets such a term.
+	listwise bool
 }
 
 func columnsOf(t *dataset.Table, format string) []*column {
@@ -119,6 +121,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 		d.markClock(s.clock)
 	}
 	d.findSequences()
+	d.proposeListwise(columnNamed(columns, d.data.Group))
 	d.findMissing(later)
 	return d, nil
 }
@@ -139,7 +142,7 @@ func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err erro
 		columns = slices.DeleteFunc(slices.Clone(columns), func(c *column) bool { return o.Types[c.name] != "" || d.hasRole(c) })
 	}
 	for _, name := range append([]string{o.Label}, o.MoreLabels...) {
-		l, err := findLabel(columns, name, o.Positive, o.Types[name])
+		l, err := findLabel(columns, name, o.Positive, o.Types[name], d.data.Group != "")
 		if err != nil {
 			return err
 		}
@@ -173,13 +176,20 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 			return fmt.Errorf("--type names the column %q, but the columns that can be read are %s", name, names(columns))
 		}
 	}
+	group := columnNamed(columns, d.data.Group)
 	for _, c := range columns {
+		if c == group && o.Types[c.name] == "" {
+			d.fields = append(d.fields, d.groupField(c, s))
+		}
 		if d.isLabel(c) || d.hasRole(c) && o.Types[c.name] == "" {
 			continue
 		}
 		fields, err := d.fieldsOf(c, o.Types[c.name], s)
 		if err != nil {
 			return err
+		}
+		if len(fields) == 1 && fields[0].of != nil {
+			fields[0] = d.fixPosition(fields[0], group)
 		}
 		d.fields = append(d.fields, fields...)
 	}
@@ -343,14 +353,4 @@ func cause(t *dataset.Table, o Options) string {
 		return fmt.Sprintf("; they are numbered because the first line is not read as their names: %.60q", strings.Join(t.Rows[0], o.Data.Delimiter))
 	}
 	return ""
-}
-
-// NewSparse proposes a job for libsvm or libffm files, whose features have no names.
-func NewSparse(fields []job.Field, o Options) *Draft {
-	d := &Draft{data: o.Data}
-	for _, f := range fields {
-		d.fields = append(d.fields, field{Field: f, why: "the features of the file"})
-	}
-	d.holdOut(nil, nil)
-	return d
 }

@@ -23,7 +23,9 @@ type field struct {
 	unsure, beatsBins bool
 	// given marks a field whose type the user has named.
 	given bool
-	of    *column // nil if it reads none
+	// free marks a text that stays only if its words help.
+	free bool
+	of   *column // nil if it reads none
 }
 
 const (
@@ -41,11 +43,14 @@ const (
 	typeCategorical = "categorical"
 	typeBoth        = "both"
 	typeTime        = "time"
+	typeText        = job.TypeText
 	typeDrop        = "drop"
 )
 
 // Types lists the values of Options.Types.
-func Types() []string { return []string{typeNumeric, typeCategorical, typeBoth, typeTime, typeDrop} }
+func Types() []string {
+	return []string{typeNumeric, typeCategorical, typeBoth, typeTime, typeText, typeDrop}
+}
 
 // leave returns the field as one that is left out.
 func (f field) leave(format string, a ...any) field {
@@ -69,7 +74,9 @@ func (f field) asCategory() field {
 }
 
 // several reports whether a record may have several values.
-func (f field) several() bool { return f.Separator != "" || f.of != nil && f.of.lists() }
+func (f field) several() bool {
+	return f.Separator != "" || f.Type == typeText || f.of != nil && f.of.lists()
+}
 
 // text returns the value that the field makes of a text of its column.
 func (f field) text(t string) string {
@@ -154,6 +161,8 @@ func (d *Draft) givenFields(f field, kind string, s *sample) ([]field, error) {
 	switch {
 	case kind == typeNumeric && c.vectorSize(true) > 0:
 		return d.addVector(c), nil
+	case kind == typeText:
+		return []field{f.asText()}, nil
 	case kind == typeCategorical && c.lists():
 		return []field{c.listField(f)}, nil
 	case kind == typeCategorical:
@@ -192,9 +201,18 @@ func (c *column) notNumber() string {
 
 // textField decides what becomes of a column that has other texts than numbers.
 func (c *column) textField(f field) field {
+	separator := ""
+	if !c.unique() || historyName.MatchString(c.name) {
+		separator = c.separator()
+	}
 	switch {
-	case (!c.unique() || historyName.MatchString(c.name)) && c.separator() != "":
-		f.Separator, f.why = c.separator(), "several values in a record"
+	case separator == " " && c.punctuated():
+		f = f.asText()
+	case separator != "":
+		f.Separator, f.why = separator, "several values in a record"
+	case 2*len(c.counts) > c.present && len(c.counts) > rateValues && c.hint() != idHint && c.prose():
+		f = f.asText()
+		f.free = true
 	case c.unique():
 		f = f.leave("a different value in nearly every record")
 	case c.bytes > 40*c.present && 2*len(c.counts) > c.present && c.failing(func(t string) bool { return !strings.Contains(t, " ") }) != "":

@@ -19,6 +19,7 @@ type label struct {
 	why      string
 	share    float64 // of the positive records
 	task     job.Task
+	grades   bool // of relevance within a group
 }
 
 var (
@@ -39,19 +40,25 @@ var (
 // classesMax is the most values of a column that is proposed as the label.
 const classesMax = 10
 
-// findLabel takes the column that was named, or else the one that can be told from all others.
-func findLabel(columns []*column, name, positive, kind string) (*label, error) {
+// findLabel takes the column that was named, or else the one that can be told from all others. With groups, it may have grades.
+func findLabel(columns []*column, name, positive, kind string, grouped bool) (*label, error) {
+	take := func(c *column, why string) (*label, error) {
+		if grouped && positive == "" && kind == "" && c.graded() {
+			return c.asGrades(why), nil
+		}
+		return newLabel(c, why, positive, kind)
+	}
 	if name != "" {
 		for _, c := range columns {
 			if c.name == name {
-				return newLabel(c, "by --label", positive, kind)
+				return take(c, "by --label")
 			}
 		}
 		return nil, fmt.Errorf("there is no column %q for the label; the columns are %s", name, names(columns))
 	}
 	c, why, candidates := guessLabel(columns)
 	if c != nil {
-		return newLabel(c, why, positive, kind)
+		return take(c, why)
 	}
 	if len(candidates) == 0 {
 		return nil, fmt.Errorf("no column looks like a label with two values: name it with --label; the columns are %s", names(columns))

@@ -23,15 +23,7 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 	}
 	d := o.Data
 	if job.FormatNamed(d.Format).Sparse() && !o.Events {
-		if len(o.Types) > 0 || d.Weight != "" || d.Group != "" {
-			return nil, fault.Input(fmt.Errorf("--type, --weight and --group name columns, and %s files have none: edit the job's fields", d.Format))
-		}
-		fields, err := dataset.SparseFields(ctx, d)
-		if err != nil {
-			return nil, err
-		}
-		o.Data.PositiveLabel = o.Positive
-		return NewSparse(fields, o), nil
+		return lookSparse(ctx, o)
 	}
 	var t Tables
 	t.Train, err = dataset.LookAt(ctx, d, "train", sampleRecords)

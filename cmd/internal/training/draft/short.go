@@ -38,6 +38,9 @@ func Propose(ctx context.Context, short *job.Job) (text []byte, summary []string
 	if given.Holdout != nil || given.InTime() {
 		d.data.Holdout = nil
 	}
+	if len(given.Tasks) > 0 || given.Holdout.Random() && given.Holdout.Group == "" {
+		d.listwise = false
+	}
 	return d.YAML(d.Name()), d.Summary(), nil
 }
 

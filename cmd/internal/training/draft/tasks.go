@@ -112,6 +112,9 @@ func (d *Draft) modelName() string {
 // summary says what was guessed about a label.
 func (l *label) summary() []string {
 	what := "label " + quote(l.name) + ", found " + l.why
+	if l.grades {
+		return []string{fmt.Sprintf("%s: ordered grades from %.0f to %.0f; --positive-label makes it binary", what, l.min, l.max)}
+	}
 	switch l.task.Type {
 	case model.Regression:
 		return []string{fmt.Sprintf("%s: a regression from %.6g to %.6g; --positive-label makes it binary", what, l.min, l.max)}

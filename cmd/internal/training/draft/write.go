@@ -38,6 +38,9 @@ func (d *Draft) YAML(name string) []byte {
 	w.line(1, "train:")
 	w.line(2, "restore_best: true  # keeps the best model; training ends when the validations no longer improve")
 	w.line(2, "final_stage: {}  # once the model is scored, it trains on the held-out records too, but never on test files")
+	if d.listwise {
+		w.line(2, "listwise: 4  # also learns which record of a group is the positive one")
+	}
 	w.line(1, "calibration: {method: platt}  # corrects the probabilities on the validation records")
 	return w.b.Bytes()
 }
@@ -138,7 +141,8 @@ func settings(f job.Field) string {
 		parts = append(parts, "cross: "+list(f.Cross))
 	}
 	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"type", f.Type}, {"transform", f.Transform}, {"part", f.Part}, {"time_format", f.TimeFormat},
-		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}, {"sequence", f.Sequence}, {"padding", f.Padding}, {"share", f.Share}} {
+		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}, {"sequence", f.Sequence}, {"padding", f.Padding}, {"share", f.Share},
+		{"scoring_value", f.ScoringValue}} {
 		if s.value != "" {
 			parts = append(parts, s.name+": "+quote(s.value))
 		}
@@ -199,7 +203,10 @@ func (d *Draft) Data() []byte {
 		w.line(2, "weight: "+quote(d.data.Weight)+"  # how much each record counts")
 	}
 	if d.data.Group != "" {
-		w.line(2, "group: "+quote(d.data.Group)+"  # the groups of the metric gauc")
+		w.line(2, "group: "+quote(d.data.Group)+"  # records are ranked within these groups")
+	}
+	if d.data.ShuffleRunRows != 0 {
+		w.line(2, fmt.Sprintf("shuffle_run_rows: %d  # keeps most groups together", d.data.ShuffleRunRows))
 	}
 	d.writeDense(w)
 	d.writeFields(w)
@@ -215,7 +222,7 @@ func (d *Draft) Summary() (lines []string) {
 	for _, l := range d.labels {
 		lines = append(lines, l.summary()...)
 	}
-	var numbers, categories, made, vectors, left []string
+	var numbers, categories, texts, made, vectors, left []string
 	for _, in := range d.data.Dense {
 		vectors = append(vectors, quote(in.Name))
 	}
@@ -228,6 +235,8 @@ func (d *Draft) Summary() (lines []string) {
 			made = append(made, name)
 		case f.Type == typeNumeric:
 			numbers = append(numbers, name)
+		case f.Type == typeText:
+			texts = append(texts, name)
 		default:
 			categories = append(categories, name)
 		}
@@ -236,7 +245,7 @@ func (d *Draft) Summary() (lines []string) {
 	for _, kind := range []struct {
 		what  string
 		names []string
-	}{{"numbers", numbers}, {"categories", categories}, {"crosses and statistics", made}, {"vectors", vectors}} {
+	}{{"numbers", numbers}, {"categories", categories}, {"texts", texts}, {"crosses and statistics", made}, {"vectors", vectors}} {
 		if len(kind.names) > 0 {
 			lines = append(lines, kind.what+": "+some(kind.names, most))
 		}

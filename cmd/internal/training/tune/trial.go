@@ -38,7 +38,12 @@ type Trial struct {
 
 // value is the monitored value of a score; more is better.
 func (s *State) value(q report.Quality) float64 {
-	switch q = q.Of(s.Task); s.Metric {
+	q = q.Of(s.Task)
+	_, hasNDCG := q.Values[eval.NDCG]
+	if s.Metric == job.MetricGAUC && q.GAUC == 0 || s.Metric == eval.NDCG && !hasNDCG { // as in early stopping
+		return -q.LogLoss
+	}
+	switch s.Metric {
 	case job.MetricAUC:
 		return float64(q.AUC)
 	case job.MetricGAUC:

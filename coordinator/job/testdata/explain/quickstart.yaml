@@ -158,7 +158,7 @@ spec:
 #   train.lanes: 4
 #       Each lane can occupy a worker, and costs one gradient of the network.
 #   train.monitor.metric: "log_loss"
-#       The loss is less noisy than the AUC.
+#       The loss is less noisy than the AUC, but with a group only the order within it counts.
 #   train.monitor.per_epoch: 3
 #       A long epoch shows its progress, and can return to an earlier model.
 # ~ train.monitor.min_delta: 0.00001

@@ -60,7 +60,8 @@ def _doubts(summary: str) -> str:
     lines = summary.split("\n\n")[0].splitlines()
     if summary.startswith("event log"):
         return "\n".join(line for line in lines if line.startswith("warning"))
-    usual = ("numbers:", "categories:", "vectors:", "crosses", "validation", "test split", *([] if "is a guess" in summary else ["label "]))
+    kinds = ("numbers:", "categories:", "texts:", "vectors:", "crosses")
+    usual = (*kinds, "groups of about", "validation", "test split", *([] if "is a guess" in summary else ["label "]))
     return "\n".join(line for line in lines if not line.startswith(usual) and not line.endswith("by --type"))
 
 

@@ -119,12 +119,12 @@ class Model:
         /,
         *,
         without: Collection[str] = (),
-        rank: "Model | None" = None,
+        others: Mapping[str, "Model | None"] | None = None,
         quiet: bool = False,
         **options: Any,
     ) -> pa.Table:
-        """Run a command on files or an Arrow table, and return its output."""
-        models = {"model": self, "rank": rank} if rank else {"model": self}
+        """Run a command on files or an Arrow table, and return its output. `others` has further models by their flags."""
+        models = {"model": self} | {flag: model for flag, model in (others or {}).items() if model}
         if empty := isinstance(data, pa.Table) and not len(data):  # a record without values tells the columns of the result
             names = [*data.column_names, *(name for model in models.values() for name in inputs(model.spec))]
             data = pa.table(dict.fromkeys(names, pa.nulls(1, pa.string())))
@@ -141,12 +141,40 @@ class Model:
                     if attempt < ATTEMPTS and (moved or not (given if isinstance(data, pa.Table) else out.parent).exists()):
                         continue
                     raise
-                table = _recommended(out) if command == "recommend" else _data.read(out)
+                table = {"recommend": _recommended, "evaluate": _evaluated}.get(command, _data.read)(out)
                 break
         notices = [line.split(": ", 1)[1] for line in messages if line.startswith(("data: ", "warning: "))]
         if notices and not (empty or quiet):
             warn("\n".join(notices).replace(str(given), "the table"))
         return table.slice(0, 0) if empty else table
+
+    def evaluate(
+        self, data: Data = None, *, by: str | Iterable[str] = (), against: "Model | str | Iterable[str] | None" = None, **options: Any
+    ) -> Data:
+        """Measure the model on labelled records, like `fathom evaluate`. Without data, it takes the test split of the training.
+
+        The result has a row for each task, segment and metric, with the value and the ends of its 95 % confidence interval, low and
+        high. `by` names columns whose values are measured apart. `against` is a second model, or the column with the scores of
+        another program, and adds the paired difference. Options are flags, such as group="request" or threshold=[0.1, 0.3].
+        """
+        other = against if isinstance(against, Model) else None
+        if against is not None and not isinstance(against, Model):
+            options["against_column"] = [against] if isinstance(against, str) else list(against)
+        if data is None:
+            options.setdefault("split", "test")
+            options.setdefault("root", read_json(self._run.path.parent / "job.json").get("spec", {}).get("data", {}).get("root"))
+        columns = [by] if isinstance(by, str) else list(by)
+        return _data.like(data, self._ask("evaluate", _records(data), others={"against": other}, by=columns, output="json", **options))
+
+    def explain(self, data: Data, *, background: Data = None, keep: str | Iterable[str] | None = None, **options: Any) -> Data:
+        """Say why each record gets its prediction, like `fathom predict --explain`.
+
+        The result has the columns prediction, base, and contribution.NAME for each input column. The last two add up to the logit.
+        `background` has typical records to compare with, of which 32 are taken. The default is one record of missing values.
+        """
+        with self._exchange() as (given, _):
+            files = _data.files(background, given, self._labels())
+            return self._score(data, keep, explain=True, background=files, **options)
 
     def predict(self, data: Data, *, keep: str | Iterable[str] | None = None, **options: Any) -> Data:
         """Score records, like `fathom predict`. The first call loads the model, and later ones reuse it.
@@ -157,10 +185,16 @@ class Model:
         """
         if keep is None and not options and (scores := self._predict_few(data)) is not None:
             return scores
-        job, records = self.spec["data"], _records(data)
-        labels = {job.get("label"), *(task.get("column") for task in job.get("tasks", []))} - set(inputs(self.spec))
+        return self._score(data, keep, **options)
+
+    def _labels(self) -> set[str]:
+        job = self.spec["data"]
+        return {job.get("label"), *(task.get("column") for task in job.get("tasks", []))} - set(inputs(self.spec))
+
+    def _score(self, data: Data, keep: str | Iterable[str] | None, **options: Any) -> Data:
+        records = _records(data)
         kept, asked = _kept(records, keep)
-        table = self._ask("predict", records, without=labels, keep=asked, output="arrow", **options)
+        table = self._ask("predict", records, without=self._labels(), keep=asked, output="arrow", **options)
         table = table.select([i for i, f in enumerate(table.schema) if i < len(asked) or not f.nullable])  # labels are nullable
         return _data.like(data, _beside(kept, table), aligned=True)
 
@@ -212,7 +246,7 @@ class Model:
         options["exclude"] = [quoted(item) for item in ([exclude] if isinstance(exclude, str) else exclude)]
         options["boost"] = [json.dumps(boost, default=plain) for boost in options.get("boost", [])]
         kept, asked = _kept(records := _records(users), keep)
-        table = self._ask("recommend", records, rank=rank, catalog=items, top=k, keep=asked, output="json", **options)
+        table = self._ask("recommend", records, others={"rank": rank}, catalog=items, top=k, keep=asked, output="json", **options)
         return _data.like(users, _beside({name: column.take(table["row"]) for name, column in kept.items()}, table))
 
     def embeddings(self, data: Data, field: str | None = None, *, tower: str | None = None, **options: Any) -> Data:
@@ -394,6 +428,13 @@ def _beside(kept: Mapping[str, Any], table: pa.Table) -> pa.Table:
             raise InputError(f"keep names {name!r}, but the result has a column of that name already: rename it in the data")
         table = table.add_column(position, name, column)
     return table
+
+
+def _evaluated(path: Path) -> pa.Table:
+    """Read the output of `fathom evaluate -o json`. What is not defined is null."""
+    rows = json.loads(path.read_bytes())["metrics"]
+    kinds = dict.fromkeys(("task", "by", "segment", "metric"), pa.string()) | {"records": pa.int64()}
+    return pa.Table.from_pylist(rows, pa.schema({name: kinds.get(name, pa.float64()) for name in rows[0]}))
 
 
 def _recommended(path: Path) -> pa.Table:

@@ -41,7 +41,7 @@ def train(
         valid: The validation split. By default it is held out of the data.
         test: The test split, likewise.
         weight: The column of the sample weights. It is not a feature.
-        group: A column, such as the user, whose groups a random holdout keeps whole. It is a feature only if `types` names it.
+        group: The column of the groups within which records are ranked, such as the request. A random holdout keeps them whole.
         epochs: The largest number of passes over the data.
         seed: The random seed of the training.
         model: The network, such as "dcnv2". The default is "deepfm".

@@ -204,6 +204,7 @@ func (t *Teacher) removals(n *Net, kind byte) (all []removal) {
 	for i, of := range n.Plan.Tables {
 		f := of.Fields[0]
 		needed := len(of.Fields) > 1 || fields[f].Sequence != "" || data.Retrieval() != nil && f == data.ItemID()
+		needed = needed || fields[f].ScoringValue != "" // a later training of this shape must still learn its bias
 		switch {
 		case tables[i] == nil:
 		case kind == frontier.Dimensions:

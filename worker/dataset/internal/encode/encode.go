@@ -183,6 +183,10 @@ func (e *Encoder) EncodeField(i int, f *schema.Field, a arrow.Array) error {
 func (e *Encoder) encodeColumn(i int, f *schema.Field, a arrow.Array) error {
 	c := &e.Cols[i]
 	c.Keys, c.Weights, c.Ends, c.dict = c.Keys[:0], nil, nil, nil
+	if f.Unread {
+		c.Keys = slices.Repeat([]shard.Key{f.Hash.Missing()}, a.Len())
+		return nil
+	}
 	if f.Sequence {
 		return e.encodeSequence(i, f, c, a)
 	}
@@ -194,6 +198,10 @@ func (e *Encoder) encodeColumn(i int, f *schema.Field, a arrow.Array) error {
 			return nil
 		}
 		return e.encodeNumbers(f, c, a)
+	}
+	if f.Words {
+		e.encodeWords(i, f, c, a)
+		return nil
 	}
 	if f.Part != "" {
 		return e.encodeParts(f, c, a)

@@ -27,6 +27,9 @@ type Unit struct {
 //
 // Streams are long, because to begin in the middle of a Parquet row group costs its dictionaries.
 type Deal struct {
+	// Run is how many consecutive rows stay together in step 4. It may be set before the first use.
+	Run int64
+
 	batch, rows int64
 	// units are in the order in which the stripes have them; start has the rows before each, then all rows.
 	units []int32
@@ -158,6 +161,7 @@ type Window struct {
 	Last bool
 	// Slices hold the rows, stream after stream.
 	Slices []Slice
+	run    int64
 }
 
 // Slice is consecutive rows of a unit.
@@ -171,7 +175,7 @@ type Slice struct {
 // Window returns a window of a lane.
 func (d *Deal) Window(lane, window int) *Window {
 	l, k := &d.lanes[lane], int64(window)
-	w := &Window{From: l.before(k), To: l.before(k + 1)}
+	w := &Window{From: l.before(k), To: l.before(k + 1), run: d.Run}
 	w.Last = w.To == l.rows
 	var at int64
 	for number, s := range l.streams {
@@ -192,7 +196,7 @@ func (w *Window) Stream(seed, epoch uint64, first int64, lane int) uint64 {
 
 // Locate returns the slice and the row within its unit that the row at of the lane maps to.
 func (w *Window) Locate(stream uint64, at int64) (slice, row int) {
-	at = int64(random.Permute(stream, uint64(w.To-w.From), uint64(at-w.From)))
+	at = permute(stream, w.To-w.From, at-w.From, w.run)
 	slice = sort.Search(len(w.Slices), func(i int) bool { return w.Slices[i].at > at }) - 1
 	return slice, w.Slices[slice].Row + int(at-w.Slices[slice].at)
 }

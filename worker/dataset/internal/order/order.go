@@ -21,6 +21,8 @@ import (
 // row.
 type Shuffle struct {
 	Seed, Epoch uint64
+	// Run is how many consecutive rows stay together in step 3. It may be set before the first use.
+	Run int64
 	// Units[i] is the unit in permuted place i.
 	Units []int32
 	// start[i] is the first position of place i; start[len(units)] all rows.
@@ -83,7 +85,7 @@ func (p *Shuffle) Enter(w int) cursor {
 // of the window, maps to.
 func (c *cursor) Locate(pos int64) (place, row int) {
 	start := c.shuffle.start
-	at := c.From + int64(random.Permute(c.stream, uint64(c.To-c.From), uint64(pos-c.From)))
+	at := c.From + permute(c.stream, c.To-c.From, pos-c.From, c.shuffle.Run)
 	// Units are mostly of equal size: guess, and search if that was wrong.
 	size := start[c.first+1] - c.From
 	place = min(c.first+int((at-c.From)/size), c.last-1)
@@ -91,4 +93,16 @@ func (c *cursor) Locate(pos int64) (place, row int) {
 		place = c.first + sort.Search(c.last-c.first, func(i int) bool { return start[c.first+i+1] > at })
 	}
 	return place, int(at - start[place])
+}
+
+// permute returns which of n rows stands at a position, if runs of so many rows are shuffled. The stream also decides where
+// the runs begin, so that a group that one epoch cuts in two is whole in most others.
+func permute(stream uint64, n, pos, run int64) int64 {
+	if run <= 1 {
+		return int64(random.Permute(stream, uint64(n), uint64(pos)))
+	}
+	if runs := n / run; pos < runs*run { // the rest is a shorter run, which stays last
+		pos = int64(random.Permute(stream, uint64(runs), uint64(pos/run)))*run + pos%run
+	}
+	return (pos + int64(random.Below(^stream, 0, uint64(n)))) % n
 }

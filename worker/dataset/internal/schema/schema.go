@@ -42,6 +42,7 @@ type Field struct {
 	Sum          bool // pooling by sum, not mean
 	ValuesMax    int
 	Sequence     bool
+	Words        bool        // the values are those of a text
 	KeepLast     bool        // of more than ValuesMax values
 	Absent       []shard.Key // of numbers that mean that a value is missing
 	Padding      shard.Key   // of the events that a sequence drops, beside missing ones
@@ -57,6 +58,9 @@ type Field struct {
 	Part, TimeFormat string
 	// Statistic is that of job.Field. It does not change how values are read.
 	Statistic string
+	// ScoringValue is that of job.Field. Unread says that the column is not read for the field, so that its Col is -1.
+	ScoringValue string
+	Unread       bool
 	// Col indexes Schema.Columns; -1 is column 0 of the record batch.
 	Col int
 }
@@ -80,6 +84,8 @@ type Schema struct {
 	DenseSize int
 	// Weight and Group read the weight and the group of a sample, or are nil.
 	Weight, Group *Field
+	// Shown read the columns of job.Data.Shown.
+	Shown []*Field
 	// Held takes splits out of the training files, by the column that order reads, or is nil.
 	Held  *job.Holdout
 	Order *Field
@@ -150,7 +156,11 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 				Msg: fmt.Sprintf("field %q reads the label column %q: the model would see the answer", f.Name, s.Label)})
 		}
 		s.spell(&f, jf)
-		f.Col = read(f.Column)
+		f.Unread = f.ScoringValue != "" && slices.Contains(d.Lacking, f.Column)
+		f.Col = -1
+		if !f.Unread {
+			f.Col = read(f.Column)
+		}
 		s.Fields = append(s.Fields, f)
 	}
 	s.addSequences(fields)
@@ -168,6 +178,13 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 	if s.Held = d.Holdout; s.Held != nil && s.Held.Column != "" {
 		s.Order = &Field{Name: s.Held.Column, Column: s.Held.Column, Numeric: true, ValuesMax: 1, Col: read(s.Held.Column)}
 	}
+	for _, column := range d.Shown {
+		f := &Field{Name: column, Column: column, Col: -1}
+		if column != s.Label {
+			f.Col = read(column)
+		}
+		s.Shown = append(s.Shown, f)
+	}
 	if s.Negatives = d.NegativeRate; s.Negatives == 0 {
 		s.Negatives = 1
 	}
@@ -176,7 +193,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 
 // spell tells a field how its values are written.
 func (s *Schema) spell(f *Field, jf job.Field) {
-	if s.Normal != nil && f.Separator == "" {
+	if s.Normal != nil && f.Separator == "" && !f.Words {
 		f.Forms = spelling.Parse(jf.Forms)
 		if f.Dated = f.Forms.Dated() && f.TimeFormat == ""; f.Part == "" {
 			f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
@@ -206,12 +223,12 @@ func (s *Schema) DropLabel() {
 	s.Label = s.Columns[0]
 	s.Columns = s.Columns[1:]
 	for i := range s.Fields {
-		s.Fields[i].Col--
+		s.Fields[i].Col = max(-1, s.Fields[i].Col-1)
 	}
 	for i := range s.Dense {
 		s.Dense[i].Col--
 	}
-	for _, f := range slices.Concat([]*Field{s.Weight, s.Group, s.Order, s.Identity.Group}, s.Identity.Others, s.Identity.Removed) {
+	for _, f := range slices.Concat([]*Field{s.Weight, s.Group, s.Order, s.Identity.Group}, s.Identity.Others, s.Identity.Removed, s.Shown) {
 		if f != nil {
 			f.Col--
 		}
@@ -257,7 +274,7 @@ func (s *Schema) Named(i int) *Field {
 // newField fills in the defaults of one field and refuses what it cannot do.
 func newField(j job.Field) (Field, error) {
 	f := Field{Name: j.Name, Column: j.Column, Separator: j.Separator, ValuesMax: j.MaxValues, KeepLast: j.KeepValues == job.KeepLast,
-		Part: j.Part, TimeFormat: j.TimeFormat, Statistic: j.Statistic, Sequence: j.Sequence != ""}
+		Part: j.Part, TimeFormat: j.TimeFormat, Statistic: j.Statistic, Sequence: j.Sequence != "", ScoringValue: j.ScoringValue}
 	fail := func(format string, a ...any) (Field, error) {
 		return f, &fault.InputError{Msg: fmt.Sprintf("field %q: ", j.Name) + fmt.Sprintf(format, a...)}
 	}
@@ -279,8 +296,10 @@ func newField(j job.Field) (Field, error) {
 	case "", TypeCategorical:
 	case TypeNumeric:
 		f.Numeric = true
+	case job.TypeText:
+		f.Words = true
 	default:
-		return fail("type %q is neither categorical nor numeric", j.Type)
+		return fail("type %q is neither categorical nor numeric nor text", j.Type)
 	}
 	switch j.Transform {
 	case "", "none":

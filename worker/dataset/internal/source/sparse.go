@@ -33,6 +33,8 @@ type sparseDialect struct {
 	ranges []indexRange
 	syn    syntax
 	of     *schema.Schema // which may not need labels
+	// query is the column that has the qid as text, or -1.
+	query int
 	// seen says which columns had a feature in any line decoded.
 	seen []atomic.Bool
 }
@@ -64,7 +66,15 @@ func newSparseDialect(format string, s *schema.Schema) (*sparseDialect, error) {
 	normal := s.Rules >= job.RulesNormal
 	d := &sparseDialect{schema: textSchema(s, pairList), of: s, seen: make([]atomic.Bool, len(s.Columns)),
 		syn: syntax{delim: ' ', normal: normal, comments: normal, encoding: s.Encoding}}
+	d.query = -1
 	for c, name := range s.Columns {
+		if s.Group != nil && c == s.Group.Col {
+			fields := d.schema.Fields()
+			fields[1+c].Type = arrow.BinaryTypes.Binary
+			d.schema, d.query = arrow.NewSchema(fields, nil), c
+			d.ranges = append(d.ranges, indexRange{lo: 1}) // no feature is in it
+			continue
+		}
 		if format == "libsvm" {
 			r, err := parseRange(name, slices.ContainsFunc(s.Fields, func(f schema.Field) bool { return f.Column == name && f.Name != name }))
 			if err != nil {
@@ -126,6 +136,7 @@ type pairs struct {
 type sparseDecoder struct {
 	d       *sparseDialect
 	label   texts
+	queries texts
 	columns []pairs
 	rows    int
 }
@@ -138,6 +149,7 @@ func newSparseDecoder(d *sparseDialect) *sparseDecoder {
 func (s *sparseDecoder) reset() {
 	s.rows = 0
 	s.label.reset()
+	s.queries.reset()
 	for i := range s.columns {
 		p := &s.columns[i]
 		p.ends = append(p.ends[:0], 0)
@@ -151,15 +163,20 @@ func (s *sparseDecoder) add(record []byte) (col int, msg string) {
 	s.rows++
 	label, rest := s.d.cutLabel(record)
 	s.label.add(label)
+	var query []byte
 	for msg == "" {
 		var t []byte
 		if t, rest = token(rest); t == nil || t[0] == '#' {
 			break
 		}
 		if s.d.syn.normal && bytes.HasPrefix(t, []byte("qid:")) {
-			continue // which query a line belongs to, for ranking
+			query = t[len("qid:"):]
+			continue
 		}
 		col, msg = s.addFeature(cells.UnsafeString(t))
+	}
+	if s.d.query >= 0 {
+		s.queries.add(query)
 	}
 	for i := range s.columns {
 		p := &s.columns[i]
@@ -259,8 +276,12 @@ func token(b []byte) (word, rest []byte) {
 func (s *sparseDecoder) finish() *cells.Records {
 	columns := []arrow.Array{s.label.array()}
 	for i := range s.columns {
-		if len(s.columns[i].values) > 0 {
+		if len(s.columns[i].values) > 0 || i == s.d.query && len(s.queries.data) > 0 {
 			s.d.seen[i].Store(true)
+		}
+		if i == s.d.query {
+			columns = append(columns, s.queries.array())
+			continue
 		}
 		columns = append(columns, s.columns[i].array())
 	}

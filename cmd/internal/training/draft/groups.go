@@ -1,0 +1,89 @@
+package draft
+
+import (
+	"fmt"
+	"math/bits"
+	"slices"
+	"strconv"
+
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
+)
+
+// graded reports whether a label says how relevant the records of a group are.
+func (c *column) graded() bool {
+	counts := c.called(outcomes) && c.mostlyZero()
+	classes := c.hint() == idHint || c.named(classWords...)
+	return c.numeric() && c.whole && len(c.counts) > 2 && c.min >= 0 && c.max <= eval.GradeMax && !counts && !classes
+}
+
+// asGrades returns the label of a column that is graded.
+func (c *column) asGrades(why string) *label {
+	return &label{column: c, why: why, grades: true, task: job.Task{Type: model.Regression}}
+}
+
+// groupField decides whether the column of the groups is a feature too. dropUnknown leaves it out if its values do not recur.
+func (d *Draft) groupField(c *column, s *sample) field {
+	f := field{Field: job.Field{Name: c.name}, of: c}
+	const remedy = "%s; --type %s=categorical keeps it"
+	switch {
+	case s.group != nil:
+		return f.leave(remedy, "whole groups are held out, so validation has only new values", quote(c.name))
+	case c.records > int64(len(c.texts)) && inRuns(c.codes):
+		return f.leave(remedy, "each group is in one place, as a request is", quote(c.name))
+	}
+	return f.asCategory()
+}
+
+// A listwise term has helped where a group has at least listMin records, and on average at most clicksMax positives if it has any.
+const listMin, clicksMax = 4, 1.5
+
+// proposeListwise adds the listwise term for requests with about one click.
+func (d *Draft) proposeListwise(group *column) {
+	if group == nil || group.present < len(group.texts) || d.label.task.Type != model.Binary {
+		return
+	}
+	lists := len(slices.Compact(slices.Clone(group.codes)))
+	clicked, clicks := map[int32]bool{}, 0
+	for r, positive := range mapped(d.label.column, nil, d.label.test()) {
+		if positive {
+			clicked[group.codes[r]] = true
+			clicks++
+		}
+	}
+	size := len(group.codes) / lists
+	if size < listMin || float64(clicks) > clicksMax*float64(len(clicked)) {
+		return
+	}
+	d.listwise = true
+	if run := int64(1) << bits.Len(uint(4*size)); run > job.DefaultRunRows {
+		d.data.ShuffleRunRows = min(run, 1<<10)
+	}
+	d.remarks = append(d.remarks, fmt.Sprintf("groups of about %d records have about one positive, so the loss has a listwise term", size))
+}
+
+// position reports whether a column seems to have the places at which items were shown.
+func (c *column) position(names ...string) bool {
+	words := wordsOf(c.name)
+	named := len(words) > 0 && slices.Contains(names, words[len(words)-1])
+	return named && c.numeric() && c.whole && len(c.counts) > 2 && (c.min == 0 || c.min == 1)
+}
+
+// fixPosition gives the field of a position a scoring value. Without groups, that may as well be a property of the request.
+func (d *Draft) fixPosition(f field, group *column) field {
+	c, first := f.of, strconv.Itoa(int(f.of.min))
+	const bias = "if it is where an item was shown, it is unknown when ranking: give its field scoring_value: %q to remove the position bias"
+	switch {
+	case f.left || f.given || !c.position("position", "pos", "slot", "rank"):
+	case group != nil && c.position("position", "pos", "slot") && 10*group.with(c.coded).values > 9*len(c.codes):
+		if len(c.counts) <= rateValues {
+			f = f.asCategory()
+		}
+		f.ScoringValue, f.given, f.why = first, true, "where an item was shown; every item is scored as if it came first"
+		d.remarks = append(d.remarks, fmt.Sprintf("%s: training learns the position bias, and scoring takes it as %s; --type makes it an ordinary feature", quote(c.name), first))
+	case group != nil || c.position("position"):
+		d.warn("%s is an ordinary feature; "+bias, quote(c.name), first)
+	}
+	return f
+}
