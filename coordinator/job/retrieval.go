@@ -60,7 +60,9 @@ func (d Data) TowerColumns(item bool) (columns []string) {
 		}
 	}
 	for _, f := range d.Fields {
-		add(f.Name, f.Column)
+		if f.ScoringValue == "" {
+			add(f.Name, f.Column)
+		}
 	}
 	for _, in := range d.Dense {
 		add(in.Name, in.Column)

@@ -108,6 +108,15 @@ func TestExplanationsAreShapleyValues(t *testing.T) {
 	}
 }
 
+func TestARankerNeedsNoColumnForAScoringValue(t *testing.T) {
+	m, _ := entangled(t, 4)
+	r := must(m.begin(t.Context()))
+	defer r.Close()
+	if columns := r.Model().Data.TowerColumns(false); slices.Contains(columns, "position") {
+		t.Errorf("a user must have the columns %v", columns)
+	}
+}
+
 func TestALargeBackgroundIsRefused(t *testing.T) {
 	m, records := entangled(t, 4)
 	if _, err := m.Explain(t.Context(), records[0], slices.Repeat(records, 9)); err == nil || !strings.Contains(err.Error(), "from 1 to 32") {

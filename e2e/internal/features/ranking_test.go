@@ -73,6 +73,10 @@ func TestRequestsAreRankedAlikeOnAnyCluster(t *testing.T) {
 	if with != without {
 		t.Errorf("the position, or the spelling of the title, changes the scores:\n%s%s", with, without)
 	}
+	vectors, _ := cli(t, 0, "embed", "--model", work, "--field", "position", "--data", writeFile(t, "c.csv", "position\n1\n2\n"))
+	if lines := strings.Fields(vectors); len(lines) != 3 || lines[1][1:] == lines[2][1:] {
+		t.Errorf("the positions do not have their own embeddings:\n%s", vectors)
+	}
 	if _, said := cli(t, 64, "export", "--model", work, "--format", "onnx", "--out", filepath.Join(dir, "onnx")); !strings.Contains(said, "field title is a text") {
 		t.Error(said)
 	}

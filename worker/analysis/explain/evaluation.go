@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
@@ -96,7 +97,7 @@ func (e *Evaluation) Add(b Scored) error {
 		if i > 0 {
 			predictions, exact = make([]float32, len(b.Other)), b.Other
 			for at, x := range exact {
-				predictions[at] = float32(x)
+				predictions[at] = cmp.Or(float32(x), 1e-30) // the losses of counts take a logarithm
 			}
 		}
 		for k, m := range outputs {
@@ -193,14 +194,22 @@ func (e *Evaluation) rowsOf(output int, at eval.Segment, row report.Evaluated) (
 	row.Records = m.means[at].records
 	for i, one := range m.of(at) {
 		low, high := one.Interval()
-		row.Metric, row.Value, row.Low, row.High = one.name, report.Measure(one.Value), report.Measure(low), report.Measure(high)
+		row.Metric, row.Value, row.Low, row.High = one.name, measure(one.Value), measure(low), measure(high)
 		if others != nil {
 			difference := one.Minus(others[i].Statistic)
 			low, high = difference.Interval()
-			row.Paired = &report.Paired{Other: report.Measure(others[i].Value), Difference: report.Measure(difference.Value),
-				DifferenceLow: report.Measure(low), DifferenceHigh: report.Measure(high)}
+			row.Paired = &report.Paired{Other: measure(others[i].Value), Difference: measure(difference.Value),
+				DifferenceLow: measure(low), DifferenceHigh: measure(high)}
 		}
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// measure is undefined for what JSON has no number for.
+func measure(x float64) report.Measure {
+	if math.IsInf(x, 0) {
+		return report.Undefined
+	}
+	return report.Measure(x)
 }

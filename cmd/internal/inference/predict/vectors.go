@@ -72,6 +72,7 @@ func NewVectors(ctx context.Context, of *export.Artifact, j *job.Job, d job.Data
 		v.width = own.Width // as long as they came in: the embedding may be wider
 	}
 	d.Fields, d.Dense = fields[at:at+1], nil
+	d.Fields[0].ScoringValue = "" // every value has its own embedding
 	if v.data, err = dataset.OpenScoring(ctx, d, "test", log); err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ def interface(spec: Json, dtypes: Mapping[str, str], outputs: Sequence[str]) -> 
     MLflow drops the index of a column of the type "any". So if one input needs that type all get it, or their rows would not match,
     and the results are arrays, which pandas cannot align with the wrong rows.
     """
-    names = dict.fromkeys(column_of(path, dtypes) for path in inputs(spec))
+    names = dict.fromkeys(column_of(path, dtypes) for path, fields in inputs(spec).items() if "scoring_value" not in fields[0])
     types = {name: kind for name in names for pattern, kind in TYPES.items() if re.fullmatch(pattern, dtypes.get(name, ""))}
     typed = len(types) == len(names)
     # Without dtypes, device.os may be a column or a member of a struct.
