@@ -108,7 +108,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/delta": {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
 	"worker/dataset/internal/tokens":    {},
-	"worker/dataset":                    {"worker/dataset/internal/tokens", "worker/internal/parallel", "worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
+	"worker/dataset":                    {"ps/bucket", "worker/dataset/internal/tokens", "worker/internal/parallel", "worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
 	"worker/dataset/internal/block":     {"compute/kernel", "shard"},
 	"worker/dataset/internal/cells":     {"worker/dataset/internal/fault"},
 	"worker/dataset/internal/derive":    {"compute/embedding", "coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/fault"},
@@ -289,7 +289,8 @@ var owners = map[string][]string{
 	"github.com/redis/go-redis/v9":           {"cmd/internal/inference/intake"},
 	"golang.org/x/time":                      {"cmd/internal/inference/intake"},
 	"github.com/go-json-experiment/json":     {"cmd/internal/inference/serve", "worker/dataset/internal/source"}, // until it is encoding/json/v2
-	"golang.org/x/text":                      {"worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/place"},
+	"github.com/rivo/uniseg":                 {"worker/dataset/internal/tokens"},
+	"golang.org/x/text":                      {"worker/dataset/internal/tokens", "worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/place"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},
 	"golang.org/x/net":                       {"cmd/internal/analysis/bench"}, // frames of HTTP/2
 	"google.golang.org/protobuf":             {"coordinator/internal/continuous", "cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
