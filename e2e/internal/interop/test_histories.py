@@ -132,7 +132,8 @@ def serving(*flags):
 
     def ask(**body):
         try:
-            return json.load(urllib.request.urlopen(f"http://{address}/v1/recommend", json.dumps(body).encode()))
+            answer = json.load(urllib.request.urlopen(f"http://{address}/v1/recommend", json.dumps(body).encode()))
+            return {name: value for name, value in answer.items() if name != "id"}  # a list that is logged gets a random one
         except urllib.error.HTTPError as refusal:
             return json.load(refusal)
 
@@ -174,7 +175,7 @@ def test_serve_retrieves_and_ranks(fathom, train, data, tmp_path):
         train("two_tower", "sasrec", "--workdir", tmp_path / "next")
         publish(tmp_path / "next/artifact", tmp_path / "store", "000002")
         until(lambda: [hit["item"] for hit in ask(context=user)["items"]] == ["new"])
-    (log,) = (tmp_path / "log").rglob("*.parquet")
+    (log,) = (tmp_path / "log/ranker").glob("*.parquet")
     again = table(fathom, "predict", "--model", ranker, "--data", log, "--keep", "fathom_score").astype(np.float32)
     assert len(again) == 100
     assert again.prediction.tolist() == again.fathom_score.tolist()

@@ -62,11 +62,15 @@ func (r *Request) Recommend(ctx context.Context, q Query) (lists [][]Hit, err er
 		}
 		return [][]Hit{first}, err
 	}
+	seen := make([]map[int]bool, r.N) // now, because the towers cut the histories to max_values
+	for i := 0; i < r.N && (len(r.users) == 0 || like != nil); i++ {
+		seen[i] = r.seen(i)
+	}
 	err = r.Towers(ctx, func(vectors []float32) error {
 		var queries []nearest.Query
 		for i := range pagers {
 			user := slices.Clone(vectors[i*r.model.Head.Logits:][:r.model.Head.Logits/2])
-			query := r.queryOf(w, i, user, like)
+			query := r.queryOf(w, i, user, like, seen[i])
 			pagers[i] = r.pagerOf(w, i, query)
 			if len(r.users) > 0 {
 				r.blend(&pagers[i], r.users[i], user)
@@ -90,7 +94,7 @@ func (r *Request) Recommend(ctx context.Context, q Query) (lists [][]Hit, err er
 const userShare = 0.5
 
 // queryOf returns what the towers search for a record.
-func (r *Request) queryOf(w *rules, record int, user, like []float32) nearest.Query {
+func (r *Request) queryOf(w *rules, record int, user, like []float32, seen map[int]bool) nearest.Query {
 	q := nearest.Query{Vector: user, Among: w.among}
 	if like != nil {
 		q.Vector = slices.Clone(like)
@@ -101,7 +105,7 @@ func (r *Request) queryOf(w *rules, record int, user, like []float32) nearest.Qu
 	if len(r.users) > 0 && like == nil { // the blend knows the history
 		return q
 	}
-	seen, hidden := r.seen(record), map[int]bool(nil)
+	var hidden map[int]bool
 	if len(r.users) > 0 {
 		hidden = r.hidden(r.users[record], w.SeenActions)
 	}
