@@ -136,7 +136,8 @@ func (in *Intake) Add(ctx context.Context, all []dataset.SentEvent, durable bool
 		kept := slices.DeleteFunc(slices.Clone(all), func(e dataset.SentEvent) bool {
 			return slices.ContainsFunc(models, func(m *engine.Model) bool { return m.Removes(in.ids.Key(e.User)) })
 		})
-		if removed = len(all) - len(kept); len(kept) == 0 {
+		removed = len(all) - len(kept)
+		if len(kept) == 0 {
 			return nil
 		}
 		if written = in.writer.add(kept, durable); written == nil {

@@ -108,7 +108,8 @@ func (r *reader) readNew(ctx context.Context, files []dataset.Arrived, before ma
 		}
 		if !served || !strings.Contains(f.Name, "-"+r.writer.id+".") { // this server has its own events
 			failed := r.models(func(models []*engine.Model) error { return r.readFile(ctx, models, f.Name) })
-			if err = cmp.Or(err, failed); failed != nil {
+			err = cmp.Or(err, failed)
+			if failed != nil {
 				continue
 			}
 		}

@@ -116,7 +116,8 @@ func (s *sharing) publish(ctx context.Context) {
 			events = append(events, <-s.unsent...)
 		}
 		err := s.append(ctx, events)
-		if s.refused.Store(&err); err != nil {
+		s.refused.Store(&err)
+		if err != nil {
 			pause(ctx, redisPause)
 			continue
 		}
@@ -150,7 +151,8 @@ func (s *sharing) receive(ctx context.Context, block time.Duration) (bool, error
 	}
 	var all []dataset.SentEvent
 	for _, entry := range streams[0].Messages {
-		if s.last = entry.ID; entry.Values["server"] == s.writer.id {
+		s.last = entry.ID
+		if entry.Values["server"] == s.writer.id {
 			continue
 		}
 		var events []dataset.SentEvent

@@ -75,7 +75,8 @@ func (f *followed) updateCatalogs(ctx context.Context, files []dataset.Arrived) 
 				defer settleHeap()
 			}
 		}
-		if err = errors.Join(err, q.Close()); failed == nil {
+		err = errors.Join(err, q.Close())
+		if failed == nil {
 			failed = err
 		}
 	}

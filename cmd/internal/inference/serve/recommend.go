@@ -50,7 +50,8 @@ func (s *Server) recommend(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = l.find(r, w.Header())
 	}
-	if l.exchange.close(); err != nil {
+	l.exchange.close()
+	if err != nil {
 		fail(w, err)
 		return
 	}
@@ -63,7 +64,8 @@ func (l *listing) find(r *http.Request, h http.Header) (err error) {
 		return err
 	}
 	logs := l.requests.draws()
-	if l.answer.ID = string(l.ID); logs {
+	l.answer.ID = string(l.ID)
+	if logs {
 		l.answer.ID = cmp.Or(l.answer.ID, r.Header.Get(requestHeader), rand.Text())
 	}
 	f, err := l.retriever(r.URL.Query().Get("model"), r.URL.Query().Get("version"))
@@ -94,7 +96,8 @@ func (l *listing) find(r *http.Request, h http.Header) (err error) {
 	if err != nil {
 		return err
 	}
-	if l.answer.Items = q.Catalog().Named(lists[0]); l.personal() && q.Stranger(0) {
+	l.answer.Items = q.Catalog().Named(lists[0])
+	if l.personal() && q.Stranger(0) {
 		l.answer.Warning = q.Model().StrangerWarning()
 	}
 	if logs {
@@ -198,7 +201,8 @@ func (to *recommendation) readLogged(q *engine.Request, w *wish, live *intake.In
 		}
 		u.Timed = append(u.Timed, engine.Event{Item: string(e.Item), Action: e.Action.trimmed(), Time: at})
 	}
-	if u.Live = live.Of(u.ID); u.ID == "" && !u.Whole && len(w.Events) == 0 {
+	u.Live = live.Of(u.ID)
+	if u.ID == "" && !u.Whole && len(w.Events) == 0 {
 		to.Missing = []string{"user"}
 	}
 	if err := q.AddUser(u); err != nil {
