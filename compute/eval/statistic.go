@@ -1,6 +1,10 @@
 package eval
 
-import "math"
+import (
+	"math"
+
+	"github.com/fathom-train/fathom/compute/kernel"
+)
 
 // Buckets is into how many parts the samples are dealt for confidence intervals. Samples that depend on each other, such as
 // those of a group, must be in the same one.
@@ -81,7 +85,7 @@ func (s Statistic) Interval() (low, high float64) {
 		return s.Value - margin, s.Value + margin
 	}
 	// The interval of the log odds is closer to symmetric.
-	odds, factor := s.Value/(1-s.Value), math.Exp(min(50, margin/(s.Value*(1-s.Value))))
+	odds, factor := s.Value/(1-s.Value), kernel.Exp64(min(50, margin/(s.Value*(1-s.Value))))
 	return odds / (odds + factor), odds / (odds + 1/factor)
 }
 

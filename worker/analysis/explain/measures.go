@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/newfile"
@@ -61,7 +62,8 @@ func (m *measures) add(s eval.Sample, r model.Record) error {
 	if m.output.Type == model.Binary {
 		m.margins = m.margins || s.Score < 0 || s.Score > 1
 		p := min(max(s.Score, 1e-5), 1-1e-5)
-		m.bins[int((math.Log(p/(1-p))+logitMax)*binsPerLogit)].Add(s.Score, float64(r.Truth), float64(r.Weight))
+		logit := float64(kernel.Log(float32(p / (1 - p))))
+		m.bins[int((logit+logitMax)*binsPerLogit)].Add(s.Score, float64(r.Truth), float64(r.Weight))
 	}
 	return m.ranker.Add(s)
 }
@@ -85,10 +87,11 @@ func (a *means) add(m *measures, s *eval.Sample, r model.Record) {
 		a.absolute.AddValue(b, math.Abs(s.Score-truth), weight)
 	}
 	for i, threshold := range m.thresholds {
-		flagged, positive := weight*indicator(s.Score >= threshold), weight*truth
-		a.flagged[i][0].Add(b, flagged*truth, flagged)
-		a.flagged[i][1].Add(b, flagged*truth, positive)
-		a.flagged[i][2].Add(b, 2*flagged*truth, flagged+positive)
+		flagged, positive := float64(weight*indicator(s.Score >= threshold)), float64(weight*truth)
+		hit := float64(flagged * truth)
+		a.flagged[i][0].Add(b, hit, flagged)
+		a.flagged[i][1].Add(b, hit, positive)
+		a.flagged[i][2].Add(b, float64(2*hit), flagged+positive)
 	}
 }
 
@@ -154,8 +157,8 @@ func (m *measures) curves(name string) report.Curves {
 		weight += m.bins[i].Weight
 		share := m.bins[i].Weight / weight
 		joined.Samples += bin.Samples
-		joined.MeanPrediction += share * (bin.MeanScore - joined.MeanPrediction)
-		joined.MeanLabel += share * (bin.MeanLabel - joined.MeanLabel)
+		joined.MeanPrediction += float64(share * (bin.MeanScore - joined.MeanPrediction))
+		joined.MeanLabel += float64(share * (bin.MeanLabel - joined.MeanLabel))
 		if 15*int64(joined.Samples) >= m.means[everything].records {
 			c.Reliability = append(c.Reliability, joined)
 			joined, weight = report.Group{}, 0
