@@ -78,6 +78,7 @@ func (l *leader) resumeFrom(r *run, from *manifestSource, now time.Time) *write 
 		inherited := p.status.GetInherited()
 		*p = *positionFrom(from, from.job, now)
 		p.status.Inherited, p.status.SpecDigest = inherited, r.position.status.GetSpecDigest()
+		p.status.CreatedUnixNano = from.position.status.GetCreatedUnixNano() // it must not overtake jobs that began later
 	})
 	if from.search != nil {
 		w.ops = append(w.ops, store.Put(l.keys.search(r.number), from.search.encode()))

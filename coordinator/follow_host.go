@@ -19,7 +19,7 @@ type host struct{ l *leader }
 func (h host) load(ctx context.Context, s *Service) (err error) {
 	l, term := h.l, uint64(h.l.rights.Term())
 	l.errands = continuous.Errands{Runners: h.runners, Ordered: l.poke, Log: l.log, Rows: s.chainedRows, Term: term, Elected: l.elected}
-	l.publication = continuous.Publication{Cluster: h, Publisher: s.publisher, Errands: &l.errands, Log: l.log, Job: s.publishedJob, Models: s.models, Term: term}
+	l.publication = continuous.Publication{Cluster: h, Publisher: s.publisher, Errands: &l.errands, Log: l.log, Job: s.publishedJob, Written: s.written, Models: s.models, Term: term}
 	l.follower, err = continuous.Load(ctx, continuous.Config{Cluster: h, Surroundings: s.surroundings, Errands: &l.errands, Log: l.log,
 		Prefix: l.keys.cluster, Identity: l.identity, ChainedRows: s.chainedRows, AwaitsFile: s.follows != nil}, s.store)
 	return err
@@ -99,7 +99,11 @@ func (e *entry) exported() *continuous.Job {
 	if e == nil {
 		return nil
 	}
-	return &continuous.Job{JobStatus: e.position.status, Number: e.number, Checkpoint: e.finalCheckpoint(), Runs: e.runs}
+	j := &continuous.Job{JobStatus: e.position.status, Number: e.number, Checkpoint: e.finalCheckpoint(), Runs: e.runs}
+	if !e.position.resumes {
+		j.Data = e.position.digest
+	}
+	return j
 }
 
 // runs are the folders of a job's checkpoints.

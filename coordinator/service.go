@@ -43,6 +43,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -89,6 +90,7 @@ type Service struct {
 	publisher      Publisher // see Config
 	// publishedJob is the name of the initial job if its model goes to the store at models.
 	publishedJob, models string
+	written              string // see continuous.Written
 	listener             net.Listener
 	server               *grpc.Server
 	// receivers are the goroutines that read Join streams.
@@ -118,7 +120,7 @@ func New(cfg Config) (*Service, error) {
 		if err != nil {
 			return nil, fmt.Errorf("configure coordinator: %w", err)
 		}
-		s.publishedJob, s.models = j.Metadata.Name, cfg.Publish
+		s.publishedJob, s.models, s.written = j.Metadata.Name, cfg.Publish, continuous.Written(j)
 	}
 	var err error
 	if s.listener == nil {

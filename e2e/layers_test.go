@@ -145,7 +145,8 @@ var layers = map[string][]string{
 	"deploy/local":             {"proto/identity", "deploy/plan", "deploy/certs"},
 
 	// operator decides when to do what launch does; manager runs it under controller-runtime.
-	"cmd/internal/platform/operator":         {"deploy/launch", "coordinator/client", "coordinator/job", "coordinator/report", "proto", "proto/text", "ps/bucket", "ps/checkpoint"},
+	"cmd/internal/platform/launcher": {"cmd/internal/training/train", "coordinator", "coordinator/job", "coordinator/placement", "deploy/launch", "deploy/manifest", "proto", "proto/fault", "proto/text/show", "ps/bucket"},
+	"cmd/internal/platform/operator":         {"cmd/internal/platform/launcher", "deploy/manifest", "deploy/launch", "coordinator/client", "coordinator/job", "coordinator/report", "proto", "proto/text", "ps/bucket", "ps/checkpoint"},
 	"cmd/internal/platform/operator/manager": {"cmd/internal/platform/operator"},
 
 	// licenses are in the binary; collect writes them from the modules in Go's cache.
@@ -162,7 +163,7 @@ var layers = map[string][]string{
 	// scheduling is for processes that answer requests, and those that measure them.
 	"cmd/internal/inference/scheduling": {},
 	// process is the shell around every long-running process.
-	"cmd/internal/platform/process": {"ps/tracing", "proto/fault", "cmd/internal/reporting/profile", "proto/identity"},
+	"cmd/internal/platform/process": {"ps/bucket", "ps/tracing", "proto/fault", "cmd/internal/reporting/profile", "proto/identity"},
 	// version is the build that runs, hashes are those
 	// of a run's steps, and artifact joins a model's tables and its job.
 	"proto/version":                {"compute/kernel"},
@@ -222,7 +223,7 @@ var layers = map[string][]string{
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
 	"worker/finish": {"coordinator/frontier", "compute/gemm", "coordinator/job", "coordinator/report", "proto", "proto/fault", "proto/text",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/budget", "worker/analysis/explain", "worker/analysis/gate", "worker/artifact", "worker/dataset"},
-	"coordinator/publish": {"coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
+	"coordinator/publish": {"ps/bucket", "coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/gate", "worker/artifact", "worker/dataset", "worker/finish"},
 	"cmd/internal/reporting/follow": {"coordinator/client", "coordinator/job", "coordinator/report", "proto", "proto/text", "proto/text/show",
 		"ps/checkpoint", "ps/export", "worker/analysis/gate"},
@@ -231,7 +232,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/embedded": {"coordinator", "coordinator/store", "deploy/certs", "proto/identity"},
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
-	"cmd/cli": {"cmd/internal/inference/intake", "cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
+	"cmd/cli": {"cmd/internal/platform/launcher", "cmd/internal/inference/intake", "cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
 		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/publish", "worker/analysis/gate", "cmd/internal/training/hashes",
 		"coordinator/report/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 )
@@ -62,7 +63,7 @@ func (a *app) newJobExplain() *cobra.Command {
 			if o == outputJSON && (network || size != job.Size{}) {
 				return fault.Input(errors.New("-o json prints only the job: leave out --network, --rows and --train-rows"))
 			}
-			if err := checkSize(size); err != nil {
+			if err := launcher.CheckSize(size); err != nil {
 				return err
 			}
 			j, given, err := a.loadGiven(args[0], sets)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/launch"
@@ -30,7 +31,6 @@ const (
 type launchFlags struct {
 	manifestFlags
 	kube    kubeFlags
-	job     jobFlags
 	what    *proto.FollowJob // with --follow
 	on      string
 	dryRun  string
@@ -41,9 +41,6 @@ type launchFlags struct {
 	wait    string
 	timeout time.Duration
 }
-
-// monitorVersion is of the kind that is rendered if the cluster has it.
-const monitorVersion = "monitoring.coreos.com/v1"
 
 func (a *app) newLaunch() *cobra.Command {
 	var f launchFlags
@@ -80,16 +77,15 @@ answer, and 75 if it was not ready in time. With --diff it is 1 if there are cha
 and 2 after an error.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, err := a.readWithFlags(cmd, args[0], &f.job, &f.site)
-			if err != nil {
+			if err := a.readWithFlags(cmd, args[0], &f.manifestFlags); err != nil {
 				return err
 			}
-			j, err := a.jobToLaunch(cmd, args[0], text, &f)
+			j, err := a.jobToLaunch(&f)
 			if err != nil {
 				return err
 			}
 			if f.on == onLocal {
-				return a.launchLocal(cmd.Context(), j)
+				return a.launchLocal(cmd.Context(), j.Job)
 			}
 			err = a.launch(cmd.Context(), j, &f)
 			if f.diff && err != nil && exitCode(err) == exitFailed && !errors.Is(err, errChanges) {
@@ -105,7 +101,6 @@ and 2 after an error.`,
 func (f *launchFlags) add(cmd *cobra.Command) {
 	f.manifestFlags.add(cmd)
 	f.kube.add(cmd)
-	f.job.addForPods(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&f.on, "on", onKubernetes, "where to train: kubernetes, or local, which is the same as fathom run")
 	flags.StringVar(&f.dryRun, "dry-run", "", "client: only render; server: let the cluster check it all and change nothing")
@@ -119,15 +114,20 @@ func (f *launchFlags) add(cmd *cobra.Command) {
 }
 
 // jobToLaunch checks the flags, and resolves the job.
-func (a *app) jobToLaunch(cmd *cobra.Command, path string, text []byte, f *launchFlags) (j *job.Job, err error) {
+func (a *app) jobToLaunch(f *launchFlags) (*launcher.Job, error) {
 	if err := f.check(); err != nil {
 		return nil, err
 	}
-	f.what, j, err = a.jobForPods(cmd, path, text, &f.job, &f.manifestFlags)
-	if err == nil && f.on != onLocal && len(j.Spec.Train.Seeds) > 0 {
-		return nil, fault.Input(errors.New("a launched cluster trains one job: name one seed (train.seed), or hand the seeds to it with fathom submit"))
+	j, err := f.Resolve()
+	if err != nil {
+		return nil, err
 	}
-	return j, err
+	a.tellOf(j.Job, j.Notices)
+	f.what = j.Followed
+	if f.on == onLocal {
+		return j, nil
+	}
+	return j, j.CheckOneSeed()
 }
 
 // Where a job runs.
@@ -159,13 +159,13 @@ func (f *launchFlags) check() error {
 		return fault.Input(err)
 	case f.output != "" && f.dryRun == "":
 		return fault.Input(errors.New("-o yaml goes with --dry-run"))
-	case f.job.follow && f.on == onLocal:
+	case f.Launch.Follow && f.on == onLocal:
 		return fault.Input(errors.New("--follow on this machine is fathom run --follow"))
-	case f.job.publish != "" && f.on == onLocal:
+	case f.Launch.Publish != "" && f.on == onLocal:
 		return fault.Input(errors.New("--publish is for Kubernetes: on this machine, fathom run writes the model to its working directory"))
-	case f.remove && (f.job.follow || f.o.Standing):
+	case f.remove && (f.Launch.Follow || f.Standing):
 		return fault.Input(errors.New("--rm removes a cluster whose job has ended, and one with --follow or --standing has no end"))
-	case f.remove && f.job.publish == "":
+	case f.remove && f.Launch.Publish == "":
 		return fault.Input(errors.New("--rm needs --publish URL: the model would be deleted with the cluster"))
 	case f.remove && f.wait != waitDone:
 		return fault.Input(fmt.Errorf("--rm has to wait until the model is published: leave out --wait %s", f.wait))
@@ -191,14 +191,14 @@ func (a *app) launchLocal(ctx context.Context, j *job.Job) error {
 }
 
 // launch brings the job into the cluster and waits as long as was asked.
-func (a *app) launch(ctx context.Context, j *job.Job, f *launchFlags) error {
-	if f.dryRun == "client" {
-		f.o.Namespace = f.kube.target.Namespace
-		objects, err := f.render(j)
-		if err != nil {
-			return err
-		}
-		a.warnOfIdle(j, f.records)
+func (a *app) launch(ctx context.Context, j *launcher.Job, f *launchFlags) error {
+	// What is wrong with the job or the flags is told before a cluster is asked.
+	rendered, err := j.Render(f.kube.target.Namespace)
+	if err != nil {
+		return err
+	}
+	if objects := rendered.Objects; f.dryRun == "client" {
+		a.tellOf(j.Job, rendered.Job.Idle(j.Launch.TrainRows))
 		if f.output == "yaml" {
 			return a.printObjects(objects)
 		}
@@ -207,10 +207,6 @@ func (a *app) launch(ctx context.Context, j *job.Job, f *launchFlags) error {
 		}
 		return nil
 	}
-	// What is wrong with the job or the flags is told before a cluster is asked.
-	if _, err := f.render(j); err != nil {
-		return err
-	}
 	c, err := f.kube.connect(ctx)
 	if err != nil {
 		return err
@@ -218,31 +214,14 @@ func (a *app) launch(ctx context.Context, j *job.Job, f *launchFlags) error {
 	return kubeError(a.launchOn(ctx, c, j, f))
 }
 
-// prepare renders the job for a cluster, and has the cluster check it.
-func (a *app) prepare(ctx context.Context, c *launch.Cluster, j *job.Job, f *launchFlags) (_ *launch.Rollout, err error) {
-	f.o.Namespace = c.Namespace()
-	if f.o.Monitor, err = c.Has(ctx, monitorVersion, "PodMonitor"); err != nil {
-		return nil, err
-	}
-	if j, err = f.keepLaunched(ctx, c, j, a.dial); err != nil {
-		return nil, err
-	}
-	objects, err := f.render(j)
-	if err != nil {
-		return nil, err
-	}
-	a.warnOfIdle(j, f.records)
-	changes := !f.diff && f.dryRun == ""
-	return c.Prepare(ctx, launch.Request{Job: j, Options: f.o, Objects: objects, Dial: a.dial, Force: f.force,
-		Watches: changes && (f.wait == waitDone || f.job.follow), Removes: changes && f.remove})
-}
-
-func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *job.Job, f *launchFlags) error {
-	name := j.Metadata.Name
-	r, err := a.prepare(ctx, c, j, f)
+func (a *app) launchOn(ctx context.Context, c *launch.Cluster, j *launcher.Job, f *launchFlags) error {
+	name, changes := j.Metadata.Name, !f.diff && f.dryRun == ""
+	r, err := j.Prepare(ctx, c, launch.Request{Dial: a.dial, Force: f.force,
+		Watches: changes && (f.wait == waitDone || f.Launch.Follow), Removes: changes && f.remove})
 	if err != nil {
 		return err
 	}
+	a.tellOf(j.Job, r.Job.Idle(j.Launch.TrainRows))
 	if len(r.Differences) > 0 {
 		fmt.Fprintf(a.err, "%s: the next files are trained on with\n", name)
 		for _, d := range r.Differences {

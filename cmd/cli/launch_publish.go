@@ -23,13 +23,13 @@ const (
 // handOver waits until the model of a finished job is published, prints its result, and then removes the cluster if --rm asks for it.
 func (a *app) handOver(ctx context.Context, c *launch.Cluster, done *proto.JobStatus, outage time.Duration, f *launchFlags) error {
 	name := done.GetJob()
-	if f.job.publish == "" {
+	if f.Launch.Publish == "" {
 		err := a.printDone(outputText, done)
 		fmt.Fprintf(a.err, "\nThe model is on the servers of the cluster. To get it, launch again with --publish URL, or run:\n  fathom export --on kubernetes -n %s --cluster %s --out DIR\n",
 			text.Shell(c.Namespace()), name)
 		return err
 	}
-	w := publishWatch{models: f.job.publish, force: f.job.force, timeout: f.timeout, outage: outage, since: time.Now(), terms: map[uint64]bool{}}
+	w := publishWatch{models: f.Launch.Publish, force: f.Launch.ForcePublish, timeout: f.timeout, outage: outage, since: time.Now(), terms: map[uint64]bool{}}
 	fmt.Fprintf(a.err, "\n%s: waits for the model to be published\n", name)
 	var model string
 	err := c.Attend(ctx, name, a.dial, func(why error) {
@@ -74,10 +74,10 @@ func (a *app) handOver(ctx context.Context, c *launch.Cluster, done *proto.JobSt
 // tellLater says where the model will be, to somebody who does not wait for it.
 func (a *app) tellLater(f *launchFlags) {
 	switch {
-	case f.job.follow:
+	case f.Launch.Follow:
 		fmt.Fprintln(a.err, "fathom follow --on kubernetes shows what is trained on, or why nothing is")
-	case f.job.publish != "":
-		fmt.Fprintf(a.err, "the cluster will publish the model to %s; fathom status --on kubernetes shows when it has\n", text.Line(f.job.publish))
+	case f.Launch.Publish != "":
+		fmt.Fprintf(a.err, "the cluster will publish the model to %s; fathom status --on kubernetes shows when it has\n", text.Line(f.Launch.Publish))
 	default:
 		fmt.Fprintln(a.err, "the model will stay on the servers: fathom export --on kubernetes fetches it, and so does another launch with --publish URL")
 	}

@@ -44,7 +44,7 @@ func TestEverySettingHasItsFlag(t *testing.T) {
 			without = append(without, name)
 		}
 	}
-	if !slices.Equal(without, []string{"suspend", "deadline_minutes", "recover_after_minutes", "keep_cluster"}) {
+	if !slices.Equal(without, []string{"suspend", "deadline_minutes", "recover_after_minutes", "keep_cluster", "schedule", "serve"}) {
 		t.Errorf("only the operator would obey %v", without)
 	}
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report/jobtest"
 	"github.com/fathom-train/fathom/deploy/launch/launchtest"
-	"github.com/fathom-train/fathom/deploy/manifest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -226,21 +225,6 @@ func TestLaunchSaysWhatIsWrong(t *testing.T) {
 	want(t, code, exitInput, errs, "go with --on kubernetes")
 }
 
-// Fault R02: less memory than a job needs.
-func TestMemoryThatIsGivenMustFitThePlan(t *testing.T) {
-	a, _, _ := newTestApp(t, nil)
-	j, err := a.loadJob(filepath.Join("..", "..", "deploy", "jobs", "quickstart.yaml"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := serverMemory(j, 4, 3, 0, 64<<20, "--server-memory"); err == nil || !strings.Contains(err.Error(), "--server-memory gives it 64.0 MiB") {
-		t.Errorf("too little: %v", err)
-	}
-	if got, err := serverMemory(j, 4, 3, 0, gib, "--server-memory"); got != gib || err != nil {
-		t.Errorf("enough: %d, %v", got, err)
-	}
-}
-
 // From servers in no pool to a pool, without a stop: a pool beside them, drain
 // them, and only then they may go.
 func TestServersMoveToAPool(t *testing.T) {
@@ -279,56 +263,6 @@ func TestServersMoveToAPool(t *testing.T) {
 	want(t, code, exitInput, errs, "server quickstart-ps-fast-0 still holds 4 shards")
 	code, out, errs = k.run("delete", "quickstart", "--yes", "--purge")
 	want(t, code, exitDone, out+errs, "persistentvolumeclaim/data-quickstart-ps-0 deleted\n", "persistentvolumeclaim/data-quickstart-ps-fast-0 deleted\n")
-}
-
-func TestPoolsAreReadAndTheirMemoryIsPlanned(t *testing.T) {
-	for text, want := range map[string]string{
-		"fast":              `"" is not a number of servers`,
-		"fast=three":        `"three" is not a number of servers`,
-		"fast=3,memory=0":   `memory "0" is not a number of GiB`,
-		"fast=3,cpu=x":      `cpu "x" is not a number`,
-		"fast=3,disk=ssd":   `it has nothing called "disk"`,
-		"fast=3,node=ssd":   `node "ssd" is not a label with a value`,
-		"fast=3,storage=":   `"storage" has no value`,
-		"fast=3,tolerate":   `"tolerate" has no value`,
-		"fast=3,node=:ssd":  `node ":ssd" is not a label`,
-		"fast=3,memory=1e9": `memory "1e9" is not a number`,
-	} {
-		if _, err := parsePool(text); err == nil || !strings.Contains(err.Error(), "--pool "+text+": "+want) || !strings.HasSuffix(err.Error(), poolUsage) {
-			t.Errorf("%s: %v, want %s", text, err, want)
-		}
-	}
-	a, _, _ := newTestApp(t, nil)
-	j, err := a.loadJob(filepath.Join("..", "..", "deploy", "jobs", "quickstart.yaml"), []string{"spec.cluster.ps=6", "spec.cluster.shards=4", "spec.data.synthetic.vocabulary=16000000",
-		"spec.data.synthetic.train_rows=16000000"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	plan := func(pools ...string) (manifest.Options, error) {
-		f := manifestFlags{pools: pools, server: 0}
-		err := f.planPools(j)
-		return f.o, err
-	}
-	alone, err := serverMemory(j, 4, 3, 0, 0, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	half, err := serverMemory(j, 2, 3, 0, 0, "")
-	if err != nil || half >= alone {
-		t.Fatalf("half %d, all %d: %v", half, alone, err)
-	}
-	// Not given: each can take all over from the other.
-	o, err := plan("a=3")
-	if err != nil || o.ServerMemory != alone || o.Pools[0].Memory != alone {
-		t.Errorf("planned %d and %d, want %d: %v", o.ServerMemory, o.Pools[0].Memory, alone, err)
-	}
-	// Given: its share must fit.
-	if o, err = plan(fmt.Sprintf("a=3,memory=%d", half/gib)); err != nil || o.Pools[0].Memory != half/gib*gib {
-		t.Errorf("half: %d, %v", o.Pools[0].Memory, err)
-	}
-	if _, err = plan("a=3,memory=1"); err == nil || !strings.Contains(err.Error(), "--pool a gives it 1.0 GiB: give more") {
-		t.Errorf("too little: %v", err)
-	}
 }
 
 func TestCommandsReachALaunchedJob(t *testing.T) {

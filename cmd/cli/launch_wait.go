@@ -38,12 +38,12 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 	switch {
 	case err != nil:
 		return err
-	case f.job.follow:
+	case f.Launch.Follow:
 		return a.attendFollower(ctx, c, name, f)
 	case f.wait == waitReady:
 		a.tellLater(f)
 		return nil
-	case last.Suspended && f.job.publish != "":
+	case last.Suspended && f.Launch.Publish != "":
 		return codedError{fmt.Errorf("job %s is suspended, so its model is not published; fathom resume continues", name), exitTempFail}
 	case last.Suspended:
 		fmt.Fprintf(a.err, "job %s is suspended; fathom resume continues\n", name)
@@ -62,7 +62,7 @@ func (a *app) await(ctx context.Context, c *launch.Cluster, j *job.Job, f *launc
 		done, err = train.Follow(ctx, control, name, p)
 		return err
 	})
-	if errors.Is(err, launch.ErrRefused) && f.job.publish != "" {
+	if errors.Is(err, launch.ErrRefused) && f.Launch.Publish != "" {
 		return fmt.Errorf("the cluster trains and publishes, but no coordinator may be asked whether it succeeds (--wait ready does without that): %w", err)
 	}
 	if errors.Is(err, launch.ErrRefused) {

@@ -252,6 +252,9 @@ fathom's own commands need no forwarding: give them --on kubernetes.`, cobra.Max
 				if err != nil {
 					return err
 				}
+				if addrs, err := c.Coordinators(ctx, job); err == nil && len(addrs) == 1 { // a job in one pod has a pod of another name
+					pod, _, _ = strings.Cut(addrs[0], ".")
+				}
 			} else if err := c.HasPod(ctx, job, pod); err != nil {
 				return err
 			}

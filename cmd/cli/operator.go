@@ -1,19 +1,16 @@
 package cli
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/operator"
 	"github.com/fathom-train/fathom/cmd/internal/platform/operator/manager"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/proto/fault"
 )
 
@@ -24,7 +21,7 @@ func (a *app) newOperator() *cobra.Command {
 		level    logLevel
 		defaults string
 	)
-	o := &operator.Operator{Dial: a.dial, Read: a.readResource, Explain: errorText, Now: a.now}
+	o := &operator.Operator{Dial: a.dial, Explain: errorText, Now: a.now}
 	cmd := &cobra.Command{
 		Use:   "operator",
 		Short: "Run the Kubernetes operator, which launches every TrainingJob resource",
@@ -60,33 +57,7 @@ same job files as fathom run. See docs/operator.md.`,
 	flags.StringVar(&defaults, "defaults", "{}", "settings of spec.launch for jobs that leave them out, as JSON")
 	flags.StringVar(&o.Models, "models", "", "URL of a bucket; a job without spec.launch.publish publishes to URL/NAMESPACE/NAME")
 	flags.StringVar(&options.Health, "health", "", "HTTP address of /healthz (default none)")
+	flags.StringVar(&options.Metrics, "metrics", "", "HTTP address of /metrics (default none)")
+	flags.StringVar(&options.Lease, "lease", "fathom-operator", "name of the lease that elects the leader among operators that watch the same namespaces")
 	return cmd
-}
-
-// readResource resolves a job file as fathom launch does when it has no flags.
-func (a *app) readResource(file string, text []byte) (*operator.Job, error) {
-	r, err := job.ParseResource(file, text, nil)
-	if err != nil {
-		return nil, err
-	}
-	var (
-		cmd     cobra.Command
-		f       launchFlags
-		notices strings.Builder
-	)
-	f.add(&cmd)
-	if _, err := setLaunchFlags(&cmd, r.Spec.Launch, &f.site); err != nil {
-		return nil, err
-	}
-	launcher := &app{err: &notices, dial: a.dial}
-	j, err := launcher.jobToLaunch(&cmd, file, text, &f)
-	if err != nil {
-		return nil, err
-	}
-	f.remove = true // a deadline may remove any cluster
-	return &operator.Job{Job: j, Launch: r.Spec.Launch, Followed: f.what,
-		Prepare: func(ctx context.Context, c *launch.Cluster) (*launch.Rollout, string, error) {
-			rollout, err := launcher.prepare(ctx, c, j, &f)
-			return rollout, notices.String(), err
-		}}, nil
 }

@@ -129,7 +129,7 @@ func newOperatorSite(t *testing.T, admin string) *operatorSite {
 	s := &operatorSite{t: t, dir: t.TempDir(), admin: admin, namespace: strings.ReplaceAll(filepath.Base(t.Name()), "_", "-")}
 	s.run(`kubectl create namespace $NS
 		kubectl label namespace $NS pod-security.kubernetes.io/enforce=restricted
-		helm install fathom $DEPLOY/chart -n $NS --skip-crds --set image=fathom:v1,models=s3://models,imagePullSecrets[0].name=registry
+		helm install fathom $DEPLOY/chart -n $NS --skip-crds --set image=fathom:v1,models=s3://models,defaults.layout=cluster,imagePullSecrets[0].name=registry
 		token=$(kubectl create token fathom-operator)
 		cp $KUBECONFIG operator; export KUBECONFIG=operator
 		kubectl config set-credentials operator --token $token; kubectl config set-context --current --user operator`)
@@ -144,7 +144,7 @@ func (s *operatorSite) start() {
 	a.now = func() time.Time { return time.Now().Add(time.Duration(s.skipped.Load())) }
 	ended := make(chan int, 1)
 	go func() {
-		ended <- a.execute(append(args, "--health=", "-n", s.namespace, "--kubeconfig", filepath.Join(s.dir, "operator")))
+		ended <- a.execute(append(args, "--health=", "--metrics=", "-n", s.namespace, "--kubeconfig", filepath.Join(s.dir, "operator")))
 	}()
 	s.stop = sync.OnceFunc(func() {
 		a.interrupts.raise()

@@ -11,10 +11,7 @@ import (
 )
 
 // siteFlags fit the objects, of training or of serving, to a company's cluster.
-type siteFlags struct {
-	files  []string
-	inline []manifest.Patch // of the job file
-}
+type siteFlags struct{ files []string }
 
 func (f *siteFlags) add(cmd *cobra.Command, caSecret *string) {
 	cmd.Flags().StringArrayVar(&f.files, "patch", nil, "YAML file with settings to merge into the pods and other objects, such as pull secrets or tolerations (repeatable; see docs/kubernetes.md)")
@@ -23,7 +20,6 @@ func (f *siteFlags) add(cmd *cobra.Command, caSecret *string) {
 
 // patches reads the files, in their order.
 func (f *siteFlags) patches() (all []manifest.Patch, err error) {
-	all = append(all, f.inline...)
 	for _, path := range f.files {
 		text, err := os.ReadFile(path)
 		if err != nil {

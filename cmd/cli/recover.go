@@ -68,8 +68,15 @@ this command.`, cobra.NoArgs,
 // needsRecovery refuses to throw away the state of a cluster that works.
 func (a *app) needsRecovery(ctx context.Context, c *launch.Cluster, job string) error {
 	s, err := c.State(ctx, job)
-	if err != nil || !s.HasEtcdMajority() {
+	switch {
+	case err != nil:
 		return err
+	case s.OnePod:
+		return fault.Input(fmt.Errorf("job %s runs in one pod, which continues from its newest checkpoint by itself", job))
+	case s.Mistake != "":
+		return fault.Input(fmt.Errorf("nothing was deleted, because the volumes may be intact. Correct this first, or add --force: %s", s.Mistake))
+	case !s.HasEtcdMajority():
+		return nil
 	}
 	led := false
 	err = c.Reach(ctx, job, a.dial, func(control client.API) (err error) {

@@ -123,7 +123,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err != nil {
 				return err
 			}
-			j, given, err := resolveJob(args[0], source.text, source.sets)
+			j, given, err := train.ResolveJob(args[0], source.text, source.sets)
 			if err != nil {
 				return err
 			}

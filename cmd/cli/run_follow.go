@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
@@ -19,8 +18,6 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps"
-	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
 // request is what a coordinator is asked to follow.
@@ -35,56 +32,9 @@ func (a *app) followJob(path string, sets []string, f *jobFlags, here bool) (*pr
 	if err != nil {
 		return nil, nil, err
 	}
-	return f.followText(path, s.text, s.sets, here)
-}
-
-// followText is followJob for a text that was read already.
-func (f *jobFlags) followText(path string, text []byte, sets []string, here bool) (*proto.FollowJob, *job.Job, error) {
-	if path == "-" {
-		return nil, nil, fault.Input(errors.New("--follow needs a job file: it is read again for every job"))
-	}
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	j, sets, err := followedJob(path, text, sets, here)
-	if err != nil {
-		return nil, nil, err
-	}
-	models, err := bucket.Absolute(f.publish)
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := checkpoint.CheckLocation(models); err != nil {
-		return nil, nil, fault.Input(err)
-	}
-	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, checkpoint.Join(models, train.CheckpointsDir))
-	// The coordinator runs in another directory, so it needs absolute paths.
-	sets = append(sets[:len(sets):len(sets)], "spec.data.root="+strconv.Quote(j.Spec.Data.Root), "spec.checkpoint.dir="+strconv.Quote(j.Spec.Checkpoint.Dir))
-	if text, err = job.WithoutResource(path, text); err != nil {
-		return nil, nil, err
-	}
-	return f.request(path, text, sets, models), j, nil
-}
-
-// followedJob reads the job, and adds a follower's defaults for the settings that it leaves out.
-func followedJob(path string, text []byte, sets []string, here bool) (*job.Job, []string, error) {
-	j, given, err := resolveJob(path, text, sets)
-	if err != nil {
-		return nil, nil, err
-	}
-	sets = sets[:len(sets):len(sets)]
-	if here && train.OneServer(j, given) {
-		sets = append(sets, "spec.cluster.ps=1", "spec.cluster.replicas=1")
-	}
-	if !given["spec.data.order"] {
-		// Every file is scored before it is trained on, unless the job has settings that exclude it.
-		inTime := append(sets, "spec.data.order="+job.OrderTime)
-		if timed, _, err := resolveJob(path, text, inTime); err == nil {
-			j, sets = timed, inTime
-		}
-	}
-	return j, sets, nil
+	what := f.request(path, s.text, s.sets, f.publish)
+	j, err := train.ResolveFollowed(what, here)
+	return what, j, err
 }
 
 // runFollowing trains on every new file until it is interrupted. It resumes in a working directory that it

@@ -99,6 +99,7 @@ Without --credentials or --plain, only localhost can connect. See docs/serving.m
 	}
 	f.addNamed(cmd, "server", "serve")
 	cmd.Flags().StringArrayVar(&models, "model", nil, modelHelp+"; NAME=DIR sets the name that requests use (repeatable)")
+	cmd.Flags().BoolVar(&cfg.Wait, "wait", false, "wait for the first model of a store instead of failing; until then /readyz reports not ready")
 	cmd.Flags().StringVar(&cfg.Decimal, "decimal", "", "decimal separator of a csv or tsv catalog: . or ,")
 	cmd.Flags().StringArrayVar(&cfg.Catalog, "catalog", nil, "file, glob, folder or URL with the items that POST /v1/recommend chooses from; it is read again whenever it changes (repeatable)")
 	cmd.Flags().StringVar(&cfg.Events.Folder, "events", "", "take events at POST /v1/events, and keep them in this directory or URL, which servers and the follower share (docs/shop.md)")

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/cmd/internal/training/draft"
+	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
@@ -44,7 +45,7 @@ func (a *app) source(path string, sets []string, daily bool) (s jobSource, err e
 		if (daily || given.Spec.From != nil) && d.Format != job.FormatSynthetic {
 			return nil, fault.Input(errShortDaily)
 		}
-		if err := checkLocations(&d); err != nil {
+		if err := train.CheckLocations(&d); err != nil {
 			return nil, err
 		}
 		proposal, s.guesses, err = draft.Propose(a.interrupts.ctx, given)

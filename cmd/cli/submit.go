@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
@@ -38,10 +39,11 @@ func (a *app) newSubmit() *cobra.Command {
 				return err
 			}
 			printEscaped(a.err, s.guesses)
-			j, err := a.resolveForCluster(args[0], s.text, s.sets, false)
+			j, given, err := train.ResolveJob(args[0], s.text, s.sets)
 			if err != nil {
 				return err
 			}
+			a.tellOf(j, train.ClusterNotices(j, given, false))
 			return a.withControl(&f, func(c client.API) error {
 				for _, one := range j.PerSeed() {
 					if err := a.submit(cmd.Context(), c, one, f.output); err != nil {

@@ -112,7 +112,7 @@ func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	j, _, err := resolveJob(path, file.text, file.sets)
+	j, _, err := train.ResolveJob(path, file.text, file.sets)
 	if err != nil {
 		return nil, err
 	}

@@ -10,12 +10,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/artifact"
@@ -38,31 +38,38 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 		return "", err
 	}
 	result := m.Result
-	next := successor{hash: result.ModelHash, began: time.Unix(0, s.GetCreatedUnixNano())}
-	if start := m.Job.Spec.From; start != nil {
-		next.from = start.StateHash
+	next, err := newSuccessor(ctx, models, s, m.Job)
+	if err != nil {
+		return "", err
 	}
 	// This spares the export of a model that comes too late. What counts is the same check when the pointer moves.
-	if current, err := (&export.Pointer{Store: models, Label: export.NewestName}).Model(ctx); err == nil && !p.force {
-		if was, err := next.check(ctx, models, current); err != nil {
-			return "", cmp.Or(next.discard(ctx, models, err), err)
+	if current, err := next.current(ctx); err == nil && !p.force {
+		if was, err := next.check(ctx, current); err != nil {
+			return "", next.discard(ctx, err)
 		} else if was != "" {
-			return checkpoint.Join(models, was), nil
+			return next.record(ctx)
 		}
 	}
 	if m.Job.Gated() {
 		result.Gate, err = p.judge(ctx, &proto.Errand{Checkpoint: from, Models: models, Job: s, Once: true})
 	}
 	switch {
-	case err != nil && (p.force || m.Job.Spec.From == nil):
+	case err != nil && (p.force || m.Job.Spec.From == nil && !bucket.Passing(err, false)):
 		slog.Warn("the model is published without the gate's statistics", "error", err)
 	case err != nil:
 		return "", err
 	case result.Gate != nil && !result.Gate.Passed && !p.force:
 		return "", coordinator.HeldBack(result.Gate.Reasons())
 	}
-	name, err := claim(ctx, models, result, p.force)
+	name, err := claim(ctx, models, result, next.spent)
 	if err != nil {
+		return "", err
+	}
+	next.name, next.repeated = name, false
+	if err := next.model.write(ctx, claimedFile, name); err != nil {
+		return "", err
+	}
+	if err := hashEntry(models, next.hash).begin(ctx); err != nil {
 		return "", err
 	}
 	if err := p.add(ctx, &proto.Errand{Checkpoint: from, Models: models, Name: name, Once: true}); err != nil {
@@ -75,27 +82,27 @@ func (p *Publisher) PublishJob(ctx context.Context, models string, s *proto.JobS
 		if p.force {
 			return name, nil
 		}
-		if was, err := next.check(ctx, models, current); err != nil || was != "" {
+		if was, err := next.check(ctx, current); err != nil || was != "" {
 			return current, err
 		}
 		return name, nil
 	}); err != nil {
-		return "", cmp.Or(next.discard(ctx, models, err), err)
+		return "", next.discard(ctx, err)
 	}
 	if err := p.prune(ctx, models); err != nil { // who may not delete still publishes
 		slog.Warn("old models are not deleted", "place", models, "error", err)
 	}
-	return checkpoint.Join(models, name), nil
+	return next.record(ctx)
 }
 
 // claim takes the next number of a store by writing a result there, because other jobs may publish at the same time.
-func claim(ctx context.Context, models string, r *report.Result, force bool) (name string, err error) {
+func claim(ctx context.Context, models string, r *report.Result, spent []string) (name string, err error) {
 	var text bytes.Buffer
 	if err := report.Write(&text, r); err != nil {
 		return "", err
 	}
 	for taken := true; taken && err == nil; { // each further turn follows another job's success
-		if name, err = nameFor(ctx, models, r, force); err != nil {
+		if name, err = nameFor(ctx, models, r, spent); err != nil {
 			break
 		}
 		file := name + "/" + report.ResultFile
@@ -110,20 +117,16 @@ func claim(ctx context.Context, models string, r *report.Result, force bool) (na
 	return name, err
 }
 
-// nameFor is the name that a model gets at a place: the next one, or the last one if that is of the same model.
-// With force, a withdrawn model gets a new name.
-func nameFor(ctx context.Context, models string, r *report.Result, force bool) (string, error) {
+// nameFor is the name that a model gets at a place: the next one, or the last one if that is of the same model and not spent.
+func nameFor(ctx context.Context, models string, r *report.Result, spent []string) (string, error) {
 	last, err := new(Publisher).Last(ctx, models)
 	if err != nil {
 		return "", err
 	}
 	there, err := report.Read(ctx, checkpoint.Join(models, modelName(last)+"/"+report.ResultFile))
 	switch {
-	case err == nil && there.Job == r.Job && there.ModelHash == r.ModelHash:
-		if instead, err := export.Replacement(ctx, models, modelName(last)); err != nil || instead == "" || !force {
-			return modelName(last), err
-		}
-		return modelName(last + 1), nil
+	case err == nil && there.Job == r.Job && there.ModelHash == r.ModelHash && !slices.Contains(spent, modelName(last)):
+		return modelName(last), nil
 	case err == nil || errors.Is(err, fs.ErrNotExist):
 		return modelName(last + 1), nil
 	}
@@ -145,6 +148,9 @@ func (p *Publisher) prune(ctx context.Context, models string) error {
 			continue // somebody else has put it there
 		}
 		if err != nil {
+			return err
+		}
+		if err := remember(ctx, models, name, r); err != nil {
 			return err
 		}
 		err = artifact.WithBucket(ctx, models, func(b checkpoint.Bucket) error {

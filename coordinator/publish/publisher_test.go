@@ -45,7 +45,7 @@ func result(hash string) *report.Result { return &report.Result{Job: "clicks", M
 func TestOnlyTheLastModelKeepsItsNumber(t *testing.T) {
 	place := placeWith(t, result("a"), result("b"))
 	for hash, want := range map[string]string{"a": "000003", "b": "000002", "c": "000003"} {
-		if got, err := nameFor(t.Context(), place, result(hash), false); err != nil || got != want {
+		if got, err := nameFor(t.Context(), place, result(hash), nil); err != nil || got != want {
 			t.Errorf("model %s is to be %s, %v, want %s", hash, got, err, want)
 		}
 	}
@@ -91,7 +91,7 @@ func TestPruningSparesModelsInUse(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(place, "000006")); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := nameFor(ctx, place, result("g"), false); got != "000007" || err != nil {
+	if got, err := nameFor(ctx, place, result("g"), nil); got != "000007" || err != nil {
 		t.Errorf("the next model is to be %s, %v: it would count as withdrawn", got, err)
 	}
 }

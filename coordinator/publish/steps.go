@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/gate"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/finish"
@@ -37,6 +39,7 @@ var _ interface {
 	coordinator.Repairs
 	coordinator.Withdrawals
 	continuous.Reporter
+	continuous.Ledger
 } = (*Publisher)(nil)
 
 // New returns a publisher. Of the models of single jobs, the newest keep ones stay, or all with 0. force publishes
@@ -108,8 +111,20 @@ func (p *Publisher) Report(ctx context.Context, e *proto.Errand) error {
 // Findings implements continuous.Reporter.
 func (*Publisher) Findings(ctx context.Context, model string) ([]byte, error) {
 	r, err := report.Read(ctx, checkpoint.Join(model, report.ResultFile))
+	if errors.Is(err, fs.ErrNotExist) { // a job was repeated whose model has been deleted
+		r, err = new(report.Result), nil
+	}
 	if err != nil {
 		return nil, err
+	}
+	models, name := checkpoint.Split(model, 1)
+	current, err := export.Newest(ctx, models)
+	if err != nil {
+		return nil, err
+	}
+	if current != name {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s as model %s, and the later model %s stays current: "+
+			"to go back, use fathom store back or --force-publish", report.Superseded, name, current))
 	}
 	return r.Findings()
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
@@ -98,12 +99,15 @@ func (p *Publisher) Publish(ctx context.Context, models, name, from string) erro
 	if gone := all.Named(name).Withdrawn(); gone != nil { // during the export. The follower goes back when it sees that.
 		return export.Withdraw(ctx, models, gone.Name, gone.Instead)
 	}
+	if err := continuous.StillOwner(ctx); err != nil { // an export may take long
+		return err
+	}
 	if newest, err := export.Newest(ctx, models); err == nil && export.CompareModels(models, name, newest) < 0 {
 		if err := withdrawLater(ctx, models, name); err != nil {
 			return err
 		}
 	}
-	return export.SetNewest(ctx, models, name)
+	return export.MoveNewest(ctx, models, func(string) (string, error) { return name, continuous.StillOwner(ctx) })
 }
 
 // Remove deletes a model, unless it is in use, or is the one that a rollback needs if the files of the current one are damaged.

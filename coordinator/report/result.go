@@ -198,6 +198,9 @@ func New(s *proto.JobStatus) (*Result, error) {
 	return r, err
 }
 
+// Superseded begins the warning of a job whose model is not the current one of its store.
+const Superseded = "the job was published before"
+
 // Findings returns those members of the result that a summary shows and that a job's status does not tell.
 func (r *Result) Findings() ([]byte, error) {
 	return json.Marshal(map[string]any{"budget": r.Budget, "feature_importance": r.Importance,

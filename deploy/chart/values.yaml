@@ -14,11 +14,18 @@ defaults:
 # The namespaces to watch, instead of that of the release. See docs/security.md first.
 namespaces: []
 
+# Lets the cluster's roles view and edit read and write TrainingJobs. It needs an administrator; see docs/security.md first.
+aggregateRoles: false
+
 # These are for the operator's own pods, of which one leads.
 replicas: 1
 resources:
   requests: {cpu: 50m, memory: 128Mi}
   limits: {memory: 1Gi}
+env: []
+podAnnotations: {}
+priorityClassName: ""
+affinity: {}
 nodeSelector: {}
 tolerations:
 # The operator leaves a lost node early, so that it can recover the jobs.

@@ -46,6 +46,11 @@ func (c *Cluster) replace(ctx context.Context, ch *Change, force bool) error {
 	if err := c.removeAndWait(ctx, ch.resource, ch.apply.GetName()); err != nil {
 		return err
 	}
+	for _, v := range ch.unused {
+		if err := c.removeAndWait(ctx, claims, v.Metadata.Name); err != nil {
+			return err
+		}
+	}
 	whole := *ch
 	whole.apply = ch.apply.DeepCopy()
 	for _, spec := range ch.kept {

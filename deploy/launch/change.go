@@ -35,6 +35,15 @@ func (c *Cluster) CheckChange(ctx context.Context, j *job.Job, left map[string]i
 	if _, follows := config[manifest.FollowedFile]; follows {
 		return &Failure{Input: true, Text: fmt.Sprintf("cluster %s was launched to follow files: add --follow, or give the job another name", j.Metadata.Name)}
 	}
+	onePod, err := c.inOnePod(ctx, j.Metadata.Name)
+	if err != nil {
+		return err
+	}
+	if before, err := job.FromJSON(spec); err == nil && onePod { // a cluster may continue from the pod's checkpoints
+		before.Spec.Cluster, before.Spec.Auto = j.Spec.Cluster, j.Spec.Auto
+		before.Spec.Checkpoint.EveryMinutes = j.Spec.Checkpoint.EveryMinutes
+		spec = before.JSON()
+	}
 	if err := sameJob(spec, j); err != nil {
 		return err
 	}

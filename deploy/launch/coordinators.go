@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/resolver"
@@ -39,6 +40,10 @@ func (c *Cluster) ReachServers(ctx context.Context, job string, dial Dialer, do 
 	// The names are those of the cluster: certificates carry them, and one
 	// coordinator names another by them, but here nobody can look them up.
 	options := []grpc.DialOption{grpc.WithResolvers(asGiven{}), grpc.WithContextDialer(func(_ context.Context, addr string) (net.Conn, error) {
+		if port, local := strings.CutPrefix(addr, "localhost:"); local { // the processes of one pod know each other by this name
+			pod, _, _ := strings.Cut(addrs[0], ".")
+			addr = pod + ":" + port
+		}
 		return c.DialAddress(ctx, addr) // the connection ends with ctx, and not with its dialling
 	})}
 	control, err := dial(addrs, self, options...)

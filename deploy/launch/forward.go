@@ -189,7 +189,7 @@ func (c *Cluster) Coordinators(ctx context.Context, job string) ([]string, error
 	}
 	var addrs []string
 	for _, p := range all {
-		if p.component() == "coordinator" && p.Status.Phase == "Running" && !p.silent() {
+		if p.coordinates() && p.Status.Phase == "Running" && !p.silent() {
 			addrs = append(addrs, fmt.Sprintf("%s.%s-coordinator.%s.svc:%d", p.Metadata.Name, job, c.namespace, coordinatorPort))
 		}
 	}

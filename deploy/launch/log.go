@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/fathom-train/fathom/deploy/manifest"
 	"github.com/fathom-train/fathom/proto/text"
 )
 
@@ -24,8 +25,8 @@ type LogOptions struct {
 	Previous bool
 }
 
-func (c *Cluster) log(ctx context.Context, pod string, o LogOptions) (io.ReadCloser, error) {
-	r := c.raw.Get().AbsPath("/api/v1/namespaces", c.namespace, "pods", pod, "log").Param("container", "fathom")
+func (c *Cluster) log(ctx context.Context, pod, container string, o LogOptions) (io.ReadCloser, error) {
+	r := c.raw.Get().AbsPath("/api/v1/namespaces", c.namespace, "pods", pod, "log").Param("container", container)
 	if o.Follow {
 		r.Param("follow", "true")
 	}
@@ -55,8 +56,8 @@ func (c *Cluster) Logs(ctx context.Context, w io.Writer, job, only string, o Log
 		errs  []error
 		known = map[string]bool{} // by UID and restarts: a new one has a new log
 	)
-	copyLog := func(name string) {
-		err := c.copyLog(ctx, w, &mu, name, o)
+	copyLog := func(pod, container, name string) {
+		err := c.copyLog(ctx, w, &mu, pod, container, name, o)
 		if err != nil && ctx.Err() == nil {
 			mu.Lock()
 			defer mu.Unlock()
@@ -79,15 +80,17 @@ func (c *Cluster) Logs(ctx context.Context, w io.Writer, job, only string, o Log
 			}
 		}
 		for _, p := range all {
-			name := p.Metadata.Name
-			if !isOf(strings.TrimPrefix(name, job+"-"), only) || !p.hasLog() || known[p.life()] {
-				continue
-			}
-			known[p.life()] = true
-			if o.Follow {
-				wait.Go(func() { copyLog(name) })
-			} else {
-				copyLog(name)
+			for _, one := range p.processes(job) {
+				life := one.name + "/" + p.life()
+				if !isOf(strings.TrimPrefix(one.name, job+"-"), only) || !p.hasLog() || known[life] {
+					continue
+				}
+				known[life] = true
+				if o.Follow {
+					wait.Go(func() { copyLog(p.Metadata.Name, one.container, one.name) })
+				} else {
+					copyLog(p.Metadata.Name, one.container, one.name)
+				}
 			}
 		}
 		if len(known) == 0 && !o.Follow {
@@ -110,6 +113,17 @@ func isOf(pod, only string) bool {
 	return only == "" || pod == only || strings.HasPrefix(pod, only+"-")
 }
 
+// process is a container of fathom, and what its log is shown as.
+type process struct{ container, name string }
+
+func (p *pod) processes(job string) []process {
+	own := process{"fathom", p.Metadata.Name}
+	if p.Metadata.Labels[manifest.OnePodLabel] == "" {
+		return []process{own}
+	}
+	return []process{{"coordinator", job + "-coordinator-0"}, {"ps", job + "-ps-0"}, own}
+}
+
 func (p *pod) hasLog() bool {
 	return slices.ContainsFunc(p.Status.Containers, func(c container) bool { return c.State.Waiting == nil })
 }
@@ -123,8 +137,8 @@ func (p *pod) life() string {
 	return string(p.Metadata.UID) + "/" + strconv.FormatInt(n, 10)
 }
 
-func (c *Cluster) copyLog(ctx context.Context, w io.Writer, mu *sync.Mutex, name string, o LogOptions) error {
-	r, err := c.log(ctx, name, o)
+func (c *Cluster) copyLog(ctx context.Context, w io.Writer, mu *sync.Mutex, pod, container, name string, o LogOptions) error {
+	r, err := c.log(ctx, pod, container, o)
 	if err != nil {
 		return err
 	}

@@ -44,10 +44,12 @@ func (p *pod) ended() bool { return p.Status.Phase == "Failed" || p.Status.Phase
 // stateful reports whether the pod has a volume.
 func (p *pod) stateful() bool { return p.component() == "etcd" || p.component() == "ps" }
 
-// tied returns the claim of a pod that no node takes, if it holds the volume of an earlier pod.
-// That is the fate of a local volume whose node is gone.
-func (p *pod) tied(all []claim) *claim {
-	if p.condition("PodScheduled").Reason != "Unschedulable" {
+// lostAnnotation on a claim names the node that stopped responding while it ran the claim's pod.
+const lostAnnotation = "fathom.dev/lost-node"
+
+// heldBy returns the claim of a pod that some node would take if it could reach the volume of an earlier pod.
+func (p *pod) heldBy(all []claim) *claim {
+	if !p.unschedulable() || !slices.ContainsFunc(p.refusals(), aboutVolume) {
 		return nil
 	}
 	for i, c := range all {
@@ -57,6 +59,33 @@ func (p *pod) tied(all []claim) *claim {
 		}
 	}
 	return nil
+}
+
+// tied is heldBy if the volume's node is gone. That is so if it was seen to be lost, or if no other reason of the scheduler could
+// be that of a node that is alive, such as too little memory, a selector or a cordon.
+func (p *pod) tied(all []claim) *claim {
+	held := p.heldBy(all)
+	if held == nil || held.Metadata.Annotations[lostAnnotation] != "" {
+		return held
+	}
+	for _, reason := range p.refusals() {
+		if !aboutVolume(reason) && !strings.Contains(reason, "node.kubernetes.io/unreachable") && !strings.Contains(reason, "node-role.kubernetes.io/") {
+			return nil
+		}
+	}
+	return held
+}
+
+// refusals returns the parts of a message such as "0/3 nodes are available: 1 Insufficient memory, 2 node(s) had ...".
+func (p *pod) refusals() []string {
+	message, _, _ := strings.Cut(p.condition("PodScheduled").Message, ". ") // the rest is about preemption
+	return strings.Split(message, ", ")
+}
+
+// aboutVolume knows the scheduler's wordings for a volume that a node cannot reach.
+func aboutVolume(reason string) bool {
+	return slices.ContainsFunc([]string{"volume node affinity conflict", "PersistentVolume's node affinity", "no available volume zone"},
+		func(words string) bool { return strings.Contains(reason, words) })
 }
 
 // Warnings tells which nodes of a job are lost and what to do about it, or else where one
@@ -100,6 +129,7 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 	}
 	silent := map[string][]string{}
 	var stranded, pending []string // claims, pods
+	var doubts []Warning
 	majority := ""
 	for _, set := range s.Components {
 		lost := 0
@@ -110,6 +140,10 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 			case p.tied(volumes) != nil:
 				pending = append(pending, p.Metadata.Name)
 				all = append(all, Warning{Text: fmt.Sprintf("pod %s cannot be scheduled where its volume is", p.Metadata.Name)})
+			case p.heldBy(volumes) != nil:
+				doubts = append(doubts, Warning{Text: fmt.Sprintf("pod %s must run where its volume is, and that node may only be full, cordoned or not selected (%s), so the volume is kept",
+					p.Metadata.Name, strings.Join(p.refusals(), ", "))})
+				continue
 			default:
 				continue
 			}
@@ -126,7 +160,10 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 		all = append(all, Warning{Text: fmt.Sprintf("node %s does not respond; it has the pods %s", node, strings.Join(silent[node], ", "))})
 	}
 	if len(all) == 0 {
-		return nil, nil
+		return doubts, nil
+	}
+	if len(doubts) > 0 { // the pods that are not lost may lack a majority, so no deletion is advised
+		return append(all, doubts...), nil
 	}
 	if majority != "" {
 		return append(all, Warning{Text: majority + ". If they come back, nothing is lost. If they will not, continue from the newest checkpoint",

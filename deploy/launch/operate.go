@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,7 +12,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -35,8 +35,15 @@ func (c *Cluster) Jobs(ctx context.Context) ([]string, error) {
 	for _, o := range list.Items {
 		all = append(all, o.GetLabels()[instanceLabel])
 	}
+	single, err := c.at(configMaps).List(ctx, metav1.ListOptions{LabelSelector: nameLabel + "=" + owner + "," + manifest.OnePodLabel})
+	if err != nil && !apierrors.IsForbidden(err) {
+		return nil, c.explain("list configmaps", err)
+	}
+	for i := 0; err == nil && i < len(single.Items); i++ {
+		all = append(all, single.Items[i].GetLabels()[instanceLabel])
+	}
 	slices.Sort(all)
-	return all, nil
+	return slices.Compact(all), nil
 }
 
 // Find settles which job of the namespace is meant: the one of that name, or the
@@ -65,6 +72,9 @@ func (c *Cluster) Scale(ctx context.Context, job string, workers int) error {
 	}
 	if err := c.Suspendable(ctx, job); err != nil {
 		return err
+	}
+	if onePod, err := c.inOnePod(ctx, job); err != nil || onePod {
+		return cmp.Or(err, fmt.Errorf("%w: job %s runs in one pod: launch it again with --layout cluster to give it more workers", ErrRefused, job))
 	}
 	return c.patchWorkers(ctx, job, "scale", scaleManager, map[string]any{"parallelism": workers, "completions": workers})
 }
@@ -194,11 +204,9 @@ func (c *Cluster) waitSound(ctx context.Context, job, component string, want int
 func (c *Cluster) evict(ctx context.Context, name string, timeout time.Duration, waiting func(why error)) error {
 	limited, cancel := context.WithTimeoutCause(ctx, timeout, errTimeout)
 	defer cancel()
-	eviction := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "policy/v1", "kind": "Eviction",
-		"metadata": map[string]any{"name": name, "namespace": c.namespace}}}
 	said := false
 	err := every(limited, c.look, func() (bool, error) {
-		_, err := c.at(pods).Create(limited, eviction, metav1.CreateOptions{}, "eviction")
+		_, err := c.at(pods).Create(limited, c.eviction(name), metav1.CreateOptions{}, "eviction")
 		if err = c.explain("evict pod "+name, err); apierrors.IsTooManyRequests(err) || errors.Is(err, ErrUnreachable) || limited.Err() != nil {
 			if !said && limited.Err() == nil {
 				said = true
@@ -226,7 +234,7 @@ type Deletion struct {
 // PlanDelete lists what there is of a job: what was made for it and, with purge,
 // the volumes with the servers' state.
 func (c *Cluster) PlanDelete(ctx context.Context, job string, purge bool) (*Deletion, error) {
-	all, err := c.owned(ctx, job)
+	all, err := c.owned(ctx, oursOf(job))
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package launch
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -18,8 +19,9 @@ import (
 // ever being deleted.
 func (c *Cluster) OnBehalfOf(resource metav1.Object) *Cluster {
 	return &Cluster{namespace: resource.GetNamespace(), config: c.config, objects: c.objects, raw: c.raw, minor: c.minor, look: c.look,
-		kinds:  map[string]map[string]string{},
-		owners: []metav1.OwnerReference{{APIVersion: job.APIVersion, Kind: job.Kind, Name: resource.GetName(), UID: resource.GetUID()}}}
+		kinds: map[string]map[string]string{},
+		owners: []metav1.OwnerReference{{APIVersion: job.APIVersion, Kind: job.Kind, Name: resource.GetName(), UID: resource.GetUID(),
+			Controller: new(true), BlockOwnerDeletion: new(true)}}}
 }
 
 // owns reports whether an object belongs to the resource on whose behalf the cluster acts.
@@ -51,7 +53,7 @@ func (c *Cluster) Adopt(ctx context.Context, job string) error {
 			return c.explain("list "+r.Resource, err)
 		}
 		for _, o := range all.Items {
-			if c.owns(&o) || o.GetDeletionTimestamp() != nil {
+			if c.owns(&o) && metav1.GetControllerOf(&o) != nil || o.GetDeletionTimestamp() != nil {
 				continue
 			}
 			patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"ownerReferences": c.owners}})
@@ -90,4 +92,28 @@ func (c *Cluster) DeleteOwned(ctx context.Context, job string, purge, lost bool)
 		d.lost = nil
 	}
 	return false, c.Delete(ctx, d, func(string) {})
+}
+
+// Held returns the names of the jobs that have claims which a recovery holds.
+func (c *Cluster) Held(ctx context.Context) (jobs []string, err error) {
+	all, err := listBy[claim](ctx, c, claims, nameLabel+"="+owner)
+	for _, v := range all {
+		if slices.Contains(v.Metadata.Finalizers, holdFinalizer) {
+			jobs = append(jobs, v.Metadata.Labels[instanceLabel])
+		}
+	}
+	return jobs, err
+}
+
+// Release lets go of the claims that an interrupted recovery holds for a TrainingJob other than that of OnBehalfOf. That one
+// has been deleted, so nobody will complete the recovery.
+func (c *Cluster) Release(ctx context.Context, name string) error {
+	all, err := list[claim](ctx, c, claims, name)
+	for _, v := range all {
+		orphan := !c.owns(&v.Metadata) && slices.ContainsFunc(v.Metadata.OwnerReferences, func(r metav1.OwnerReference) bool { return r.Kind == job.Kind })
+		if orphan && slices.Contains(v.Metadata.Finalizers, holdFinalizer) {
+			err = errors.Join(err, c.hold(ctx, v, "$deleteFromPrimitiveList/finalizers"))
+		}
+	}
+	return err
 }

@@ -31,8 +31,8 @@ const (
 	Created    Action = "created"
 	Configured Action = "configured"
 	Unchanged  Action = "unchanged"
-	// Replaced: the object is deleted and made again. Only workers' Jobs are, which
-	// hold nothing, and what is being deleted anyway.
+	// Replaced: the object is deleted and made again. Only workers' Jobs and sets without
+	// volumes are, which hold nothing, and what is being deleted anyway.
 	Replaced Action = "replaced"
 	// Awaited comes before Replaced: the old one is not gone yet.
 	Awaited Action = "waits for the old one to go"
@@ -53,7 +53,9 @@ type Change struct {
 	resource schema.GroupVersionResource
 	apply    *unstructured.Unstructured
 	kept     kept
-	live     bool // the object exists, and is not being deleted
+	// unused are the claims that go with a StatefulSet that is replaced.
+	unused []claim
+	live   bool // the object exists, and is not being deleted
 	// upgrades: the pods get another image, or were stopped for an upgrade that did not end.
 	upgrades bool
 }
@@ -70,11 +72,16 @@ type Plan struct {
 // wrong with any object is in the error. force takes over fields that belong to
 // others.
 func (c *Cluster) Plan(ctx context.Context, job string, objects []manifest.Object, force bool) (*Plan, error) {
-	p := &Plan{force: force}
-	pruned, err := c.owned(ctx, job)
+	there, err := c.owned(ctx, oursOf(job))
 	if err != nil {
 		return nil, err
 	}
+	return c.planOver(ctx, job, there, objects, force)
+}
+
+// planOver is Plan, which prunes those of some objects that are no longer wanted.
+func (c *Cluster) planOver(ctx context.Context, job string, pruned []Change, objects []manifest.Object, force bool) (*Plan, error) {
+	p := &Plan{force: force}
 	var faults []error
 	for _, o := range objects {
 		change, err := c.planOne(ctx, job, o, force)
@@ -150,6 +157,13 @@ func (c *Cluster) planOne(ctx context.Context, job string, o manifest.Object, fo
 		ch.kept, ch.Note = keepScaled(live, wanted, force)
 	}
 	after, err := c.applyOne(ctx, &ch, force, true)
+	if ch.live && r == statefulSets && fixedInSet(err) {
+		unused, listErr := c.unused(ctx, job, live)
+		if listErr != nil || len(unused) > 0 {
+			ch.unused = unused
+			return ch.replaced("its volumes cannot be changed in place, and it has not got any yet"), listErr
+		}
+	}
 	switch {
 	case err == nil:
 		ch.After = settled(after)
@@ -203,10 +217,10 @@ func (c *Cluster) refusal(object string, err error) error {
 	if len(faults) > 0 {
 		return errors.Join(append(faults, errors.New("--force-conflicts takes over what belongs to others"))...)
 	}
-	if immutable(err) || apierrors.IsInvalid(err) && strings.Contains(err.Error(), "updates to statefulset spec") {
+	if fixedInSet(err) {
 		remedy := "fathom delete (the volumes stay) and another launch"
 		if c.owners != nil {
-			remedy = "a new TrainingJob"
+			remedy = "new pods and volumes: undo it, or wait until the job has ended"
 		}
 		err = fmt.Errorf("%w\nsuch a change needs %s", err, remedy)
 	}
@@ -231,6 +245,11 @@ func immutable(err error) bool {
 	return apierrors.IsInvalid(err) && len(causes) > 0 && !slices.ContainsFunc(causes, func(c metav1.StatusCause) bool {
 		return !strings.Contains(c.Message, "immutable")
 	})
+}
+
+// fixedInSet is immutable for a StatefulSet too, which words it in another way.
+func fixedInSet(err error) bool {
+	return immutable(err) || apierrors.IsInvalid(err) && strings.Contains(err.Error(), "updates to statefulset spec")
 }
 
 // scaled are the fields of a workers' Job that Scale and the coordinator change.
@@ -296,19 +315,21 @@ func otherOwner(o *unstructured.Unstructured, field string) string {
 	return ""
 }
 
+type kind struct{ version, kind string }
+
 // prunable are the kinds that a job may have objects of; nothing else is ever
 // pruned or deleted with the job.
-var prunable = []struct{ version, kind string }{
+var prunable = []kind{
 	{"monitoring.coreos.com/v1", "PodMonitor"}, {"batch/v1", "Job"}, {"apps/v1", "StatefulSet"},
 	{"networking.k8s.io/v1", "Ingress"}, {"networking.k8s.io/v1", "NetworkPolicy"}, {"policy/v1", "PodDisruptionBudget"}, {"v1", "Service"},
 	{"cert-manager.io/v1", "Certificate"}, {"v1", "ConfigMap"},
 	{"rbac.authorization.k8s.io/v1", "RoleBinding"}, {"rbac.authorization.k8s.io/v1", "Role"}, {"v1", "ServiceAccount"},
 }
 
-// owned lists what was made for the job, in the order in which to delete it.
-func (c *Cluster) owned(ctx context.Context, job string) ([]Change, error) {
+// owned lists the objects of a selector, of some kinds and the prunable ones, in the order in which to delete them.
+func (c *Cluster) owned(ctx context.Context, selector string, kinds ...kind) ([]Change, error) {
 	var all []Change
-	for _, k := range prunable {
+	for _, k := range slices.Concat(kinds, prunable) {
 		r, found, err := c.resource(ctx, k.version, k.kind)
 		if err != nil {
 			return nil, err
@@ -316,7 +337,7 @@ func (c *Cluster) owned(ctx context.Context, job string) ([]Change, error) {
 		if !found {
 			continue
 		}
-		list, err := c.at(r).List(ctx, metav1.ListOptions{LabelSelector: oursOf(job)})
+		list, err := c.at(r).List(ctx, metav1.ListOptions{LabelSelector: selector})
 		if apierrors.IsForbidden(err) {
 			continue // then none of it was made in this user's name
 		}

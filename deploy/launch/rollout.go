@@ -2,9 +2,12 @@ package launch
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/manifest"
 )
@@ -20,6 +23,8 @@ type Request struct {
 	// Watches and Removes say that the caller will later reach the coordinators, and delete the cluster. A missing
 	// right is then reported before the training instead of after it.
 	Watches, Removes bool
+	// Tell, if set, is told what Try waits for.
+	Tell func(string)
 }
 
 // Rollout is a request that has passed all checks.
@@ -32,6 +37,8 @@ type Rollout struct {
 	Differences []job.Difference
 	// Unanswered is why no coordinator could say whether workers that have ended are still needed.
 	Unanswered error
+
+	newKeys bool // see planNewKeys
 }
 
 // Prepare checks a request against the cluster, and changes nothing.
@@ -62,8 +69,10 @@ func (c *Cluster) Prepare(ctx context.Context, request Request) (_ *Rollout, err
 	if r.Plan, err = c.Plan(ctx, name, r.Objects, r.Force); err != nil {
 		return nil, err
 	}
-	r.Unanswered, err = c.ReviveWorkers(ctx, name, o.Standing || o.Follow != nil, r.Plan, r.Dial)
-	return r, err
+	if r.Unanswered, err = c.ReviveWorkers(ctx, name, o.Standing || o.Follow != nil, r.Plan, r.Dial); err != nil || r.Plan.First() {
+		return r, err
+	}
+	return r, c.planNewKeys(ctx, r)
 }
 
 // RollOut changes the cluster: all at once, or in the order of an upgrade, each of whose waits the timeout bounds.
@@ -76,13 +85,49 @@ func (c *Cluster) RollOut(ctx context.Context, r *Rollout, timeout time.Duration
 	for _, s := range r.Certificates.Make {
 		report(Change{Object: "secret/" + s, Action: Created})
 	}
+	onePod, err := c.inOnePod(ctx, name)
+	if err != nil {
+		return err
+	}
+	switch {
+	case onePod:
+		c.checkpointPod(ctx, r, tell)
+		r.Plan.failed = nil // the next pod knows nothing of the failure
+	case r.newKeys:
+		tell(fmt.Sprintf("the secret %s has changed, so the pods of job %s are restarted", r.Options.EnvSecret, name))
+		if err := c.restartWithNewKeys(ctx, name, timeout); err != nil {
+			return err
+		}
+	}
 	if err := c.Retry(ctx, r.Job, r.Plan, r.Dial, func(failure string) {
 		tell(fmt.Sprintf("job %s is submitted again after this failure: %s", name, failure))
 	}); err != nil {
 		return err
 	}
-	if !r.Plan.Upgrades() {
-		return c.Apply(ctx, r.Plan, report)
+	if r.Plan.Upgrades() && !onePod {
+		return c.Upgrade(ctx, r.Plan, Upgrade{Job: name, Follows: r.Options.Follow != nil, Timeout: timeout, Dial: r.Dial, Tell: tell}, report)
 	}
-	return c.Upgrade(ctx, r.Plan, Upgrade{Job: name, Follows: r.Options.Follow != nil, Timeout: timeout, Dial: r.Dial, Tell: tell}, report)
+	if err := c.Apply(ctx, r.Plan, report); err != nil || r.Plan.First() {
+		return err
+	}
+	return c.unstickApplied(ctx, name, timeout)
+}
+
+// checkpointMax bounds the wait for the checkpoint of a small job.
+const checkpointMax = time.Minute
+
+// checkpointPod saves what a job in one pod has trained, if that pod is about to be replaced.
+func (c *Cluster) checkpointPod(ctx context.Context, r *Rollout, tell func(string)) {
+	if !slices.ContainsFunc(r.Plan.Changes, func(ch Change) bool { return ch.resource == jobs && ch.Action == Replaced }) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkpointMax)
+	defer cancel()
+	err := c.Reach(ctx, r.Job.Metadata.Name, r.Dial, func(control client.API) error {
+		_, _, err := Checkpoint(ctx, control)
+		return err
+	})
+	if err != nil && !errors.Is(err, ErrNoCoordinator) && !r.newKeys {
+		tell(fmt.Sprintf("the new pod continues from an earlier checkpoint, because none could be made now: %v", err))
+	}
 }

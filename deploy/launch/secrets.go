@@ -32,22 +32,26 @@ type SecretsPlan struct {
 	// Make are missing, or hold certificates of our own authority that end soon or lack a host.
 	Make []string
 
-	job       string
-	wanted    []manifest.Secret
-	authority map[string][]byte // nil: it has to be made, too
+	job string
+	// ca is the secret of the authority, and component the label of all secrets, if they have one.
+	ca, component string
+	wanted        []manifest.Secret
+	authority     map[string][]byte // nil: it has to be made, too
 }
 
 // PlanSecrets finds which of the job's secrets are missing. Secrets that
 // somebody else made are never touched; if only some are there and there is no
 // authority to sign the others, that is an error.
 func (c *Cluster) PlanSecrets(ctx context.Context, job string, wanted []manifest.Secret) (*SecretsPlan, error) {
-	p := &SecretsPlan{job: job, wanted: wanted}
-	var err error
-	if p.authority, _, err = c.secret(ctx, caSecret(job)); err != nil {
+	return c.planSecrets(ctx, &SecretsPlan{job: job, ca: caSecret(job), wanted: wanted})
+}
+
+func (c *Cluster) planSecrets(ctx context.Context, p *SecretsPlan) (_ *SecretsPlan, err error) {
+	if p.authority, _, err = c.secret(ctx, p.ca); err != nil {
 		return nil, err
 	}
 	var given []string
-	for _, s := range wanted {
+	for _, s := range p.wanted {
 		data, ours, err := c.secret(ctx, s.Name)
 		switch {
 		case err != nil:
@@ -64,7 +68,7 @@ func (c *Cluster) PlanSecrets(ctx context.Context, job string, wanted []manifest
 	}
 	if len(p.Make) > 0 && len(given) > 0 && p.authority == nil {
 		return nil, fmt.Errorf("%w: secrets %v exist, %v do not, and there is no secret %s to sign them: make them as fathom manifest --secrets says, or name a cert-manager issuer with --issuer",
-			ErrRefused, given, p.Make, caSecret(job))
+			ErrRefused, given, p.Make, p.ca)
 	}
 	return p, nil
 }
@@ -96,7 +100,7 @@ func (c *Cluster) MakeSecrets(ctx context.Context, p *SecretsPlan) (err error) {
 		if _, err := certs.Create(ca, p.job); err != nil {
 			return err
 		}
-		if err := c.putSecret(ctx, p.job, caSecret(p.job), "Opaque", ca, identity.CAFile, caKeyFile); err != nil {
+		if err := c.putSecret(ctx, p, p.ca, "Opaque", ca, identity.CAFile, caKeyFile); err != nil {
 			return err
 		}
 	} else if err := writeFiles(ca, p.authority, identity.CAFile, caKeyFile); err != nil {
@@ -114,7 +118,7 @@ func (c *Cluster) MakeSecrets(ctx context.Context, p *SecretsPlan) (err error) {
 		if err := authority.Issue(out, certs.Request{Role: s.Role, Name: s.Identity, Hosts: s.Hosts}); err != nil {
 			return err
 		}
-		if err := c.putSecret(ctx, p.job, s.Name, "kubernetes.io/tls", out, identity.CAFile, identity.CertFile, identity.KeyFile); err != nil {
+		if err := c.putSecret(ctx, p, s.Name, "kubernetes.io/tls", out, identity.CAFile, identity.CertFile, identity.KeyFile); err != nil {
 			return err
 		}
 	}
@@ -122,7 +126,7 @@ func (c *Cluster) MakeSecrets(ctx context.Context, p *SecretsPlan) (err error) {
 }
 
 // putSecret makes a secret of files, or replaces what is in ours.
-func (c *Cluster) putSecret(ctx context.Context, job, name, kind, dir string, files ...string) error {
+func (c *Cluster) putSecret(ctx context.Context, p *SecretsPlan, name, kind, dir string, files ...string) error {
 	data := map[string]any{}
 	for _, f := range files {
 		text, err := os.ReadFile(filepath.Join(dir, f))
@@ -131,10 +135,13 @@ func (c *Cluster) putSecret(ctx context.Context, job, name, kind, dir string, fi
 		}
 		data[f] = base64.StdEncoding.EncodeToString(text)
 	}
+	labels := map[string]any{nameLabel: owner, instanceLabel: p.job, ownerLabel: owner}
+	if p.component != "" {
+		labels[componentLabel] = p.component
+	}
 	o := &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "Secret", "type": kind, "data": data,
-		"metadata": map[string]any{"name": name, "namespace": c.namespace,
-			"labels": map[string]any{nameLabel: owner, instanceLabel: job, ownerLabel: owner}},
+		"metadata": map[string]any{"name": name, "namespace": c.namespace, "labels": labels},
 	}}
 	o.SetOwnerReferences(c.owners)
 	_, err := c.applyOne(ctx, &Change{resource: secrets, apply: o}, false, false)
@@ -167,24 +174,31 @@ func (c *Cluster) secret(ctx context.Context, name string) (data map[string][]by
 // AdminCredentials writes the job's admin credentials into dir, as package
 // identity reads them.
 func (c *Cluster) AdminCredentials(ctx context.Context, job, dir string) error {
-	name := job + "-admin-tls"
+	return c.credentials(ctx, job+"-admin-tls", dir)
+}
+
+func (c *Cluster) credentials(ctx context.Context, name, dir string) error {
 	data, _, err := c.secret(ctx, name)
 	if err != nil {
 		return err
 	}
 	if data == nil {
-		return fmt.Errorf("%w: namespace %s has no secret %s, the admin's certificate for the job's coordinator", ErrRefused, c.namespace, name)
+		return fmt.Errorf("%w: namespace %s has no secret %s, the certificate with which the job's pods are asked", ErrRefused, c.namespace, name)
 	}
 	return writeFiles(dir, data, identity.CAFile, identity.CertFile, identity.KeyFile)
 }
 
 // admin loads the identity of a job's admin.
-func (c *Cluster) admin(ctx context.Context, job string) (self *identity.Source, err error) {
+func (c *Cluster) admin(ctx context.Context, job string) (*identity.Source, error) {
+	return c.identityIn(ctx, job+"-admin-tls")
+}
+
+func (c *Cluster) identityIn(ctx context.Context, secret string) (self *identity.Source, err error) {
 	dir, err := os.MkdirTemp("", "fathom-admin-")
 	if err != nil {
 		return nil, err
 	}
-	if err = c.AdminCredentials(ctx, job, dir); err == nil {
+	if err = c.credentials(ctx, secret, dir); err == nil {
 		self, err = identity.Load(dir, nil)
 	}
 	return self, errors.Join(err, os.RemoveAll(dir)) // what was loaded stays in use

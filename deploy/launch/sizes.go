@@ -2,6 +2,10 @@ package launch
 
 import (
 	"context"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -46,4 +50,26 @@ func (c *Cluster) Shards(ctx context.Context, j *job.Job, dial Dialer) (int, err
 		return err
 	})
 	return shards, context.Cause(ctx)
+}
+
+// HasVolumes reports whether a job has been launched with volumes, which may be all that is left of it.
+func (c *Cluster) HasVolumes(ctx context.Context, job string) (bool, error) {
+	sets, err := list[set](ctx, c, statefulSets, job)
+	if err != nil || len(sets) > 0 {
+		return len(sets) > 0, err
+	}
+	volumes, err := list[claim](ctx, c, claims, job)
+	if apierrors.IsForbidden(err) {
+		return false, nil
+	}
+	return slices.ContainsFunc(volumes, func(v claim) bool { return v.Metadata.DeletionTimestamp == nil }), err
+}
+
+// inOnePod reports whether a job is launched with manifest.Options.OnePod.
+func (c *Cluster) inOnePod(ctx context.Context, job string) (bool, error) {
+	o, err := c.at(configMaps).Get(ctx, manifest.JobConfig(job), metav1.GetOptions{})
+	if gone(err) || apierrors.IsForbidden(err) {
+		return false, nil
+	}
+	return err == nil && o.GetLabels()[manifest.OnePodLabel] != "", c.explain("look at the launched job", err)
 }

@@ -30,7 +30,17 @@ type State struct {
 	Failed string
 	Input  bool
 
-	pods     []pod
+	// OnePod: the job's processes share the pod of the workers' Job.
+	OnePod bool
+	// Mistake is why pods do not run although no node is lost, such as a wrong image, a missing secret, a quota or a request that
+	// fits no node; empty: nothing is known. Hopeless says that a larger cluster would not help.
+	Mistake  string
+	Hopeless bool
+
+	pods []pod
+	sets []set // of the Components, in any order
+	// refused are the names of the sets that Kubernetes does not let make pods.
+	refused  []string
 	deleting bool // somebody deletes the coordinators
 }
 
@@ -102,6 +112,11 @@ type containerState struct {
 func (p *pod) component() string { return p.Metadata.Labels[componentLabel] }
 func (p *pod) pool() string      { return p.Metadata.Labels[manifest.PoolLabel] }
 
+// coordinates reports whether the pod has a coordinator.
+func (p *pod) coordinates() bool {
+	return p.component() == "coordinator" || p.Metadata.Labels[manifest.OnePodLabel] != ""
+}
+
 func (p *pod) runs(name string) bool { return slices.Contains(p.Spec.Containers, image{name}) }
 
 func (p *pod) condition(name string) *metav1.Condition {
@@ -140,7 +155,7 @@ func (p *pod) trouble() (reason string, hopeless bool) {
 		case "ContainerCreating", "PodInitializing", "":
 		case "CrashLoopBackOff":
 			return reason, c.RestartCount >= crashes
-		case "ImagePullBackOff", "InvalidImageName":
+		case "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull":
 			return w.Reason + ": " + w.Message, true
 		default:
 			return strings.TrimSuffix(w.Reason+": "+w.Message, ": "), false
@@ -155,6 +170,7 @@ func (p *pod) trouble() (reason string, hopeless bool) {
 
 // set is what is read of a StatefulSet and of the workers' Job.
 type set struct {
+	Kind     string            `json:"kind"`
 	Metadata metav1.ObjectMeta `json:"metadata"`
 	Spec     struct {
 		Replicas    *int64 `json:"replicas"`
@@ -171,6 +187,7 @@ type set struct {
 	} `json:"spec"`
 	Status struct {
 		ObservedGeneration int64              `json:"observedGeneration"`
+		Replicas           int64              `json:"replicas"`
 		ReadyReplicas      int64              `json:"readyReplicas"`
 		UpdatedReplicas    int64              `json:"updatedReplicas"`
 		CurrentRevision    string             `json:"currentRevision"`
@@ -209,8 +226,10 @@ func (c *Cluster) State(ctx context.Context, job string) (State, error) {
 	slices.SortStableFunc(s.Components, func(a, b Component) int { return rank(a.Name) - rank(b.Name) })
 	for _, w := range workers {
 		s.addWorkers(w)
+		s.OnePod = s.OnePod || w.Metadata.Labels[manifest.OnePodLabel] != ""
 	}
-	return s, nil
+	s.sets = slices.Concat(sets, workers)
+	return s, c.diagnose(ctx, job, &s)
 }
 
 // Launched returns the job as it was launched, in JSON, and how many servers it
@@ -235,8 +254,7 @@ func (c *Cluster) Launched(ctx context.Context, job string) (spec []byte, server
 
 // jobConfig is what the ConfigMap of a launched job has; nil: there is none.
 func (c *Cluster) jobConfig(ctx context.Context, job string) (map[string]string, error) {
-	at := schema.GroupVersionResource{Version: "v1", Resource: "configmaps"}
-	o, err := c.at(at).Get(ctx, manifest.JobConfig(job), metav1.GetOptions{})
+	o, err := c.at(configMaps).Get(ctx, manifest.JobConfig(job), metav1.GetOptions{})
 	if gone(err) {
 		return nil, nil
 	}
@@ -253,6 +271,11 @@ func (c *Cluster) jobConfig(ctx context.Context, job string) (map[string]string,
 // want is how many pods a StatefulSet or a Job is to have.
 func (s set) want() int {
 	return int(*cmp.Or(s.Spec.Replicas, s.Spec.Parallelism, new(int64(1))))
+}
+
+// is reports whether the set has the pods of a component.
+func (s set) is(c Component) bool {
+	return s.Metadata.Labels[componentLabel] == c.Name && s.Metadata.Labels[manifest.PoolLabel] == c.Pool
 }
 
 func rank(component string) int {
@@ -310,7 +333,7 @@ func conditionOf(s set, name string) *metav1.Condition {
 func (s State) Summary() string {
 	var parts []string
 	for _, c := range s.Components {
-		if !slices.Contains([]string{"ready", "running", "done", "suspended"}, c.Text) {
+		if !c.settled() {
 			parts = append(parts, fmt.Sprintf("%s %d/%d %s", c.Label(), c.Ready, c.Want, c.Text))
 		}
 	}
@@ -339,7 +362,11 @@ func (s *State) amiss(c Component) string {
 
 // list reads the job's objects of a resource, as structs of what is needed.
 func list[T any](ctx context.Context, c *Cluster, r schema.GroupVersionResource, job string) ([]T, error) {
-	found, err := c.at(r).List(ctx, metav1.ListOptions{LabelSelector: ofJob(job)})
+	return listBy[T](ctx, c, r, ofJob(job))
+}
+
+func listBy[T any](ctx context.Context, c *Cluster, r schema.GroupVersionResource, selector string) ([]T, error) {
+	found, err := c.at(r).List(ctx, metav1.ListOptions{LabelSelector: selector})
 	if err != nil {
 		return nil, c.explain("list "+r.Resource, err)
 	}

@@ -2,15 +2,19 @@ package launch
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"strings"
+	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/fathom-train/fathom/deploy/manifest"
 )
 
 const (
@@ -19,10 +23,8 @@ const (
 	tendTimeout = time.Minute
 	// overdueAfter is how long after its grace period a pod on a silent node counts as abandoned.
 	overdueAfter = 15 * time.Second
-	// tiedMax is how long a pod waits for a node that reaches its volume. A cordoned node is
-	// probably being maintained and will return, so pods wait for it much longer.
-	tiedMax     = time.Minute
-	cordonedMax = 30 * time.Minute
+	// tiedMax is how long a pod waits for the lost node of its volume.
+	tiedMax = time.Minute
 	// repeatAfter is when a trouble that lasts is logged again.
 	repeatAfter = 10 * time.Minute
 )
@@ -75,6 +77,7 @@ func (t Tender) once(ctx context.Context, c *Cluster, zones map[string]string, n
 	}
 	faults := []error{c.findZones(ctx, all, zones)}
 	t.Zones(maps.Clone(zones))
+	faults = append(faults, c.noteLosses(ctx, t.Job, all))
 	for _, p := range all {
 		// Kubernetes has evicted the pod, and waits for a kubelet that will never confirm it.
 		// Coordinators that do not lead help, because this may be what restores etcd.
@@ -83,16 +86,39 @@ func (t Tender) once(ctx context.Context, c *Cluster, zones map[string]string, n
 		}
 	}
 	for _, p := range all {
-		scheduled := p.condition("PodScheduled")
-		patience := tiedMax
-		if strings.Contains(scheduled.Message, "were unschedulable") {
-			patience = cordonedMax
-		}
-		if p.stateful() && scheduled.Reason == "Unschedulable" && now.Sub(p.Metadata.CreationTimestamp.Time) > patience && t.Leads() {
+		if p.stateful() && p.unschedulable() && now.Sub(p.Metadata.CreationTimestamp.Time) > tiedMax && t.Leads() {
 			faults = append(faults, t.untie(ctx, c, p, all))
 		}
 	}
 	return errors.Join(faults...)
+}
+
+// noteLosses marks the claims of pods on silent nodes, and unmarks those of pods on other nodes. A pod's successor
+// does not say where its volume is.
+func (c *Cluster) noteLosses(ctx context.Context, job string, all []pod) error {
+	volumes, err := list[claim](ctx, c, claims, job)
+	if apierrors.IsForbidden(err) { // lost nodes are not to be replaced
+		return nil
+	}
+	for _, v := range volumes {
+		i := slices.IndexFunc(all, func(p pod) bool { return manifest.Claim(p.Metadata.Name) == v.Metadata.Name })
+		if i < 0 || all[i].Spec.NodeName == "" {
+			continue
+		}
+		var node any // null deletes the annotation
+		if all[i].silent() {
+			node = all[i].Spec.NodeName
+		}
+		if _, marked := v.Metadata.Annotations[lostAnnotation]; marked == all[i].silent() {
+			continue
+		}
+		patch, failed := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{lostAnnotation: node}}})
+		if failed == nil {
+			_, failed = c.at(claims).Patch(ctx, v.Metadata.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+		}
+		err = errors.Join(err, c.explain("change persistentvolumeclaim/"+v.Metadata.Name, failed))
+	}
+	return err
 }
 
 // untie deletes the claim that keeps a pod from being scheduled, if the other replicas can do

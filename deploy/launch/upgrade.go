@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -153,16 +154,23 @@ func (c *Cluster) pause(ctx context.Context, u Upgrade) error {
 func (c *Cluster) waitRolled(ctx context.Context, u Upgrade, set *unstructured.Unstructured) error {
 	labels, image, said := set.GetLabels(), imageOf(set.Object), ""
 	return c.wait(ctx, u.Job, u.Timeout, func(s State) (bool, error) {
+		if err := c.Unstick(ctx, s); err != nil {
+			return false, err
+		}
 		for _, component := range s.Components {
 			if component.Name != labels[componentLabel] || component.Pool != labels[manifest.PoolLabel] {
 				continue
 			}
 			for _, p := range s.podsOf(component) {
-				if _, hopeless := p.trouble(); hopeless && p.runs(image) {
+				if _, hopeless := p.trouble(); hopeless && p.runs(image) && !s.outdated(p) {
 					return false, &Failure{Text: c.why(ctx, p)}
 				}
 			}
-			if line := fmt.Sprintf("%s: %d of %d pods are upgraded", component.Label(), s.upgraded(component, image), component.Want); line != said {
+			line := fmt.Sprintf("%s: %d of %d pods are upgraded", component.Label(), s.upgraded(component, image), component.Want)
+			if s.Mistake != "" && strings.HasPrefix(s.Mistake, component.Text) {
+				line += "; " + s.Mistake
+			}
+			if line != said {
 				said = line
 				u.Tell(line)
 			}

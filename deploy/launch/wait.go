@@ -33,6 +33,9 @@ func (c *Cluster) WaitReady(ctx context.Context, job string, timeout time.Durati
 		if show(s); s.Ready || s.Done {
 			return true, nil
 		}
+		if err := c.Unstick(ctx, s); err != nil {
+			return false, err
+		}
 		return false, c.failure(ctx, s, true)
 	})
 }
@@ -66,10 +69,13 @@ func (c *Cluster) WaitDone(ctx context.Context, job string, show func(State)) er
 func (c *Cluster) WaitDeleted(ctx context.Context, job string) error {
 	return every(ctx, c.look, func() (bool, error) {
 		o, err := c.at(statefulSets).Get(ctx, job+"-coordinator", metav1.GetOptions{})
-		if gone(err) || err == nil && o.GetDeletionTimestamp() != nil {
-			return false, c.deleted(job)
+		if !gone(err) && (err != nil || o.GetDeletionTimestamp() == nil) {
+			return false, nil
 		}
-		return false, nil
+		if onePod, err := c.inOnePod(ctx, job); onePod || err != nil {
+			return false, nil
+		}
+		return false, c.deleted(job)
 	})
 }
 
@@ -143,7 +149,7 @@ func (c *Cluster) failure(ctx context.Context, s State, all bool) error {
 	}
 	var texts []string
 	for _, p := range s.pods {
-		if _, hopeless := p.trouble(); hopeless && len(texts) < explained {
+		if _, hopeless := p.trouble(); hopeless && !s.outdated(p) && p.Metadata.DeletionTimestamp == nil && len(texts) < explained {
 			texts = append(texts, c.why(ctx, p))
 		}
 	}
@@ -218,7 +224,7 @@ func (c *Cluster) lastLines(ctx context.Context, p pod) (lines []string, from st
 		from = "last "
 	}
 	o.Tail = whyLines
-	r, err := c.log(ctx, p.Metadata.Name, o)
+	r, err := c.log(ctx, p.Metadata.Name, "fathom", o)
 	if err != nil {
 		return nil, "", err
 	}

@@ -92,6 +92,11 @@ type Options struct {
 	// ReplaceLostNodes gives the coordinators the rights to delete the pods and volume
 	// claims that a lost node leaves behind.
 	ReplaceLostNodes bool
+	// OnePod runs a coordinator, a server and a worker in the pod of the workers' Job, without volumes. The job must have
+	// one of each, and a place for its checkpoints.
+	OnePod bool
+	// Labels are added to all pods.
+	Labels map[string]string
 	// Patches are merged into the objects, in their order.
 	Patches []Patch
 	// Repeatable objects can be applied over earlier ones by a tool that knows nothing of fathom. The pods of a Job
@@ -196,6 +201,12 @@ func Render(j *job.Job, o Options) ([]Object, error) {
 	if root := j.Spec.Data.Root; o.DataClaim != "" && (root == "" || strings.Contains(root, "://")) {
 		return nil, fmt.Errorf("%w: the claim %s cannot be mounted: the job has no directory with files (spec.data.root); generated data, and those of an object store, need no claim", ErrOptions, o.DataClaim)
 	}
+	if o.OnePod && o.Repeatable {
+		return nil, fmt.Errorf("%w: the pod of a Job cannot be changed by kubectl apply, so one pod needs fathom launch or the operator", ErrOptions)
+	}
+	if o.OnePod {
+		return r.onePod()
+	}
 	if o.Repeatable {
 		var err error
 		if r.revision, err = r.workersRevision(); err != nil {
@@ -206,7 +217,7 @@ func Render(j *job.Job, o Options) ([]Object, error) {
 	all = append(all, r.accounts()...)
 	all = append(all, r.rights()...)
 	all = append(all, r.configMap())
-	all = append(all, r.certificates()...)
+	all = append(all, r.certificates(Secrets(j.Metadata.Name, o))...)
 	all = append(all, r.services()...)
 	all = append(all, r.page()...)
 	all = append(all, r.budgets()...)
@@ -278,7 +289,7 @@ const (
 // components returns those that are rendered.
 func (r render) components() []component {
 	all := []component{compCoordinator, compPS, compWorker}
-	if len(r.o.Etcd) == 0 {
+	if len(r.o.Etcd) == 0 && !r.o.OnePod {
 		all = append([]component{compEtcd}, all...)
 	}
 	return all

@@ -47,7 +47,7 @@ func (r render) rights() []Object {
 		rules = append(rules, rule([]any{"list", "delete"}, "batch", "jobs"))
 	}
 	if r.o.ReplaceLostNodes {
-		claims := rule([]any{"delete"}, "", "persistentvolumeclaims")
+		claims := rule([]any{"patch", "delete"}, "", "persistentvolumeclaims")
 		claims["resourceNames"] = r.claims()
 		rules = append(rules, rule([]any{"delete"}, "", "pods"), rule([]any{"patch"}, "", "pods/status"),
 			rule([]any{"list"}, "", "persistentvolumeclaims"), claims)
@@ -145,6 +145,8 @@ func (r render) hosts(c component) []string {
 		if r.o.PageHost != "" {
 			hosts = append(hosts, r.o.PageHost)
 		}
+	} else if r.o.OnePod {
+		hosts = append(hosts, "localhost")
 	}
 	return hosts
 }
@@ -163,12 +165,12 @@ func (r render) issuer() Object {
 }
 
 // certificates are cert-manager's, when an issuer is named.
-func (r render) certificates() []Object {
+func (r render) certificates(secrets []Secret) []Object {
 	if r.o.Issuer == "" {
 		return nil
 	}
 	var all []Object
-	for _, s := range Secrets(r.job.Metadata.Name, r.o) {
+	for _, s := range secrets {
 		if s.Given {
 			continue
 		}
@@ -186,7 +188,11 @@ func (r render) certificates() []Object {
 		if len(s.Hosts) > 0 {
 			spec["dnsNames"] = list(s.Hosts)
 		}
-		all = append(all, object("cert-manager.io/v1", "Certificate", r.meta(strings.TrimSuffix(s.Name, "-tls"), component(s.Role)), Object{"spec": spec}))
+		c := component(s.Role)
+		if s.Role == identity.Client || s.Role == identity.Tracker { // they stay when the job's cluster goes
+			c = compServe
+		}
+		all = append(all, object("cert-manager.io/v1", "Certificate", r.meta(strings.TrimSuffix(s.Name, "-tls"), c), Object{"spec": spec}))
 	}
 	return all
 }

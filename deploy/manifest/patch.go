@@ -118,6 +118,9 @@ func (o Options) patched(objects []Object) (_ []Object, err error) {
 	return objects, nil
 }
 
+// deletion stands for null, which kubectl apply drops from a resource.
+var deletion = map[string]any{"$patch": "delete"}
+
 // merge returns a value with a patch merged in, and changes neither. Maps are merged
 // by key, and null deletes. An entry of a list is merged into the one of the same
 // name; other entries are appended.
@@ -130,7 +133,8 @@ func merge(value, patch any) any {
 		merged := Object{}
 		maps.Copy(merged, old)
 		for key, v := range patch {
-			if merged[key] = merge(old[key], v); v == nil {
+			merged[key] = merge(old[key], v)
+			if v == nil || reflect.DeepEqual(v, deletion) {
 				delete(merged, key)
 			}
 		}

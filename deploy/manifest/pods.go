@@ -3,6 +3,7 @@ package manifest
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ const (
 	credentialsPath = "/etc/fathom/credentials"
 	etcdPath        = "/etc/fathom/etcd"
 	caPath          = "/etc/fathom/ca"
+	envPath         = "/etc/fathom/env"
 	jobPath         = "/etc/fathom/job"
 	dataPath        = "/var/lib/fathom"
 	podName         = "$(POD_NAME)"
@@ -177,16 +179,7 @@ func (r render) workers() Object {
 	r.mountData(p)
 	meta := r.meta(r.workersJob(), compWorker)
 	template := r.template(compWorker, p, "Never")
-	if r.o.Scheduler != "" {
-		template["spec"].(Object)["schedulerName"] = r.o.Scheduler
-	}
-	switch {
-	case r.o.Queue != "" && r.o.Scheduler == volcano:
-		// Volcano makes the group of the pods itself, and reads its queue from them.
-		template["metadata"].(Object)["annotations"] = Object{"scheduling.volcano.sh/queue-name": r.o.Queue}
-	case r.o.Queue != "":
-		meta["labels"].(Object)[QueueLabel] = r.o.Queue
-	}
+	r.schedule(meta, template)
 	spec := Object{
 		"completionMode": "Indexed",
 		// A worker that was lost costs time and nothing else.
@@ -206,6 +199,20 @@ func (r render) workers() Object {
 		spec["completions"], spec["parallelism"] = n, n
 	}
 	return object("batch/v1", "Job", meta, Object{"spec": spec})
+}
+
+// schedule gives the workers' Job its scheduler and its queue.
+func (r render) schedule(meta, template Object) {
+	if r.o.Scheduler != "" {
+		template["spec"].(Object)["schedulerName"] = r.o.Scheduler
+	}
+	switch {
+	case r.o.Queue != "" && r.o.Scheduler == volcano:
+		// Volcano makes the group of the pods itself, and reads its queue from them.
+		template["metadata"].(Object)["annotations"] = Object{"scheduling.volcano.sh/queue-name": r.o.Queue}
+	case r.o.Queue != "":
+		meta["labels"].(Object)[QueueLabel] = r.o.Queue
+	}
 }
 
 // mountData gives a pod the volume with the data, if there is one.
@@ -249,7 +256,7 @@ func (r render) pod(c component, args []string) *pod {
 	}
 	p.args("--advertise-metrics", fmt.Sprintf("%s:%d", r.host(c, name), metricsPort))
 	r.mountCredentials(p, c)
-	p.mountScratch()
+	p.mountScratch("tmp")
 	return p
 }
 
@@ -261,7 +268,12 @@ func (r render) podWithout(c component, args []string) *pod {
 		p.mount("ca", caPath, Object{"secret": Object{"secretName": r.o.CASecret, "defaultMode": 0o440}})
 		p.env = append(p.env, Object{"name": "SSL_CERT_DIR", "value": caPath})
 	}
-	p.args(append(args, "--metrics", fmt.Sprintf(":%d", metricsPort))...)
+	if r.o.EnvSecret != "" && c != compEtcd {
+		// Kubernetes updates the files of a secret in a running pod, but not the variables. It is these that report a missing secret.
+		p.mount("env", envPath, Object{"secret": Object{"secretName": r.o.EnvSecret, "defaultMode": 0o440, "optional": true}})
+		p.env = append(p.env, Object{"name": "FATHOM_ENV_DIR", "value": envPath})
+	}
+	p.args(append(args, "--metrics", fmt.Sprintf(":%d", r.metricsPortOf(c)))...)
 	for _, q := range portsOf(c) {
 		p.ports = append(p.ports, Object{"name": q.name, "containerPort": q.number})
 	}
@@ -279,10 +291,10 @@ func (r render) mountCredentials(p *pod, c component) {
 }
 
 // mountScratch gives the pod the only directory in which it can write.
-func (p *pod) mountScratch() {
+func (p *pod) mountScratch(name string) {
 	p.scratch = Object{}
-	p.volumes = append(p.volumes, Object{"name": "tmp", "emptyDir": p.scratch})
-	p.volumeMounts = append(p.volumeMounts, Object{"name": "tmp", "mountPath": "/tmp"})
+	p.volumes = append(p.volumes, Object{"name": name, "emptyDir": p.scratch})
+	p.volumeMounts = append(p.volumeMounts, Object{"name": name, "mountPath": "/tmp"})
 }
 
 func (p *pod) args(args ...string) { p.arguments = append(p.arguments, list(args)...) }
@@ -333,7 +345,12 @@ func (r render) template(c component, p *pod, restart string) Object {
 		container["lifecycle"] = Object{"preStop": Object{"sleep": Object{"seconds": 2}}}
 		spec["affinity"] = p.apart()
 	}
-	return Object{"metadata": Object{"labels": p.labels}, "spec": spec}
+	labels := Object{}
+	for key, value := range r.o.Labels {
+		labels[key] = value
+	}
+	maps.Copy(labels, p.labels)
+	return Object{"metadata": Object{"labels": labels}, "spec": spec}
 }
 
 // apart asks the scheduler to keep the pods of a set on different hosts, and in different

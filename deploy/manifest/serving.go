@@ -18,6 +18,10 @@ type Serving struct {
 	Model string
 	// Catalog is the place of the items of a retrieval model, likewise; empty: none.
 	Catalog string
+	// Events is the URL of the folder for the events that the servers are sent, and EventsRedis that of a Redis server; empty: none.
+	Events, EventsRedis string
+	// Wait lets servers wait for the first model of a store.
+	Wait bool
 	// Claim is a volume claim that is mounted read-only at /models; empty: none.
 	Claim string
 	// EnvSecret is a secret whose keys are environment variables, such as AWS_ACCESS_KEY_ID; empty: none.
@@ -28,6 +32,8 @@ type Serving struct {
 	// reaches them is answered.
 	Secret string
 	Plain  bool
+	// Issuer is that of Options. It signs the Certificates; empty: their secrets exist.
+	Issuer string
 	// Least and Most are how many servers there are, as the load asks for.
 	Least, Most int
 	// CPU is requested in thousandths, Memory in bytes: room for two models while they change.
@@ -37,12 +43,14 @@ type Serving struct {
 	TableCache int64
 	// Clients are the namespaces, beside the servers' own, whose pods may send requests.
 	Clients []string
+	// Labels are added to all pods.
+	Labels map[string]string
 	// Patches are merged into the objects, in their order.
 	Patches []Patch
 }
 
 func (s Serving) render() render {
-	return render{job: named(s.Name), o: Options{Namespace: s.Namespace, Image: s.Image, EnvSecret: s.EnvSecret, CASecret: s.CASecret,
+	return render{job: named(s.Name), o: Options{Namespace: s.Namespace, Image: s.Image, EnvSecret: s.EnvSecret, CASecret: s.CASecret, Issuer: s.Issuer, Labels: s.Labels,
 		Secrets: map[string]string{string(compServe): s.Secret}, Patches: s.Patches}.withDefaults()}
 }
 
@@ -53,6 +61,28 @@ func (s Serving) Certificate() Secret {
 	inNamespace := service + "." + r.o.Namespace
 	return Secret{Name: r.secret(identity.Serve), Role: identity.Serve, Identity: service,
 		Hosts: []string{service, inNamespace, inNamespace + ".svc", inNamespace + ".svc.cluster.local", "localhost"}}
+}
+
+// Certificates are the Certificate of the servers, one for their clients and, if they take events, one for the senders of those.
+func (s Serving) Certificates() []Secret {
+	if s.Plain {
+		return nil
+	}
+	r := s.render()
+	all := []Secret{s.Certificate(), {Name: r.secret(identity.Client), Role: identity.Client, Identity: "client"}}
+	if s.Events != "" {
+		all = append(all, Secret{Name: r.secret(identity.Tracker), Role: identity.Tracker, Identity: "tracker"})
+	}
+	return all
+}
+
+// URL is where pods of the cluster send their requests.
+func (s Serving) URL() string {
+	r, scheme := s.render(), "https"
+	if s.Plain {
+		scheme = "http"
+	}
+	return fmt.Sprintf("%s://%s.%s.svc:%d", scheme, r.name(compServe), r.o.Namespace, httpPort)
 }
 
 // modelsPath is where the claim is mounted.
@@ -78,6 +108,10 @@ func (s Serving) validate() error {
 		return fmt.Errorf("%w: catalog %q: the pods need a URL, or a claim that has it below %s", ErrOptions, s.Catalog, modelsPath)
 	case !s.reaches(s.Model):
 		return fmt.Errorf("%w: model %q: the pods need a URL, or a claim that has it below %s", ErrOptions, s.Model, modelsPath)
+	case s.Events != "" && !strings.Contains(s.Events, "://"):
+		return fmt.Errorf("%w: events %q: the pods need the URL of a bucket to write to", ErrOptions, s.Events)
+	case s.EventsRedis != "" && s.Events == "":
+		return fmt.Errorf("%w: Redis only passes events on, so a folder for them is needed too", ErrOptions)
 	case s.Least < 1 || s.Most < s.Least:
 		return fmt.Errorf("%w: %d to %d servers", ErrOptions, s.Least, s.Most)
 	case s.TableCache < 0:
@@ -106,7 +140,7 @@ func RenderServing(s Serving) ([]Object, error) {
 	}
 	startup := container["startupProbe"].(Object) // a new pod fills its cache first, and gets one more period for each 256 MiB
 	startup["failureThreshold"] = startup["failureThreshold"].(int) + int(s.TableCache>>28)
-	return r.o.patched([]Object{
+	return r.o.patched(append(r.certificates(s.Certificates()), []Object{
 		object("v1", "ServiceAccount", meta(), Object{"automountServiceAccountToken": false}),
 		object("v1", "Service", meta(), Object{"spec": Object{"selector": r.labels(compServe), "ports": servicePorts(compServe)}}),
 		budget(meta(), selector),
@@ -124,7 +158,7 @@ func RenderServing(s Serving) ([]Object, error) {
 			"strategy": Object{"type": "RollingUpdate", "rollingUpdate": Object{"maxUnavailable": 0, "maxSurge": 1}},
 			"template": template,
 		}}),
-	})
+	}...))
 }
 
 func (r render) servingPod(s Serving) *pod {
@@ -132,8 +166,13 @@ func (r render) servingPod(s Serving) *pod {
 	// Kubernetes would read $(NAME) in an argument as a variable.
 	args := []string{"serve", "--name", r.name(compServe), "--model", s.Name + "=" + strings.ReplaceAll(s.Model, "$", "$$"),
 		"--listen", fmt.Sprintf(":%d", httpPort), "--grpc", fmt.Sprintf(":%d", grpcPort)}
-	if s.Catalog != "" {
-		args = append(args, "--catalog", strings.ReplaceAll(s.Catalog, "$", "$$"))
+	for _, flag := range [][2]string{{"--catalog", s.Catalog}, {"--events", s.Events}, {"--events-redis", s.EventsRedis}} {
+		if flag[1] != "" {
+			args = append(args, flag[0], strings.ReplaceAll(flag[1], "$", "$$"))
+		}
+	}
+	if s.Wait {
+		args = append(args, "--wait")
 	}
 	if s.Plain {
 		args = append(args, "--plain")
@@ -144,7 +183,7 @@ func (r render) servingPod(s Serving) *pod {
 	if !s.Plain {
 		r.mountCredentials(p, compServe)
 	}
-	p.mountScratch() // models of a URL are read there
+	p.mountScratch("tmp") // models of a URL are read there
 	if s.Claim != "" {
 		p.mount("models", modelsPath, Object{"persistentVolumeClaim": Object{"claimName": s.Claim, "readOnly": true}})
 	}

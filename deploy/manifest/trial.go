@@ -5,30 +5,46 @@ import (
 	"slices"
 )
 
-// Trial returns a pod like the workers among the objects of Render. It only validates the job, and requests next to nothing.
-func Trial(objects []Object) Object {
+// TrialObjects returns a ConfigMap with the job, and a pod like the workers among the objects of Render. The pod only
+// validates the job, and requests next to nothing.
+func TrialObjects(objects []Object) (config, pod Object) {
 	ofKind := func(kind string) Object {
 		return objects[slices.IndexFunc(objects, func(o Object) bool { return o["kind"] == kind })]
 	}
-	const annotation = "fathom.dev/job" // the cluster's ConfigMap still has the old job
 	workers, files := ofKind("Job"), ofKind("ConfigMap")["data"]
+	name := field(workers, "metadata", "name").(string) + "-trial"
+	meta := Object{"name": name, "labels": Object{"app.kubernetes.io/name": "fathom-trial"}} // so that nothing takes it for a worker
+	config = object("v1", "ConfigMap", meta, Object{"data": Object{"spec": cmp.Or(field(files, FollowedFile), field(files, JobFile))}})
+
 	container := func(fields Object) Object {
 		fields["name"] = "fathom"
 		return Object{"spec": Object{"containers": []any{fields}}}
 	}
-	pod := merge(field(workers, "spec", "template"), container(Object{"args": nil, "startupProbe": nil, "livenessProbe": nil}))
+	pod = merge(field(workers, "spec", "template"), container(Object{"args": nil, "startupProbe": nil, "livenessProbe": nil})).(Object)
+	spec := pod["spec"].(Object)
+	spec["containers"] = slices.DeleteFunc(spec["containers"].([]any), func(c any) bool { // those of OnePod
+		return entryKey(c) == string(compCoordinator) || entryKey(c) == string(compPS)
+	})
 	pod = merge(pod, container(Object{
 		"args":         []any{"job", "validate", jobPath + "/spec"},
 		"resources":    Object{"requests": Object{"cpu": "100m", "memory": "64Mi", "ephemeral-storage": nil}},
 		"volumeMounts": []any{Object{"name": "job", "mountPath": jobPath}},
-	}))
-	return merge(pod, Object{"apiVersion": "v1", "kind": "Pod",
-		"metadata": Object{
-			"name":        field(workers, "metadata", "name").(string) + "-trial",
-			"labels":      Object{"app.kubernetes.io/name": "fathom-trial"}, // so that nothing takes it for a worker
-			"annotations": Object{annotation: cmp.Or(field(files, FollowedFile), field(files, JobFile))},
-		},
-		"spec": Object{"terminationGracePeriodSeconds": 0, "volumes": []any{Object{"name": "job", "downwardAPI": Object{"items": []any{
-			Object{"path": "spec", "fieldRef": Object{"fieldPath": "metadata.annotations['" + annotation + "']"}}}}}}},
+	})).(Object)
+	return config, merge(pod, Object{"apiVersion": "v1", "kind": "Pod", "metadata": meta, "spec": Object{
+		"restartPolicy": "Never", "terminationGracePeriodSeconds": 0,
+		"volumes": []any{Object{"name": "job", "configMap": Object{"name": name}}},
+	}}).(Object)
+}
+
+// Trial returns the pod of TrialObjects with the job in an annotation.
+//
+// Deprecated: an annotation holds only 256 KiB. Use TrialObjects.
+func Trial(objects []Object) Object {
+	const annotation = "fathom.dev/job"
+	config, pod := TrialObjects(objects)
+	item := Object{"path": "spec", "fieldRef": Object{"fieldPath": "metadata.annotations['" + annotation + "']"}}
+	return merge(pod, Object{
+		"metadata": Object{"annotations": Object{annotation: field(config, "data", "spec")}},
+		"spec":     Object{"volumes": []any{Object{"name": "job", "configMap": nil, "downwardAPI": Object{"items": []any{item}}}}},
 	}).(Object)
 }

@@ -110,3 +110,6 @@ func value[T any](p *T) (v T) {
 	}
 	return v
 }
+
+// Reconnect makes later calls of Connect read the environment again. Stores that are in use keep their clients.
+func Reconnect() { clients.Clear() }

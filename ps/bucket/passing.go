@@ -27,7 +27,7 @@ func Passing(err error, seen bool) bool {
 	if e := (*Error)(nil); errors.As(err, &e) {
 		return seen || e.outage
 	}
-	return slices.ContainsFunc(volumeFaults, is) || seen && (is(fs.ErrNotExist) || is(fs.ErrPermission) || is(syscall.ENOTDIR))
+	return slices.ContainsFunc(volumeFaults, is) || seen && (is(fs.ErrNotExist) || is(fs.ErrPermission) || is(syscall.ENOTDIR) || is(syscall.ELOOP))
 }
 
 // misaddressed reports whether a connection has failed because of the endpoint's name, scheme or certificate.

@@ -22,10 +22,11 @@ func (s *Store) Replace(ctx context.Context, key, version string, data []byte) e
 		if err == nil {
 			return nil
 		}
-		switch s.answer(err).status {
-		case http.StatusPreconditionFailed, http.StatusConflict:
+		switch a := s.answer(err); {
+		// S3 answers NoSuchKey if the object was deleted meanwhile.
+		case a.status == http.StatusPreconditionFailed, a.status == http.StatusConflict, a.code == "NoSuchKey", a.code == "BlobNotFound":
 			return &Error{What: callOf(ctx).what, Why: ErrChanged.Error(), kind: ErrChanged}
-		case http.StatusNotImplemented:
+		case a.status == http.StatusNotImplemented:
 			s.log.Warn("the store has no conditional writes, so only one job may publish to it at a time", "request", callOf(ctx).what)
 			return s.bucket.Upload(ctx, key, bytes.NewReader(data), &plain)
 		}

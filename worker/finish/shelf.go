@@ -195,6 +195,15 @@ func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *
 			return nil, err
 		}
 	}
+	if e.GetOnce() && c.Job.Spec.From == nil {
+		name, current, err := h.newest(ctx, models)
+		if err != nil {
+			return nil, err
+		}
+		if current != nil && current.Name == c.Job.Metadata.Name {
+			c.Replaces = checkpoint.Join(models, name)
+		}
+	}
 	c.Open = func(ctx context.Context, location string) (*export.Artifact, error) {
 		if location != c.Checkpoint {
 			return h.current(ctx, models, c.Job.Spec.From.StateHash)

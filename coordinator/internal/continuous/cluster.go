@@ -65,6 +65,8 @@ type Job struct {
 	Number uint64
 	// Checkpoint is the location of its final model, if it has one.
 	Checkpoint string
+	// Data is the digest of its data. It is empty until the job knows them, and whether it has a checkpoint to continue from.
+	Data string
 	// Runs are the folders that its checkpoints may be in.
 	Runs func() []string
 }

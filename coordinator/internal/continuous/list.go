@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -102,12 +101,17 @@ func (m *Manager) saveList(ctx context.Context) error {
 	m.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	if _, err := m.ownList(ctx, f); err != nil {
-		return err
-	}
-	err := stored.With(ctx, f.record.Models, func(b checkpoint.Bucket) error {
-		return b.Create(ctx, ListName, func(w io.Writer) error { return json.NewEncoder(w).Encode(list) })
+	// The conditional write lets only one of two followers take a number.
+	var taken error
+	err := checkpoint.Update(ctx, f.record.Models, ListName, func(write func([]byte) error) error {
+		if _, taken = m.ownList(ctx, f); taken != nil {
+			return taken
+		}
+		return write(append(encode(list), '\n'))
 	})
+	if taken != nil {
+		return taken
+	}
 	if err != nil {
 		return fmt.Errorf("store the list of files beside the models: %w", err)
 	}
@@ -130,6 +134,24 @@ func (m *Manager) ownList(ctx context.Context, f *follower) (*fileList, error) {
 	return there, nil
 }
 
+type ownerKey struct{}
+
+// StillOwner is for Surroundings, with the context of Publish. It fails if another cluster has taken the models over.
+func StillOwner(ctx context.Context) error {
+	if check, ok := ctx.Value(ownerKey{}).(func() error); ok {
+		return check()
+	}
+	return nil
+}
+
+// asOwner returns the context for StillOwner.
+func (m *Manager) asOwner(ctx context.Context, f *follower) context.Context {
+	return context.WithValue(ctx, ownerKey{}, func() error {
+		_, err := m.ownList(ctx, f)
+		return err
+	})
+}
+
 // adopt gives a new follower the chain that the place of its models has. It refuses a place whose models
 // it would replace with one that has forgotten what they have learned. With newOnly, the files that are
 // there when a new chain begins are set aside.
@@ -143,6 +165,7 @@ func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
 	if err != nil {
 		return err
 	}
+	warnOfConditions(ctx, models, m.Log)
 	var obstacle error
 	switch {
 	case list == nil && last > 0:

@@ -40,10 +40,15 @@ type Publication struct {
 	Log       *slog.Logger
 	// Job is the job's name, and Models the model store. Without one nothing is published.
 	Job, Models string
+	// Written is what the function of that name returns for the job.
+	Written string
 	// Term is that of the leadership.
 	Term uint64
 	// Outage says that the last attempt has found the store away.
 	Outage atomic.Bool
+
+	// begun is the number of the job that the Ledger was last told of. Only Run uses it.
+	begun uint64
 
 	mu      sync.Mutex
 	trouble string // why the last attempt failed
@@ -62,7 +67,27 @@ func (p *Publication) Prepare(ctx context.Context, j *job.Job) error {
 	}
 	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, checkpoint.Join(models, checkpointsFolder))
 	j.Spec.Checkpoint.AtEnd = true
-	return CheckModels(ctx, models)
+	if err := CheckModels(ctx, models); err != nil {
+		return err
+	}
+	warnOfConditions(ctx, models, p.Log)
+	return nil
+}
+
+// warnOfConditions tells of a store that is safe for only one publisher.
+func warnOfConditions(ctx context.Context, models string, log *slog.Logger) {
+	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
+	defer cancel()
+	err := stored.With(ctx, models, func(b checkpoint.Bucket) error {
+		ignores, err := checkpoint.IgnoresConditions(ctx, b)
+		if ignores {
+			log.Warn("the store ignores the conditions of writes, so only one job may publish to it at a time", "store", models)
+		}
+		return err
+	})
+	if err != nil {
+		log.Warn("it is not known whether the store obeys the conditions of writes", "store", models, "error", err)
+	}
 }
 
 // CheckModels fails unless a single job can publish to a place.
@@ -120,8 +145,11 @@ func (p *Publication) Run(ctx context.Context) {
 func (p *Publication) publishIfDone(ctx context.Context) error {
 	models := p.Models
 	e, s, err := p.due(ctx)
-	if err != nil || s == nil {
+	if err != nil {
 		return err
+	}
+	if s == nil {
+		return p.begin(ctx, e)
 	}
 	if err := CheckModels(ctx, models); err != nil {
 		return err
@@ -139,7 +167,7 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 			return err
 		}
 	}
-	model, err := p.Publisher.PublishJob(ctx, models, s, from)
+	model, err := p.Publisher.PublishJob(context.WithValue(ctx, identityKey{}, p.identity(e)), models, s, from)
 	var held interface{ Reasons() []string }
 	if errors.As(err, &held) {
 		reasons := held.Reasons()

@@ -108,7 +108,7 @@ func (m *Manager) publish(ctx context.Context, f *follower) error {
 	}
 	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
 	defer cancel()
-	if err := m.Surroundings.Publish(ctx, f.record.Models, head.Name(), head.Checkpoint); err != nil {
+	if err := m.Surroundings.Publish(m.asOwner(ctx, f), f.record.Models, head.Name(), head.Checkpoint); err != nil {
 		return fmt.Errorf("publish model %s: %w", head.Name(), err)
 	}
 	if err := m.report(ctx, f, head); err != nil { // afterwards, so that servers need not wait for it

@@ -30,6 +30,9 @@ spec:
     - jsonPath: .status.model
       name: Model
       type: string
+    - jsonPath: .status.serving.version
+      name: Serving
+      type: string
     - jsonPath: .status.message
       name: Message
       priority: 1
@@ -1454,6 +1457,10 @@ spec:
                     maximum: 1048576
                     minimum: 0
                     type: integer
+                  layout:
+                    description: '`cluster`, `pod` for one pod without volumes, or
+                      `auto` for one pod if the job is small.'
+                    type: string
                   new_only:
                     description: With `follow`, skips the files that exist at the
                       start.
@@ -1502,6 +1509,10 @@ spec:
                     maximum: 1099511627776
                     minimum: 0
                     type: integer
+                  schedule:
+                    description: Has the operator train the job again at the times
+                      of a cron expression, such as `0 3 * * *` for 03:00 UTC.
+                    type: string
                   scheduler:
                     description: The scheduler of the workers' pods.
                     type: string
@@ -1509,6 +1520,60 @@ spec:
                     description: Existing secrets with certificates, by role.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
+                  serve:
+                    description: 'Has the operator run inference servers for the model
+                      store. `serve: {}` takes all defaults.'
+                    properties:
+                      allow_namespace:
+                        description: Other namespaces whose pods may send requests.
+                        items:
+                          type: string
+                        type: array
+                      catalog:
+                        description: The URL of the items that a recommender chooses
+                          from. It is read again when it changes.
+                        type: string
+                      cpu:
+                        description: The CPU request of an inference server, in thousandths
+                          of a processor.
+                        maximum: 1048576
+                        minimum: 0
+                        type: integer
+                      events:
+                        description: The URL of the folder in which the servers keep
+                          the events that they are sent.
+                        type: string
+                      events_redis:
+                        description: The URL of a Redis or Valkey server that passes
+                          events among the servers at once.
+                        type: string
+                      least:
+                        description: The minimum number of inference servers.
+                        maximum: 1048576
+                        minimum: 0
+                        type: integer
+                      memory:
+                        description: The memory of an inference server, in GiB. It
+                          must hold two models during an update.
+                        maximum: 1048576
+                        minimum: 0
+                        type: integer
+                      most:
+                        description: The maximum number that the autoscaler may start.
+                        maximum: 1048576
+                        minimum: 0
+                        type: integer
+                      plain:
+                        description: Serves without TLS and authentication, for use
+                          behind an ingress or a service mesh.
+                        type: boolean
+                      table_cache_size:
+                        description: Keeps the embedding tables on the node's disk,
+                          and requests this many GiB of it.
+                        maximum: 1048576
+                        minimum: 0
+                        type: integer
+                    type: object
                   server_cpu:
                     description: The CPU request of a parameter server, in thousandths
                       of a processor.
@@ -3123,6 +3188,8 @@ spec:
             - data
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: The state of the job, as the operator has last seen it.
             properties:
               accepted:
@@ -3138,7 +3205,8 @@ spec:
                 description: The operator has removed the job's pods.
                 type: boolean
               conditions:
-                description: Accepted, Ready, Suspended, Complete and Failed.
+                description: Accepted, Ready, Reconciling, Stalled, Serving, Suspended,
+                  Complete and Failed.
                 items:
                   properties:
                     lastTransitionTime:
@@ -3163,6 +3231,9 @@ spec:
                 description: The job's cluster has been in service, so that a missing
                   majority is a loss.
                 type: boolean
+              layout:
+                description: Whether the job runs as a cluster, or in one pod.
+                type: string
               message:
                 description: What the job does or waits for, or why it has failed.
                 type: string
@@ -3171,6 +3242,10 @@ spec:
                 type: string
               modelHash:
                 description: The hash of the trained model, as fathom run prints it.
+                type: string
+              nextTraining:
+                description: When spec.launch.schedule has the job trained again.
+                format: date-time
                 type: string
               observedGeneration:
                 description: The newest generation that the operator has accepted
@@ -3195,6 +3270,20 @@ spec:
               score:
                 description: The newest value of the job's main metric, with its split.
                 type: string
+              serving:
+                description: The inference servers of spec.launch.serve.
+                properties:
+                  ready:
+                    description: How many servers are ready, and how many are wanted.
+                    type: string
+                  url:
+                    description: Where pods of the cluster send their requests.
+                    type: string
+                  version:
+                    description: The version of the model that answers. There are
+                      several while the servers change it.
+                    type: string
+                type: object
               startTime:
                 description: When the job was started or last resumed.
                 format: date-time

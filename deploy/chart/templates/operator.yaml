@@ -17,7 +17,10 @@ spec:
   template:
     metadata:
       labels: {{ $labels }}
+      annotations: {{ toJson (.Values.podAnnotations | default dict) }}
     spec:
+      affinity: {{ toJson (.Values.affinity | default dict) }}
+      priorityClassName: {{ quote (.Values.priorityClassName | default "") }}
       serviceAccountName: {{ .Release.Name }}-operator
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
@@ -30,6 +33,8 @@ spec:
         args:
         - operator
         - --health=:8081
+        - --metrics=:8080
+        - --lease={{ include "fathom.lease" . }}
         {{- /* Kubernetes would read $(NAME) as a variable. */}}
         - {{ print "--defaults=" (toJson $defaults) | replace "$" "$$" | quote }}
         {{- with .Values.models }}
@@ -38,6 +43,8 @@ spec:
         {{- range .Values.namespaces }}
         - {{ print "--watch=" . | quote }}
         {{- end }}
+        env: {{ toJson (.Values.env | default list) }}
+        ports: [{name: metrics, containerPort: 8080}]
         resources: {{ toJson .Values.resources }}
         readinessProbe: {httpGet: {path: /healthz, port: 8081}, initialDelaySeconds: 2, periodSeconds: 5, timeoutSeconds: 5}
         livenessProbe: {httpGet: {path: /healthz, port: 8081}, initialDelaySeconds: 30, failureThreshold: 6, timeoutSeconds: 5}
@@ -47,3 +54,16 @@ spec:
       volumes:
       # Private keys pass through it.
       - {name: tmp, emptyDir: {medium: Memory, sizeLimit: 16Mi}}
+{{- if .Capabilities.APIVersions.Has "monitoring.coreos.com/v1/PodMonitor" }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ .Release.Name }}-operator
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{ $labels }}
+spec:
+  selector:
+    matchLabels: {{ $labels }}
+  podMetricsEndpoints: [{port: metrics}]
+{{- end }}

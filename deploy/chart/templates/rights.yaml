@@ -9,7 +9,7 @@ kind: Role
 metadata: {name: {{ $name }}-election, namespace: {{ quote .Release.Namespace }}}
 rules:
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
-- {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [fathom-operator], verbs: [get, update]}
+- {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [{{ include "fathom.lease" . }}], verbs: [get, update]}
 - {apiGroups: [""], resources: [events], verbs: [create]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -25,13 +25,15 @@ metadata: {name: {{ $name }}, namespace: {{ quote . }}}
 rules:
 - {apiGroups: [fathom.dev], resources: [trainingjobs], verbs: [get, list, watch]}
 - {apiGroups: [fathom.dev], resources: [trainingjobs/status], verbs: [patch]}
+# So that a deletion in the foreground waits for the pods.
+- {apiGroups: [fathom.dev], resources: [trainingjobs/finalizers], verbs: [update]}
 - {apiGroups: [events.k8s.io], resources: [events], verbs: [create, patch]}
 # The objects of a job.
-- apiGroups: ["", apps, batch, policy, networking.k8s.io, rbac.authorization.k8s.io, monitoring.coreos.com, cert-manager.io]
+- apiGroups: ["", apps, autoscaling, batch, policy, networking.k8s.io, rbac.authorization.k8s.io, monitoring.coreos.com, cert-manager.io]
   resources: [configmaps, services, serviceaccounts, secrets, statefulsets, jobs, poddisruptionbudgets, networkpolicies, ingresses,
-    roles, rolebindings, podmonitors, certificates]
+    deployments, horizontalpodautoscalers, roles, rolebindings, podmonitors, certificates]
   verbs: [get, list, create, patch, delete]
-- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list, patch, delete]}
+- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, list, patch, delete]}
 # Watching a job, trying an edit in one pod, and replacing the pods of a lost node.
 - {apiGroups: [""], resources: [pods], verbs: [get, list, create, delete]}
 - {apiGroups: [""], resources: [pods/status], verbs: [patch]}
@@ -46,4 +48,16 @@ kind: RoleBinding
 metadata: {name: {{ $name }}, namespace: {{ quote . }}}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
 subjects: {{ $subjects }}
+{{- end }}
+{{- if .Values.aggregateRoles }}
+{{- range $role, $verbs := dict "view" (list "get" "list" "watch") "edit" (list "create" "update" "patch" "delete") }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $.Release.Namespace }}-{{ $name }}-{{ $role }}
+  labels: {rbac.authorization.k8s.io/aggregate-to-{{ $role }}: "true"}
+rules:
+- {apiGroups: [fathom.dev], resources: [trainingjobs], verbs: {{ toJson $verbs }}}
+{{- end }}
 {{- end }}

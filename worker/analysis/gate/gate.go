@@ -47,6 +47,9 @@ type Candidate struct {
 	// Followed says that the job is a follower's. Any other model from scratch has nothing to be compared with and gets no
 	// verdict: its last files are only measured, as the reference for the next job.
 	Followed bool
+	// Replaces is the current model of its store, if an earlier training of the same job has published that. A model from
+	// scratch then gets a verdict too.
+	Replaces string
 }
 
 // Judge checks all files of a candidate, and its model if it has a predecessor. The verdict is nil if the gate does
@@ -120,7 +123,10 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 			return err
 		}
 		if c.Job.Spec.From == nil {
-			return e.checkFiles(ctx, measureOnly)
+			if err := e.checkFiles(ctx, measureOnly); err != nil || !c.retrains() {
+				return err
+			}
+			return e.compareRetrained(ctx)
 		}
 		if e.log.job != nil {
 			if err := e.checkTimes(ctx); err != nil || e.log.few() {
@@ -154,7 +160,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	e.verdict.Passed = len(e.verdict.Failures) == 0
 	all := slices.Concat(before.Files, e.verdict.Files)
 	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
-	if measureOnly && !slices.ContainsFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == job.CheckLists }) {
+	if measureOnly && !c.retrains() && !slices.ContainsFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == job.CheckLists }) {
 		r.Verdict = nil
 	}
 	return r, nil

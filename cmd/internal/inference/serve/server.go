@@ -49,6 +49,8 @@ type Config struct {
 	// Listen and GRPC are the addresses of the two protocols.
 	Listen, GRPC string
 	Models       []Source
+	// Wait makes New wait for models that are not there yet.
+	Wait bool
 	// Catalog names the files with the items of the retrieval models. They are read again whenever they change.
 	Catalog []string
 	// Decimal is their decimal separator, or empty for that of training.
@@ -117,6 +119,9 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 		if s.requests, err = newRequestLog(c, s.metrics); err != nil {
 			return s, err
 		}
+	}
+	if err := s.awaitModels(ctx); err != nil { // before it listens, so that clients are refused at once
+		return s, err
 	}
 	for i, address := range []string{c.Listen, c.GRPC} {
 		if s.listeners[i], err = net.Listen("tcp", address); err != nil {

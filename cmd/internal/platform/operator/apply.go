@@ -1,14 +1,17 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/proto"
@@ -35,11 +38,13 @@ func (p *pass) apply(ctx context.Context) error {
 	if err := p.save(ctx); err != nil {
 		return err
 	}
-	p.unapplied = nil
+	p.unapplied, p.unserved = nil, p.serve(ctx)
 	if p.status.StartTime != nil && !p.status.ClusterRemoved && p.status.Phase != phaseFailed {
 		p.unapplied = p.rollOut(ctx, r)
+	} else {
+		p.status.AppliedGeneration = p.status.AcceptedGeneration
 	}
-	if refusal == nil && p.unapplied == nil {
+	if refusal == nil && p.unapplied == nil && p.unserved == nil {
 		p.backoff, p.nextApply = 0, p.Now().Add(applyEvery)
 	} else {
 		p.backoff = min(max(2*p.backoff, 2*lookEvery), applyEvery)
@@ -50,50 +55,65 @@ func (p *pass) apply(ctx context.Context) error {
 
 func (p *pass) edited() bool { return p.generation != p.status.AcceptedGeneration }
 
-// startsOver reports whether a job was edited whose cluster holds nothing to continue with.
-func (p *pass) startsOver() bool {
-	return p.edited() && (p.status.Reason == reasonJobFailed || p.status.Reason == reasonCannotStart)
-}
-
 // accept makes the resource's spec the accepted job, once it has passed all checks. It returns their result, if it has one.
-func (p *pass) accept(ctx context.Context) (*launch.Rollout, error) {
-	text, err := p.wanted()
-	if err != nil || !p.edited() && (text == p.status.Accepted || p.status.ended()) {
+func (p *pass) accept(ctx context.Context) (r *launch.Rollout, err error) {
+	s := &p.status
+	image := s.DefaultImage // an upgrade of the operator must not change the version halfway through a training
+	if s.StartTime == nil || p.job.Launch.Follow {
+		image = p.defaultImage()
+	}
+	text, err := p.wanted(image)
+	if err != nil || !p.edited() && !p.due() && (text == s.Accepted || s.ended()) {
 		return nil, err
 	}
 	j, err := p.read(text)
 	if err != nil {
 		return nil, err
 	}
-	if p.startsOver() {
-		if _, err := p.cluster.DeleteOwned(ctx, p.name, true, true); err != nil {
+	anew := p.startsOver(j)
+	if anew {
+		image = p.defaultImage()
+		if text, err = p.wanted(image); err != nil {
 			return nil, err
 		}
-		p.job, p.status = nil, status{Conditions: p.status.Conditions, DefaultImage: p.status.DefaultImage}
-	}
-	s := &p.status
-	if s.StartTime != nil {
-		if err := p.checkEdit(j); err != nil {
+		if j, err = p.read(text); err != nil {
 			return nil, err
 		}
 	}
-	var r *launch.Rollout
-	if over := s.ClusterRemoved && (s.Phase == phaseComplete || p.overdue(j)); !over {
-		var notices string
-		if r, notices, err = p.check(ctx, j); err != nil {
+	if err := p.checkServers(ctx, j); err != nil {
+		return nil, err
+	}
+	if anew {
+		err = p.clear(ctx)
+	} else if s.StartTime != nil {
+		err = p.checkEdit(j)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if over := s.ClusterRemoved && (s.Phase == phaseComplete || p.overdue(j)); anew || !over {
+		if r, err = p.check(ctx, j); err != nil {
 			return nil, err
 		}
-		if notices != "" {
-			p.record(warning, "Notice", notices)
+		if notices := slices.Concat(j.Notices, r.Job.Idle(j.Launch.TrainRows)); len(notices) > 0 {
+			p.record(warning, "Notice", strings.Join(notices, "\n"))
+		}
+		if anew {
+			*s = status{Conditions: s.Conditions, Serving: s.Serving}
 		}
 		p.begin(j, r)
 	}
-	p.job, s.Accepted, s.AcceptedGeneration, s.Restarts = j, text, p.generation, 0
+	if j.Launch.Serve != nil {
+		s.Serving = cmp.Or(s.Serving, &serving{})
+		p.nextAsk = time.Time{}
+		p.setCondition(conditionServing, false, "Starting", "the spec is being applied")
+	}
+	p.job, s.Accepted, s.AcceptedGeneration, s.Restarts, s.DefaultImage = j, text, p.generation, 0, image
 	return r, nil
 }
 
 // begin sets the status for a job that is about to be rolled out.
-func (p *pass) begin(j *Job, r *launch.Rollout) {
+func (p *pass) begin(j *launcher.Job, r *launch.Rollout) {
 	s := &p.status
 	if s.StartTime == nil && j.Launch.Suspend && r.Plan.First() {
 		p.enter(phaseSuspended, "no pods are created until spec.launch.suspend is false")
@@ -102,29 +122,40 @@ func (p *pass) begin(j *Job, r *launch.Rollout) {
 	if s.StartTime == nil || s.ended() && !s.ClusterRemoved || p.job.Launch.Suspend && !j.Launch.Suspend {
 		s.StartTime = new(metav1.NewTime(p.Now()))
 	}
-	s.Formed, s.ClusterRemoved = s.Formed && !s.ClusterRemoved, false
+	s.Formed, s.ClusterRemoved, p.cleared = s.Formed && !s.ClusterRemoved, false, false
+	s.Layout = launcher.LayoutCluster
+	if r.Options.OnePod {
+		s.Layout = launcher.LayoutPod
+	}
 	p.enter(phaseStarting, "the spec is being applied")
 }
 
 // check has the cluster, a trial pod and a follower's coordinators judge a job. The last of them take it over if they agree.
-func (p *pass) check(ctx context.Context, j *Job) (r *launch.Rollout, notices string, err error) {
-	if r, notices, err = j.Prepare(ctx, p.cluster); err != nil {
-		return nil, "", err
+func (p *pass) check(ctx context.Context, j *launcher.Job) (*launch.Rollout, error) {
+	var unsaved error
+	tell := func(line string) {
+		p.status.Warnings = []string{line}
+		unsaved = p.save(ctx)
 	}
-	if err := p.cluster.Try(ctx, r); err != nil {
-		return nil, "", err
+	// A deadline may remove any cluster.
+	r, err := j.Prepare(ctx, p.cluster, launch.Request{Dial: p.Dial, Watches: true, Removes: true, Tell: tell})
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(p.cluster.Try(ctx, r), unsaved); err != nil {
+		return nil, err
 	}
 	// Coordinators that are silent, or have never begun to follow, may be what the edit repairs. They hear of it after the rollout.
 	if j != p.job && r.Followed && !r.Plan.Upgrades() && (p.job == nil || p.status.Formed) {
 		if err := p.handOver(ctx, j); refused(err) {
-			return nil, "", err
+			return nil, err
 		}
 	}
-	return r, notices, nil
+	return r, nil
 }
 
 // handOver gives a follower its settings, which apply from the next file on.
-func (p *pass) handOver(ctx context.Context, j *Job) error {
+func (p *pass) handOver(ctx context.Context, j *launcher.Job) error {
 	return p.cluster.Reach(ctx, p.name, p.Dial, func(control client.API) error {
 		_, err := control.Follow(ctx, &proto.FollowRequest{Begin: j.Followed})
 		return err
@@ -139,7 +170,7 @@ func (p *pass) rollOut(ctx context.Context, r *launch.Rollout) (err error) {
 		defer cancel()
 	}
 	if r == nil {
-		if r, _, err = p.check(ctx, p.job); err != nil {
+		if r, err = p.check(ctx, p.job); err != nil {
 			return err
 		}
 	}
@@ -182,13 +213,13 @@ func (p *pass) setWorkers(ctx context.Context) error {
 		return err
 	}
 	// An idle follower has none, and gets the right number with its next file.
-	if n := p.job.Spec.Cluster.Workers; slices.ContainsFunc(s.Components, func(c launch.Component) bool { return c.Name == "worker" && c.Want > 0 && c.Want != n }) {
+	if n := p.job.Spec.Cluster.Workers; !s.OnePod && slices.ContainsFunc(s.Components, func(c launch.Component) bool { return c.Name == "worker" && c.Want > 0 && c.Want != n }) {
 		if err := p.cluster.Scale(ctx, p.name, n); err != nil {
 			return err
 		}
 	}
 	switch {
-	case p.job.queued() || p.job.Launch.Suspend == s.Suspended:
+	case queued(p.job.Launch) || p.job.Launch.Suspend == s.Suspended:
 		return nil
 	case s.Suspended:
 		return p.cluster.Resume(ctx, p.name)
@@ -197,7 +228,7 @@ func (p *pass) setWorkers(ctx context.Context) error {
 	return p.cluster.Suspend(ctx, p.name)
 }
 
-// checkpoint tries to make one before the workers stop. Without it, the servers' volumes still have all that was trained.
+// checkpoint tries to make one before the workers stop. Without it, the servers' volumes or an earlier checkpoint serve.
 func (p *pass) checkpoint(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

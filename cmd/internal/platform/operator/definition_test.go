@@ -46,6 +46,7 @@ spec:
     - {name: Score, type: string, jsonPath: .status.score}
     - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
     - {name: Model, type: string, jsonPath: .status.model}
+    - {name: Serving, type: string, jsonPath: .status.serving.version}
     - {name: Message, type: string, jsonPath: .status.message, priority: 1}
     schema:
       openAPIV3Schema:
@@ -71,6 +72,8 @@ func TestDefinitionIsCurrent(t *testing.T) {
 	}
 	observed := schemaOf(reflect.TypeFor[status]())
 	observed["description"] = "The state of the job, as the operator has last seen it."
+	// Without this, kstatus takes a job for healthy that the operator has not seen yet.
+	observed["default"] = node{"observedGeneration": -1}
 	whole := fmt.Appendf(nil, definition, must(json.Marshal(structural(file.Properties["spec"]))), must(json.Marshal(observed)))
 	want := append([]byte("# Generated from the schema of job files by "+regenerate+"\n"), must(yaml.JSONToYAML(must(yaml.YAMLToJSON(whole))))...)
 	if *update {

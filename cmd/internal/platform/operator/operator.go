@@ -7,6 +7,7 @@ package operator
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/launch"
 )
@@ -44,8 +46,6 @@ var (
 type Operator struct {
 	Cluster *launch.Cluster
 	Dial    launch.Dialer
-	// Read resolves a job file as fathom launch does.
-	Read func(file string, text []byte) (*Job, error)
 	// Explain words an error for people.
 	Explain func(error) string
 	Now     func() time.Time
@@ -54,9 +54,10 @@ type Operator struct {
 	// Models is a URL below which each job gets a model store, unless it names one; empty: none.
 	Models string
 
-	// Client and Record are set by the manager. kind is Normal or Warning.
-	Client dynamic.Interface
-	Record func(resource *unstructured.Unstructured, kind, reason, message string)
+	// These are set by the manager. kind is Normal or Warning.
+	Metrics *Metrics
+	Client  dynamic.Interface
+	Record  func(resource *unstructured.Unstructured, kind, reason, message string)
 
 	memories sync.Map // types.NamespacedName to *memory
 }
@@ -67,9 +68,17 @@ type memory struct {
 	generation int64
 	nextApply  time.Time
 	backoff    time.Duration
-	// unapplied is why the accepted job is not rolled out.
-	unapplied error
-	lostSince time.Time
+	labels     map[string]string
+	// unapplied is why the accepted job is not rolled out, and unserved why its inference servers are not.
+	unapplied, unserved error
+	lostSince           time.Time
+	// pods are those that train, and servers the inference servers.
+	pods, servers mistake
+	// nextAsk is when the servers are asked next, and loadedBy until when they are expected to load the new model.
+	nextAsk, loadedBy time.Time
+	serverWarnings    []string
+	// cleared says that the removal of the cluster has ended.
+	cleared bool
 }
 
 // pass is one reconciliation of a resource.
@@ -83,9 +92,7 @@ type pass struct {
 	// status is being worked on; stored is what the API server has.
 	status, stored status
 	// job is that of status.Accepted; nil: none was accepted yet.
-	job *Job
-	// cleared says that the removal of the cluster has ended.
-	cleared bool
+	job *launcher.Job
 }
 
 // Reconcile moves a resource toward its spec, and returns when to call it again; 0 means never.
@@ -96,8 +103,8 @@ func (o *Operator) Reconcile(ctx context.Context, key types.NamespacedName) (tim
 	// A cached status could be old enough to repeat a recovery.
 	resource, err := api.Get(ctx, key.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) || err == nil && resource.GetDeletionTimestamp() != nil {
-		o.memories.Delete(key)
-		return 0, nil
+		o.Forget(key)
+		return 0, o.in(key.Namespace).Release(ctx, key.Name)
 	}
 	if err != nil {
 		return 0, err
@@ -105,7 +112,7 @@ func (o *Operator) Reconcile(ctx context.Context, key types.NamespacedName) (tim
 	known, _ := o.memories.LoadOrStore(key, &memory{})
 	p := &pass{Operator: o, memory: known.(*memory), cluster: o.Cluster.OnBehalfOf(resource), api: api, resource: resource, name: key.Name}
 	if p.differs(resource) {
-		*p.memory = memory{uid: resource.GetUID(), generation: resource.GetGeneration()}
+		*p.memory = memory{uid: resource.GetUID(), generation: resource.GetGeneration(), labels: resource.GetLabels()}
 	}
 	if err := p.load(); err != nil {
 		return 0, err
@@ -120,14 +127,32 @@ func (o *Operator) Reconcile(ctx context.Context, key types.NamespacedName) (tim
 	switch err := errors.Join(err, p.save(ctx)); {
 	case err != nil, p.status.watched(), p.status.ClusterRemoved && !p.cleared:
 		return lookEvery, err
-	case p.cleared && !p.edited(): // finished jobs pile up, and must cost nothing
+	case p.status.Serving != nil || p.waitsForKeys():
+		return max(lookEvery, p.nextAsk.Sub(p.Now())), nil
+	case p.cleared && !p.edited() && p.status.NextTraining == nil: // finished jobs pile up, and must cost nothing
 		return 0, nil
 	}
 	return max(lookEvery, p.nextApply.Sub(p.Now())), nil
 }
 
+// Forget drops what is known of a resource that is gone.
+func (o *Operator) Forget(key types.NamespacedName) {
+	o.memories.Delete(key)
+	o.Metrics.forget(key)
+}
+
+// Interrupted returns the jobs of a namespace whose recovery is not complete. Their resources may have been deleted since.
+func (o *Operator) Interrupted(ctx context.Context, namespace string) ([]string, error) {
+	return o.in(namespace).Held(ctx)
+}
+
+// in returns a namespace on behalf of no resource.
+func (o *Operator) in(namespace string) *launch.Cluster {
+	return o.Cluster.OnBehalfOf(&metav1.ObjectMeta{Namespace: namespace})
+}
+
 func (m *memory) differs(resource *unstructured.Unstructured) bool {
-	return resource.GetUID() != m.uid || resource.GetGeneration() != m.generation
+	return resource.GetUID() != m.uid || resource.GetGeneration() != m.generation || !maps.Equal(resource.GetLabels(), m.labels)
 }
 
 func (p *pass) run(ctx context.Context) (err error) {
@@ -139,15 +164,29 @@ func (p *pass) run(ctx context.Context) (err error) {
 	if p.status.Phase == phaseRecovering { // it was interrupted
 		return p.recover(ctx)
 	}
+	if p.status.Phase == "" { // an earlier resource of this name may have been deleted during its recovery
+		if err := p.cluster.Release(ctx, p.name); err != nil {
+			return err
+		}
+	}
 	if !p.Now().Before(p.nextApply) {
 		if err := p.apply(ctx); err != nil {
 			return err
 		}
 	}
 	if p.status.StartTime == nil {
-		return nil
+		p.status.Warnings = nil
+		return p.watchServers(ctx)
 	}
-	return p.tend(ctx)
+	ended := p.status.ended()
+	err = errors.Join(p.tend(ctx), p.watchServers(ctx))
+	if p.status.ended() && !ended && p.edited() { // the edit has waited for this
+		p.nextApply = time.Time{}
+	}
+	if next := p.nextTraining(); p.status.ended() && p.backoff == 0 && !next.IsZero() && next.Before(p.nextApply) {
+		p.nextApply = next
+	}
+	return err
 }
 
 var errEdited = errors.New("the resource has changed")

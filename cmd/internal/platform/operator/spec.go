@@ -2,7 +2,6 @@ package operator
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,44 +12,33 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/deploy/launch"
-	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// Job is a resolved job file.
-type Job struct {
-	*job.Job
-	Launch job.Launch
-	// Followed is what a follower's coordinators are told; nil for other jobs.
-	Followed *proto.FollowJob
-	// Prepare checks the job against a cluster. The notices are warnings about the job.
-	Prepare func(context.Context, *launch.Cluster) (r *launch.Rollout, notices string, err error)
-}
-
 // queued reports whether Kueue suspends and resumes the workers.
-func (j *Job) queued() bool { return j.Launch.Queue != "" && j.Launch.Scheduler != "volcano" }
+func queued(l job.Launch) bool { return l.Queue != "" && l.Scheduler != "volcano" }
 
 // nowhere stands for the folder of the job file, which a resource does not have.
 const nowhere = "/trainingjob"
 
-// wanted returns the resource as a job file, with the operator's defaults.
-func (p *pass) wanted() (string, error) {
+// wanted returns the resource as a job file, with the operator's defaults but a given default image.
+func (p *pass) wanted(image string) (string, error) {
 	spec, settings := map[string]any{}, map[string]any{}
 	given, _ := p.resource.Object["spec"].(map[string]any) // the API server has checked the types
 	own, _ := given["launch"].(map[string]any)
 	maps.Copy(spec, given)
+	if p.status.StartTime == nil || p.job.Launch.Layout != "" { // what an earlier version has begun stays a cluster
+		settings["layout"] = launcher.LayoutAuto
+	}
 	maps.Copy(settings, p.Defaults)
 	if p.Models != "" {
 		settings["publish"] = checkpoint.Join(p.Models, p.resource.GetNamespace()+"/"+p.name)
 	}
-	// An upgrade of the operator must not change the version halfway through a training.
-	if image, _ := settings["image"].(string); p.status.StartTime == nil || p.job.Launch.Follow || p.startsOver() {
-		p.status.DefaultImage = image
-	}
-	settings["image"] = p.status.DefaultImage
+	settings["image"] = image
 	common, _ := settings["patch"].([]any)
 	maps.Copy(settings, own)
 	if patches, given := own["patch"].([]any); given {
@@ -61,9 +49,19 @@ func (p *pass) wanted() (string, error) {
 	return string(text), err
 }
 
-// read resolves what wanted has returned.
-func (p *pass) read(text string) (*Job, error) {
-	j, err := p.Read(nowhere+"/job.json", []byte(text))
+// defaultImage is the operator's present one.
+func (o *Operator) defaultImage() string {
+	image, _ := o.Defaults["image"].(string) // the flag was checked
+	return image
+}
+
+// read resolves what wanted has returned, as fathom launch does.
+func (p *pass) read(text string) (j *launcher.Job, err error) {
+	const file = nowhere + "/job.json"
+	resource, err := job.ParseResource(file, []byte(text), nil)
+	if err == nil {
+		j, err = launcher.Request{File: file, Text: []byte(text), Launch: resource.Spec.Launch, Labels: p.resource.GetLabels()}.Resolve()
+	}
 	if faults, ok := errors.AsType[*job.Faults](err); ok {
 		for i := range faults.List {
 			faults.List[i].File = "" // its lines are not those of the user's file
@@ -84,14 +82,21 @@ func (p *pass) read(text string) (*Job, error) {
 		return nil, errors.New("spec.checkpoint.dir: pods cannot write beside the job file: give the URL of a bucket, or leave it out")
 	case j.Launch.RecoverAfterMinutes > 0 && len(j.Launch.Etcd) > 0:
 		return nil, errors.New("spec.launch.recover_after_minutes: a recovery replaces the job's own etcd, and this job has none: set it to 0")
-	case j.Launch.Suspend && j.queued():
+	case j.Launch.Suspend && queued(j.Launch):
 		return nil, errors.New("spec.launch.suspend: Kueue would resume the workers: deactivate their Workload instead")
+	case j.Launch.Publish == "" && (j.Launch.Serve != nil || j.Launch.Schedule != ""):
+		return nil, errors.New("spec.launch.serve and spec.launch.schedule need a model store: set spec.launch.publish")
+	case j.Launch.Follow && j.Launch.Schedule != "":
+		return nil, errors.New("spec.launch.schedule: a follower trains whenever a file arrives: leave one of the two out")
 	}
-	return j, nil
+	if _, err := nextTime(j.Launch.Schedule, p.Now()); err != nil {
+		return nil, err
+	}
+	return j, j.CheckOneSeed()
 }
 
 // checkEdit refuses what the accepted job cannot become. The cluster, which could tell as well, may be gone by now.
-func (p *pass) checkEdit(j *Job) error {
+func (p *pass) checkEdit(j *launcher.Job) error {
 	const remedy = "undo the edit, or create a TrainingJob with another name"
 	switch was := p.job.Launch; {
 	case was.Follow != j.Launch.Follow:
@@ -101,7 +106,19 @@ func (p *pass) checkEdit(j *Job) error {
 	case was.Follow:
 		return nil
 	}
-	var lines []string
+	lines := p.trainsOtherwise(j)
+	if lines == nil {
+		return nil
+	}
+	next := remedy
+	if p.job.Launch.Publish != "" && !p.status.ended() {
+		next = "the operator trains the edited job when this one has ended"
+	}
+	return fmt.Errorf("what a job trains cannot change once it has started: %s\n%s", next, strings.Join(lines, "\n"))
+}
+
+// trainsOtherwise lists the changes to the accepted job that need another training.
+func (p *pass) trainsOtherwise(j *launcher.Job) (lines []string) {
 	for _, d := range launch.Unchangeable(p.job.Job, j.Job) {
 		lines = append(lines, d.String())
 	}
@@ -111,20 +128,19 @@ func (p *pass) checkEdit(j *Job) error {
 			lines = append(lines, fmt.Sprintf("spec.%s: only one of the two jobs leaves it to the defaults", path))
 		}
 	}
-	if lines == nil {
-		return nil
-	}
-	return fmt.Errorf("what a job trains cannot change once it has started: %s\n%s", remedy, strings.Join(lines, "\n"))
+	return lines
 }
 
 var flagName = regexp.MustCompile(`\B--[a-z-]+`)
 
 // explain words an error of fathom launch for somebody who has settings instead of flags.
-func (p *pass) explain(err error) string {
+func (p *pass) explain(err error) string { return withSettings(p.Explain(err)) }
+
+func withSettings(message string) string {
 	settings := map[string]string{}
 	for field := range reflect.TypeFor[job.Launch]().Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		settings["--"+strings.ReplaceAll(name, "_", "-")] = "spec.launch." + name
 	}
-	return flagName.ReplaceAllStringFunc(p.Explain(err), func(flag string) string { return cmp.Or(settings[flag], flag) })
+	return flagName.ReplaceAllStringFunc(message, func(flag string) string { return cmp.Or(settings[flag], flag) })
 }

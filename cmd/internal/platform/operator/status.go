@@ -28,8 +28,11 @@ type status struct {
 	Model              string             `json:"model,omitempty" doc:"The URL of the newest published model."`
 	ModelHash          string             `json:"modelHash,omitempty" doc:"The hash of the trained model, as fathom run prints it."`
 	Warnings           []string           `json:"warnings,omitempty" doc:"What may need attention, such as a lost node."`
-	Conditions         []metav1.Condition `json:"conditions,omitempty" doc:"Accepted, Ready, Suspended, Complete and Failed."`
+	Conditions         []metav1.Condition `json:"conditions,omitempty" doc:"Accepted, Ready, Reconciling, Stalled, Serving, Suspended, Complete and Failed."`
 	StartTime          *metav1.Time       `json:"startTime,omitempty" doc:"When the job was started or last resumed."`
+	NextTraining       *metav1.Time       `json:"nextTraining,omitempty" doc:"When spec.launch.schedule has the job trained again."`
+	Layout             string             `json:"layout,omitempty" doc:"Whether the job runs as a cluster, or in one pod."`
+	Serving            *serving           `json:"serving,omitempty" doc:"The inference servers of spec.launch.serve."`
 	Restarts           int64              `json:"restarts,omitempty" doc:"The restarts and recoveries since the last edit or published model."`
 	ObservedGeneration int64              `json:"observedGeneration,omitempty" doc:"The newest generation that the operator has accepted or refused."`
 	AcceptedGeneration int64              `json:"acceptedGeneration,omitempty" doc:"The newest generation that has passed all checks."`
@@ -57,6 +60,10 @@ const (
 
 	conditionAccepted = "Accepted"
 	conditionReady    = "Ready"
+	conditionServing  = "Serving"
+	// Helm and Flux read these two, by the rules of kstatus.
+	conditionReconciling = "Reconciling"
+	conditionStalled     = "Stalled"
 
 	reasonCannotStart = "CannotStart"
 	reasonJobFailed   = "JobFailed"
@@ -71,7 +78,9 @@ const (
 func (s *status) ended() bool { return s.Phase == phaseComplete || s.Phase == phaseFailed }
 
 // watched reports whether the job may still move by itself. Coordinators keep trying to start one, whose bucket may yet appear.
-func (s *status) watched() bool { return !s.ended() || s.Reason == reasonCannotStart }
+func (s *status) watched() bool {
+	return !s.ended() || s.Reason == reasonCannotStart && !s.ClusterRemoved
+}
 
 func (p *pass) enter(phase, message string) {
 	p.status.Phase, p.status.Reason, p.status.Message = phase, "", clip(message, messageMax)
@@ -88,7 +97,7 @@ func (p *pass) setCondition(name string, holds bool, reason, message string) {
 		c.Status = metav1.ConditionTrue
 	}
 	// kubectl wait ignores conditions of earlier generations, and so never takes a refused edit for done.
-	if name != conditionAccepted {
+	if name != conditionAccepted && name != conditionStalled {
 		c.ObservedGeneration = cmp.Or(p.status.AcceptedGeneration, p.generation)
 	}
 	meta.SetStatusCondition(&p.status.Conditions, c)
@@ -118,6 +127,7 @@ func (p *pass) load() error {
 // save completes the status and stores it.
 func (p *pass) save(ctx context.Context) error {
 	s := &p.status
+	s.Phase = cmp.Or(s.Phase, phaseStarting)
 	if c := meta.FindStatusCondition(s.Conditions, conditionAccepted); c != nil {
 		s.ObservedGeneration = c.ObservedGeneration
 	}
@@ -129,9 +139,12 @@ func (p *pass) save(ctx context.Context) error {
 			p.setCondition(name, false, reason, "")
 		}
 	}
-	if !slices.Contains([]string{phaseTraining, phaseSearching, phasePublishing, phaseFollowing}, s.Phase) {
-		p.setCondition(conditionReady, false, reason, s.Message)
+	p.judgeHealth()
+	s.NextTraining = nil
+	if next := p.nextTraining(); !next.IsZero() {
+		s.NextTraining = new(metav1.NewTime(next.Local())) // as it is read, so that the two compare as equal
 	}
+	p.Metrics.observe(p.resource, s)
 	for i, w := range s.Warnings {
 		s.Warnings[i] = clip(w, messageMax)
 	}
@@ -167,6 +180,9 @@ func (p *pass) announce() {
 	verdict, before := meta.FindStatusCondition(s.Conditions, conditionAccepted), meta.FindStatusCondition(was.Conditions, conditionAccepted)
 	if verdict != nil && verdict.Status == metav1.ConditionFalse && !reflect.DeepEqual(verdict, before) {
 		p.record(warning, verdict.Reason, verdict.Message)
+	}
+	if s.Serving != nil && s.Serving.Version != "" && (was.Serving == nil || was.Serving.Version != s.Serving.Version) {
+		p.record(normal, conditionServing, "version "+s.Serving.Version+" answers")
 	}
 	if s.Model != was.Model && s.Model != "" {
 		p.record(normal, "Published", s.Model)

@@ -4,13 +4,18 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
+
+	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
+	"github.com/fathom-train/fathom/coordinator/report"
 )
 
 // tend looks at a job that has started, and does what its state calls for.
 func (p *pass) tend(ctx context.Context) (err error) {
 	s := &p.status
-	s.Warnings = nil
+	s.Warnings = slices.DeleteFunc(s.Warnings, func(w string) bool { return !s.ended() || !superseded(w) })
 	if p.unapplied != nil {
 		s.Warnings = []string{"the spec is not fully applied, and the operator tries again: " + p.explain(p.unapplied)}
 	}
@@ -18,6 +23,9 @@ func (p *pass) tend(ctx context.Context) (err error) {
 		if err := p.cluster.Adopt(ctx, p.name); err != nil {
 			return err
 		}
+	}
+	if restarted, err := p.retryWithNewKeys(ctx); restarted || err != nil {
+		return err
 	}
 	var unseen error // must not hold up the deadline
 	if s.watched() {
@@ -33,11 +41,11 @@ func (p *pass) tend(ctx context.Context) (err error) {
 		p.fail(reasonDeadline, "the deadline has passed, so the pods are removed; the volumes stay, and raising spec.launch.deadline_minutes continues the job")
 		s.ClusterRemoved = true
 	}
-	if !s.ClusterRemoved {
+	if !s.ClusterRemoved || p.cleared {
 		return unseen
 	}
 	// The result is stored before the coordinators go, who alone know it.
-	s.Warnings = nil
+	s.Warnings = slices.DeleteFunc(s.Warnings, func(w string) bool { return !superseded(w) })
 	if err := p.save(ctx); err != nil {
 		return err
 	}
@@ -46,15 +54,38 @@ func (p *pass) tend(ctx context.Context) (err error) {
 	return err
 }
 
+// superseded reports whether a warning says that the job's model is not the current one. It outlasts the coordinators.
+func superseded(warning string) bool { return strings.HasPrefix(warning, report.Superseded) }
+
+// waitsForKeys reports whether a corrected secret may repair a job.
+func (p *pass) waitsForKeys() bool {
+	s := &p.status
+	return (s.Reason == reasonCannotStart || s.Reason == reasonJobFailed) && !s.ClusterRemoved && s.Restarts < restartsMax && p.job.Launch.EnvSecret != ""
+}
+
+// retryWithNewKeys has the next pass roll out a job that has failed before its secret changed.
+func (p *pass) retryWithNewKeys(ctx context.Context) (bool, error) {
+	if !p.waitsForKeys() {
+		return false, nil
+	}
+	changed, err := p.cluster.KeysChanged(ctx, p.name, p.job.Launch.EnvSecret)
+	if changed {
+		p.status.Restarts++
+		p.nextApply = time.Time{}
+		p.enter(phaseStarting, "the job is restarted, because the secret "+p.job.Launch.EnvSecret+" has changed")
+	}
+	return changed, err
+}
+
 // deadline is the zero time for a job that has none, or is suspended.
-func (p *pass) deadline(j *Job) time.Time {
+func (p *pass) deadline(j *launcher.Job) time.Time {
 	if j.Launch.DeadlineMinutes == 0 || j.Launch.Suspend {
 		return time.Time{}
 	}
 	return p.status.StartTime.Add(time.Duration(j.Launch.DeadlineMinutes) * time.Minute)
 }
 
-func (p *pass) overdue(j *Job) bool {
+func (p *pass) overdue(j *launcher.Job) bool {
 	end := p.deadline(j)
 	return !end.IsZero() && !p.Now().Before(end)
 }

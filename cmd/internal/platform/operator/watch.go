@@ -3,11 +3,14 @@ package operator
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 	rpc "google.golang.org/grpc/status"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -25,6 +28,13 @@ func (p *pass) watch(ctx context.Context) error {
 	state, err := p.cluster.State(ctx, p.name)
 	if err != nil {
 		return cmp.Or(p.unapplied, err)
+	}
+	if err := p.cluster.Unstick(ctx, state); err != nil {
+		return err
+	}
+	p.pods.note(state, p.Now())
+	if state.Suspended && queued(p.job.Launch) && p.job.Launch.DeadlineMinutes > 0 { // the time in a queue does not count
+		s.StartTime = new(metav1.NewTime(p.Now()))
 	}
 	warnings, err := p.cluster.Warnings(ctx, p.name, state)
 	if err != nil {
@@ -56,14 +66,22 @@ func (p *pass) watch(ctx context.Context) error {
 		p.enter(phaseStarting, state.Summary())
 	case err != nil:
 		p.enter(phaseWaiting, cmp.Or(state.Summary(), p.explain(err)))
-	case s.Phase != phasePublishing && state.Over():
+	case s.Phase != phasePublishing && (state.Over() || state.OnePod && client.Retryable(current)):
 		p.restart(cmp.Or(current.GetError(), state.Failed, "its workers have ended"))
 	}
 	if s.ended() {
 		return nil
 	}
-	if state.Suspended && p.job.Launch.Suspend {
+	switch {
+	case state.Suspended && p.job.Launch.Suspend && state.OnePod:
+		p.enter(phaseSuspended, "the pod is stopped, and a checkpoint has what was trained")
+	case state.Suspended && p.job.Launch.Suspend:
 		p.enter(phaseSuspended, "the workers are stopped, and the servers keep what was trained")
+	case state.Suspended && state.OnePod:
+		p.enter(phaseWaiting, "the pod waits in its queue")
+	case state.Mistake != "":
+		s.Warnings = append(s.Warnings, state.Mistake)
+		p.enter(s.Phase, state.Mistake)
 	}
 	switch {
 	case p.unapplied != nil:
@@ -74,7 +92,8 @@ func (p *pass) watch(ctx context.Context) error {
 		p.setCondition(conditionReady, true, "Ready", "")
 	}
 	// A coordinator that answers proves that etcd works, whatever the probes say.
-	p.timeLoss(!led || err != nil && s.Formed && !state.HasEtcdMajority())
+	lost := !led || err != nil && s.Formed && !state.HasEtcdMajority()
+	p.timeLoss(lost && !state.OnePod && state.Mistake == "") // after a mistake, the volumes are intact
 	return nil
 }
 
@@ -126,9 +145,26 @@ func (p *pass) watchJob(of *proto.JobStatus) (err error) {
 		default:
 			s.Model = publication.GetModel()
 			p.enter(phaseComplete, "the model is published")
+			p.awaitLoading()
+			return p.noteRepetition(publication)
 		}
 	default:
 		p.enter(phaseTraining, of.GetDetail())
+	}
+	return nil
+}
+
+// noteRepetition warns if the job was published before, and a later model stays current.
+func (p *pass) noteRepetition(publication *proto.Publication) error {
+	var published report.Result
+	if findings := publication.GetFindings(); len(findings) > 0 {
+		if err := json.Unmarshal(findings, &published); err != nil {
+			return fmt.Errorf("read the published result: %w", err)
+		}
+	}
+	if i := slices.IndexFunc(published.Warnings, superseded); i >= 0 {
+		p.status.Warnings = append(p.status.Warnings, withSettings(published.Warnings[i]))
+		p.enter(phaseComplete, withSettings(published.Warnings[i]))
 	}
 	return nil
 }

@@ -75,6 +75,7 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 	ring := newLogRing(logRingBytes)
 	log := NewLogger(io.MultiWriter(o.Err, ring), o.LogLevel).With("node", o.Name)
 	slog.SetDefault(log) // for libraries that write to the standard logger
+	go followEnvironment(ctx, log)
 	self, err := o.Credentials(log)
 	if err != nil {
 		return failed(err)

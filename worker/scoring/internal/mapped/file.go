@@ -50,6 +50,7 @@ type File struct {
 	all, sums []byte
 	checksums checksums
 	checked   []atomic.Uint32 // a bit for each page
+	wrong     atomic.Bool     // a checksum has failed
 }
 
 // open maps a file with so many bytes of content, and checks the first page.
@@ -109,6 +110,7 @@ func (f *File) Check(offset int) {
 
 func (f *File) verify(page int) {
 	if f.checksums.of(page, f.all[page*pageBytes:][:pageBytes]) != binary.LittleEndian.Uint32(f.sums[4*page:]) {
+		f.wrong.Store(true)
 		panic(damage{fmt.Errorf("%w: page %d of %s does not match its checksum", ErrDamaged, page, f.file.Name())})
 	}
 	f.checked[page/32].Or(1 << (page % 32))
@@ -196,7 +198,8 @@ func (f *File) Refresh() {
 	}
 }
 
-// Discard removes the file from its directory, unless another process has replaced it. It stays mapped.
+// Discard removes the file from its directory, unless another process has replaced it. It stays mapped. One with a wrong
+// checksum is emptied first: otherwise its mappings would keep the disk space that its successor needs.
 func (f *File) Discard() error {
 	own, err := f.file.Stat()
 	if err != nil {
@@ -204,6 +207,9 @@ func (f *File) Discard() error {
 	}
 	named, err := os.Stat(f.file.Name())
 	if err == nil && os.SameFile(own, named) {
+		if f.wrong.Load() {
+			_ = os.Truncate(f.file.Name(), 0) // if this fails, the space is freed later
+		}
 		err = os.Remove(f.file.Name())
 	}
 	if errors.Is(err, fs.ErrNotExist) {

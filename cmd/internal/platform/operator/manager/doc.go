@@ -1,4 +1,4 @@
-// Package manager runs the operator under controller-runtime, which watches the resources, queues them and elects a
+// Package manager runs the operator under controller-runtime, which queues the resources and elects a
 // leader. That library takes minutes to compile, so tests of other things leave it out with the build tag nooperator.
 package manager
 
@@ -10,5 +10,9 @@ type Options struct {
 	Namespaces []string
 	// Health is the HTTP address of /healthz; empty: none.
 	Health string
-	Log    *slog.Logger
+	// Metrics is the HTTP address of /metrics; empty: none.
+	Metrics string
+	// Lease is the name of the lease in the operator's namespace.
+	Lease string
+	Log   *slog.Logger
 }

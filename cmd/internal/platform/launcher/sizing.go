@@ -1,8 +1,9 @@
-package cli
+package launcher
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,10 +13,11 @@ import (
 	"github.com/fathom-train/fathom/deploy/manifest"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 const (
-	mib = 1 << 20
+	mib, gib = 1 << 20, 1 << 30
 	// smallCPU and largeCPU bound the default request of a server or worker, in thousandths.
 	smallCPU, largeCPU = 250, 2000
 	// defaultWorkerMemory is a worker's limit. Its data are not known before the launch.
@@ -29,14 +31,14 @@ const (
 // sized returns the options with the resources that no flag gave. They grow with the model,
 // up to 8 GiB of tables or two million weights in the network. They do not depend on the number
 // of servers, so that adding one restarts no others.
-func (f *manifestFlags) sized(j *job.Job) (manifest.Options, error) {
+func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 	o := f.o
-	rows, known, err := j.RowsMax(f.rows)
+	rows, known, err := j.RowsMax(f.Rows)
 	if err != nil {
 		return o, err
 	}
 	size := o.ServerMemory
-	if known || f.rows > 0 {
+	if known || f.Rows > 0 {
 		few := j
 		if j.ShardsOpen() {
 			few = j.WithShards(job.ShardsFor(1, 0))
@@ -47,7 +49,7 @@ func (f *manifestFlags) sized(j *job.Job) (manifest.Options, error) {
 		}
 		size = roundUp(max(whole.Wanted, whole.Total*6/5), 64*mib)
 	}
-	if f.server == 0 {
+	if f.ServerMemory == 0 {
 		o.Requests.ServerMemory = size
 	}
 	weights, err := j.DenseParameters()
@@ -58,15 +60,15 @@ func (f *manifestFlags) sized(j *job.Job) (manifest.Options, error) {
 	o.ServerCPU, o.WorkerCPU = cmp.Or(o.ServerCPU, cpu), cmp.Or(o.WorkerCPU, cpu)
 	o.Requests.ControlCPU = max(100, cpu/4)
 	o.Requests.ControlMemory = max(256*mib, 512*mib*int64(cpu)/largeCPU)
-	if o.WorkerMemory = f.worker * gib; f.worker == 0 {
+	if o.WorkerMemory = int64(f.WorkerMemory) * gib; f.WorkerMemory == 0 {
 		o.WorkerMemory, o.Requests.WorkerMemory = defaultWorkerMemory, defaultWorkerMemory*int64(cpu)/largeCPU
 	}
 	return o, f.planSpace(j, &o)
 }
 
 // planSpace gives the options the volumes, the temporary space and the coordinators' memory that no flag gave.
-func (f *manifestFlags) planSpace(j *job.Job, o *manifest.Options) error {
-	k, size := j.Spec.Cluster, job.Size{Records: f.records, IDs: f.rows}
+func (f *planner) planSpace(j *job.Job, o *manifest.Options) error {
+	k, size := j.Spec.Cluster, job.Size{Records: f.TrainRows, IDs: f.Rows}
 	servers := o.ServersByPool(j)
 	var needs job.Needs
 	// Like the memory, a pool's volumes are planned for all shards, which it may have to take over.
@@ -87,8 +89,8 @@ func (f *manifestFlags) planSpace(j *job.Job, o *manifest.Options) error {
 	if o.ServerStorage, err = volume(""); err != nil {
 		return err
 	}
-	o.CoordinatorMemory, o.EvaluationMemory = f.coordinator*gib, needs.ScoreMemory/(128*mib)*(128*mib)
-	o.CoordinatorScratch = scratch(f.coordinatorScratch, needs.Scores)
+	o.CoordinatorMemory, o.EvaluationMemory = int64(f.CoordinatorMemory)*gib, needs.ScoreMemory/(128*mib)*(128*mib)
+	o.CoordinatorScratch = scratch(f.CoordinatorScratch, needs.Scores)
 	var onWorker, onServer int64
 	switch {
 	case o.Follow != nil:
@@ -99,20 +101,21 @@ func (f *manifestFlags) planSpace(j *job.Job, o *manifest.Options) error {
 	if j.Spec.Budget.Serves() { // a worker searches in the full model
 		onWorker = needs.Export
 	}
-	o.WorkerScratch, o.ServerScratch = scratch(f.workerScratch, onWorker), scratch(f.serverScratch, onServer)
+	o.WorkerScratch, o.ServerScratch = scratch(f.WorkerScratch, onWorker), scratch(f.ServerScratch, onServer)
 	return nil
 }
 
 // scratch is temporary space of so many GiB if they are given. What is only estimated is not enforced, because
 // Kubernetes evicts a pod that exceeds it; and less than 1 GiB is not worth a request.
-func scratch(given, estimated int64) manifest.Scratch {
+func scratch(given int, estimated int64) manifest.Scratch {
 	if given == 0 && estimated < gib {
 		return manifest.Scratch{}
 	}
-	return manifest.Scratch{Bytes: cmp.Or(given*gib, roundUp(estimated, gib)), Enforced: given > 0}
+	return manifest.Scratch{Bytes: cmp.Or(int64(given)*gib, roundUp(estimated, gib)), Enforced: given > 0}
 }
 
-func checkSize(s job.Size) error {
+// CheckSize refuses values of --rows and --train-rows that cannot be meant.
+func CheckSize(s job.Size) error {
 	for _, f := range []struct {
 		flag string
 		n    int64
@@ -129,16 +132,16 @@ func checkSize(s job.Size) error {
 
 // planShards returns the job with the default number of shards for its rows. Coordinators read a job file that is
 // followed by themselves, and so what they follow is told the number.
-func (f *manifestFlags) planShards(j *job.Job, followed *proto.FollowJob) (*job.Job, error) {
-	if err := checkSize(job.Size{Records: f.records, IDs: f.rows}); err != nil {
+func (f *planner) planShards(j *job.Job, followed *proto.FollowJob) (*job.Job, error) {
+	if err := CheckSize(job.Size{Records: f.TrainRows, IDs: f.Rows}); err != nil {
 		return nil, err
 	}
-	for _, n := range []int64{f.coordinator, f.coordinatorScratch, f.serverScratch, f.workerScratch} {
+	for _, n := range []int{f.CoordinatorMemory, f.CoordinatorScratch, f.ServerScratch, f.WorkerScratch} {
 		if n < 0 || n > 1<<20 {
 			return nil, fault.Input(fmt.Errorf("--coordinator-memory and the scratch flags take 1 to %d GiB, not %d", 1<<20, n))
 		}
 	}
-	planned, err := j.ForIDs(f.rows)
+	planned, err := j.ForIDs(f.Rows)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +153,7 @@ func (f *manifestFlags) planShards(j *job.Job, followed *proto.FollowJob) (*job.
 }
 
 // keepLaunched replaces defaults by what a job that was launched before has: its volumes, and its shards.
-func (f *manifestFlags) keepLaunched(ctx context.Context, c *launch.Cluster, j *job.Job, dial launch.Dialer) (_ *job.Job, err error) {
+func (f *planner) keepLaunched(ctx context.Context, c *launch.Cluster, j *job.Job, dial launch.Dialer) (_ *job.Job, err error) {
 	if f.volumes, err = c.ServerStorage(ctx, j.Metadata.Name); err != nil || !j.ShardsOpen() {
 		return j, err
 	}
@@ -159,9 +162,52 @@ func (f *manifestFlags) keepLaunched(ctx context.Context, c *launch.Cluster, j *
 	return &kept, err
 }
 
-// warnOfIdle tells of workers and servers that would have nothing to do.
-func (a *app) warnOfIdle(j *job.Job, records int64) {
-	for _, warning := range j.Idle(records) {
-		fmt.Fprintf(a.err, "%s: %s\n", j.Metadata.Name, warning)
+// serverMemory plans the memory of each of some servers that have some of the
+// shards: what they want, or need and a fifth more, in whole GiB; or what is given by
+// a flag, if the rows that are known fit in.
+func serverMemory(j *job.Job, shards, servers int, rows, given int64, flag string) (int64, error) {
+	count, known, err := j.RowsMax(rows)
+	if err != nil {
+		return 0, err
 	}
+	if !known && rows <= 0 {
+		if given > 0 {
+			return given, nil
+		}
+		return 0, fault.Input(errors.New("how much memory do the servers need? Give --rows (fathom data inspect counts them) or --server-memory"))
+	}
+	m, err := j.MemoryOfServers(count, shards, servers)
+	if err != nil {
+		return 0, err
+	}
+	if given > 0 && m.Wanted > given {
+		spread := "spread the shards over more servers (spec.cluster.ps)"
+		if k := j.Spec.Cluster; k.Shards <= k.PS {
+			spread = fmt.Sprintf("use more than %d shards (spec.cluster.shards, or fathom reshard once the job runs), and if that is not enough more servers (spec.cluster.ps)", k.Shards)
+		}
+		return 0, fault.Input(fmt.Errorf("a server needs %s (%s of it rows), %s gives it %s: give more, or %s",
+			show.Bytes(uint64(m.Wanted)), show.Bytes(uint64(m.Rows)), flag, show.Bytes(uint64(given)), spread))
+	}
+	if given > 0 {
+		return given, nil
+	}
+	return roundUp(max(m.Wanted, m.Total*6/5), gib), nil
+}
+
+func roundUp(n, step int64) int64 { return (n + step - 1) / step * step }
+
+// planner turns the settings of one job into the options of its objects.
+type planner struct {
+	job.Launch
+	o manifest.Options
+	// volumes are the sizes of the servers' volumes that there are, by pool.
+	volumes map[string]string
+}
+
+// options plans the resources.
+func (f *planner) options(j *job.Job) (manifest.Options, error) {
+	if err := f.planPools(j); err != nil {
+		return f.o, err
+	}
+	return f.sized(j)
 }

@@ -1,4 +1,4 @@
-package cli
+package launcher
 
 import (
 	"fmt"
@@ -11,8 +11,8 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 )
 
-// poolUsage is the form of --pool.
-const poolUsage = "NAME=SERVERS[,memory=GIB][,cpu=THOUSANDTHS][,storage=SIZE][,storage-class=NAME][,node=LABEL:VALUE]...[,tolerate=TAINT[:VALUE]]..."
+// PoolUsage is the form of --pool.
+const PoolUsage = "NAME=SERVERS[,memory=GIB][,cpu=THOUSANDTHS][,storage=SIZE][,storage-class=NAME][,node=LABEL:VALUE]...[,tolerate=TAINT[:VALUE]]..."
 
 // parsePool reads one --pool.
 func parsePool(text string) (manifest.Pool, error) {
@@ -20,7 +20,7 @@ func parsePool(text string) (manifest.Pool, error) {
 	name, servers, _ := strings.Cut(head, "=")
 	p := manifest.Pool{Name: name, Nodes: map[string]string{}}
 	fault := func(what string) error {
-		return fault.Input(fmt.Errorf("--pool %s: %s; want %s", text, what, poolUsage))
+		return fault.Input(fmt.Errorf("--pool %s: %s; want %s", text, what, PoolUsage))
 	}
 	var err error
 	if p.Servers, err = strconv.Atoi(servers); err != nil {
@@ -66,9 +66,9 @@ func parsePool(text string) (manifest.Pool, error) {
 // planPools reads the pools and plans the memory of each, and of the servers in
 // none. What is planned lets a pool take over all shards from the others; what is
 // given must hold the share that it gets when the job begins.
-func (f *manifestFlags) planPools(j *job.Job) error {
+func (f *planner) planPools(j *job.Job) error {
 	f.o.Pools = nil
-	for _, text := range f.pools {
+	for _, text := range f.Pool {
 		p, err := parsePool(text)
 		if err != nil {
 			return err
@@ -86,17 +86,17 @@ func (f *manifestFlags) planPools(j *job.Job) error {
 		if given > 0 {
 			shards = max(1, shares[pool])
 		}
-		return serverMemory(j, shards, n, f.rows, given, flag)
+		return serverMemory(j, shards, n, f.Rows, given, flag)
 	}
 	var err error
-	if f.o.ServerMemory, err = plan("", f.server*gib, "--server-memory"); err != nil {
+	if f.o.ServerMemory, err = plan("", int64(f.ServerMemory)*gib, "--server-memory"); err != nil {
 		return err
 	}
 	for i := range f.o.Pools {
 		p := &f.o.Pools[i]
 		given, flag := p.Memory, "--pool "+p.Name
 		if given == 0 {
-			given, flag = f.server*gib, "--server-memory"
+			given, flag = int64(f.ServerMemory)*gib, "--server-memory"
 		}
 		if p.Memory, err = plan(p.Name, given, flag); err != nil {
 			return err

@@ -1,0 +1,82 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+)
+
+// retrains reports whether a model from scratch is compared with the one that it replaces. That of an event log has the check of its lists.
+func (c Candidate) retrains() bool {
+	return c.Replaces != "" && c.Job.Spec.From == nil && c.Job.Spec.Data.Events == nil
+}
+
+// compareRetrained checks a model from scratch against the one that it replaces.
+func (e *examination) compareRetrained(ctx context.Context) error {
+	before, err := load(ctx, e.Replaces)
+	if err != nil {
+		return err
+	}
+	return e.withModel(ctx, e.Replaces, func(current *model) error {
+		e.setCurrent(current)
+		e.compareFiles(history{files: cmp.Or(before, &record{}).Files})
+		split := heldOutSplit(e.Job.Spec.Data)
+		if split == "" || len(e.shared) == 0 {
+			e.note("the new model is not compared with the current one, because the job holds out no records or has other tasks")
+			return nil
+		}
+		return e.withUnseeing(ctx, split, func(trained *model) error { return e.compareWithReported(ctx, trained, split) })
+	})
+}
+
+// compareFiles compares only labels and missing values, because the job may have any number of the earlier files again.
+func (e *examination) compareFiles(reference history) {
+	for _, file := range e.verdict.Files {
+		if file.Records == 0 || slices.ContainsFunc(reference.files, func(f report.FileStats) bool { return sameRecords(f, file) }) {
+			continue
+		}
+		m := &measured{FileStats: file}
+		e.labels(m, reference)
+		for _, field := range slices.Sorted(maps.Keys(file.Missing)) {
+			e.missing(m, reference, field)
+		}
+	}
+}
+
+// compareWithReported compares the AUCs of the two models. The current one may have trained on the held-out records, and its
+// own job may have had easier ones. So the new model fails only if it is worse than both figures.
+func (e *examination) compareWithReported(ctx context.Context, trained *model, split string) error {
+	d := e.Job.Spec.Data
+	sample, err := e.readSample(ctx, d, split)
+	if err != nil {
+		return err
+	}
+	now, err := e.score(ctx, trained, sample)
+	if err != nil {
+		return err
+	}
+	reported := e.current.heldOutAUC()
+	if sample, err = e.readFor(ctx, e.current, d, split, sample); sample == nil || reported == 0 {
+		e.note("the current model has no AUC to compare with: it held out no records, or cannot read the new ones")
+		return err
+	}
+	was, err := e.score(ctx, e.current, sample)
+	if err != nil {
+		return err
+	}
+	e.verdict.Models = &report.ModelComparison{Split: split, Records: int64(len(now.Losses)),
+		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
+	// With too few records of a label the standard error is NaN, and the comparisons are false.
+	chance := float64(sigmas * was.AUCError(now.Score))
+	if min(was.AUC, reported)-now.AUC > max(e.ModelAUCDrop, chance) {
+		e.fail(report.GateFailure{Check: job.CheckModelAUC}, "the new model has an AUC of %.4f on the %s split, and the current one %.4f", now.AUC, split, was.AUC)
+	}
+	if reported-was.AUC > max(leastAUCDrop, chance, e.FileAUCDrop*(reported-0.5)) {
+		e.fail(report.GateFailure{Check: job.CheckFileAUC}, "the current model's AUC on the new %s split is %.4f, and was %.4f on its own data", split, was.AUC, reported)
+	}
+	return nil
+}
