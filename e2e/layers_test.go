@@ -145,7 +145,7 @@ var layers = map[string][]string{
 	"deploy/local":             {"proto/identity", "deploy/plan", "deploy/certs"},
 
 	// operator decides when to do what launch does; manager runs it under controller-runtime.
-	"cmd/internal/platform/launcher": {"cmd/internal/training/train", "coordinator", "coordinator/job", "coordinator/placement", "deploy/launch", "deploy/manifest", "proto", "proto/fault", "proto/text/show", "ps/bucket"},
+	"cmd/internal/platform/launcher":         {"cmd/internal/training/train", "coordinator", "coordinator/job", "coordinator/placement", "deploy/launch", "deploy/manifest", "proto", "proto/fault", "proto/text/show", "ps/bucket"},
 	"cmd/internal/platform/operator":         {"cmd/internal/platform/launcher", "deploy/manifest", "deploy/launch", "coordinator/client", "coordinator/job", "coordinator/report", "proto", "proto/text", "ps/bucket", "ps/checkpoint"},
 	"cmd/internal/platform/operator/manager": {"cmd/internal/platform/operator"},
 
@@ -291,6 +291,7 @@ var owners = map[string][]string{
 	"golang.org/x/time":                      {"cmd/internal/inference/intake"},
 	"github.com/go-json-experiment/json":     {"cmd/internal/inference/serve", "worker/dataset/internal/source"}, // until it is encoding/json/v2
 	"github.com/rivo/uniseg":                 {"worker/dataset/internal/tokens"},
+	"github.com/robfig/cron/v3":              {"cmd/internal/platform/operator"},
 	"golang.org/x/text":                      {"worker/dataset/internal/tokens", "worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/place"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},
 	"golang.org/x/net":                       {"cmd/internal/analysis/bench"}, // frames of HTTP/2

@@ -35,8 +35,8 @@ func TestMonitoringAsksForMetricsThatExist(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range regexp.MustCompile(`\b(fathom|process)_[a-z_]+`).FindAllString(string(text), -1) {
-			// Workers stand still, and answer nobody. This run follows no files. fathom_cluster is a label.
-			if name == "fathom_cluster" || strings.HasPrefix(name, "fathom_follow_") || strings.HasPrefix(name, "fathom_serve_") || strings.HasPrefix(name, "fathom_trainer_") {
+			// Workers stand still, and answer nobody. This run follows no files, and has no operator. fathom_cluster is a label.
+			if name == "fathom_cluster" || strings.HasPrefix(name, "fathom_operator_") || strings.HasPrefix(name, "fathom_follow_") || strings.HasPrefix(name, "fathom_serve_") || strings.HasPrefix(name, "fathom_trainer_") {
 				continue
 			}
 			asked++

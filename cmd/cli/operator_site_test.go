@@ -137,8 +137,9 @@ func newOperatorSite(t *testing.T, admin string) *operatorSite {
 	return s
 }
 
-func (s *operatorSite) start() {
+func (s *operatorSite) start(more ...string) {
 	args := strings.Fields(s.run(`kubectl get deployment fathom-operator -o jsonpath={..args[*]}`))
+	args = append(args, more...)
 	a, _, log := newTestApp(s.t, nil)
 	a.dial = func([]string, *identity.Source, ...grpc.DialOption) (client.API, error) { return s, nil }
 	a.now = func() time.Time { return time.Now().Add(time.Duration(s.skipped.Load())) }

@@ -33,6 +33,10 @@ spec:
 	versions = `kubectl get statefulsets,jobs -o 'jsonpath={range .items[*]}{.metadata.uid} {.metadata.generation} {end}'`
 	images   = `kubectl get statefulsets,jobs -o jsonpath={..image}`
 	events   = `kubectl events --for trainingjob/clicks`
+	// health runs the check for Argo CD.
+	health = `{ kubectl get trainingjob clicks -o go-template='obj = {metadata = {generation = {{.metadata.generation}} }, status = {
+			observedGeneration = {{.status.observedGeneration}}, conditions = { {{range .status.conditions}} {type = "{{.type}}", status = "{{.status}}"}, {{end}} } } }'
+		echo ' print((function()'; sed '1,/: |$/d' $DEPLOY/examples/argocd-health.yaml; echo 'end)().status)'; } | lua -`
 )
 
 func TestOperator(t *testing.T) {
@@ -40,6 +44,7 @@ func TestOperator(t *testing.T) {
 	for name, story := range map[string]func(*operatorSite){
 		"definition": checksJobFiles, "rights": hasFewRights, "success": publishesAndCleansUp, "edits": appliesEdits, "refusals": refusesWithoutHarm,
 		"deadline": obeysTheDeadline, "failures": handlesFailures, "recovery": recoversIfAllowed, "follower": adoptsAFollower, "manifest": repeatsAManifest,
+		"mistakes": repairsMistakes, "versions": trainsAndServesVersions,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -135,9 +140,10 @@ func publishesAndCleansUp(s *operatorSite) {
 	s.wait("Complete", `"modelHash":"abc"`, models+"/000001")
 	s.await(allOfClicks, `No resources found`)
 
-	s.edit(`{train: {epochs: 7}}`, "Accepted=false", `spec.train.epochs: `)
-	s.run(`! kubectl wait trainingjob/clicks --for condition=Complete --timeout 0`)
-	s.edit(`{train: null, launch: {keep_cluster: true}}`, "Complete")
+	s.run(health, `^Healthy`)
+	s.edit(`{launch: {follow: true, force_publish: null}}`, "Stalled", `follow cannot change`)
+	s.run(`! kubectl wait trainingjob/clicks --for condition=Complete --timeout 0; `+health, `(?m)^Degraded`)
+	s.edit(`{launch: {follow: null, keep_cluster: true}}`, "Complete")
 	s.run(allOfClicks, `No resources found`)
 }
 
@@ -188,6 +194,53 @@ func refusesWithoutHarm(s *operatorSite) {
 	s.run(`kubectl delete service clicks-ps`)
 	s.skipped.Add(int64(time.Hour))
 	s.await(`kubectl get services`, `clicks-ps`)
+}
+
+func repairsMistakes(s *operatorSite) {
+	s.stop()
+	s.run(`kubectl apply -f ` + s.write("job.yaml", clicksResource+`  launch: {image: "fathom:missing"}`))
+	s.run(health, `^Progressing`)
+	s.run(`helm upgrade fathom $DEPLOY/chart -n $NS --reuse-values --set "namespaces={$NS}"`)
+	s.start("--watch=deleted")
+	s.await(`kubectl get trainingjobs -o wide`, `clicks-etcd-\d: ImagePullBackOff`)
+	s.skipped.Add(int64(time.Minute))
+	s.wait("Stalled", `PodsCannotStart`)
+	s.train(`{}`)
+	s.run(images+`; echo; `+health+`; kubectl get pods -l team=ads`, `^(fathom:v1 ?){4}\nProgressing`, `clicks-ps-2`)
+
+	s.run(`kubectl create quota team --hard=pods=1; kubectl patch quota team --subresource status -p 'status: {hard: {pods: 1}, used: {pods: 1}}'
+		kubectl delete pod clicks-ps-0`)
+	s.await(`kubectl get trainingjobs -o wide`, `statefulset/clicks-ps: FailedCreate: .*exceeded quota`)
+	s.run(`kubectl delete quota team`)
+	s.wait("Ready")
+}
+
+func trainsAndServesVersions(s *operatorSite) {
+	const models, pod = "s3://models/versions/clicks", `kubectl get jobs,statefulsets,pvc -o name`
+	finish := func(number string) {
+		s.report(&proto.JobStatus{Phase: proto.Phase_PHASE_DONE, Publication: &proto.Publication{Models: models, Model: models + "/" + number}})
+		s.wait("Complete", number)
+		s.await(pod, `^$`)
+		s.report(nil)
+	}
+	s.train(`{layout: auto, schedule: "@every 24h", serve: {events: "s3://data/events"}}`)
+	s.run(pod, `^job.batch/clicks-worker\n$`)
+	s.edit(`{train: {epochs: 7}}`, "Stalled", `trains the edited job when this one has ended`)
+	s.report(&proto.JobStatus{Phase: proto.Phase_PHASE_DONE, Publication: &proto.Publication{Models: models, Model: models + "/000001"}})
+	s.await(events, `Published`)
+	s.report(nil)
+	s.await(`kubectl get configmap clicks-job -o yaml`, `epochs\\?": 7`)
+	finish("000002")
+
+	// The inference servers and their certificates outlast the trainings.
+	s.run(`kubectl get secrets,deployments -o name; kubectl get deployment clicks-serve -o jsonpath={..args}`,
+		`clicks-serve-ca`, `clicks-client-tls`, `clicks-tracker-tls`, `"--events","s3://data/events","--wait"`)
+	s.run(`kubectl delete secret clicks-serve-tls`)
+	s.skipped.Add(int64(25 * time.Hour))
+	s.await(pod+`; kubectl get secrets`, `clicks-worker`, `clicks-serve-tls`)
+	finish("000003")
+	s.edit(`{launch: {serve: null}}`, "Ready")
+	s.await(`kubectl get deployments,services,hpa`+ofClicks, `No resources found`)
 }
 
 func obeysTheDeadline(s *operatorSite) {

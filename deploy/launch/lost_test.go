@@ -98,7 +98,7 @@ func TestALostNodeIsNamedWithWhatToDo(t *testing.T) {
 	if got := warnings(t, c); !strings.Contains(got, "by themselves") || strings.Contains(got, "kubectl") {
 		t.Errorf("with the rights to replace them: %s", got)
 	}
-	tie(s, "etcd-0", "")
+	tie(s, "etcd-0", "3 node(s) had volume node affinity conflict")
 	if got := warnings(t, c); !strings.Contains(got, "2 of the 3 pods of etcd are lost") || !strings.HasSuffix(got, "fathom recover -n ml --cluster quickstart") {
 		t.Errorf("with most of etcd lost: %s", got)
 	}
@@ -132,9 +132,16 @@ func TestTenderClearsAwayOnlyWhatCanBeSpared(t *testing.T) {
 		"volumes that cannot follow go": {lose: func(s *launchtest.Server) { tie(s, "etcd-1", gone); tie(s, "ps-1", gone) }, after: 2 * time.Minute,
 			want: []string{"delete persistentvolumeclaims/data-quickstart-etcd-1", "delete pods/quickstart-etcd-1",
 				"delete persistentvolumeclaims/data-quickstart-ps-1", "delete pods/quickstart-ps-1"}},
-		"not at once":             {lose: func(s *launchtest.Server) { tie(s, "ps-1", gone) }, after: time.Second},
-		"not by a standby":        {lose: func(s *launchtest.Server) { tie(s, "ps-1", gone) }, after: time.Hour, standby: true},
-		"not of a drained node":   {lose: func(s *launchtest.Server) { tie(s, "ps-1", "1 node(s) were unschedulable, "+gone) }, after: 10 * time.Minute},
+		"not at once":           {lose: func(s *launchtest.Server) { tie(s, "ps-1", gone) }, after: time.Second},
+		"not by a standby":      {lose: func(s *launchtest.Server) { tie(s, "ps-1", gone) }, after: time.Hour, standby: true},
+		"not of a drained node": {lose: func(s *launchtest.Server) { tie(s, "ps-1", "1 node(s) were unschedulable, "+gone) }, after: time.Hour},
+		"not for a request that fits nowhere": {lose: func(s *launchtest.Server) {
+			tie(s, "ps-1", "0/3 nodes are available: 3 Insufficient memory. preemption")
+		}, after: time.Hour},
+		"not of a node that may be full": {lose: func(s *launchtest.Server) { tie(s, "ps-1", "1 Insufficient memory, "+gone) }, after: time.Hour},
+		"not for a selector": {lose: func(s *launchtest.Server) {
+			tie(s, "ps-1", "1 node(s) didn't match Pod's node affinity/selector, "+gone)
+		}, after: time.Hour},
 		"not if a shard needs it": {lose: func(s *launchtest.Server) { tie(s, "ps-1", gone) }, after: time.Hour, needed: errors.New("shard 0 needs it")},
 		"not if etcd needs it":    {lose: func(s *launchtest.Server) { tie(s, "etcd-0", gone); tie(s, "etcd-1", gone) }, after: time.Hour},
 	} {
@@ -143,6 +150,9 @@ func TestTenderClearsAwayOnlyWhatCanBeSpared(t *testing.T) {
 			s, cluster := connect(t)
 			launched(t, cluster, rendered(t, manifest.Options{}), false)
 			c.lose(s)
+			if all, err := list[pod](t.Context(), cluster, pods, name); err != nil || cluster.noteLosses(t.Context(), name, all) != nil {
+				t.Fatal("the losses are not noted: ", err)
+			}
 			before, audited := len(s.Calls()), 0
 			tender := Tender{Job: name, Log: slog.New(slog.DiscardHandler), Zones: func(map[string]string) {}, Leads: func() bool { return !c.standby },
 				Dispensable: func(string) error { return c.needed }, Acted: func(_, _, _, _ string) { audited++ }}
@@ -159,6 +169,24 @@ func TestTenderClearsAwayOnlyWhatCanBeSpared(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Other nodes may be full or tainted for good, so the scheduler's message alone does not tell.
+func TestANodeThatFellSilentIsKnownToBeLost(t *testing.T) {
+	s, c := connect(t)
+	launched(t, c, rendered(t, manifest.Options{}, "spec.cluster.replicas=1"), false)
+	const busy = "1 Insufficient cpu, 1 node(s) had untolerated taint(s), 2 node(s) had volume node affinity conflict"
+	tie(s, "ps-1", busy)
+	if got := warnings(t, c); !strings.Contains(got, "so the volume is kept") || strings.Contains(got, "recover") || strings.Contains(got, "delete") {
+		t.Errorf("while the node may be alive: %s", got)
+	}
+	silence(s, "n2", false, "ps-1")
+	all, err := list[pod](t.Context(), c, pods, name)
+	if err := errors.Join(err, c.noteLosses(t.Context(), name, all)); err != nil {
+		t.Fatal(err)
+	}
+	tie(s, "ps-1", busy)
+	wantText(t, warnings(t, c), "pod quickstart-ps-1 cannot be scheduled where its volume is", "fathom recover")
 }
 
 func TestRecoveryEndsTheOldEtcdBeforeNewCoordinatorsStart(t *testing.T) {

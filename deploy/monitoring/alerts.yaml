@@ -158,3 +158,38 @@ groups:
         annotations:
           summary: The mean prediction of model {{ $labels.model }} is far from what it was a day ago.
           action: If it changed with a new version, consider fathom store back. Otherwise look at the missing and unknown values.
+  - name: fathom-operator
+    rules:
+      - alert: FathomOperatorIsDown
+        # Only the leader has this metric. After an operator is uninstalled, the alert ends within a day.
+        expr: >-
+          max by (cluster, namespace) (max_over_time(fathom_operator_namespace_watched[1d]))
+          unless max by (cluster, namespace) (fathom_operator_namespace_watched)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: No operator leads. Jobs go on, but edits, schedules and certificates wait.
+          action: See the pods and the log of the operator's Deployment.
+      - alert: FathomOperatorLacksANamespace
+        expr: max by (cluster, job_namespace) (fathom_operator_namespace_watched) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The operator cannot read the TrainingJobs of namespace {{ $labels.job_namespace }}.
+          action: Create the namespace and upgrade the chart, or take it out of the chart's namespaces.
+      - alert: FathomJobIsStalled
+        expr: max by (cluster, job_namespace, training_job) (fathom_operator_job_condition{condition="Stalled"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: TrainingJob {{ $labels.training_job }} is refused, has failed, or has pods that cannot start.
+          action: kubectl describe trainingjob says what to correct.
+      - alert: FathomJobIsNotReady
+        expr: >-
+          max by (cluster, job_namespace, training_job) (fathom_operator_job_condition{condition="Ready"}) == 0
+          unless max by (cluster, job_namespace, training_job) (fathom_operator_job_condition{condition="Stalled"}) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Pods of TrainingJob {{ $labels.training_job }} have not been ready for half an hour.
+          action: kubectl describe trainingjob names the cause, such as a quota or a request that fits no node.

@@ -295,3 +295,41 @@ tests:
               summary: Training or publishing waits for an object store or a volume.
               action: fathom status names it. The job continues by itself if it is back within spec.cluster.outage_minutes.
       - {eval_time: 18m, alertname: FathomWaitsForStorage, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'fathom_operator_namespace_watched{job_namespace="ml"}', values: '1x60 stale'}
+      - {series: 'fathom_operator_namespace_watched{job_namespace="gone"}', values: '0x60 stale'}
+      - {series: 'fathom_operator_job_condition{training_job="typo", condition="Stalled"}', values: '1x60'}
+      - {series: 'fathom_operator_job_condition{training_job="typo", condition="Ready"}', values: '0x60'}
+      - {series: 'fathom_operator_job_condition{training_job="quota", condition="Stalled"}', values: '0x60'}
+      - {series: 'fathom_operator_job_condition{training_job="quota", condition="Ready"}', values: '0x60'}
+    alert_rule_test:
+      - {eval_time: 50m, alertname: FathomOperatorIsDown, exp_alerts: []}
+      - eval_time: 80m
+        alertname: FathomOperatorIsDown
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: No operator leads. Jobs go on, but edits, schedules and certificates wait.
+              action: See the pods and the log of the operator's Deployment.
+      - eval_time: 40m
+        alertname: FathomOperatorLacksANamespace
+        exp_alerts:
+          - exp_labels: {severity: warning, job_namespace: gone}
+            exp_annotations:
+              summary: The operator cannot read the TrainingJobs of namespace gone.
+              action: Create the namespace and upgrade the chart, or take it out of the chart's namespaces.
+      - eval_time: 40m
+        alertname: FathomJobIsStalled
+        exp_alerts:
+          - exp_labels: {severity: warning, training_job: typo}
+            exp_annotations:
+              summary: TrainingJob typo is refused, has failed, or has pods that cannot start.
+              action: kubectl describe trainingjob says what to correct.
+      - eval_time: 40m
+        alertname: FathomJobIsNotReady
+        exp_alerts:
+          - exp_labels: {severity: warning, training_job: quota}
+            exp_annotations:
+              summary: Pods of TrainingJob quota have not been ready for half an hour.
+              action: kubectl describe trainingjob names the cause, such as a quota or a request that fits no node.

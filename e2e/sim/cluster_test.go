@@ -64,8 +64,10 @@ type cluster struct {
 	change       func(*job.Job) // makes another job of the usual one; may be nil
 	// surroundings and chainedRows are those of the coordinators.
 	surroundings coordinator.Surroundings
-	chainedRows  uint64
-	errands      func(context.Context, *proto.Errand) error // of the workers
+	// configure, if set, changes what else they are started with.
+	configure   func(*coordinator.Config)
+	chainedRows uint64
+	errands     func(context.Context, *proto.Errand) error // of the workers
 	// timing, unless nil, gives links, disks and processors a speed.
 	timing *timing
 
@@ -217,8 +219,12 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 	switch n.role {
 	case roleCoordinator:
 		p.store = &storeClient{Store: c.memory.Open()}
-		s, err := coordinator.New(coordinator.Config{Node: n.name, Advertise: n.addr, Store: p.store, Logger: log,
-			Registerer: prometheus.NewRegistry(), Listener: p.host, ReplaceAfter: c.replaceAfter, Surroundings: c.surroundings, ChainedRows: c.chainedRows})
+		cfg := coordinator.Config{Node: n.name, Advertise: n.addr, Store: p.store, Logger: log,
+			Registerer: prometheus.NewRegistry(), Listener: p.host, ReplaceAfter: c.replaceAfter, Surroundings: c.surroundings, ChainedRows: c.chainedRows}
+		if c.configure != nil {
+			c.configure(&cfg)
+		}
+		s, err := coordinator.New(cfg)
 		if err != nil {
 			return nil, err
 		}

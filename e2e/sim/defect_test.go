@@ -119,7 +119,7 @@ var skips = []struct{ name, file, head, result, test string }{
 	{"published models are not verified", "worker/finish/damage.go", "(found map[string]error, err error) {", "nil, nil", "OutlivesItsStore"},
 	{"checkpoints are not verified", "ps/checkpoint/verify.go", "location string) (err error) {", "nil", "OutlivesItsStore"},
 	{"an outage is bad input", "ps/bucket/passing.go", "seen bool) bool {", "false", "WaitsForItsVolume"},
-	{"a job replaces the one that overtook it", "coordinator/publish/withdrawn.go", "(was string, err error) {", `"", nil`, "OverlappingPublishers"},
+	{"a job replaces the one that overtook it", "coordinator/publish/successor.go", "(was string, err error) {", `"", nil`, "OverlappingPublishers"},
 }
 
 func skipped() (all []defect) {

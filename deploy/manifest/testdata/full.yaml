@@ -568,6 +568,8 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_ENV_DIR
+          value: /etc/fathom/env
         - name: GOMEMLIMIT
           value: "483183819"
         envFrom:
@@ -623,6 +625,9 @@ spec:
           timeoutSeconds: 5
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
+        - mountPath: /etc/fathom/env
+          name: env
+          readOnly: true
         - mountPath: /etc/fathom/credentials
           name: credentials
           readOnly: true
@@ -650,6 +655,11 @@ spec:
       serviceAccountName: quickstart-coordinator
       terminationGracePeriodSeconds: 60
       volumes:
+      - name: env
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: store
       - name: credentials
         secret:
           defaultMode: 288
@@ -745,6 +755,8 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_ENV_DIR
+          value: /etc/fathom/env
         - name: FATHOM_HOST
           valueFrom:
             fieldRef:
@@ -810,6 +822,9 @@ spec:
           timeoutSeconds: 5
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
+        - mountPath: /etc/fathom/env
+          name: env
+          readOnly: true
         - mountPath: /etc/fathom/credentials
           name: credentials
           readOnly: true
@@ -830,6 +845,11 @@ spec:
       serviceAccountName: quickstart-ps
       terminationGracePeriodSeconds: 60
       volumes:
+      - name: env
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: store
       - name: credentials
         secret:
           defaultMode: 288
@@ -920,6 +940,8 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_ENV_DIR
+          value: /etc/fathom/env
         - name: GOMEMLIMIT
           value: "3865470561"
         envFrom:
@@ -961,6 +983,9 @@ spec:
           timeoutSeconds: 5
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
+        - mountPath: /etc/fathom/env
+          name: env
+          readOnly: true
         - mountPath: /etc/fathom/credentials
           name: credentials
           readOnly: true
@@ -983,6 +1008,11 @@ spec:
       subdomain: quickstart-worker
       terminationGracePeriodSeconds: 60
       volumes:
+      - name: env
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: store
       - name: credentials
         secret:
           defaultMode: 288

@@ -195,6 +195,8 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_ENV_DIR
+          value: /etc/fathom/env
         - name: GOMEMLIMIT
           value: "3865470561"
         envFrom:
@@ -253,6 +255,9 @@ spec:
           timeoutSeconds: 5
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
+        - mountPath: /etc/fathom/env
+          name: env
+          readOnly: true
         - mountPath: /tmp
           name: tmp
         - mountPath: /models
@@ -271,6 +276,11 @@ spec:
       serviceAccountName: clicks-serve
       terminationGracePeriodSeconds: 60
       volumes:
+      - name: env
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: store
       - emptyDir: {}
         name: tmp
       - name: models

@@ -194,6 +194,8 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.name
+        - name: FATHOM_ENV_DIR
+          value: /etc/fathom/env
         - name: GOMEMLIMIT
           value: "3865470561"
         envFrom:
@@ -251,6 +253,9 @@ spec:
           timeoutSeconds: 5
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
+        - mountPath: /etc/fathom/env
+          name: env
+          readOnly: true
         - mountPath: /etc/fathom/credentials
           name: credentials
           readOnly: true
@@ -269,6 +274,11 @@ spec:
       serviceAccountName: clicks-serve
       terminationGracePeriodSeconds: 60
       volumes:
+      - name: env
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: store
       - name: credentials
         secret:
           defaultMode: 288

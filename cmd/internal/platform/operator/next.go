@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	_ "time/tzdata" // the image has no files of time zones
 
 	"github.com/robfig/cron/v3"
 
