@@ -563,7 +563,7 @@ func TestSecretsAreGivenOrMade(t *testing.T) {
 		}
 		for pod, template := range d.templates() {
 			for _, v := range template.Spec.Volumes {
-				if v.Secret != nil && v.Secret.SecretName != o.EtcdSecret && string(byName[v.Secret.SecretName].Role) != template.Labels["app.kubernetes.io/component"] {
+				if v.Secret != nil && v.Secret.SecretName != o.EtcdSecret && v.Secret.SecretName != o.EnvSecret && string(byName[v.Secret.SecretName].Role) != template.Labels["app.kubernetes.io/component"] {
 					t.Errorf("%s/%s mounts the secret %s, which is for the role %q", name, pod, v.Secret.SecretName, byName[v.Secret.SecretName].Role)
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/publish"
@@ -96,6 +97,38 @@ func TestRepeatedAndRecoveredJobsChangeNothing(t *testing.T) {
 		one.force = true
 		expect(one, "000004", "000004")
 		expect(one, "000004", "000004")
+	})
+}
+
+// TestAJobThatIsTrainedAgainPassesTheGate only if its data and its model resemble those of the current one.
+func TestAJobThatIsTrainedAgainPassesTheGate(t *testing.T) {
+	write := func(name string, label func(n, item int) int) string {
+		text := []byte("label,size,user,item\n")
+		for n := range 2000 {
+			text = fmt.Appendf(text, "%d,0.5,%s%d,%d\n", label(n, n%20), name, n/20, n%20)
+		}
+		file := filepath.Join(t.TempDir(), name+".csv")
+		if err := os.WriteFile(file, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return file
+	}
+	usual := func(_, item int) int { return item % 2 }
+	monday, tuesday := write("monday", usual), write("tuesday", usual)
+	inverted := write("inverted", func(_, item int) int { return 1 - item%2 })
+	rare := write("rare", func(_, item int) int { return item / 19 })
+	onVolume(t, *first, func(string) []string { return []string{monday} }, func(ctx context.Context, v *volume) {
+		plain := v.change
+		v.change = func(j *job.Job) {
+			plain(j)
+			j.Spec.Gate, j.Spec.Data.Holdout = nil, &job.Holdout{Test: 0.3}
+			j.Spec.Model, j.Spec.Train.Optimizer.LearningRate = model.Spec{Name: "lr"}, 0.1
+		}
+		for _, c := range [][2]string{{monday, "000001"}, {inverted, "the current model's AUC on the new test split"}, {rare, "its label rate is"}, {tuesday, "000002"}} {
+			if got := v.apply(ctx, appliedJob{name: "m", file: c[0]}); !strings.Contains(got, c[1]) {
+				v.wrong.Errorf("%s: %s; want %s", c[0], got, c[1])
+			}
+		}
 	})
 }
 

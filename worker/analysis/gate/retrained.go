@@ -3,11 +3,14 @@ package gate
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 	"maps"
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
 // retrains reports whether a model from scratch is compared with the one that it replaces. That of an event log has the check of its lists.
@@ -59,7 +62,10 @@ func (e *examination) compareWithReported(ctx context.Context, trained *model, s
 	if err != nil {
 		return err
 	}
-	reported := e.current.heldOutAUC()
+	reported, err := reportedAUC(ctx, e.Replaces)
+	if err != nil {
+		return err
+	}
 	if sample, err = e.readFor(ctx, e.current, d, split, sample); sample == nil || reported == 0 {
 		e.note("the current model has no AUC to compare with: it held out no records, or cannot read the new ones")
 		return err
@@ -79,4 +85,21 @@ func (e *examination) compareWithReported(ctx context.Context, trained *model, s
 		e.fail(report.GateFailure{Check: job.CheckFileAUC}, "the current model's AUC on the new %s split is %.4f, and was %.4f on its own data", split, was.AUC, reported)
 	}
 	return nil
+}
+
+// reportedAUC is what a published model has reached on held-out records before it trained on them; 0: unknown.
+func reportedAUC(ctx context.Context, model string) (float64, error) {
+	r, err := report.Read(ctx, checkpoint.Join(model, report.ResultFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	for _, split := range []string{"test", "valid"} {
+		if q, ok := r.Measured()[split]; ok && q.AUC.Defined() {
+			return float64(q.AUC), nil
+		}
+	}
+	return 0, nil
 }

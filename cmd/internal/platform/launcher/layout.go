@@ -62,7 +62,7 @@ func (j *Job) needsCluster() error {
 // asksForCluster reports whether the job says how its cluster is to be.
 func (j *Job) asksForCluster() bool {
 	sized := slices.ContainsFunc([]string{"workers", "ps", "replicas", "shards"}, func(name string) bool { return j.given["spec.cluster."+name] })
-	return sized || j.Launch.ServerStorage != "" || j.Launch.Coordinators != 0
+	return sized || j.Launch.ServerStorage != ""
 }
 
 func (j *Job) small() (bool, error) {
