@@ -197,6 +197,7 @@ func refusesWithoutHarm(s *operatorSite) {
 }
 
 func repairsMistakes(s *operatorSite) {
+	s.await(`kubectl get leases`, `fathom-operator`) // it has started
 	s.stop()
 	s.run(`kubectl apply -f ` + s.write("job.yaml", clicksResource+`  launch: {image: "fathom:missing"}`))
 	s.run(health, `^Progressing`)
