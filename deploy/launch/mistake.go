@@ -93,7 +93,7 @@ func (p *pod) mistake(noted []Event) (why string, hopeless bool) {
 	}
 	for _, c := range p.Status.Containers {
 		if end := c.LastState.Terminated; end != nil && c.State.Waiting != nil {
-			if end.Reason == "OOMKilled" || end.Reason == "StartError" || end.ExitCode == exitInput {
+			if end.Reason == "OOMKilled" || end.Reason == "StartError" || end.ExitCode == exitInput && !p.stateful() {
 				return strings.TrimSuffix(reason+": "+lastLine(end.Message), ": "), true
 			}
 			continue
