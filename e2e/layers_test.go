@@ -283,7 +283,7 @@ var owners = map[string][]string{
 	"github.com/spf13/pflag":                 {"cmd/cli"},
 	"github.com/spf13/cobra":                 {"cmd/cli"},
 	"github.com/mattn/go-isatty":             {"cmd/internal/reporting/progress"},
-	"github.com/prometheus/client_golang":    {"cmd/internal/inference/intake", "ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
+	"github.com/prometheus/client_golang":    {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "cmd/internal/inference/intake", "ps", "ps/replica", "worker", "worker/dataset", "worker/trainer", "coordinator", "cmd/internal/platform/process", "cmd/internal/inference/serve"},
 	"google.golang.org/grpc":                 {"cmd/internal/platform/operator", "cmd/internal/reporting/follow", "coordinator/internal/continuous", "proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process"},
 	"go.opentelemetry.io/otel":               {"ps/tracing"},
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"}, // of its test
