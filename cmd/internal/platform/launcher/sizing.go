@@ -60,7 +60,8 @@ func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 	o.ServerCPU, o.WorkerCPU = cmp.Or(o.ServerCPU, cpu), cmp.Or(o.WorkerCPU, cpu)
 	o.Requests.ControlCPU = max(100, cpu/4)
 	o.Requests.ControlMemory = max(256*mib, 512*mib*int64(cpu)/largeCPU)
-	if o.WorkerMemory = int64(f.WorkerMemory) * gib; f.WorkerMemory == 0 {
+	o.WorkerMemory = int64(f.WorkerMemory) * gib
+	if f.WorkerMemory == 0 {
 		o.WorkerMemory, o.Requests.WorkerMemory = defaultWorkerMemory, defaultWorkerMemory*int64(cpu)/largeCPU
 	}
 	return o, f.planSpace(j, &o)
