@@ -57,7 +57,11 @@ spec: {model: {name: lr}, data: {format: csv, train: [day.csv], fields: [{name: 
 		t.Fatal(err)
 	}
 	for here, want := range map[bool]int{true: 1, false: 3} {
-		what, j, err := new(app).followJob(path, nil, &jobFlags{publish: t.TempDir()}, here)
+		source, err := new(app).source(path, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		what, j, err := (&jobFlags{publish: t.TempDir()}).followJob(path, source, here)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -25,7 +25,7 @@ func (a *app) loadJob(path string, sets []string) (*job.Job, error) {
 
 // loadGiven is loadJob, and reports what the file and the sets give.
 func (a *app) loadGiven(path string, sets []string) (*job.Job, job.Given, error) {
-	s, err := a.source(path, sets, false)
+	s, err := a.source(path, sets)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -35,7 +35,7 @@ func (a *app) loadGiven(path string, sets []string) (*job.Job, job.Given, error)
 // loadSubmitted is loadJob for a coordinator, whose file on Kubernetes is a resolved job. That omits settings that are zero or
 // false, which would get their defaults if it were resolved again.
 func (a *app) loadSubmitted(path string, sets []string) (*job.Job, error) {
-	s, err := a.source(path, sets, false)
+	s, err := a.source(path, sets)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,8 +20,10 @@ import (
 
 // jobFlags say what to train and where its model goes. run, submit, launch and manifest share them.
 type jobFlags struct {
-	sets    []string
-	from    string
+	sets []string
+	from string
+	// model is the checkpoint or the artifact that from stands for, once findModel has looked.
+	model   string
 	follow  bool
 	publish string
 	keep    uint
@@ -44,7 +47,7 @@ func (f *jobFlags) add(cmd *cobra.Command, from, publish string) {
 	f.addModels(cmd, publish)
 }
 
-// findModel replaces --from by the checkpoint or the artifact that it stands for.
+// findModel looks up the checkpoint or the artifact that --from stands for.
 func (f *jobFlags) findModel(ctx context.Context, tell func(string, ...any)) error {
 	if f.from == "" {
 		return nil
@@ -53,7 +56,7 @@ func (f *jobFlags) findModel(ctx context.Context, tell func(string, ...any)) err
 	if err == nil && !whole {
 		tell("%s has no checkpoint of its trained model, or a damaged one: the weights are kept, the optimizers start afresh. With spec.checkpoint.at_end: true a run keeps one", f.from)
 	}
-	f.from = model
+	f.model = model
 	return err
 }
 
@@ -62,7 +65,7 @@ func (f *jobFlags) settings() []string {
 	if f.from == "" {
 		return f.sets
 	}
-	return append(slices.Clip(f.sets), "spec.from.model="+strconv.Quote(f.from))
+	return append(slices.Clip(f.sets), "spec.from.model="+strconv.Quote(cmp.Or(f.model, f.from)))
 }
 
 // addModels declares the flags about the model store.

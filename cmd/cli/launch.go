@@ -87,6 +87,11 @@ and 2 after an error.`,
 			if f.on == onLocal {
 				return a.launchLocal(cmd.Context(), j.Job)
 			}
+			if !f.diff && f.dryRun == "" {
+				if err := f.source.keepGuesses(cmd.Context(), f.job.publish); err != nil {
+					return err
+				}
+			}
 			err = a.launch(cmd.Context(), j, &f)
 			if f.diff && err != nil && exitCode(err) == exitFailed && !errors.Is(err, errChanges) {
 				return codedError{err, exitTrouble}

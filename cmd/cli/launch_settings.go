@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -20,13 +21,13 @@ func (a *app) readWithFlags(cmd *cobra.Command, path string, f *manifestFlags) e
 	l := &f.Launch
 	l.Publish, l.Follow, l.NewOnly, l.ForcePublish = f.job.publish, f.job.follow, f.job.newOnly, f.job.force
 	l.KeepModels = int(min(f.job.keep, math.MaxInt32))
-	s, err := a.source(path, f.job.sets, l.Follow || f.job.from != "")
+	s, err := a.sourceFor(path, f.job.settings(), &f.job)
 	printEscaped(a.err, s.guesses)
 	if err != nil {
 		return err
 	}
-	f.job.sets = s.sets
-	f.File, f.Text, f.Sets = path, s.text, f.job.settings()
+	f.source = s
+	f.File, f.Text, f.Sets = path, s.text, s.sets
 	if on := cmd.Flag("on"); on != nil && on.Value.String() == onLocal {
 		return nil
 	}
@@ -42,8 +43,8 @@ func (a *app) readWithFlags(cmd *cobra.Command, path string, f *manifestFlags) e
 			return err
 		}
 	}
-	if s.completed && r.Spec.Launch.Follow {
-		return fault.Input(errShortDaily)
+	if s.completed && (l.Follow || r.Spec.Launch.Follow) && (!f.job.follow || f.job.publish == "") {
+		return fault.Input(errors.New("a follower keeps the guesses for a short job in its model store: give --follow and --publish as flags, or write a whole job with fathom init"))
 	}
 	for _, name := range takeSettings(cmd, l, r.Spec.Launch) {
 		fmt.Fprintf(a.err, "spec.launch.%s is ignored: only the operator obeys it\n", name)

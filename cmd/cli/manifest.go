@@ -14,6 +14,7 @@ const gib = 1 << 30
 
 // manifestFlags say what the objects need besides the job.
 type manifestFlags struct {
+	source jobSource
 	launcher.Request
 	job  jobFlags
 	site siteFlags

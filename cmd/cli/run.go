@@ -72,7 +72,8 @@ func (a *app) newRun() *cobra.Command {
 
 DATA is a file, a folder or a URL with one table. It stands for the job that fathom
 init writes. A short job, such as data: {train: clicks.csv, label: clicked}, is
-filled in likewise. The whole job is then stored as job.yaml in the working directory.
+filled in likewise. With --from, both stand for the job of that run on the new data.
+The whole job is stored as job.yaml in the working directory.
 
 This starts a local cluster, trains the job, prints the result and stops the cluster.
 The working directory then contains the trained model in artifact, a report for the
@@ -88,7 +89,8 @@ if the data have moved. With --from-checkpoint, or if the parameter servers' dat
 gone, the run continues from the newest checkpoint, and the cluster may have another size.`,
 		Example: `  fathom run clicks.csv --workdir run
   fathom run job.yaml --set train.epochs=2 --budget auto
-  fathom run job.yaml --from run --set data.train=today.csv --set 'data.holdout={valid: 0.1}'`,
+  fathom run today.csv --from run --workdir next
+  fathom run clicks/ --follow`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.job.check(cmd); err != nil {
@@ -119,7 +121,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if f.job.follow {
 				return a.runFollowing(cmd.Context(), args[0], sets, &f)
 			}
-			source, err := a.source(args[0], sets, false)
+			source, err := a.sourceFor(args[0], sets, &f.job)
 			if err != nil {
 				return err
 			}
@@ -168,16 +170,14 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err := train.Prepare(j, dir); err != nil {
 				return err
 			}
-			if source.completed {
-				if err := source.store(args[0], dir); err != nil {
-					return err
-				}
+			if err := source.store(args[0], dir); err != nil {
+				return err
 			}
 			return a.run(cmd.Context(), j, dir, f.restore, &f)
 		},
 	}
 	cmd.Flags().SortFlags = false // the everyday ones come first
-	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of logs, data and result (default a new one in the temporary directory)")
+	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of logs, data and result (default a new one in the temporary directory, or FOLDER-run to follow a FOLDER)")
 	cmd.Flags().Func("label", "`COLUMN` to predict, the same as --set data.label=COLUMN (default for DATA: found by its name or values)", func(name string) error {
 		return cmd.Flags().Set("set", "spec.data.label="+strconv.Quote(name))
 	})

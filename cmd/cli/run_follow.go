@@ -27,11 +27,7 @@ func (f *jobFlags) request(path string, text []byte, sets []string, models strin
 
 // followJob returns the request that starts a follower, and its parsed job. here says that the cluster is
 // local, and so gets the default number of servers of fathom run.
-func (a *app) followJob(path string, sets []string, f *jobFlags, here bool) (*proto.FollowJob, *job.Job, error) {
-	s, err := a.source(path, sets, true)
-	if err != nil {
-		return nil, nil, err
-	}
+func (f *jobFlags) followJob(path string, s jobSource, here bool) (*proto.FollowJob, *job.Job, error) {
 	what := f.request(path, s.text, s.sets, f.publish)
 	j, err := train.ResolveFollowed(what, here)
 	return what, j, err
@@ -40,6 +36,7 @@ func (a *app) followJob(path string, sets []string, f *jobFlags, here bool) (*pr
 // runFollowing trains on every new file until it is interrupted. It resumes in a working directory that it
 // has used before; with an empty path it uses the job that is stored there.
 func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *runFlags) error {
+	f.workdir = cmp.Or(f.workdir, workdirBeside(path))
 	if f.workdir == "" {
 		return fault.Input(errors.New("--follow needs --workdir DIR, from which it resumes after a restart"))
 	}
@@ -61,17 +58,7 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	if path == "" {
 		j, err = train.Followed(dir)
 	} else {
-		f.job.publish = cmp.Or(f.job.publish, filepath.Join(dir, train.ModelsDir))
-		what, j, err = a.followJob(path, sets, &f.job, true)
-		if err == nil && f.serve != "" {
-			var more []string
-			if more, err = setsForServing(j, dir); err == nil {
-				what, j, err = a.followJob(path, slices.Concat(sets, more), &f.job, true)
-			}
-		}
-		if err == nil {
-			err = train.PrepareFollowing(j, dir)
-		}
+		what, j, err = a.prepareFollowing(ctx, path, sets, dir, f)
 	}
 	if err == nil && f.serve != "" && !slices.Contains(j.Spec.Data.Train, filepath.Join(dir, servedEventsDir)) {
 		err = fault.Input(errors.New("the follower began without --serve, so it would not train on the events: name the job file too"))
@@ -94,6 +81,32 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 		return a.whileServing(ctx, control, j, dir, f, func(ctx context.Context) error { return a.tellEvents(ctx, control, new(follow.Events), f.output) })
 	})
 	return a.explainFailure(err, dir)
+}
+
+// prepareFollowing reads the job of a local follower, and stores it in its working directory.
+func (a *app) prepareFollowing(ctx context.Context, path string, sets []string, dir string, f *runFlags) (*proto.FollowJob, *job.Job, error) {
+	f.job.publish = cmp.Or(f.job.publish, filepath.Join(dir, train.ModelsDir))
+	s, err := a.sourceFor(path, sets, &f.job)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, guess := range s.guesses {
+		a.tellRun(f, "%s", text.Line(guess))
+	}
+	what, j, err := f.job.followJob(path, s, true)
+	if err == nil && f.serve != "" {
+		var more []string
+		if more, err = setsForServing(j, dir); err == nil {
+			what, j, err = f.job.followJob(path, jobSource{text: s.text, sets: slices.Concat(s.sets, more)}, true)
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := train.PrepareFollowing(j, dir); err != nil {
+		return nil, nil, err
+	}
+	return what, j, errors.Join(s.keepGuesses(ctx, what.GetModels()), s.store(path, dir))
 }
 
 // followPause is the interval at which a follower's state is polled.

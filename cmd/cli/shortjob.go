@@ -1,14 +1,16 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/cmd/internal/training/draft"
@@ -17,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/newfile"
 )
 
 // jobSource is the text of a whole job, with the sets that are still to be applied to it.
@@ -26,11 +29,17 @@ type jobSource struct {
 	// guesses is what fathom init would say, if the user has named data or a short job.
 	guesses   []string
 	completed bool
+	// unstored is the content of guessesFile, if the model store of a follower still lacks it.
+	unstored []byte
 }
 
-// source reads a job. Data and a short job are completed by the code of fathom init. daily says that the job will be read
-// again for other data.
-func (a *app) source(path string, sets []string, daily bool) (s jobSource, err error) {
+// source reads a job that is trained once, without --from.
+func (a *app) source(path string, sets []string) (jobSource, error) {
+	return a.sourceFor(path, sets, &jobFlags{})
+}
+
+// sourceFor reads a job. Data and a short job are completed.
+func (a *app) sourceFor(path string, sets []string, f *jobFlags) (s jobSource, err error) {
 	if namesData(path) {
 		s.text, err = shortJobFor(path)
 	} else {
@@ -40,25 +49,41 @@ func (a *app) source(path string, sets []string, daily bool) (s jobSource, err e
 		return jobSource{text: s.text, sets: sets}, err
 	}
 	s.completed = true
-	s.text, s.sets, err = job.Complete(path, s.text, sets, func(given *job.Job) (proposal []byte, err error) {
-		d := given.Spec.Data
-		if (daily || given.Spec.From != nil) && d.Format != job.FormatSynthetic {
-			return nil, fault.Input(errShortDaily)
-		}
-		if err := train.CheckLocations(&d); err != nil {
+	s.text, s.sets, err = job.Complete(path, s.text, sets, func(given *job.Job) ([]byte, error) {
+		if err := train.CheckLocations(&given.Spec.Data); err != nil {
 			return nil, err
 		}
-		proposal, s.guesses, err = draft.Propose(a.interrupts.ctx, given)
-		if err != nil && initFlag.MatchString(err.Error()) {
-			err = fmt.Errorf("%w\nfathom init takes these flags, and writes a job that you can edit", err)
+		if !f.follow || f.publish == "" {
+			return s.propose(a.interrupts.ctx, given, f.from)
+		}
+		header, err := guessesHeader(given.Spec.Data)
+		if err != nil {
+			return nil, err
+		}
+		proposal, err := storedGuesses(a.interrupts.ctx, f.publish, header)
+		if proposal == nil && err == nil {
+			proposal, err = s.propose(a.interrupts.ctx, given, f.from)
+			s.unstored = append(header, proposal...)
 		}
 		return proposal, err
 	})
 	return s, err
 }
 
-var errShortDaily = errors.New("--from and --follow need a whole job, because the guesses for a short one change with the data: " +
-	"use job.yaml of the earlier working directory with --set data.train=FILE --set 'data.holdout={valid: 0.1}', or write one with fathom init")
+// propose returns the job that fills in a short one: that of the earlier run for a warm start, and else that of fathom init.
+func (s *jobSource) propose(ctx context.Context, given *job.Job, from string) (proposal []byte, err error) {
+	if given.Spec.From != nil {
+		from = cmp.Or(from, given.Spec.From.Model)
+	}
+	if from != "" && given.Spec.Data.Format != job.FormatSynthetic {
+		return earlierJob(ctx, from, given.Spec.Data)
+	}
+	proposal, s.guesses, err = draft.Propose(ctx, given)
+	if err != nil && initFlag.MatchString(err.Error()) {
+		err = fmt.Errorf("%w\nfathom init takes these flags, and writes a job that you can edit", err)
+	}
+	return proposal, err
+}
 
 var (
 	initFlag = regexp.MustCompile(`[\s(]--[a-z]`)
@@ -99,14 +124,52 @@ func shortJobFor(path string) ([]byte, error) {
 	return json.Marshal(map[string]any{"data": map[string]string{"root": root, "train": path}})
 }
 
-// wholeJobFile is where a working directory has the job that a short one has become.
+// wholeJobFile is where a working directory has its job as a file, with the defaults still open for the next update.
 const wholeJobFile = "job.yaml"
 
-// store writes the job into a working directory, with its sets.
+// store writes the job into a working directory, with its sets and with locations that hold from there.
 func (s jobSource) store(path, dir string) error {
-	text, err := job.Edit(path, s.text, s.sets)
+	target := filepath.Join(dir, wholeJobFile)
+	if named, err := filepath.Abs(path); err != nil || named == target {
+		return err
+	}
+	j, _, err := train.ResolveJob(path, s.text, s.sets)
 	if err != nil {
 		return err
 	}
-	return writeNew(filepath.Join(dir, wholeJobFile), text)
+	sets := slices.Clone(s.sets)
+	if root := j.Spec.Data.Root; root != "" {
+		sets = append(sets, "spec.data.root="+strconv.Quote(root))
+	}
+	if checkpoints := j.Spec.Checkpoint.Dir; checkpoints != "" {
+		sets = append(sets, "spec.checkpoint.dir="+strconv.Quote(checkpoints))
+	}
+	if j.Spec.From != nil { // the file loses the order of the sets, by which the splits were derived
+		splits, err := derivedSplits(j.Spec.Data)
+		if err != nil {
+			return err
+		}
+		sets = append(sets, splits...)
+	}
+	whole, err := job.Edit(path, s.text, sets)
+	if err != nil {
+		return err
+	}
+	return newfile.Write(target, func(w io.Writer) error {
+		_, err := w.Write(whole)
+		return err
+	})
+}
+
+// derivedSplits returns the sets that give a job file the splits of its parsed warm start.
+func derivedSplits(d job.Data) ([]string, error) {
+	if d.Holdout != nil {
+		d.Holdout.Updates = 0
+	}
+	holdout, err := json.Marshal(d.Holdout)
+	sets := []string{"spec.data.holdout=" + string(holdout)}
+	if len(d.Valid) == 0 {
+		sets = append(sets, "spec.data.valid=null")
+	}
+	return sets, err
 }

@@ -34,7 +34,7 @@ func (a *app) newSubmit() *cobra.Command {
 			if flags.follow {
 				return a.submitFollowing(cmd.Context(), args[0], sets, &flags, &f)
 			}
-			s, err := a.source(args[0], sets, false)
+			s, err := a.sourceFor(args[0], sets, &flags)
 			if err != nil {
 				return err
 			}
@@ -64,8 +64,16 @@ func (a *app) submitFollowing(ctx context.Context, path string, sets []string, f
 	if flags.publish == "" {
 		return fault.Input(errors.New("--follow needs --publish: a directory or URL that the coordinator and the servers reach"))
 	}
-	what, _, err := a.followJob(path, sets, flags, false)
+	s, err := a.sourceFor(path, sets, flags)
 	if err != nil {
+		return err
+	}
+	printEscaped(a.err, s.guesses)
+	what, _, err := flags.followJob(path, s, false)
+	if err != nil {
+		return err
+	}
+	if err := s.keepGuesses(ctx, what.GetModels()); err != nil {
 		return err
 	}
 	return a.withControl(f, func(c client.API) error {

@@ -108,7 +108,7 @@ const rootSet = "spec.data.root="
 
 // beginTuning returns the state of a new tuning.
 func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
-	file, err := a.source(path, f.job.sets, false)
+	file, err := a.source(path, f.job.sets)
 	if err != nil {
 		return nil, err
 	}

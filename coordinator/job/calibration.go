@@ -79,7 +79,7 @@ func (j *Job) ForData(rows int64, positives float64) *Job {
 		if t.BiasInit != nil {
 			before = float64(kernel.Exp(*t.BiasInit))
 		}
-		t.BiasLearningRate = s.biasRate(rows, odds, before)
+		t.BiasLearningRate = s.biasRate(rows, odds, before, biasGains)
 	}
 	if slices.Contains(j.Spec.Auto, autoBiasInit) {
 		t.BiasInit = logOf(odds)
@@ -100,12 +100,12 @@ func logOf(odds float64) *float32 { return new(float32(kernel.Ln(odds))) }
 
 // biasRate is the SGD rate with which the output bias makes a fraction of a Newton step. The reduced rates of a warm
 // start would take weeks to follow a change of the click rate. The curvature of the loss depends on the odds that the model
-// predicts, which move from those of its earlier data to those of the new.
-func (j *Job) biasRate(rows int64, odds, before float64) float32 {
+// predicts, which move from those of its earlier data to those of the new. gains bounds the sum of the fractions.
+func (j *Job) biasRate(rows int64, odds, before, gains float64) float32 {
 	t := &j.Spec.Train
 	w := float64(t.PositiveWeight)
 	curvature := func(odds float64) float64 { return w * odds / float64((w+odds)*(1+odds)) }
-	gain := min(biasGain/float64(1+j.Depth()), biasGains/float64(j.Steps(rows)))
+	gain := min(biasGain/float64(1+j.Depth()), gains/float64(j.Steps(rows)))
 	rate := min(gain/max(curvature(odds), curvature(before)), biasKick*float64(t.BatchSize)/max(1, w))
 	if slope := float64(j.Spec.Calibration.Slope); slope != 0 {
 		rate /= float64(slope * slope)

@@ -70,18 +70,6 @@ func (j *Job) TestsAtEnd() bool {
 	return j.Spec.Data.Has("test") && !slices.Contains(j.FinalSplits(), "test")
 }
 
-// HoldoutOfLaterFiles returns the settings with which a follower trains on new files. These lie beyond the bounds of a holdout
-// by time. With a final stage no record is lost to a holdout, so a random one takes its place, or none in time order.
-func (j *Job) HoldoutOfLaterFiles() []string {
-	switch d := &j.Spec.Data; {
-	case j.Spec.Train.FinalStage == nil || d.Holdout == nil || d.Holdout.Random():
-		return nil
-	case d.InTime():
-		return []string{"spec.data.holdout=null"}
-	}
-	return []string{"spec.data.holdout={valid: 0.1}"}
-}
-
 // learnedMax bounds Data.Learned.
 const learnedMax = 96
 
@@ -153,7 +141,12 @@ func (j *Job) InFinalStage(step uint64, records int64, positives float64) *Job {
 		setDefault(&t.LinearRateFactor, warmLinearRate)
 	}
 	if positives >= 0 && len(s.Spec.Data.Tasks) == 0 && !s.Async() && !s.Spec.Data.absoluteWeights() {
-		t.BiasLearningRate = s.biasRate(records, s.odds(records, positives), 1)
+		gains := float64(biasGains)
+		if h := s.Spec.Data.Holdout; j.Spec.From != nil && h.Random() && len(s.Spec.Data.Valid) == 0 {
+			// A sample of the day is no newer than the rest, so it counts only by its share. The schedule halves the sum.
+			gains = 2 * (h.Valid + h.Test)
+		}
+		t.BiasLearningRate = s.biasRate(records, s.odds(records, positives), 1, gains)
 	}
 	return s
 }

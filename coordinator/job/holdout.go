@@ -15,7 +15,12 @@ type Holdout struct {
 	Column    string `json:"column,omitempty"`
 	ValidFrom string `json:"valid_from,omitempty"`
 	TestFrom  string `json:"test_from,omitempty"`
+	// Updates is the share that a warm start draws for validation, in place of the shares and bounds above.
+	Updates float64 `json:"updates,omitempty"`
 }
+
+// holdoutMax is the largest share of a split.
+const holdoutMax = 0.9
 
 // Validates and Tests tell whether a split is held out; nil holds out none.
 func (h *Holdout) Validates() bool { return h != nil && (h.Valid > 0 || h.ValidFrom != "") }

@@ -306,7 +306,7 @@ var lastRules = []defaultRule{
 			if r.From == nil || r.Positives < 0 || len(r.Data.Tasks) > 0 || r.job.Async() || r.Data.absoluteWeights() {
 				return nil
 			}
-			return r.job.biasRate(r.Records, r.job.odds(r.Records, r.Positives), 1)
+			return r.job.biasRate(r.Records, r.job.odds(r.Records, r.Positives), 1, biasGains)
 		}},
 	{autoBiasInit, "The log-odds of the positives.", "An untrained model then predicts the base rate.", func(r resolver) any {
 		if r.Positives < 0 || len(r.Data.Tasks) > 0 {

@@ -113,7 +113,7 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 		if s.schema.Held != nil {
 			msg += " by data.holdout, which divides them into the splits"
 			if !s.schema.Held.Random() {
-				msg += "; set valid_from and test_from within the times of these files"
+				msg += "; set valid_from and test_from within the times of these files, or for a warm start add --set data.holdout.updates=0.1"
 			}
 		}
 		if g := s.schema.Identity.Group; g != nil {

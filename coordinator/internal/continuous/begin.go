@@ -104,8 +104,14 @@ func newFollower(r *proto.FollowJob) (*follower, error) {
 		return nil, err
 	}
 	first := chain.Link{Number: 1, Files: []chain.File{{Name: f.job.Spec.Data.Train[0]}}}
-	_, err := f.jobOf(&first, nil, "") // its name is longer
-	return f, err
+	if _, err := f.jobOf(&first, nil, ""); err != nil { // its name is longer
+		return nil, err
+	}
+	second := chain.Link{Number: 2, Files: first.Files}
+	if _, err := f.jobOf(&second, &first, f.record.Models); err != nil {
+		return nil, fmt.Errorf("the job is valid for the first files, but not as an update with later ones: %w", err)
+	}
+	return f, nil
 }
 
 // checkMove refuses to take a chain to a place that has the models of another one.

@@ -604,6 +604,14 @@ spec:
                         description: The value of `column` at which the test split
                           begins.
                         type: string
+                      updates:
+                        description: The fraction of records that a warm start draws
+                          at random for validation, in place of the other fractions
+                          and bounds. It lets one job file serve the first training
+                          and all updates.
+                        maximum: 0.9
+                        minimum: 0
+                        type: number
                       valid:
                         description: The fraction of records that is drawn at random
                           for the validation split.

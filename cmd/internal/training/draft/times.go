@@ -111,6 +111,7 @@ func (d *Draft) holdOut(columns []*column, clock *column) (byTime bool) {
 	if clock != nil {
 		if valid, last, ok := clock.newest(test); ok {
 			h.Column, h.ValidFrom, h.TestFrom = clock.name, valid, last
+			h.Updates = 0.1
 			d.holdout = "by time: the newest records validate, as the model will meet newer ones"
 			return true
 		}

@@ -67,6 +67,9 @@ func (d *Draft) writeFiles(w *writer) {
 	}
 	if h := d.data.Holdout; h != nil {
 		w.line(2, "# Held out "+d.holdout+".")
+		if h.Updates > 0 {
+			w.line(2, "# Updates with --from or --follow come after these times, and hold out a random share.")
+		}
 		w.line(2, "holdout: "+holdout(h))
 	}
 	if d.data.Format == job.FormatCSV && d.data.Delimiter != "" && d.data.Delimiter != "," {
@@ -104,6 +107,7 @@ func holdout(h *job.Holdout) string {
 	add("column", text(h.Column))
 	add("valid_from", text(h.ValidFrom))
 	add("test_from", text(h.TestFrom))
+	add("updates", fmt.Sprint(h.Updates))
 	return "{" + strings.Join(parts, ", ") + "}"
 }
 

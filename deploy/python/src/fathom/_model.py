@@ -292,9 +292,9 @@ class Model:
         """
         job = self.spec["data"]
         validated = job.get("valid") or any(job.get("holdout", {}).get(key) for key in ("valid", "valid_from"))
-        holdout = {"valid": 0.1} | {key: value for key, value in job.get("holdout", {}).items() if key == "group"}
-        splits: Json = {"valid": None, "test": None, "holdout": holdout if validated and valid is None else None}
-        options.update(valid=valid, job=self._known_recipe(), settings=merged({"data": splits}, settings), from_=self._origin())
+        splits: Json = {"data.valid": None, "data.test": None}
+        splits |= {"data.holdout.updates": 0.1} if validated and valid is None else {"data.holdout": None}
+        options.update(valid=valid, job=self._known_recipe(), settings=merged(splits, settings), from_=self._origin())
         workdir, progress, label = options.pop("workdir", None), options.pop("progress", True), options.pop("label", None)
         return Model._trained(begin("run", workdir, progress, data, label, **options))
 
