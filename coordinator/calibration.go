@@ -27,6 +27,7 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 		return nil
 	}
 	j := r.job
+	rate := r.sampledRate()
 	return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
 		if head := j.Head(); !head.Plain {
 			c := &proto.Calibration{}
@@ -35,13 +36,30 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 			}
 			return c
 		}
-		slope, offset, ok := blocks.Platt(float64(j.Spec.Calibration.Slope))
+		slope, offset, ok := blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), rate)
 		if !ok {
 			return nil
 		}
 		c := j.Recalibrated(slope, offset)
 		return &proto.Calibration{Slope: c.Slope, Offset: c.Offset}
 	}
+}
+
+// sampledRate returns the rate of positives among all new records of an update that validates on a random sample of them. It is
+// 0 for other jobs, and for those whose records count unequally.
+func (r *run) sampledRate() float64 {
+	d := &r.job.Spec.Data
+	if r.job.Spec.From == nil || !d.Holdout.Random() || !d.Holdout.Validates() || d.Weight != "" || d.NegativeRate != 1 {
+		return 0
+	}
+	var records, positives float64
+	for _, s := range r.position.status.GetSplits() {
+		if s.GetSplit() != splitTest {
+			records += float64(s.GetRows())
+			positives += float64(s.GetPositives() * float64(s.GetRows()))
+		}
+	}
+	return positives / records
 }
 
 // scoresAt are the scores of the model of a step, with the one that is complete but not stored yet.

@@ -30,6 +30,12 @@ func Platt(blocks []*Accumulator, was float64) (slope, offset float64, ok bool) 
 
 // Platt is the function of that name for the blocks of a collector whose Result has been called.
 func (c *Collector) Platt(was float64) (slope, offset float64, ok bool) {
+	return c.PlattAtRate(was, 0)
+}
+
+// PlattAtRate is Platt for a random sample of records whose rate of positives is known, unless that is 0. The mean score then
+// follows this rate, which is far less noisy than that of the sample.
+func (c *Collector) PlattAtRate(was, rate float64) (slope, offset float64, ok bool) {
 	bins := c.bins
 	var samples, positives float64
 	for _, b := range bins {
@@ -46,7 +52,12 @@ func (c *Collector) Platt(was float64) (slope, offset float64, ok bool) {
 	slope = root(min(1, SlopeMin/was), SlopeMax/was, func(slope float64) float64 { return sums(bins, slope, offsetFor(slope, positives)).gradient })
 	slope = 1 + Shrink(slope-1, c.unit/sums(bins, slope, offsetFor(slope, positives)).information)
 	raw := sums(bins, 1, 0)
-	wanted := raw.predicted + Shrink(positives-raw.predicted, float64(c.unit*raw.variance))
+	variance := raw.variance
+	if rate > 0 && rate < 1 { // only the spread of the sample's scores is left to chance
+		positives = float64(rate * samples)
+		variance = max(0, float64(raw.predicted*(1-raw.predicted/samples))-raw.variance)
+	}
+	wanted := raw.predicted + Shrink(positives-raw.predicted, float64(c.unit*variance))
 	if slope == 1 && wanted == raw.predicted {
 		return 1, 0, true
 	}
