@@ -18,6 +18,8 @@ const (
 	Fields, Dimensions = 'f', 'd'
 	// Uniform halves the dimensions of all fields.
 	Uniform = 'u'
+	// Inherited takes the shape of the small model that a warm start follows.
+	Inherited = 'i'
 )
 
 // The values of Candidate.Method.
@@ -38,6 +40,8 @@ type Candidate struct {
 	// without that, until the model fits the budget.
 	Budget    string  `json:"budget,omitempty"`
 	TableLoss float64 `json:"table_loss,omitempty"`
+	// TablesBefore is the size of the earlier model's tables in bytes. With TableLoss, the new ones stay near it.
+	TablesBefore int64 `json:"table_bytes_before,omitempty"`
 	// Slack is a further share of the budget that is left free, after a predicted size has turned out too small.
 	Slack float64 `json:"slack,omitempty"`
 	// Encoded asks for all rows of a point that is otherwise Predicted.
@@ -73,6 +77,11 @@ type Point struct {
 	// Shortfall is the 95 % bound of what the model loses on validation records, in the metric that suffers most.
 	// The unit is that metric's tolerance, so up to 1 the model is as good as the full one.
 	Shortfall float64 `json:"shortfall"`
+	// Refuted says that the validation records show a loss beyond the tolerance. With few records, a model may have a large
+	// Shortfall and yet not be refuted.
+	Refuted bool `json:"refuted,omitempty"`
+	// Earlier repeats the choice of the model that a warm start continues. Only the point of the empty candidate can have it.
+	Earlier *Candidate `json:"earlier,omitempty"`
 	// Score is only reported, and decides nothing.
 	Score Score `json:"score,omitzero"`
 }

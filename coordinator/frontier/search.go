@@ -57,6 +57,9 @@ func SearchFor(budget job.Budget, scorer Scorer, number int) (*Frontier, error) 
 	if s.shapes = s.score(Candidate{}, Candidate{Method: Full})[:1]; s.err != nil {
 		return nil, s.err
 	}
+	if f := s.keep(); f != nil || s.err != nil {
+		return f, s.err
+	}
 	s.shrink()
 	s.score(Candidate{Cuts: string(Uniform)}) // now, because only the worker that has made the cuts has read the training records
 	s.plain = s.score(Candidate{Method: TablesOnly, Budget: budget.Serving, TableLoss: levels[1]})[0]

@@ -37,6 +37,9 @@ func (s Store) name(c Candidate, kind string) string {
 	if c.Slack != 0 || c.Encoded {
 		text = fmt.Append(text, c.Slack, c.Encoded)
 	}
+	if c.TablesBefore != 0 {
+		text = fmt.Append(text, " after ", c.TablesBefore)
+	}
 	return fmt.Sprintf("search/%.8x.%s", sha256.Sum256(text), kind)
 }
 

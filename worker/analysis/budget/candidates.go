@@ -10,6 +10,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/internal/distill"
@@ -27,6 +28,7 @@ type candidates struct {
 	// The rest is filled in when it is first needed. full is the model that is searched, and final the one that is exported,
 	// or nil if that is the same.
 	full, final           *full
+	from                  *job.From // of a warm start, with the location that the job of an artifact lacks
 	teacher, finalTeacher *distill.Teacher
 	judge                 *judge
 	probed, finals        map[string]*probed // by cuts
@@ -97,12 +99,18 @@ func (m *full) rows() (n uint64) {
 	return n
 }
 
+// inFoundShape reports whether the model was trained in the shape of an earlier search.
+func (m *full) inFoundShape() bool {
+	j := m.Job.Spec
+	return j.From != nil && j.Budget.KeepShape && j.Model.NarrowInputs
+}
+
 var errNoShape = errors.New("the model cannot be cut in this way")
 
 // shape returns the model that some cuts lead to. Without any, that is the supernet.
 func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, err error) {
 	// A warm start in a found shape would lose a little more every day. The winners of the older strategies have their own ways to read rows.
-	if j := c.full.Job.Spec; j.From != nil && j.Budget.KeepShape && j.Model.NarrowInputs || j.Embedding.Selector != nil ||
+	if c.full.inFoundShape() || c.full.Job.Spec.Embedding.Selector != nil ||
 		slices.ContainsFunc(c.full.Plan.Tables, func(t embedding.Table) bool { return t.OOV || t.Head }) {
 		return nil, errNoShape
 	}
@@ -116,6 +124,8 @@ func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, er
 	}
 	if last := len(cuts) - 1; last < 0 {
 		n, err = c.teacher.Supernet()
+	} else if cuts[last] == frontier.Inherited {
+		n, err = c.inheritedShape(ctx)
 	} else if n, err = c.shape(ctx, cuts[:last]); err == nil {
 		n, err = c.teacher.Cut(ctx, n, cuts[last], uint64(len(cuts)))
 	}
@@ -167,7 +177,12 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 		}
 		m = m.shaped(n)
 	}
-	if p, err = m.estimate(); err != nil || one == (frontier.Candidate{}) {
+	if p, err = m.estimate(); err != nil {
+		return p, err
+	}
+	if one == (frontier.Candidate{}) {
+		choice, err := c.earlier(ctx)
+		p.Earlier = choice.Candidate
 		return p, err
 	}
 	if one.Method == "" {

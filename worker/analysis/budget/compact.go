@@ -3,7 +3,6 @@ package budget
 import (
 	"archive/zip"
 	"bytes"
-	"cmp"
 	"compress/flate"
 	"context"
 	"encoding/json"
@@ -55,13 +54,11 @@ func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported
 	if r.Limit, err = exported.limit(ctx, p, header, r, j); err != nil {
 		return err
 	}
-	limit, share := r.Limit, cmp.Or(p.TableLoss, negligibleLoss)
-	if p.TableLoss > 0 {
-		limit = math.MaxInt64
-	} else if p.Predicted {
+	limit := r.Limit
+	if p.Predicted {
 		limit -= int64(float64(limit) * min(1, predictionError+p.Slack))
 	}
-	all, err := exported.fit(ctx, limit, share)
+	all, err := exported.fitCandidate(ctx, p.Candidate, limit)
 	if err != nil {
 		return err
 	}
@@ -76,7 +73,7 @@ func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported
 	}
 	judged := all
 	if exported != m {
-		if judged, err = m.fit(ctx, limit, share); err != nil {
+		if judged, err = m.fitCandidate(ctx, p.Candidate, limit); err != nil {
 			return err
 		}
 	}

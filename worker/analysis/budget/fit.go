@@ -25,6 +25,8 @@ type table struct {
 const (
 	// probedRecords is how many records measure the sensitivity, and ablatedPieces how many pieces of them are scored without each table.
 	probedRecords, ablatedPieces = 50_000, 6
+	// ablatedLeast is how many records an update needs to leave out a table. With fewer, chance would do so now and then.
+	ablatedLeast = 2000
 	// smallTable is the number of rows up to which a table is not worth leaving out, and is not hashed in a baseline.
 	smallTable = 256
 	// leastKnown is the share of known values below which a field is nearly always unknown.
@@ -74,7 +76,8 @@ func (m *full) probe(ctx context.Context) (tables []*table, logLoss float64, err
 	if err != nil {
 		return nil, 0, err
 	}
-	if split == "valid" && m.trained == m {
+	quietDay := m.Job.Spec.From != nil && records.N < ablatedLeast
+	if split == "valid" && m.trained == m && !quietDay {
 		err = m.leaveOut(ctx, tables, pieces, score)
 	}
 	return tables, score.LogLoss, err
@@ -189,10 +192,7 @@ func (m *probed) fit(ctx context.Context, limit int64, share float64) (best []st
 		if err != nil {
 			return nil, err
 		}
-		var bytes int64
-		for _, s := range all {
-			bytes += s.bytes
-		}
+		bytes := bytesOf(all)
 		switch {
 		case bytes <= limit && bytes > most:
 			best, most = all, bytes
@@ -205,4 +205,11 @@ func (m *probed) fit(ctx context.Context, limit int64, share float64) (best []st
 		aim, last = c.bytes*float64(limit)/float64(bytes)*(1-float64(attempt)/300), c.price
 	}
 	return best, ctx.Err()
+}
+
+func bytesOf(tables []stored) (bytes int64) {
+	for _, s := range tables {
+		bytes += s.bytes
+	}
+	return bytes
 }

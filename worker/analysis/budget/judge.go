@@ -107,6 +107,7 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 		for _, name := range []string{mainMetric(full), j.monitor.Metric} {
 			if c := j.valid.compare(s, k, name); c.Tolerance() > 0 {
 				shortfalls = append(shortfalls, shortfall(c))
+				p.Refuted = p.Refuted || j.refutes(c)
 			}
 		}
 	}
@@ -140,6 +141,16 @@ const sigmas, oneSided = 1.96, 1.645
 func shortfall(s frontier.Score) float64 {
 	chance := float64(oneSided / sigmas * s.Margin)
 	return (max(s.Worse(), min(0, s.Worse()+chance)) + chance) / s.Tolerance()
+}
+
+// refutingSigmas is how many standard errors a loss must lie beyond the tolerance. A kept model is tested every day, so chance
+// must seldom get there.
+const refutingSigmas = 3
+
+// refutes reports whether a score shows that the model is worse than the full one. Few records give no reliable error.
+func (j *judge) refutes(s frontier.Score) bool {
+	chance := float64(refutingSigmas / sigmas * s.Margin)
+	return len(j.valid.full.Losses) >= fewChoices && s.Worse()-chance > s.Tolerance()
 }
 
 // reported returns the main metric of the monitored task, or else of the first.

@@ -57,6 +57,7 @@ func (c *candidates) eachModel(ctx context.Context, location, root string, do fu
 	if err != nil {
 		return err
 	}
+	c.from = trained.Spec.From
 	with := func(at string, final bool) error {
 		if m.Rows() <= sampledAbove || !trained.Spec.Budget.Any() {
 			return do(at, final, nil)
