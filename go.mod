@@ -57,7 +57,7 @@ require (
 
 require (
 	github.com/redis/go-redis/v9 v9.22.0
-	github.com/rivo/uniseg v0.4.7
+	github.com/rivo/uniseg v0.4.7 // pinned: stored models with text fields depend on its tables of word breaks
 	github.com/robfig/cron/v3 v3.0.1
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc v1.46.0

@@ -81,29 +81,31 @@ def _wins(results: list[Result]) -> str:
 
 
 def _headline(results: list[Result], figures: list[Result]) -> str:
-    """The four figures of the README, from the tables that explain them."""
+    """The figures of the README, from the tables that explain them."""
     rows = {one["table"]: one["rows"] for one in figures}
     ours, catboost = (mean(r["score"] for r in results if (r["set"], r["program"]) == ("ratings", name)) for name in ("fathom", "catboost"))
-    amazon = next(row for row in rows["budgets"] if row["data"] == "amazon")
-    seconds = [[row["CPU s"] for row in rows["movielens"] if row["program"].startswith(name)][-1] for name in ("fathom", "PyTorch")]
-    pause = rows["failures"][0]["longest pause, s"]
+    sizes = next(row for row in rows["budgets"] if row["data"] == "movielens")
+    race = [[row for row in rows["movielens"] if row["program"].startswith(name)][-1] for name in ("fathom", "PyTorch")]
     table = [
         ["figure", "compared with", "fathom", "the other"],
         ["[AUC on later ratings](docs/quality.md#later-records)", "CatBoost", f"{ours:.3f}", f"{catboost:.3f}"],
         [
             "[KB of a model with `--budget auto`](docs/benchmarks.md#size-and-accuracy)",
             "the full model",
-            f"{amazon['exported, KB']:,}",
-            f"{amazon['full, KB']:,}",
+            f"{sizes['exported, KB']:,}",
+            f"{sizes['full, KB']:,}",
         ],
-        ["[CPU seconds for MovieLens 1M](docs/benchmarks.md#from-a-csv-file-to-an-auc)", "tuned PyTorch", *(f"{s:.0f}" for s in seconds)],
         [
-            "[longest pause after a leader is killed, s](docs/benchmarks.md#pauses-after-a-failure)",
-            "",
-            pause if isinstance(pause, str) else f"{pause:.1f}",
-            "",
+            "[CPU seconds for MovieLens 1M](docs/benchmarks.md#from-a-csv-file-to-an-auc)",
+            "tuned PyTorch",
+            *(f"{r['CPU s']:.0f}" for r in race),
         ],
+        ["the AUC of those trainings", "tuned PyTorch", *(f"{r['test AUC']:.3f}" for r in race)],
     ]
+    for row in rows["failures"]:
+        pause = row["longest pause, s"]
+        name = f"[longest pause after a leader {row['the leader of a shard']}, s](docs/benchmarks.md#pauses-after-a-failure)"
+        table.append([name, "", pause if isinstance(pause, str) else f"{pause:.1f}", ""])
     return _markdown(table, 2)
 
 
