@@ -2,11 +2,15 @@
 help:
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
 
-# The README, the Python package and CI compile with these flags too, so that each package is compiled once. Without tables for
+# The Python package and CI compile with these flags too, so that each package is compiled once. Without tables for
 # debuggers, the first build is quicker. Stack traces and profiles keep their names. With GOGC, the compiler collects less often.
 flags := -trimpath -gcflags=all=-dwarf=false
 lean := -tags=s3only,nooperator
 compile := CGO_ENABLED=0 GOGC=400 go build $(flags) -ldflags=-s
+# Some tests call Go themselves, so they get the flags through the environment.
+testing := CGO_ENABLED=0 GOGC=400 GOFLAGS='$(flags) $(lean)'
+# Some packages wait for timers, so two are tested at once for every processor.
+parallel = -p $$((2 * $$(getconf _NPROCESSORS_ONLN)))
 
 build: ## build the static binary bin/fathom, without the operator and the clients of Google Cloud Storage and Azure
 	$(compile) $(lean) -o bin/fathom ./cmd/fathom
@@ -23,26 +27,26 @@ image: ## write container images for amd64 and arm64 to bin/image (TAG=name:tag)
 release: ## write the archives, wheels and images for all platforms to bin/release, with checksums (needs micromamba)
 	.ci/release
 
-quick: ## what to run after an edit: format, vet and the short tests of the packages that have changed
-	CGO_ENABLED=0 GOFLAGS='$(flags) $(lean)' .ci/quick
+quick: ## what to run after an edit: the rules of the tree, and format, vet and the short tests of the packages that have changed
+	$(testing) .ci/quick
 
 check: ## for the whole tree: format, vet, staticcheck and the tests that start no processes
-	.ci/run format vet static unit
+	.ci/run format rules vet static unit
 
-test: ## run every test
-	CGO_ENABLED=0 go test $(flags) $(lean) -timeout=30m ./...
+test: ## run the tests that need only Go, with real processes that are killed; TESTFLAGS= flags of go test
+	$(testing) go test -short -vet=off -timeout=30m $(parallel) $(TESTFLAGS) ./...
 
 stress: ## find tests that fail on a busy machine: every test RUNS times (default 30), or those of PACKAGES
 	.ci/stress $(or $(RUNS),30) $(or $(PACKAGES),./...)
 
 sim: ## simulate SEEDS schedules of faults (default 1000), the first is FIRST, and a fifth as many in mode async
-	cd e2e/sim && go test -run 'TestSimulation$$|TestAsyncSimulation$$' -count=1 -timeout 0 -sim.seeds=$(or $(SEEDS),1000) -sim.first=$(or $(FIRST),1)
+	cd e2e/sim && $(testing) go test -run 'TestSimulation$$|TestAsyncSimulation$$' -count=1 -timeout 0 -sim.seeds=$(or $(SEEDS),1000) -sim.first=$(or $(FIRST),1)
 
 defects: ## build the system with deliberate defects and want the simulation to find each (a few minutes)
-	cd e2e/sim && go test -run TestDefectsAreFound -count=1 -timeout 0 -v -sim.defects=$(or $(SEEDS),100)
+	cd e2e/sim && FATHOM_TESTS=long $(testing) go test -run TestDefectsAreFound -count=1 -timeout 0 -v
 
 faults: ## kill and stop every role of a real cluster in every phase (about 10 minutes)
-	FATHOM_FAULTS=all go test ./e2e -run 'TestFaultsChangeNothing|TestDivergedReplicaIsNamed|TestDaysOnTwoKindsOfClusters' -count=1 -v -timeout 60m
+	FATHOM_TESTS=long $(testing) go test ./e2e -run 'TestFaults|TestDivergedReplicaIsNamed|TestDaysOnTwoKindsOfClusters' -count=1 -v -timeout 60m
 
 race: ## run the tests of the concurrent packages under the race detector
 	.ci/run race

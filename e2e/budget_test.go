@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // visits writes records whose label depends on the user and the item. Every session is new, and the effect of the ad has a sign.
@@ -90,6 +91,7 @@ func bytesIn(t *testing.T, pattern ...string) (bytes float64) {
 }
 
 func TestAServingBudgetIsACeilingForTheFiles(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeVisitsJob(t, -1)
 	r := start(t, nil, "run", job, "--budget", "0.4%", "--set", "spec.train.seed=1",
@@ -132,6 +134,7 @@ func TestAServingBudgetIsACeilingForTheFiles(t *testing.T) {
 }
 
 func TestAModelWithoutABudgetIsShrunkAfterwards(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	r := start(t, nil, "run", writeVisitsJob(t, 1), "--set", "spec.checkpoint.at_end=true")
 	r.Result(limit)
@@ -150,6 +153,7 @@ func TestAModelWithoutABudgetIsShrunkAfterwards(t *testing.T) {
 }
 
 func TestBudgetsGiveOneModelAndLastFromDayToDay(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job, budgets := writeVisitsJob(t, 1), []string{"--budget", "5%", "--training-budget", "500KB"}
 	check := func(what string, r *fathomRun) {
@@ -187,6 +191,7 @@ func TestBudgetsGiveOneModelAndLastFromDayToDay(t *testing.T) {
 }
 
 func TestAResumedRunFinishesItsComparison(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	r := start(t, nil, "run", writeVisitsJob(t, 1), "--budget", "0.5%", "--compare")
 	r.HeldLogged("visits-hashed", limit)
@@ -203,6 +208,7 @@ func TestAResumedRunFinishesItsComparison(t *testing.T) {
 }
 
 func TestASearchGivesItsWidthsToABudgetAndFallsDue(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeVisitsJob(t, 1)
 	r := start(t, nil, "run", job, "--training-budget", "10MB", "--set", "spec.search={strategy: uniform, budget: {fraction: 0.5}}",
@@ -232,6 +238,7 @@ func market(t *testing.T, name string, seed uint64, n int, share float64) string
 }
 
 func TestABudgetKeepsASegmentThatIsAbsentForADay(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "job.yaml", fmt.Sprintf(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: market}, spec: {defaults: 2,
   data: {format: csv, train: [%s], holdout: {valid: 0.3}, fields: [{name: user}, {name: seller}]}, model: {hidden: [16]}}}`,

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 const clicksJob = `
@@ -72,6 +74,7 @@ func trainClicks(t *testing.T, file string, args ...string) (string, judged) {
 }
 
 func TestACalibrationIsPartOfTheModel(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	day, fresh := clicks(t, 1, 30000, asUsual), clicks(t, 2, 30000, asUsual)
 	skewed := []string{"--set", "spec.data.holdout={valid: 0.3, test: 0.1}", "--set", "spec.train={epochs: 3, positive_weight: 3, restore_best: true}", "--set", "spec.data.negative_rate=0.5"}
@@ -114,6 +117,7 @@ func TestACalibrationIsPartOfTheModel(t *testing.T) {
 }
 
 func TestAWarmStartStaysCalibrated(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	first, _ := trainClicks(t, clicks(t, 1, 12000, asUsual))
 	t.Run("when the click rate halves", func(t *testing.T) {
@@ -123,6 +127,17 @@ func TestAWarmStartStaysCalibrated(t *testing.T) {
 		got := judge(t, "predict", "--model", dir+"/artifact", "--data", clicks(t, 3, 30000, halved))
 		if t.Logf("mean prediction %.4f, mean label %.4f", got.Prediction, got.Label); got.off() > 0.1 {
 			t.Error("that is more than 10 % off")
+		}
+	})
+	t.Run("whatever the click rate of the held-out records", func(t *testing.T) {
+		t.Parallel()
+		later := clicks(t, 3, 30000, asUsual)
+		for day := range uint64(3) {
+			dir, _ := trainClicks(t, clicks(t, 5+day, 6000, asUsual), "--from", first, "--set", "defaults=2",
+				"--set", "data.holdout={valid: 0.03}", "--set", "train={final_stage: {}, epochs: 1}")
+			if got := judge(t, "predict", "--model", dir, "--data", later); got.off() > 0.08 {
+				t.Errorf("day %d: mean prediction %.4f, mean label %.4f", day, got.Prediction, got.Label)
+			}
 		}
 	})
 	// Batch normalization would otherwise take the statistics of these items.

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -27,12 +28,13 @@ spec:
 `
 
 // TestDaysOnTwoKindsOfClusters: days that go on from each other end in one model, on one worker and one
-// server as on three and three, where each day a process of another role is killed. `make faults` has a week.
+// server as on three and three, where each day a process of another role is killed. The long tier has a week.
 func TestDaysOnTwoKindsOfClusters(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	const steps = 20
 	days := 3
-	if allFaults {
+	if tier.IsLong() {
 		days = 7
 	}
 	const seed = 1

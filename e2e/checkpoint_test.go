@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -30,6 +31,7 @@ func killedRun(t *testing.T, job string, version uint64, sets ...string) (workdi
 // a checkpoint with a cluster of another size, the model is the undisturbed one.
 // Fault K19: everything dies at once.
 func TestRunIsResumedAfterTheWholeClusterWasKilled(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "small.yaml", smallJob)
 	want := undisturbed(t, smallJob)
@@ -59,6 +61,7 @@ func TestRunIsResumedAfterTheWholeClusterWasKilled(t *testing.T) {
 
 // The export begins at once then, while the servers still replay their logs.
 func TestRunIsResumedBetweenTrainingAndExport(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir := killedRun(t, writeFile(t, "small.yaml", smallJob), 50)
 	obstacle := filepath.Join(dir, "artifact")
@@ -129,6 +132,7 @@ func TestCheckpointIsVerifiedAndDamageNamed(t *testing.T) {
 // TestHashOfEveryStep: runs on other clusters have the same hash at every step,
 // and a run with another seed is told apart at the first.
 func TestHashOfEveryStep(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "small.yaml", smallJob)
 	one := start(t, nil, "run", job)

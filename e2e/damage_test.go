@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -18,6 +19,7 @@ import (
 // log: the replica says so, names the file and is rebuilt from the others.
 // Fault D15: a damaged snapshot that the log does not replace.
 func TestDamagedSnapshotIsNamedAndReplaced(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	const epochs = "spec.train.epochs=4" // 160 steps
 	job := writeFile(t, "small.yaml", smallJob)
@@ -84,10 +86,8 @@ func divergingBinary(t *testing.T) string {
 // either its replica is replaced and the model is the undisturbed one, or, because
 // it has answered pulls, the job ends and says so.
 func TestDivergedReplicaIsNamed(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	if !allFaults {
-		t.Skip("builds the system anew: make faults")
-	}
 	job := writeFile(t, "small.yaml", smallJob)
 	want := undisturbed(t, smallJob)
 	r := &fathomRun{process.StartRunOf(t, divergingBinary(t), t.TempDir(), nil, "run", job)}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -159,6 +160,7 @@ func (c *etcdCluster) ask(args ...string) string {
 // at every stage of its return.
 // Fault E11: a member of etcd loses its volume.
 func TestEtcdMembersWithEmptyVolumesRejoin(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	c := newEtcdCluster(t)
 	c.start(2, 0)
@@ -198,6 +200,7 @@ func TestEtcdMembersWithEmptyVolumesRejoin(t *testing.T) {
 // one of the volumes is found again, the other member returns by itself.
 // Fault E12: most members of etcd lose their volumes.
 func TestEtcdWithALostMajorityWaits(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	c := newEtcdCluster(t)
 	c.start(0, 1, 2)

@@ -15,22 +15,10 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 )
-
-// allFaults runs the long series, too: every role, every phase, every signal
-// (`make faults`).
-var allFaults = os.Getenv("FATHOM_FAULTS") == "all"
-
-// faultJob is long enough for a fault in every phase: with all of them, an
-// evaluation lasts until the test has seen it.
-func faultJob() string {
-	if !allFaults {
-		return smallJob
-	}
-	return strings.Replace(smallJob, "valid_rows: 3000, test_rows: 3000", "valid_rows: 100000, test_rows: 100000", 1)
-}
 
 // await waits until the job is in the phase, or beyond the step.
 func (r *fathomRun) await(phase proto.Phase, step uint64) {
@@ -122,16 +110,52 @@ func files(t *testing.T, server child, pattern string) []string {
 	return found
 }
 
-// TestFaultsChangeNothing makes faults in a running cluster of real processes.
-// The model must be that of the undisturbed run.
+// scenario starts a job and disturbs it.
+type scenario func(t *testing.T, job string) *fathomRun
+
+// during is the scenario of a fault in a job that starts as usual.
+func during(fault func(*fathomRun)) scenario {
+	return func(t *testing.T, job string) *fathomRun {
+		r := start(t, nil, "run", job)
+		fault(r)
+		return r
+	}
+}
+
+// changeNothing wants the model of the undisturbed job from every scenario.
+func changeNothing(t *testing.T, job string, scenarios map[string]scenario) {
+	want := undisturbed(t, job)
+	for name, disturbed := range scenarios {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := disturbed(t, writeFile(t, "small.yaml", job))
+			if got := r.Result(limit); got.ModelHash != want.ModelHash || got.Metrics["test"] != want.Metrics["test"] {
+				t.Errorf("model hash %s and test scores %+v, want %s and %+v", got.ModelHash, got.Metrics["test"], want.ModelHash, want.Metrics["test"])
+			}
+		})
+	}
+}
+
+// TestFaultsChangeNothing makes faults in a running cluster of real processes, with three replicas.
 // Fault Z01: a leader stands still with pushes under way.
 // Fault Z04: etcd stands still.
 // Fault T03: the whole machine stands still.
 func TestFaultsChangeNothing(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
-	job := writeFile(t, "small.yaml", faultJob())
-	want := undisturbed(t, faultJob())
-	scenarios := map[string]func(r *fathomRun){"a leader stands still, everything is killed, a byte of a log is flipped": func(r *fathomRun) {
+	scenarios := map[string]scenario{}
+	scenarios["etcd stands still"] = during(func(r *fathomRun) {
+		_, goOn := r.HeldPast(15, limit)
+		etcd := r.Children("etcd")
+		r.Signal(syscall.SIGSTOP, etcd...)
+		goOn()
+		r.pause(etcd...)
+	})
+	scenarios["the whole machine stands still"] = during(func(r *fathomRun) {
+		r.HeldPast(15, limit)
+		r.pause(append(r.Everyone(), r.Process.Child())...)
+	})
+	scenarios["a leader stands still, everything is killed, a byte of a log is flipped"] = during(func(r *fathomRun) {
 		victim, goOn := r.HeldPast(15, limit)
 		r.Signal(syscall.SIGSTOP, victim)
 		goOn()
@@ -147,29 +171,24 @@ func TestFaultsChangeNothing(t *testing.T) {
 		flipByte(r.T, segments[len(segments)-1])
 		r.Signal(syscall.SIGKILL, victim)
 		goOn()
-	}}
-	runs := map[string]func(t *testing.T, job string) *fathomRun{}
-	if allFaults {
-		addPhases(scenarios)
-		runs["the file system of the servers is full"] = fillDisk
-		runs["servers are killed while they restore a checkpoint"] = killRestore
+	})
+	changeNothing(t, smallJob, scenarios)
+}
+
+func TestFaultsOfEveryRoleInEveryPhaseChangeNothing(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	scenarios := map[string]scenario{
+		"the file system of the servers is full":             fillDisk,
+		"servers are killed while they restore a checkpoint": killRestore,
 	}
-	for name, fault := range scenarios {
-		runs[name] = func(t *testing.T, job string) *fathomRun {
-			r := start(t, nil, "run", job)
-			fault(r)
-			return r
-		}
+	faults := map[string]func(*fathomRun){}
+	addPhases(faults)
+	for name, fault := range faults {
+		scenarios[name] = during(fault)
 	}
-	for name, disturbed := range runs {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := disturbed(t, job)
-			if got := r.Result(limit); got.ModelHash != want.ModelHash || got.Metrics["test"] != want.Metrics["test"] {
-				t.Errorf("model hash %s and test scores %+v, want %s and %+v", got.ModelHash, got.Metrics["test"], want.ModelHash, want.Metrics["test"])
-			}
-		})
-	}
+	// An evaluation must last until the test has seen it.
+	changeNothing(t, strings.Replace(smallJob, "valid_rows: 3000", "valid_rows: 100000", 1), scenarios)
 }
 
 // addPhases adds SIGKILL and SIGSTOP of every role in every phase.

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/ps/export"
 )
@@ -66,6 +67,7 @@ func resultOf(t *testing.T, r *fathomRun) (result report.Result) {
 }
 
 func TestTheExportedModelKnowsTheNewestRecords(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job, later := writeAdJob(t)
 	first := start(t, nil, "run", job)
@@ -117,6 +119,7 @@ func TestTheExportedModelKnowsTheNewestRecords(t *testing.T) {
 }
 
 func TestKillsInTheFinalStageGiveTheSameModel(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job, _ := writeAdJob(t)
 	args := []string{"run", job, "--set", "spec.train.final_stage.epochs=16", "--set", "spec.checkpoint={every_steps: 100, keep: 10}"}
@@ -143,6 +146,7 @@ func TestKillsInTheFinalStageGiveTheSameModel(t *testing.T) {
 }
 
 func TestTrialsAreComparedBeforeTheirFinalStage(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job, later := writeAdJob(t)
 	dir := t.TempDir()
@@ -157,6 +161,7 @@ func TestTrialsAreComparedBeforeTheirFinalStage(t *testing.T) {
 }
 
 func TestAFollowerLearnsTheHeldOutRecordsOfEachFile(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	in := t.TempDir()
 	job := writeFile(t, "job.yaml", fmt.Sprintf(adJob, filepath.Join(in, "day*.csv"), ""))

@@ -17,6 +17,8 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // store is an S3-compatible store.
@@ -78,6 +80,7 @@ func (s store) upload(path, body string) (end func()) {
 // TestFollowingABucketWhateverIsKilled: files arrive in one bucket, and models go to another. One file is written
 // slowly, one is replaced after it was trained on, one vanishes before it is read, and processes are killed between.
 func TestFollowingABucketWhateverIsKilled(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	s := newStore(t, "data", "models")
 	r := start(t, nil, "run", writeFile(t, "clicks.yaml", followedJob), "--follow", "--set", "spec.data.root="+s.location("data"), "--publish", s.location("models"), "--keep-models", "1")

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 const ordersJob = `apiVersion: fathom.dev/v1alpha1
@@ -32,6 +34,7 @@ spec:
 
 // The second day changes every list of the job and learns nothing. It passes the gate only if all weights have found their places.
 func TestNumbersAndClassesAcrossDays(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "orders.yaml", ordersJob)
 	train := func(day int, classes string, unit float64, args ...string) (workdir string) {

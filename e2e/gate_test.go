@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 const gatedJob = `apiVersion: fathom.dev/v1alpha1
@@ -92,6 +94,7 @@ func failedChecks(t *testing.T, result string) (failed []string) {
 }
 
 func TestTheGateJudgesAWarmStart(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "clicks.yaml", gatedJob)
 	train := func(t *testing.T, code, day int, records string, args ...string) (workdir string) {
@@ -165,6 +168,7 @@ func TestTheGateJudgesAWarmStart(t *testing.T) {
 // TestAFollowerPublishesNoBadFile: some files of a backlog are bad, the cluster is lost, and then the click rate
 // halves for good.
 func TestAFollowerPublishesNoBadFile(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	in, store, job := t.TempDir(), t.TempDir(), writeFile(t, "clicks.yaml", gatedJob)
 	follow := func() *fathomRun {
@@ -225,6 +229,7 @@ func TestAFollowerPublishesNoBadFile(t *testing.T) {
 
 // TestTheGateLetsMovieLensPass, whose users are nearly all new in every file and whose label rate varies widely.
 func TestTheGateLetsMovieLensPass(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir, err := filepath.Abs("../../shared/data/movielens-days")
 	if _, missing := os.Stat(dir); err != nil || missing != nil {

@@ -10,11 +10,14 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // TestCheckpointsInAnObjectStore: a run that was killed goes on from a checkpoint
 // in an S3-compatible store, on a cluster of another size, to the same model.
 func TestCheckpointsInAnObjectStore(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	backend := s3mem.New()
 	if err := backend.CreateBucket("models"); err != nil {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -143,6 +144,7 @@ func (p *proxy) reset() {
 // Fault K16: a member of etcd dies.
 // Fault K17: most members of etcd die.
 func TestEtcdMembersAndPartitions(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "small.yaml", smallJob)
 	want := undisturbed(t, smallJob)

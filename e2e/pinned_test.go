@@ -8,6 +8,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // writePinnedJob writes the job that the lines of testdata/hashes.txt modify, and its data.
@@ -43,6 +45,7 @@ func writePinnedJob(t *testing.T) string {
 // Each line of testdata/hashes.txt has a name, a model hash and the settings that give it. Users rely on these hashes, so lines are
 // added but never changed. Unlike the pinned networks of worker/trainer, these jobs need a coordinator, which fits bins and sets budgets.
 func TestJobsKeepTheirHashes(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	text, err := os.ReadFile("testdata/hashes.txt")
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -67,6 +68,7 @@ func TestAFollowerContinuesInANewWorkingDirectory(t *testing.T) {
 
 // TestEveryFormOfExportWritesToABucket the bytes that it writes to a directory.
 func TestEveryFormOfExportWritesToABucket(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	s := newStore(t, "models")
 	r := start(t, nil, append([]string{"run", writeFile(t, "small.yaml", smallJob), "--set", "spec.checkpoint.at_end=true"}, process.Alone...)...)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -94,6 +95,7 @@ func kill(t *testing.T, c child, s syscall.Signal) {
 // job trains: the model is that of the undisturbed run.
 // Fault K09: a server dies that a replica leaves.
 func TestServersComeAndGoWhileTraining(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "small.yaml", smallJob)
 	const epochs = "spec.train.epochs=5" // 200 steps
@@ -143,6 +145,7 @@ func replicaFolder(t *testing.T, c child, number string) bool {
 
 // Go derives GOMAXPROCS from a container's CPU limit, so the variable stands in for one.
 func TestWorkersShareTheProcessorsThatAreAllowed(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	r := start(t, []string{"GOMAXPROCS=6"}, "run", writeFile(t, "job.yaml", smallJob))
 	if got := r.Child("worker").Flag("--threads"); got != "3" {

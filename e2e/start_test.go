@@ -45,11 +45,11 @@ func TestADataFileIsAJob(t *testing.T) {
 
 	wide := writeFile(t, "wide.csv", "y"+strings.Repeat(",c", 20000)+"\n1"+strings.Repeat(",0", 20000)+"\n")
 	for want, args := range map[string][]string{
-		"job.yaml of the earlier": {"run", data, "--from", dir},
-		"need a whole job":        {"run", short, "--follow", "--workdir", t.TempDir()},
-		"fathom run --resume":     {"run", dir},
-		"--format onnx":           {"export", "--model", dir, "--out", filepath.Join(t.TempDir(), "model.onnx")},
-		"at most 16384":           {"run", wide},
+		"has no job.yaml":     {"run", data, "--from", filepath.Join(dir, "artifact")},
+		"needs --workdir":     {"run", short, "--follow"},
+		"fathom run --resume": {"run", dir},
+		"--format onnx":       {"export", "--model", dir, "--out", filepath.Join(t.TempDir(), "model.onnx")},
+		"at most 16384":       {"run", wide},
 	} {
 		if _, said := cli(t, 64, args...); !strings.Contains(said, want) {
 			t.Errorf("%v says: %s", args, said)

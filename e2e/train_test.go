@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -82,6 +83,7 @@ func TestSameModelWhateverTheClusterAndWhateverIsKilled(t *testing.T) {
 // another cluster. What is lost or applied twice, the state machine's own tests find;
 // here training ends, as good as in mode sync.
 func TestAsyncSurvivesKills(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "small.yaml", smallJob)
 	r := start(t, nil, "run", job, "--set", "spec.train.mode=async", "--set", "spec.train.staleness=2", "--set", "spec.checkpoint.every_steps=10")
@@ -99,6 +101,7 @@ func TestAsyncSurvivesKills(t *testing.T) {
 // Steps that wait for sums over all shards go on whoever is killed, also the
 // worker that adds them, and give the same model.
 func TestSumsOverShardsWhateverIsKilled(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	run := slices.Clip([]string{"run", writeFile(t, "small.yaml", smallJob), "--set", "spec.train.clip_norm=0.02",
 		"--set", "spec.train.optimizer.granularity=field", "--set", "spec.embedding.tables=per_field"})
@@ -117,6 +120,7 @@ func TestSumsOverShardsWhateverIsKilled(t *testing.T) {
 
 // Gradients in 16 bits give one model, whether a worker adds the lanes or a leader that is killed on the way.
 func TestTransferInBF16WhateverIsKilled(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	want := process.Undisturbed(t, smallJob, "spec.train.transfer=bf16", "spec.train.epochs=1")
 	r := start(t, nil, "run", writeFile(t, "small.yaml", smallJob), "--set", "spec.train.transfer=bf16", "--set", "spec.train.epochs=1")

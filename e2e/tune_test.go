@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -75,6 +76,7 @@ func writeTunedJob(t *testing.T) string {
 }
 
 func TestTuningIsTheSameAfterInterruptionsAndOnAnyCluster(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job, dir := writeTunedJob(t), t.TempDir()
 	want := tune(t, dir, job, "--trials", "5", "--workers", "1")
@@ -151,6 +153,7 @@ func TestTuningSurvivesFailedTrialsAndTooLittleTime(t *testing.T) {
 }
 
 func TestATuningRefusesOtherRecordsAndGivesAWarmStart(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	taste := func(item, _ int) float64 { return float64(item%3) - 1 }
 	dir, train, valid := t.TempDir(), clicks(t, 1, 600, taste), clicks(t, 2, 600, taste)

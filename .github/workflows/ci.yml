@@ -4,10 +4,18 @@ on:
     branches: [main]
     tags: ["v*"]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        # The long tier runs every night, on demand, and before a release.
+        tier: ${{ fromJSON((github.event_name == 'pull_request' || github.event_name == 'push' && github.ref_type == 'branch') && '[""]' || '["", "long"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # The steps install Debian's packages as root, and end processes that need a parent to reap them.
@@ -23,7 +31,7 @@ jobs:
         with:
           go-version: "1.26"
       - uses: mamba-org/setup-micromamba@v2
-      - run: git config --global --add safe.directory "$PWD" && .ci/run
+      - run: git config --global --add safe.directory "$PWD" && .ci/run ${{ matrix.tier }}
   release:
     if: github.ref_type == 'tag'
     needs: test

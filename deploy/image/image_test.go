@@ -38,6 +38,9 @@ func compile(t *testing.T, arch string) string {
 }
 
 func TestImagesAreWholeAndRepeatable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles the runtime for two architectures")
+	}
 	binaries := []string{compile(t, "amd64"), compile(t, "arm64")}
 	dir := t.TempDir()
 	digest, err := image.Write(dir, "registry.example/fathom:v1", binaries)

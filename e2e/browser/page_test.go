@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && external
 
 // Package browser looks at the pages of fathom with a real browser.
 package browser

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -215,6 +216,7 @@ const harm = 0.004
 
 // TestAdviceDoesNotHarm trains a model, does what fathom diagnose recommends before and after training, and trains again.
 func TestAdviceDoesNotHarm(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for name, w := range worlds {
 		t.Run(name, func(t *testing.T) {
@@ -237,6 +239,7 @@ func TestAdviceDoesNotHarm(t *testing.T) {
 
 // TestAdviceAboutTwoModelsDoesNotHarm: what is recommended is as good as the better of the two models.
 func TestAdviceAboutTwoModelsDoesNotHarm(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	w := newTrial(t, worlds["interactions only"])
 	first := w.train(t)

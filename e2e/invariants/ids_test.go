@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -37,6 +38,7 @@ data: {format: csv, train: [`+file+`], fields: [{name: user}, {name: item}]}, cl
 }
 
 func TestNewIDsInAWarmStart(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	const warning = "most values of user: are these the same columns"
 	first := withDefaults(t, clicks(t, 1, 12000, "u", 0))

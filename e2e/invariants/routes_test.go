@@ -24,6 +24,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/drawn"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -31,6 +32,7 @@ import (
 // TestOneRecordOneScore: a record has the score of the CSV file by every other route, for known, unknown and missing values.
 // The other routes have typed values, which are spelled differently from those of the file.
 func TestOneRecordOneScore(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	drawn.Each(t, func(t *testing.T, j *drawn.Job) {
 		budget := [][]string{nil, {"spec.budget.serving=8%"}}[j.Number%2]

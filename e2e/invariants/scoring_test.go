@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/e2e/internal/drawn"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/scoring"
@@ -73,6 +74,7 @@ spec:
 }
 
 func TestGoRecommendsAsTheCommandDoes(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	run, data := smallJob(t)
 	items := "item,shelf\n"
@@ -110,6 +112,7 @@ func TestGoRecommendsAsTheCommandDoes(t *testing.T) {
 
 // TestEveryCommandTakesEveryLocation: a location gives the results of the artifact that it stands for, or is refused with the reason.
 func TestEveryCommandTakesEveryLocation(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	run, data := smallJob(t)
 	plain, _ := run(0)

@@ -15,6 +15,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -65,6 +66,7 @@ func checkCounts(t *testing.T, run *process.Run, files ...string) {
 }
 
 func TestStatisticsCountEveryDayOnce(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	days := []string{clicks(t, 1, 2000, "u", 0), clicks(t, 2, 1000, "u", 100), clicks(t, 3, 1000, "u", 200)}
 	train := func(day int, args ...string) *process.Run {

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/e2e/internal/drawn"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -192,6 +193,7 @@ var neutralChanges = []change{
 }
 
 func TestReportedScoresAreThoseOfFreshRecords(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for number := range *truthRounds * len(neutralChanges) {
 		c := neutralChanges[number%len(neutralChanges)]

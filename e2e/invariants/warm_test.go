@@ -12,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/e2e/internal/drawn"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -19,6 +20,7 @@ import (
 // with a learning rate too small to learn anything. Known and unknown ids must keep their scores,
 // unless the run announces the edit.
 func TestWarmStartKeepsEveryScore(t *testing.T) {
+	tier.CI(t)
 	announcement := regexp.MustCompile(`warm start: .*`)
 	drawn.Each(t, func(t *testing.T, j *drawn.Job) {
 		// Even an idle day is counted, which changes statistics: TestStatisticsCountEveryDayOnce is about those.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -44,6 +45,7 @@ spec:
 
 // TestEveryWriterGetsTheSameScores: whichever file a model was trained on, all the others score like it.
 func TestEveryWriterGetsTheSameScores(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, trained := range []string{"pyarrow.parquet", "pandas.csv", "polars.csv", "duckdb.csv"} {
 		t.Run(trained, func(t *testing.T) {
@@ -85,6 +87,7 @@ func TestEveryWriterGetsTheSameScores(t *testing.T) {
 
 // TestTheNextDayMayComeFromAnotherWriter: a warm start reads values as the first day spelled them, and so do the days after it.
 func TestTheNextDayMayComeFromAnotherWriter(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	first, file := trainOn(t, "pyarrow.parquet"), filepath.Join(written, "pyarrow.parquet")
 	same := trainOn(t, "pyarrow.parquet", "--from", trainOn(t, "pyarrow.parquet", "--from", first))

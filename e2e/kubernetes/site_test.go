@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && external
 
 // Package kubernetes tests fathom on a real cluster, with the commands of docs/kubernetes.md.
 // That page says what the tests need.

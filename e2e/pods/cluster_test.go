@@ -200,13 +200,13 @@ func (c *podCluster) command(pod string) *exec.Cmd {
 	}
 	sources := c.volumes(pod)
 	if podRoots() != nil {
+		var pairs []string
 		for _, m := range container.VolumeMounts {
-			for i, a := range args {
-				args[i] = strings.ReplaceAll(a, m.MountPath, sources[m.Name])
-			}
+			pairs = append(pairs, m.MountPath, sources[m.Name])
 		}
+		paths := strings.NewReplacer(pairs...) // in one pass, because the sources lie below /tmp, which is a mount too
 		for i, a := range args {
-			args[i] = hostName.ReplaceAllStringFunc(a, func(h string) string { return c.addresses[h[:strings.Index(h, ".")]] })
+			args[i] = hostName.ReplaceAllStringFunc(paths.Replace(a), func(h string) string { return c.addresses[h[:strings.Index(h, ".")]] })
 		}
 		cmd := exec.Command(program, args...)
 		cmd.Dir, cmd.Env = sources["tmp"], append(env, "TMPDIR="+sources["tmp"])

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
@@ -59,13 +58,8 @@ func TestRenderedPodsFollowFiles(t *testing.T) {
 func (c *podCluster) awaitModel(name string) {
 	c.t.Helper()
 	control := c.control()
-	for end := time.Now().Add(process.Limit); ; <-time.After(200 * time.Millisecond) {
+	c.until("the newest model is "+name, func() bool {
 		f, err := control.Following(c.t.Context())
-		if f.GetNewest() == name {
-			return
-		}
-		if time.Now().After(end) {
-			c.t.Fatalf("no model %s after %v: %v, %v", name, process.Limit, f, err)
-		}
-	}
+		return err == nil && f.GetNewest() == name
+	})
 }

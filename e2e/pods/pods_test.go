@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -102,6 +103,7 @@ func (c *podCluster) stallsSeenBy(ctx context.Context, pod string) (worst time.D
 // model of `fathom run`; a rolling restart of the servers while they do so, as
 // StatefulSets make one, changes nothing. The workers end with the job.
 func TestRenderedPodsTrainTheSameModel(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	t.Run("one set of servers", func(t *testing.T) {
 		training := strings.Replace(process.SmallJob, "epochs: 2", "epochs: 4", 1) + "  cluster: {ps: 3}\n"
@@ -192,10 +194,19 @@ func (c *podCluster) restartAll() {
 	process.Signal(c.t, syscall.SIGCONT, others...)
 }
 
-// until waits for a condition.
+// until waits for a condition. A pod that fails ends the wait.
 func (c *podCluster) until(what string, ok func() bool) {
 	c.t.Helper()
 	for end := time.Now().Add(process.Limit); !ok(); <-time.After(50 * time.Millisecond) {
+		for pod, p := range c.pods {
+			select {
+			case <-p.Done:
+				if !p.Cmd.ProcessState.Success() {
+					c.t.Fatalf("%s has ended with %v before this held: %s", pod, p.Cmd.ProcessState, what)
+				}
+			default:
+			}
+		}
 		if time.Now().After(end) {
 			c.t.Fatalf("not within %v: %s", process.Limit, what)
 		}

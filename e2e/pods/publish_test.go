@@ -16,6 +16,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -29,6 +30,7 @@ var overfitting = strings.NewReplacer("train_rows: 20000", "train_rows: 8000", "
 // TestRenderedPodsPublishASearchAndRecover: they publish the model of fathom run. With empty volumes they continue from the
 // newest checkpoint, end with the same best model, and do not publish it twice.
 func TestRenderedPodsPublishASearchAndRecover(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	backend := s3mem.New()
 	if err := backend.CreateBucket("models"); err != nil {
@@ -96,6 +98,7 @@ func TestRenderedPodsPublishASearchAndRecover(t *testing.T) {
 
 // TestRenderedPodsPublishNoModelThatFailsTheGate until they are told to.
 func TestRenderedPodsPublishNoModelThatFailsTheGate(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	backend := s3mem.New()
 	if err := backend.CreateBucket("all"); err != nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -43,6 +44,7 @@ func metric(nodes []*node, name string) (values []float64) {
 
 // Batches are small here, so that the dense tensors are nearly all of the traffic. That is the hardest case.
 func TestNoServerIsHot(t *testing.T) {
+	tier.CI(t)
 	const batch = 512
 	workers, servers, steps := sized(8, 16), sized(4, 8), sized(6, 16)
 	dir := t.TempDir()

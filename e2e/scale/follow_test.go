@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -105,6 +106,7 @@ func (f *follower) at(name string) string {
 }
 
 func TestANewFileCostsItsOwnSize(t *testing.T) {
+	tier.CI(t)
 	t.Run("directory", func(t *testing.T) { newFile(t, nil, "") })
 	t.Run("bucket", func(t *testing.T) { newFile(t, startBucket(t, t.TempDir()), "") })
 	if !*full { // here many rows change with every step, so only the models are checked
@@ -244,6 +246,7 @@ func checkServed(t *testing.T, address string, records []map[string]string, want
 
 // A job that is published once leaves the export to a server if the worker cannot do it, and to the coordinator if nobody can.
 func TestOthersExportForTheCoordinator(t *testing.T) {
+	tier.CI(t)
 	for _, unable := range [][]string{{"worker"}, {"worker", "ps"}} {
 		t.Run(strings.Join(unable, " and ")+" cannot", func(t *testing.T) {
 			t.Parallel()

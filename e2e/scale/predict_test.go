@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -31,6 +32,7 @@ func trainedOn(t *testing.T, records int) (dir string, bytes int64) {
 }
 
 func TestScoringDoesNotSweepTheModel(t *testing.T) {
+	tier.CI(t)
 	few, many := t.TempDir(), t.TempDir()
 	records := sized(20_000, 2_000_000)
 	criteo{records: 100}.write(t, few)
@@ -50,6 +52,7 @@ func TestScoringDoesNotSweepTheModel(t *testing.T) {
 }
 
 func TestAPartReadsOnlyItsFilesAndWritesToABucket(t *testing.T) {
+	tier.CI(t)
 	const parts = 4
 	dir := t.TempDir()
 	model, _ := trainedOn(t, 1024)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
@@ -124,6 +125,7 @@ func (c *cluster) published(left string) {
 }
 
 func TestAnExportIsDividedAndSurvivesKills(t *testing.T) {
+	tier.CI(t)
 	models := t.TempDir()
 	c, in := publishing(t, process.WriteFile(t, "job.yaml", longTailJob), models, "--set", "spec.budget=null", "--set", "spec.train.final_stage=null",
 		"--set", "spec.embedding.tables=shared")
@@ -171,6 +173,7 @@ func TestAnExportIsDividedAndSurvivesKills(t *testing.T) {
 const workerCap, serverCap = 700 << 20, "80MiB"
 
 func TestASearchIsDividedAndSurvivesKills(t *testing.T) {
+	tier.Long(t)
 	job, alone := process.WriteFile(t, "job.yaml", longTailJob), t.TempDir()
 	said, _ := measure(t, nil, append([]string{"run", job, "--workdir", alone, "-o", "json"}, process.Alone...)...)
 	var want searched

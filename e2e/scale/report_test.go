@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -28,6 +29,7 @@ spec:
 `
 
 func TestAPublishedModelHasTheReportOfARun(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	records := []byte("label,city,user\n")
 	for i := range 6000 {

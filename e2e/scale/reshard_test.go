@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -79,6 +80,7 @@ func TestReshardingKeepsTheModel(t *testing.T) {
 
 // The one shard of a job would outgrow its server, and so the coordinator spreads it over all three.
 func TestShardsGrowBeforeAServerIsFull(t *testing.T) {
+	tier.CI(t)
 	records := sized(8192, 100_000)
 	limit := records * 2 * 3200 * 9 / 10 // a little less than all rows take
 	c := startCluster(t, shape{servers: 3, workers: 1, adjust: func(role, _ string, cmd *exec.Cmd) {

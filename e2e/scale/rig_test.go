@@ -5,11 +5,13 @@ package scale
 import (
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
 // The instruments see what is known to happen: a worker trains on all files of a bucket, and so does a single command.
 func TestTheInstrumentsCount(t *testing.T) {
+	tier.CI(t)
 	dir := t.TempDir()
 	size := criteo{records: 4096, files: 2, group: 1000}.write(t, dir)
 	b := startBucket(t, dir)

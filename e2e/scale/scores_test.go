@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"os/exec"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // The coordinator holds a fixed share of the scores, however many there are. eval's tests show that the bits are the same.
 func TestEvaluationTakesBoundedMemory(t *testing.T) {
+	tier.CI(t)
 	records := sized(6_000_000, 200_000_000)
 	c := startCluster(t, shape{servers: 1, workers: 1, adjust: func(role, _ string, cmd *exec.Cmd) {
 		if role == "coordinator" {

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/worker/artifact/untrained"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -90,6 +91,7 @@ func answerRequests(t *testing.T, what string, ids int, args ...string) (a answe
 }
 
 func TestServingNeedsNoMemoryForTheTables(t *testing.T) {
+	tier.CI(t)
 	ids, cache := sized(100_000, 1_000_000), t.TempDir()
 	model, size := untrainedWith(t, ids), int64(ids)*10*(8+4*17)
 	loaded := answerRequests(t, "in memory", ids, "--model", model)

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // usualPage is about the bytes of a page of pyarrow or Spark, which end it at 20,000 records.
@@ -100,6 +102,7 @@ func sharedFlags(name string, lanes int) []string {
 // Workers without a disk cache divide the first pass and the epoch. A second job needs no first pass, and neither do workers
 // that take the place of others in its middle, with a new coordinator. There are fewer of them in the end, and the model is the same.
 func TestEachWorkerReadsItsShare(t *testing.T) {
+	tier.CI(t)
 	dir, workers := t.TempDir(), sized(3, 8)
 	records := sized(400_000, 10_000_000)
 	size := criteo{records: records, files: 2, group: sized(10_000, 1<<20), page: usualPage, ids: 1000}.write(t, dir)
@@ -194,6 +197,7 @@ func (c *cluster) replaceWorkers(server *node, limit func(func(string) int64), s
 // A single file of text is divided by its bytes, and so are the splits that are held out of it. A worker that dies in the first
 // pass leaves its piece to the others, and a changed file is indexed again.
 func TestTextIsReadByShares(t *testing.T) {
+	tier.CI(t)
 	dir, workers := t.TempDir(), sized(3, 8)
 	path := filepath.Join(dir, "train.csv")
 	writeClicks(t, path, shuffled(clicks(sized(600_000, 8_000_000), 1)))

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 var shuffleLanes = flag.Int("scale.lanes", 4, "lanes of TestSortedFilesLoseNoAUC")
@@ -72,6 +74,7 @@ spec:
 // One epoch over sorted files, with lanes that read their own records, is as good as one in which all lanes draw from one
 // window. The test records are drawn from all times.
 func TestSortedFilesLoseNoAUC(t *testing.T) {
+	tier.Long(t)
 	dir := t.TempDir()
 	byTime := clicks(sized(500_000, 4_000_000), 1)
 	byLabel := slices.Clone(byTime)

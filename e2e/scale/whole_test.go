@@ -9,11 +9,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // One epoch over files in a bucket, with the default optimizer, lanes, batch size and shards. The model is narrow, so that two
 // processors get through 100 million records.
 func TestAWholeRunSurvivesKills(t *testing.T) {
+	tier.Long(t)
 	for _, records := range sized([]int{60_000}, []int{10_000_000, 100_000_000}) {
 		t.Run(fmt.Sprint(records), func(t *testing.T) {
 			dir := t.TempDir()

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -29,6 +30,7 @@ const hostileBytesMax = 256 << 20
 // Fault H11: a header of 1 MiB.
 // Fault H13: random bytes.
 func TestHostileInputChangesNothing(t *testing.T) {
+	tier.CI(t)
 	// Not parallel: behind the thousands of goroutines of this one, other tests miss the 5 s that a handshake may take.
 	want := undisturbed(t, smallJob, epochs)
 	r := start(t, nil, "run", writeFile(t, "small.yaml", smallJob), "--set", epochs)

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -202,6 +203,7 @@ func (r *run) keepsItsSecrets() {
 // with the new ones, those of before are refused in the end, and the model is the
 // same.
 func TestAuthorityIsReplacedWhileAJobTrains(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	// Certificates are replaced in many steps, while a busy machine may not tell how far the workers are.
 	const epochs = "spec.train.epochs=12"

@@ -9,12 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
 // TestMeasuredAnswers: the load generator has an answer to every request, also to those that are larger than what may be
 // under way on a connection. Those that come at a rate are small: a server rightly refuses more than it can score.
 func TestMeasuredAnswers(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, args := range []string{"--protocol grpc", "--protocol grpc --candidates 5000 --clients 1", "--protocol grpc --rate 500 --candidates 1", "--protocol http", "--protocol http --rate 500 --candidates 2 --context-fields 9", "--protocol engine"} {
 		out := measured(t, append(strings.Fields("bench serve -o json --rows 3900 --duration 200ms"), strings.Fields(args)...))

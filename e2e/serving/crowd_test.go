@@ -9,10 +9,13 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // 2,000 clients have their connections and ask at the same time: all are answered over these.
 func TestManyConnections(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	m := model(t, 0)
 	s := serve(t, "--model", m.dir)

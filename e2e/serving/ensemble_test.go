@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/ps/export"
 )
@@ -29,6 +30,7 @@ func ensemble(t *testing.T) trained {
 }
 
 func TestEnsembleIsServedAndReplacedLikeAnyModel(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	single, both := model(t, 0), ensemble(t)
 	if got := predicted(t, both.dir, filepath.Join(shared, "0", "clicks.csv")); !slices.Equal(got, both.scores) {
@@ -66,6 +68,7 @@ func TestEnsembleIsServedAndReplacedLikeAnyModel(t *testing.T) {
 }
 
 func TestEnsembleIsNeverTakenForOneOfItsMembers(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir, data := ensemble(t).dir, filepath.Join(shared, "0")
 	for _, args := range [][]string{

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -38,6 +39,7 @@ func (s *server) end(signal syscall.Signal) {
 }
 
 func TestAListFollowsFromTheModelAndTheEvents(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	past, fresh := shopEvents(1, 3000, 0, 30), shopEvents(2, 600, 29, 33)
 	fresh = append(fresh, event{`a "guest", at last`, "p7", "view", shopStart + 33*day})
@@ -112,6 +114,7 @@ func TestAListFollowsFromTheModelAndTheEvents(t *testing.T) {
 }
 
 func TestWritingEventsIsGuarded(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	shop := newShop(t, shopEvents(1, 1000, 0, 30))
 	shop.train("run", 0)
@@ -161,6 +164,7 @@ func TestWritingEventsIsGuarded(t *testing.T) {
 }
 
 func TestVersionsShareTheUsers(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	shop := newShop(t, shopEvents(1, 1000, 0, 30))
 	shop.train("first", 0)
@@ -187,6 +191,7 @@ func TestVersionsShareTheUsers(t *testing.T) {
 }
 
 func TestOneCommandRunsTheLoop(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	shop, s := newShop(t, shopEvents(1, 1000, 0, 30)), reserve(t)
 	s.client = s.connect(nil)
@@ -208,7 +213,7 @@ func TestServersShareEventsThroughRedis(t *testing.T) {
 	t.Parallel()
 	program := os.Getenv("FATHOM_VALKEY")
 	if program == "" {
-		t.Skip("needs the path of valkey-server or redis-server in FATHOM_VALKEY: run .ci/run valkey")
+		t.Skip("needs the path of valkey-server or redis-server in FATHOM_VALKEY, which .ci/run sets")
 	}
 	shop := newShop(t, shopEvents(1, 1000, 0, 30))
 	shop.train("run", 0)

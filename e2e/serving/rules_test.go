@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 func numbers(items []string) (all []int) {
@@ -23,6 +25,7 @@ func count(items []string, test func(item int) bool) int {
 }
 
 func TestRulesOfAList(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	log := append(shopEvents(1, 3000, 0, 30), event{"u3", "p60", "dislike", shopStart + 29*day}, event{"u3", "p61", "purchase", shopStart + 29*day})
 	shop := newShop(t, log)

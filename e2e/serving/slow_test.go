@@ -10,10 +10,13 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // Clients that send a byte at a time, or never read an answer, are hung up on. Others are answered meanwhile.
 func TestSlowClientsAreHungUpOn(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	m := model(t, 0)
 	s := serve(t, "--model", m.dir)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // nextDay replays events through a server, and returns the recall of the users' lists and of the list for guests.
@@ -30,6 +32,7 @@ func nextDay(s *server, events []event) (known, guests float64) {
 
 // The bestsellers of the log's last season come only within its newest tenth.
 func TestASpoiledLogGivesTheListsOfTheCleanOne(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	const days, events = 51.5, 6000
 	clean, later := shopEvents(1, events, 0, days), shopEvents(2, 4000, days, days+1)
@@ -86,6 +89,7 @@ func TestASpoiledLogGivesTheListsOfTheCleanOne(t *testing.T) {
 }
 
 func TestUpdatesOfAnEventLog(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	shop := newShop(t, shopEvents(1, 3000, 0, 30))
 	shop.train("first", 0, "--set=spec.data.events.actions={purchase: 3}")

@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -240,6 +241,7 @@ func simulateAsync(t *testing.T, random uint64, s schedule, alter func(*cluster)
 // applied exactly once on every shard, none is too far ahead of another, and the
 // replicas are equal in the end.
 func TestAsyncSimulation(t *testing.T) {
+	tier.CI(t)
 	n := seriesOf(t) / asyncShare
 	began := time.Now()
 	t.Cleanup(func() {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // writeDay writes the data of a day: a quarter of its ids are new, and others gone.
@@ -29,6 +30,7 @@ func writeDay(t *testing.T, dir string, day int) string {
 // TestDaysUnderFaults: every day goes on from the model of the day before with a new file, rows come
 // and go, and processes, disks and the network fail: the models are those of undisturbed days.
 func TestDaysUnderFaults(t *testing.T) {
+	tier.CI(t)
 	const days = 3
 	dir := t.TempDir()
 	var files []string

@@ -2,16 +2,15 @@ package sim
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-)
 
-var defectSeeds = flag.Int("sim.defects", 0, "build the system with deliberate defects and want each to be found within so many schedules")
+	"github.com/fathom-train/fathom/e2e/internal/tier"
+)
 
 // defect is a piece of the system's code, and what stands there if it has the
 // defect. The system is built with all of them, by an overlay of the changed
@@ -187,21 +186,20 @@ func overlay(t *testing.T, dir string) string {
 func TestDefectsHaveTheirPlace(t *testing.T) { overlay(t, t.TempDir()) }
 
 // TestDefectsAreFound shows that the simulation would find what it looks for:
-// with each defect a schedule fails, without any none does.
+// with each defect one of the schedules that CI runs fails, and without any none does.
 func TestDefectsAreFound(t *testing.T) {
-	if *defectSeeds == 0 {
-		t.Skip("builds the system anew and takes minutes: make defects")
-	}
+	tier.Long(t)
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "sim.test")
-	build := exec.Command("go", "test", "-c", "-vet=off", "-tags=s3only", "-ldflags=-s -w", "-o", binary, "-overlay", overlay(t, dir), "./e2e/sim")
+	build := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", binary, "-overlay", overlay(t, dir), "./e2e/sim")
 	build.Dir = root(t)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
-	run := func(t *testing.T, name, tests string, schedules int) (fails bool, out string) {
+	run := func(t *testing.T, name, tests string, flags ...string) (fails bool, out string) {
 		// One schedule at a time: a second one would go on after the first has failed.
-		c := exec.Command(binary, "-test.run", tests, "-test.timeout", "30m", "-test.parallel=1", "-sim.one", fmt.Sprint("-sim.seeds=", schedules))
+		c := exec.Command(binary, "-test.run", tests, "-test.timeout", "30m", "-test.parallel=1", "-sim.one")
+		c.Args = append(c.Args, flags...)
 		if kind := shownBy[name]; kind != "" {
 			if err := checkKind(kind); err != nil { // the refused flag would pass for a defect that was found
 				t.Fatalf("%q: %v", kind, err)
@@ -212,14 +210,15 @@ func TestDefectsAreFound(t *testing.T) {
 		b, err := c.CombinedOutput()
 		return err != nil, string(b)
 	}
-	if fails, out := run(t, "", "TestSimulation$|TestAsyncSimulation$", 10); fails {
+	if fails, out := run(t, "", "TestSimulation$|TestAsyncSimulation$", "-sim.seeds=10"); fails {
 		t.Fatalf("without a defect:\n%s", out)
 	}
 	for _, d := range defects {
 		t.Run(d.name, func(t *testing.T) {
-			tests, schedules := "TestSimulation$", *defectSeeds
+			t.Parallel()
+			tests := "TestSimulation$"
 			if strings.Contains(d.name, "mode async") {
-				tests, schedules = "TestAsyncSimulation$", *defectSeeds*asyncShare
+				tests = "TestAsyncSimulation$"
 			}
 			if strings.Contains(d.name, "leaves") {
 				tests = "TestSimulationOfDriftingIds$"
@@ -229,11 +228,11 @@ func TestDefectsAreFound(t *testing.T) {
 					tests = s.test
 				}
 			}
-			if fails, out := run(t, d.name, tests, schedules); fails {
+			if fails, out := run(t, d.name, tests); fails {
 				t.Logf("found: %s", firstFailure(out))
 				return
 			}
-			t.Errorf("not found in %d schedules", *defectSeeds)
+			t.Errorf("%s does not find it", tests)
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/fsm"
@@ -213,6 +214,7 @@ func follow(t *testing.T, files []string, seed uint64, s schedule, known *truth,
 // TestFollowerUnderFaults: servers take over their shards from job to job and write incremental checkpoints, while rows
 // come and go and old checkpoints are deleted. The models are those of a follower that does neither.
 func TestFollowerUnderFaults(t *testing.T) {
+	tier.CI(t)
 	files, known := writeFollowed(t), newTruth()
 	want := follow(t, files, 0, schedule{}, known, 1<<40)
 	before := []int{seen.of(shardTakenOver), seen.of(shardReread), seen.of(incremental)}
@@ -240,6 +242,7 @@ func TestFollowerUnderFaults(t *testing.T) {
 }
 
 func TestAFollowerTrainsOnAMajorityOfItsServers(t *testing.T) {
+	tier.CI(t)
 	files, known := writeFollowed(t), newTruth()
 	want := follow(t, files, 0, schedule{}, known, 1)
 	for _, seed := range []uint64{0, 7, 11, 22} { // which is when the server goes

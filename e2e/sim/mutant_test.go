@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/wire"
 )
@@ -16,6 +17,7 @@ import (
 // TestFaultsOfTheSystemAreFound breaks what the system promises, at the seams
 // of the simulation, and wants every breach to be noticed.
 func TestFaultsOfTheSystemAreFound(t *testing.T) {
+	tier.CI(t)
 	known := baseline(t, nil)
 	push, pull := proto.ParameterServer_Push_FullMethodName, proto.ParameterServer_Pull_FullMethodName
 	// sometimes calls f for every n-th call of a method.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // elect lets one of the two coordinators lead. They start together, so either may have won.
@@ -26,6 +27,7 @@ func (c *cluster) elect(name string) {
 // chance only. Their names begin with the faults that they show (see faults in
 // e2e/docs_test.go). All of them begin once the job trains.
 func TestNamedFaults(t *testing.T) {
+	tier.CI(t)
 	const ms = time.Millisecond
 	// Longer than the usual job, so that faults one after the other find it training.
 	longer := func(c *cluster) {

@@ -12,10 +12,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 )
 
-var largeSeeds = flag.Int("sim.large", 0, "schedules to run on 64 workers and 32 servers (default 1, with -short none)")
+var largeSeeds = flag.Int("sim.large", 1, "schedules to run on 64 workers and 32 servers")
 
 // relayed makes the job one whose dense tensors go through the relays: a larger network, and a lane for every worker and one more.
 func relayed(more func(*job.Job)) func(*cluster) {
@@ -38,6 +39,7 @@ func hashOf(t *testing.T, o outcome) string {
 
 // Under all faults, a job with relays passes through the states of the same job without them.
 func TestRelaysUnderFaults(t *testing.T) {
+	tier.CI(t)
 	for name, change := range map[string]func(*job.Job){
 		"usual": func(*job.Job) {},
 		"bf16, clipped, no pipeline": func(j *job.Job) {
@@ -96,6 +98,7 @@ func (c *calls) offersSoFar() offered {
 // A server that dies takes the sums of its relays with it. That costs an election and the next look at the relays, also
 // if it stays away. A worker that is cut off from the servers is replaced, although the others cannot go on without its sums.
 func TestALostRelayOrCarrierDelaysOneStep(t *testing.T) {
+	tier.CI(t)
 	alter, z := relayed(func(j *job.Job) { j.Spec.Train.Epochs, j.Spec.Train.BatchSize = 1, 8 }), size{servers: 3, workers: 4}
 	known := newTruth()
 	calm := simulate(t, "calm", 0, schedule{size: z}, known, alter)
@@ -123,15 +126,12 @@ func TestALostRelayOrCarrierDelaysOneStep(t *testing.T) {
 // TestSixtyFourWorkers trains on 64 workers and 32 servers while some of them die, freeze and are cut off. The truth is
 // what two workers on three servers have seen.
 func TestSixtyFourWorkers(t *testing.T) {
-	n := *largeSeeds
-	if n == 0 && !testing.Short() {
-		n = 1
-	}
+	tier.Long(t)
 	z := size{servers: 32, workers: 64, replicas: 3}
 	alter := relayed(func(j *job.Job) {
 		j.Spec.Train.Lanes, j.Spec.Train.BatchSize, j.Spec.Train.Epochs, j.Spec.Cluster.Shards = z.workers, z.workers, 1, z.servers
 	})
-	for i := range uint64(n) {
+	for i := range uint64(*largeSeeds) {
 		seed := *first + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			known := newTruth()

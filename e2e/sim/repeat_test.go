@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/publish"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/export"
 )
@@ -134,6 +135,7 @@ func TestAJobThatIsTrainedAgainPassesTheGate(t *testing.T) {
 
 // TestOutagesInEveryPhase: the volume goes away for two minutes, also while the job is resharded.
 func TestOutagesInEveryPhase(t *testing.T) {
+	tier.CI(t)
 	days := writeFollowed(t)
 	onVolume(t, *first, func(string) []string { return days[:1] }, func(ctx context.Context, v *volume) {
 		plain := v.change

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/search"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -36,6 +37,7 @@ func withReshardings(s schedule, seed uint64) schedule {
 // TestReshardingUnderFaults: whatever fails while shards are cut anew, every shard of every cut has the states of an
 // undisturbed run with that many shards, and the model is the same.
 func TestReshardingUnderFaults(t *testing.T) {
+	tier.CI(t)
 	for name, change := range map[string]func(*job.Job){
 		"usual":           func(*job.Job) {},
 		"no pipeline":     func(j *job.Job) { j.Spec.Train.PipelineDepth, j.Spec.Train.ClipNorm = new(0), 0.1 },
@@ -74,6 +76,7 @@ func TestReshardingUnderFaults(t *testing.T) {
 
 // A search is resharded while it trains its supernet. A wish during the search itself waits for the winner's training.
 func TestReshardingInASearch(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	run := func(wishes bool) (s *proto.JobStatus) {
 		o, found := trySimulate(t, "search", 0, schedule{}, newTruth(), func(c *cluster) {
@@ -114,6 +117,7 @@ func TestReshardingInASearch(t *testing.T) {
 
 // A job of a chain is resharded from an incremental checkpoint, and the later jobs go on in its shards.
 func TestReshardingInAChain(t *testing.T) {
+	tier.CI(t)
 	files := writeFollowed(t)
 	moreSteps := func(j *job.Job) { j.Spec.Train.BatchSize, j.Spec.Embedding.ExpireSteps = 8, 108 }
 	want := follow(t, files, 0, schedule{}, newTruth(), 1, moreSteps)

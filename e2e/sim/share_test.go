@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // TestSimulationOfSharedData: the workers divide the first pass, and lanes read their own records. Every schedule begins
 // while the job starts, with the death of a worker or of the coordinators somewhere in the rounds of that pass.
 func TestSimulationOfSharedData(t *testing.T) {
+	tier.CI(t)
 	shared := func(c *cluster) {
 		c.change = func(j *job.Job) {
 			j.Spec.Data = job.Data{Format: job.FormatSynthetic, ShuffleVersion: job.ShuffleByLane, ShuffleWindowRows: 48,

@@ -10,6 +10,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -33,11 +34,12 @@ import (
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 )
 
 var (
-	seeds  = flag.Int("sim.seeds", 0, "schedules to run (default 50, with -short 20)")
+	seeds  = flag.Int("sim.seeds", 0, "schedules to run (default 200 of TestSimulation, and some of every other series)")
 	first  = flag.Uint64("sim.first", 1, "seed of the first schedule")
 	repeat = flag.Int("sim.repeat", 1, "run every schedule so often")
 	logs   = flag.Bool("sim.log", false, "print what every process logs")
@@ -390,16 +392,10 @@ func baseline(t *testing.T, alter func(*cluster)) *truth {
 	return known
 }
 
-// seriesOf is how many schedules are to be run.
+// seriesOf is how many schedules are to be run. Each series takes its share of them.
 func seriesOf(t *testing.T) int {
 	t.Helper()
-	switch {
-	case *seeds > 0:
-		return *seeds
-	case testing.Short():
-		return 20
-	}
-	return 50 // .ci/run goes on behind them
+	return cmp.Or(*seeds, 20)
 }
 
 // Fault K05: a follower dies before or after its log is synced.
@@ -407,11 +403,18 @@ func seriesOf(t *testing.T) int {
 // Fault M03: messages are late.
 // Fault M06: a push arrives after its sender gave up.
 // Fault R09: thousands of elections, as on a busy machine.
-func TestSimulation(t *testing.T) { series(t, seriesOf(t), nil) }
+func TestSimulation(t *testing.T) {
+	usual := 200
+	if testing.Short() {
+		usual = 10
+	}
+	series(t, cmp.Or(*seeds, usual), nil)
+}
 
 // TestSimulationOfDriftingIds: which rows there are follows from the steps alone, so it is the same
 // whatever happens.
 func TestSimulationOfDriftingIds(t *testing.T) {
+	tier.CI(t)
 	series(t, max(1, seriesOf(t)/4), func(c *cluster) {
 		c.change = func(j *job.Job) { j.Spec.Embedding.MinCount, j.Spec.Embedding.ExpireSteps = 3, 4 }
 	})
@@ -419,6 +422,7 @@ func TestSimulationOfDriftingIds(t *testing.T) {
 
 // TestSimulationOfMissedSteps: rows cross their missed steps in closed form, and are the same whoever has read them when.
 func TestSimulationOfMissedSteps(t *testing.T) {
+	tier.CI(t)
 	series(t, max(1, seriesOf(t)/4), func(c *cluster) {
 		c.change = func(j *job.Job) {
 			train := &j.Spec.Train

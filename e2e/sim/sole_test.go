@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // A sole replica skips its log, so a crash sets it back. It must still pass only through the states of a replicated shard.
 func TestSoleReplicaLosesStepsAndKeepsTheModel(t *testing.T) {
+	tier.CI(t)
 	for name, clip := range map[string]float32{"usual": 0, "clipped": 0.1} {
 		t.Run(name, func(t *testing.T) {
 			alter := func(c *cluster) {

@@ -24,6 +24,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/publish"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
@@ -283,6 +284,7 @@ var storeFaults = []struct {
 // TestAFollowerOutlivesItsStore: the current model loads and has no withdrawn ancestor, work resumes after each fault, and in
 // the end every file has been trained on once.
 func TestAFollowerOutlivesItsStore(t *testing.T) {
+	tier.CI(t)
 	days := writeFollowed(t)
 	for i := range max(len(storeFaults), seriesOf(t)/40) {
 		seed := *first + uint64(i)
@@ -378,6 +380,7 @@ func (v *volume) trainJob(ctx context.Context, name string, from *proto.JobStatu
 
 // TestOverlappingPublishers: of two jobs that continue from the current model, one is published and the other is told why not.
 func TestOverlappingPublishers(t *testing.T) {
+	tier.CI(t)
 	days, day := writeFollowed(t), 0
 	onVolume(t, *first, func(string) []string { return days[day+1 : day+2] }, func(ctx context.Context, v *volume) {
 		var jobs [4]*proto.JobStatus

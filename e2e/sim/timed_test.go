@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -123,6 +124,7 @@ func within(share, a, b float64) bool { return math.Max(a, b) <= (1+share)*math.
 
 // TestTimed compares the estimate of `fathom job explain` with simulated steps, or prints both for -sim.timed.
 func TestTimed(t *testing.T) {
+	tier.CI(t)
 	if *timedScenario != "" {
 		s, d := typical(), json.NewDecoder(strings.NewReader(*timedScenario))
 		d.DisallowUnknownFields()
@@ -146,6 +148,7 @@ func TestTimed(t *testing.T) {
 
 // The times are those of real processes on links of 1 MB/s, from TestTheCostModelPredictsSlowNetworks in e2e/scale.
 func TestTimedStepsAreThoseOfRealProcesses(t *testing.T) {
+	tier.Long(t)
 	for _, c := range []struct {
 		workers, replicas, batch, hidden, depth int
 		seconds                                 float64

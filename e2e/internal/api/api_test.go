@@ -1,17 +1,10 @@
 package api
 
 import (
-	"bytes"
-	"encoding/json"
 	"flag"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"go/types"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,6 +20,10 @@ var release = flag.String("release", "", "add the API of the source tree in this
 
 // Each line of the list is something that a release has exported. Lines are added, but never changed.
 func TestTheReleasedAPIIsStillThere(t *testing.T) {
+	if testing.Short() {
+		t.Skip("reads the source of all libraries")
+	}
+	t.Parallel()
 	text, err := os.ReadFile(list)
 	if err != nil {
 		t.Fatal(err)
@@ -52,52 +49,16 @@ func TestTheReleasedAPIIsStillThere(t *testing.T) {
 
 // api is what a source tree exports. A line has a name and, after a space, what programs may rely on.
 type api struct {
-	lines    []string
-	aliases  map[string]string
-	packages map[string]*types.Package
+	lines   []string
+	aliases map[string]string
 }
 
-func (a *api) Import(path string) (*types.Package, error) {
-	for _, path := range []string{path, "vendor/" + path} {
-		if p := a.packages[path]; p != nil {
-			return p, nil
-		}
-	}
-	return nil, fmt.Errorf("go list has not named %s", path)
-}
-
-// read type-checks only the declarations, so it is quick even with an empty build cache.
+// read returns what the source tree in a folder exports.
 func read(t *testing.T, root string) *api {
-	cmd := exec.Command("go", "list", "-C", root, "-tags=s3only", "-deps", "-json=ImportPath,Dir,GoFiles", "./...")
-	cmd.Env, cmd.Stderr = append(os.Environ(), "GOOS=linux", "GOARCH=amd64", "CGO_ENABLED=0"), os.Stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := &api{aliases: map[string]string{}, packages: map[string]*types.Package{"unsafe": types.Unsafe}}
-	for listed, set := json.NewDecoder(bytes.NewReader(out)), token.NewFileSet(); listed.More(); {
-		var p struct {
-			ImportPath, Dir string
-			GoFiles         []string
-		}
-		if err := listed.Decode(&p); err != nil {
-			t.Fatal(err)
-		}
-		if p.ImportPath == "unsafe" {
-			continue
-		}
-		files := make([]*ast.File, len(p.GoFiles))
-		for i, name := range p.GoFiles {
-			if files[i], err = parser.ParseFile(set, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution); err != nil {
-				t.Fatal(err)
-			}
-		}
-		checked, err := (&types.Config{Importer: a, IgnoreFuncBodies: true}).Check(p.ImportPath, set, files, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if a.packages[p.ImportPath] = checked; strings.HasPrefix(p.ImportPath, module) && len(files) > 0 && checked.Name() != "main" {
-			a.addPackage(checked)
+	a := &api{aliases: map[string]string{}}
+	for _, p := range typeCheck(t, target{root: root, pattern: "./...", tags: "s3only,nooperator", env: []string{"GOOS=linux", "GOARCH=amd64"}}) {
+		if p.Name() != "main" {
+			a.addPackage(p)
 		}
 	}
 	return a

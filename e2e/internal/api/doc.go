@@ -1,2 +1,2 @@
-// Package api has the test that programs written against a release of fathom still compile.
+// Package api tests by their types that programs written against a release still compile, and that fathom compiles for macOS.
 package api

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // withRecipe calls test with drawn jobs that have the newest defaults, and with facts about data of many sizes.
@@ -15,9 +16,9 @@ func withRecipe(t *testing.T, test func(j *Job, facts job.Facts)) {
 	sizes := []int64{7, 150, 5000, 200_000, 3_000_000, 1_000_000_000}
 	modes := []string{"spec.train.pipeline_depth=2", "spec.train.mode=async", "spec.data.order=time", "spec.data.valid=null", "spec.from.model=before",
 		"spec.train.scale_rule=lamb", "spec.train.seed=1"}
-	jobs := 28
-	if testing.Short() {
-		jobs = len(modes)
+	jobs := len(modes)
+	if tier.IsLong() {
+		jobs *= 4
 	}
 	for n := range jobs {
 		j := &Job{Number: n, File: "job.yaml", Sets: []string{"spec.defaults=2", "spec.train=null", modes[Pick(n, 100, len(modes))]}}

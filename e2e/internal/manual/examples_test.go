@@ -7,12 +7,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -40,14 +40,29 @@ var notRun = map[string]string{
 	"tutorial.md":      "all of its examples run first",
 }
 
-// The examples of the tutorial and the README work as printed, and so does the first example of
-// every guide, in the directory that the tutorial leaves.
-func TestExamplesOfTheManualRun(t *testing.T) {
-	tutorial := t.TempDir()
+// runTutorial runs the tutorial up to its last step, and returns its directory and that step. Afterwards the data have only every
+// tenth record, which is enough for the many later trainings, and keeps all days.
+func runTutorial(t *testing.T) (dir, last string) {
+	const thin = `awk 'NR % 10 == 1' clicks.csv > tenth.csv && mv tenth.csv clicks.csv`
+	dir = t.TempDir()
 	steps := examples(t, "docs/tutorial.md")
-	// Only the tutorial's first training gets all records. Every fifth is enough for the many later ones, and keeps all days.
-	const thin = `awk 'NR % 5 == 1' clicks.csv > fifth.csv && mv fifth.csv clicks.csv`
-	checkOutputs(t, "docs/tutorial.md", run(t, tutorial, slices.Insert(steps, len(steps)-1, thin)...))
+	last = steps[len(steps)-1]
+	steps[len(steps)-1] = thin
+	checkOutputs(t, "docs/tutorial.md", run(t, dir, steps...))
+	return dir, last
+}
+
+func TestTheTutorialWorksAsPrinted(t *testing.T) {
+	t.Parallel()
+	dir, last := runTutorial(t)
+	run(t, dir, strings.TrimSpace(last)+" --set train.epochs=2")
+}
+
+// The examples of the README work as printed, and so does the first example of every guide, in the directory that the tutorial leaves.
+func TestExamplesOfTheManualRun(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	tutorial, _ := runTutorial(t)
 
 	t.Run("README.md", func(t *testing.T) {
 		t.Parallel()
@@ -55,7 +70,11 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		copyInto(t, dir, filepath.Join(tutorial, "clicks.csv"), filepath.Join(tutorial, "new.csv"), filepath.Join(root, "deploy"))
 		// With all of their records, the quickstarts would take longer than the other examples together.
 		const fewer = " --set spec.data.synthetic.train_rows=30000 --set spec.data.synthetic.valid_rows=3000 --set spec.data.synthetic.test_rows=3000"
-		run(t, dir, strings.ReplaceAll(strings.Join(examples(t, "README.md"), "\n"), "quickstart.yaml", "quickstart.yaml"+fewer))
+		recipe, err := exec.Command("make", "-C", root, "--dry-run", "--silent", "--old-file=build", "quickstart").Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		run(t, dir, strings.ReplaceAll(strings.Join(examples(t, "README.md"), "\n"), "make quickstart", strings.TrimSpace(string(recipe))+fewer))
 	})
 	pages, err := filepath.Glob(filepath.Join(root, "docs/*.md"))
 	if err != nil || len(pages) <= len(notRun) {
@@ -76,7 +95,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 var (
 	shellBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
 	// The tests are running already, and the test binary is fathom.
-	goCommand   = regexp.MustCompile(`(?m)^([A-Z_]+=\S+ )*go (build|test) .*?(&&|$)`)
+	goCommand   = regexp.MustCompile(`(?m)^([A-Z_]+=\S+ )*(go (build|test) .*?(&&|$)|make test$)`)
 	outputBlock = regexp.MustCompile("(?ms)^```(?:text|json|yaml) output\n(.*?)^```$")
 )
 
@@ -147,7 +166,7 @@ func run(t *testing.T, dir string, examples ...string) (stdout string) {
 
 // One set of flags means that a package is compiled once, for the first run, the tests and the Python package.
 func TestAllBuildsShareTheirFlags(t *testing.T) {
-	for file, times := range map[string]int{"README.md": 2, "Makefile": 1, "deploy/python/hatch_build.py": 1, ".ci/run": 1} {
+	for file, times := range map[string]int{"docs/install.md": 2, "Makefile": 1, "deploy/python/hatch_build.py": 1, ".ci/run": 1} {
 		text, err := os.ReadFile(filepath.Join(root, file))
 		if err != nil {
 			t.Fatal(err)

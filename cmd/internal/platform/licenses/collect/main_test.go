@@ -10,6 +10,9 @@ import (
 
 // The cache of tests does not see what collect's commands read: go.sum stands for it.
 func TestTheBinaryHasTheLicensesOfWhatIsLinkedIntoIt(t *testing.T) {
+	if testing.Short() {
+		t.Skip("downloads the modules of the full build")
+	}
 	if _, err := os.ReadFile("../../../../../go.sum"); err != nil {
 		t.Fatal(err)
 	}

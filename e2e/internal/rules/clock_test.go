@@ -1,4 +1,4 @@
-package e2e
+package rules
 
 import (
 	"go/ast"
@@ -64,14 +64,14 @@ var wallClock = map[string]string{
 func TestTheTimeOfDayDecidesNothing(t *testing.T) {
 	numbers := []string{"Unix", "UnixMilli", "UnixMicro", "UnixNano"}
 	used := map[string]bool{}
-	root, err := filepath.Abs("..")
+	top, err := filepath.Abs(root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range listPackages(t) {
 		for _, name := range p.GoFiles {
 			path := filepath.Join(p.Dir, name)
-			file, err := filepath.Rel(root, path)
+			file, err := filepath.Rel(top, path)
 			if err != nil {
 				t.Fatal(err)
 			}

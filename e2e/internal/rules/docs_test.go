@@ -1,4 +1,4 @@
-package e2e
+package rules
 
 import (
 	"fmt"
@@ -38,7 +38,7 @@ var (
 func TestEveryFaultHasATest(t *testing.T) {
 	t.Parallel()
 	shown := map[string]bool{}
-	err := filepath.WalkDir("..", func(path string, e os.DirEntry, err error) error {
+	err := filepath.WalkDir(root, func(path string, e os.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -98,7 +98,7 @@ var (
 func TestLinksOfThePagesResolve(t *testing.T) {
 	t.Parallel()
 	pages := map[string]string{} // text by path
-	err := filepath.WalkDir("..", func(path string, e os.DirEntry, err error) error {
+	err := filepath.WalkDir(root, func(path string, e os.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".md" {
 			return err
 		}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -76,6 +77,7 @@ func TestSearchFindsTheSameWinnerWhateverIsKilled(t *testing.T) {
 // The same of a search that finds clusters of samples: the winner has the network that
 // tells the cluster, and the files alone score as was reported.
 func TestClustersOfSamplesAreTheSameWhateverIsKilled(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "search.yaml", smallJob+`
   search:
@@ -125,6 +127,7 @@ func TestClustersOfSamplesAreTheSameWhateverIsKilled(t *testing.T) {
 // cluster; the tables of the winner have the size that was reported, and the files alone,
 // with a byte per weight, score as was reported.
 func TestThresholdsOfSingleWeightsDropRowsAndDimensions(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "search.yaml", smallJob+`
   embedding: {precision: f8}
@@ -165,6 +168,7 @@ func TestThresholdsOfSingleWeightsDropRowsAndDimensions(t *testing.T) {
 // A supernet that is kept serves other searches: the same one ends with the same model,
 // one of a smaller budget with a smaller model.
 func TestSearchesShareASupernet(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "search.yaml", searchJob)
 	run := func(args ...string) process.Result {
@@ -195,6 +199,7 @@ func TestSearchesShareASupernet(t *testing.T) {
 // files as the search has counted it, the same on any cluster, and compared with what else there is
 // for the same bytes.
 func TestOneBudgetBuysWidthsRowsAndBits(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "search.yaml", smallJob+`
   search:

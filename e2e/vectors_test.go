@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"fmt"
@@ -9,12 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fathom-train/fathom/e2e/process"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // TestVectorsOfOnesOwn: a field begins with the vectors of a file, on every cluster alike, and frozen
 // ones come out as they went in; the files that fathom embed writes do for the next day.
 func TestVectorsOfOnesOwn(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir := t.TempDir()
 	records, vectors := "label,user,item\n", "item,v0,v1,v2\n"
@@ -30,7 +31,7 @@ func TestVectorsOfOnesOwn(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	day := func(file string, more ...string) *process.Run {
+	day := func(file string, more ...string) *fathomRun {
 		job := filepath.Join(dir, filepath.Base(file)+".yaml")
 		text := fmt.Sprintf(`apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob

@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"encoding/json"
@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -19,7 +20,7 @@ import (
 var fewRows = strings.Replace(smallJob, "train_rows: 20000", "train_rows: 8000", 1)
 
 // bestEpoch is the epoch that a result marks as the best of its validations.
-func bestEpoch(t *testing.T, r *process.Run) (best, last uint64) {
+func bestEpoch(t *testing.T, r *fathomRun) (best, last uint64) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(r.Workdir, "result.json"))
 	if err != nil {
@@ -45,6 +46,7 @@ func bestEpoch(t *testing.T, r *process.Run) (best, last uint64) {
 // A job that goes back to its best validation ends with the very model that a
 // job of so many epochs has, on any cluster and whatever is killed.
 func TestTheBestModelIsRestored(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "small.yaml", fewRows)
 	restore := slices.Clip([]string{"run", job, "--set", "spec.train.epochs=8", "--set", "spec.train.restore_best=true"})
@@ -92,6 +94,7 @@ func TestTheBestModelIsRestored(t *testing.T) {
 
 // The model of the widths that a search found goes back, too.
 func TestTheBestModelOfASearchIsRestored(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := fewRows + `
   search: {strategy: uniform, epochs: 1, widths: [1, 4, 8], budget: {fraction: 0.6}}

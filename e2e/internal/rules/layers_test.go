@@ -1,4 +1,4 @@
-package e2e
+package rules
 
 import (
 	"bytes"
@@ -23,6 +23,9 @@ import (
 
 // module is the prefix of our own import paths.
 const module = "github.com/fathom-train/fathom/"
+
+// root is the top folder of the repository.
+const root = "../../.."
 
 // layers lists, for every package, the packages of this module it may import,
 // directly. A package that is not listed is a fault: whoever adds one decides
@@ -194,7 +197,7 @@ var layers = map[string][]string{
 	"worker/analysis/probe": {"worker/internal/parallel", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
 	"worker/analysis/explain": {"ps/newfile", "compute/model", "coordinator/client", "worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
-	"worker/analysis/budget": {"worker/internal/blend", "ps/fsm", "worker/internal/parallel", "worker/artifact/untrained", "worker/analysis/internal/distill", "ps/table", "coordinator/frontier", "compute/eval", "proto", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
+	"worker/analysis/budget": {"ps/bucket", "worker/internal/blend", "ps/fsm", "worker/internal/parallel", "worker/artifact/untrained", "worker/analysis/internal/distill", "ps/table", "coordinator/frontier", "compute/eval", "proto", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/embedding", "compute/kernel", "compute/model", "compute/random", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/analysis/quantize": {"worker/analysis/budget", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
 	"cmd/internal/analysis/diagnose": {"worker/analysis/linear", "coordinator/report", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "worker/analysis/matrix", "proto/text/show", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "proto/text", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard",
@@ -242,26 +245,28 @@ var layers = map[string][]string{
 	// process is what all tests of real processes share.
 	"e2e/browser":    {"e2e/process", "proto"},
 	"e2e/process":    {"cmd/cli", "proto", "proto/identity"},
-	"e2e":            {"proto", "proto/identity", "e2e/process"},
+	"e2e":            {"e2e/internal/tier", "worker/scoring", "proto", "proto/identity", "e2e/process"},
 	"e2e/kubernetes": {"e2e/process", "ps/bucket"},
-	"e2e/pods":       {"proto", "proto/identity", "e2e/process"},
+	"e2e/pods":       {"e2e/internal/tier", "proto", "proto/identity", "e2e/process"},
 	// stores has the tests against emulators of the object stores.
 	"e2e/internal/stores": {"e2e/process"},
 	// manual runs the examples of the documentation.
-	"e2e/internal/arm64":    {"e2e/internal/drawn", "e2e/process"},
-	"e2e/internal/manual":   {"e2e/process"},
-	"e2e/internal/features": {"worker/scoring", "coordinator/report", "e2e/process"},
-	"e2e/search":            {}, // has nothing any more
-	"e2e/security":          {"proto", "proto/identity", "e2e/process"},
-	"e2e/scale":             {"coordinator/job", "e2e/process"},
-	"e2e/serving":           {"proto", "e2e/process", "ps/export"},
-	"e2e/internal/api":      {},
+	"e2e/internal/arm64":   {"e2e/internal/drawn", "e2e/process"},
+	"e2e/internal/manual":  {"e2e/internal/tier", "e2e/process"},
+	"e2e/search":           {}, // has nothing any more
+	"e2e/security":         {"e2e/internal/tier", "proto", "proto/identity", "e2e/process"},
+	"e2e/scale":            {"e2e/internal/tier", "coordinator/job", "e2e/process"},
+	"e2e/serving":          {"e2e/internal/tier", "proto", "e2e/process", "ps/export"},
+	"e2e/internal/api":     {},
+	"e2e/internal/rules":   {},
+	"e2e/internal/testlog": {},
+	"e2e/internal/tier":    {},
 	// sim runs everything in one process, on simulated time, network and disks.
 	// drawn combines features at random; invariants checks what must hold for all such jobs.
-	"e2e/internal/drawn": {"compute/embedding", "compute/model", "compute/optim", "coordinator/job"},
-	"e2e/invariants":     {"worker/scoring", "compute/graph", "compute/graph/graphtest", "proto", "e2e/internal/drawn", "e2e/process", "compute/embedding", "coordinator/job"},
+	"e2e/internal/drawn": {"e2e/internal/tier", "compute/embedding", "compute/model", "compute/optim", "coordinator/job"},
+	"e2e/invariants":     {"e2e/internal/tier", "worker/scoring", "compute/graph", "compute/graph/graphtest", "proto", "e2e/internal/drawn", "e2e/process", "compute/embedding", "coordinator/job"},
 
-	"e2e/sim": {"coordinator/publish", "ps", "worker", "coordinator"},
+	"e2e/sim": {"e2e/internal/tier", "coordinator/publish", "ps", "worker", "coordinator"},
 }
 
 // owners lists the packages that may import a third-party module; a module
@@ -375,11 +380,11 @@ func listPackages(t *testing.T) []goPackage {
 // packages asks go once for all tests. The folders are read here, too: what another process reads,
 // the cache of go test does not see.
 var packages = sync.OnceValues(func() (all []goPackage, err error) {
-	if err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
+	if err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && path != ".." && strings.HasPrefix(d.Name(), "."):
+		case d.IsDir() && path != root && strings.HasPrefix(d.Name(), "."):
 			return fs.SkipDir
 		case strings.HasSuffix(path, ".go"):
 			_, err = os.ReadFile(path)
@@ -388,8 +393,8 @@ var packages = sync.OnceValues(func() (all []goPackage, err error) {
 	}); err != nil {
 		return nil, err
 	}
-	cmd := exec.Command("go", "list", "-e", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports,Error", module+"...")
-	cmd.Env = append(cmd.Environ(), "GOFLAGS=") // without tags, which would hide files
+	cmd := exec.Command("go", "list", "-e", "-tags=external", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports,Error", module+"...")
+	cmd.Env = append(cmd.Environ(), "GOFLAGS=") // without the tags that hide files
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
@@ -439,7 +444,7 @@ func TestPackagesImportOnlyTheirLayers(t *testing.T) {
 	for _, p := range listPackages(t) {
 		allowed, known := layers[p.name()]
 		if !known {
-			t.Errorf("%s is in no layer: add it to layers in e2e/layers_test.go", p.name())
+			t.Errorf("%s is in no layer: add it to layers in e2e/internal/rules/layers_test.go", p.name())
 			continue
 		}
 		check := func(kind string, imports, allowed []string) {
@@ -459,7 +464,7 @@ func TestPackagesImportOnlyTheirLayers(t *testing.T) {
 
 // A row of the table of folders begins with a path, and may name folders below it.
 func TestTheArchitecturePageMatchesTheTree(t *testing.T) {
-	page, err := os.ReadFile("../docs/architecture.md")
+	page, err := os.ReadFile(root + "/docs/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -471,7 +476,7 @@ func TestTheArchitecturePageMatchesTheTree(t *testing.T) {
 		}
 	}
 	for folder := range described {
-		if _, err := os.Stat("../" + folder); err != nil {
+		if _, err := os.Stat(root + "/" + folder); err != nil {
 			t.Errorf("the page describes %s: %v", folder, err)
 		}
 	}
@@ -504,10 +509,13 @@ func TestThirdPartyModulesHaveOwners(t *testing.T) {
 
 // below returns all packages that the named one may reach.
 func below(name string) []string {
-	var all []string
-	for _, d := range layers[name] {
-		all = append(all, d)
-		all = append(all, below(d)...)
+	all := slices.Clone(layers[name])
+	for i := 0; i < len(all); i++ {
+		for _, d := range layers[all[i]] {
+			if !slices.Contains(all, d) {
+				all = append(all, d)
+			}
+		}
 	}
 	return all
 }
@@ -585,7 +593,7 @@ func TestPrometheusStaysInMetricsFiles(t *testing.T) {
 func TestOnlyMainExits(t *testing.T) {
 	wanted := map[string][]string{"os": {"Exit", "Getenv", "LookupEnv", "Environ", "Setenv"}, "log": {"Fatal", "Fatalf", "Fatalln"}}
 	for _, p := range listPackages(t) {
-		if strings.HasPrefix(p.name(), "cmd/") {
+		if strings.HasPrefix(p.name(), "cmd/") || p.name() == "e2e/internal/testlog" || p.name() == "e2e/internal/tier" {
 			continue
 		}
 		for _, name := range p.GoFiles {
@@ -662,16 +670,26 @@ var topLevel = []string{
 }
 
 func TestTopLevelIsFixed(t *testing.T) {
-	tracked, err := exec.Command("git", "-C", "..", "ls-tree", "--name-only", "HEAD").Output()
-	if err != nil {
-		if _, serr := os.Stat("../.git"); serr != nil {
-			t.Skip("not a git checkout")
-		}
-		t.Fatal(err)
-	}
-	for name := range strings.FieldsSeq(string(tracked)) {
+	for name := range strings.FieldsSeq(git(t, "ls-tree", "--name-only", "HEAD")) {
 		if !strings.HasPrefix(name, ".") && !slices.Contains(topLevel, name) {
 			t.Errorf("%s does not belong in the root of the repository", name)
 		}
 	}
+}
+
+// git runs a command in the repository and returns its output. Outside a clone, it skips the test.
+func git(t *testing.T, args ...string) string {
+	t.Helper()
+	_, noProgram := exec.LookPath("git")
+	_, noClone := os.Stat(root + "/.git")
+	if noProgram != nil || noClone != nil {
+		t.Skip("needs git and a clone of the repository")
+	}
+	cmd := exec.Command("git", append([]string{"-C", root}, args...)...)
+	cmd.Stderr = t.Output()
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("git %v: %v", args, err)
+	}
+	return string(out)
 }

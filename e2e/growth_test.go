@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"path/filepath"
@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -29,6 +30,7 @@ spec:
 `
 
 func TestAGrowingBatch(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	run := []string{"run", writeFile(t, "growing.yaml", growingJob)}
 	alone := func(flags ...string) []string { return slices.Concat(run, process.Alone, flags) }

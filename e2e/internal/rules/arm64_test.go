@@ -1,9 +1,8 @@
-//go:build linux && amd64
-
-package arm64
+package rules
 
 import (
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -12,8 +11,16 @@ import (
 // Go's compiler fuses a*b+c into one rounding on arm64 but not on amd64, and the transcendental functions of package math
 // differ between the two. A last bit rarely shows in a short training, so this test reads the machine code.
 func TestOnlyReportsDependOnTheArchitecture(t *testing.T) {
-	needBinary(t)
-	const module = "github.com/fathom-train/fathom/"
+	if testing.Short() {
+		t.Skip("compiles fathom and its libraries for arm64")
+	}
+	t.Parallel()
+	binary := filepath.Join(t.TempDir(), "fathom")
+	build := exec.Command("go", "build", "-ldflags=-w", "-o", binary, module+"cmd/fathom")
+	build.Env = append(build.Environ(), "GOOS=linux", "GOARCH=arm64", "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build for arm64: %v\n%s", err, out)
+	}
 	var (
 		differs = regexp.MustCompile(`\sFN?M(ADD|SUB)[SD]\s|CALL math\.(arch)?(?i:exp|log|pow\(|a?sin|a?cos|a?tan|erf|cbrt|hypot|l?gamma)`)
 		// What these compute is shown to people, or sizes a cluster, and reaches no model.
@@ -27,14 +34,15 @@ func TestOnlyReportsDependOnTheArchitecture(t *testing.T) {
 	}
 	function, intended := "", 0
 	for line := range strings.Lines(string(code)) {
-		words := strings.Fields(line)
 		switch {
 		case strings.HasPrefix(line, "TEXT "):
-			function = strings.TrimPrefix(words[1], module)
+			function = strings.TrimPrefix(strings.Fields(line)[1], module)
+		case !strings.Contains(line, "\tF") && !strings.Contains(line, "CALL math."): // far quicker than the expression
 		case !differs.MatchString(line) || reports.MatchString(function):
 		case fused.MatchString(function):
 			intended++
 		default:
+			words := strings.Fields(line)
 			t.Errorf("%s, in %s: %s: write float64(a*b)+c for a*b+c, and use package kernel for exp, log and pow", words[0], function, strings.Join(words[3:], " "))
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -33,6 +34,7 @@ spec:
 // TestFilesInTheOrderOfTime: whatever the size of the cluster and whatever is killed, the model is the same, and so
 // is the score of every file before it was trained on.
 func TestFilesInTheOrderOfTime(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir := t.TempDir()
 	const days = 4

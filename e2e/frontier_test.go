@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
@@ -30,13 +31,14 @@ func tastes(t *testing.T, seed uint64, n int) string {
 }
 
 func TestABudgetFindsTheShapeOfTheDataAndKeepsIt(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	file := process.WriteFile(t, "job.yaml", fmt.Sprintf(`{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: tastes}, spec: {
   defaults: 2, data: {format: csv, train: [%s], holdout: {valid: 0.2, test: 0.1},
     fields: [{name: noise}, {name: user}, {name: item}, {name: hour, type: numeric, transform: quantile}, {name: site},
       {name: rate, cross: [noise], statistic: target}]},
   model: {hidden: [32], fm_fields: [user, item]}, train: {epochs: 6}, cluster: {workers: 1, ps: 1}}}`, tastes(t, 1, 24_000)))
-	resultOf := func(r *process.Run) (result report.Result) {
+	resultOf := func(r *fathomRun) (result report.Result) {
 		t.Helper()
 		r.Result(limit)
 		if err := json.Unmarshal(r.Stdout.Bytes(), &result); err != nil || strings.Contains(r.Stdout.String(), "so the export does it") {
@@ -44,7 +46,7 @@ func TestABudgetFindsTheShapeOfTheDataAndKeepsIt(t *testing.T) {
 		}
 		return result
 	}
-	first := process.StartRun(t, nil, "run", file, "--budget", "auto,cost=40%")
+	first := start(t, nil, "run", file, "--budget", "auto,cost=40%")
 	full := resultOf(first)
 	points := full.Frontier.Points
 	p := points[full.Frontier.Chosen-1]
@@ -62,7 +64,7 @@ func TestABudgetFindsTheShapeOfTheDataAndKeepsIt(t *testing.T) {
 		}
 	}
 
-	other := process.StartRun(t, nil, "run", file, "--budget", "auto,cost=40%", "--ps", "2", "--shards", "3", "--workers", "2")
+	other := start(t, nil, "run", file, "--budget", "auto,cost=40%", "--ps", "2", "--shards", "3", "--workers", "2")
 	goOn := other.HeldWhen("some candidates are scored", limit, func(context.Context) bool {
 		scored, _ := filepath.Glob(filepath.Join(other.Workdir, "checkpoints/*/*/search/*.point")) // the pattern is valid
 		return len(scored) > 3
@@ -79,10 +81,10 @@ func TestABudgetFindsTheShapeOfTheDataAndKeepsIt(t *testing.T) {
 		}
 		return bytes
 	}
-	day := func(from *process.Run, seed uint64, flags ...string) *process.Run {
-		return process.StartRun(t, nil, append([]string{"run", file, "--from", from.Workdir, "--set", "spec.data.train=[" + tastes(t, seed, 8000) + "]"}, flags...)...)
+	day := func(from *fathomRun, seed uint64, flags ...string) *fathomRun {
+		return start(t, nil, append([]string{"run", file, "--from", from.Workdir, "--set", "spec.data.train=[" + tastes(t, seed, 8000) + "]"}, flags...)...)
 	}
-	check := func(r *process.Run) string {
+	check := func(r *fathomRun) string {
 		t.Helper()
 		result := resultOf(r)
 		if auc := result.Metrics["valid"].AUC; 20*state(result) > state(full) || auc < full.Metrics["valid"].AUC-0.02 || result.Frontier.Chosen < 2 {

@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"encoding/json"
@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // shownItems returns requests of eight items, whose clicks depend on a word of the title and on the position.
@@ -45,6 +47,7 @@ func (e evaluated) of(metric string) float64 {
 }
 
 func TestRequestsAreRankedAlikeOnAnyCluster(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir, later := t.TempDir(), shownItems(t, 2, 1500)
 	job, work := filepath.Join(dir, "job.yaml"), filepath.Join(dir, "run")

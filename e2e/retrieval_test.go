@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"fmt"
@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 const walkJob = `apiVersion: fathom.dev/v1alpha1
@@ -72,6 +74,7 @@ func wantWalksLearned(t *testing.T, model, dir string) {
 }
 
 func TestHistoriesHaveOneHashOverClustersAndKills(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for encoder, sets := range map[string][]string{"sasrec": nil, "sim": asRanking} {
 		t.Run(encoder, func(t *testing.T) {
@@ -91,6 +94,7 @@ func TestHistoriesHaveOneHashOverClustersAndKills(t *testing.T) {
 }
 
 func TestTwoTowersWithOtherFeatures(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir := t.TempDir()
 	job := walks(t, dir, "day1")
@@ -108,6 +112,7 @@ func TestTwoTowersWithOtherFeatures(t *testing.T) {
 }
 
 func TestFollowingWithHistoriesAndTasks(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	for _, sets := range [][]string{nil, append(asRanking, "--set=spec.model.history=din")} {
 		dir, later := t.TempDir(), t.TempDir()

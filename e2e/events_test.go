@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"fmt"
@@ -13,11 +13,12 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/worker/scoring"
 )
 
-// visits writes a day on which each of 300 users walks through 200 items, and returns its file.
-func visits(t *testing.T, day int) string {
+// histories writes a day on which each of 300 users walks through 200 items, and returns its file.
+func histories(t *testing.T, day int) string {
 	r, text := rand.New(rand.NewPCG(uint64(day), 1)), []byte("user_id,item_id,timestamp,event\n")
 	for user := range 300 {
 		for n, item := 0, r.IntN(200); n < 8; n, item = n+1, (item+1+r.IntN(3))%200 {
@@ -33,7 +34,7 @@ func eventJob(t *testing.T) (args []string, dir string) {
 	for item := range 201 {
 		catalog += fmt.Sprintf("i%d,k%d\n", item, item/10)
 	}
-	dir = filepath.Dir(visits(t, 0))
+	dir = filepath.Dir(histories(t, 0))
 	cli(t, 0, "init", dir+"/day*.csv", "--catalog", writeFile(t, "items.csv", catalog), "--out", dir+"/job.yaml")
 	return []string{"run", dir + "/job.yaml", "--set=spec.model.embedding_dim=8", "--set=spec.train.batch_size=128", "--set=spec.train.lanes=2", "--set=spec.train.epochs=2"}, dir
 }
@@ -60,11 +61,12 @@ func TestEventLogHasOneArtifactOverClustersAndKills(t *testing.T) {
 }
 
 func TestFollowingAnEventLog(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	args, dir := eventJob(t)
 	r := start(t, nil, append(args, "--follow")...)
 	r.Logged("model=000001 hash=", limit)
-	if err := os.Rename(visits(t, 1), dir+"/day1.csv"); err != nil {
+	if err := os.Rename(histories(t, 1), dir+"/day1.csv"); err != nil {
 		t.Fatal(err)
 	}
 	r.Logged("model=000002 hash=", limit)

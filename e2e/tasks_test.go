@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"bytes"
@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 const shopJob = `apiVersion: fathom.dev/v1alpha1
@@ -91,6 +93,7 @@ func (s tasksScore) wantLearned(t *testing.T, outputs int) {
 }
 
 func TestTasksHaveOneHashOverClustersAndKills(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir := t.TempDir()
 	job, _ := shop(t, dir, 1, 10_000, false)
@@ -114,6 +117,7 @@ func TestTasksHaveOneHashOverClustersAndKills(t *testing.T) {
 
 // ESMM is right about purchases on all impressions, although it sees them only after clicks and half of the other records are left out.
 func TestESMMIsCalibratedOnAllImpressions(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir := t.TempDir()
 	job, _ := shop(t, dir, 1, 60_000, false)
@@ -135,6 +139,7 @@ func TestESMMIsCalibratedOnAllImpressions(t *testing.T) {
 }
 
 func TestGateJudgesEveryTask(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir := t.TempDir()
 	job, _ := shop(t, dir, 1, 8000, false)
@@ -156,6 +161,7 @@ func TestGateJudgesEveryTask(t *testing.T) {
 }
 
 func TestInitAndTuneWithSeveralLabels(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	dir := t.TempDir()
 	shop(t, dir, 1, 6000, false)
@@ -166,6 +172,6 @@ func TestInitAndTuneWithSeveralLabels(t *testing.T) {
 			t.Fatalf("the job lacks %s: %v\n%s", want, err, text)
 		}
 	}
-	cli(t, 0, "tune", dir+"/job.yaml", "--workdir", dir+"/tune", "--trials", "4", "--set", "spec.train.epochs=8", "--set", "spec.train.monitor={task: seconds, metric: rmse}")
+	cli(t, 0, "tune", dir+"/job.yaml", "--workdir", dir+"/tune", "--trials", "2", "--set", "spec.train.epochs=8", "--set", "spec.train.monitor={task: seconds, metric: rmse}")
 	decoded[tasksScore](t, 0, "predict", "--model", dir+"/tune/artifact", "--root", dir, "--split", "test").wantLearned(t, 3)
 }

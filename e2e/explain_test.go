@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"encoding/json"
@@ -11,11 +11,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // TestAFirstJobExplainsItsModel goes from a table to the report as a new user does. The label depends on the age and on
 // the ward, and not on the color. The learning rate is so small that the linear baseline wins.
 func TestAFirstJobExplainsItsModel(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	r, text := rand.New(rand.NewPCG(1, 2)), []byte("visit,doctor,color,age,ward,readmitted\n")
 	for i := range 4000 {

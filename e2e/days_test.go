@@ -1,6 +1,6 @@
 //go:build linux
 
-package features
+package e2e
 
 import (
 	"encoding/json"
@@ -9,12 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 )
 
 // TestChainOfDays: a job that goes on from yesterday's model with today's data takes over all of it, and the
 // result names the model before. That nothing else changes the model, TestDaysOnTwoKindsOfClusters shows.
 func TestChainOfDays(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
 	job := writeFile(t, "small.yaml", smallJob)
 	day := func(seed string, more ...string) []string {

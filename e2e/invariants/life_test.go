@@ -1,0 +1,207 @@
+//go:build linux
+
+package invariants
+
+import (
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
+	"github.com/fathom-train/fathom/e2e/process"
+	"github.com/fathom-train/fathom/ps/export"
+)
+
+// impression is a made-up record. logit is what its item and its site contribute.
+type impression struct {
+	*rand.Rand
+	number int
+	cells  map[string]any
+	logit  float64
+}
+
+// effect is a number that is always the same for a value.
+func effect(value any) float64 {
+	h := fnv.New32()
+	fmt.Fprint(h, value)
+	return 1.5 * math.Sin(float64(h.Sum32()))
+}
+
+func (r *impression) click() []float64 {
+	p := 1 / (1 + math.Exp(0.5-r.logit))
+	r.cells["clicked"] = int(p + r.Float64())
+	return []float64{p}
+}
+
+func (r *impression) amount() []float64 {
+	mean := 50 + 5*r.logit
+	r.cells["amount"] = fmt.Sprintf("%.2f", mean+8*r.NormFloat64())
+	return []float64{mean}
+}
+
+// list adds a column of five values, which all count.
+func (r *impression) list(column, prefix, separator string) {
+	var values []string
+	for range 5 {
+		value := fmt.Sprintf("%s%c", prefix, 'a'+r.IntN(20))
+		values = append(values, value)
+		r.logit += effect(value) / 5
+	}
+	r.cells[column] = strings.Join(values, separator)
+}
+
+// jobKind has the flags of fathom init. label completes a record, and returns the best predictions for it.
+type jobKind struct {
+	flags string
+	label func(*impression) []float64
+}
+
+// jobKinds gets a row for every feature that changes what a job is.
+var jobKinds = map[string]jobKind{
+	"clicks":          {"", (*impression).click},
+	"validation file": {"--valid VALID", (*impression).click},
+	"regression":      {"--label amount", (*impression).amount},
+	"tasks":           {"--label clicked --label amount", func(r *impression) []float64 { return append(r.click(), r.amount()...) }},
+	"classes": {"--label outcome", func(r *impression) []float64 {
+		p := 1 / (1 + math.Exp(-r.logit))
+		r.cells["outcome"] = []string{"away", "basket", "checkout"}[int(p+r.Float64())*(1+r.IntN(2))]
+		return []float64{1 - p, p / 2, p / 2}
+	}},
+	"text": {"--type title=text", func(r *impression) []float64 {
+		r.list("title", "word", " ")
+		return r.click()
+	}},
+	"histories": {"", func(r *impression) []float64 {
+		r.list("hist_item", "i", "|")
+		return r.click()
+	}},
+	"ranking": {"--group request", func(r *impression) []float64 {
+		r.cells["request"] = fmt.Sprint("r", r.number/5)
+		return r.click()
+	}},
+}
+
+// days writes the records of some days into a folder of their own. Every day replaces two of 30 items.
+func (k jobKind) days(t *testing.T, first, days, perDay int) (file string, records []map[string]any, truth []float64) {
+	random := rand.New(rand.NewPCG(uint64(first), uint64(perDay)))
+	var lines []string
+	for i := range days * perDay {
+		day := first + i/perDay
+		item := fmt.Sprint("i", 2*day+random.IntN(30))
+		site := fmt.Sprint("s", random.IntN(4))
+		when := time.Date(2026, 3, day, 0, i%perDay/5, 0, 0, time.UTC).Format(time.DateTime)
+		r := impression{random, first*100_000 + i, map[string]any{"time": when, "item": item, "site": site}, effect(item) + effect(site)/2}
+		truth = append(truth, k.label(&r)...)
+		records = append(records, r.cells)
+		var line []string
+		for _, name := range slices.Sorted(maps.Keys(r.cells)) {
+			line = append(line, fmt.Sprint(r.cells[name]))
+		}
+		lines = append(lines, strings.Join(line, ",")+"\n")
+	}
+	header := strings.Join(slices.Sorted(maps.Keys(records[0])), ",") + "\n"
+	return process.WriteFile(t, fmt.Sprintf("day%d.csv", first), header+strings.Join(lines, "")), records, truth
+}
+
+// judge compares a model with the truth of new records of a day, and returns its size.
+func (k jobKind) judge(t *testing.T, model string, day int) (bytes int64) {
+	t.Helper()
+	file, records, truth := k.days(t, day, 1, 500)
+	got := predict(t, model, file)
+	outputs := len(truth) / len(records)
+	for output := range outputs {
+		var predicted, sum, squares, wrong float64
+		for i := output; i < len(truth); i += outputs {
+			predicted += got[i]
+			sum += truth[i]
+			squares += truth[i] * truth[i]
+			wrong += (got[i] - truth[i]) * (got[i] - truth[i])
+		}
+		explained := 1 - wrong/(squares-sum*sum/float64(len(records)))
+		t.Logf("day %d, output %d: it explains %.2f of the variance, at %.2f times the true mean", day, output, explained, predicted/sum)
+		if !(explained > 0.85) || math.Abs(predicted/sum-1) > 0.15 {
+			t.Error("want over 0.85 of the variance, and the mean within 15 %")
+		}
+	}
+	manifest, err := export.ReadManifest(model)
+	if err == nil {
+		bytes, err = manifest.Bytes()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bytes
+}
+
+// The job of fathom init gets a budget, an update by --from, and a quiet day by a follower, whose model is served.
+func TestEveryKindOfJobLivesOn(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	for name, k := range jobKinds {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			history, _, _ := k.days(t, 1, 4, 1500)
+			valid, _, _ := k.days(t, 4, 1, 1000)
+			job := filepath.Join(filepath.Dir(history), "job.yaml")
+			process.CLI(t, 0, append([]string{"init", history, "--out", job}, strings.Fields(strings.Replace(k.flags, "VALID", valid, 1))...)...)
+			first := process.StartRun(t, nil, "run", job, "--budget", "auto", "--set", "train.epochs=3", "--workers", "1", "--shards", "1")
+			first.Result(process.Limit)
+			sizes := []int64{k.judge(t, first.Workdir+"/artifact", 4)}
+			if err := os.Remove(valid); err != nil { // an update needs no old file
+				t.Fatal(err)
+			}
+
+			today, _, _ := k.days(t, 5, 1, 1500)
+			second := process.StartRun(t, nil, "run", today, "--from", first.Workdir, "--fail-on-gate")
+			second.Result(process.Limit)
+			sizes = append(sizes, k.judge(t, second.Workdir+"/artifact", 5))
+
+			quiet, records, _ := k.days(t, 6, 1, 600)
+			follower := process.StartRun(t, nil, "run", filepath.Dir(quiet), "--follow", "--from", second.Workdir)
+			follower.Logged("model=000001 hash=", process.Limit)
+			sizes = append(sizes, k.judge(t, follower.Workdir+"/models/000001", 6))
+			if float64(slices.Max(sizes)) > 1.3*float64(slices.Min(sizes)) {
+				t.Errorf("the models have %v bytes", sizes)
+			}
+			served := serve(t, follower.Workdir).scores(t, "/v1/predict", marshal(t, map[string]any{"records": records}))
+			sameScores(t, "the server", served, predict(t, follower.Workdir, quiet), 0)
+		})
+	}
+}
+
+// A follower of a folder keeps the features that it began with, although the later files have another column.
+func TestAFollowerGuessesItsJobOnce(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	first, _, _ := jobKinds["clicks"].days(t, 1, 4, 500)
+	folder := filepath.Dir(first)
+	args := []string{"run", folder, "--follow", "--set", "train.epochs=2"}
+	r := process.StartRun(t, nil, args...)
+	r.Logged("model=000001 hash=", process.Limit)
+	r.KillAll()
+
+	second, _, _ := jobKinds["text"].days(t, 5, 4, 500)
+	if err := errors.Join(os.Remove(first), os.Rename(second, filepath.Join(folder, "day5.csv"))); err != nil {
+		t.Fatal(err)
+	}
+	if _, said := process.CLI(t, 64, append(args, "--workdir", r.Workdir, "--label", "site")...); !strings.Contains(said, "repeat its first command") {
+		t.Errorf("of another label it says: %s", said)
+	}
+	process.StartRunIn(t, r.Workdir, nil, args...).Logged("model=000002 hash=", process.Limit)
+	manifest, err := export.ReadManifest(r.Workdir + "/models/000002")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(string(manifest.Job), "title") {
+		t.Errorf("the second model has the job %s", manifest.Job)
+	}
+}
