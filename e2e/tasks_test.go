@@ -172,6 +172,6 @@ func TestInitAndTuneWithSeveralLabels(t *testing.T) {
 			t.Fatalf("the job lacks %s: %v\n%s", want, err, text)
 		}
 	}
-	cli(t, 0, "tune", dir+"/job.yaml", "--workdir", dir+"/tune", "--trials", "2", "--set", "spec.train.epochs=8", "--set", "spec.train.monitor={task: seconds, metric: rmse}")
+	cli(t, 0, "tune", dir+"/job.yaml", "--workdir", dir+"/tune", "--trials", "3", "--set", "spec.train.epochs=8", "--set", "spec.train.monitor={task: seconds, metric: rmse}")
 	decoded[tasksScore](t, 0, "predict", "--model", dir+"/tune/artifact", "--root", dir, "--split", "test").wantLearned(t, 3)
 }

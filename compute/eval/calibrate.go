@@ -52,12 +52,13 @@ func (c *Collector) PlattAtRate(was, rate float64) (slope, offset float64, ok bo
 	slope = root(min(1, SlopeMin/was), SlopeMax/was, func(slope float64) float64 { return sums(bins, slope, offsetFor(slope, positives)).gradient })
 	slope = 1 + Shrink(slope-1, c.unit/sums(bins, slope, offsetFor(slope, positives)).information)
 	raw := sums(bins, 1, 0)
-	variance := raw.variance
-	if rate > 0 && rate < 1 { // only the spread of the sample's scores is left to chance
-		positives = float64(rate * samples)
-		variance = max(0, float64(raw.predicted*(1-raw.predicted/samples))-raw.variance)
+	wanted := raw.predicted + Shrink(positives-raw.predicted, float64(c.unit*raw.variance))
+	if off := float64(rate*samples) - raw.predicted; rate > 0 && rate < 1 && off != 0 {
+		// Only the spread of the sample's scores is left to chance. That is seldom more than the model's own error, so
+		// the correction is weighed against it, and never dropped.
+		spread := max(0, float64(raw.predicted*(1-raw.predicted/samples))-raw.variance)
+		wanted = raw.predicted + off/(1+c.unit*spread/(off*off))
 	}
-	wanted := raw.predicted + Shrink(positives-raw.predicted, float64(c.unit*variance))
 	if slope == 1 && wanted == raw.predicted {
 		return 1, 0, true
 	}

@@ -79,3 +79,25 @@ func TestDecilesKeepEqualScoresTogether(t *testing.T) {
 		t.Errorf("bins %v", got)
 	}
 }
+
+// The labels of 300 samples give the offset with a standard error of 0.14.
+func TestAKnownRateCorrectsTheMeanWithLessNoise(t *testing.T) {
+	const holdouts, want = 100, 0.25
+	all, _ := collect(planted(0, 100_000, 1, want))
+	rate := 0.0
+	for _, b := range all.bins {
+		rate += b.positives / 100_000
+	}
+	var fromLabels, fromRate float64
+	for seed := range uint64(holdouts) {
+		c, _ := collect(planted(1+seed, 300, 1, want))
+		wrong := func(slope, offset float64, _ bool) float64 {
+			return math.Pow(sums(all.bins, slope, offset).predicted/100_000-rate, 2)
+		}
+		fromLabels += wrong(c.Platt(0))
+		fromRate += wrong(c.PlattAtRate(0, rate))
+	}
+	if fromRate > fromLabels/2 {
+		t.Errorf("the squared error of the mean score is %.4f with the rate, and %.4f without", fromRate, fromLabels)
+	}
+}
