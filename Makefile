@@ -49,7 +49,7 @@ faults: ## kill and stop every role of a real cluster in every phase (about 10 m
 	FATHOM_TESTS=long $(testing) go test ./e2e -run 'TestFaults|TestDivergedReplicaIsNamed|TestDaysOnTwoKindsOfClusters' -count=1 -v -timeout 60m
 
 race: ## run the tests of the concurrent packages under the race detector
-	.ci/run race
+	.ci/run race race-others
 
 lint: ## check format, vet and staticcheck
 	.ci/run format vet static

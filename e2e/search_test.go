@@ -199,7 +199,7 @@ func TestSearchesShareASupernet(t *testing.T) {
 // files as the search has counted it, the same on any cluster, and compared with what else there is
 // for the same bytes.
 func TestOneBudgetBuysWidthsRowsAndBits(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	job := writeFile(t, "search.yaml", smallJob+`
   search:

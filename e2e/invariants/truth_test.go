@@ -193,7 +193,7 @@ var neutralChanges = []change{
 }
 
 func TestReportedScoresAreThoseOfFreshRecords(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	for number := range *truthRounds * len(neutralChanges) {
 		c := neutralChanges[number%len(neutralChanges)]

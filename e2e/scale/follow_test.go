@@ -106,7 +106,7 @@ func (f *follower) at(name string) string {
 }
 
 func TestANewFileCostsItsOwnSize(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Run("directory", func(t *testing.T) { newFile(t, nil, "") })
 	t.Run("bucket", func(t *testing.T) { newFile(t, startBucket(t, t.TempDir()), "") })
 	if !*full { // here many rows change with every step, so only the models are checked

@@ -125,7 +125,7 @@ func (c *cluster) published(left string) {
 }
 
 func TestAnExportIsDividedAndSurvivesKills(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	models := t.TempDir()
 	c, in := publishing(t, process.WriteFile(t, "job.yaml", longTailJob), models, "--set", "spec.budget=null", "--set", "spec.train.final_stage=null",
 		"--set", "spec.embedding.tables=shared")

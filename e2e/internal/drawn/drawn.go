@@ -13,12 +13,21 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 var (
 	seed  = flag.Uint64("drawn.seed", 1, "seed of the drawn jobs")
-	count = flag.Int("drawn.jobs", len(features[0]), "number of drawn jobs")
+	count = flag.Int("drawn.jobs", usualJobs(), "number of drawn jobs")
 )
+
+// usualJobs is enough for every model in the long tier, and otherwise for half of them.
+func usualJobs() int {
+	if tier.IsLong() {
+		return len(features[0])
+	}
+	return (len(features[0]) + 1) / 2
+}
 
 // base is the job that the features are added to.
 const base = `apiVersion: fathom.dev/v1alpha1

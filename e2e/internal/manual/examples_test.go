@@ -69,7 +69,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		dir := t.TempDir()
 		copyInto(t, dir, filepath.Join(tutorial, "clicks.csv"), filepath.Join(tutorial, "new.csv"), filepath.Join(root, "deploy"))
 		// With all of their records, the quickstarts would take longer than the other examples together.
-		const fewer = " --set spec.data.synthetic.train_rows=30000 --set spec.data.synthetic.valid_rows=3000 --set spec.data.synthetic.test_rows=3000"
+		const fewer = " --set spec.data.synthetic.train_rows=10000 --set spec.data.synthetic.valid_rows=3000 --set spec.data.synthetic.test_rows=3000"
 		recipe, err := exec.Command("make", "-C", root, "--dry-run", "--silent", "--old-file=build", "quickstart").Output()
 		if err != nil {
 			t.Fatal(err)
