@@ -130,8 +130,10 @@ const wholeJobFile = "job.yaml"
 // store writes the job into a working directory, with its sets and with locations that hold from there.
 func (s jobSource) store(path, dir string) error {
 	target := filepath.Join(dir, wholeJobFile)
-	if named, err := filepath.Abs(path); err != nil || named == target {
-		return err
+	named, _ := os.Stat(path) // a missing file is the same as no other
+	stored, _ := os.Stat(target)
+	if os.SameFile(named, stored) { // a follower is restarted with its stored job
+		return nil
 	}
 	j, _, err := train.ResolveJob(path, s.text, s.sets)
 	if err != nil {

@@ -74,7 +74,7 @@ func storedGuesses(ctx context.Context, store string, header []byte) ([]byte, er
 	proposal, same := bytes.CutPrefix(stored, header)
 	if !same {
 		return nil, fault.Input(fmt.Errorf("the follower began with other files or another label, or in another directory: repeat its first command, "+
-			"or edit a copy of %s and name that", text.Line(checkpoint.Join(store, guessesFile))))
+			"start over with an empty model store, or edit a copy of %s and name that", text.Line(checkpoint.Join(store, guessesFile))))
 	}
 	return proposal, nil
 }
