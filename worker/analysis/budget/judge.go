@@ -147,10 +147,12 @@ func shortfall(s frontier.Score) float64 {
 // must seldom get there.
 const refutingSigmas = 3
 
-// refutes reports whether a score shows that the model is worse than the full one. Few records give no reliable error.
+// refutes reports whether a score shows that the model is worse than the full one. Few records give no reliable error, and
+// training records favor the model that has memorized more.
 func (j *judge) refutes(s frontier.Score) bool {
 	chance := float64(refutingSigmas / sigmas * s.Margin)
-	return len(j.valid.full.Losses) >= fewChoices && s.Worse()-chance > s.Tolerance()
+	unseen := j.valid.split != "train" || j.lists != nil
+	return unseen && len(j.valid.full.Losses) >= fewChoices && s.Worse()-chance > s.Tolerance()
 }
 
 // reported returns the main metric of the monitored task, or else of the first.
