@@ -242,7 +242,7 @@ func simulateAsync(t *testing.T, random uint64, s schedule, alter func(*cluster)
 // replicas are equal in the end.
 func TestAsyncSimulation(t *testing.T) {
 	tier.CI(t)
-	n := seriesOf(t) / asyncShare
+	n := cmp.Or(*seeds, usualSchedules) / asyncShare
 	began := time.Now()
 	t.Cleanup(func() {
 		fmt.Printf("%d schedules of mode async, %s, %d rows judged\n", n, rates(began), seen.of(asyncRows))

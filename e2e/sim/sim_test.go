@@ -392,7 +392,10 @@ func baseline(t *testing.T, alter func(*cluster)) *truth {
 	return known
 }
 
-// seriesOf is how many schedules are to be run. Each series takes its share of them.
+// usualSchedules is the length of the main series. TestDefectsAreFound shows that it is enough.
+const usualSchedules = 200
+
+// seriesOf is the number of schedules of which each of the other series runs its share.
 func seriesOf(t *testing.T) int {
 	t.Helper()
 	return cmp.Or(*seeds, 20)
@@ -404,7 +407,7 @@ func seriesOf(t *testing.T) int {
 // Fault M06: a push arrives after its sender gave up.
 // Fault R09: thousands of elections, as on a busy machine.
 func TestSimulation(t *testing.T) {
-	usual := 200
+	usual := usualSchedules
 	if testing.Short() {
 		usual = 10
 	}
