@@ -40,5 +40,4 @@ func needBinary(t *testing.T) {
 	if binary == "" {
 		t.Skip("run .ci/arm64 for these tests")
 	}
-	t.Parallel()
 }

@@ -35,18 +35,21 @@ func same(t *testing.T, processes string, args ...string) (amd, arm *process.Run
 // The drawn jobs have every model, optimizer, embedding method and precision, and searches.
 func TestDrawnJobsTrainTheSameModels(t *testing.T) {
 	needBinary(t)
+	t.Parallel()
 	drawn.Each(t, func(t *testing.T, j *drawn.Job) { same(t, cluster, j.Args()...) })
 }
 
 // Replicas compare their hashes at every heartbeat. The layers are wide enough for all ways of package gemm.
 func TestOneClusterMixesArchitectures(t *testing.T) {
 	needBinary(t)
+	t.Parallel()
 	job := process.WriteFile(t, "job.yaml", process.SmallJob)
 	same(t, `(ps|worker) .*--name[ =](ps|worker)-0`, job, "--ps", "3", "--replicas", "3", "--workers", "2", "--shards", "2",
 		"--set", "spec.data.synthetic.train_rows=4096", "--set", "spec.train.epochs=1", "--set", "spec.train.batch_size=1024",
 		"--set", "spec.model.hidden=[160, 90]", "--set", "spec.train.transfer=bf16")
 }
 
+// An emulated search takes minutes if it shares the processors, so this test runs alone.
 func TestBudgetsGiveTheSameFiles(t *testing.T) {
 	needBinary(t)
 	amd, arm := same(t, cluster, append([]string{process.WriteFile(t, "job.yaml", process.SmallJob), "--set", "spec.data.synthetic.train_rows=4096",
@@ -68,6 +71,7 @@ func TestBudgetsGiveTheSameFiles(t *testing.T) {
 
 func TestModelsMoveBetweenArchitectures(t *testing.T) {
 	needBinary(t)
+	t.Parallel()
 	args := append([]string{process.WriteFile(t, "job.yaml", process.SmallJob), "--set", "spec.data.synthetic.train_rows=2048",
 		"--set", "spec.checkpoint.at_end=true"}, process.Alone...)
 	amd, arm := same(t, cluster, args...)
