@@ -15,6 +15,9 @@ const (
 	logitMax  = 16.2
 )
 
+// tinySample is the size below which a sample's mean score is too noisy to correct a model without clear evidence.
+const tinySample = 200
+
 // logitBin is the weighted samples with nearly the same logit.
 type logitBin struct{ samples, positives, logit float64 }
 
@@ -55,9 +58,12 @@ func (c *Collector) PlattAtRate(was, rate float64) (slope, offset float64, ok bo
 	wanted := raw.predicted + Shrink(positives-raw.predicted, float64(c.unit*raw.variance))
 	if off := float64(rate*samples) - raw.predicted; rate > 0 && rate < 1 && off != 0 {
 		// Only the spread of the sample's scores is left to chance. That is seldom more than the model's own error, so
-		// the correction is weighed against it, and never dropped.
+		// the correction is weighed against it, and dropped only for a tiny sample.
 		spread := max(0, float64(raw.predicted*(1-raw.predicted/samples))-raw.variance)
 		wanted = raw.predicted + off/(1+c.unit*spread/(off*off))
+		if samples < tinySample {
+			wanted = raw.predicted + Shrink(off, float64(c.unit*spread))
+		}
 	}
 	if slope == 1 && wanted == raw.predicted {
 		return 1, 0, true

@@ -113,7 +113,7 @@ func (k jobKind) days(t *testing.T, first, days, perDay int) (file string, recor
 }
 
 // judge compares a model with the truth of new records of a day, and returns its size.
-func (k jobKind) judge(t *testing.T, model string, day int, meanOff float64) (bytes int64) {
+func (k jobKind) judge(t *testing.T, model string, day int) (bytes int64) {
 	t.Helper()
 	file, records, truth := k.days(t, day, 1, 500)
 	got := predict(t, model, file)
@@ -128,8 +128,8 @@ func (k jobKind) judge(t *testing.T, model string, day int, meanOff float64) (by
 		}
 		explained := 1 - wrong/(squares-sum*sum/float64(len(records)))
 		t.Logf("day %d, output %d: it explains %.2f of the variance, at %.2f times the true mean", day, output, explained, predicted/sum)
-		if !(explained > 0.85) || math.Abs(predicted/sum-1) > meanOff {
-			t.Errorf("want over 0.85 of the variance, and the mean within %.0f %%", 100*meanOff)
+		if !(explained > 0.85) || math.Abs(predicted/sum-1) > 0.15 {
+			t.Error("want over 0.85 of the variance, and the mean within 15 %")
 		}
 	}
 	manifest, err := export.ReadManifest(model)
@@ -155,7 +155,7 @@ func TestEveryKindOfJobLivesOn(t *testing.T) {
 			process.CLI(t, 0, append([]string{"init", history, "--out", job}, strings.Fields(strings.Replace(k.flags, "VALID", valid, 1))...)...)
 			first := process.StartRun(t, nil, "run", job, "--budget", "auto", "--set", "train.epochs=3", "--workers", "1", "--shards", "1")
 			first.Result(process.Limit)
-			sizes := []int64{k.judge(t, first.Workdir+"/artifact", 4, 0.15)}
+			sizes := []int64{k.judge(t, first.Workdir+"/artifact", 4)}
 			if err := os.Remove(valid); err != nil { // an update needs no old file
 				t.Fatal(err)
 			}
@@ -163,12 +163,12 @@ func TestEveryKindOfJobLivesOn(t *testing.T) {
 			today, _, _ := k.days(t, 5, 1, 1500)
 			second := process.StartRun(t, nil, "run", today, "--from", first.Workdir, "--fail-on-gate")
 			second.Result(process.Limit)
-			sizes = append(sizes, k.judge(t, second.Workdir+"/artifact", 5, 0.15))
+			sizes = append(sizes, k.judge(t, second.Workdir+"/artifact", 5))
 
 			quiet, records, _ := k.days(t, 6, 1, 600)
 			follower := process.StartRun(t, nil, "run", filepath.Dir(quiet), "--follow", "--from", second.Workdir)
 			follower.Logged("model=000001 hash=", process.Limit)
-			sizes = append(sizes, k.judge(t, follower.Workdir+"/models/000001", 6, 0.2)) // docs/calibration.md names this limit of small files
+			sizes = append(sizes, k.judge(t, follower.Workdir+"/models/000001", 6))
 			if float64(slices.Max(sizes)) > 1.3*float64(slices.Min(sizes)) {
 				t.Errorf("the models have %v bytes", sizes)
 			}
