@@ -14,7 +14,8 @@ import (
 // open reports whether settings of the job wait for the workers to read the data. Its tables are
 // not formed before: widths and optimizers are part of them.
 func (r *run) open() bool {
-	return len(r.job.Spec.Auto) > 0 || r.job.Spec.Data.VectorsOpen() || r.job.Spec.Data.NeedsFit()
+	d := &r.job.Spec.Data
+	return len(r.job.Spec.Auto) > 0 || d.VectorsOpen() || d.NeedsFit() || d.Holdout.AwaitsBound() || r.job.AwaitsTimes()
 }
 
 // settled is the submitted job with what it left open worked out for the training
@@ -24,6 +25,8 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 		return nil, nil, err
 	}
 	full.Spec.Data.Seen = seenSplits(data)
+	full.Spec.Data = full.Spec.Data.WithHoldoutFrom(data.GetValidFrom())
+	full = full.WithTimes(data.GetOldestUnix(), data.GetNewestUnix())
 	var found []job.FoundVectors
 	for _, v := range data.GetVectors() {
 		found = append(found, job.FoundVectors{Field: v.GetField(), Width: int(v.GetWidth()), Digest: v.GetDigest()})

@@ -27,6 +27,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 		return
 	}
 	base, chainedTo := r.job.Spec.Checkpoint.Dir, l.chainedTo()
+	amends := chainedTo != "" && r.position.origin.Amends
 	// Somebody may have deleted files that are used again. Those that new shards are to read may lie in
 	// a folder that only their writer sees.
 	doubted := a.reuses || r.cutting()
@@ -35,7 +36,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 		ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 		defer cancel()
 		err := stored.With(ctx, base, func(b checkpoint.Bucket) error {
-			if err := addBases(ctx, m, a, chainedTo); err != nil {
+			if err := addBases(ctx, m, a, chainedTo, amends); err != nil {
 				return err
 			}
 			if doubted {

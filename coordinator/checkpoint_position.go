@@ -132,7 +132,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	if client.Ended(p.status.GetPhase()) {
 		return nil, errors.New("position of the checkpoint: the job has ended there")
 	}
-	if len(j.Spec.Auto) > 0 || j.Spec.From != nil || j.Spec.Data.NeedsFit() {
+	if len(j.Spec.Auto) > 0 || j.Spec.From != nil || j.Spec.Data.NeedsFit() || j.Spec.Data.Holdout.AwaitsBound() {
 		of, err := job.FromJSON(m.Spec)
 		if err != nil {
 			return nil, fmt.Errorf("spec of the checkpoint: %w", err)

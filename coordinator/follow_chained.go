@@ -11,6 +11,8 @@ import (
 
 // A follower keeps the checkpoint that a job continues from for as long as the job's groups exist. Such a job is
 // chained: servers take over the state that they hold, keep no copy of that checkpoint, and write incremental ones.
+// Its final stage is chained to the measured model in turn, and amends that increment: the stage's checkpoints have all changes
+// of the job, so they can be published as such, and outlive the measured one.
 
 // chainedRowsDefault is the number of rows from which that is worth it. A smaller model is read and written in a moment,
 // and each of its folders can then be copied by itself.
@@ -25,7 +27,7 @@ func (l *leader) chainedTo() string {
 }
 
 // addBases gives the incremental files of a checkpoint their bases, which are those of the checkpoint at a location.
-func addBases(ctx context.Context, m *checkpoint.Manifest, a *attempt, location string) error {
+func addBases(ctx context.Context, m *checkpoint.Manifest, a *attempt, location string, amends bool) error {
 	var before *checkpoint.Manifest
 	for i, f := range a.files {
 		if f.GetSince() == "" {
@@ -38,10 +40,13 @@ func addBases(ctx context.Context, m *checkpoint.Manifest, a *attempt, location 
 				return err
 			})
 		}
-		if err == nil {
-			m.Files[i].Bases, err = before.BasesOf(m.Files[i], f.GetSince())
-		}
 		if err != nil {
+			return err
+		}
+		m.Files[i].Bases, err = before.BasesOf(m.Files[i], f.GetSince())
+		if err != nil && amends && i < len(before.Files) && len(before.Files[i].Bases) > 0 {
+			m.Files[i].Bases = before.Files[i].Bases
+		} else if err != nil {
 			return err
 		}
 	}

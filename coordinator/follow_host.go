@@ -8,6 +8,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -140,6 +141,24 @@ func (h host) Status(number uint64) (*proto.JobStatus, error) {
 
 func (h host) Cancel(number uint64) *continuous.Write {
 	return h.l.cancel(h.entry(number), time.Now()).exported()
+}
+
+func (h host) Forget(names map[string]bool) *continuous.Write {
+	l := h.l
+	var old []*entry
+	w := &continuous.Write{Apply: func() {
+		l.entries = slices.DeleteFunc(slices.Clone(l.entries), func(e *entry) bool { return slices.Contains(old, e) })
+	}}
+	for _, e := range l.entries {
+		if names[e.name] && e.ended() && len(old) < removeMax && (l.run == nil || l.run.entry != e) {
+			old = append(old, e)
+			w.Ops = append(w.Ops, store.DeleteAll(l.keys.job(e.number)))
+		}
+	}
+	if len(old) == 0 {
+		return nil
+	}
+	return w
 }
 
 func (h host) Published(number uint64, at *proto.Publication) *continuous.Write {

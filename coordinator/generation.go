@@ -35,6 +35,8 @@ type origin struct {
 	Artifact bool   `json:"artifact,omitempty"`
 	// Chained: see follow_chained.go.
 	Chained bool `json:"chained,omitempty"`
+	// Amends says that the checkpoint is of this job, which began as a chained one.
+	Amends bool `json:"amends,omitempty"`
 	// Frozen has the digests of that job's frozen vectors, by field.
 	Frozen map[string]string `json:"frozen,omitempty"`
 	// Rearranged says that tensors of that job are matched with other dense inputs or classes.
@@ -86,6 +88,10 @@ func (e *entry) groupJob() string {
 //	l.reform(r, now, originOf(info), target{Phase: proto.Phase_PHASE_EVALUATING,
 //		Split: splitTest, LastStep: info.GetStep()})
 func (l *leader) reform(r *run, now time.Time, from *origin, then target, changes ...func(p *position)) *write {
+	if was := r.position.origin; from != nil && was != nil && (was.Chained || was.Amends) {
+		from.Amends = true
+		from.Chained = from.Heir // the final stage
+	}
 	w := l.move(r, now, append(changes, func(p *position) {
 		p.status.Phase, p.split, p.lastStep = proto.Phase_PHASE_STARTING, "", then.LastStep
 		p.generation++

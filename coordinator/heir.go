@@ -74,6 +74,9 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	if err != nil {
 		return nil, err
 	}
+	if next, err = l.withReplaced(ctx, next, version); err != nil {
+		return nil, err
+	}
 	next = next.WithRowsBefore(int64(of.Rows))
 	next.Spec.From.Cuts, next.Spec.From.Sifted = shape.cuts, shape.sifted
 	layout, err := newLayout(next)
@@ -135,6 +138,22 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 		return nil, errors.New("the job has no table, column or tensor of that model: there is nothing to continue from")
 	}
 	return p, nil
+}
+
+// withReplaced gives a warm start from a retrained model of so many steps the calendar of the model that it replaces.
+func (l *leader) withReplaced(ctx context.Context, j *job.Job, steps uint64) (*job.Job, error) {
+	if j.Spec.From.Replaces == "" {
+		return j, nil
+	}
+	_, of, err := l.readModel(ctx, j.Spec.From.Replaces)
+	if err != nil {
+		return nil, err
+	}
+	replaced, err := job.FromJSON(of.Spec)
+	if err != nil {
+		return nil, fmt.Errorf("spec of the replaced model: %w", err)
+	}
+	return j.Replacing(replaced, steps), nil
 }
 
 // updatesOf is how many steps the optimizers of a model have counted. Those of an artifact begin
@@ -199,6 +218,10 @@ func (r *run) restoreSource() *proto.RestoreSource {
 		s = &proto.RestoreSource{Location: from.Location, Step: from.Step, Heir: from.Heir, Version: from.Version, Artifact: from.Artifact, Chained: from.Chained}
 		if from.Rearranged {
 			s.RearrangeFor = r.stageSpec
+		}
+		s.Amends = from.Chained && from.Amends
+		if from.Heir && !r.position.inFinalStage() && r.job.Calendar() != nil {
+			s.ForgetFor = r.stageSpec
 		}
 	}
 	if len(r.job.Spec.Data.Begun()) > 0 && (from == nil || from.Heir) {

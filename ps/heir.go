@@ -34,6 +34,9 @@ func (s *Server) inherit(ctx context.Context, from *proto.RestoreSource, schema 
 	default:
 		err = s.inheritCheckpoint(ctx, from, schema, keys, h)
 	}
+	if err == nil && len(from.GetForgetFor()) > 0 {
+		err = forget(ctx, from.GetForgetFor(), keys, h)
+	}
 	if err == nil && len(from.GetVectors()) > 0 {
 		err = s.inheritVectors(ctx, from.GetVectors(), h)
 	}
@@ -78,8 +81,69 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	}
 	if from.GetChained() {
 		s.cfg.Logger.Info("a shard continues from the last model", "job", schema.Job, "step", m.Step, "in_memory", taken)
+		if same && from.GetAmends() {
+			return amend(ctx, b, files[0], h)
+		}
 		if same && m.Extensible() {
 			h.Track(files[0].Hash)
+		}
+	}
+	return nil
+}
+
+// amend lets the heir's checkpoints include the changes of a file, if that is incremental.
+func amend(ctx context.Context, b checkpoint.Bucket, f checkpoint.File, h *fsm.Heir) (err error) {
+	if len(f.Bases) == 0 {
+		return nil
+	}
+	r, err := checkpoint.OpenFile(ctx, b, "", f)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	c, err := fsm.NewCheckpointReader(r)
+	if err != nil {
+		return err
+	}
+	return h.Amend(c)
+}
+
+// forget evicts the rows that have expired by a job's calendar, and lets its counts fade.
+func forget(ctx context.Context, spec []byte, keys shard.Range, h *fsm.Heir) error {
+	j, err := job.FromJSON(spec)
+	if err != nil {
+		return err
+	}
+	c := j.Calendar()
+	if c == nil || j.Spec.From == nil {
+		return errors.New("the job has no calendar to forget by")
+	}
+	if len(c.ReplacedSteps) > 0 {
+		if err := inheritAges(ctx, j.Spec.From.Replaces, c.ReplacedSteps, keys, h); err != nil {
+			return fmt.Errorf("ages of the rows in %s: %w", j.Spec.From.Replaces, err)
+		}
+	}
+	h.Forget(c.EvictBefore, j.LastingKeys(), c.Fade)
+	return nil
+}
+
+// inheritAges gives the rows of a retrained model the ages that they have in the checkpoint at a location.
+func inheritAges(ctx context.Context, location string, marks []uint64, keys shard.Range, h *fsm.Heir) (err error) {
+	b, err := checkpoint.Open(ctx, location)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, b.Close()) }()
+	m, err := checkpoint.ReadManifest(ctx, b, "")
+	if err != nil {
+		return err
+	}
+	for _, f := range m.Files {
+		if !f.Overlaps(keys) {
+			continue
+		}
+		if err := withFile(ctx, b, f, func(r *fsm.CheckpointReader) error { return h.AddAges(r, marks) }); err != nil {
+			return err
 		}
 	}
 	return nil

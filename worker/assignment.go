@@ -130,6 +130,9 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 		if err := s.data.describeMarks(ctx, r, spec); err != nil {
 			return err
 		}
+		if err := s.data.describeTimes(ctx, r, spec); err != nil {
+			return err
+		}
 		s.agent.reportData(r)
 		return nil
 	}

@@ -19,6 +19,8 @@ import (
 // openData is the data of one run, shown in the metrics while it is open.
 type openData struct {
 	*dataset.Set
+	// settings are those by which it was opened.
+	settings   job.Data
 	unregister func()
 	// events is the folder of an event log, or nil.
 	events *events.Folder
@@ -31,9 +33,12 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	if limit := a.cfg.CacheBytesMax; limit > 0 {
 		d.CacheBytes = min(d.CacheBytes, limit)
 	}
+	d, err := dataset.WithHoldoutBound(ctx, d)
+	if err != nil {
+		return nil, err
+	}
 	var pass *dataset.Pass
 	var set *dataset.Set
-	var err error
 	var folder *events.Folder
 	if d.Events != nil {
 		if folder, err = a.prepare(ctx, id, *j, d); err != nil {
@@ -52,7 +57,7 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	if err != nil {
 		return nil, err
 	}
-	o := &openData{Set: set, events: folder, unregister: func() {}}
+	o := &openData{Set: set, settings: d, events: folder, unregister: func() {}}
 	if a.cfg.Registerer != nil {
 		if o.unregister, err = set.Register(a.cfg.Registerer); err != nil {
 			return nil, errors.Join(err, set.Close())
@@ -60,6 +65,24 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	}
 	a.log.Info("data opened", "digest", set.Digest())
 	return o, nil
+}
+
+// describeTimes adds what a job leaves open about the times of its records.
+func (o *openData) describeTimes(ctx context.Context, r *proto.DataReport, j *job.Job) (err error) {
+	d := o.settings
+	if j.Spec.Data.Holdout.AwaitsBound() {
+		r.ValidFrom = d.Holdout.ValidFrom
+	}
+	if j.Calendar() == nil {
+		return nil
+	}
+	r.OldestUnix, r.NewestUnix, err = dataset.FindInventory(ctx, d, client.Build()).TimeSpan(ctx, d, j.Spec.Updates.TimeColumn)
+	if errors.As(err, new(*dataset.InputError)) {
+		text := fmt.Sprintf("no time passes for spec.updates.expire_days in this update: %v; correct spec.updates.time_column, or set expire_days to 0", err)
+		r.Notices = append(r.Notices, &proto.Notice{Text: text})
+		return nil
+	}
+	return err
 }
 
 func (o *openData) close() error {

@@ -168,6 +168,9 @@ func (a *app) printFollower(ctx context.Context, c client.API, o output, f *prot
 		fmt.Fprintln(a.out, "trouble: "+text.Line(f.GetTrouble()))
 	}
 	a.printLines(dayLines(days))
+	if e := follow.LastRetraining(f); e.Why != "" {
+		fmt.Fprintln(a.out, e)
+	}
 	for _, l := range f.GetLinks() {
 		switch l.GetState() {
 		case "trained":

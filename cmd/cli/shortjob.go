@@ -29,6 +29,8 @@ type jobSource struct {
 	// guesses is what fathom init would say, if the user has named data or a short job.
 	guesses   []string
 	completed bool
+	// proposal is the job that has filled in the short one.
+	proposal []byte
 	// unstored is the content of guessesFile, if the model store of a follower still lacks it.
 	unstored []byte
 }
@@ -49,7 +51,8 @@ func (a *app) sourceFor(path string, sets []string, f *jobFlags) (s jobSource, e
 		return jobSource{text: s.text, sets: sets}, err
 	}
 	s.completed = true
-	s.text, s.sets, err = job.Complete(path, s.text, sets, func(given *job.Job) ([]byte, error) {
+	s.text, s.sets, err = job.Complete(path, s.text, sets, func(given *job.Job) (proposal []byte, err error) {
+		defer func() { s.proposal = proposal }()
 		if err := train.CheckLocations(&given.Spec.Data); err != nil {
 			return nil, err
 		}
@@ -60,7 +63,7 @@ func (a *app) sourceFor(path string, sets []string, f *jobFlags) (s jobSource, e
 		if err != nil {
 			return nil, err
 		}
-		proposal, err := storedGuesses(a.interrupts.ctx, f.publish, header)
+		proposal, err = storedGuesses(a.interrupts.ctx, f.publish, header)
 		if proposal == nil && err == nil {
 			proposal, err = s.propose(a.interrupts.ctx, given, f.from)
 			s.unstored = append(header, proposal...)
@@ -152,6 +155,9 @@ func (s jobSource) store(path, dir string) error {
 			return err
 		}
 		sets = append(sets, splits...)
+		if u := j.Spec.Updates; u != nil && u.TimeColumn != "" { // the holdout may have named it
+			sets = append(sets, "spec.updates.time_column="+strconv.Quote(u.TimeColumn))
+		}
 	}
 	whole, err := job.Edit(path, s.text, sets)
 	if err != nil {

@@ -150,6 +150,9 @@ func (j *Job) Like(of *Job) *Job {
 	if s.Spec.Data.Seen == nil {
 		s.Spec.Data.Seen = of.Spec.Data.Seen
 	}
+	if h := of.Spec.Data.Holdout; h != nil {
+		s.Spec.Data = s.Spec.Data.WithHoldoutFrom(h.ValidFrom)
+	}
 	s.vectorsLike(of, true)
 	s.Spec.Data.keepTransforms(&of.Spec.Data)
 	s.Spec.Data = s.Spec.Data.FittedLike(of.Spec.Data)

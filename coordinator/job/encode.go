@@ -61,6 +61,12 @@ func (j *Job) Digest() string {
 	spec.Auto = j.without(autoShards).Spec.Auto
 	if spec.From != nil {
 		spec.From.Model = "" // WithDefaults has copied it
+		spec.From.Replaces = ""
+	}
+	if spec.From == nil || spec.Updates.ExpireSeconds() == 0 {
+		spec.Updates = nil
+	} else {
+		spec.Updates.RetrainShare = nil
 	}
 	// encoding/json writes struct fields in their order and floats in their
 	// shortest form, so equal specs have equal bytes; there are no maps.

@@ -36,6 +36,17 @@ type From struct {
 	Sifted bool `json:"sifted,omitempty"`
 	// Schedule says where the schedule of the learning rates begins.
 	Schedule string `json:"schedule,omitempty"`
+	// Replaces and ReplacesHash are the checkpoint and the hash of a follower's last model, if Model was retrained to take its place.
+	Replaces     string `json:"replaces,omitempty"`
+	ReplacesHash string `json:"replaces_hash,omitempty"`
+}
+
+// Published names the model that the new one succeeds in its store. f may be nil.
+func (f *From) Published() *From {
+	if f == nil || f.Replaces == "" {
+		return f
+	}
+	return &From{Model: f.Replaces, StateHash: f.ReplacesHash, Schedule: f.Schedule}
 }
 
 // The values of From.Schedule.
@@ -98,6 +109,7 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	next.Spec.Data = next.Spec.Data.FittedLike(before.Spec.Data.withoutConstants())
 	next.Spec.Data.keepClock(&before.Spec.Data)
 	next.Spec.Data.Learned = before.Spec.Data.Learned
+	next.keepCalendar(before.Calendar(), steps)
 	next.keepNetwork(before)
 	next.keepShape(before)
 	next.vectorsLike(before, false)

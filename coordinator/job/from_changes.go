@@ -29,6 +29,7 @@ const (
 var effects = map[string]string{
 	"apiVersion": harmless, "kind": harmless, "metadata": harmless,
 	"spec.defaults": harmless, "spec.auto": harmless, "spec.cluster": harmless, "spec.checkpoint": harmless, "spec.from": harmless, "spec.calibration": harmless, "spec.gate": harmless,
+	"spec.updates":        harmless,
 	"spec.budget.serving": harmless, "spec.budget.cost": harmless, "spec.budget.keep_shape": harmless, "spec.budget.training": "the rarest values lose their rows if the model does not fit",
 	"spec.train.state_precision": "scores change slightly, by rounding",
 	"spec.search":                harmless, // its result is in spec.embedding

@@ -15,6 +15,8 @@ type Holdout struct {
 	Column    string `json:"column,omitempty"`
 	ValidFrom string `json:"valid_from,omitempty"`
 	TestFrom  string `json:"test_from,omitempty"`
+	// Newest is the share of the records by which the workers find ValidFrom.
+	Newest float64 `json:"newest,omitempty"`
 	// Updates is the share that a warm start draws for validation, in place of the shares and bounds above.
 	Updates float64 `json:"updates,omitempty"`
 }
@@ -23,11 +25,25 @@ type Holdout struct {
 const holdoutMax = 0.9
 
 // Validates and Tests tell whether a split is held out; nil holds out none.
-func (h *Holdout) Validates() bool { return h != nil && (h.Valid > 0 || h.ValidFrom != "") }
-func (h *Holdout) Tests() bool     { return h != nil && (h.Test > 0 || h.TestFrom != "") }
+func (h *Holdout) Validates() bool {
+	return h != nil && (h.Valid > 0 || h.ValidFrom != "" || h.Newest > 0)
+}
+func (h *Holdout) Tests() bool { return h != nil && (h.Test > 0 || h.TestFrom != "") }
 
 // Random reports whether records or groups are drawn.
 func (h *Holdout) Random() bool { return h != nil && h.Column == "" }
+
+// AwaitsBound reports whether it is still open where the newest records begin.
+func (h *Holdout) AwaitsBound() bool { return h != nil && h.Newest > 0 && h.ValidFrom == "" }
+
+// WithHoldoutFrom returns the data with the bound that their holdout awaits, if it does.
+func (d Data) WithHoldoutFrom(bound string) Data {
+	if d.Holdout.AwaitsBound() {
+		d.Holdout = new(*d.Holdout)
+		d.Holdout.ValidFrom = bound
+	}
+	return d
+}
 
 // validates reports whether there is a validation split.
 func (d *Data) validates() bool {
@@ -41,7 +57,7 @@ func (c *checker) holdout(d *Data) {
 		return
 	}
 	const path = "spec.data.holdout"
-	shares, bounds := h.Valid > 0 || h.Test > 0, h.ValidFrom != "" || h.TestFrom != ""
+	shares, bounds := h.Valid > 0 || h.Test > 0, h.ValidFrom != "" || h.TestFrom != "" || h.Newest > 0
 	switch {
 	case d.Format == FormatSynthetic:
 		c.fault(path, "generated data have splits of their own: set spec.data.synthetic.valid_rows and test_rows")
@@ -57,6 +73,8 @@ func (c *checker) holdout(d *Data) {
 		c.fault(path+".column", "is required with valid_from and test_from")
 	case h.Column != "" && !bounds:
 		c.fault(path+".column", "needs valid_from or test_from: where in the column the split begins")
+	case h.Newest > 0 && h.TestFrom != "":
+		c.fault(path+".newest", "leaves no later records for test_from: remove one of the two")
 	case shares && bounds:
 		c.fault(path, "either shares (valid, test) or bounds in a column (valid_from, test_from)")
 	case !shares && !bounds:

@@ -86,6 +86,7 @@ func (d *decoder) parse(root *yaml.Node, stored bool) (*Job, Given, error) {
 		j.Spec.Data.Root = d.beside("spec.data.root", j.Spec.Data.Root)
 	}
 	if !stored {
+		j.updatesDefaults() // while the holdout still names its column
 		d.holdOutForUpdate(&j)
 		if j.Spec.Data.Format != FormatSynthetic {
 			setDefault(&j.Spec.Data.Rules, j.Spec.Data.defaultRules())

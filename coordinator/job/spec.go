@@ -36,7 +36,7 @@ type Metadata struct {
 }
 
 // Spec describes the data, the model and the training. Data, Model, Embedding, Train,
-// Search, Budget and From fully determine the trained model; Cluster, Checkpoint and Gate never
+// Search, Budget, From and Updates fully determine the trained model; Cluster, Checkpoint and Gate never
 // affect it. reference.go has the user's description of every setting.
 type Spec struct {
 	// Defaults is the version of the rules for omitted settings; 0 stands for the first.
@@ -57,6 +57,8 @@ type Spec struct {
 	Gate *Gate `json:"gate,omitempty"`
 	// From is the earlier model of a warm start; nil means training from scratch.
 	From *From `json:"from,omitempty"`
+	// Updates lets rows expire and followers retrain; nil means neither.
+	Updates *Updates `json:"updates,omitempty"`
 	// Calibration corrects the predicted probabilities.
 	Calibration Calibration `json:"calibration,omitzero"`
 	// Auto lists the settings, by their paths below spec, that Resolve computes once the

@@ -73,6 +73,7 @@ func (j *Job) StoredTables() ([]Table, error) {
 		tables = append(tables, Table{ID: uint16(len(tables)), Name: c.Name, Fields: []int{c.Statistics[0].Field}, ExpireSteps: c.ExpireSteps, Precision: embedding.F32,
 			Columns: []Column{{Name: embedding.CounterColumn, Width: embedding.CounterWidth, Optimizer: optim.Config{Name: optim.Sum}}}})
 	}
+	j.notingAges(tables, plan)
 	return tables, nil
 }
 

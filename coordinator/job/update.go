@@ -19,7 +19,7 @@ func (d *decoder) holdOutForUpdate(j *Job) {
 	if h.Valid > 0 && later("holdout.valid", "valid") {
 		data.Valid = nil
 	}
-	if h.Updates > 0 && h.Updates <= holdoutMax && !overrules("valid_from") && !overrules("test_from") {
+	if h.Updates > 0 && h.Updates <= holdoutMax && !overrules("valid_from") && !overrules("test_from") && !overrules("newest") {
 		if data.InTime() || len(data.Valid) > 0 { // in time order, each file is scored before it is trained on
 			data.Holdout = nil
 			return

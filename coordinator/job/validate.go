@@ -44,6 +44,7 @@ func (j *Job) Validate() error {
 	c.comeAndGo(j)
 	c.search(j)
 	c.from(j)
+	c.updates(j)
 	c.calibration(j)
 	c.average(j)
 	c.clock(&j.Spec.Data)

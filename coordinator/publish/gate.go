@@ -40,3 +40,11 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 	}
 	return r, nil
 }
+
+// Compare implements continuous.Referee.
+func (p *Publisher) Compare(ctx context.Context, models string, update *job.Job, checkpoint string) (wins bool, scores string, err error) {
+	e := &proto.Errand{Checkpoint: checkpoint, Models: models, Contest: update.JSON()}
+	coordinator.Delegate(ctx, e)
+	c, err := p.shelf.Compare(ctx, e, false)
+	return c.Wins, show.Clip(c.Scores, reasonMax), err
+}

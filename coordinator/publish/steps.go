@@ -40,6 +40,7 @@ var _ interface {
 	coordinator.Withdrawals
 	continuous.Reporter
 	continuous.Ledger
+	continuous.Referee
 } = (*Publisher)(nil)
 
 // New returns a publisher. Of the models of single jobs, the newest keep ones stay, or all with 0. force publishes

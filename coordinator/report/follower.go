@@ -27,6 +27,11 @@ type FollowLink struct {
 	StateHash string         `json:"state_hash,omitempty"`
 	Count     uint64         `json:"file_count"`
 	Files     []FollowedFile `json:"files"`
+	// Contest says whether the link continues from a retrained model, and why.
+	Contest string `json:"contest,omitempty"`
+	// Retraining is the job that is training from scratch after it, and NotRetrained why that was given up.
+	Retraining   string `json:"retraining,omitempty"`
+	NotRetrained string `json:"not_retrained,omitempty"`
 }
 
 // FollowedFile is a file that a cluster follows.
@@ -44,7 +49,8 @@ func FollowerOf(f *proto.Follower) Follower {
 		Waiting: followedFiles(f.GetWaiting()), Links: []FollowLink{}}
 	for _, l := range f.GetLinks() {
 		r.Links = append(r.Links, FollowLink{Number: l.GetNumber(), State: l.GetState(), Why: l.GetWhy(), Job: l.GetJob(), Model: l.GetModel(),
-			StateHash: l.GetStateHash(), Count: l.GetCount(), Files: followedFiles(l.GetFiles())})
+			StateHash: l.GetStateHash(), Count: l.GetCount(), Files: followedFiles(l.GetFiles()),
+			Contest: l.GetContest(), Retraining: l.GetRetraining(), NotRetrained: l.GetNotRetrained()})
 	}
 	return r
 }

@@ -37,9 +37,10 @@ type following struct {
 	wrong *verdict
 	files []string
 
-	mu     sync.Mutex
-	hashes []string // of the published models
-	paused bool     // the second file waits for the faults
+	mu        sync.Mutex
+	hashes    []string // of the published models
+	manifests []*checkpoint.Manifest
+	paused    bool // the second file waits for the faults
 }
 
 func (f *following) published() []string {
@@ -95,7 +96,9 @@ func (f *following) Publish(ctx context.Context, models, name, from string) erro
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !slices.Contains(f.hashes, m.StateHash) { // a new leader publishes the newest model again
-		if f.hashes = append(f.hashes, m.StateHash); m.Incremental() {
+		f.hashes = append(f.hashes, m.StateHash)
+		f.manifests = append(f.manifests, m)
+		if m.Incremental() {
 			seen.add(incremental, 1)
 		}
 	}

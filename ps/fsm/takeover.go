@@ -1,5 +1,13 @@
 package fsm
 
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/fathom-train/fathom/ps/table"
+	"github.com/fathom-train/fathom/shard"
+)
+
 // Detach moves the model into a state of its own, which the caller owns, and leaves this one unconfigured.
 func (s *State) Detach() *State {
 	s.mu.Lock()
@@ -47,4 +55,30 @@ func (h *Heir) Track(since string) {
 	for _, t := range h.model.tables {
 		t.table.Track()
 	}
+}
+
+// Amend is Track for rows that were taken over from an incremental file, which is given without its bases. The state's
+// checkpoints then have that file's changes too, and are incremental to the same base.
+func (h *Heir) Amend(c *CheckpointReader) error {
+	increment := c.Header.Increment
+	if h.converted || increment == nil {
+		return nil
+	}
+	h.factors = increment.Factors
+	h.Track(increment.Since)
+	tableOf := func(which int) *table.Table {
+		tables := h.model.tables
+		if which >= len(tables) {
+			return tables[which-len(tables)].table.Waiting()
+		}
+		return tables[which].table
+	}
+	c.gone = func(p checkpointPart) { tableOf(p.which).MarkGone(keysOf(p.body)) }
+	rows := func(which int, from *table.Table, block []byte) error {
+		for stored := range slices.Chunk(block, from.RowBytes()) {
+			tableOf(which).MarkChanged(shard.Key(binary.LittleEndian.Uint64(stored)))
+		}
+		return nil
+	}
+	return c.contents(nil, rows, func(DenseTensor, []float32) error { return nil })
 }

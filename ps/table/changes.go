@@ -28,6 +28,15 @@ func (t *Table) Track() {
 	}
 }
 
+// MarkChanged and MarkGone add changes that have happened before Track.
+func (t *Table) MarkChanged(k shard.Key) {
+	if row := t.find(k, spread(k)); row != none {
+		t.changes.mark(row)
+	}
+}
+
+func (t *Table) MarkGone(keys []shard.Key) { t.changes.gone = append(t.changes.gone, keys...) }
+
 func (c *changes) mark(row uint32) {
 	word := int(row >> 6)
 	if word >= len(c.rows) {

@@ -61,6 +61,55 @@ func (t *Table) Expire(step uint64, gone func(k shard.Key, before []float32)) {
 	}
 }
 
+// EvictUnseen takes out the rows and waiting values that were last seen before a step, except those of the ascending keys lasting.
+func (t *Table) EvictUnseen(step uint64, lasting []shard.Key) {
+	if t.waiting != nil {
+		t.waiting.EvictUnseen(step, lasting)
+	}
+	if t.seen == 0 || step == 0 {
+		return
+	}
+	for n := uint32(t.rows); n > 0; n-- { // backwards, because the last row takes the place of one that leaves
+		if !t.unseen(n-1, step) {
+			continue
+		}
+		if _, lasts := slices.BinarySearch(lasting, *t.key(n - 1)); !lasts {
+			t.remove(n - 1)
+			t.expired++
+		}
+	}
+	t.trim()
+}
+
+// unseen reports whether a row may leave, and was last seen before a step.
+func (t *Table) unseen(n uint32, step uint64) bool {
+	row := t.floats(t.at(n))
+	return uint64(math.Float32bits(*t.word(row, t.seen))) < step && !t.common(*t.key(n)) && !t.frozen(row)
+}
+
+// SetSeen changes the last step with a value, if that has a row. The table must have ExpireSteps.
+func (t *Table) SetSeen(k shard.Key, step uint32) {
+	n := t.find(k, spread(k))
+	if n == none {
+		return
+	}
+	mem := t.writable(n)
+	t.unhash(k, mem)
+	*t.word(t.floats(mem), t.seen) = math.Float32frombits(step)
+	t.rehash(k, mem)
+}
+
+// Scale multiplies the weights of all rows.
+func (t *Table) Scale(factor float32) {
+	for n := range uint32(t.rows) {
+		t.ChangeRow(*t.key(n), func(row []float32) {
+			for i := range t.width {
+				row[i] *= factor
+			}
+		})
+	}
+}
+
 // before returns as much of a row as UpdateRows would write, valid until the next call.
 func (t *Table) before(row uint32) []float32 { return t.open(t.at(row))[:t.RowBefore()] }
 
@@ -77,8 +126,7 @@ func (t *Table) due(step uint64) (rows []uint32) {
 				if n == 0 {
 					break
 				}
-				row := t.floats(t.at(n - 1))
-				if seen := uint64(math.Float32bits(*t.word(row, t.seen))); seen < last && !t.common(*t.key(n - 1)) && !t.frozen(row) {
+				if t.unseen(n-1, last) {
 					rows = append(rows, n-1)
 				}
 			}

@@ -87,7 +87,8 @@ func servedJob(j *job.Job, trained []byte, tables []table.Schema, phase uint32) 
 	served.Spec.Data.Root, served.Spec.Data.CacheBytes = "", 0
 	served.Spec.Model.FixedBatchNorm = false // only training differs
 	served.Spec.Cluster, served.Spec.Checkpoint, served.Spec.Gate = job.Cluster{}, job.Checkpoint{}, nil
-	if from := served.Spec.From; from != nil { // which model it was, not where it lay
+	served.Spec.Updates = nil                              // its rows have no ages
+	if from := served.Spec.From.Published(); from != nil { // which model it was, not where it lay
 		served.Spec.From = &job.From{StateHash: from.StateHash, Schedule: from.Schedule}
 	}
 	served = served.WithDefaults()

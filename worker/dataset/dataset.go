@@ -121,6 +121,10 @@ func openIdentified(ctx context.Context, d job.Data, log *slog.Logger, counted *
 // prepare makes a set without any rows, and the sources of each split. Data that are
 // only scored need no labels, and those that are not labelled have no column of theirs.
 func prepare(ctx context.Context, d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, map[string][]source.Source, error) {
+	d, err := WithHoldoutBound(ctx, d)
+	if err != nil {
+		return nil, nil, err
+	}
 	s, err := newSet(d, scoring, labelled, log)
 	if err != nil {
 		return nil, nil, err

@@ -64,6 +64,11 @@ func someFiles(ctx context.Context, in *place.Files, d job.Data, split string, p
 	for i := range some {
 		some[i] = all[i*len(all)/len(some)]
 	}
+	return prepareFiles(ctx, in, d, some)
+}
+
+// prepareFiles makes files readable as plain text or columns.
+func prepareFiles(ctx context.Context, in *place.Files, d job.Data, some []place.File) ([]source.File, error) {
 	contents, err := in.Prepare(ctx, some, place.Text{Encoding: d.Encoding})
 	if err != nil {
 		return nil, source.FaultOf(err, "")

@@ -27,6 +27,7 @@ const (
 	verifyFiles errandKind = iota
 	sortWeights
 	searchBudget
+	compareModels
 	judgeModel
 	addModel
 	explainModel
@@ -40,6 +41,8 @@ func kindOf(e *proto.Errand) errandKind {
 		return sortWeights
 	case len(e.GetCandidate()) > 0:
 		return searchBudget
+	case len(e.GetContest()) > 0:
+		return compareModels
 	case e.GetName() == "":
 		return judgeModel
 	case e.GetJob() == nil:
@@ -65,6 +68,10 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 	err := artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 	if err != nil {
 		return fmt.Errorf("it cannot write to the model store: %w", err)
+	}
+	if kind == compareModels {
+		_, err := h.Compare(ctx, e, true)
+		return err
 	}
 	if kind == judgeModel {
 		_, err := h.Judge(ctx, e, true)

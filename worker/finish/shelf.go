@@ -1,6 +1,7 @@
 package finish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -206,7 +207,7 @@ func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *
 	}
 	c.Open = func(ctx context.Context, location string) (*export.Artifact, error) {
 		if location != c.Checkpoint {
-			return h.current(ctx, models, c.Job.Spec.From.StateHash)
+			return h.current(ctx, models, c.Job.Spec.From.Published().StateHash)
 		}
 		s, err := h.stage(ctx, models, location)
 		if err != nil {
@@ -218,6 +219,16 @@ func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *
 		err = errors.Join(err, h.unstage())
 	}
 	return v, err
+}
+
+// Compare holds the contest of an errand. elsewhere is as in gate.Candidate.
+func (h *Shelf) Compare(ctx context.Context, e *proto.Errand, elsewhere bool) (gate.Contest, error) {
+	update, err := job.FromJSON(e.GetContest())
+	if err != nil {
+		return gate.Contest{}, err
+	}
+	update.Spec.Data.Root = cmp.Or(h.DataRoot, update.Spec.Data.Root)
+	return gate.Compare(ctx, update, e.GetCheckpoint(), elsewhere)
 }
 
 // Add exports the checkpoint of an errand as the store's model of its name, unless that is there. With repair, it replaces a damaged one.

@@ -70,6 +70,13 @@ type Link struct {
 	// Anew: the chain begins anew behind it. What the links before have trained is let go, however
 	// many they are: one write does not change them all.
 	Anew bool `json:"anew,omitempty"`
+	// Steady: spec.updates is on by default. A chain that an earlier release has begun goes on without it.
+	Steady bool `json:"steady,omitempty"`
+	// Age is that of its job's calendar, in seconds.
+	Age int64 `json:"age,omitempty"`
+	// Contest says whether it continues from a retrained model, and why. Fresh is the retraining that follows it, if any.
+	Contest string `json:"contest,omitempty"`
+	Fresh   *Fresh `json:"fresh,omitempty"`
 }
 
 // Chain is all links, by ascending numbers. Its methods return the links that change, whole, and

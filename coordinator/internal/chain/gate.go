@@ -22,6 +22,7 @@ func (c Chain) Rejected(r Rejection) []Link {
 	var held []File
 	for _, f := range l.Files {
 		if f.HeldBack = r.Files[f.Name]; f.HeldBack != "" {
+			f.Released = false // or it would be taken again at once
 			held = append(held, f)
 		}
 	}

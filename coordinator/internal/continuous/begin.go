@@ -107,7 +107,7 @@ func newFollower(r *proto.FollowJob) (*follower, error) {
 	if _, err := f.jobOf(&first, nil, ""); err != nil { // its name is longer
 		return nil, err
 	}
-	second := chain.Link{Number: 2, Files: first.Files}
+	second := chain.Link{Number: 2, Files: first.Files, Steady: true}
 	if _, err := f.jobOf(&second, &first, f.record.Models); err != nil {
 		return nil, fmt.Errorf("the job is valid for the first files, but not as an update with later ones: %w", err)
 	}

@@ -53,6 +53,8 @@ type Jobs interface {
 	// Cancel and Published are the writes that end a job, and that record where its model is.
 	Cancel(number uint64) *Write
 	Published(number uint64, p *proto.Publication) *Write
+	// Forget is the write that removes some of the ended jobs with these names, or nil.
+	Forget(names map[string]bool) *Write
 	// ChainedTo is the checkpoint that the servers' shards rely on, if any.
 	ChainedTo() string
 	// Stranded reports whether a job is under way with a shard that most of its replicas fail to load.

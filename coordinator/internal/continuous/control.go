@@ -167,7 +167,12 @@ func (f *follower) tell() *proto.Follower {
 			continue
 		}
 		one := &proto.FollowLink{Number: link.Number, State: link.State, Why: link.Why, Job: link.Job, StateHash: link.Hash,
-			Count: uint64(len(link.Files)), Files: tellFiles(link.Files)}
+			Count: uint64(len(link.Files)), Files: tellFiles(link.Files), Contest: link.Contest}
+		if fresh := link.Fresh; fresh.Pending() && fresh.JobNumber > 0 {
+			one.Retraining = fresh.Job
+		} else if fresh != nil {
+			one.NotRetrained = fresh.Why
+		}
 		if link.Hash != "" && (link.State != chain.Trained || link.Number <= f.published) {
 			one.Model = link.Name()
 		}

@@ -59,6 +59,7 @@ type record struct {
 type follower struct {
 	record record
 	job    *job.Job // as the record has it: the pattern of all that follow
+	steady *job.Job // the same with the default of spec.updates, if that applies
 	chain  chain.Chain
 	// version counts the changes of the chain and the record.
 	version int
@@ -69,6 +70,11 @@ type follower struct {
 	// inUse has the old models that could not be deleted because of a label, each with the head at that time. They are
 	// tried again after the next model. Only tidy uses it.
 	inUse map[uint64]uint64
+	// thinned is the head for which thin is done, and retrained one more than the version at which no retraining was due.
+	// found are the files of the last look, also those that may still grow. Only Run uses the three.
+	thinned   uint64
+	retrained int
+	found     []chain.File
 	// aside is why this coordinator cannot go on with it; nil: it can.
 	aside error
 
@@ -157,7 +163,12 @@ func (f *follower) decode(value []byte) (err error) {
 		return err
 	}
 	f.settling.Time, f.inUse, f.failed = settlingTime, map[uint64]uint64{}, time.Now()
-	f.job, err = f.record.parse()
+	if f.job, err = f.record.parse(); err != nil {
+		return err
+	}
+	if spec := f.job.Spec; spec.Updates == nil && spec.Defaults >= 2 && spec.Data.Events == nil {
+		f.steady, err = f.record.parse(defaultUpdates)
+	}
 	return err
 }
 
@@ -168,11 +179,10 @@ func (r *record) parse(sets ...string) (*job.Job, error) {
 
 // jobOf is the job of a link: the one that is followed, on its files, from the model before, which lies at from.
 func (f *follower) jobOf(l, head *chain.Link, from string) (*job.Job, error) {
-	var names []string
-	for _, file := range l.Files {
-		names = append(names, file.Name)
+	sets := jobSets(f.jobName(l), l.Files)
+	if f.job.Spec.Updates == nil && f.updates(l) != nil {
+		sets = append(sets, defaultUpdates)
 	}
-	sets := []string{"metadata.name=" + f.jobName(l), "spec.data.train=" + string(encode(names)), "spec.checkpoint.at_end=true"}
 	if head != nil {
 		sets = append(sets, "spec.from.model="+string(encode(from)))
 	}
@@ -184,6 +194,26 @@ func (f *follower) jobOf(l, head *chain.Link, from string) (*job.Job, error) {
 		j.Spec.From.StateHash = head.Hash
 	}
 	return j, err
+}
+
+// jobSets give the followed job a name and files of its own.
+func jobSets(name string, files []chain.File) []string {
+	var names []string
+	for _, file := range files {
+		names = append(names, file.Name)
+	}
+	return []string{"metadata.name=" + name, "spec.data.train=" + string(encode(names)), "spec.checkpoint.at_end=true"}
+}
+
+// defaultUpdates turns spec.updates on.
+const defaultUpdates = "spec.updates={}"
+
+// updates returns the spec.updates of a link and its successors, or nil.
+func (f *follower) updates(l *chain.Link) *job.Updates {
+	if l.Steady && f.steady != nil {
+		return f.steady.Spec.Updates
+	}
+	return f.job.Spec.Updates
 }
 
 func (f *follower) jobName(l *chain.Link) string { return f.job.Metadata.Name + "-" + l.Name() }
@@ -239,6 +269,7 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 		}
 	default:
 		changed = f.chain.Done(e.GetModelHash(), e.Checkpoint)
+		changed[0].Age = f.judged.age
 	}
 	if to := changed[0]; to.State != chain.Trained {
 		if f.failed = time.Now(); to.Once {

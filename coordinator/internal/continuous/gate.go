@@ -1,10 +1,12 @@
 package continuous
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -26,6 +28,8 @@ type judgement struct {
 	rejection *Rejection
 	// damage is why the job's checkpoint or the one before is lost, so that no verdict counts.
 	damage error
+	// age is that of the job's calendar.
+	age int64
 }
 
 // judge asks the gate about the job of the link under way, once that is done.
@@ -51,8 +55,11 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 	if damage != nil && !checkpoint.Lost(damage) {
 		return damage
 	}
-	var rejection *Rejection
-	if gate, ok := m.Surroundings.(Gate); ok && f.job.Gated() && damage == nil {
+	rejection, err := rejectUnfit(link, s)
+	if err != nil {
+		return err
+	}
+	if gate, ok := m.Surroundings.(Gate); ok && f.job.Gated() && damage == nil && rejection == nil {
 		ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
 		defer cancel()
 		s.Publication = &proto.Publication{Models: f.record.Models}
@@ -69,9 +76,13 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 			return err
 		}
 	}
+	trained, err := job.FromJSON(s.GetSpec())
+	if err != nil {
+		return err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	f.judged = judgement{link.JobNumber, rejection, damage}
+	f.judged = judgement{link.JobNumber, rejection, damage, cmp.Or(trained.Calendar(), &job.Calendar{}).Age}
 	return nil
 }
 

@@ -64,10 +64,12 @@ func (list *fileList) decode(text []byte, models string) error {
 		if err := link.Check(); err != nil {
 			return err
 		}
-		link.JobNumber = 0 // it would name some other job in this cluster
-		if filepath.IsLocal(link.Checkpoint) && stored.CheckLocation(link.Checkpoint) != nil {
-			link.Checkpoint = checkpoint.Join(models, link.Checkpoint)
-		}
+		relocate(link, func(name string) string {
+			if filepath.IsLocal(name) && stored.CheckLocation(name) != nil {
+				return checkpoint.Join(models, name)
+			}
+			return name
+		})
 	}
 	list.Links = chain.Chain{}.Apply(list.Links)
 	return nil
@@ -78,13 +80,25 @@ func (list *fileList) decode(text []byte, models string) error {
 func (m *Manager) listOf(f *follower) *fileList {
 	list := &fileList{Format: listFormat, Job: f.job.Metadata.Name, Cluster: m.Identity, Links: append([]chain.Link{}, f.chain...)}
 	for i := range list.Links {
-		link := &list.Links[i]
-		link.JobNumber = 0
-		if _, name := checkpoint.Split(link.Checkpoint, 3); checkpoint.Join(f.record.Models, name) == link.Checkpoint {
-			link.Checkpoint = name
-		}
+		relocate(&list.Links[i], func(location string) string {
+			if _, name := checkpoint.Split(location, 3); checkpoint.Join(f.record.Models, name) == location {
+				return name
+			}
+			return location
+		})
 	}
 	return list
+}
+
+// relocate renames a link's checkpoints, and drops the numbers of its jobs, which would name other jobs in another cluster.
+func relocate(link *chain.Link, rename func(string) string) {
+	link.JobNumber = 0
+	link.Checkpoint = rename(link.Checkpoint)
+	if link.Fresh != nil {
+		link.Fresh = new(*link.Fresh)
+		link.Fresh.JobNumber = 0
+		link.Fresh.Checkpoint = rename(link.Fresh.Checkpoint)
+	}
 }
 
 // saveList brings the list at the place of the models up to date.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
@@ -92,10 +93,14 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 	if err := m.retry(ctx, f); err != nil {
 		return err
 	}
-	if err := m.takeFiles(ctx, f); err != nil {
+	wait, err := m.retrain(ctx, f)
+	if err == nil && !wait {
+		err = m.takeFiles(ctx, f)
+	}
+	if err != nil {
 		return err
 	}
-	return errors.Join(m.repair(ctx, f), m.tidy(ctx, f)) // last: who may not delete still trains
+	return errors.Join(m.repair(ctx, f), m.tidy(ctx, f), m.thin(ctx, f)) // last: who may not delete still trains
 }
 
 // publish makes the newest model known.
@@ -139,6 +144,7 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f.looked = now.Add(max(lookPause, min(lookShare*now.Sub(begin), lookPauseMax)))
+	f.found = found
 	f.seen, f.fresh = f.settling.Still(found, now), true
 	changed := f.chain.Changed(f.seen)
 	for _, file := range changed {
@@ -167,9 +173,9 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		m.mu.Unlock()
 		return nil
 	}
-	all, before, shards := f.chain, f.version, f.record.Shards
+	all, before := f.chain, f.version
 	changed, head := all.Take(f.seen), all.Head()
-	if f.waitsForInterval(changed) {
+	if f.waitsForInterval(changed) || head != nil && f.retrained != before+1 {
 		changed = nil // until the next look
 	}
 	f.fresh = changed != nil
@@ -178,6 +184,9 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		return nil
 	}
 	link := &changed[len(changed)-1]
+	if link.Job == "" {
+		link.Steady = head == nil || head.Steady
+	}
 	from, err := m.origin(ctx, f, head)
 	if err != nil {
 		return err
@@ -186,10 +195,10 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)
 	}
-	if shards > 0 {
-		j = j.WithShards(shards)
+	if link.Contest, err = m.contest(ctx, f, head, j); err != nil {
+		return err
 	}
-	a, err := m.Cluster.Admit(ctx, j)
+	a, err := m.admit(ctx, f, j)
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)
 	}
@@ -213,4 +222,15 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		}
 		return w.and(m.setLinks(f, changed)), nil
 	})
+}
+
+// admit checks a job of the follower, with as many shards as its model was last given.
+func (m *Manager) admit(ctx context.Context, f *follower, j *job.Job) (*Admission, error) {
+	m.mu.Lock()
+	shards := f.record.Shards
+	m.mu.Unlock()
+	if shards > 0 {
+		j = j.WithShards(shards)
+	}
+	return m.Cluster.Admit(ctx, j)
 }

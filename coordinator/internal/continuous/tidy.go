@@ -66,7 +66,7 @@ func (m *Manager) removeModel(ctx context.Context, f *follower, link chain.Link)
 	}); err != nil {
 		return err
 	}
-	if err := f.removeRuns(ctx, folder, link, runs); err != nil {
+	if err := f.removeRuns(ctx, folder, link.Job, runs); err != nil {
 		return err
 	}
 	m.Log.Info("an old model is deleted", "name", link.Name())
@@ -105,7 +105,7 @@ func (f *follower) scrap(jobs Jobs) (all []scrap, rest bool) {
 
 // removeScrap deletes what a job has left, and notes it.
 func (m *Manager) removeScrap(ctx context.Context, f *follower, s scrap) error {
-	if err := f.removeRuns(ctx, f.job.Spec.Checkpoint.Dir, s.link, s.runs); err != nil {
+	if err := f.removeRuns(ctx, f.job.Spec.Checkpoint.Dir, s.link.Job, s.runs); err != nil {
 		return err
 	}
 	return m.commit(ctx, func(Jobs) (*Write, error) {
@@ -119,9 +119,9 @@ func (m *Manager) removeScrap(ctx context.Context, f *follower, s scrap) error {
 	})
 }
 
-// removeRuns deletes all checkpoints of a link's runs, but for the files that others build on. In the model store,
+// removeRuns deletes all checkpoints of a job's runs, but for the files that others build on. In the model store,
 // which no other follower shares, it also finds the runs of an earlier cluster by their job's name.
-func (f *follower) removeRuns(ctx context.Context, folder string, link chain.Link, runs []string) error {
+func (f *follower) removeRuns(ctx context.Context, folder, job string, runs []string) error {
 	return stored.With(ctx, folder, func(b checkpoint.Bucket) error {
 		if folder == checkpoint.Join(f.record.Models, checkpointsFolder) {
 			names, err := b.List(ctx, "")
@@ -129,7 +129,7 @@ func (f *follower) removeRuns(ctx context.Context, folder string, link chain.Lin
 				return err
 			}
 			for _, name := range names {
-				if run, _, _ := strings.Cut(name, "/"); strings.TrimRight(run, "0123456789abcdef") == link.Job+"-" {
+				if run, _, _ := strings.Cut(name, "/"); strings.TrimRight(run, "0123456789abcdef") == job+"-" {
 					runs = append(runs, run)
 				}
 			}

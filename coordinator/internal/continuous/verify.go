@@ -87,7 +87,7 @@ func (m *Manager) lostOrigin(ctx context.Context, f *follower, s *proto.JobStatu
 	head := f.chain.Head()
 	m.mu.Unlock()
 	j, err := job.FromJSON(s.GetSpec())
-	if err != nil || head == nil || j.Spec.From == nil || j.Spec.From.Model != head.Checkpoint {
+	if err != nil || head == nil || j.Spec.From == nil || j.Spec.From.Published().Model != head.Checkpoint {
 		return nil
 	}
 	if err := m.check(ctx, f, head.Checkpoint); checkpoint.Lost(err) {
@@ -137,7 +137,7 @@ func (m *Manager) verify(ctx context.Context, f *follower) error {
 			if f == m.follower && link == nil && errors.Is(unread, checkpoint.ErrNone) {
 				return m.setLinks(f, f.chain.Retrain(head.Number, damage.Error())), nil
 			}
-			if f != m.follower || link == nil || jobs.ChainedTo() != head.Checkpoint || !jobs.Stranded(link.JobNumber) {
+			if f != m.follower || link == nil || jobs.ChainedTo() == "" || !jobs.Stranded(link.JobNumber) {
 				return nil, nil
 			}
 			return jobs.Cancel(link.JobNumber).and(m.setLinks(f, f.chain.Interrupted(damage.Error(), false))), nil

@@ -98,7 +98,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	}
 	before := &record{}
 	var earlier string
-	if from := c.Job.Spec.From; from != nil {
+	if from := c.Job.Spec.From.Published(); from != nil {
 		var err error
 		if earlier, err = artifact.Earlier(ctx, from); err != nil {
 			return nil, err
@@ -135,7 +135,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 		}
 		return c.withModel(ctx, earlier, func(current *model) error {
 			e.setCurrent(current)
-			if from := c.Job.Spec.From; from.StateHash != "" && current.Artifact.Manifest.StateHash != from.StateHash {
+			if from := c.Job.Spec.From.Published(); from.StateHash != "" && current.Artifact.Manifest.StateHash != from.StateHash {
 				return fault.Input(fmt.Errorf("%s no longer has the model that the job continued from", from.Model))
 			}
 			e.history.modelAUC = cmp.Or(current.heldOutAUC(), before.AUC)

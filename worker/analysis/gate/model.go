@@ -165,22 +165,27 @@ func (e *examination) compareModels(ctx context.Context) error {
 
 // compareOn compares the current model with a new one on a split, if both can read it. name is what the verdict calls it.
 func (e *examination) compareOn(ctx context.Context, trained *model, d job.Data, split, name string) error {
-	sample, err := e.readSample(ctx, d, split)
-	if err != nil {
-		return err
-	}
-	now, err := e.score(ctx, trained, sample)
-	if err != nil {
-		return err
-	}
-	if sample, err = e.readFor(ctx, e.current, d, split, sample); sample == nil {
-		return err
-	}
-	was, err := e.score(ctx, e.current, sample)
-	if err == nil {
+	was, now, err := e.scoreBoth(ctx, trained, d, split)
+	if was != nil {
 		e.models(was, now, name, e.history)
 	}
 	return err
+}
+
+// scoreBoth scores the same records with the current model and a new one. was is nil if the current one cannot read them.
+func (e *examination) scoreBoth(ctx context.Context, trained *model, d job.Data, split string) (was, now *scored, err error) {
+	sample, err := e.readSample(ctx, d, split)
+	if err != nil {
+		return nil, nil, err
+	}
+	if now, err = e.score(ctx, trained, sample); err != nil {
+		return nil, nil, err
+	}
+	if sample, err = e.readFor(ctx, e.current, d, split, sample); sample == nil {
+		return nil, nil, err
+	}
+	was, err = e.score(ctx, e.current, sample)
+	return was, now, err
 }
 
 // models checks the new model's metrics against the current model's, on the same records.

@@ -66,6 +66,11 @@ func (r Request) Resolve() (_ *Job, err error) {
 		if j.Job, j.given, err = train.ResolveJob(r.File, r.Text, r.Sets); err != nil {
 			return nil, err
 		}
+		if h := j.Spec.Data.Holdout; l.Schedule != "" && h != nil && h.Updates > 0 && j.Spec.From == nil { // its dates are for the first files
+			if j.Job, j.given, err = train.ResolveJob(r.File, r.Text, append(j.Retraining(), r.Sets...)); err != nil {
+				return nil, err
+			}
+		}
 		if l.Publish != "" && len(j.Spec.Train.Seeds) > 0 {
 			return nil, fault.Input(errors.New("--publish publishes one model: name one seed (train.seed)"))
 		}

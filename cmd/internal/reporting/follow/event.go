@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -22,6 +23,7 @@ const (
 	Aside   = "aside"   // a file is not trained on
 	Again   = "again"   // a job failed, and its files are tried again
 	Damage  = "damage"  // a checkpoint was damaged, and the chain continues
+	Retrain = "retrain" // a training from scratch has begun, or has an outcome
 	Trouble = "trouble" // the chain waits
 )
 
@@ -83,7 +85,7 @@ func (e Event) what() string {
 			before += fmt.Sprintf("%s: %s\n", e.Job, e.Budget)
 		}
 		return fmt.Sprintf("%s%s: model %s in %s", before, e.Job, e.StateHash, text.Line(e.Model))
-	case Damage:
+	case Damage, Retrain:
 		return e.Job + ": " + text.Line(e.Why)
 	case Again:
 		return fmt.Sprintf("%s failed, and its files are tried again: %s", e.Job, text.Line(e.Why))
@@ -103,6 +105,8 @@ type Events struct {
 	newest  string
 	trouble string
 	damage  string
+	// retrain has the news of retrainings that were told, by job.
+	retrain map[string]string
 	// noticed is how many notices of the job noticing have been told.
 	noticing string
 	noticed  int
@@ -146,6 +150,7 @@ func (e *Event) AddBudget(ctx context.Context, of *proto.JobStatus) {
 func (s *Events) Since(f *proto.Follower) (all []Event) {
 	first := s.known == nil
 	if first {
+		s.retrain = map[string]string{}
 		s.known, s.earlier, s.newest = map[uint64]string{}, map[uint64]bool{}, f.GetNewest()
 	}
 	for _, l := range f.GetLinks() {
@@ -183,10 +188,31 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 			}
 		}
 	}
+	if e := LastRetraining(f); e.Why != s.retrain[e.Job] {
+		s.retrain[e.Job] = e.Why
+		if !first {
+			all = append(all, e)
+		}
+	}
 	if f.GetTrouble() != s.trouble {
 		if s.trouble = f.GetTrouble(); s.trouble != "" {
 			all = append(all, Event{Kind: Trouble, Why: s.trouble})
 		}
 	}
 	return all
+}
+
+// LastRetraining returns the latest news of a follower's trainings from scratch. Its Why is empty if there is none.
+func LastRetraining(f *proto.Follower) Event {
+	for _, l := range slices.Backward(f.GetLinks()) {
+		switch {
+		case l.GetRetraining() != "":
+			return Event{Kind: Retrain, Job: l.GetRetraining(), Why: "retrains from scratch on the recent files, and new files wait for that"}
+		case l.GetNotRetrained() != "":
+			return Event{Kind: Retrain, Job: l.GetJob(), Why: "the model is not retrained from scratch: " + l.GetNotRetrained()}
+		case l.GetContest() != "":
+			return Event{Kind: Retrain, Job: l.GetJob(), Why: l.GetContest()}
+		}
+	}
+	return Event{}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -42,6 +43,9 @@ func (d *Draft) YAML(name string) []byte {
 		w.line(2, "listwise: 4  # also learns which record of a group is the positive one")
 	}
 	w.line(1, "calibration: {method: platt}  # corrects the probabilities on the validation records")
+	if h := d.data.Holdout; h != nil && h.Column != "" || slices.ContainsFunc(d.fields, func(f field) bool { return f.Clock }) {
+		w.line(1, "updates: {}  # with --from or --follow, ids expire after 120 days without a record")
+	}
 	return w.b.Bytes()
 }
 

@@ -1,0 +1,89 @@
+package chain
+
+import "slices"
+
+// Fresh is a training from scratch on the recent files of a link's model. If it predicts the next files better than that
+// model does, the next link continues from it. It is never published itself, so it takes no number.
+type Fresh struct {
+	Job string `json:"job"`
+	// JobNumber is 0 once the job's checkpoints are deleted, and in another cluster.
+	JobNumber uint64 `json:"job_number,omitempty"`
+	// Checkpoint is where its model lies, as long as that is kept.
+	Checkpoint string `json:"checkpoint,omitempty"`
+	Hash       string `json:"state_hash,omitempty"`
+	// Failures counts the attempts that came to no model, and Why is set once it is given up.
+	Failures int    `json:"failures,omitempty"`
+	Why      string `json:"why,omitempty"`
+}
+
+// Pending reports whether the training is still to be done. f may be nil.
+func (f *Fresh) Pending() bool { return f != nil && f.Checkpoint == "" && f.Why == "" }
+
+// Recent returns the files of the newest model whose records are less than so many seconds older than its newest ones, or
+// all with 0. older says that the model has others, too.
+func (c Chain) Recent(seconds int64) (files []File, older bool) {
+	head := c.Head()
+	for _, l := range c {
+		if l.State != Trained {
+			continue
+		}
+		if seconds > 0 && head.Age-l.Age >= seconds {
+			older = true
+		} else {
+			files = append(files, l.Files...)
+		}
+	}
+	return files, older
+}
+
+// Outdated reports whether updates have added a share of the bytes of the recent files, since the last training from scratch.
+func (c Chain) Outdated(recent []File, share float64) bool {
+	var added int64
+	first := true
+	for _, l := range c {
+		if l.State != Trained {
+			continue
+		}
+		added += bytesOf(l.Files)
+		if first || l.Fresh != nil {
+			added = 0
+		}
+		first = false
+	}
+	return added > 0 && float64(added) >= share*float64(bytesOf(recent))
+}
+
+func bytesOf(files []File) (total int64) {
+	for _, f := range files {
+		total += f.Size
+	}
+	return total
+}
+
+// Locate returns files by the names that they have now, in the order of those seen. missing is one that is gone or has changed.
+func Locate(files, seen []File) (found []File, missing *File) {
+	wanted := map[string]File{}
+	for _, f := range files {
+		wanted[bare(f.Name)] = f
+	}
+	for _, f := range seen {
+		// A copy of a file has another version, and is as good as the original.
+		if was, ok := wanted[bare(f.Name)]; ok && was.Size == f.Size {
+			found = append(found, f)
+			delete(wanted, bare(f.Name))
+		}
+	}
+	if at := slices.IndexFunc(files, func(f File) bool { return wanted[bare(f.Name)].Name != "" }); at >= 0 {
+		return nil, &files[at]
+	}
+	return found, nil
+}
+
+// FitOneJob reports whether one job can name all of some files.
+func FitOneJob(files []File) bool {
+	size := 0
+	for _, f := range files {
+		size += len(f.Name) + fileOverhead
+	}
+	return size <= filesBytes
+}

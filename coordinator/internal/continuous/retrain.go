@@ -1,0 +1,208 @@
+package continuous
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+)
+
+// An update sees one file, which is too little to find an interaction that the model lacks. So a follower now and then
+// trains from scratch on its recent files (chain.Fresh), while it would otherwise be idle. When that is due follows from
+// the chain alone, and new files wait for it, so the models do not depend on timing.
+
+// freshAttempts is how often a retraining is tried that fails for other reasons than its input.
+const freshAttempts = 3
+
+// retrain begins, takes in or cancels a training from scratch. It reports whether new files have to wait.
+func (m *Manager) retrain(ctx context.Context, f *follower) (wait bool, err error) {
+	var all chain.Chain
+	var version int
+	err = m.commit(ctx, func(jobs Jobs) (*Write, error) {
+		if f != m.follower {
+			return nil, nil
+		}
+		all = f.chain
+		version = f.version
+		var w *Write
+		w, wait = m.tendFresh(f, jobs)
+		wait = wait || m.AwaitsFile || !f.listed
+		return w, nil
+	})
+	head := all.Head()
+	if err != nil || wait || head == nil || f.retrained == version+1 {
+		return wait, err
+	}
+	recent := f.dueFiles(all)
+	if recent == nil {
+		f.retrained = version + 1
+		return false, nil
+	}
+	fresh := *cmp.Or(head.Fresh, &chain.Fresh{Job: f.freshName(head)})
+	a, err := m.admitFresh(ctx, f, head, recent)
+	if bucket.Passing(err, false) || ctx.Err() != nil {
+		return true, cmp.Or(err, ctx.Err())
+	}
+	if err != nil {
+		fresh.Why = err.Error()
+		m.Log.Warn("the model is not retrained from scratch, and updates go on", "job", fresh.Job, "error", err)
+	}
+	return true, m.commit(ctx, func(Jobs) (w *Write, err error) {
+		if f != m.follower || f.version != version {
+			return nil, nil // somebody has corrected it meanwhile
+		}
+		if a == nil {
+			return m.setFresh(f, *head, fresh), nil
+		}
+		if fresh.JobNumber, w, err = a.Submit(false, head.Fresh != nil); err != nil {
+			return nil, err
+		}
+		m.Log.Info("the model is retrained from scratch", "job", fresh.Job, "files", len(recent))
+		return w.and(m.setFresh(f, *head, fresh)), nil
+	})
+}
+
+func (m *Manager) setFresh(f *follower, link chain.Link, fresh chain.Fresh) *Write {
+	link.Fresh = &fresh
+	return m.setLinks(f, []chain.Link{link})
+}
+
+// freshName is as long as the name of the link's own job, which was checked.
+func (f *follower) freshName(l *chain.Link) string {
+	return fmt.Sprintf("%s-r%05d", f.job.Metadata.Name, l.Number)
+}
+
+// tendFresh is the write that follows from the job of a retraining. busy says that there is such a job.
+func (m *Manager) tendFresh(f *follower, jobs Jobs) (_ *Write, busy bool) {
+	at := slices.IndexFunc(f.chain, func(l chain.Link) bool { return l.Fresh.Pending() && l.Fresh.JobNumber > 0 })
+	if at < 0 {
+		return nil, false
+	}
+	link, head := f.chain[at], f.chain.Head()
+	fresh := *link.Fresh
+	switch e := jobs.Numbered(fresh.JobNumber); {
+	case e == nil:
+		fresh = failedOnce(fresh, "its job is gone")
+	case !e.ended() && (head == nil || head.Number != link.Number || f.retrainShare(head) == 0):
+		return jobs.Cancel(e.Number), true
+	case !e.ended():
+		return nil, true
+	case e.GetPhase() == proto.Phase_PHASE_CANCELLED:
+		fresh.Why = "its job was cancelled"
+	case e.GetErrorIsInput():
+		fresh.Why = e.GetError()
+	case e.GetPhase() == proto.Phase_PHASE_FAILED || e.Checkpoint == "":
+		fresh = failedOnce(fresh, cmp.Or(e.GetError(), "its job has made no checkpoint"))
+	default:
+		fresh.Hash = e.GetModelHash()
+		fresh.Checkpoint = e.Checkpoint
+	}
+	return m.setFresh(f, link, fresh), true
+}
+
+// failedOnce returns a retraining that is to be tried again, or given up.
+func failedOnce(fresh chain.Fresh, why string) chain.Fresh {
+	fresh.Checkpoint = ""
+	fresh.Failures++
+	if fresh.Failures < freshAttempts {
+		fresh.JobNumber = 0
+	} else {
+		fresh.Why = why
+	}
+	return fresh
+}
+
+// retrainShare is that of the job which would continue from a link.
+func (f *follower) retrainShare(l *chain.Link) float64 {
+	if u := f.updates(l); u != nil && f.job.Spec.Data.Retrieval() == nil {
+		return *u.RetrainShare
+	}
+	return 0
+}
+
+// dueFiles returns the files to retrain on, or nil if no retraining is due.
+func (f *follower) dueFiles(all chain.Chain) []chain.File {
+	head := all.Head()
+	share := f.retrainShare(head)
+	if active := all.Active(); share == 0 || active != nil && !active.Orphan() {
+		return nil
+	}
+	recent, older := all.Recent(f.updates(head).ExpireSeconds())
+	if f.job.Spec.From != nil && !older { // the model that the follower began with knows ids that are in none of these files
+		return nil
+	}
+	if head.Fresh.Pending() || all.Outdated(recent, share) {
+		return recent
+	}
+	return nil
+}
+
+// admitFresh checks the job of a retraining. It needs all recent files, or its model would forget ids too early.
+func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link, recent []chain.File) (*Admission, error) {
+	files, missing := chain.Locate(recent, f.found)
+	if missing != nil {
+		return nil, fmt.Errorf("%s is gone or has changed: keep the files for spec.updates.expire_days, or lower that", missing.Base())
+	}
+	if !chain.FitOneJob(files) {
+		return nil, fmt.Errorf("%d recent files are too many for one job: write larger files, or lower spec.updates.expire_days", len(files))
+	}
+	sets := append(jobSets(f.freshName(head), files), "spec.from=null", "spec.data.order=null")
+	first, err := f.record.parse(sets...)
+	if err != nil {
+		return nil, err
+	}
+	sets = append(sets, first.Retraining()...)
+	if first.Spec.Data.Holdout != nil && first.Spec.Train.FinalStage == nil {
+		sets = append(sets, "spec.train.final_stage={}") // the chain has learned the newest records
+	}
+	j, err := f.record.parse(sets...)
+	if err != nil {
+		return nil, err
+	}
+	return m.admit(ctx, f, j)
+}
+
+// Referee is implemented by Surroundings that can compare two models.
+type Referee interface {
+	// Compare scores the files of an update with the model that it continues, and with the one in a checkpoint. It reports
+	// whether the latter is better, and the scores in words.
+	Compare(ctx context.Context, models string, update *job.Job, checkpoint string) (wins bool, scores string, err error)
+}
+
+// contest lets an update continue from the head's retrained model, if that is the better one. It returns the outcome in words.
+func (m *Manager) contest(ctx context.Context, f *follower, head *chain.Link, update *job.Job) (string, error) {
+	referee, ok := m.Surroundings.(Referee)
+	if !ok || head == nil || head.Fresh == nil || head.Fresh.Checkpoint == "" || f.retrainShare(head) == 0 || update.Spec.From.Model != head.Checkpoint {
+		return "", nil
+	}
+	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
+	defer cancel()
+	fresh := *head.Fresh
+	if damage := m.check(ctx, f, fresh.Checkpoint); checkpoint.Lost(damage) {
+		err := m.commit(ctx, func(Jobs) (*Write, error) {
+			if now := f.chain.Head(); f == m.follower && now != nil && now.Number == head.Number {
+				return m.setFresh(f, *now, failedOnce(fresh, damage.Error())), nil
+			}
+			return nil, nil
+		})
+		return "", cmp.Or(err, fmt.Errorf("the retrained model is lost: %w", damage))
+	} else if damage != nil {
+		return "", damage
+	}
+	const dropped = "the retrained model is not used: "
+	if why, err := outgrows(ctx, update.Spec.Budget, head); why != "" || err != nil {
+		return dropped + why, err
+	}
+	wins, scores, err := referee.Compare(ctx, f.record.Models, update, fresh.Checkpoint)
+	if !wins || err != nil {
+		return dropped + scores, err
+	}
+	update.Spec.From = &job.From{Model: fresh.Checkpoint, StateHash: fresh.Hash, Schedule: update.Spec.From.Schedule, Replaces: head.Checkpoint, ReplacesHash: head.Hash}
+	return "continues from the retrained model: " + scores, nil
+}

@@ -1,0 +1,153 @@
+package dataset
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+)
+
+// A sample of a time column has about timesSampled values, from at most timeParts files and as many units.
+const timesSampled, timeParts = 4096, 32
+
+// spread returns up to n elements at even distances, including the first and the last.
+func spread[T any](all []T, n int) []T {
+	if len(all) <= n {
+		return all
+	}
+	some := make([]T, n)
+	for i := range some {
+		some[i] = all[i*(len(all)-1)/(n-1)]
+	}
+	return some
+}
+
+// sampleColumn returns some values of a column of the training files, without the missing ones. Every worker finds the same.
+func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) (texts []string, err error) {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	found, err := source.Find(ctx, in, d, "train", d.Train)
+	if err != nil {
+		return nil, err
+	}
+	files, err := prepareFiles(ctx, in, d, spread(found, timeParts))
+	if err != nil {
+		return nil, err
+	}
+	s, sources, err := openTexts(ctx, d, []string{column}, files)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	var units []*source.Unit
+	for _, src := range sources {
+		own, err := v.scan(ctx, src)
+		if err != nil {
+			return nil, err
+		}
+		units = append(units, own...)
+	}
+	units = spread(units, timeParts)
+	records := 0
+	for _, u := range units {
+		records += u.Records
+	}
+	every, read := max(1, records/timesSampled), 0
+	for _, u := range units {
+		err := eachRecordOf(ctx, u, func(r *cells.Records, n int, bad bool) bool {
+			read++
+			if read%every == 0 && !bad {
+				texts = append(texts, strings.TrimSpace(s.textsOf(r, n)[0]))
+			}
+			return true
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(texts, func(text string) bool { return text == "" }), nil
+}
+
+// TimeSpan returns the Unix times between which the bulk of the training records lie.
+func (v Inventory) TimeSpan(ctx context.Context, d job.Data, column string) (oldest, newest int64, err error) {
+	texts, err := v.sampleColumn(ctx, d, column)
+	if err != nil {
+		return 0, 0, err
+	}
+	for _, format := range append(job.TimeFormats(), "") {
+		var times []int64
+		for _, text := range texts {
+			if format != "" && len(text) != len(format) {
+				continue
+			}
+			if at, ok := ParseTime(text, format, d.DateOrder); ok && IsClock(at.UnixMicro()) && at.Year() < 2100 {
+				times = append(times, at.Unix())
+			}
+		}
+		if 10*len(times) > 9*len(texts) {
+			oldest, newest = withoutOutliers(times)
+			return oldest, newest, nil
+		}
+	}
+	return 0, 0, &InputError{Msg: fmt.Sprintf("column %q has neither dates nor Unix times between 1990 and 2100", column)}
+}
+
+// withoutOutliers returns the range of the times within Tukey's fences, so that devices with a wrong clock do not widen it.
+func withoutOutliers(times []int64) (oldest, newest int64) {
+	slices.Sort(times)
+	low, high := times[len(times)/4], times[3*len(times)/4]
+	reach := 3 * (high - low) / 2
+	first, _ := slices.BinarySearch(times, low-reach)
+	end, _ := slices.BinarySearch(times, high+reach+1)
+	return times[first], times[end-1]
+}
+
+// WithHoldoutBound returns the data with the bound from which their newest records are held out, unless they have it or need none.
+func WithHoldoutBound(ctx context.Context, d job.Data) (job.Data, error) {
+	h := d.Holdout
+	if !h.AwaitsBound() {
+		return d, nil
+	}
+	texts, err := Inventory{}.sampleColumn(ctx, d, h.Column)
+	if err != nil {
+		return d, err
+	}
+	texts = inOrder(texts, d)
+	for _, bound := range texts[int(float64(len(texts))*(1-h.Newest)):] {
+		if bound != texts[0] {
+			return d.WithHoldoutFrom(bound), nil
+		}
+	}
+	return d, &InputError{Msg: fmt.Sprintf("column %q of data.holdout has too few different times to hold out the newest: hold out a random share, such as {valid: 0.1}", h.Column)}
+}
+
+// inOrder sorts the numbers among some texts, or the dates if there are more of those.
+func inOrder(texts []string, d job.Data) []string {
+	var numbers, dates []string
+	values := map[string]float64{}
+	for _, text := range texts {
+		if point, ok := DecimalPoint(text); ok && d.Decimal == "," {
+			text = point
+		}
+		if x, err := strconv.ParseFloat(text, 64); err == nil && !math.IsNaN(x) {
+			numbers = append(numbers, text)
+			values[text] = x
+		} else if date, err := SortableDate(text, d.DateOrder); err == nil && date != "" {
+			dates = append(dates, date)
+		}
+	}
+	if len(dates) > len(numbers) {
+		slices.Sort(dates)
+		return dates
+	}
+	slices.SortStableFunc(numbers, func(a, b string) int { return cmp.Compare(values[a], values[b]) })
+	return numbers
+}
