@@ -13,7 +13,7 @@ const reasonsMax = 3
 // reasons is what servers and workers say they wait for, or why a replica is out of
 // service, behind what is told already.
 func (l *leader) reasons(r *run, told string, now time.Time) string {
-	var all []string
+	all := l.goneReplicas(r, told, now)
 	for _, n := range l.nodes {
 		if !n.alive(now) {
 			continue
@@ -45,4 +45,26 @@ func (l *leader) reasons(r *run, told string, now time.Time) string {
 		all, more = all[:reasonsMax], fmt.Sprintf("; and %d more", n)
 	}
 	return " (" + strings.Join(all, "; ") + more + ")"
+}
+
+// goneReplicas names the dead servers that a run has replicas on. It trains without them, but may not survive the next loss.
+func (l *leader) goneReplicas(r *run, told string, now time.Time) (all []string) {
+	if r.place == nil {
+		return nil
+	}
+	shards := map[string]int{}
+	for _, s := range r.place.Shards {
+		for _, m := range s.Members {
+			n := l.nodes[m.Node]
+			if m.wanted() && (n != nil && !n.alive(now) || n == nil && now.Sub(l.elected) > nodeTTL) {
+				shards[m.Node]++
+			}
+		}
+	}
+	for name, n := range shards {
+		if gone := name + " is gone"; !strings.Contains(told, gone) {
+			all = append(all, fmt.Sprintf("%s, so %d of %d shards lack a replica", gone, n, len(r.place.Shards)))
+		}
+	}
+	return all
 }

@@ -306,9 +306,11 @@ func (r *run) members(s shardPlace, nodes map[string]*node) []*proto.Member {
 }
 
 // leaderOf names the node that leads a shard, or "". Only living nodes are
-// asked; one that says it leads itself goes before hearsay.
+// asked; one that says it leads itself goes before hearsay. Of two such claims the newer counts,
+// because a leader that has fallen silent is replaced before it counts as dead.
 func (r *run) leaderOf(s shardPlace, nodes map[string]*node, now time.Time) string {
 	heard := ""
+	var claims *node
 	for _, m := range s.Members {
 		n := nodes[m.Node]
 		if n == nil || !n.alive(now) || !m.votes() {
@@ -318,12 +320,15 @@ func (r *run) leaderOf(s shardPlace, nodes map[string]*node, now time.Time) stri
 		if g == nil || g.GetError() != "" {
 			continue
 		}
-		if g.GetLeader() {
-			return m.Node
+		if g.GetLeader() && (claims == nil || n.heard.After(claims.heard)) {
+			claims = n
 		}
 		if other := nodes[g.GetLeaderNode()]; other != nil && other.alive(now) {
 			heard = g.GetLeaderNode()
 		}
+	}
+	if claims != nil {
+		return claims.name
 	}
 	return heard
 }

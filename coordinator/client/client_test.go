@@ -385,6 +385,22 @@ func TestControlGivesUpAfterItsPatience(t *testing.T) {
 	})
 }
 
+func TestControlGetsPastHungCoordinators(t *testing.T) {
+	inBubble(t, func(t *testing.T, n *network) {
+		n.listeners["hung"] = bufconn.Listen(1) // which accepts nobody
+		n.serve("leader", &fake{})
+		c, err := Dial(at("hung", "hung", "hung", "leader"), n.dial())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		begin := time.Now()
+		if _, err := c.List(t.Context()); status.Code(errors.Unwrap(err)) != codes.Unimplemented || time.Since(begin) > 15*time.Second {
+			t.Errorf("want the leader's own answer, and got this after %s: %v", time.Since(begin), err)
+		}
+	})
+}
+
 // TestWatchOutlivesItsCoordinatorForLonger: what it follows goes on without one.
 func TestWatchOutlivesItsCoordinatorForLonger(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {

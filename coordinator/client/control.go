@@ -93,7 +93,7 @@ func (c *Control) call(ctx context.Context, patience time.Duration, what string,
 	limit := time.Now().Add(patience)
 	var pace backoff
 	ambiguous := false
-	for {
+	for tried := 1; ; tried++ {
 		conn, err := c.route.get()
 		if err != nil {
 			return fmt.Errorf("%s: %w", what, err)
@@ -110,7 +110,7 @@ func (c *Control) call(ctx context.Context, patience time.Duration, what string,
 		if ctx.Err() != nil || !passing(err) {
 			return fmt.Errorf("%s: %w", what, err)
 		}
-		if time.Now().After(limit) {
+		if time.Now().After(limit) && tried >= len(c.route.addrs) {
 			return fmt.Errorf("%s: no coordinator serves at %s: %w", what, strings.Join(c.route.addrs, ", "), err)
 		}
 		ambiguous = ambiguous || !refused(trailer)

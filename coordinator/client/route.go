@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	pacing "google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
@@ -19,6 +20,8 @@ import (
 const (
 	backoffMin = 50 * time.Millisecond
 	backoffMax = time.Second
+	// connectTimeout bounds an attempt to connect if there are other addresses to try. gRPC's 20 s would use up a call's patience.
+	connectTimeout = 4 * time.Second
 )
 
 // route holds the connection to the coordinator that is believed to lead.
@@ -47,6 +50,9 @@ func newRoute(addrs []string, options []grpc.DialOption) *route {
 		grpc.WithNoProxy(),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MessageBytesMax), grpc.MaxCallSendMsgSize(MessageBytesMax)),
+	}
+	if len(addrs) > 1 {
+		base = append(base, grpc.WithConnectParams(grpc.ConnectParams{Backoff: pacing.DefaultConfig, MinConnectTimeout: connectTimeout}))
 	}
 	return &route{addrs: addrs, options: append(base, options...), calls: map[*grpc.ClientConn]int{}}
 }

@@ -20,6 +20,8 @@ const (
 	// failedLatency counts for a replica that failed, so that others are preferred
 	// until a probe finds it well.
 	failedLatency = time.Second
+	// failedRank is more than any replica that answers is expected to take.
+	failedRank = 24 * time.Hour
 	// A pull that takes hedgeTimes as long as usual, and hedgeMin at least, is
 	// asked of another replica too. The first answer counts.
 	hedgeTimes = 4
@@ -39,6 +41,7 @@ type readers struct {
 // reader is one replica.
 type reader struct {
 	latency time.Duration // weighted mean; 0: never asked
+	failed  bool          // at its last attempt
 	busy    int           // pulls under way
 	asked   uint64        // number of the last pull that asked it
 }
@@ -75,6 +78,9 @@ func (s *readers) choose(members []Member, not int) (place int, patience time.Du
 		}
 		r := s.of(members[m].Node)
 		score := float64(r.latency) * float64(1+r.busy)
+		if r.failed { // behind every other, whose latency includes the wait for a version
+			score = float64(failedRank) + float64(r.asked)
+		}
 		if probe {
 			score = float64(r.asked)
 		}
@@ -103,6 +109,7 @@ func (s *readers) answered(node string, took time.Duration, failed bool) {
 	defer s.mu.Unlock()
 	r := s.of(node)
 	r.busy--
+	r.failed = failed
 	if failed {
 		took = max(took, failedLatency)
 	}

@@ -39,7 +39,7 @@ var reconnect = backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.6
 // gives it; connections are made when they are first needed. The options are
 // added to those of every connection.
 func Dial(job string, run uint64, options ...grpc.DialOption) *Client {
-	r := &remote{job: job, options: options, links: map[string]*link{}, leaders: map[int]int{}, reading: map[int]*readers{}}
+	r := &remote{job: job, options: options, links: map[string]*link{}, leaders: map[int]int{}, reading: map[int]*readers{}, asking: map[*leaderCall]bool{}}
 	c := newClient(run, r)
 	r.client = c
 	return c
@@ -77,6 +77,14 @@ type remote struct {
 	// leaders is the member to try first, by shard: its place among the members.
 	leaders map[int]int
 	reading map[int]*readers // by shard
+	asking  map[*leaderCall]bool
+}
+
+// leaderCall is a call to a shard's leader that is under way.
+type leaderCall struct {
+	shard  int
+	node   string
+	cancel context.CancelFunc
 }
 
 // link is the connection to a server.
@@ -89,6 +97,11 @@ type link struct {
 func (r *remote) adopt(routes []Route) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for call := range r.asking { // a leader that has been replaced may never answer
+		if leader := routes[call.shard].Leader; leader != "" && leader != call.node {
+			call.cancel()
+		}
+	}
 	for i, route := range routes {
 		for m, member := range route.Members {
 			if route.Leader != "" && member.Node == route.Leader {
@@ -137,9 +150,18 @@ func (r *remote) ask(ctx context.Context, i int, method string, req, reply any) 
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	r.mu.Lock()
 	place := r.leaders[i] % len(route.Members)
+	call := &leaderCall{i, route.Members[place].Node, cancel}
+	r.asking[call] = true
 	r.mu.Unlock()
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.asking, call)
+	}()
 	return r.invoke(ctx, route, i, place, method, req, reply, attemptTimeout)
 }
 
