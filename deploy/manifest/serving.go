@@ -140,10 +140,21 @@ func RenderServing(s Serving) ([]Object, error) {
 	}
 	startup := container["startupProbe"].(Object) // a new pod fills its cache first, and gets one more period for each 256 MiB
 	startup["failureThreshold"] = startup["failureThreshold"].(int) + int(s.TableCache>>28)
+	disruptions := budget(meta(), selector)
+	deployment := Object{
+		"selector": selector,
+		"strategy": Object{"type": "RollingUpdate", "rollingUpdate": Object{"maxUnavailable": 0, "maxSurge": 1}},
+		"template": template,
+	}
+	if s.Wait { // pods that wait for the first training are not ready, and must neither block a drain nor fail the rollout
+		const week = 7 * 24 * 60 * 60
+		disruptions["spec"].(Object)["unhealthyPodEvictionPolicy"] = "AlwaysAllow"
+		deployment["progressDeadlineSeconds"] = week
+	}
 	return r.o.patched(append(r.certificates(s.Certificates()), []Object{
 		object("v1", "ServiceAccount", meta(), Object{"automountServiceAccountToken": false}),
 		object("v1", "Service", meta(), Object{"spec": Object{"selector": r.labels(compServe), "ports": servicePorts(compServe)}}),
-		budget(meta(), selector),
+		disruptions,
 		r.policy(compServe, []any{clients}),
 		object("autoscaling/v2", "HorizontalPodAutoscaler", meta(), Object{"spec": Object{
 			"scaleTargetRef": Object{"apiVersion": "apps/v1", "kind": "Deployment", "name": r.name(compServe)},
@@ -153,11 +164,7 @@ func RenderServing(s Serving) ([]Object, error) {
 				"target": Object{"type": "Utilization", "averageUtilization": busyPercent}}}},
 		}}),
 		// The autoscaler keeps the number of replicas, so it is not here.
-		object("apps/v1", "Deployment", meta(), Object{"spec": Object{
-			"selector": selector,
-			"strategy": Object{"type": "RollingUpdate", "rollingUpdate": Object{"maxUnavailable": 0, "maxSurge": 1}},
-			"template": template,
-		}}),
+		object("apps/v1", "Deployment", meta(), Object{"spec": deployment}),
 	}...))
 }
 
