@@ -16,7 +16,7 @@ func (a *app) newJob() *cobra.Command {
 	return parentOf(&cobra.Command{
 		Use:   "job",
 		Short: "Check and explain job files, without running anything",
-	}, a.newJobValidate(), a.newJobExplain(), a.newJobSchema())
+	}, a.newJobValidate(), a.newJobExplain(), a.newJobPropose(), a.newJobSchema())
 }
 
 func (a *app) newJobValidate() *cobra.Command {
@@ -83,6 +83,36 @@ func (a *app) newJobExplain() *cobra.Command {
 	cmd.Flags().BoolVar(&network, "network", false, "print only the model, as a list of blocks that you can edit")
 	cmd.Flags().Int64Var(&size.Records, "train-rows", 0, "number of training records, if known (not needed for synthetic data)")
 	cmd.Flags().Int64Var(&size.IDs, "rows", 0, "number of embedding rows, if known (fathom data inspect counts them)")
+	o.add(cmd)
+	return cmd
+}
+
+func (a *app) newJobPropose() *cobra.Command {
+	f := jobFlags{follow: true}
+	var o output
+	cmd := &cobra.Command{
+		Use:   "propose SHORT.yaml",
+		Short: "Print the job that fills in a short one, as fathom guesses it from the data",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			s, err := a.sourceFor(args[0], nil, &f)
+			if err != nil {
+				return err
+			}
+			if !s.completed {
+				return fault.Input(errors.New("this job has an apiVersion, so nothing is guessed for it: fathom job explain shows its defaults"))
+			}
+			if err := s.keepGuesses(cmd.Context(), f.publish); err != nil {
+				return err
+			}
+			if o == outputJSON {
+				return writeLine(a.out, map[string]string{"proposal": string(s.proposal)})
+			}
+			_, err = a.out.Write(s.proposal)
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&f.publish, "publish", "", "model store of a follower, which keeps the first guesses for good")
 	o.add(cmd)
 	return cmd
 }

@@ -31,27 +31,46 @@ func (c *Cluster) Try(ctx context.Context, r *Rollout) (err error) {
 		return nil
 	}
 	config, trial := manifest.TrialObjects(r.Objects)
+	err = c.withTemporary(ctx, []temporary{{config, configMaps}, {trial, pods}}, func(name string) error {
+		return c.awaitPod(ctx, name, "a pod with the new settings", r.Tell)
+	})
+	if errors.Is(err, errQuota) { // the job's own pods may have used it up, and the edit may be what corrects that
+		return nil
+	}
+	return err
+}
+
+// temporary is an object that exists only during a trial.
+type temporary struct {
+	manifest.Object
+	resource schema.GroupVersionResource
+}
+
+var errQuota = errors.New("the namespace has no room for another pod")
+
+// withTemporary creates objects, calls do with the name of the last one, and deletes them.
+func (c *Cluster) withTemporary(ctx context.Context, objects []temporary, do func(name string) error) (err error) {
 	var name string
-	for _, o := range []struct {
-		manifest.Object
-		resource schema.GroupVersionResource
-	}{{config, configMaps}, {trial, pods}} {
-		var made *unstructured.Unstructured
-		made, err = c.makeAnew(ctx, o.resource, o.Object)
-		// The job's own pods may have used up the quota, and the edit may be what corrects that.
-		if apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota") {
-			return nil
+	for _, o := range objects {
+		made, failure := c.makeAnew(ctx, o.resource, o.Object)
+		if apierrors.IsForbidden(failure) && strings.Contains(failure.Error(), "exceeded quota") {
+			return fmt.Errorf("%w: %w", errQuota, failure)
 		}
-		if err != nil {
-			return c.explain("try the new settings in "+o.Name(), err)
+		if failure != nil {
+			return c.explain("try the new settings in "+o.Name(), failure)
 		}
 		name = made.GetName()
 		defer func() {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dialTimeout)
 			defer cancel()
-			err = errors.Join(err, c.explain("delete "+o.Name(), c.remove(ctx, o.resource, name, made.GetUID())))
+			err = errors.Join(err, c.explain("delete "+o.Name(), c.remove(ctx, o.resource, made.GetName(), made.GetUID())))
 		}()
 	}
+	return do(name)
+}
+
+// awaitPod returns when fathom has succeeded in a pod, which messages call what. tell may be nil.
+func (c *Cluster) awaitPod(ctx context.Context, name, what string, tell func(string)) error {
 	told := ""
 	began := time.Now()
 	return every(ctx, c.look, func() (bool, error) {
@@ -77,15 +96,15 @@ func (c *Cluster) Try(ctx context.Context, r *Rollout) (err error) {
 			noted, _ := c.events(ctx, func(e Event) bool { return e.Object == "pod/"+name }) // without them the time decides
 			reason, hopeless = p.mistake(noted)
 		}
-		if reason != told && reason != "" && !hopeless && r.Tell != nil {
+		if reason != told && reason != "" && !hopeless && tell != nil {
 			told = reason
-			r.Tell("a pod with the new settings does not run yet: " + reason)
+			tell(what + " does not run yet: " + reason)
 		}
 		if !hopeless && time.Since(began) > trialMax {
 			reason, hopeless = c.why(ctx, p), true
 		}
 		if hopeless || p.ended() {
-			return false, &Failure{Input: true, Text: "a pod with the new settings does not run: " + reason}
+			return false, &Failure{Input: true, Text: what + " does not run: " + reason}
 		}
 		return false, nil
 	})

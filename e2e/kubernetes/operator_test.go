@@ -54,6 +54,23 @@ func TestTheOperatorNeedsNoPerson(t *testing.T) {
 	s.wantServed(s.run(`fathom predict --model local/artifact --data new.csv`, `(0\.\d+)$`))
 }
 
+// A pod completes a short job once, and its model is that of fathom run.
+func TestTheOperatorCompletesAShortJob(t *testing.T) {
+	s := newSite(t)
+	s.put("data/day1.csv", day(1))
+	s.quiet(`echo "spec: {data: {root: '$DATA', train: ['day*.csv']}, train: {epochs: 2}}" > short.yaml`)
+	want := s.run(`fathom run short.yaml --workdir local`, hash)
+	s.installOperator()
+	s.write("head.yaml", "apiVersion: fathom.dev/v1alpha1\nkind: TrainingJob\nmetadata: {name: clicks}\n")
+	s.run(`cat head.yaml short.yaml | kubectl apply -f -`)
+	s.await(trainingJobs, `clicks +\w+ +(True|False)`)
+	s.run(`kubectl get trainingjob clicks -o yaml`, `name: item`)
+	s.run(killOperator)
+	s.run(`kubectl wait trainingjob/clicks --for condition=Complete --timeout 14m`)
+	s.run(`kubectl get trainingjob clicks -o jsonpath={.status.modelHash}`, want)
+	s.run(`kubectl get events --field-selector reason=Started | grep -c trial`, `^1$`)
+}
+
 // The operator takes over a follower that the previous release has launched, upgrades it, and recovers it.
 func TestTheOperatorTakesOverAFollower(t *testing.T) {
 	s := withJob(t)

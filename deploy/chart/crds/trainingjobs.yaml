@@ -594,6 +594,14 @@ spec:
                           drawn instead of single records. All records of a group
                           are then in one split, and the scores are those of new groups.
                         type: string
+                      newest:
+                        description: Validates on about this share of the records,
+                          those with the largest values of `column`. Unlike a date,
+                          it also fits later files. fathom fills in `valid_from` from
+                          a sample.
+                        maximum: 0.9
+                        minimum: 0
+                        type: number
                       test:
                         description: The fraction of records that is drawn at random
                           for the test split.
@@ -969,8 +977,6 @@ spec:
                       calibration and all metrics. Only their ratios matter. Supported
                       for csv, tsv, jsonl, parquet, arrow and synthetic data.
                     type: string
-                required:
-                - format
                 type: object
               defaults:
                 description: The version of the rules for omitted settings. New jobs
@@ -1277,6 +1283,14 @@ spec:
                       with the full default learning rate instead of the reduced one
                       of a warm start.
                     type: boolean
+                  replaces:
+                    description: The checkpoint of a follower's last model, if this
+                      job continues from a retrained one instead. fathom fills it
+                      in.
+                    type: string
+                  replaces_hash:
+                    description: The hash of that model. fathom fills it in.
+                    type: string
                   schedule:
                     description: Whether the warm-up and the learning rate schedule
                       start over (`restart`) or resume at the step count of the earlier
@@ -3192,6 +3206,91 @@ spec:
                     - bf16
                     type: string
                 type: object
+              updates:
+                description: Keeps a model that is updated for years small and accurate.
+                  It has no effect on a first training. Write `{}` to turn it on with
+                  its defaults. See the steady state.
+                properties:
+                  calendar:
+                    description: Relates the steps of a model to the time of its records.
+                      fathom fills it in.
+                    properties:
+                      age:
+                        description: The seconds that the records of all updates span.
+                        maximum: 1099511627776
+                        minimum: 0
+                        type: integer
+                      counted:
+                        description: Whether `age` and `newest` include the records
+                          of this update.
+                        type: boolean
+                      evict_before:
+                        description: This update evicts the rows that were last seen
+                          before this step.
+                        minimum: 0
+                        type: integer
+                      fade:
+                        description: This update multiplies the counts of statistics
+                          by this factor.
+                        type: number
+                      marks:
+                        description: Where some earlier updates began, oldest first.
+                        items:
+                          description: The beginning of one update.
+                          properties:
+                            age:
+                              description: The age at that point.
+                              maximum: 1099511627776
+                              minimum: 0
+                              type: integer
+                            step:
+                              description: The number of steps at that point.
+                              minimum: 0
+                              type: integer
+                          type: object
+                        type: array
+                      newest:
+                        description: The Unix time of the newest records.
+                        maximum: 1099511627776
+                        minimum: 0
+                        type: integer
+                      of:
+                        description: The hash of the model that this update continues.
+                        type: string
+                      replaced_steps:
+                        description: The steps that the marks had in the model of
+                          `spec.from.replaces`.
+                        items:
+                          minimum: 0
+                          type: integer
+                        type: array
+                    type: object
+                  expire_days:
+                    description: Evicts a row once its value has not occurred for
+                      this many days of records, and lets the counts of statistics
+                      fade. 0 keeps everything.
+                    maximum: 36500
+                    minimum: 0
+                    type: integer
+                  expire_files:
+                    description: A row stays for at least this many training files,
+                      however much time they span. A pattern counts as one file, except
+                      in a follower.
+                    maximum: 1000000
+                    minimum: 0
+                    type: integer
+                  retrain_share:
+                    description: A follower trains a model from scratch whenever this
+                      share of its recent data is newer than the last such training.
+                      0 turns that off.
+                    maximum: 1
+                    minimum: 0
+                    type: number
+                  time_column:
+                    description: The column with the time of a record, as a date or
+                      a Unix time.
+                    type: string
+                type: object
             required:
             - data
             type: object
@@ -3239,6 +3338,16 @@ spec:
                 description: The job's cluster has been in service, so that a missing
                   majority is a loss.
                 type: boolean
+              guesses:
+                description: What fathom has guessed from the data for a short job.
+                properties:
+                  data:
+                    description: The digest of the spec.data that they were made for.
+                    type: string
+                  job:
+                    description: The proposed job, as fathom init would write it.
+                    type: string
+                type: object
               layout:
                 description: Whether the job runs as a cluster, or in one pod.
                 type: string

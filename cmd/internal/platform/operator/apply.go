@@ -62,7 +62,7 @@ func (p *pass) accept(ctx context.Context) (r *launch.Rollout, err error) {
 	if s.StartTime == nil || p.job.Launch.Follow {
 		image = p.defaultImage()
 	}
-	text, err := p.wanted(image)
+	text, err := p.completed(ctx, image)
 	if err != nil || !p.edited() && !p.due() && (text == s.Accepted || s.ended()) {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (p *pass) accept(ctx context.Context) (r *launch.Rollout, err error) {
 	anew := p.startsOver(j)
 	if anew {
 		image = p.defaultImage()
-		if text, err = p.wanted(image); err != nil {
+		if text, err = p.completed(ctx, image); err != nil {
 			return nil, err
 		}
 		if j, err = p.read(text); err != nil {
@@ -99,7 +99,7 @@ func (p *pass) accept(ctx context.Context) (r *launch.Rollout, err error) {
 			p.record(warning, "Notice", strings.Join(notices, "\n"))
 		}
 		if anew {
-			*s = status{Conditions: s.Conditions, Serving: s.Serving}
+			*s = status{Conditions: s.Conditions, Serving: s.Serving, Guesses: s.Guesses}
 		}
 		p.begin(j, r)
 	}

@@ -70,6 +70,7 @@ func TestDefinitionIsCurrent(t *testing.T) {
 		}
 		return text
 	}
+	delete(file.Properties["spec"]["properties"].(node)["data"].(node), "required") // a short job has no format
 	observed := schemaOf(reflect.TypeFor[status]())
 	observed["description"] = "The state of the job, as the operator has last seen it."
 	// Without this, kstatus takes a job for healthy that the operator has not seen yet.

@@ -25,6 +25,8 @@ func queued(l job.Launch) bool { return l.Queue != "" && l.Scheduler != "volcano
 // nowhere stands for the folder of the job file, which a resource does not have.
 const nowhere = "/trainingjob"
 
+const resourceFile = nowhere + "/job.json"
+
 // wanted returns the resource as a job file, with the operator's defaults but a given default image.
 func (p *pass) wanted(image string) (string, error) {
 	spec, settings := map[string]any{}, map[string]any{}
@@ -45,6 +47,11 @@ func (p *pass) wanted(image string) (string, error) {
 		settings["patch"] = append(append([]any{}, common...), patches...)
 	}
 	spec["launch"] = settings
+	return p.jobText(spec)
+}
+
+// jobText returns the job file with a spec and the resource's name.
+func (p *pass) jobText(spec map[string]any) (string, error) {
 	text, err := json.Marshal(map[string]any{"apiVersion": job.APIVersion, "kind": job.Kind, "metadata": job.Metadata{Name: p.name}, "spec": spec})
 	return string(text), err
 }
@@ -57,18 +64,12 @@ func (o *Operator) defaultImage() string {
 
 // read resolves what wanted has returned, as fathom launch does.
 func (p *pass) read(text string) (j *launcher.Job, err error) {
-	const file = nowhere + "/job.json"
-	resource, err := job.ParseResource(file, []byte(text), nil)
+	resource, err := job.ParseResource(resourceFile, []byte(text), nil)
 	if err == nil {
-		j, err = launcher.Request{File: file, Text: []byte(text), Launch: resource.Spec.Launch, Labels: p.resource.GetLabels()}.Resolve()
-	}
-	if faults, ok := errors.AsType[*job.Faults](err); ok {
-		for i := range faults.List {
-			faults.List[i].File = "" // its lines are not those of the user's file
-		}
+		j, err = launcher.Request{File: resourceFile, Text: []byte(text), Launch: resource.Spec.Launch, Labels: p.resource.GetLabels()}.Resolve()
 	}
 	if err != nil {
-		return nil, err
+		return nil, withoutPositions(err)
 	}
 	var given job.Job // without the folder that Read has put before relative paths
 	if err := json.Unmarshal([]byte(text), &given); err != nil {
@@ -93,6 +94,16 @@ func (p *pass) read(text string) (j *launcher.Job, err error) {
 		return nil, err
 	}
 	return j, j.CheckOneSeed()
+}
+
+// withoutPositions drops the lines from the faults of a job, because they are not those of the user's file.
+func withoutPositions(err error) error {
+	if faults, ok := errors.AsType[*job.Faults](err); ok {
+		for i := range faults.List {
+			faults.List[i].File = ""
+		}
+	}
+	return err
 }
 
 // checkEdit refuses what the accepted job cannot become. The cluster, which could tell as well, may be gone by now.

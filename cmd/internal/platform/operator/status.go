@@ -38,6 +38,7 @@ type status struct {
 	AcceptedGeneration int64              `json:"acceptedGeneration,omitempty" doc:"The newest generation that has passed all checks."`
 	AppliedGeneration  int64              `json:"appliedGeneration,omitempty" doc:"The newest generation that was rolled out."`
 	Accepted           string             `json:"accepted,omitempty" doc:"The job file in effect, with the operator's defaults."`
+	Guesses            *guesses           `json:"guesses,omitempty" doc:"What fathom has guessed from the data for a short job."`
 	DefaultImage       string             `json:"defaultImage,omitempty" doc:"The image that the job has unless it names one."`
 	Formed             bool               `json:"formed,omitempty" doc:"The job's cluster has been in service, so that a missing majority is a loss."`
 	ClusterRemoved     bool               `json:"clusterRemoved,omitempty" doc:"The operator has removed the job's pods."`
