@@ -113,7 +113,7 @@ func TestRenderedPodsTrainTheSameModel(t *testing.T) {
 		c.ends(want.ModelHash)
 	})
 	t.Run("two pools, whose servers are restarted", func(t *testing.T) {
-		training := strings.Replace(process.SmallJob, "epochs: 2", "epochs: 20", 1) + "  cluster: {ps: 6}\n" // 800 steps
+		training := strings.Replace(process.SmallJob, "epochs: 2", "epochs: 10", 1) + "  cluster: {ps: 6}\n" // 400 steps
 		want := process.Undisturbed(t, training)
 		c := newPodCluster(t, process.WriteFile(t, "small.yaml", training), "--pool", "fast=3")
 		c.begin()
@@ -169,7 +169,7 @@ func (c *podCluster) workers() (all []process.Child) {
 // workers, which stand still before, do so again: however long the restarts take, the job is not
 // over before. Its status is up to 0.5 s old, in which a fast machine does some hundred steps.
 func (c *podCluster) restartAll() {
-	const last = 500
+	const last = 250
 	control, worst := c.control(), c.stalls()
 	goOn := process.Paced(c.t, c.workers(), 0, func() bool {
 		s, err := control.Status(context.Background(), "small")

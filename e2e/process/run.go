@@ -9,6 +9,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -133,7 +135,8 @@ func Undisturbed(t *testing.T, job string, settings ...string) Result {
 		for _, s := range settings {
 			args = append(args, "--set", s)
 		}
-		r.result = StartRun(t, nil, args...).Result(Limit)
+		allThreads := []string{"GOMAXPROCS=" + strconv.Itoa(runtime.GOMAXPROCS(0))} // whatever the other runs have
+		r.result = StartRun(t, allThreads, args...).Result(Limit)
 		r.known = true
 	})
 	if !r.known {

@@ -35,6 +35,13 @@ func Main(m *testing.M) int {
 	if err := flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))); err != nil {
 		panic(err)
 	}
+	// Dozens of small processes on few processors spend a third of their time on waking idle threads. So one step of CI
+	// gives each of them fewer.
+	if threads := os.Getenv("FATHOM_TEST_THREADS"); threads != "" {
+		if err := os.Setenv("GOMAXPROCS", threads); err != nil {
+			panic(err)
+		}
+	}
 	reaper, err := startReaper()
 	if err != nil {
 		panic(err)
