@@ -19,6 +19,7 @@ import ranking
 import screen
 import shop
 import simulated
+import updates
 from programs import Result
 from shell import Shell
 from suite import ALL, ROOT, DataSet, drawn
@@ -163,5 +164,5 @@ def require_idle_cores() -> None:
 
 
 TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
-UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking)
+UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
 FIGURES = {measure.__name__: measure for measure in (*UNTIMED, *TIMED)}

@@ -73,3 +73,25 @@ def ads(rng: Random, n: int) -> pd.DataFrame:
     signup = (start - pd.to_timedelta(rng.integers(1, 900, users)[user], "D")).strftime("%Y-%m-%d")
     time = (start + pd.to_timedelta(day, "D")).strftime("%Y-%m-%d %H:%M:%S")
     return _labelled(rng, {"user": user, "signup": signup, "time": time, "ad": ad, "topic": topic, "site": site}, logit)
+
+
+def feed(rng: Random, n: int) -> pd.DataFrame:
+    """A log of 31 days, oldest first. Items tire within ten days, a third of the users only pass by, and weekends have more clicks.
+
+    The users' tastes for topics are too weak to show in the first days.
+    """
+    days, regulars, topics, sites = 31, 1500, 12, 8
+    day = np.sort(rng.uniform(0, days, n))
+    passing = regulars + 300 * (day + rng.uniform(0, 3, n))
+    user = np.where(rng.random(n) < 1 / 3, passing, regulars * rng.power(0.5, n)).astype(int)
+    age = rng.triangular(0, 0, 10, n)
+    item = (40 * (day - age + 10)).astype(int)
+    topic, site = rng.integers(topics, size=item.max() + 1)[item], rng.integers(sites, size=n)
+    markup = rng.normal(0, 0.5, n)
+    time = pd.Timestamp("2026-03-02") + pd.to_timedelta(day, "D")
+    early, late = rng.normal(0, 0.6, (2, user.max() + 1))[:, user] + rng.normal(0, 0.6, (2, sites, topics))[:, site, topic]
+    logit = -1.8 + 0.2 * (time.dayofweek >= 5) - 0.8 * markup - 0.05 * age + rng.normal(0, 0.7, item.max() + 1)[item]
+    logit += early * np.cos(day / 20) + late * np.sin(day / 20)
+    logit += rng.normal(0, 0.5, user.max() + 1)[user] * rng.normal(size=topics)[topic]
+    columns = {"user": user, "item": item, "topic": topic, "site": site, "price": (20 * np.exp(markup + day / 100)).round(2)}
+    return _labelled(rng, {"time": time.strftime("%Y-%m-%d %H:%M:%S"), **columns}, logit)

@@ -11,6 +11,7 @@ import tempfile
 from pathlib import Path
 
 import chart
+import month_chart
 import screen
 import tables
 from figures import FIGURES, TIMED, require_idle_cores
@@ -22,10 +23,12 @@ RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measur
 PAGES = [
     ROOT / "README.md",
     *(ROOT / f"docs/{page}.md" for page in ("quality", "benchmarks", "optimizers", "scaling", "event-logs", "shop", "ranking")),
+    ROOT / "docs/incremental-training.md",
 ]
 CHART = ROOT / "docs/images/auc-over-cpu-time.svg"
 SCREEN = ROOT / "docs/images/screen.svg"
-GENERATED = [*PAGES, CHART, SCREEN]
+MONTH = ROOT / "docs/images/month-of-updates.svg"
+GENERATED = [*PAGES, CHART, SCREEN, MONTH]
 SPIKE_MAX = 0.1
 
 
@@ -68,6 +71,8 @@ def store(file: Path, result: Result, *key: str) -> None:
 def current(page: Path) -> str:
     if page == SCREEN:
         return screen.draw(stored(FIGURE_RESULTS))
+    if page == MONTH:
+        return month_chart.draw(stored(FIGURE_RESULTS))
     if page == CHART:
         return chart.draw(stored(FIGURE_RESULTS))
     return tables.manual(page.read_text(), stored(), stored(FIGURE_RESULTS))
