@@ -114,7 +114,11 @@ func (j *Job) WithTimes(oldest, newest int64) *Job {
 	case newest == 0:
 	case newest > c.Newest:
 		// A pause in the log, or a file with wrong dates, must not make all ids old. Both count as at most a day.
-		c.Age += newest - max(c.Newest, oldest-daySeconds)
+		elapsed := newest - max(c.Newest, oldest-daySeconds)
+		if u := j.Spec.Updates; u.ExpireFiles != nil && *u.ExpireFiles > 0 {
+			elapsed = min(elapsed, u.ExpireSeconds()*int64(len(j.Spec.Data.Train))/int64(*u.ExpireFiles))
+		}
+		c.Age += elapsed
 		c.Newest = newest
 	case newest < c.Newest-wrongTime:
 		c.Newest = newest

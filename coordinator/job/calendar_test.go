@@ -10,12 +10,14 @@ import (
 type dailyUpdates struct {
 	last  *Job
 	steps uint64
+	files int // Updates.ExpireFiles
 }
 
 // update adds one whose records span some days, and returns its calendar.
 func (u *dailyUpdates) update(firstDay, lastDay int64) *Calendar {
 	const epoch = 20_000
-	j := &Job{Spec: Spec{Updates: &Updates{ExpireDays: new(32)}, From: &From{StateHash: fmt.Sprint(u.steps)}}}
+	j := &Job{Spec: Spec{Updates: &Updates{ExpireDays: new(32), ExpireFiles: &u.files}, From: &From{StateHash: fmt.Sprint(u.steps)}}}
+	j.Spec.Data.Train = []string{"day.csv"}
 	var was *Calendar
 	if u.last != nil {
 		was = u.last.Calendar()
@@ -79,5 +81,14 @@ func TestAResumedUpdateKeepsItsCalendar(t *testing.T) {
 	u.steps -= 10
 	if got := u.update(41, 80); got.Age != want.Age || got.EvictBefore != want.EvictBefore || !slices.Equal(got.Marks, want.Marks) {
 		t.Errorf("it has %+v, want %+v", got, want)
+	}
+}
+
+func TestRowsOfASlowLogStayForTheirFiles(t *testing.T) {
+	u := dailyUpdates{files: 8}
+	for file := range int64(9) {
+		if evicts := u.update(100*file, 100*file+99).EvictBefore > 0; evicts != (file == 8) {
+			t.Errorf("after %d files, rows are evicted: %v", file, evicts)
+		}
 	}
 }

@@ -12,6 +12,8 @@ type Updates struct {
 	TimeColumn string `json:"time_column,omitempty"`
 	// ExpireDays is after how many days of records without its value a row is evicted; 0: never.
 	ExpireDays *int `json:"expire_days,omitempty"`
+	// ExpireFiles is for how many training files it stays in any case.
+	ExpireFiles *int `json:"expire_files,omitempty"`
 	// RetrainShare is the share of a follower's recent data that must be new before it trains from scratch again; 0: never.
 	RetrainShare *float64 `json:"retrain_share,omitempty"`
 	// Calendar is filled in by the coordinator, for a warm start whose rows expire.
@@ -20,7 +22,9 @@ type Updates struct {
 
 const (
 	// expireDaysDefault keeps a visitor who comes once a quarter.
-	expireDaysDefault   = 120
+	expireDaysDefault = 120
+	// expireFilesDefault protects a slow log, in which a file spans months and ids return after years.
+	expireFilesDefault  = 60
 	retrainShareDefault = 0.25
 )
 
@@ -48,7 +52,10 @@ func (j *Job) updatesDefaults() {
 	if u.TimeColumn == "" || bySteps {
 		setDefault(&u.ExpireDays, new(0))
 	}
-	setDefault(&u.ExpireDays, new(expireDaysDefault))
+	if u.ExpireDays == nil {
+		u.ExpireDays = new(expireDaysDefault)
+		setDefault(&u.ExpireFiles, new(expireFilesDefault))
+	}
 	setDefault(&u.RetrainShare, new(retrainShareDefault))
 }
 
@@ -87,6 +94,7 @@ var updatesRules = map[string]rule{
 	"spec.updates":                         means("Keeps a model that is updated for years small and accurate. It has no effect on a first training. Write `{}` to turn it on with its defaults. See [the steady state](incremental-training.md#the-steady-state).").byDefault("on for a new follower with `defaults: 2`, and otherwise off"),
 	"spec.updates.time_column":             means("The column with the time of a record, as a date or a Unix time.").byDefault("that of the `clock` field, or of the holdout"),
 	"spec.updates.expire_days":             means("Evicts a row once its value has not occurred for this many days of records, and lets the counts of statistics fade. 0 keeps everything.").in(0, 36500).byDefault("`120`, and `0` without a time column or with `expire_steps`"),
+	"spec.updates.expire_files":            means("A row stays for at least this many training files, however much time they span. A pattern counts as one file, except in a follower.").in(0, 1_000_000).byDefault("`60` if `expire_days` is left out, and otherwise `0`"),
 	"spec.updates.retrain_share":           means("A follower trains a model from scratch whenever this share of its recent data is newer than the last such training. 0 turns that off.").in(0, 1).byDefault("`0.25`"),
 	"spec.updates.calendar":                means("Relates the steps of a model to the time of its records. fathom fills it in."),
 	"spec.updates.calendar.of":             means("The hash of the model that this update continues."),

@@ -34,6 +34,8 @@ const (
 	// segmentBytes is the size of a file of the server's log. Two are allocated as a whole
 	// when it starts.
 	segmentBytes = 8 << 20
+	// Older files go after a snapshot. With etcd's own numbers, the log of a daily follower would grow for two years.
+	segmentsKept, snapshotWrites = 2, 1000
 	// embeddedStartTimeout bounds opening the database and electing itself.
 	embeddedStartTimeout = 60 * time.Second
 )
@@ -195,6 +197,8 @@ func embeddedConfig(cfg EmbeddedConfig) (*embed.Config, error) {
 	c.QuotaBackendBytes = cmp.Or(cfg.quota, embeddedQuotaBytes)
 	c.AutoCompactionMode, c.AutoCompactionRetention = embed.CompactorModeRevision, embeddedHistory
 	c.MaxRequestBytes, c.MaxConcurrentStreams = requestBytesMax, embeddedStreamsMax
+	c.SnapshotCount = snapshotWrites
+	c.MaxWalFiles = segmentsKept
 	c.EnableGRPCGateway = false
 	if cfg.CredentialsDir != "" {
 		for _, u := range append(c.ListenClientUrls, c.ListenPeerUrls...) {

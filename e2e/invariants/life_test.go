@@ -59,7 +59,8 @@ func (r *impression) list(column, prefix, separator string) {
 	r.cells[column] = strings.Join(values, separator)
 }
 
-// jobKind has the flags of fathom init. label completes a record, and returns the best predictions for it.
+// jobKind has the flags of fathom init. label completes a record, and returns the best predictions for it, or none
+// for an event.
 type jobKind struct {
 	flags string
 	label func(*impression) []float64
@@ -83,6 +84,13 @@ var jobKinds = map[string]jobKind{
 	"histories": {"", func(r *impression) []float64 {
 		r.list("hist_item", "i", "|")
 		return r.click()
+	}},
+	"event log": {"", func(r *impression) []float64 {
+		user := r.IntN(300)
+		r.cells["user"] = fmt.Sprint("u", user)
+		r.cells["item"] = fmt.Sprint("i", user%10+10*r.IntN(8))
+		delete(r.cells, "site")
+		return nil
 	}},
 	"ranking": {"--group request", func(r *impression) []float64 {
 		r.cells["request"] = fmt.Sprint("r", r.number/5)
@@ -116,21 +124,10 @@ func (k jobKind) days(t *testing.T, first, days, perDay int) (file string, recor
 func (k jobKind) judge(t *testing.T, model string, day int) (bytes int64) {
 	t.Helper()
 	file, records, truth := k.days(t, day, 1, 500)
-	got := predict(t, model, file)
-	outputs := len(truth) / len(records)
-	for output := range outputs {
-		var predicted, sum, squares, wrong float64
-		for i := output; i < len(truth); i += outputs {
-			predicted += got[i]
-			sum += truth[i]
-			squares += truth[i] * truth[i]
-			wrong += (got[i] - truth[i]) * (got[i] - truth[i])
-		}
-		explained := 1 - wrong/(squares-sum*sum/float64(len(records)))
-		t.Logf("day %d, output %d: it explains %.2f of the variance, at %.2f times the true mean", day, output, explained, predicted/sum)
-		if !(explained > 0.85) || math.Abs(predicted/sum-1) > 0.15 {
-			t.Error("want over 0.85 of the variance, and the mean within 15 %")
-		}
+	if len(truth) == 0 {
+		judgeLists(t, model, records)
+	} else {
+		judgeScores(t, predict(t, model, file), truth, len(records))
 	}
 	manifest, err := export.ReadManifest(model)
 	if err == nil {
@@ -140,6 +137,40 @@ func (k jobKind) judge(t *testing.T, model string, day int) (bytes int64) {
 		t.Fatal(err)
 	}
 	return bytes
+}
+
+// judgeLists wants nearly all of some events in the served lists of their users, who each like only eight items.
+func judgeLists(t *testing.T, model string, events []map[string]any) {
+	t.Helper()
+	s, found := serve(t, model), 0
+	for _, e := range events[:100] {
+		_, list := s.post(t, "/v1/recommend", marshal(t, map[string]any{"user": e["user"]}))
+		if strings.Contains(list, fmt.Sprintf("%q", e["item"])) {
+			found++
+		}
+	}
+	if found < 90 {
+		t.Errorf("the lists have %d of 100 later events", found)
+	}
+}
+
+func judgeScores(t *testing.T, got, truth []float64, records int) {
+	t.Helper()
+	outputs := len(truth) / records
+	for output := range outputs {
+		var predicted, sum, squares, wrong float64
+		for i := output; i < len(truth); i += outputs {
+			predicted += got[i]
+			sum += truth[i]
+			squares += truth[i] * truth[i]
+			wrong += (got[i] - truth[i]) * (got[i] - truth[i])
+		}
+		explained := 1 - wrong/(squares-sum*sum/float64(records))
+		t.Logf("output %d: it explains %.2f of the variance, at %.2f times the true mean", output, explained, predicted/sum)
+		if !(explained > 0.85) || math.Abs(predicted/sum-1) > 0.15 {
+			t.Error("want over 0.85 of the variance, and the mean within 15 %")
+		}
+	}
 }
 
 // The job of fathom init gets a budget, an update by --from, and a quiet day by a follower, whose model is served.
@@ -165,12 +196,19 @@ func TestEveryKindOfJobLivesOn(t *testing.T) {
 			second.Result(process.Limit)
 			sizes = append(sizes, k.judge(t, second.Workdir+"/artifact", 5))
 
-			quiet, records, _ := k.days(t, 6, 1, 600)
+			few := 600
+			if name == "event log" { // whose gate holds back a file of less than half the usual size
+				few = 900
+			}
+			quiet, records, truth := k.days(t, 6, 1, few)
 			follower := process.StartRun(t, nil, "run", filepath.Dir(quiet), "--follow", "--from", second.Workdir)
 			follower.Logged("model=000001 hash=", process.Limit)
 			sizes = append(sizes, k.judge(t, follower.Workdir+"/models/000001", 6))
 			if float64(slices.Max(sizes)) > 1.3*float64(slices.Min(sizes)) {
 				t.Errorf("the models have %v bytes", sizes)
+			}
+			if len(truth) == 0 {
+				return // its lists came from a server
 			}
 			served := serve(t, follower.Workdir).scores(t, "/v1/predict", marshal(t, map[string]any{"records": records}))
 			sameScores(t, "the server", served, predict(t, follower.Workdir, quiet), 0)

@@ -51,3 +51,17 @@ func TestAFollowerLearnsWhatItsFirstModelMissed(t *testing.T) {
 		t.Errorf("the first model has the checkpoints %v, and a rollback needs one", kept)
 	}
 }
+
+// A model that cannot be exported never becomes the newest one, behind which later files would wait.
+func TestAFollowerHoldsBackWhatFitsNoBudget(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	file, _, _ := jobKinds["clicks"].days(t, 1, 2, 400)
+	r := process.StartRun(t, nil, "run", filepath.Dir(file), "--follow", "--budget", "2KB", "--set", "train.epochs=1")
+	r.Logged("no model fits the budget: raise", process.Limit)
+	later, _, _ := jobKinds["clicks"].days(t, 3, 1, 400)
+	if err := os.Rename(later, filepath.Join(filepath.Dir(file), "day3.csv")); err != nil {
+		t.Fatal(err)
+	}
+	r.Logged("day3.csv", process.Limit)
+}

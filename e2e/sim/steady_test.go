@@ -51,6 +51,8 @@ func TestAFollowerReachesASteadyState(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	files := writeVisits(t)
+	known := newTruth()
+	known.branches = true // a retrained model has the same steps again
 	var want []string
 	for _, share := range []float64{0, 0.6} {
 		check := schedule{meanwhile: func(c *cluster, f *following) {
@@ -70,7 +72,7 @@ func TestAFollowerReachesASteadyState(t *testing.T) {
 				c.wrong.Errorf("share %v: %d models are incremental", share, increments)
 			}
 		}}
-		got := follow(t, files, 0, check, newTruth(), 1, steadily(share))
+		got := follow(t, files, 0, check, known, 1, steadily(share))
 		if slices.Equal(got, want) {
 			t.Error("retraining changes nothing")
 		}
@@ -86,12 +88,12 @@ func TestAFollowerReachesASteadyState(t *testing.T) {
 			c.wrong.Errorf("roll back: %v", err)
 		}
 	}}
-	if got := follow(t, files, 0, rollBack, newTruth(), 1<<40, steadily(0.6)); !slices.Equal(got, want) {
+	if got := follow(t, files, 0, rollBack, known, 1<<40, steadily(0.6)); !slices.Equal(got, want) {
 		t.Errorf("with a rollback and without increments: models %v, want %v", got, want)
 	}
 	for i := range uint64(seriesOf(t)+9) / 10 {
 		s := scheduleOf(t, *first+i)
-		if got := follow(t, files, *first+i, s, newTruth(), 1, steadily(0.6)); !slices.Equal(got, want) {
+		if got := follow(t, files, *first+i, s, known, 1, steadily(0.6)); !slices.Equal(got, want) {
 			t.Errorf("seed %d: models %v, want %v\n%v", *first+i, got, want, s)
 		}
 	}

@@ -44,7 +44,7 @@ func (d *Draft) YAML(name string) []byte {
 	}
 	w.line(1, "calibration: {method: platt}  # corrects the probabilities on the validation records")
 	if h := d.data.Holdout; h != nil && h.Column != "" || slices.ContainsFunc(d.fields, func(f field) bool { return f.Clock }) {
-		w.line(1, "updates: {}  # with --from or --follow, ids expire after 120 days without a record")
+		w.line(1, "updates: {}  # with --from or --follow, ids expire after 120 days and 60 files without a record")
 	}
 	return w.b.Bytes()
 }
