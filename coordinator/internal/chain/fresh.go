@@ -22,18 +22,19 @@ func (f *Fresh) Pending() bool { return f != nil && f.Checkpoint == "" && f.Why 
 // Recent returns the files of the newest model whose records are less than so many seconds older than its newest ones, or
 // all with 0. older says that the model has others, too.
 func (c Chain) Recent(seconds int64) (files []File, older bool) {
-	head := c.Head()
-	for _, l := range c {
+	var elapsed, later int64
+	for _, l := range slices.Backward(c) {
 		if l.State != Trained {
 			continue
 		}
-		if seconds > 0 && head.Age-l.Age >= seconds {
-			older = true
-		} else {
-			files = append(files, l.Files...)
+		elapsed += max(0, later-l.Age) // a calendar starts over when a checkpoint is lost
+		later = l.Age
+		if seconds > 0 && elapsed >= seconds {
+			return files, true
 		}
+		files = append(files, l.Files...)
 	}
-	return files, older
+	return files, false
 }
 
 // Outdated reports whether updates have added a share of the bytes of the recent files, since the last training from scratch.

@@ -76,13 +76,17 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 			return err
 		}
 	}
-	trained, err := job.FromJSON(s.GetSpec())
-	if err != nil {
-		return err
+	var age int64
+	if f.updates(link) != nil {
+		trained, err := job.FromJSON(s.GetSpec())
+		if err != nil {
+			return err
+		}
+		age = cmp.Or(trained.Calendar(), &job.Calendar{}).Age
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	f.judged = judgement{link.JobNumber, rejection, damage, cmp.Or(trained.Calendar(), &job.Calendar{}).Age}
+	f.judged = judgement{link.JobNumber, rejection, damage, age}
 	return nil
 }
 
