@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/cmd/cli"
+	"github.com/fathom-train/fathom/e2e/internal/tier"
 )
 
 // Main runs the tests of a package. Started with a command instead of the flags of go test,
@@ -37,7 +38,7 @@ func Main(m *testing.M) int {
 	}
 	// Dozens of small processes on few processors spend a third of their time on waking idle threads. So one step of CI
 	// gives each of them fewer.
-	if threads := os.Getenv("FATHOM_TEST_THREADS"); threads != "" {
+	if threads := tier.Threads(); threads != "" {
 		if err := os.Setenv("GOMAXPROCS", threads); err != nil {
 			panic(err)
 		}

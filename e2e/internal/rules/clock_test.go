@@ -42,6 +42,7 @@ var wallClock = map[string]string{
 	"ps/replica/entrywire.go":                   "likewise, on its way",
 	"ps/server.go":                              "a number that tells processes of a server apart; a smaller one waits until the other has fallen silent",
 	"worker/agent.go":                           "likewise, of a worker",
+	"worker/dataset/times.go":                   "times in the data",
 	"worker/dataset/events.go":                  "times in the data",
 	"worker/dataset/internal/spelling/times.go": "times in the data",
 	"worker/dataset/internal/cells/typed.go":    "times in the data",

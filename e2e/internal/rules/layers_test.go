@@ -96,7 +96,7 @@ var layers = map[string][]string{
 	"coordinator/client":           {"proto"},
 
 	"coordinator/internal/stored":     {"ps/checkpoint"},
-	"coordinator/internal/continuous": {"coordinator/frontier", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
+	"coordinator/internal/continuous": {"coordinator/frontier", "proto/text/show", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
 	"coordinator": {"coordinator/frontier", "proto/version", "ps/bucket", "shard", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
 		"coordinator/job", "coordinator/task", "coordinator/placement", "coordinator/internal/monitor", "coordinator/internal/continuous", "coordinator/internal/stored", "coordinator/store", "coordinator/client", "ps/checkpoint", "ps/newfile",
 		"coordinator/internal/firstpass",
@@ -244,7 +244,7 @@ var layers = map[string][]string{
 		"proto", "proto/identity", "proto/text", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker", "worker/dataset"},
 	// process is what all tests of real processes share.
 	"e2e/browser":    {"e2e/process", "proto"},
-	"e2e/process":    {"cmd/cli", "proto", "proto/identity"},
+	"e2e/process":    {"e2e/internal/tier", "cmd/cli", "proto", "proto/identity"},
 	"e2e":            {"e2e/internal/tier", "worker/scoring", "proto", "proto/identity", "e2e/process"},
 	"e2e/kubernetes": {"e2e/process", "ps/bucket"},
 	"e2e/pods":       {"e2e/internal/tier", "proto", "proto/identity", "e2e/process"},
@@ -302,7 +302,7 @@ var owners = map[string][]string{
 	"golang.org/x/net":                       {"cmd/internal/analysis/bench"}, // frames of HTTP/2
 	"google.golang.org/protobuf":             {"coordinator/internal/continuous", "cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
 	"github.com/google/go-containerregistry": {"deploy/image"},
-	"sigs.k8s.io/yaml":                       {"deploy/manifest", "deploy/launch"},
+	"sigs.k8s.io/yaml":                       {"cmd/internal/platform/operator", "deploy/manifest", "deploy/launch"},
 	"k8s.io/apimachinery":                    {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "deploy/scale", "deploy/manifest", "deploy/launch", "deploy/launch/launchtest"},
 	"k8s.io/client-go":                       {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "deploy/scale", "deploy/launch"},
 	"k8s.io/klog/v2":                         {"cmd/internal/platform/operator/manager", "deploy/launch"}, // only to direct or silence it

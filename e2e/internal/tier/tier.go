@@ -24,3 +24,6 @@ func Long(t *testing.T) {
 
 // IsLong reports whether the long tests are asked for.
 func IsLong() bool { return os.Getenv("FATHOM_TESTS") == "long" }
+
+// Threads is the GOMAXPROCS of the processes that tests start, or "" for Go's default.
+func Threads() string { return os.Getenv("FATHOM_TEST_THREADS") }
