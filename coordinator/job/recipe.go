@@ -43,7 +43,7 @@ var versionRules = []defaultRule{
 }
 
 var lengthRules = []defaultRule{
-	{autoEpochs, "10, or as many as fit into 5 million records, up to 30. But no more than fit into 20 million records, and at least 1. Without validation data, as many as fit into 2 million, from 1 to 5, and more below 800 records. For an event log at most 5, or as many as fit into 400,000 records. 1 in time order. In a warm start 1, or with validation data as many as fit into 400,000 records, up to 2.",
+	{autoEpochs, "10, or as many as fit into 5 million records, up to 30. But no more than fit into 20 million records, and at least 1. Without validation data, as many as fit into 2 million, from 1 to 5, and more below 800 records. For an event log at most 5, or as many as fit into 400,000 records. 1 in time order. In a warm start 1, or with validation data as many as fit into 400,000 records, up to 4, or 2 with a random holdout.",
 		"A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.", func(r resolver) any {
 			fitting := func(records, most int64) int {
 				return max(int(min(records/r.Records, most)), 1, r.Train.Monitor.MinEpochs)
@@ -51,8 +51,10 @@ var lengthRules = []defaultRule{
 			switch {
 			case r.Data.InTime() || r.From != nil && !r.validated():
 				return 1
-			case r.From != nil:
+			case r.From != nil && r.Data.Holdout.Random(): // a sample of the same day does not show what more epochs forget
 				return fitting(400_000, 2)
+			case r.From != nil:
+				return fitting(400_000, 4)
 			case r.Data.Events != nil: // the blend gains little from the later epochs
 				return max(fitting(20_000_000, 5), fitting(400_000, 30))
 			case r.validated():
