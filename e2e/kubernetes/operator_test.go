@@ -9,10 +9,10 @@ import (
 )
 
 // installOperator installs the chart, with the test's access to the bucket as the default of all jobs.
-func (s *site) installOperator() {
+func (s *site) installOperator(flags ...string) {
 	s.write("values.yaml", "defaults:\n  patch:\n  - "+strings.NewReplacer("\n---\n", "\n  - ", "\n", "\n    ").Replace(impatient))
 	s.run(`KUBECONFIG=$ADMIN helm install fathom $EXAMPLES/../chart -n $NS --wait -f values.yaml --set image=$IMAGE --set models="$MODELS" \
-		--set defaults.env_secret=store,defaults.recover_after_minutes=3 ${SSL_CERT_FILE:+--set defaults.ca_secret=store-ca}`, `STATUS: deployed`)
+		--set defaults.env_secret=store,defaults.recover_after_minutes=3 ${SSL_CERT_FILE:+--set defaults.ca_secret=store-ca} `+strings.Join(flags, " "), `STATUS: deployed`)
 }
 
 // edit changes the spec of the TrainingJob, and waits for a condition.
@@ -60,7 +60,7 @@ func TestTheOperatorCompletesAShortJob(t *testing.T) {
 	s.put("data/day1.csv", day(1))
 	s.quiet(`echo "spec: {data: {root: '$DATA', train: ['day*.csv']}, train: {epochs: 2}}" > short.yaml`)
 	want := s.run(`fathom run short.yaml --workdir local`, hash)
-	s.installOperator()
+	s.installOperator("--set defaults.patch=null") // which ties pods to an etcd, and one pod has none
 	s.write("head.yaml", "apiVersion: fathom.dev/v1alpha1\nkind: TrainingJob\nmetadata: {name: clicks}\n")
 	s.run(`cat head.yaml short.yaml | kubectl apply -f -`)
 	s.await(trainingJobs, `clicks +\w+ +(True|False)`)
