@@ -56,7 +56,8 @@ func (j *Job) setCalendar(c *Calendar) {
 
 // keepCalendar continues the calendar of a model that was trained for so many steps. It may be nil.
 func (j *Job) keepCalendar(was *Calendar, steps uint64) {
-	life, hash := j.Spec.Updates.ExpireSeconds(), j.Spec.From.StateHash
+	life := j.Spec.Updates.ExpireSeconds()
+	hash := j.Spec.From.StateHash
 	if life == 0 {
 		return
 	}

@@ -142,7 +142,8 @@ func (k jobKind) judge(t *testing.T, model string, day int) (bytes int64) {
 // judgeLists wants nearly all of some events in the served lists of their users, who each like only eight items.
 func judgeLists(t *testing.T, model string, events []map[string]any) {
 	t.Helper()
-	s, found := serve(t, model), 0
+	s := serve(t, model)
+	found := 0
 	for _, e := range events[:100] {
 		_, list := s.post(t, "/v1/recommend", marshal(t, map[string]any{"user": e["user"]}))
 		if strings.Contains(list, fmt.Sprintf("%q", e["item"])) {

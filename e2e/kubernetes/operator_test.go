@@ -60,7 +60,7 @@ func TestTheOperatorCompletesAShortJob(t *testing.T) {
 	s.put("data/day1.csv", day(1))
 	s.quiet(`echo "spec: {data: {root: '$DATA', train: ['day*.csv']}, train: {epochs: 2}}" > short.yaml`)
 	want := s.run(`fathom run short.yaml --workdir local`, hash)
-	s.installOperator("--set defaults.patch=null") // which ties pods to an etcd, and one pod has none
+	s.installOperator("--set-json defaults.patch=[]") // which ties pods to an etcd, and one pod has none
 	s.write("head.yaml", "apiVersion: fathom.dev/v1alpha1\nkind: TrainingJob\nmetadata: {name: clicks}\n")
 	s.run(`cat head.yaml short.yaml | kubectl apply -f -`)
 	s.await(trainingJobs, `clicks +\w+ +(True|False)`)

@@ -22,7 +22,8 @@ func (f *following) Compare(context.Context, string, *job.Job, string) (bool, st
 
 // writeVisits writes ten days. Each has 30 users of its own and the same 5 items.
 func writeVisits(t *testing.T) (files []string) {
-	dir, rng := t.TempDir(), rand.New(rand.NewPCG(7, 7))
+	dir := t.TempDir()
+	rng := rand.New(rand.NewPCG(7, 7))
 	for day := range 10 {
 		b := []byte("label,day,user,item\n")
 		for i := range 60 {

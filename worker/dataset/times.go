@@ -60,7 +60,8 @@ func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) 
 	for _, u := range units {
 		records += u.Records
 	}
-	every, read := max(1, records/timesSampled), 0
+	every := max(1, records/timesSampled)
+	read := 0
 	for _, u := range units {
 		err := eachRecordOf(ctx, u, func(r *cells.Records, n int, bad bool) bool {
 			read++

@@ -84,7 +84,8 @@ func (m *Manager) tendFresh(f *follower, jobs Jobs) (_ *Write, busy bool) {
 	if at < 0 {
 		return nil, false
 	}
-	link, head := f.chain[at], f.chain.Head()
+	link := f.chain[at]
+	head := f.chain.Head()
 	fresh := *link.Fresh
 	switch e := jobs.Numbered(fresh.JobNumber); {
 	case e == nil:
