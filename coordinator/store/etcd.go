@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -22,6 +23,8 @@ const (
 	// leaseMargin is how much earlier a leader that cannot renew its lease
 	// steps down by itself: it covers the way of the last renewal's answer.
 	leaseMargin = 500 * time.Millisecond
+	// renewPause is between two renewals of a lease.
+	renewPause  = 500 * time.Millisecond
 	dialTimeout = 5 * time.Second
 	// revokeTimeout bounds the courtesy of giving a lease back; when it fails
 	// the lease runs out by itself.
@@ -58,7 +61,7 @@ func OpenEtcd(endpoints []string, secure credentials.TransportCredentials) (Stor
 }
 
 func (s *etcdStore) Get(ctx context.Context, key string) (Entry, error) {
-	r, err := s.client.Get(ctx, key)
+	r, err := get(ctx, s.client, key)
 	if err != nil {
 		return Entry{}, fmt.Errorf("get %s: %w", key, err)
 	}
@@ -75,7 +78,7 @@ func (s *etcdStore) Range(ctx context.Context, prefix string) ([]Entry, error) {
 	var all []Entry
 	from, end, revision := prefix, clientv3.GetPrefixRangeEnd(prefix), int64(0)
 	for {
-		r, err := s.client.Get(ctx, from, clientv3.WithRange(end), clientv3.WithLimit(rangePage), clientv3.WithRev(revision))
+		r, err := get(ctx, s.client, from, clientv3.WithRange(end), clientv3.WithLimit(rangePage), clientv3.WithRev(revision))
 		if err != nil {
 			return nil, fmt.Errorf("range %s: %w", prefix, err)
 		}
@@ -90,7 +93,7 @@ func (s *etcdStore) Range(ctx context.Context, prefix string) ([]Entry, error) {
 }
 
 func (s *etcdStore) Leader(ctx context.Context, election string) (Candidate, error) {
-	r, err := s.client.Get(ctx, election+"/", clientv3.WithFirstCreate()...)
+	r, err := get(ctx, s.client, election+"/", clientv3.WithFirstCreate()...)
 	if err != nil {
 		return Candidate{}, fmt.Errorf("get leader of %s: %w", election, err)
 	}
@@ -115,15 +118,14 @@ func (s *etcdStore) Campaign(ctx context.Context, election string, c Candidate) 
 	if err := s.evict(ctx, election, c.Node); err != nil {
 		return nil, err
 	}
-	lease, err := s.client.Grant(ctx, int64(leaseTTL/time.Second))
+	lease, err := hedged(ctx, func(ctx context.Context) (*clientv3.LeaseGrantResponse, error) {
+		return s.client.Grant(ctx, int64(leaseTTL/time.Second)) // that of a copy runs out unused
+	})
 	if err != nil {
 		return nil, fmt.Errorf("grant lease: %w", err)
 	}
 	l := &etcdLeadership{client: s.client, lease: lease.ID, key: fmt.Sprintf("%s/%x", election, lease.ID)}
-	if err := l.keep(); err != nil {
-		l.Resign(context.WithoutCancel(ctx))
-		return nil, err
-	}
+	l.keep()
 	if err := l.win(ctx, election, c); err != nil {
 		l.Resign(context.WithoutCancel(ctx))
 		return nil, fmt.Errorf("campaign for %s: %w", election, err)
@@ -133,14 +135,14 @@ func (s *etcdStore) Campaign(ctx context.Context, election string, c Candidate) 
 
 // evict removes what an earlier process of the node left in the election.
 func (s *etcdStore) evict(ctx context.Context, election, node string) error {
-	r, err := s.client.Get(ctx, election+"/", clientv3.WithPrefix())
+	r, err := get(ctx, s.client, election+"/", clientv3.WithPrefix())
 	if err != nil {
 		return fmt.Errorf("get candidates of %s: %w", election, err)
 	}
 	for _, kv := range r.Kvs {
 		var c Candidate
 		if json.Unmarshal(kv.Value, &c) == nil && c.Node == node {
-			if _, err := s.client.Delete(ctx, string(kv.Key)); err != nil {
+			if _, err := transact(ctx, s.client, nil, []clientv3.Op{clientv3.OpDelete(string(kv.Key))}, string(kv.Key)); err != nil {
 				return fmt.Errorf("evict earlier candidate %s: %w", kv.Key, err)
 			}
 		}
@@ -158,6 +160,11 @@ type etcdLeadership struct {
 	revision int64
 	done     chan struct{}
 	cancel   context.CancelFunc
+
+	// writing guards version, that of the key. Every write demands it and raises it, so only one of its copies is applied.
+	// It is 0 after a write whose outcome is not known, and later ones are then sent only once.
+	writing sync.Mutex
+	version int64
 }
 
 func (l *etcdLeadership) Term() int64           { return l.revision }
@@ -165,32 +172,32 @@ func (l *etcdLeadership) Done() <-chan struct{} { return l.done }
 
 // keep renews the lease until cancel, and closes done as soon as the lease may
 // have run out by the monotonic clock.
-func (l *etcdLeadership) keep() error {
+func (l *etcdLeadership) keep() {
 	ctx, cancel := context.WithCancel(l.client.Ctx())
-	l.cancel, l.done = cancel, make(chan struct{})
-	renewed, err := l.client.KeepAlive(ctx, l.lease)
-	if err != nil {
-		close(l.done)
-		return fmt.Errorf("keep lease: %w", err)
-	}
+	l.cancel = cancel
+	l.done = make(chan struct{})
 	go func() {
 		defer close(l.done)
 		defer cancel()
-		limit := time.NewTimer(leaseTTL - leaseMargin)
+		limit := time.AfterFunc(leaseTTL-leaseMargin, cancel)
 		defer limit.Stop()
 		for {
 			select {
-			case _, ok := <-renewed:
-				if !ok {
-					return
-				}
-				limit.Reset(leaseTTL - leaseMargin)
-			case <-limit.C:
+			case <-time.After(renewPause):
+			case <-ctx.Done():
 				return
+			}
+			_, err := hedged(ctx, func(ctx context.Context) (*clientv3.LeaseKeepAliveResponse, error) {
+				return l.client.KeepAliveOnce(ctx, l.lease)
+			})
+			if errors.Is(err, rpctypes.ErrLeaseNotFound) {
+				return
+			}
+			if err == nil { // any other error is tried again until the limit
+				limit.Reset(leaseTTL - leaseMargin)
 			}
 		}
 	}()
-	return nil
 }
 
 // win creates the candidate's key and waits until every older one is gone.
@@ -208,13 +215,19 @@ func (l *etcdLeadership) win(ctx context.Context, election string, c Candidate) 
 	if err != nil {
 		return err
 	}
-	put, err := l.client.Put(ctx, l.key, string(value), clientv3.WithLease(l.lease))
+	absent := clientv3.Compare(clientv3.CreateRevision(l.key), "=", 0)
+	create := clientv3.OpPut(l.key, string(value), clientv3.WithLease(l.lease))
+	put, err := transact(ctx, l.client, []clientv3.Cmp{absent}, []clientv3.Op{create}, l.key)
 	if err != nil {
 		return err
 	}
 	l.revision = put.Header.Revision
+	if !put.Succeeded { // another copy has come first
+		l.revision = put.Responses[0].GetResponseRange().Kvs[0].CreateRevision
+	}
+	l.version = 1
 	for {
-		older, err := l.client.Get(ctx, election+"/", append(clientv3.WithLastCreate(), clientv3.WithMaxCreateRev(l.revision-1))...)
+		older, err := get(ctx, l.client, election+"/", append(clientv3.WithLastCreate(), clientv3.WithMaxCreateRev(l.revision-1))...)
 		if err != nil {
 			return err
 		}
@@ -227,13 +240,13 @@ func (l *etcdLeadership) win(ctx context.Context, election string, c Candidate) 
 	}
 }
 
-// waitDeleted returns when the key, seen at revision, is gone. A member of etcd that is
+// waitDeleted returns when the key, seen at revision, is gone, or after a while: the member that is watched may hang. A member of etcd that is
 // cut off from the others hears of nothing: it must say so, and another one is asked.
 func (l *etcdLeadership) waitDeleted(ctx context.Context, key string, revision int64) error {
-	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
+	watching, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), leaseTTL)
 	defer cancel()
-	for w := range l.client.Watch(ctx, key, clientv3.WithRev(revision+1), clientv3.WithFilterPut()) {
-		if err := w.Err(); err != nil {
+	for w := range l.client.Watch(watching, key, clientv3.WithRev(revision+1), clientv3.WithFilterPut()) {
+		if err := w.Err(); err != nil && watching.Err() == nil {
 			return err
 		}
 		if len(w.Events) > 0 {
@@ -248,7 +261,11 @@ func (l *etcdLeadership) Write(ctx context.Context, ops ...Op) error {
 		return err
 	}
 	fence := clientv3.Compare(clientv3.CreateRevision(l.key), "=", l.revision)
-	conditions, puts := []clientv3.Cmp{fence}, []clientv3.Op(nil)
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	version := l.version
+	conditions := []clientv3.Cmp{fence}
+	puts := []clientv3.Op{clientv3.OpPut(l.key, "", clientv3.WithIgnoreValue(), clientv3.WithIgnoreLease())}
 	for _, op := range ops {
 		switch op.kind {
 		case opCreate:
@@ -265,21 +282,33 @@ func (l *etcdLeadership) Write(ctx context.Context, ops ...Op) error {
 			puts = append(puts, clientv3.OpPut(op.key, string(op.value)))
 		}
 	}
-	r, err := l.client.Txn(ctx).If(conditions...).Then(puts...).Else(clientv3.OpGet(l.key)).Commit()
+	var r *clientv3.TxnResponse
+	var err error
+	if version > 0 {
+		r, err = transact(ctx, l.client, append(conditions, clientv3.Compare(clientv3.Version(l.key), "=", version)), puts, l.key)
+	} else {
+		r, err = l.client.Txn(ctx).If(conditions...).Then(puts...).Else(clientv3.OpGet(l.key)).Commit()
+	}
 	if errors.Is(err, rpctypes.ErrRequestTooLarge) { // its own limit may be lower than ours
 		return fmt.Errorf("%w: %w", ErrTooLarge, err)
 	}
 	if err != nil {
+		l.version = 0
 		return fmt.Errorf("write %s: %w", ops[0].key, err)
 	}
-	if r.Succeeded {
-		return nil
+	if !r.Succeeded {
+		mine := r.Responses[0].GetResponseRange().Kvs
+		if len(mine) == 0 || mine[0].CreateRevision != l.revision {
+			return ErrFenced
+		}
+		if version == 0 || mine[0].Version == version { // else another copy has come first
+			return ErrConflict
+		}
 	}
-	mine := r.Responses[0].GetResponseRange().Kvs
-	if len(mine) == 0 || mine[0].CreateRevision != l.revision {
-		return ErrFenced
+	if version > 0 {
+		l.version++
 	}
-	return ErrConflict
+	return nil
 }
 
 func (l *etcdLeadership) Resign(ctx context.Context) error {

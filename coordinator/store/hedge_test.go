@@ -1,0 +1,69 @@
+package store
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+
+	"google.golang.org/grpc/credentials/insecure"
+)
+
+// hanging is a second address of a server. While it is locked, requests pile up in it.
+type hanging struct{ sync.RWMutex }
+
+type heldWriter struct {
+	io.Writer
+	by *hanging
+}
+
+func (w heldWriter) Write(b []byte) (int, error) {
+	w.by.RLock()
+	defer w.by.RUnlock()
+	return w.Writer.Write(b)
+}
+
+func (h *hanging) forward(t *testing.T, url string) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	go func() {
+		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
+			if out, err := net.Dial("tcp", strings.TrimPrefix(url, "http://")); err == nil {
+				defer out.Close()
+				go io.Copy(heldWriter{out, h}, in)
+				go io.Copy(in, out)
+			}
+		}
+	}()
+	return "http://" + l.Addr().String()
+}
+
+func TestAHungMemberDeposesNobodyAndItsLateWritesDoNothing(t *testing.T) {
+	t.Parallel()
+	url := startEmbedded(t).ClientURL()
+	var member hanging
+	s, err := OpenEtcd([]string{url, member.forward(t, url)}, insecure.NewCredentials())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeStore(t, s)
+	l := lead(t, s, "election", "a")
+	member.Lock()
+	const writes = 20 // they outlast a lease
+	for i := range writes {
+		write(t, l, Put("key", fmt.Append(nil, i)))
+	}
+	member.Unlock()
+	for range 4 { // behind the late copies, on both connections
+		write(t, l, Put("other", nil))
+	}
+	got, err := s.(*etcdStore).client.Get(testContext(t), "key")
+	if err != nil || got.Kvs[0].Version != writes || string(got.Kvs[0].Value) != fmt.Sprint(writes-1) {
+		t.Errorf("the key is %v, %v", got, err)
+	}
+}
