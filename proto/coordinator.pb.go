@@ -268,7 +268,10 @@ type SubmitRequest struct {
 	Restore string `protobuf:"bytes,2,opt,name=restore,proto3" json:"restore,omitempty"`
 	// run is a random number that the client draws once for all its attempts: one
 	// whose job is stored already succeeds without effect. 0: the coordinator draws it.
-	Run           uint64 `protobuf:"fixed64,3,opt,name=run,proto3" json:"run,omitempty"`
+	Run uint64 `protobuf:"fixed64,3,opt,name=run,proto3" json:"run,omitempty"`
+	// keep asks for a checkpoint of the trained model, if the job or the coordinator has a place for one.
+	Keep          bool   `protobuf:"varint,4,opt,name=keep,proto3" json:"keep,omitempty"`
+	Publish       string `protobuf:"bytes,5,opt,name=publish,proto3" json:"publish,omitempty"` // the model store that the trained model goes to; empty: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -324,9 +327,25 @@ func (x *SubmitRequest) GetRun() uint64 {
 	return 0
 }
 
+func (x *SubmitRequest) GetKeep() bool {
+	if x != nil {
+		return x.Keep
+	}
+	return false
+}
+
+func (x *SubmitRequest) GetPublish() string {
+	if x != nil {
+		return x.Publish
+	}
+	return ""
+}
+
 type SubmitReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Warnings      []string               `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Publish       string                 `protobuf:"bytes,3,opt,name=publish,proto3" json:"publish,omitempty"` // as in the request; versions that cannot publish leave it empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -364,6 +383,20 @@ func (*SubmitReply) Descriptor() ([]byte, []int) {
 func (x *SubmitReply) GetJob() string {
 	if x != nil {
 		return x.Job
+	}
+	return ""
+}
+
+func (x *SubmitReply) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *SubmitReply) GetPublish() string {
+	if x != nil {
+		return x.Publish
 	}
 	return ""
 }
@@ -1605,8 +1638,11 @@ type NodeStatus struct {
 	// stage_seconds are those that the lanes of a worker have spent, since it started, on loading their
 	// samples, on pulling rows, on computing, and on pushing gradients.
 	StageSeconds  []float64 `protobuf:"fixed64,27,rep,packed,name=stage_seconds,json=stageSeconds,proto3" json:"stage_seconds,omitempty"`
-	Host          string    `protobuf:"bytes,28,opt,name=host,proto3" json:"host,omitempty"` // ps: its machine; empty: not known
-	Zone          string    `protobuf:"bytes,29,opt,name=zone,proto3" json:"zone,omitempty"` // ps: the zone of that machine; empty: not known
+	Host          string    `protobuf:"bytes,28,opt,name=host,proto3" json:"host,omitempty"`       // ps: its machine; empty: not known
+	Zone          string    `protobuf:"bytes,29,opt,name=zone,proto3" json:"zone,omitempty"`       // ps: the zone of that machine; empty: not known
+	Avoided       string    `protobuf:"bytes,30,opt,name=avoided,proto3" json:"avoided,omitempty"` // why others get its work; empty: they do not
+	Lanes         uint32    `protobuf:"varint,31,opt,name=lanes,proto3" json:"lanes,omitempty"`    // worker: that it computes, duplicated ones included
+	Speed         float64   `protobuf:"fixed64,32,opt,name=speed,proto3" json:"speed,omitempty"`   // worker: 1 is the usual one of the job's workers; 0: it has no part in a job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1751,6 +1787,27 @@ func (x *NodeStatus) GetZone() string {
 		return x.Zone
 	}
 	return ""
+}
+
+func (x *NodeStatus) GetAvoided() string {
+	if x != nil {
+		return x.Avoided
+	}
+	return ""
+}
+
+func (x *NodeStatus) GetLanes() uint32 {
+	if x != nil {
+		return x.Lanes
+	}
+	return 0
+}
+
+func (x *NodeStatus) GetSpeed() float64 {
+	if x != nil {
+		return x.Speed
+	}
+	return 0
 }
 
 type JobStatus struct {
@@ -3331,8 +3388,11 @@ type NodeReport struct {
 	CertificateEndsUnix int64          `protobuf:"varint,23,opt,name=certificate_ends_unix,json=certificateEndsUnix,proto3" json:"certificate_ends_unix,omitempty"` // 0: plain text
 	Build               string         `protobuf:"bytes,24,opt,name=build,proto3" json:"build,omitempty"`                                                           // of fathom; empty: earlier than those that say it
 	// host and zone are the failure domains over which a shard's replicas are spread; empty: not known.
-	Host string `protobuf:"bytes,25,opt,name=host,proto3" json:"host,omitempty"` // ps
-	Zone string `protobuf:"bytes,26,opt,name=zone,proto3" json:"zone,omitempty"` // ps
+	Host       string `protobuf:"bytes,25,opt,name=host,proto3" json:"host,omitempty"`                                // ps
+	Zone       string `protobuf:"bytes,26,opt,name=zone,proto3" json:"zone,omitempty"`                                // ps
+	DiskFull   string `protobuf:"bytes,27,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`        // ps: why it takes no pushes; empty: it has room
+	MemoryFull bool   `protobuf:"varint,28,opt,name=memory_full,json=memoryFull,proto3" json:"memory_full,omitempty"` // ps: it has just refused a push for want of memory
+	Leaving    bool   `protobuf:"varint,29,opt,name=leaving,proto3" json:"leaving,omitempty"`                         // worker: it ends as soon as it has no lanes
 	// errand is how far the ordered errand is; absent: the node runs none.
 	Errand        *ErrandReport `protobuf:"bytes,60,opt,name=errand,proto3" json:"errand,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3479,6 +3539,27 @@ func (x *NodeReport) GetZone() string {
 		return x.Zone
 	}
 	return ""
+}
+
+func (x *NodeReport) GetDiskFull() string {
+	if x != nil {
+		return x.DiskFull
+	}
+	return ""
+}
+
+func (x *NodeReport) GetMemoryFull() bool {
+	if x != nil {
+		return x.MemoryFull
+	}
+	return false
+}
+
+func (x *NodeReport) GetLeaving() bool {
+	if x != nil {
+		return x.Leaving
+	}
+	return false
 }
 
 func (x *NodeReport) GetErrand() *ErrandReport {
@@ -3763,7 +3844,9 @@ type GroupReport struct {
 	// marks are the state hashes of the last versions that are multiples of an
 	// agreed number, so that replicas can be compared while they run.
 	Marks         []*HashMark `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
-	Opening       uint64      `protobuf:"varint,80,opt,name=opening,proto3" json:"opening,omitempty"` // another number each time the replica is opened
+	Opening       uint64      `protobuf:"varint,80,opt,name=opening,proto3" json:"opening,omitempty"`                                // another number each time the replica is opened
+	WriteSeconds  float64     `protobuf:"fixed64,81,opt,name=write_seconds,json=writeSeconds,proto3" json:"write_seconds,omitempty"` // that the quickest of its last few writes to the log took
+	Leaderless    bool        `protobuf:"varint,82,opt,name=leaderless,proto3" json:"leaderless,omitempty"`                          // it is open, and knows no leader
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3950,6 +4033,20 @@ func (x *GroupReport) GetOpening() uint64 {
 		return x.Opening
 	}
 	return 0
+}
+
+func (x *GroupReport) GetWriteSeconds() float64 {
+	if x != nil {
+		return x.WriteSeconds
+	}
+	return 0
+}
+
+func (x *GroupReport) GetLeaderless() bool {
+	if x != nil {
+		return x.Leaderless
+	}
+	return false
 }
 
 type CheckpointReport struct {
@@ -4174,16 +4271,20 @@ func (x *HashMark) GetHash() []byte {
 }
 
 type WorkerReport struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Data          *DataReport            `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	Lanes         []*LaneReport          `protobuf:"bytes,3,rep,name=lanes,proto3" json:"lanes,omitempty"`
-	Failure       *Failure               `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`
-	Waiting       string                 `protobuf:"bytes,5,opt,name=waiting,proto3" json:"waiting,omitempty"` // what keeps the task from going on; empty: nothing
-	Fields        *FieldMeasures         `protobuf:"bytes,6,opt,name=fields,proto3" json:"fields,omitempty"`
-	StageSeconds  []float64              `protobuf:"fixed64,7,rep,packed,name=stage_seconds,json=stageSeconds,proto3" json:"stage_seconds,omitempty"` // see NodeStatus
-	Notices       []*Notice              `protobuf:"bytes,8,rep,name=notices,proto3" json:"notices,omitempty"`                                        // about the values that a warm start does not know
-	Outage        string                 `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                                         // why the data cannot be read for now
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Job          string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Data         *DataReport            `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	Lanes        []*LaneReport          `protobuf:"bytes,3,rep,name=lanes,proto3" json:"lanes,omitempty"`
+	Failure      *Failure               `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`
+	Waiting      string                 `protobuf:"bytes,5,opt,name=waiting,proto3" json:"waiting,omitempty"` // what keeps the task from going on; empty: nothing
+	Fields       *FieldMeasures         `protobuf:"bytes,6,opt,name=fields,proto3" json:"fields,omitempty"`
+	StageSeconds []float64              `protobuf:"fixed64,7,rep,packed,name=stage_seconds,json=stageSeconds,proto3" json:"stage_seconds,omitempty"` // see NodeStatus
+	Notices      []*Notice              `protobuf:"bytes,8,rep,name=notices,proto3" json:"notices,omitempty"`                                        // about the values that a warm start does not know
+	Outage       string                 `protobuf:"bytes,20,opt,name=outage,proto3" json:"outage,omitempty"`                                         // why the data cannot be read for now
+	// Since the process started, it has spent busy_seconds by the clock on loading and computing so many lanes.
+	BusySeconds   float64  `protobuf:"fixed64,21,opt,name=busy_seconds,json=busySeconds,proto3" json:"busy_seconds,omitempty"`
+	ComputedLanes uint64   `protobuf:"varint,22,opt,name=computed_lanes,json=computedLanes,proto3" json:"computed_lanes,omitempty"`
+	Unreachable   []string `protobuf:"bytes,23,rep,name=unreachable,proto3" json:"unreachable,omitempty"` // the servers that it cannot connect to
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4281,6 +4382,27 @@ func (x *WorkerReport) GetOutage() string {
 	return ""
 }
 
+func (x *WorkerReport) GetBusySeconds() float64 {
+	if x != nil {
+		return x.BusySeconds
+	}
+	return 0
+}
+
+func (x *WorkerReport) GetComputedLanes() uint64 {
+	if x != nil {
+		return x.ComputedLanes
+	}
+	return 0
+}
+
+func (x *WorkerReport) GetUnreachable() []string {
+	if x != nil {
+		return x.Unreachable
+	}
+	return nil
+}
+
 // FieldMeasures are the norms and gradients of all fields at a step: see FieldStatus.
 type FieldMeasures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4355,9 +4477,10 @@ type DataReport struct {
 	Fits       []*FieldFit            `protobuf:"bytes,8,rep,name=fits,proto3" json:"fits,omitempty"`
 	Marks      []string               `protobuf:"bytes,9,rep,name=marks,proto3" json:"marks,omitempty"` // of the records of the final stage: see job.Data.Learned
 	// The times that the training records of an update span, if its rows expire by days.
-	OldestUnix    int64  `protobuf:"varint,10,opt,name=oldest_unix,json=oldestUnix,proto3" json:"oldest_unix,omitempty"`
-	NewestUnix    int64  `protobuf:"varint,11,opt,name=newest_unix,json=newestUnix,proto3" json:"newest_unix,omitempty"`
-	ValidFrom     string `protobuf:"bytes,12,opt,name=valid_from,json=validFrom,proto3" json:"valid_from,omitempty"` // where the newest records begin, if the holdout gives only their share
+	OldestUnix    int64    `protobuf:"varint,10,opt,name=oldest_unix,json=oldestUnix,proto3" json:"oldest_unix,omitempty"`
+	NewestUnix    int64    `protobuf:"varint,11,opt,name=newest_unix,json=newestUnix,proto3" json:"newest_unix,omitempty"`
+	ValidFrom     string   `protobuf:"bytes,12,opt,name=valid_from,json=validFrom,proto3" json:"valid_from,omitempty"` // where the newest records begin, if the holdout gives only their share
+	Files         []uint32 `protobuf:"fixed32,13,rep,packed,name=files,proto3" json:"files,omitempty"`                 // checksums of the names of the files; empty if they are very many
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4474,6 +4597,13 @@ func (x *DataReport) GetValidFrom() string {
 		return x.ValidFrom
 	}
 	return ""
+}
+
+func (x *DataReport) GetFiles() []uint32 {
+	if x != nil {
+		return x.Files
+	}
+	return nil
 }
 
 // FieldFit is what the training split gives a field's transform: edges, or a mean and a deviation.
@@ -4702,6 +4832,7 @@ type Failure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Message       string                 `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
 	Input         bool                   `protobuf:"varint,2,opt,name=input,proto3" json:"input,omitempty"` // the spec or the data is at fault
+	Local         bool                   `protobuf:"varint,3,opt,name=local,proto3" json:"local,omitempty"` // another machine may not have this error
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4750,6 +4881,13 @@ func (x *Failure) GetInput() bool {
 	return false
 }
 
+func (x *Failure) GetLocal() bool {
+	if x != nil {
+		return x.Local
+	}
+	return false
+}
+
 // NodeOrder is the wanted state of one process.
 type NodeOrder struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -4760,7 +4898,9 @@ type NodeOrder struct {
 	Cluster string `protobuf:"bytes,4,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// keep says that the coordinator has a job it cannot name the groups of: data of
 	// groups that are not listed must stay on the disk.
-	Keep          bool    `protobuf:"varint,5,opt,name=keep,proto3" json:"keep,omitempty"`
+	Keep bool `protobuf:"varint,5,opt,name=keep,proto3" json:"keep,omitempty"`
+	// relievable: a larger server can take over replicas, so pushes that do not fit wait for that, and do not fail the job.
+	Relievable    bool    `protobuf:"varint,6,opt,name=relievable,proto3" json:"relievable,omitempty"`
 	Errand        *Errand `protobuf:"bytes,60,opt,name=errand,proto3" json:"errand,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4827,6 +4967,13 @@ func (x *NodeOrder) GetCluster() string {
 func (x *NodeOrder) GetKeep() bool {
 	if x != nil {
 		return x.Keep
+	}
+	return false
+}
+
+func (x *NodeOrder) GetRelievable() bool {
+	if x != nil {
+		return x.Relievable
 	}
 	return false
 }
@@ -6071,6 +6218,7 @@ type WorkerOrder struct {
 	Calibration   *Calibration `protobuf:"bytes,50,opt,name=calibration,proto3" json:"calibration,omitempty"` // TASK_EVALUATE: in the place of the job's
 	Relayed       bool         `protobuf:"varint,70,opt,name=relayed,proto3" json:"relayed,omitempty"`        // TASK_TRAIN: the dense tensors go through the relays (relay.proto)
 	Opening       uint64       `protobuf:"varint,80,opt,name=opening,proto3" json:"opening,omitempty"`        // TASK_TRAIN: it changes when the shards may have lost steps (GroupOrder.recomputes)
+	Files         []uint32     `protobuf:"fixed32,81,rep,packed,name=files,proto3" json:"files,omitempty"`    // unless empty, patterns and folders stand only for these: see DataReport
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6264,6 +6412,13 @@ func (x *WorkerOrder) GetOpening() uint64 {
 		return x.Opening
 	}
 	return 0
+}
+
+func (x *WorkerOrder) GetFiles() []uint32 {
+	if x != nil {
+		return x.Files
+	}
+	return nil
 }
 
 type EndedJob struct {
@@ -6500,13 +6655,17 @@ var File_proto_coordinator_proto protoreflect.FileDescriptor
 
 const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
-	"\x17proto/coordinator.proto\x12\tfathom.v1\"O\n" +
+	"\x17proto/coordinator.proto\x12\tfathom.v1\"}\n" +
 	"\rSubmitRequest\x12\x12\n" +
 	"\x04spec\x18\x01 \x01(\fR\x04spec\x12\x18\n" +
 	"\arestore\x18\x02 \x01(\tR\arestore\x12\x10\n" +
-	"\x03run\x18\x03 \x01(\x06R\x03run\"\x1f\n" +
+	"\x03run\x18\x03 \x01(\x06R\x03run\x12\x12\n" +
+	"\x04keep\x18\x04 \x01(\bR\x04keep\x12\x18\n" +
+	"\apublish\x18\x05 \x01(\tR\apublish\"U\n" +
 	"\vSubmitReply\x12\x10\n" +
-	"\x03job\x18\x01 \x01(\tR\x03job\"\r\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12\x18\n" +
+	"\apublish\x18\x03 \x01(\tR\apublish\"\r\n" +
 	"\vListRequest\"5\n" +
 	"\tListReply\x12(\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x14.fathom.v1.JobStatusR\x04jobs\"!\n" +
@@ -6607,7 +6766,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04undo\x18\x02 \x01(\bR\x04undo\"9\n" +
 	"\n" +
 	"NodesReply\x12+\n" +
-	"\x05nodes\x18\x01 \x03(\v2\x15.fathom.v1.NodeStatusR\x05nodes\"\xdb\x03\n" +
+	"\x05nodes\x18\x01 \x03(\v2\x15.fathom.v1.NodeStatusR\x05nodes\"\xa1\x04\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
@@ -6626,7 +6785,10 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x15certificate_ends_unix\x18\x1a \x01(\x03R\x13certificateEndsUnix\x12#\n" +
 	"\rstage_seconds\x18\x1b \x03(\x01R\fstageSeconds\x12\x12\n" +
 	"\x04host\x18\x1c \x01(\tR\x04host\x12\x12\n" +
-	"\x04zone\x18\x1d \x01(\tR\x04zone\"\xd9\f\n" +
+	"\x04zone\x18\x1d \x01(\tR\x04zone\x12\x18\n" +
+	"\aavoided\x18\x1e \x01(\tR\aavoided\x12\x14\n" +
+	"\x05lanes\x18\x1f \x01(\rR\x05lanes\x12\x14\n" +
+	"\x05speed\x18  \x01(\x01R\x05speed\"\xd9\f\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x16\n" +
@@ -6792,7 +6954,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x1c\n" +
 	"\tpositives\x18\x03 \x01(\x01R\tpositives\x12\x16\n" +
 	"\x06merged\x18\x04 \x01(\x04R\x06merged\x12\x12\n" +
-	"\x04seen\x18\x05 \x01(\bR\x04seen\"\xbf\x04\n" +
+	"\x04seen\x18\x05 \x01(\bR\x04seen\"\x97\x05\n" +
 	"\n" +
 	"NodeReport\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
@@ -6811,7 +6973,11 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x15certificate_ends_unix\x18\x17 \x01(\x03R\x13certificateEndsUnix\x12\x14\n" +
 	"\x05build\x18\x18 \x01(\tR\x05build\x12\x12\n" +
 	"\x04host\x18\x19 \x01(\tR\x04host\x12\x12\n" +
-	"\x04zone\x18\x1a \x01(\tR\x04zone\x12/\n" +
+	"\x04zone\x18\x1a \x01(\tR\x04zone\x12\x1b\n" +
+	"\tdisk_full\x18\x1b \x01(\tR\bdiskFull\x12\x1f\n" +
+	"\vmemory_full\x18\x1c \x01(\bR\n" +
+	"memoryFull\x12\x18\n" +
+	"\aleaving\x18\x1d \x01(\bR\aleaving\x12/\n" +
 	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\xee\x02\n" +
 	"\x06Errand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
@@ -6837,7 +7003,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06sha256\x18\x03 \x01(\tR\x06sha256\"4\n" +
 	"\fErrandReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
-	"\x05error\x18\x02 \x01(\tR\x05error\"\x8c\x05\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error\"\xd1\x05\n" +
 	"\vGroupReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
@@ -6866,7 +7032,11 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"checkpoint\x18( \x01(\v2\x1b.fathom.v1.CheckpointReportR\n" +
 	"checkpoint\x12)\n" +
 	"\x05marks\x18) \x03(\v2\x13.fathom.v1.HashMarkR\x05marks\x12\x18\n" +
-	"\aopening\x18P \x01(\x04R\aopening\"\xad\x01\n" +
+	"\aopening\x18P \x01(\x04R\aopening\x12#\n" +
+	"\rwrite_seconds\x18Q \x01(\x01R\fwriteSeconds\x12\x1e\n" +
+	"\n" +
+	"leaderless\x18R \x01(\bR\n" +
+	"leaderless\"\xad\x01\n" +
 	"\x10CheckpointReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\bR\x06missed\x12\x14\n" +
@@ -6883,7 +7053,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05since\x18\x14 \x01(\tR\x05since\"8\n" +
 	"\bHashMark\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xdc\x02\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xc8\x03\n" +
 	"\fWorkerReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x04data\x18\x02 \x01(\v2\x15.fathom.v1.DataReportR\x04data\x12+\n" +
@@ -6893,11 +7063,14 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06fields\x18\x06 \x01(\v2\x18.fathom.v1.FieldMeasuresR\x06fields\x12#\n" +
 	"\rstage_seconds\x18\a \x03(\x01R\fstageSeconds\x12+\n" +
 	"\anotices\x18\b \x03(\v2\x11.fathom.v1.NoticeR\anotices\x12\x16\n" +
-	"\x06outage\x18\x14 \x01(\tR\x06outage\"W\n" +
+	"\x06outage\x18\x14 \x01(\tR\x06outage\x12!\n" +
+	"\fbusy_seconds\x18\x15 \x01(\x01R\vbusySeconds\x12%\n" +
+	"\x0ecomputed_lanes\x18\x16 \x01(\x04R\rcomputedLanes\x12 \n" +
+	"\vunreachable\x18\x17 \x03(\tR\vunreachable\"W\n" +
 	"\rFieldMeasures\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\x04R\x04step\x12\x14\n" +
 	"\x05norms\x18\x02 \x03(\x02R\x05norms\x12\x1c\n" +
-	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\xca\x03\n" +
+	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\xe0\x03\n" +
 	"\n" +
 	"DataReport\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12,\n" +
@@ -6916,7 +7089,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\vnewest_unix\x18\v \x01(\x03R\n" +
 	"newestUnix\x12\x1d\n" +
 	"\n" +
-	"valid_from\x18\f \x01(\tR\tvalidFrom\"\xb4\x01\n" +
+	"valid_from\x18\f \x01(\tR\tvalidFrom\x12\x14\n" +
+	"\x05files\x18\r \x03(\aR\x05files\"\xb4\x01\n" +
 	"\bFieldFit\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05edges\x18\x02 \x03(\x02R\x05edges\x12\x12\n" +
@@ -6934,16 +7108,20 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04lane\x18\x01 \x01(\rR\x04lane\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x04R\x04step\x12\x19\n" +
 	"\bloss_sum\x18\x03 \x01(\x01R\alossSum\x12\x18\n" +
-	"\asamples\x18\x04 \x01(\x04R\asamples\"9\n" +
+	"\asamples\x18\x04 \x01(\x04R\asamples\"O\n" +
 	"\aFailure\x12\x18\n" +
 	"\amessage\x18\x01 \x01(\tR\amessage\x12\x14\n" +
-	"\x05input\x18\x02 \x01(\bR\x05input\"\xdf\x01\n" +
+	"\x05input\x18\x02 \x01(\bR\x05input\x12\x14\n" +
+	"\x05local\x18\x03 \x01(\bR\x05local\"\xff\x01\n" +
 	"\tNodeOrder\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12-\n" +
 	"\x06groups\x18\x02 \x03(\v2\x15.fathom.v1.GroupOrderR\x06groups\x12.\n" +
 	"\x06worker\x18\x03 \x01(\v2\x16.fathom.v1.WorkerOrderR\x06worker\x12\x18\n" +
 	"\acluster\x18\x04 \x01(\tR\acluster\x12\x12\n" +
-	"\x04keep\x18\x05 \x01(\bR\x04keep\x12)\n" +
+	"\x04keep\x18\x05 \x01(\bR\x04keep\x12\x1e\n" +
+	"\n" +
+	"relievable\x18\x06 \x01(\bR\n" +
+	"relievable\x12)\n" +
 	"\x06errand\x18< \x01(\v2\x11.fathom.v1.ErrandR\x06errand\"u\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
@@ -7057,7 +7235,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06key_hi\x18\x03 \x01(\x04R\x05keyHi\x12+\n" +
 	"\amembers\x18\x04 \x03(\v2\x11.fathom.v1.MemberR\amembers\x12\x16\n" +
 	"\x06leader\x18\x05 \x01(\tR\x06leader\x12\x14\n" +
-	"\x05dense\x18\x06 \x03(\rR\x05dense\"\xb9\x05\n" +
+	"\x05dense\x18\x06 \x03(\rR\x05dense\"\xcf\x05\n" +
 	"\vWorkerOrder\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x12\n" +
@@ -7086,7 +7264,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05round\x18* \x01(\x04R\x05round\x128\n" +
 	"\vcalibration\x182 \x01(\v2\x16.fathom.v1.CalibrationR\vcalibration\x12\x18\n" +
 	"\arelayed\x18F \x01(\bR\arelayed\x12\x18\n" +
-	"\aopening\x18P \x01(\x04R\aopening\"x\n" +
+	"\aopening\x18P \x01(\x04R\aopening\x12\x14\n" +
+	"\x05files\x18Q \x03(\aR\x05files\"x\n" +
 	"\bEndedJob\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x14\n" +

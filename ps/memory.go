@@ -2,6 +2,7 @@ package ps
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
@@ -40,6 +41,8 @@ func DefaultMemoryLimit() uint64 { return uint64(memoryShare * float64(MachineMe
 // servers with other limits would decide differently.
 type memory struct {
 	limit uint64 // 0: none
+	// refused says that a push has waited for memory since the last report.
+	refused atomic.Bool
 
 	// mu guards what follows.
 	mu      sync.Mutex
@@ -112,6 +115,13 @@ func (s *Server) admit(h *hostedGroup, shard uint32, chunks [][]byte) error {
 	}
 	if grows == 0 || m.used+withCopies(grows) <= m.limit {
 		return nil
+	}
+	s.mu.RLock()
+	relievable := s.order.GetRelievable()
+	s.mu.RUnlock()
+	if relievable {
+		m.refused.Store(true)
+		return refuse(proto.Reason_REASON_OVERLOADED, "parameter server %s has no memory for new rows, and waits for a larger one to take over", s.cfg.Node)
 	}
 	return refuse(proto.Reason_REASON_MEMORY,
 		"parameter server %s has no memory for new rows: shard %d would grow by %d bytes; the server holds %d bytes, a snapshot may copy %d more, and its limit is %d: "+

@@ -29,6 +29,8 @@ func (s *Server) report() *proto.NodeReport {
 	}
 	held, copied := s.use()
 	r.MemoryBytes, r.MemoryLimit = held+copied, s.memory.limit
+	r.MemoryFull = s.memory.refused.Swap(false)
+	r.DiskFull = s.disk.waiting()
 	for _, h := range s.all() {
 		r.Groups = append(r.Groups, h.report())
 	}
@@ -39,7 +41,7 @@ func (s *Server) report() *proto.NodeReport {
 }
 
 // Ready tells why the server should not be counted on yet: a replica that is
-// out of service, knows no leader, or is still being copied. It does not look at who leads.
+// out of service, knows no leader, or has not caught up. It does not look at who leads.
 func (s *Server) Ready() error {
 	s.mu.RLock()
 	obeyed := s.obeyed
@@ -60,6 +62,9 @@ func (s *Server) Ready() error {
 			return m.GetNode() == s.cfg.Node && m.GetRole() == proto.Role_ROLE_LEARNER
 		}) {
 			return fmt.Errorf("shard %d: its replica is catching up, and does not vote yet", o.GetShard())
+		}
+		if !g.CaughtUp() {
+			return fmt.Errorf("shard %d: its replica is catching up", o.GetShard())
 		}
 	}
 	return nil
@@ -84,9 +89,11 @@ func (h *hostedGroup) report() *proto.GroupReport {
 	h.mu.RLock()
 	r.Checkpoint = h.checkpoint
 	h.mu.RUnlock()
+	r.WriteSeconds = g.WriteTime().Seconds()
 	members := g.Configuration()
 	r.Voters, r.Learners = members.Voters, members.Learners
 	r.LeaderNode, r.Leader = g.Leader()
+	r.Leaderless = r.LeaderNode == ""
 	g.Inspect(func(state *fsm.State) {
 		r.AppliedIndex = state.Applied()
 		var hash [16]byte

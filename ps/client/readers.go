@@ -99,6 +99,9 @@ func (s *readers) choose(members []Member, not int) (place int, patience time.Du
 	if probe {
 		return place, 0
 	}
+	if place >= 0 && s.of(members[place].Node).latency == 0 { // it may be silent, and every task begins with new readers
+		return place, hedgeMin
+	}
 	return place, max(hedgeMin, hedgeTimes*best)
 }
 
@@ -177,7 +180,7 @@ func (r *remote) pullOnce(ctx context.Context, i int, buf *request) (reply []byt
 		begin := time.Now()
 		a := new(answer)
 		a.err = r.invoke(ctx, route, i, place, proto.ParameterServer_Pull_FullMethodName, &proto.Frame{Body: buf.body}, &a.reply, s.limit(route.Members[place].Node, 4*buf.floats))
-		failed := a.err != nil && !final(a.err) && ctx.Err() == nil
+		failed := a.err != nil && !final(a.err) && (ctx.Err() == nil || r.unreachable(route.Members[place]))
 		s.answered(route.Members[place].Node, time.Since(begin), failed)
 		answers <- a
 	}

@@ -2,21 +2,15 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/experimental"
-	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/proto"
-	"github.com/fathom-train/fathom/ps/frame"
 )
 
 const (
@@ -25,15 +19,7 @@ const (
 	// member if need be.
 	attemptTimeout = 15 * time.Second
 	slowestBytes   = 1 << 20
-	// redialAfter is how long a server is not reached before the connection is made
-	// anew: gRPC asks for the address of a name again after 30 s only, and a pod that
-	// was recreated has another.
-	redialAfter = time.Second
 )
-
-// reconnect bounds the pauses between attempts to connect: a restarted server
-// must be found again at once.
-var reconnect = backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second}
 
 // Dial returns a client of the servers named by the routes that SetRoutes
 // gives it; connections are made when they are first needed. The options are
@@ -83,15 +69,9 @@ type remote struct {
 // leaderCall is a call to a shard's leader that is under way.
 type leaderCall struct {
 	shard  int
+	place  int // among its members
 	node   string
 	cancel context.CancelFunc
-}
-
-// link is the connection to a server.
-type link struct {
-	conn *grpc.ClientConn
-	// failing is since when nothing was answered; zero: it answers.
-	failing time.Time
 }
 
 func (r *remote) adopt(routes []Route) {
@@ -154,7 +134,7 @@ func (r *remote) ask(ctx context.Context, i int, method string, req, reply any) 
 	defer cancel()
 	r.mu.Lock()
 	place := r.leaders[i] % len(route.Members)
-	call := &leaderCall{i, route.Members[place].Node, cancel}
+	call := &leaderCall{i, place, route.Members[place].Node, cancel}
 	r.asking[call] = true
 	r.mu.Unlock()
 	defer func() {
@@ -175,38 +155,21 @@ func (r *remote) route(i int) (Route, error) {
 
 // invoke sends one request to one member, which has so long to answer.
 func (r *remote) invoke(ctx context.Context, route Route, i, place int, method string, req, reply any, limit time.Duration) error {
-	address := route.Members[place].Address
-	l, err := r.link(address)
+	l, conn, err := r.begin(ctx, route.Members[place], uint32(route.Shard))
 	if err != nil {
 		return err
 	}
 	attempt, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err = l.conn.Invoke(attempt, method, req, reply)
+	err = conn.Invoke(attempt, method, req, reply)
+	r.end(l, err, ctx.Err() != nil)
 	if err != nil && ctx.Err() != nil {
 		return err // it says nothing about the member
 	}
-	r.look(address, l, err)
 	if err != nil {
 		return r.judge(route, i, place, err)
 	}
 	return nil
-}
-
-// look gives a connection up through which nothing was reached for a while.
-func (r *remote) look(address string, l *link, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	code := status.Code(err)
-	switch {
-	case refusalOf(err) != nil || code != codes.Unavailable && code != codes.DeadlineExceeded:
-		l.failing = time.Time{}
-	case l.failing.IsZero():
-		l.failing = time.Now()
-	case time.Since(l.failing) >= redialAfter && r.links[address] == l:
-		delete(r.links, address)
-		l.conn.Close() // calls under way are made again
-	}
 }
 
 // judge turns a failed answer into what to do next: it points the shard at
@@ -250,48 +213,4 @@ func refusalOf(err error) *proto.Refusal {
 		}
 	}
 	return nil
-}
-
-func (r *remote) link(address string) (*link, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if l, ok := r.links[address]; ok {
-		return l, nil
-	}
-	options := []grpc.DialOption{
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		// Members of a cluster reach each other directly.
-		grpc.WithNoProxy(),
-		grpc.WithDefaultCallOptions(
-			grpc.ForceCodecV2(frame.Codec{}),
-			grpc.MaxCallRecvMsgSize(frame.MaxReply),
-			grpc.MaxCallSendMsgSize(frame.MaxMessage)),
-		experimental.WithBufferPool(frame.Pool),
-		grpc.WithInitialWindowSize(16 << 20),
-		grpc.WithInitialConnWindowSize(32 << 20),
-		grpc.WithReadBufferSize(512 << 10),
-		grpc.WithWriteBufferSize(512 << 10),
-		// A server that died is found by its refused connection; a silent
-		// network by the keepalive.
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
-		grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 2 * time.Second, Backoff: reconnect}),
-	}
-	c, err := grpc.NewClient(address, append(options, r.options...)...)
-	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", address, err)
-	}
-	l := &link{conn: c}
-	r.links[address] = l
-	return l, nil
-}
-
-func (r *remote) close() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	var errs []error
-	for _, l := range r.links {
-		errs = append(errs, l.conn.Close())
-	}
-	clear(r.links)
-	return errors.Join(errs...)
 }

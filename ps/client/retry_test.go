@@ -143,14 +143,15 @@ func TestServersAreReachedWithoutAProxy(t *testing.T) {
 			conn.Close()
 		}
 	}()
-	l, err := c.transport.(*remote).link(here.Addr().String())
+	conn, err := c.transport.(*remote).connect(here.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer conn.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	before := asked.Load()
-	err = l.conn.Invoke(ctx, proto.ParameterServer_ShardStatus_FullMethodName, &proto.ShardStatusRequest{}, new(proto.ShardStatusReply))
+	err = conn.Invoke(ctx, proto.ParameterServer_ShardStatus_FullMethodName, &proto.ShardStatusRequest{}, new(proto.ShardStatusReply))
 	if err == nil || asked.Load() != before {
 		t.Errorf("the proxy was asked %d times for a server (%v)", asked.Load()-before, err)
 	}

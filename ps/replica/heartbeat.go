@@ -23,7 +23,13 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, q
 		return errDeposed
 	}
 	err := t.carrier.AppendEntries(id, target, q, a)
-	if err == nil && a.Success && !isHeartbeat {
+	switch {
+	case err != nil && q.LeaderCommitIndex > 0:
+		t.awaitPeer(id, q.Term)
+	case err != nil:
+	case isHeartbeat:
+		t.beating.Store(id, nil)
+	case a.Success:
 		t.mu.Lock()
 		t.told[id] = behind(q)
 		t.mu.Unlock()

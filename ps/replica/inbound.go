@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
@@ -39,6 +40,8 @@ type inbound struct {
 	turn chan struct{} // one message at a time; capacity 1
 	done chan struct{}
 	once sync.Once
+	// firstCommit is the first commit index that a leader has told of.
+	firstCommit atomic.Uint64
 }
 
 func newInbound(from <-chan raft.RPC, h held) *inbound {
@@ -107,6 +110,7 @@ func (b *inbound) ask(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 		_, _ = io.Copy(io.Discard, rpc.Reader)
 		b.held.onOverlap(q.LastLogIndex)
 	case *raft.AppendEntriesRequest:
+		b.firstCommit.CompareAndSwap(0, q.LeaderCommitIndex)
 		rpc.Command = b.trim(q)
 		answer, ok = b.pass(rpc)
 	case *raft.RequestVoteRequest:

@@ -36,6 +36,9 @@ type store struct {
 	opened time.Time
 	// started is when each kind of operation began (ns since opened), 0 when idle.
 	started [opKinds]atomic.Int64
+	// appends are the times that the last ones took, and appended counts them all.
+	appends  [4]atomic.Int64
+	appended atomic.Uint32
 	// serving is set once raft runs; from then on damage ends the goroutine
 	// that met it, after telling fail.
 	serving atomic.Bool
@@ -201,9 +204,11 @@ func (s *store) StoreLogs(logs []*raft.Log) error {
 	for i, l := range logs {
 		sealed[i] = seal(l)
 	}
+	began := time.Now()
 	if err := s.Disk.StoreLogs(sealed); err != nil {
 		return s.refuse(fmt.Errorf("append to log %s: %w", s.dir, err))
 	}
+	s.appends[s.appended.Add(1)%uint32(len(s.appends))].Store(int64(time.Since(began)))
 	if err := s.tail.set(logs[len(logs)-1].Index, false); err != nil {
 		return s.refuse(err)
 	}

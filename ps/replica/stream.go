@@ -255,6 +255,8 @@ type transport struct {
 	inbound *inbound
 	// committed is the newest entry that is known to be.
 	committed atomic.Uint64
+	// beating has the peers that have answered a heartbeat since a message to them last failed.
+	beating sync.Map
 
 	closed chan struct{}
 

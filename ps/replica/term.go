@@ -31,7 +31,11 @@ func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	if t.deposed(q.Term) {
 		return errDeposed
 	}
-	return t.carrier.InstallSnapshot(id, target, q, a, data)
+	err := t.carrier.InstallSnapshot(id, target, q, a, data)
+	if err != nil {
+		t.awaitPeer(id, q.Term)
+	}
+	return err
 }
 
 // term returns raft's current term. It is for raft's own goroutines, which begin a moment
