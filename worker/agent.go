@@ -12,6 +12,9 @@ import (
 	"sync"
 	"time"
 
+	shards "github.com/fathom-train/fathom/ps/client"
+	"google.golang.org/grpc/status"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 
@@ -73,8 +76,9 @@ type Agent struct {
 	report proto.WorkerReport
 	lanes  map[int]*proto.LaneReport
 	obeyed uint64
-	// waits reports what the task under way waits for; nil: there is none.
-	waits func() string
+	// servers is the client of the task under way; nil: there is none.
+	servers *shards.Client
+	leaving bool
 }
 
 // New prepares an agent; Run makes it join.
@@ -105,14 +109,18 @@ var ErrJobFailed = errors.New("the job failed")
 // ErrRetryable is the ErrJobFailed of a job whose settings and data are not at fault.
 var ErrRetryable = fmt.Errorf("%w", ErrJobFailed)
 
-// Run joins the cluster and works until ctx ends, or until the job of
+// handOverMax is how long a worker that is stopped goes on with its lanes, until others deliver them.
+const handOverMax = 3 * time.Second
+
+// Run joins the cluster and works until ctx ends and it has handed over its lanes, or until the job of
 // Config.Until has ended well or was cancelled; then it returns nil.
 func (a *Agent) Run(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
+	stop := ctx.Done()
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- a.session.Run(ctx, a.nodeReport, a.receive) }()
-	outcome := a.work(ctx)
+	outcome := a.work(ctx, stop)
 	cancel()
 	if err := <-ended; err != nil && !errors.Is(err, context.Canceled) {
 		return fmt.Errorf("session with the coordinator: %w", err)
@@ -137,12 +145,17 @@ func (a *Agent) receive(order *proto.NodeOrder) {
 
 // work obeys one order after the other; a new order that asks for something
 // else ends the task before.
-func (a *Agent) work(ctx context.Context) error {
+func (a *Agent) work(ctx context.Context, stop <-chan struct{}) error {
 	var current *assignment
 	defer func() { current.stop() }()
-	for {
+	var late <-chan time.Time
+	for late == nil || current != nil && len(current.order.GetLanes()) > 0 {
 		select {
-		case <-ctx.Done():
+		case <-stop:
+			stop = nil
+			late = time.After(handOverMax)
+			a.leave()
+		case <-late:
 			return nil
 		case order := <-a.orders:
 			if ended := order.GetWorker().GetEnded(); ended != nil && ended.GetJob() == a.cfg.Until {
@@ -157,6 +170,15 @@ func (a *Agent) work(ctx context.Context) error {
 			current = a.obey(ctx, current, order)
 		}
 	}
+	return nil
+}
+
+// leave asks the coordinator to give this worker's lanes to others.
+func (a *Agent) leave() {
+	a.mu.Lock()
+	a.leaving = true
+	a.mu.Unlock()
+	a.session.Poke()
 }
 
 // obey returns the assignment that serves the order: the current one when it
@@ -183,6 +205,9 @@ func (a *Agent) obey(ctx context.Context, current *assignment, order *proto.Node
 	}
 	a.mu.Lock()
 	a.obeyed = order.GetRevision()
+	if current == nil && a.report.Failure != nil { // the coordinator has heard of it, and may order the job again
+		a.report = proto.WorkerReport{}
+	}
 	a.mu.Unlock()
 	return current
 }
@@ -205,13 +230,15 @@ func (a *Agent) nodeReport() *proto.NodeReport {
 	for _, l := range a.lanes {
 		w.Lanes = append(w.Lanes, &proto.LaneReport{Lane: l.Lane, Step: l.Step, LossSum: l.LossSum, Samples: l.Samples})
 	}
-	if a.waits != nil {
-		w.Waiting = cmp.Or(w.Outage, a.waits())
+	if a.servers != nil {
+		w.Waiting = cmp.Or(w.Outage, a.servers.Waiting())
+		w.Unreachable = a.servers.Unreachable()
 	}
+	w.BusySeconds, w.ComputedLanes = a.metrics.Busy()
 	return &proto.NodeReport{
 		Node: a.cfg.Node, Role: "worker", MetricsAddress: a.cfg.MetricsAddress,
 		Incarnation: a.incarnation, CpuSeconds: client.CPUSeconds(), OrderRevision: a.obeyed, Worker: w,
-		CertificateEndsUnix: a.cfg.Identity.Ends(), Build: client.Build(),
+		CertificateEndsUnix: a.cfg.Identity.Ends(), Build: client.Build(), Leaving: a.leaving,
 	}
 }
 
@@ -245,12 +272,14 @@ func (a *Agent) notify(notices []dataset.Notice) {
 	a.session.Poke()
 }
 
-// fail reports an error that ends the job.
+// fail reports an error that ends the task.
 func (a *Agent) fail(err error) {
 	var input *dataset.InputError
+	// No other worker can mend wrong numbers, or what a shard has judged, such as two results for one lane.
+	fatal := errors.As(err, new(*trainer.NumericalError)) || len(status.Convert(err).Details()) > 0
 	a.log.Error("task failed", "error", err)
 	a.mu.Lock()
-	a.report.Failure = &proto.Failure{Message: err.Error(), Input: errors.As(err, &input)}
+	a.report.Failure = &proto.Failure{Message: err.Error(), Input: errors.As(err, &input), Local: !fatal}
 	a.mu.Unlock()
 	a.session.Poke()
 }

@@ -43,7 +43,7 @@ func (a *Agent) start(ctx context.Context, order *proto.WorkerOrder, data *openD
 		ps: client.Dial(order.GetJob(), order.GetRun(), a.cfg.dialOptions(identity.PS)...)}
 	s.ps.SetRoutes(routes(order))
 	a.mu.Lock()
-	a.waits = s.ps.Waiting
+	a.servers = s.ps
 	a.mu.Unlock()
 	go func() {
 		defer close(s.done)
@@ -124,6 +124,7 @@ func (s *assignment) stop() {
 func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 	if s.order.GetTask() == proto.Task_TASK_INSPECT {
 		r := describe(s.data.Set, spec)
+		r.Files = s.data.files
 		if s.data.events != nil {
 			s.data.describeEvents(r, spec.Spec.Data)
 		}

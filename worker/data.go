@@ -18,6 +18,7 @@ import (
 
 // openData is the data of one run, shown in the metrics while it is open.
 type openData struct {
+	files []uint32 // see dataset.WithListing
 	*dataset.Set
 	// settings are those by which it was opened.
 	settings   job.Data
@@ -26,8 +27,9 @@ type openData struct {
 	events *events.Folder
 }
 
-// open opens the data of the job that the coordinator calls id.
-func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, error) {
+// open opens the data of the job that the coordinator calls id. only are the files that the job began with, if it was interrupted.
+func (a *Agent) open(ctx context.Context, id string, j *job.Job, only []uint32) (*openData, error) {
+	ctx, listed := dataset.WithListing(ctx, only)
 	d := j.Spec.Data
 	d.Root = cmp.Or(a.cfg.DataRoot, d.Root)
 	if limit := a.cfg.CacheBytesMax; limit > 0 {
@@ -57,7 +59,7 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	if err != nil {
 		return nil, err
 	}
-	o := &openData{Set: set, settings: d, events: folder, unregister: func() {}}
+	o := &openData{Set: set, settings: d, events: folder, files: listed(), unregister: func() {}}
 	if a.cfg.Registerer != nil {
 		if o.unregister, err = set.Register(a.cfg.Registerer); err != nil {
 			return nil, errors.Join(err, set.Close())

@@ -31,7 +31,7 @@ func (s *assignment) persist(ctx context.Context) error {
 	folders := foldersOf(cmp.Or(a.cfg.DataRoot, spec.Spec.Data.Root), spec.Spec.Data.Train)
 	for {
 		if s.data == nil {
-			if s.data, err = a.open(ctx, s.order.GetJob(), spec); err == nil {
+			if s.data, err = a.open(ctx, s.order.GetJob(), spec, s.order.GetFiles()); err == nil {
 				a.folders = slices.DeleteFunc(slices.Clone(folders), vacant)
 			}
 		}

@@ -8,13 +8,17 @@ import (
 
 // rebalanceBranches is Rebalance for lanes. A worker adds up the lanes of a branch of their tree and pushes once for them,
 // so it gets as few branches as its number of lanes allows. It keeps the lanes that it has where that fits.
-func (a *Assignment) rebalanceBranches(workers []string) (moved bool) {
+func (a *Assignment) rebalanceBranches(workers []string, by *speeds) (moved bool) {
 	before := slices.Clone(a.owner)
 	workers = slices.Compact(slices.Sorted(slices.Values(workers)))
 	held := a.heldBy(workers)
 	clear(a.owner)
 	unit := unitOf(len(a.owner), len(workers))
 	quota := quotas(workers, held, len(a.owner)/unit)
+	if uneven := by.quotas(workers, held, len(a.owner)); uneven != nil {
+		quota = uneven
+		unit = 1
+	}
 	// With the large branches first, there is always room for the smaller ones.
 	for size := 1 << bits.Len(uint(len(a.owner))); size >= unit; size /= 2 {
 		type choice struct {

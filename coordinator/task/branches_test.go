@@ -30,7 +30,7 @@ func TestLanesGoOutInFewBranchesAndNearlyEvenly(t *testing.T) {
 		a := NewAssignment(lanes)
 		for _, n := range []int{1, 2, 3, 5, 16, 15, 70, 63, 7, 3} {
 			workers := named(n)
-			a.rebalanceBranches(workers)
+			a.rebalanceBranches(workers, &speeds{})
 			pushes, most, busy := 0, 0, 0
 			for _, w := range workers {
 				own := a.Of(w)
@@ -42,7 +42,7 @@ func TestLanesGoOutInFewBranchesAndNearlyEvenly(t *testing.T) {
 			if lanes == 32 && n == 3 && pushes > 5 {
 				t.Errorf("3 workers push 32 lanes in %d branches: %v", pushes, a.owner)
 			}
-			if a.rebalanceBranches(workers) {
+			if a.rebalanceBranches(workers, &speeds{}) {
 				t.Errorf("%d lanes on %d workers move although nothing has changed", lanes, n)
 			}
 		}
@@ -54,10 +54,10 @@ func TestFewLanesMoveWhenOneWorkerIsLostAndReplaced(t *testing.T) {
 	for _, lanes := range []int{64, 256} {
 		for lost := range 64 {
 			a, workers := NewAssignment(lanes), named(64)
-			a.rebalanceBranches(workers)
+			a.rebalanceBranches(workers, &speeds{})
 			for _, living := range [][]string{slices.Delete(slices.Clone(workers), lost, lost+1), workers} {
 				before, moved := slices.Clone(a.owner), 0
-				a.rebalanceBranches(living)
+				a.rebalanceBranches(living, &speeds{})
 				for i := range before {
 					if before[i] != a.owner[i] {
 						moved++

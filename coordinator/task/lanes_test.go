@@ -40,11 +40,16 @@ func TestLateLaneGoesToASecondWorkerAsWell(t *testing.T) {
 	if d := cmp.Diff([][]int{{0, 1, 2, 3}, {2, 3}}, [][]int{l.Of("a"), l.Of("b")}); d != "" {
 		t.Fatal(d)
 	}
-	// The help ends, and comes again for twice the time.
+	// The help ends when the owner has caught up, and lasts longer the next time.
 	end := limit + 2 + int(coverMin/time.Millisecond)
 	for step := 11; step < 20; step++ {
 		l.Reached(uint64(step), at(limit+step))
 	}
+	if moved, _ := l.Assign([]string{"a", "b"}, at(end)); moved {
+		t.Fatal("the help has ended while the owner is stuck")
+	}
+	l.PushedBy("b", 2, 19, at(end))
+	l.PushedBy("b", 3, 19, at(end))
 	if moved, _ := l.Assign([]string{"a", "b"}, at(end)); !moved {
 		t.Fatal("the help did not end")
 	}
@@ -57,8 +62,10 @@ func TestLateLaneGoesToASecondWorkerAsWell(t *testing.T) {
 	if _, covered := l.Assign([]string{"a", "b"}, at(again)); len(covered) != 2 {
 		t.Fatalf("lanes %v are helped again, want 2 and 3", covered)
 	}
-	if moved, _ := l.Assign([]string{"a", "b"}, at(again+int(2*coverMin/time.Millisecond))); moved {
-		t.Error("the second help did not last twice as long")
+	l.PushedBy("b", 2, 20, at(again))
+	l.PushedBy("b", 3, 20, at(again))
+	if moved, _ := l.Assign([]string{"a", "b"}, at(again+int(coverMin/time.Millisecond))); moved {
+		t.Error("the second help has ended at once")
 	}
 }
 
@@ -125,7 +132,9 @@ func TestEveryLaneHasALivingWorker(t *testing.T) {
 				holders := make([]int, n)
 				for _, w := range workers {
 					for _, lane := range l.Of(w) {
-						holders[lane]++
+						if l.backups[w] != l.share.owner[lane] || l.lanes[lane].cover == w {
+							holders[lane]++
+						}
 					}
 				}
 				for lane, h := range holders {

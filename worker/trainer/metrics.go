@@ -2,6 +2,7 @@ package trainer
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +23,13 @@ var stages = [...]string{stageLoad, stagePull, stageCompute, stagePush}
 type Metrics struct {
 	stage *prometheus.HistogramVec
 	spent [len(stages)]atomic.Int64 // nanoseconds
+
+	// mu guards what follows.
+	mu       sync.Mutex
+	working  int       // lanes that are being loaded or computed
+	changed  time.Time // when that number last changed
+	busy     time.Duration
+	computed uint64
 }
 
 // NewMetrics registers the metrics.
@@ -58,4 +66,38 @@ func (m *Metrics) Spent() (seconds []float64) {
 		seconds = append(seconds, time.Duration(m.spent[i].Load()).Seconds())
 	}
 	return seconds
+}
+
+// work notes that a lane enters the stage of loading or of computing.
+func (m *Metrics) work(stage string) (end func()) {
+	m.count(1, false)
+	return func() { m.count(-1, stage == stageCompute) }
+}
+
+func (m *Metrics) count(more int, computed bool) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	if m.working > 0 {
+		m.busy += now.Sub(m.changed)
+	}
+	m.changed = now
+	m.working += more
+	if computed {
+		m.computed++
+	}
+}
+
+// Busy returns for how long any lane was being loaded or computed, and how many were computed. Their ratio shows the speed
+// of the machine with all its threads and its storage, without the waits for others.
+func (m *Metrics) Busy() (seconds float64, lanes uint64) {
+	if m == nil {
+		return 0, 0
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.busy.Seconds(), m.computed
 }

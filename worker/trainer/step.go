@@ -22,6 +22,7 @@ const phaseTrain = 1
 func (t *Trainer) load(ctx context.Context, s *slot, step uint64, lane int) error {
 	s.began = time.Now()
 	defer t.done(s, stageLoad, s.began)
+	defer t.cfg.Metrics.work(stageLoad)()
 	epoch, lo, hi, batch := t.steps.Lane(int64(step-t.cfg.Start), lane)
 	if t.cfg.Job.Async() {
 		batch = hi - lo // a lane is a batch of its own
@@ -66,9 +67,12 @@ func weighNegatives(b *dataset.Batch, rate float32) {
 // mean loss of the global batch in the slot.
 func (t *Trainer) compute(ctx context.Context, s *slot) error {
 	defer t.done(s, stageCompute, time.Now())
+	defer t.cfg.Metrics.work(stageCompute)()
 	if t.cfg.StandIn != nil {
 		t.cfg.StandIn.Compute(s.step, s.lane)
-		s.data.N = 0
+		if _, trains := t.cfg.StandIn.(interface{ Trains() }); !trains {
+			s.data.N = 0
+		}
 	}
 	if t.separate != nil && s.data.N > 0 && t.computePieces(s) {
 		return nil

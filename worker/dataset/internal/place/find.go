@@ -110,7 +110,7 @@ func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, 
 		}
 	}
 	slices.SortFunc(files, compareFiles)
-	return files, nil
+	return listed(ctx, files, root, name), nil
 }
 
 // locate joins a name to the root, and returns the path below which folders may stand
