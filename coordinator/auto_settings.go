@@ -64,7 +64,7 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 // withSpec adds to a write that the job is from then on the one that was settled, or resharded.
 func (l *leader) withSpec(r *run, w *write, j *job.Job) *write {
 	spec := j.JSON()
-	record, err := json.Marshal(specRecord{Run: r.entry.run, Spec: spec})
+	record, err := json.Marshal(specRecord{Run: r.entry.run, Spec: spec, submission: r.submitted})
 	if err != nil {
 		panic(fmt.Sprintf("coordinator: BUG: encode spec: %v", err))
 	}

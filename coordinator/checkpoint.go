@@ -40,7 +40,9 @@ type checkpoints struct {
 	// tried again.
 	failure string
 	retryAt time.Time
-	place   placeTry
+	// failures counts the attempts that came to nothing, and failuresAtEnd those that the job waited for.
+	failures, failuresAtEnd int
+	place                   placeTry
 	// resuming says that this leader has begun to look for a checkpoint to continue from, unlisted why it has to wait.
 	resuming bool
 	unlisted string
@@ -74,7 +76,7 @@ type attempt struct {
 }
 
 // errNoPlace says that a job has nowhere to put checkpoints.
-var errNoPlace = errors.New("the job has no spec.checkpoint.dir: set it to a directory that all servers reach, or to an s3:// URL")
+var errNoPlace = errors.New("the job has no spec.checkpoint.dir: set it to a directory that all servers reach, or to an s3:// URL, or start the coordinator with --checkpoint-dir")
 
 // at returns the checkpoint of a step of the present generation, and asks for one when
 // there is none yet. Its caller must keep the shards from going past the step, which is
@@ -280,5 +282,9 @@ func (c *checkpoints) giveUp(a *attempt, now time.Time, why error) {
 	l.metrics.checkpoints.WithLabelValues("failed").Inc()
 	a.finish(checkpointResult{err: fmt.Errorf("checkpoint of job %s at step %d: %w", r.name, a.step, why)})
 	r.reshard.failures++
+	c.failures++
+	if c.wanted == a.step {
+		c.failuresAtEnd++
+	}
 	c.attempt, c.written, c.failure, c.retryAt = nil, nil, why.Error(), now.Add(retryPause)
 }

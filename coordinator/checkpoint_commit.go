@@ -30,7 +30,7 @@ func (c *checkpoints) commit(ctx context.Context, a *attempt) {
 	amends := chainedTo != "" && r.position.origin.Amends
 	// Somebody may have deleted files that are used again. Those that new shards are to read may lie in
 	// a folder that only their writer sees.
-	doubted := a.reuses || r.cutting()
+	doubted := a.reuses || r.cutting() || r.submitted.Keep
 	l.side.Go(func() {
 		// Once begun it is finished, whoever leads then: the manifest is sound.
 		ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
@@ -112,6 +112,7 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 	})
 	return w.and(&write{apply: func() {
 		c.attempt, c.failure, c.written = nil, "", a
+		c.failuresAtEnd = 0
 		if c.wanted == a.step { // it was asked for again while it was written
 			c.wanted = 0
 		}

@@ -58,7 +58,7 @@ func (c *checkpoints) tryPlace(ctx context.Context) {
 func (c *checkpoints) automatic() bool {
 	spec := &c.run.job.Spec
 	return spec.Checkpoint.Dir != "" && (spec.Checkpoint.EverySteps > 0 || spec.Checkpoint.EveryMinutes > 0 ||
-		spec.Checkpoint.AtEnd || spec.Train.RestoreBest || len(c.run.job.FinalSplits()) > 0 || spec.Search != nil && spec.Search.KeepSupernet)
+		spec.Checkpoint.AtEnd || c.run.submitted.Keep || spec.Train.RestoreBest || len(c.run.job.FinalSplits()) > 0 || spec.Search != nil && spec.Search.KeepSupernet)
 }
 
 // wait says which checkpoint the job cannot go on without, and why it is not there yet; "" when it waits for none.

@@ -44,6 +44,8 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 	s.Error, s.ErrorIsInput, s.Detail, s.ModelHash = "", false, "", ""
 	s.Spec, s.Tables, s.Usage, s.Resharding, s.Parts = nil, nil, nil, nil, nil // the workers tell the parts again
 	p.then, p.origin, p.generation, p.pinned, p.cpu = nil, nil, 0, nil, nil
+	p.placed = false
+	p.turn = 0
 	return p, record
 }
 

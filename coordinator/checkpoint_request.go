@@ -27,6 +27,12 @@ func (a *attempt) finish(r checkpointResult) {
 	a.waiters = nil
 }
 
+// refuseRequests answers those who wait for a checkpoint of a job that goes back into the queue.
+func (c *checkpoints) refuseRequests() {
+	(&attempt{waiters: c.requests}).finish(checkpointResult{err: fmt.Errorf("job %s was interrupted, and has a checkpoint of that step", c.run.name)})
+	c.requests = nil
+}
+
 // Checkpoint makes a checkpoint of a job and answers when it exists.
 func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*proto.CheckpointInfo, error) {
 	var result <-chan checkpointResult

@@ -22,8 +22,8 @@ func (c *checkpoints) chooseWriters(now time.Time) {
 		leader := r.leaderOf(s, l.nodes, now)
 		a.writers[i] = ""
 		for j := range s.Members {
-			m := s.Members[(i+j)%len(s.Members)].Node
-			if m != leader && c.serves(m, s.ID, now) {
+			m := s.Members[(i+j+c.failures)%len(s.Members)].Node // after a failure another one tries
+			if (m != leader || c.failure != "") && c.serves(m, s.ID, now) && !l.nodes[m].avoided(now) {
 				a.writers[i] = m
 				break
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -46,6 +47,8 @@ type Config struct {
 	// ReplaceAfter is how long a server may be gone before its replicas are made
 	// anew on others (default one minute).
 	ReplaceAfter time.Duration
+	// CheckpointDir is the spec.checkpoint.dir of submitted jobs that name none.
+	CheckpointDir string
 	// OneVersion pauses jobs while a server or a worker has another version of fathom than the coordinator.
 	OneVersion bool
 	// Surroundings let the coordinator follow files; nil: it cannot.
@@ -86,6 +89,9 @@ func (c Config) Validate() error {
 	}
 	if c.Publish != "" && (c.Submit == nil || c.Publisher == nil) {
 		faults = append(faults, errors.New("publish: a job to submit and a publisher are needed"))
+	}
+	if c.CheckpointDir != "" {
+		faults = append(faults, stored.CheckLocation(c.CheckpointDir))
 	}
 	return errors.Join(faults...)
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
@@ -77,26 +79,54 @@ func (c *control) Submit(ctx context.Context, r *proto.SubmitRequest) (*proto.Su
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	a, err := l.admit(ctx, j, r.GetRestore())
+	a, err := l.admitRequested(ctx, j, r)
 	if err != nil {
 		return nil, status.Error(refusalCode(err), err.Error())
 	}
-	a.run = r.GetRun()
+	reply := &proto.SubmitReply{Job: a.job.Metadata.Name, Publish: a.Publish}
 	err = l.commit(ctx, func(now time.Time) (*write, error) {
 		if slices.ContainsFunc(l.entries, a.storedAs) {
 			return nil, nil // the answer to an earlier attempt was lost
 		}
 		a.resumes = a.source == nil && l.find(j.Metadata.Name).interrupted()
-		return l.submit(a, now)
+		w, err := l.submit(a, now)
+		if err == nil {
+			reply.Warnings = l.warnings(w.of, a.job, now)
+		}
+		return w, err
 	})
 	if err != nil {
 		return nil, c.service.failure(ctx, err)
 	}
-	return &proto.SubmitReply{Job: a.job.Metadata.Name}, nil
+	return reply, nil
+}
+
+// admitRequested is admit with what else a request asks for.
+func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.SubmitRequest) (*admission, error) {
+	asked := submission{Publish: r.GetPublish()}
+	if asked.Publish != "" {
+		if l.publisher == nil {
+			return nil, errors.New("this coordinator cannot publish models")
+		}
+		asked.Written = continuous.Written(j)
+		p := continuous.Publication{Models: asked.Publish, Log: l.log}
+		if err := p.Prepare(ctx, j); err != nil {
+			return nil, err
+		}
+	}
+	a, err := l.admit(ctx, j, r.GetRestore())
+	if err != nil {
+		return nil, err
+	}
+	a.run = r.GetRun()
+	a.submission = asked
+	a.Keep = r.GetKeep() && a.job.Spec.Checkpoint.Dir != ""
+	return a, nil
 }
 
 // admission is a job that can be submitted, and what it goes on from.
 type admission struct {
+	submission
 	job    *job.Job
 	spec   []byte
 	source *manifestSource // of the same job; nil: none
@@ -114,6 +144,7 @@ func (a *admission) storedAs(e *entry) bool {
 // admit checks what can be known of a job before it begins. restore is the checkpoint that it goes on
 // from with the same data; empty: none.
 func (l *leader) admit(ctx context.Context, j *job.Job, restore string) (a *admission, err error) {
+	j.Spec.Checkpoint.Dir = cmp.Or(j.Spec.Checkpoint.Dir, l.checkpointDir)
 	a = &admission{job: j}
 	switch {
 	case restore != "":
@@ -172,7 +203,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 	}
 	var random [8]byte
 	rand.Read(random[:])
-	e := &entry{number: 1, name: j.Metadata.Name, run: cmp.Or(a.run, binary.LittleEndian.Uint64(random[:])), spec: a.spec}
+	e := &entry{number: 1, name: j.Metadata.Name, run: cmp.Or(a.run, binary.LittleEndian.Uint64(random[:])), spec: a.spec, submitted: a.submission}
 	if n := len(l.entries); n > 0 {
 		e.number = l.entries[n-1].number + 1
 	}
@@ -186,7 +217,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 		a.before.goOn(e.position)
 	}
 	e.position.resumes = a.resumes && j.Spec.Checkpoint.Dir != ""
-	specBytes, err := json.Marshal(specRecord{Run: e.run, Spec: a.spec})
+	specBytes, err := json.Marshal(specRecord{Run: e.run, Spec: a.spec, submission: a.submission})
 	if err != nil {
 		return nil, fmt.Errorf("encode spec: %w", err)
 	}
@@ -222,7 +253,7 @@ func (l *leader) removeOldest() (map[*entry]bool, []store.Op) {
 			break
 		}
 		// The last run's groups are still hosted by its record.
-		if !e.ended() || l.run != nil && l.run.entry == e {
+		if !e.ended() || e.unpublished() || l.hosted() != nil && l.hosted().entry == e {
 			continue
 		}
 		removed[e] = true

@@ -15,11 +15,12 @@ import (
 // Groups reports where the shards of a job are that are hosted now.
 func (c *control) Groups(ctx context.Context, r *proto.StatusRequest) (reply *proto.GroupsReply, err error) {
 	_, _, err = c.lookAt(ctx, r.GetJob(), func(l *leader, e *entry) error {
-		if l.run == nil || l.run.entry != e || e.place == nil {
+		hosted := l.hosted()
+		if hosted == nil || hosted.entry != e || e.place == nil {
 			return status.Errorf(codes.FailedPrecondition, "the servers do not hold job %s any more, or not yet", e.name)
 		}
-		reply = &proto.GroupsReply{Job: e.groupJob(), Run: e.groupRun(), Generation: e.position.generation, Shards: l.routesOf(l.run, time.Now()), Replicas: l.replicaStatuses(l.run)}
-		if l.run.phase() == proto.Phase_PHASE_DONE {
+		reply = &proto.GroupsReply{Job: e.groupJob(), Run: e.groupRun(), Generation: e.position.generation, Shards: l.routesOf(hosted, time.Now()), Replicas: l.replicaStatuses(hosted)}
+		if hosted.phase() == proto.Phase_PHASE_DONE {
 			reply.FinalVersion = e.position.lastStep
 		}
 		return nil

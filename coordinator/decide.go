@@ -16,6 +16,8 @@ func (l *leader) decide(now time.Time) *write {
 	l.expire(now)
 	r := l.active()
 	if r == nil {
+		l.run = l.hosted()
+		l.held = nil
 		if w := l.startNext(now); w != nil || l.run == nil || l.run.phase() == proto.Phase_PHASE_FAILED {
 			return w
 		}
@@ -23,6 +25,8 @@ func (l *leader) decide(now time.Time) *write {
 		// The replicas of a failed job stay as they are, to be looked at.
 		return l.moveReplicas(l.run, now)
 	}
+	l.judgeFailures(r, now)
+	l.checkResumed(r, now)
 	if r.fault != nil {
 		return l.end(r, now, proto.Phase_PHASE_FAILED, func(p *position) {
 			p.status.Error, p.status.ErrorIsInput, p.status.Outage = r.fault.message, r.fault.input, r.fault.outage
@@ -58,36 +62,6 @@ func (l *leader) decide(now time.Time) *write {
 		return r.search.reshaped(now)
 	}
 	panic(fmt.Sprintf("coordinator: BUG: active job in phase %s", r.phase()))
-}
-
-// startNext takes the job that waits longest, or goes on with one that another leader
-// had set aside.
-func (l *leader) startNext(now time.Time) *write {
-	for _, e := range l.entries {
-		if e.ended() {
-			continue
-		}
-		r := l.load(e)
-		if r == nil {
-			continue
-		}
-		if e.started() {
-			l.run = r
-			return nil
-		}
-		w := l.setPosition(e, now, func(p *position) {
-			p.status.Phase, p.status.StartedUnixNano = proto.Phase_PHASE_STARTING, now.UnixNano()
-		})
-		install := w.apply
-		w.apply = func() {
-			if install(); l.run != nil {
-				r.before = l.run.place
-			}
-			l.run = r
-		}
-		return w
-	}
-	return nil
 }
 
 // next leaves a training or evaluation that is complete. score is what the
@@ -186,6 +160,9 @@ func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *p
 	return l.finish(r, now, keep)
 }
 
+// keepTries is how often the checkpoint of submission.Keep is tried. The job then ends with the error in its status, and lets the next one begin.
+const keepTries = 2
+
 // finish ends a job whose model is the one that its shards hold.
 func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *write {
 	if a := r.checkpoints.attempt; a != nil && !a.reached.IsZero() {
@@ -197,6 +174,10 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	} else if r.job.Spec.Checkpoint.AtEnd || r.position.inFinalStage() { // it leads to the measured model
 		info, ok := r.checkpoints.at(r.position.lastStep)
 		if location = info.GetLocation(); !ok {
+			return nil
+		}
+	} else if r.submitted.Keep && r.checkpoints.failuresAtEnd < keepTries {
+		if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
 			return nil
 		}
 	}

@@ -15,7 +15,8 @@ func (s *Service) Dispensable(server string) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r, now := l.run, time.Now()
+	r := l.hosted()
+	now := time.Now()
 	if r == nil || r.place == nil || !r.place.Formed {
 		return nil
 	}

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -54,11 +53,10 @@ func addBases(ctx context.Context, m *checkpoint.Manifest, a *attempt, location 
 }
 
 // stayPut puts the replicas of a chained job on the servers that held those of the job before, where these can take them.
-func (l *leader) stayPut(r *run, placed [][]string, now time.Time) [][]string {
+func (l *leader) stayPut(r *run, placed [][]string, takers []string) [][]string {
 	if r.before == nil || l.chainedTo() == "" || len(r.before.Shards) != len(placed) {
 		return placed
 	}
-	takers, _ := l.takers(now)
 	held := make([][]string, len(placed))
 	for i, s := range r.before.Shards {
 		for _, m := range s.Members {

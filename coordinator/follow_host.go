@@ -51,6 +51,7 @@ func (h host) Admit(ctx context.Context, j *job.Job) (*continuous.Admission, err
 		if a.resumes = resumes; chained {
 			a.before.origin.Chained = true
 		}
+		a.Follows = true
 		w, err := h.l.submit(a, time.Now())
 		if err != nil {
 			return 0, nil, err
@@ -80,8 +81,8 @@ func (h host) runners() (all []continuous.Runner) {
 	defer h.l.mu.Unlock()
 	now := time.Now()
 	for _, n := range slices.Concat(h.l.live(rolePS, now), h.l.live(roleWorker, now)) {
-		if r := n.report.GetErrand(); r != nil {
-			all = append(all, continuous.Runner{Name: n.name, Worker: n.role == roleWorker, Incarnation: n.incarnation, Done: r.GetId(), Error: r.GetError()})
+		if r := n.report.GetErrand(); r != nil && !n.report.GetLeaving() {
+			all = append(all, continuous.Runner{Name: n.name, Worker: n.role == roleWorker, Incarnation: n.incarnation, Done: r.GetId(), Error: r.GetError(), Avoided: n.avoided(now)})
 		}
 	}
 	return all

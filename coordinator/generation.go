@@ -93,8 +93,13 @@ func (l *leader) reform(r *run, now time.Time, from *origin, then target, change
 		from.Chained = from.Heir // the final stage
 	}
 	w := l.move(r, now, append(changes, func(p *position) {
-		p.status.Phase, p.split, p.lastStep = proto.Phase_PHASE_STARTING, "", then.LastStep
+		if p.status.Phase != proto.Phase_PHASE_PENDING { // else a change has put it back into the queue
+			p.status.Phase = proto.Phase_PHASE_STARTING
+		}
+		p.split = ""
+		p.lastStep = then.LastStep
 		p.generation++
+		p.placed = true
 		p.origin, p.then = from, &then
 	})...)
 	w.ops = append(w.ops, store.Delete(l.keys.place(r.number)))
@@ -126,14 +131,17 @@ func (r *run) lostMember(nodes map[string]*node) string {
 // formAnew gives up groups that are not formed yet, in which nothing is trained,
 // and begins again with others.
 func (l *leader) formAnew(r *run, now time.Time, node string) *write {
-	w := l.move(r, now, func(p *position) { p.generation++ })
+	w := l.move(r, now, func(p *position) {
+		p.generation++
+		p.placed = true
+	})
 	w.ops = append(w.ops, store.Delete(l.keys.place(r.number)))
 	install := w.apply
 	w.apply = func() {
 		r.entry.place = nil
 		r.forgetShards()
 		install()
-		l.log.Warn("a replica lost its data before its group was formed: all groups start again", "job", r.name, "node", node, "generation", r.position.generation)
+		l.log.Warn("a replica was lost before its group was formed: all groups start again", "job", r.name, "node", node, "generation", r.position.generation)
 	}
 	return w
 }

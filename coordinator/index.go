@@ -138,7 +138,7 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 	var workers []string
 	for _, n := range l.live(roleWorker, now) {
 		// Those that have not joined yet are about to, unless they have their data.
-		if shape, joined := r.passes.shapes[n.name]; n.worker(r.id()).GetData() == nil && (!joined || shape == join.GetShape()) {
+		if shape, joined := r.passes.shapes[n.name]; n.worker(r.id()).GetData() == nil && !n.unfit(now) && (!joined || shape == join.GetShape()) {
 			workers = append(workers, n.name)
 		}
 	}

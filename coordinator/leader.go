@@ -46,8 +46,9 @@ type leader struct {
 	zones   *atomic.Pointer[map[string]string] // see Service.SetZones
 	// replaceAfter is how long a server may be gone before others take over its
 	// replicas.
-	replaceAfter time.Duration
-	oneVersion   bool // see Config
+	replaceAfter  time.Duration
+	oneVersion    bool   // see Config
+	checkpointDir string // likewise
 	// outage is the wait for storage outside of a job.
 	outage outage
 	// unfinished is the job that the coordinator was started with, if an outage had ended it before this leader began.
@@ -78,10 +79,12 @@ type leader struct {
 	attempts uint64          // at checkpoints, for their names
 	entries  []*entry        // ascending numbers
 	run      *run            // the active job, or the one whose groups are still hosted
+	held     *run            // the job before run, while the servers still have the only copy of its model
 	frontier *frontierSearch // nil unless the active job has got that far
 	revision uint64          // of the newest order
 	encoded  []byte          // room for one
 	draining map[string]bool
+	observed time.Time // see observeTrouble
 	// refusal is why what the coordinator was started with has not begun; nil: nothing is in its way.
 	refusal error
 	// outdated is the job that is kept although its file has changed; nil: none.
@@ -110,6 +113,7 @@ func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leade
 	}
 	l.replaceAfter, l.oneVersion, l.metricsAddress, l.draining = s.replaceAfter, s.oneVersion, s.metricsAddress, make(map[string]bool)
 	l.publisher = s.publisher
+	l.checkpointDir = s.checkpointDir
 	drained, err := s.store.Range(ctx, l.keys.drained(""))
 	if err != nil {
 		return nil, fmt.Errorf("load drained servers: %w", err)
@@ -214,6 +218,7 @@ func (l *leader) reconcile(ctx context.Context) error {
 		r.checkpoints.tendAttempt(ctx, r.checkpoints.attempt, now)
 	}
 	l.tendFrontier(ctx)
+	l.tendPublications(ctx)
 	l.refreshOrders(now)
 	l.tendOutage(now)
 	l.observe(now)

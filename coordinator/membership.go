@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -152,8 +153,14 @@ func (l *leader) noteReport(k *link, r *proto.NodeReport) error {
 // take makes a report the node's state. The caller holds mu.
 func (l *leader) take(n *node, r *proto.NodeReport, now time.Time) {
 	before := n.report
+	if now.Sub(n.heard) > nodeTTL {
+		n.aliveSince = now
+	}
 	n.report, n.heard, n.address = r, now, r.GetAddress()
 	l.metrics.reports.WithLabelValues(n.role).Inc()
+	if why := r.GetDiskFull(); why != "" {
+		l.avoid(n, why, false, now)
+	}
 	if run := l.active(); run != nil {
 		since, known := run.unheard[n.name]
 		delete(run.unheard, n.name)
@@ -164,7 +171,11 @@ func (l *leader) take(n *node, r *proto.NodeReport, now time.Time) {
 			run.usage[n.role] += max(0, r.GetCpuSeconds()-since)
 		}
 		run.noteGroups(n, l.nodes, now)
-		run.noteMemory(n)
+		if n.role == rolePS {
+			l.judgeServer(run, n, now)
+		} else {
+			l.judgeWorker(run, n, now)
+		}
 		run.noteGrowth(n, before)
 		run.noteWorker(n, before, now)
 		run.noteMoved(n, before, l.nodes, now)
@@ -178,17 +189,20 @@ func (r *run) noteWorker(n *node, before *proto.NodeReport, now time.Time) {
 	if w == nil {
 		return
 	}
-	if f := w.GetFailure(); f != nil {
-		r.fail(f.GetInput(), "%s: %s", n.name, f.GetMessage())
-	}
+	known := before.GetWorker().GetJob() == r.id()
 	for _, lane := range w.GetLanes() {
-		r.lanes.Pushed(int(lane.GetLane()), lane.GetStep(), now)
+		same := func(was *proto.LaneReport) bool {
+			return was.GetLane() == lane.GetLane() && was.GetStep() == lane.GetStep() && was.GetSamples() == lane.GetSamples()
+		}
+		if !known || !slices.ContainsFunc(before.GetWorker().GetLanes(), same) {
+			r.lanes.PushedBy(n.name, int(lane.GetLane()), lane.GetStep(), now)
+		}
 	}
+	r.lanes.Worked(n.name, w.GetBusySeconds(), w.GetComputedLanes())
 	r.progress.noteFields(w.GetFields())
 	if notices := w.GetNotices(); len(notices) > 0 {
 		r.progress.notices = notices
 	}
-	known := before.GetWorker().GetJob() == r.id()
 	if bad := r.progress.noteLanes(now, n.name, w, known, r.job.Spec.Train.Lanes); bad != nil {
 		r.fail(false, "%s: the loss of lane %d at step %d is not a number: the training diverged", n.name, bad.GetLane(), bad.GetStep())
 	}

@@ -1,8 +1,10 @@
 package coordinator
 
 import (
+	"slices"
 	"time"
 
+	"github.com/fathom-train/fathom/proto"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
@@ -23,6 +25,9 @@ type metrics struct {
 	loss             *prometheus.GaugeVec
 	concentrated     *prometheus.GaugeVec
 	outage           *prometheus.GaugeVec
+	short            *prometheus.GaugeVec
+	culprits         flags
+	unstarted        flags
 	scores           *prometheus.GaugeVec
 	filesWaiting     *prometheus.GaugeVec
 	filesHeldBack    *prometheus.GaugeVec
@@ -52,6 +57,9 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		samplesPerSecond: gauge("job_samples_per_second", "Training speed of the active job."),
 		loss:             gauge("job_loss", "Mean training loss of the last steps of the active job."),
 		outage:           gauge("storage_wait_seconds", "How long training or publishing has stood still because an object store or a volume is away."),
+		short:            gauge("job_shards_lacking_replicas", "Shards of the active job that have fewer replicas in service than it asks for."),
+		culprits:         flags{GaugeVec: gauge("node_trouble", "1 for a server or worker that is gone, avoided or slow.", "member", "trouble")},
+		unstarted:        flags{GaugeVec: gauge("job_start_blocked", "1 for a job that cannot start for want of servers or workers.", "training_job")},
 		scores:           gauge("job_score", "Newest scores of the active job.", "split", "score"),
 		concentrated:     gauge("job_concentrated_shards", "Replicated shards of the active job that have most of their replicas on one host, or in one of several zones.", "domain"),
 		filesWaiting:     promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_follow_files_waiting", Help: "Files that have arrived and wait to be trained on or published."}, nil),
@@ -68,7 +76,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 
 // stepDown drops what only a leader knows, so that no old value stands beside the next leader's.
 func (m *metrics) stepDown() {
-	for _, g := range []*prometheus.GaugeVec{m.nodes, m.step, m.samplesPerSecond, m.loss, m.outage, m.scores, m.concentrated, m.filesWaiting, m.filesHeldBack} {
+	for _, g := range []*prometheus.GaugeVec{m.nodes, m.step, m.samplesPerSecond, m.loss, m.outage, m.scores, m.concentrated, m.short, m.culprits.GaugeVec, m.unstarted.GaugeVec, m.filesWaiting, m.filesHeldBack} {
 		g.Reset()
 	}
 	m.leads.Set(0)
@@ -90,6 +98,7 @@ func (l *leader) observe(now time.Time) {
 	if r == nil || len(r.position.status.GetScores()) == 0 {
 		l.metrics.scores.Reset()
 	}
+	l.observeTrouble(r, now)
 	var hosts, zones []string
 	if r != nil {
 		hosts, zones = l.concentrated(r)
@@ -114,4 +123,54 @@ func (l *leader) observe(now time.Time) {
 			l.metrics.scores.WithLabelValues(s.GetSplit(), name).Set(value)
 		}
 	}
+}
+
+// observeTrouble names what holds up the cluster, once a second. r may be nil.
+func (l *leader) observeTrouble(r *run, now time.Time) {
+	if now.Sub(l.observed) < time.Second {
+		return
+	}
+	l.observed = now
+	l.metrics.short.WithLabelValues().Set(float64(l.shortShards(r, now)))
+	var culprits, unstarted [][]string
+	for _, n := range l.nodes {
+		replicas, _ := l.holds(n.name, now)
+		switch {
+		case !n.alive(now) && replicas > 0:
+			culprits = append(culprits, []string{n.name, "gone"})
+		case !n.alive(now):
+		case n.avoided(now):
+			culprits = append(culprits, []string{n.name, "avoided"})
+		case l.culprit(r, n, now) != "":
+			culprits = append(culprits, []string{n.name, "slow"})
+		}
+	}
+	for _, e := range l.entries {
+		starts := e.phase() == proto.Phase_PHASE_STARTING
+		stuck := starts && (len(l.live(roleWorker, now)) == 0 || host{l}.Stranded(e.number))
+		if stuck || (starts || e.phase() == proto.Phase_PHASE_PENDING) && !l.placeable(e, now) {
+			unstarted = append(unstarted, []string{e.name})
+		}
+	}
+	l.metrics.culprits.set(culprits)
+	l.metrics.unstarted.set(unstarted)
+}
+
+// flags is a gauge whose series are 1 or absent.
+type flags struct {
+	*prometheus.GaugeVec
+	raised [][]string
+}
+
+// set deletes only the series that are over, because a scrape that missed one would restart its alert.
+func (f *flags) set(raised [][]string) {
+	for _, old := range f.raised {
+		if !slices.ContainsFunc(raised, func(labels []string) bool { return slices.Equal(labels, old) }) {
+			f.DeleteLabelValues(old...)
+		}
+	}
+	for _, labels := range raised {
+		f.WithLabelValues(labels...).Set(1)
+	}
+	f.raised = raised
 }

@@ -41,6 +41,13 @@ type node struct {
 	broken      time.Time         // when it broke
 	dead        bool              // as of the last look
 	deadSince   time.Time
+	aliveSince  time.Time // without a gap in its reports
+	avoidance   avoidance
+	// inTouch is when all replicas on a server last knew of their leaders.
+	inTouch time.Time
+	// brokenSince is since when replicas are out of service on a server, and tooSmall says that they outgrow its memory.
+	brokenSince time.Time
+	tooSmall    bool
 	order       *proto.NodeOrder // wanted; nil: it may go on as it is
 	encoded     []byte           // order, without its revision
 }
@@ -58,6 +65,12 @@ func (n *node) alive(now time.Time) bool {
 		return false
 	}
 	return now.Sub(n.heard) <= nodeTTL
+}
+
+// full reports whether a server lacks the memory for another shard of so many bytes, and for its snapshot.
+func (n *node) full(shard uint64) bool {
+	limit := n.report.GetMemoryLimit()
+	return limit > 0 && n.report.GetMemoryBytes()+2*shard > limit
 }
 
 // worker is what the worker reports of the given job; nil when it has not

@@ -21,7 +21,17 @@ func (l *leader) eligible(r *run, now time.Time) []string {
 	}
 	var names []string
 	for _, n := range l.live(roleWorker, now) {
-		if l.ready(r, n) {
+		if l.ready(r, n) && !n.unfit(now) && !n.report.GetLeaving() {
+			names = append(names, n.name)
+		}
+	}
+	return l.preferred(names, 1, now)
+}
+
+// leavers are the workers that are about to end.
+func (l *leader) leavers(now time.Time) (names []string) {
+	for _, n := range l.nodes {
+		if n.report.GetLeaving() && n.link != nil && n.alive(now) {
 			names = append(names, n.name)
 		}
 	}
@@ -49,6 +59,7 @@ func (l *leader) shareOut(now time.Time) {
 	case proto.Phase_PHASE_TRAINING:
 		var late []int
 		r.lanes.Reached(r.step(), now)
+		r.lanes.Leaving(l.leavers(now))
 		if moved, late = r.lanes.Assign(l.eligible(r, now), now); len(late) > 0 {
 			l.metrics.overtaken.Add(float64(len(late)))
 			l.log.Warn("lanes are late and go to another worker as well", "job", r.name, "step", r.step(), "lanes", late)
@@ -73,8 +84,8 @@ func (l *leader) shareOut(now time.Time) {
 func (l *leader) refreshOrders(now time.Time) {
 	routes := l.routes(now)
 	var leaders []string
-	if l.run != nil && l.run.place != nil {
-		leaders = l.leaders(l.run, now)
+	if r := l.hosted(); r != nil && r.place != nil {
+		leaders = l.leaders(r, now)
 	}
 	for _, n := range l.nodes {
 		if !n.alive(now) {
@@ -111,7 +122,7 @@ func (k *link) announce() {
 // wanted is the order a node should have; nil: it may go on with what it has.
 func (l *leader) wanted(n *node, routes []*proto.ShardRoute, leaders []string, now time.Time) *proto.NodeOrder {
 	if n.role == rolePS {
-		return &proto.NodeOrder{Groups: l.groupOrders(n, leaders), Cluster: l.identity, Keep: l.keepsOthers()}
+		return &proto.NodeOrder{Groups: l.groupOrders(n, leaders), Cluster: l.identity, Keep: l.keepsOthers(), Relievable: l.relievable(l.active(), n, now)}
 	}
 	r := l.active()
 	if r == nil {
@@ -119,6 +130,9 @@ func (l *leader) wanted(n *node, routes []*proto.ShardRoute, leaders []string, n
 	}
 	if l.settling(r, now) {
 		return nil
+	}
+	if n.unfit(now) { // it forgets its failure, and begins anew when it is tried again
+		return &proto.NodeOrder{Worker: &proto.WorkerOrder{Task: proto.Task_TASK_IDLE}}
 	}
 	return &proto.NodeOrder{Worker: l.workerOrder(r, n, routes)}
 }
@@ -139,7 +153,7 @@ func (l *leader) lastEnded() *proto.EndedJob {
 }
 
 func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto.WorkerOrder {
-	w := &proto.WorkerOrder{Job: r.id(), Run: r.groupRun(), Spec: r.stageSpec, DataDigest: r.position.digest, Task: proto.Task_TASK_INSPECT}
+	w := &proto.WorkerOrder{Job: r.id(), Run: r.groupRun(), Spec: r.stageSpec, DataDigest: r.position.digest, Task: proto.Task_TASK_INSPECT, Files: r.submitted.Files}
 	if !l.ready(r, n) {
 		return w
 	}
@@ -219,7 +233,7 @@ func (l *leader) routesOf(r *run, now time.Time) []*proto.ShardRoute {
 // groupOrders lists the groups a server hosts: those of the active job, or of
 // the last one until the next begins.
 func (l *leader) groupOrders(n *node, leaders []string) []*proto.GroupOrder {
-	r := l.run
+	r := l.hosted()
 	if r == nil || r.place == nil {
 		return nil
 	}

@@ -33,6 +33,14 @@ type headway struct {
 	pass     string
 }
 
+func (r *run) headway() headway {
+	at := headway{position: r.position, step: r.step(), pass: r.passes.detail()}
+	if r.evaluation != nil {
+		at.blocks = r.evaluation.share.Left()
+	}
+	return at
+}
+
 // note takes in what fails now, and returns how long the wait has lasted.
 func (o *outage) note(why string, at headway, now time.Time) time.Duration {
 	if o.why = why; why == "" {
@@ -49,11 +57,7 @@ func (o *outage) note(why string, at headway, now time.Time) time.Duration {
 func (l *leader) tendOutage(now time.Time) {
 	waited := l.outage.note(l.ownOutage(), headway{}, now)
 	if r := l.active(); r != nil {
-		at := headway{position: r.position, step: r.step(), pass: r.passes.detail()}
-		if r.evaluation != nil {
-			at.blocks = r.evaluation.share.Left()
-		}
-		stood := r.outage.note(l.outageOf(r, now), at, now)
+		stood := r.outage.note(l.outageOf(r, now), r.headway(), now)
 		if limit := r.job.Spec.Cluster.OutageLimit(); stood > limit && r.fault == nil {
 			r.fault = &fault{outage: r.outage.why, message: fmt.Sprintf(
 				"it has waited %s for its storage (spec.cluster.outage_minutes): %s; once that is back, launch or submit the job again, or use fathom run --resume", limit, r.outage.why)}

@@ -28,7 +28,7 @@ func TestReasonsOfServersAreTold(t *testing.T) {
 		ctl := c.control("c0")
 		name := submit(t, ctl, spec(t, "full", nil))
 		await(t, ctl, name, func(s *proto.JobStatus) bool {
-			return s.GetDetail() == "starts the shards: 0 of 2 are ready (ps-0, shard 0: no space left on device; ps-0, shard 1: no space left on device)"
+			return s.GetDetail() == "starts the shards: 0 of 2 are ready (ps-0 is avoided: no space left on device)"
 		})
 		close(full)
 		await(t, ctl, name, func(s *proto.JobStatus) bool {
@@ -41,12 +41,15 @@ func TestReasonsOfServersAreTold(t *testing.T) {
 func TestShardThatCannotBeOpenedEndsTheJob(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		c.coordinator("c0")
-		c.server("ps-0", func(g *proto.GroupReport) {
-			g.Error, g.Unusable, g.Configured = "tensor hidden_1 has 268435456 weights, at most 67108864 fit", true, false
+		for _, name := range []string{"ps-0", "ps-1"} { // one alone may just lack a mount
+		c.server(name, func(g *proto.GroupReport) {
+			g.Error = "tensor hidden_1 has 268435456 weights, at most 67108864 fit"
+			g.Unusable = true
+			g.Configured = false
 		}, "c0")
-		c.server("ps-1", nil, "c0")
+		}
 		c.server("ps-2", nil, "c0")
 		c.worker("worker-0", simWorker{digest: "d"}, "c0")
-		checkError(t, c.failed(t, nil), true, "ps-0: tensor hidden_1 has 268435456 weights")
+		checkError(t, c.failed(t, nil), true, ": tensor hidden_1 has 268435456 weights")
 	})
 }

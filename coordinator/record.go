@@ -12,6 +12,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/shard"
@@ -49,6 +50,20 @@ import (
 type specRecord struct {
 	Run  uint64          `json:"run"`
 	Spec json.RawMessage `json:"spec"`
+	submission
+}
+
+// submission is what belongs to a job beside its settings.
+type submission struct {
+	// Keep asks for a checkpoint of the trained model. Unlike spec.checkpoint.at_end, it lets the job end if that fails.
+	Keep bool `json:"keep,omitempty"`
+	// Publish is the store that the model goes to, and Written the job's continuous.Written.
+	Publish string `json:"publish,omitempty"`
+	Written string `json:"written,omitempty"`
+	// Follows marks the job of a follower, which goes before the others.
+	Follows bool `json:"follows,omitempty"`
+	// Files are those of an interrupted job: see proto.DataReport.
+	Files []uint32 `json:"files,omitempty"`
 }
 
 // position is where a job stands, its record "plan". It is replaced as a whole, never
@@ -83,6 +98,10 @@ type position struct {
 	marks []string
 	// resumes: the job has yet to look for a checkpoint of its own; see checkpoint_resume.go.
 	resumes bool
+	// placed says that an earlier generation has had groups, to which the model of the job before has given way.
+	placed bool
+	// turn grows with every start of a job, which need not be in the order of their numbers.
+	turn uint64
 	// cpu is what each process had used when the usage in status was noted.
 	cpu map[string]float64
 }
@@ -102,6 +121,8 @@ type positionRecord struct {
 	Pinned      []uint64        `json:"pinned,omitempty"`
 	Marks       []string        `json:"marks,omitempty"`
 	Resumes     bool            `json:"resumes,omitempty"`
+	Placed      bool            `json:"placed,omitempty"`
+	Turn        uint64          `json:"turn,omitempty"`
 
 	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
 }
@@ -170,7 +191,11 @@ type entry struct {
 	scores   storedScores
 	parts    []*proto.Part // as read; they belong to the position then
 	// aside is why the job cannot be gone on with here; nil: it can. See set_aside.go.
-	aside error
+	aside     error
+	submitted submission
+	// servers caches spec.cluster.ps. publication is set while the model is on its way to submitted.Publish.
+	servers     int
+	publication *continuous.Publication
 }
 
 // id names this run of the job towards servers and workers: a name may be used
@@ -229,7 +254,7 @@ func (p *position) record() (positionRecord, error) {
 	}
 	return positionRecord{Status: status, Split: p.split, LastStep: p.lastStep, Factor: p.factor,
 		Digest: p.digest, EnteredNano: p.enteredNano, Stage: p.stage, Start: p.start,
-		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Resumes: p.resumes, CPU: p.cpu}, nil
+		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Resumes: p.resumes, Placed: p.placed, Turn: p.turn, CPU: p.cpu}, nil
 }
 
 func decodePosition(b []byte) (*position, error) {
@@ -246,7 +271,7 @@ func decodePosition(b []byte) (*position, error) {
 		return nil, errors.New("its job or phase is missing or unknown")
 	}
 	return &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, enteredNano: r.EnteredNano, stage: r.Stage, start: r.Start,
-		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, resumes: r.Resumes, cpu: r.CPU}, nil
+		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, cpu: r.CPU}, nil
 }
 
 // keys builds the names of the records.
@@ -303,6 +328,7 @@ func (e *entry) decode(kind string, value []byte) (err error) {
 			return err
 		}
 		e.run, e.spec = r.Run, r.Spec
+		e.submitted = r.submission
 	case "plan":
 		p, err := decodePosition(value)
 		if err != nil {

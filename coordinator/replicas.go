@@ -85,7 +85,7 @@ func (l *leader) moveReplicas(r *run, now time.Time) *write {
 	for i := range next.Shards {
 		news = slices.Concat(news, l.advance(r, &next.Shards[i], now), l.complete(r, &next.Shards[i], now))
 	}
-	if m, ok := placement.Next(l.placementNodes(r, now), l.placementShards(r, next, now)); ok {
+	if m, ok := l.nextMove(r, next, now); ok {
 		news = append(news, l.begin(&next.Shards[m.Shard], m))
 	}
 	if len(news) == 0 {
@@ -98,6 +98,22 @@ func (l *leader) moveReplicas(r *run, now time.Time) *write {
 			l.log.Info("replicas change", "job", r.name, "change", n)
 		}
 	}})
+}
+
+// nextMove is the most urgent move of a replica. An avoided server gets one only if that is needed, and no other can take it.
+func (l *leader) nextMove(r *run, p *place, now time.Time) (placement.Move, bool) {
+	nodes := l.placementNodes(r, now)
+	shards := l.placementShards(r, p, now)
+	sound := slices.Clone(nodes)
+	for i, n := range sound {
+		sound[i].Full = n.Full || n.Usable && l.nodes[n.Name].avoided(now)
+	}
+	m, ok := placement.Next(sound, shards)
+	if ok || slices.Equal(sound, nodes) {
+		return m, ok
+	}
+	m, ok = placement.Next(nodes, shards)
+	return m, ok && (!m.InService() || m.Reason == placement.Drain)
 }
 
 // advance goes on with a change that is under way.
@@ -164,28 +180,31 @@ func (r *run) caughtUp(s *shardPlace, m member, g *proto.GroupReport, leader uin
 	return false
 }
 
-// placementNodes describes the servers. One that has not been heard of since this
-// leader was elected may still come back.
-func (l *leader) placementNodes(r *run, now time.Time) []placement.Node {
-	nodes := map[string]placement.Node{}
-	var largest uint64
-	for _, g := range r.newest(l.nodes) {
+// largestShard is the bytes of its state.
+func (r *run) largestShard(nodes map[string]*node) (largest uint64) {
+	for _, g := range r.newest(nodes) {
 		var bytes uint64
 		for _, t := range g.GetTables() {
 			bytes += t.GetStateBytes()
 		}
 		largest = max(largest, bytes)
 	}
+	return largest
+}
+
+// placementNodes describes the servers. One that has not been heard of since this
+// leader was elected may still come back.
+func (l *leader) placementNodes(r *run, now time.Time) []placement.Node {
+	nodes := map[string]placement.Node{}
+	largest := r.largestShard(l.nodes)
 	for _, n := range l.nodes {
 		if n.role != rolePS {
 			continue
 		}
 		alive := n.alive(now)
-		limit := n.report.GetMemoryLimit()
-		nodes[n.name] = placement.Node{Name: n.name, Pool: n.report.GetPool(), Domain: l.domainOf(n), Usable: alive && !l.draining[n.name],
-			// Another shard, and the room for its snapshot.
-			Full:     limit > 0 && n.report.GetMemoryBytes()+2*largest > limit,
-			Draining: alive && l.draining[n.name], Gone: !alive && n.dead && now.Sub(n.deadSince) > l.replaceAfter}
+		drains := l.draining[n.name] || n.tooSmall && n.unfit(now)
+		nodes[n.name] = placement.Node{Name: n.name, Pool: n.report.GetPool(), Domain: l.domainOf(n), Usable: alive && !drains && !n.unfit(now),
+			Full: n.full(largest), Draining: alive && drains, Gone: !alive && n.dead && now.Sub(n.deadSince) > l.replaceAfter}
 	}
 	for _, s := range r.place.Shards {
 		for _, m := range s.Members {
@@ -211,8 +230,10 @@ func (l *leader) placementShards(r *run, p *place, now time.Time) []placement.Sh
 				shards[i].Former = append(shards[i].Former, m.Node)
 				continue
 			}
+			g := r.reportOf(s, m, l.nodes)
+			givenUp := (g.GetError() != "" || g.GetLeaderless()) && l.nodes[m.Node].brokenFor(now) > l.replaceAfter
 			shards[i].Replicas = append(shards[i].Replicas, placement.Replica{Node: m.Node, Learner: m.Role == learning,
-				Lost: r.reportOf(s, m, l.nodes).GetLost() || r.shards[s.ID].diverged[m.id()]})
+				Lost: g.GetLost() || givenUp || r.shards[s.ID].diverged[m.id()]})
 		}
 	}
 	return shards
@@ -231,22 +252,6 @@ func (l *leader) begin(s *shardPlace, m placement.Move) string {
 	return fmt.Sprintf("shard %d: its replica on %s is replaced by one on %s, because %s", s.ID, m.From, m.To, m.Reason)
 }
 
-// noteMemory ends the job before a server that holds some of it ends for want of
-// memory. Leaders refuse pushes by their own memory; this is for the others.
-func (r *run) noteMemory(n *node) {
-	used, limit := n.report.GetMemoryBytes(), n.report.GetMemoryLimit()
-	if limit == 0 || used <= limit || r.place == nil {
-		return
-	}
-	for i := range r.place.Shards {
-		if _, ok := r.place.Shards[i].hosted(n.name); ok {
-			r.fail(false, "parameter server %s needs %d bytes for its rows and a snapshot of them, its limit is %d: "+
-				"train it, or restore its checkpoint, with more servers (spec.cluster.ps) and at least as many shards (spec.cluster.shards), raise --memory-limit, or give the job fewer or narrower rows", n.name, used, limit)
-			return
-		}
-	}
-}
-
 // leaders returns, by shard, which node should lead in place of the one that
 // does; see placement.Leaders.
 func (l *leader) leaders(r *run, now time.Time) []string {
@@ -263,6 +268,7 @@ func (l *leader) leaders(r *run, now time.Time) []string {
 				shards[i].Candidates = append(shards[i].Candidates, m.Node)
 			}
 		}
+		shards[i].Candidates = l.preferred(shards[i].Candidates, 1, now)
 	}
 	if !slices.Equal(seen, r.leadersSeen) {
 		r.leadersSeen, r.leadersSince = seen, now

@@ -47,9 +47,9 @@ func (e *entry) reshardingIs(state proto.Resharding_State) bool {
 	return s != nil && s.GetState() == state
 }
 
-// cutting reports whether the run is to stop for a resharding. In other phases the wish waits.
+// cutting reports whether the run is to stop for a resharding, or for a follower. In other phases the wish waits.
 func (r *run) cutting() bool {
-	return r.phase() == proto.Phase_PHASE_TRAINING && r.reshardingIs(proto.Resharding_STATE_WANTED)
+	return r.phase() == proto.Phase_PHASE_TRAINING && (r.yields || r.reshardingIs(proto.Resharding_STATE_WANTED))
 }
 
 // cutStep is the step of the cut after so many that some shard was past. There is none at the end of a phase.
@@ -100,6 +100,11 @@ func (r *run) outdated(before []*proto.CheckpointInfo) (names []string) {
 	return names
 }
 
+// busy reports whether a checkpoint is under way that must not be dropped.
+func (c *checkpoints) busy() bool {
+	return c.attempt != nil && (c.attempt.committing || len(c.attempt.waiters) > 0)
+}
+
 // beginCut orders the checkpoint of the cut, in the place of one that lies further ahead.
 func (c *checkpoints) beginCut(now time.Time) {
 	r, a, tries := c.run, c.attempt, 0
@@ -117,11 +122,16 @@ func (l *leader) reshard(r *run, now time.Time) *write {
 	if !r.located() {
 		return nil
 	}
+	r.yields = l.mustYield(r, now)
 	if !r.cutting() {
+		r.reshard.floor = nil
 		return l.relieve(r, now)
 	}
 	if r.reshard.floor == nil {
 		r.reshard.floor = new(r.step())
+	}
+	if r.yields {
+		return l.yield(r, now)
 	}
 	to := int(r.position.status.GetResharding().GetTo())
 	if to == len(r.shards) {
@@ -131,7 +141,7 @@ func (l *leader) reshard(r *run, now time.Time) *write {
 		return l.endResharding(r, now, fmt.Errorf("its checkpoint cannot be made: %s", r.checkpoints.failure))
 	}
 	from := r.cut()
-	if a := r.checkpoints.attempt; from == nil || a != nil && (a.committing || len(a.waiters) > 0) {
+	if from == nil || r.checkpoints.busy() {
 		return nil
 	}
 	next, err := r.withShards(to)
@@ -205,32 +215,16 @@ func (l *leader) gone(name string, now time.Time) bool {
 func (l *leader) serversAwaited(r *run, now time.Time) int {
 	k := r.job.Spec.Cluster
 	switch {
-	case l.makesDo(now):
-		return k.PS/2 + 1
 	case !r.reshardingIs(proto.Resharding_STATE_FORMING):
-		return k.PS
+		return l.serversNeeded(k.PS, now)
 	case r.reshard.forming.IsZero():
 		r.reshard.forming = now
 	case now.Sub(r.reshard.forming) > l.replaceAfter:
-		return k.Replicas
+		return min(k.Replicas, k.PS/2+1)
+	case l.makesDo(now):
+		return k.PS/2 + 1
 	}
 	return max(k.Replicas, int(r.position.status.GetResharding().GetServers()))
-}
-
-// goneMember names a server that the new shards of a resharding or of a follower wait for in vain; empty: there is none.
-func (l *leader) goneMember(r *run, now time.Time) string {
-	makesDo := l.makesDo(now)
-	if !r.reshardingIs(proto.Resharding_STATE_FORMING) && !makesDo {
-		return ""
-	}
-	for _, s := range r.place.Shards {
-		for _, m := range s.Members {
-			if n := l.nodes[m.Node]; l.gone(m.Node, now) || makesDo && (n == nil || !n.alive(now)) {
-				return m.Node
-			}
-		}
-	}
-	return ""
 }
 
 // reshardDetail is what the status says of a resharding, or of a server that is nearly full.
@@ -239,6 +233,8 @@ func (l *leader) reshardDetail(r *run, now time.Time) string {
 	switch {
 	case r.reshardingIs(proto.Resharding_STATE_FORMING):
 		return fmt.Sprintf("; changes from %d to %d shards at step %d", s.GetFrom(), s.GetTo(), s.GetStep())
+	case r.yields:
+		return "; stops at a checkpoint, to let the follower's job pass"
 	case r.orderedStep() < r.position.lastStep:
 		return fmt.Sprintf("; stops at step %d to change to %d shards", r.orderedStep(), s.GetTo())
 	case r.reshardingIs(proto.Resharding_STATE_WANTED):

@@ -105,7 +105,7 @@ func (l *leader) relief(r *run, now time.Time) (shards int) {
 func (l *leader) relieve(r *run, now time.Time) *write {
 	n := l.nodes[r.reshard.crowded]
 	r.reshard.crowded = ""
-	if n == nil || r.job.Spec.Checkpoint.Dir == "" || now.Before(r.reshard.notBefore) || l.settling(r, now) {
+	if n == nil || n.tooSmall || r.job.Spec.Checkpoint.Dir == "" || now.Before(r.reshard.notBefore) || l.settling(r, now) {
 		return nil
 	}
 	to := l.relief(r, now)

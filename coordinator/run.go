@@ -46,8 +46,13 @@ type run struct {
 	evaluation *evaluation
 	progress   progress
 	// fault is what ends the job as failed; nil: none.
-	fault  *fault
-	outage outage
+	fault    *fault
+	outage   outage
+	failures failures
+	// taken is when this leader has taken the job up, and trains when it first saw it train.
+	taken, trains time.Time
+	// yields says that it is to stop at a checkpoint, and let a follower's job pass. requeued says that it has let one pass.
+	yields, requeued bool
 	// firstInspected is when a worker had first read the data.
 	firstInspected time.Time
 	// finalSince is when all shards were first seen at the last step of the job.
@@ -90,6 +95,8 @@ func newRun(l *leader, e *entry) (*run, error) {
 	}
 	r := &run{entry: e, job: j, lanes: task.NewLanes(j.Spec.Train.Lanes), usage: make(map[string]float64), unheard: maps.Clone(e.position.cpu)}
 	r.checkpoints = &checkpoints{leader: l, run: r, failure: e.position.status.GetCheckpointError()}
+	r.failures.of = map[string]failure{}
+	r.taken = time.Now()
 	if l != nil {
 		r.log = l.log
 	}
@@ -268,7 +275,7 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 		if g.GetError() != "" {
 			from := r.position.origin
 			own := from != nil && (!from.Heir || r.position.inFinalStage()) && from.DataDigest == "" // a checkpoint of this very job
-			if !r.place.Formed && g.GetUnusable() && !(own && g.GetOutage()) {
+			if !r.place.Formed && g.GetUnusable() && !(own && g.GetOutage()) && r.unusable(&r.place.Shards[g.GetShard()], nodes) {
 				r.fail(!own, "%s: %s", n.name, g.GetError())
 			}
 			continue
@@ -291,6 +298,17 @@ func (r *run) noteGroups(n *node, nodes map[string]*node, now time.Time) {
 			r.compareHashes(at, m.GetVersion(), nodes, now)
 		}
 	}
+}
+
+// unusable reports whether so many replicas of a shard refuse its origin that it is not the fault of a server.
+func (r *run) unusable(s *shardPlace, nodes map[string]*node) bool {
+	refusing := 0
+	for _, m := range s.Members {
+		if r.reportOf(s, m, nodes).GetUnusable() {
+			refusing++
+		}
+	}
+	return 2*refusing >= len(s.Members)
 }
 
 // members of a shard with the addresses they have now.

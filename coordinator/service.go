@@ -81,8 +81,9 @@ type Service struct {
 	identity *identity.Source
 	owned    bool // the store is closed by Run
 	// replaceAfter and oneVersion: see Config.
-	replaceAfter time.Duration
-	oneVersion   bool
+	replaceAfter  time.Duration
+	oneVersion    bool
+	checkpointDir string // see Config
 	// metricsAddress: see Config.
 	metricsAddress string
 	surroundings   Surroundings // see Config
@@ -115,6 +116,7 @@ func New(cfg Config) (*Service, error) {
 	}
 	cfg = cfg.withDefaults()
 	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, oneVersion: cfg.OneVersion, metricsAddress: cfg.MetricsAddress, surroundings: cfg.Surroundings, publisher: cfg.Publisher, chainedRows: cfg.ChainedRows}
+	s.checkpointDir = cfg.CheckpointDir
 	if cfg.Publish != "" {
 		j, err := job.FromJSON(cfg.Submit)
 		if err != nil {

@@ -61,18 +61,21 @@ func (l *leader) load(e *entry) *run {
 // chooseRun takes up the job that is under way, or else the last one that had groups,
 // which are still hosted.
 func (l *leader) chooseRun() {
+	var last *entry // that has had groups
 	for _, e := range l.entries {
-		if e.started() {
-			if l.run = l.load(e); l.run != nil {
-				return
-			}
+		if e.started() && l.run == nil {
+			l.run = l.load(e)
+		}
+		if (e.place != nil || e.position.placed) && (last == nil || e.position.turn >= last.position.turn) && (e.ended() || e.aside == nil) {
+			last = e
 		}
 	}
-	for _, e := range slices.Backward(l.entries) {
-		if e.ended() && e.place != nil {
-			l.run = l.load(e)
-			return
-		}
+	switch {
+	case last == nil || !last.ended() || last.place == nil:
+	case l.run == nil:
+		l.run = l.load(last)
+	case l.run.place == nil && last.unsaved():
+		l.held = l.load(last)
 	}
 }
 

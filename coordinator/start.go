@@ -23,7 +23,11 @@ func (l *leader) start(r *run, now time.Time) *write {
 	if l.upgrading(now) {
 		return nil
 	}
-	if r.place == nil && !r.open() && !r.position.resumes {
+	if w := l.passOver(r, now); w != nil {
+		return w
+	}
+	// A model that only the servers have gives way once the data have proved sound.
+	if r.place == nil && !r.open() && !r.position.resumes && (l.held == nil || r.position.digest != "") {
 		return l.placeShards(r, now)
 	}
 	if r.position.digest == "" {
@@ -73,14 +77,16 @@ func (l *leader) placeShards(r *run, now time.Time) *write {
 	if len(names) < l.serversAwaited(r, now) {
 		return nil
 	}
-	pools, domains := map[string][]string{}, map[string]placement.Domain{}
+	all := len(names)
+	names = l.choose(names, cluster.Replicas, now)
+	pools := l.pools(names)
+	domains := map[string]placement.Domain{}
 	for _, name := range names {
-		pool := l.nodes[name].report.GetPool()
-		pools[pool], domains[name] = append(pools[pool], name), l.domainOf(l.nodes[name])
+		domains[name] = l.domainOf(l.nodes[name])
 	}
-	short := l.makesDo(now) && len(names) < cluster.PS
+	short := len(names) < max(all, cluster.PS)
 	if short {
-		cluster.Replicas = replicasOn(pools, cluster.Replicas)
+		cluster.Replicas = min(max(replicasOn(pools), cluster.Replicas/2+1), cluster.Replicas)
 	}
 	placed, err := placement.PlaceOver(pools, domains, cluster.Shards, cluster.Replicas)
 	if err != nil {
@@ -92,7 +98,7 @@ func (l *leader) placeShards(r *run, now time.Time) *write {
 	if short {
 		l.log.Warn("the job begins without some of its servers", "job", r.name, "servers", len(names), "of", cluster.PS, "replicas", cluster.Replicas)
 	}
-	placed = l.stayPut(r, placed, now)
+	placed = l.stayPut(r, placed, names)
 	p := &place{MapVersion: 1, Dense: shard.PlaceDense(r.layout.sizes, cluster.Shards), Relayed: r.job.Relays(r.layout.sizes)}
 	for i, s := range r.job.ShardMap().Shards {
 		sp := shardPlace{ID: s.ID, Lo: uint64(s.Range.Lo), Hi: uint64(s.Range.Hi)}
@@ -111,6 +117,7 @@ func (l *leader) setPlace(r *run, p *place) *write {
 	}
 	return &write{of: r.entry, ops: []store.Op{store.Put(l.keys.place(r.number), b)}, apply: func() {
 		r.entry.place = p
+		l.held = nil
 		l.log.Info("shards are placed", "job", r.name, "shards", len(p.Shards), "formed", p.Formed)
 	}}
 }
@@ -129,7 +136,8 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 	if r.firstInspected.IsZero() {
 		r.firstInspected = now
 	}
-	if len(workers) < len(live) && now.Sub(r.firstInspected) < inspectionPatience {
+	reading := func(n *node) bool { return !n.avoided(now) && !slices.Contains(workers, n) }
+	if slices.ContainsFunc(live, reading) && now.Sub(r.firstInspected) < inspectionPatience {
 		return nil
 	}
 	var agreed *proto.DataReport

@@ -36,7 +36,10 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 		}
 		s.Tables = r.sumTables(r.newest(l.nodes))
 	}
-	if r := l.run; r != nil && r.entry == e {
+	for _, r := range []*run{l.run, l.held} {
+		if r == nil || r.entry != e {
+			continue
+		}
 		s.Search = r.search.report()
 		if withSpec {
 			s.TrainedSpec = r.trainedSpec(r.position.lastStep)
@@ -45,7 +48,8 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 	if r := l.active(); r != nil && r.entry == e {
 		s.CheckpointError, s.Outage = r.checkpoints.failure, r.outage.why
 	}
-	s.Detail, s.Publication = l.detail(e, now), l.publication.Of(e.number, e.position.status)
+	s.Detail = l.detail(e, now)
+	s.Publication = l.publicationOf(e)
 	if e == l.outdated {
 		s.Notices = append(slices.Clip(s.Notices), &proto.Notice{Text: fileRefused})
 	}
@@ -110,10 +114,8 @@ func (l *leader) detail(e *entry, now time.Time) string {
 			return e.position.status.GetError()
 		case e.aside != nil:
 			return e.asideDetail()
-		case r != nil:
-			return fmt.Sprintf("waits for job %s to end", r.name)
 		}
-		return "waits to be started"
+		return l.pendingDetail(e, now)
 	}
 	does := l.does(r, now)
 	return r.outageDetail(now) + strings.TrimPrefix(does+l.reshardDetail(r, now), "; ") + r.checkpoints.writes() + l.reasons(r, does, now) + l.domainWarning(r)
@@ -291,16 +293,17 @@ func (l *leader) trainWait(r *run, now time.Time) string {
 
 // holds counts the replicas on a server and the shards it leads.
 func (l *leader) holds(node string, now time.Time) (replicas, leaders uint32) {
-	if l.run == nil || l.run.place == nil {
+	r := l.hosted()
+	if r == nil || r.place == nil {
 		return 0, 0
 	}
-	for i := range l.run.place.Shards {
-		s := &l.run.place.Shards[i]
+	for i := range r.place.Shards {
+		s := &r.place.Shards[i]
 		if _, ok := s.hosted(node); !ok {
 			continue
 		}
 		replicas++
-		if l.run.leaderOf(*s, l.nodes, now) == node {
+		if r.leaderOf(*s, l.nodes, now) == node {
 			leaders++
 		}
 	}
@@ -319,6 +322,13 @@ func (l *leader) nodeStatuses(now time.Time) []*proto.NodeStatus {
 			d := l.domainOf(n)
 			s.Host, s.Zone, s.Draining = d.Host, d.Zone, l.draining[n.name]
 			s.Replicas, s.Leaders = l.holds(n.name, now)
+		}
+		if r := l.active(); r != nil && n.alive(now) && l.ready(r, n) {
+			s.Lanes = uint32(len(r.lanes.Of(n.name)))
+			s.Speed = r.lanes.Speed(n.name)
+		}
+		if n.avoided(now) {
+			s.Avoided = n.avoidance.why
 		}
 		all = append(all, s)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
@@ -148,7 +149,7 @@ with --set spec.cluster.shards=8, and still trains a bit-identical model.`,
 				return err
 			}
 			return a.withControl(&f, func(c client.API) error {
-				name, err := c.Restore(cmd.Context(), j.JSON(), location)
+				name, err := a.enqueue(cmd.Context(), c, &proto.SubmitRequest{Spec: j.JSON(), Restore: location})
 				if err != nil {
 					return err
 				}

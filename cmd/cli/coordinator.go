@@ -124,6 +124,7 @@ func (a *app) newCoordinator() *cobra.Command {
 	cmd.Flags().StringVar(&etcdDir, "etcd-credentials", "", "directory of the credentials for etcd (default those of --credentials)")
 	cmd.Flags().StringVar(&workers, "workers-job", "", "on Kubernetes: name of the workers' Job, which the coordinator scales as training needs it")
 	cmd.Flags().DurationVar(&cfg.ReplaceAfter, "replace-after", time.Minute, "how long a parameter server may be unreachable before its replicas are rebuilt on other servers")
+	cmd.Flags().StringVar(&cfg.CheckpointDir, "checkpoint-dir", "", "absolute path or URL that all processes reach, for the checkpoints and trained models of jobs without spec.checkpoint.dir")
 	cmd.Flags().BoolVar(&page, "page", false, "show the cluster and its jobs in the browser, at /page of the metrics' address")
 	cmd.Flags().StringVar(&etcdData, "embedded-etcd", "", "run etcd inside this process with its data in this directory")
 	cmd.MarkFlagsMutuallyExclusive("etcd", "embedded-etcd")

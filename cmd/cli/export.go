@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/frontier"
@@ -183,7 +185,15 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 		if err != nil {
 			return nil, err
 		}
-		return m.Export(ctx, dir, o, func() (*export.Manifest, error) { return a.exportServers(ctx, c, self, s, dir, func(float64) {}) })
+		return m.Export(ctx, dir, o, func() (*export.Manifest, error) {
+			if _, err := c.Groups(ctx, s.GetJob()); status.Code(err) != codes.FailedPrecondition {
+				return a.exportServers(ctx, c, self, s, dir, func(float64) {})
+			}
+			if m.Checkpoint == "" {
+				return nil, fmt.Errorf("the servers do not hold job %s any more, and no checkpoint has its model: train it again with spec.checkpoint.dir or --publish", s.GetJob())
+			}
+			return budget.Export(ctx, m.Checkpoint, dir, o)
+		})
 	case proto.Phase_PHASE_FAILED, proto.Phase_PHASE_CANCELLED:
 		return nil, fault.Input(fmt.Errorf("job %s has no trained model: it is %s; export its newest checkpoint with --checkpoint", s.GetJob(), report.Phase(s.GetPhase())))
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -35,7 +36,7 @@ func (a *app) newNodes() *cobra.Command {
 	})
 }
 
-// nodeLines is the table of nodes. It has columns for host and zone when any is known.
+// nodeLines is the table of nodes. It has columns for host and zone when any is known, and for lanes and speed while a job runs.
 func nodeLines(nodes []*proto.NodeStatus) []string {
 	rows := [][]string{{"node", "role", "pool", "alive", "replicas", "leads", "memory", "address", "metrics", "cpu", "host", "zone"}}
 	align := "llllrrrllr"
@@ -49,7 +50,24 @@ func nodeLines(nodes []*proto.NodeStatus) []string {
 	for i := range rows {
 		rows[i] = rows[i][:len(align)]
 	}
-	return show.Columns(align, rows)
+	if slices.ContainsFunc(nodes, func(n *proto.NodeStatus) bool { return n.GetSpeed() > 0 }) {
+		align += "rr"
+		rows[0] = append(rows[0], "lanes", "speed")
+		for i, n := range nodes {
+			work := []string{"-", "-"}
+			if n.GetSpeed() > 0 {
+				work = []string{fmt.Sprint(n.GetLanes()), fmt.Sprintf("%.0f%%", 100*n.GetSpeed())}
+			}
+			rows[1+i] = append(rows[1+i], work...)
+		}
+	}
+	lines := show.Columns(align, rows)
+	for _, n := range nodes {
+		if n.GetAvoided() != "" {
+			lines = append(lines, n.GetNode()+" is avoided: "+n.GetAvoided())
+		}
+	}
+	return lines
 }
 
 // nodeJSON is one node for programs.
@@ -69,11 +87,16 @@ type nodeJSON struct {
 	MemoryLimit uint64 `json:"memory_limit,omitempty"`
 	Host        string `json:"host,omitempty"`
 	Zone        string `json:"zone,omitempty"`
+	// Lanes and Speed are of workers. The usual speed is 1.
+	Lanes   uint32  `json:"lanes,omitempty"`
+	Speed   float64 `json:"speed,omitempty"`
+	Avoided string  `json:"avoided,omitempty"`
 }
 
 func toNodeJSON(n *proto.NodeStatus) nodeJSON {
 	return nodeJSON{n.GetNode(), n.GetRole(), n.GetAddress(), n.GetMetricsAddress(), n.GetAlive(), show.Finite(n.GetCpuSeconds()),
-		n.GetPool(), n.GetDraining(), n.GetReplicas(), n.GetLeaders(), n.GetMemoryBytes(), n.GetMemoryLimit(), n.GetHost(), n.GetZone()}
+		n.GetPool(), n.GetDraining(), n.GetReplicas(), n.GetLeaders(), n.GetMemoryBytes(), n.GetMemoryLimit(), n.GetHost(), n.GetZone(),
+		n.GetLanes(), show.Finite(n.GetSpeed()), n.GetAvoided()}
 }
 
 func aliveOf(n *proto.NodeStatus) string {
@@ -82,6 +105,8 @@ func aliveOf(n *proto.NodeStatus) string {
 		alive = "yes"
 	}
 	switch {
+	case !n.GetDraining() && n.GetAvoided() != "":
+		return alive + ", avoided"
 	case !n.GetDraining():
 		return alive
 	case n.GetReplicas() == 0:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 func (a *app) newSubmit() *cobra.Command {
@@ -24,7 +26,7 @@ func (a *app) newSubmit() *cobra.Command {
 		Short: "Submit a job to a running cluster and print its name",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := flags.check(cmd); err != nil {
+			if err := flags.checkOnly(cmd, "keep-models", "new-only"); err != nil {
 				return err
 			}
 			if err := flags.findModel(cmd.Context(), func(format string, args ...any) { fmt.Fprintf(a.err, format+"\n", args...) }); err != nil {
@@ -43,10 +45,13 @@ func (a *app) newSubmit() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if flags.publish != "" && len(j.PerSeed()) > 1 {
+				return fault.Input(errors.New("--publish takes one model, and spec.train.seeds trains several: give one seed"))
+			}
 			a.tellOf(j, train.ClusterNotices(j, given, false))
 			return a.withControl(&f, func(c client.API) error {
 				for _, one := range j.PerSeed() {
-					if err := a.submit(cmd.Context(), c, one, f.output); err != nil {
+					if err := a.submit(cmd.Context(), c, one, flags.publish, f.output); err != nil {
 						return err
 					}
 				}
@@ -55,7 +60,7 @@ func (a *app) newSubmit() *cobra.Command {
 		},
 	}
 	f.add(cmd)
-	flags.add(cmd, fromAnywhere, publishesFollowed)
+	flags.add(cmd, fromAnywhere, "directory or "+publishesJobs)
 	return cmd
 }
 
@@ -86,8 +91,14 @@ func (a *app) submitFollowing(ctx context.Context, path string, sets []string, f
 }
 
 // submit hands over one job and prints its name.
-func (a *app) submit(ctx context.Context, c client.API, j *job.Job, o output) error {
-	name, err := c.Submit(ctx, j.JSON())
+func (a *app) submit(ctx context.Context, c client.API, j *job.Job, models string, o output) error {
+	if models != "" && !bucket.IsURL(models) {
+		var err error
+		if models, err = filepath.Abs(models); err != nil {
+			return err
+		}
+	}
+	name, err := a.enqueue(ctx, c, &proto.SubmitRequest{Spec: j.JSON(), Publish: models})
 	if err != nil {
 		return err
 	}
@@ -96,4 +107,20 @@ func (a *app) submit(ctx context.Context, c client.API, j *job.Job, o output) er
 	}
 	_, err = fmt.Fprintln(a.out, name)
 	return err
+}
+
+// enqueue submits a job whose model is to be kept, and prints the coordinator's warnings.
+func (a *app) enqueue(ctx context.Context, c client.API, request *proto.SubmitRequest) (name string, err error) {
+	request.Keep = true
+	reply, err := client.Enqueue(ctx, c, request)
+	if err != nil {
+		return "", err
+	}
+	for _, warning := range reply.GetWarnings() {
+		printEscaped(a.err, []string{"warning: " + warning})
+	}
+	if reply.GetPublish() != request.GetPublish() {
+		return "", fmt.Errorf("job %s is submitted, but its coordinator is too old to publish it: export the model when it is done, or upgrade the cluster", reply.GetJob())
+	}
+	return reply.GetJob(), nil
 }

@@ -127,24 +127,42 @@ func (c *Control) Submit(ctx context.Context, spec []byte) (string, error) {
 // Restore is Submit for a job that goes on from the checkpoint at a location,
 // unless that is empty.
 func (c *Control) Restore(ctx context.Context, spec []byte, location string) (string, error) {
-	var name string
-	request := &proto.SubmitRequest{Spec: spec, Restore: location, Run: rand.Uint64()}
-	err := c.call(ctx, patience, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) error {
-		r, err := cc.Submit(ctx, request, o...)
-		if err == nil {
-			name = r.GetJob()
-			return nil
-		}
+	reply, err := c.Enqueue(ctx, &proto.SubmitRequest{Spec: spec, Restore: location})
+	return reply.GetJob(), err
+}
+
+// Enqueue is Submit with all that a request can ask for. It sets the request's Run.
+func (c *Control) Enqueue(ctx context.Context, request *proto.SubmitRequest) (reply *proto.SubmitReply, err error) {
+	request.Run = rand.Uint64()
+	err = c.call(ctx, patience, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) (err error) {
+		reply, err = cc.Submit(ctx, request, o...)
 		if ambiguous && status.Code(err) == codes.AlreadyExists {
 			// Perhaps our own first attempt, at a coordinator of a version that ignores Run.
-			if own, found := c.submitted(ctx, cc, spec); found {
-				name = own
+			if own, found := c.submitted(ctx, cc, request.GetSpec()); found {
+				reply = &proto.SubmitReply{Job: own}
 				return nil
 			}
 		}
 		return err
 	})
-	return name, err
+	return reply, err
+}
+
+// Enqueue is Control.Enqueue for any API. One that lacks the method gets only the job and its checkpoint.
+func Enqueue(ctx context.Context, c API, request *proto.SubmitRequest) (reply *proto.SubmitReply, err error) {
+	type enqueuer interface {
+		Enqueue(context.Context, *proto.SubmitRequest) (*proto.SubmitReply, error)
+	}
+	if e, ok := c.(enqueuer); ok {
+		return e.Enqueue(ctx, request)
+	}
+	reply = new(proto.SubmitReply)
+	if request.GetRestore() == "" {
+		reply.Job, err = c.Submit(ctx, request.GetSpec())
+	} else {
+		reply.Job, err = c.Restore(ctx, request.GetSpec(), request.GetRestore())
+	}
+	return reply, err
 }
 
 // submitted reports whether the active job of the spec's name is this very spec.

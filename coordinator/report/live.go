@@ -37,6 +37,8 @@ type Node struct {
 	Alive                      bool
 	Shards, Leads, Memory, CPU string
 	Spent                      []Share
+	// Trouble says that it is avoided, or how slow it is.
+	Trouble string
 }
 
 // Share is a part of something.

@@ -71,6 +71,11 @@ func (l coordinators) Reshard(ctx context.Context, job string, shards int) (*pro
 	return r.Reshard(ctx, job, shards)
 }
 
+// Enqueue passes the whole request on.
+func (l coordinators) Enqueue(ctx context.Context, request *proto.SubmitRequest) (*proto.SubmitReply, error) {
+	return client.Enqueue(ctx, l.API, request)
+}
+
 // Watch follows a job while the launched one is there.
 func (l coordinators) Watch(ctx context.Context, job string, f func(*proto.JobStatus) error) error {
 	return l.cluster.whileThere(ctx, l.job, func(ctx context.Context) error { return l.API.Watch(ctx, job, f) })

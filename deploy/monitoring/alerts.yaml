@@ -30,6 +30,27 @@ groups:
         annotations:
           summary: One {{ $labels.domain }} holds most replicas of a shard, so losing it would stop the training.
           action: fathom nodes shows where the servers are. When a server joins from another {{ $labels.domain }}, replicas move there.
+      - alert: FathomShardsLackReplicas
+        expr: max by (cluster, namespace, fathom_cluster) (fathom_coordinator_job_shards_lacking_replicas) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Shards have fewer replicas than their job asks for, so another loss may stop the training.
+          action: fathom status names the server. Start it again, or add another one.
+      - alert: FathomNodeInTrouble
+        expr: max by (cluster, namespace, fathom_cluster, member, trouble) (max_over_time(fathom_coordinator_node_trouble[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.member }} is {{ $labels.trouble }}.
+          action: fathom nodes has the reason. Other nodes do its work as far as they can.
+      - alert: FathomJobDoesNotStart
+        expr: max by (cluster, namespace, fathom_cluster, training_job) (fathom_coordinator_job_start_blocked) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Job {{ $labels.training_job }} lacks the servers or workers to start.
+          action: fathom status says what the job waits for.
       - alert: FathomDiskStalls
         expr: fathom_replica_disk_stall_seconds > 5
         for: 1m

@@ -333,3 +333,31 @@ tests:
             exp_annotations:
               summary: Pods of TrainingJob quota have not been ready for half an hour.
               action: kubectl describe trainingjob names the cause, such as a quota or a request that fits no node.
+  - name: a cluster with sick machines
+    interval: 1m
+    input_series:
+      - {series: 'fathom_coordinator_job_shards_lacking_replicas{}', values: '1x30'}
+      - {series: 'fathom_coordinator_node_trouble{member="worker-3",trouble="slow"}', values: '1x30'}
+      - {series: 'fathom_coordinator_job_start_blocked{training_job="large"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: FathomShardsLackReplicas
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: Shards have fewer replicas than their job asks for, so another loss may stop the training.
+              action: fathom status names the server. Start it again, or add another one.
+      - eval_time: 20m
+        alertname: FathomNodeInTrouble
+        exp_alerts:
+          - exp_labels: {severity: warning, member: worker-3, trouble: slow}
+            exp_annotations:
+              summary: Node worker-3 is slow.
+              action: fathom nodes has the reason. Other nodes do its work as far as they can.
+      - eval_time: 20m
+        alertname: FathomJobDoesNotStart
+        exp_alerts:
+          - exp_labels: {severity: warning, training_job: large}
+            exp_annotations:
+              summary: Job large lacks the servers or workers to start.
+              action: fathom status says what the job waits for.

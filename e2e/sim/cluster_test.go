@@ -70,6 +70,9 @@ type cluster struct {
 	errands     func(context.Context, *proto.Errand) error // of the workers
 	// timing, unless nil, gives links, disks and processors a speed.
 	timing *timing
+	// worker and server, if set, change what such a process is started with.
+	worker func(*worker.Config)
+	server func(*ps.Config)
 
 	nodes []*node
 	// ghosts are stopped processes on their way out.
@@ -112,6 +115,7 @@ type process struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	store  *storeClient // of a coordinator
+	ready  func() error // of a server
 }
 
 // newCluster starts every node; stop must be called before the bubble ends.
@@ -235,6 +239,9 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 		if c.timing != nil {
 			c.timing.worker(&cfg)
 		}
+		if c.worker != nil {
+			c.worker(&cfg)
+		}
 		a, err := worker.New(cfg)
 		if err != nil {
 			return nil, err
@@ -255,10 +262,14 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 	if c.timing != nil {
 		c.timing.server(&cfg, disk)
 	}
+	if c.server != nil {
+		c.server(&cfg)
+	}
 	s, err := ps.New(cfg)
 	if err != nil {
 		return nil, err
 	}
+	p.ready = s.Ready
 	return s.Run, nil
 }
 

@@ -155,7 +155,7 @@ func (f *follower) tell() *proto.Follower {
 		return told
 	}
 	told.Name = f.job.Metadata.Name
-	told.Waiting = tellFiles(f.chain.Waiting(f.seen))
+	told.Waiting = tellFiles(slices.Concat(f.queued, f.chain.Waiting(f.seen)))
 	for _, link := range slices.Backward(f.chain) {
 		switch link.State {
 		case chain.Trained:

@@ -39,8 +39,9 @@ const (
 
 // Runner is a living node that can do errands.
 type Runner struct {
-	Name   string
-	Worker bool
+	Name    string
+	Worker  bool
+	Avoided bool
 	// Incarnation changes when the node restarts.
 	Incarnation uint64
 	// Done is the ID of the last errand that it has ended, and Error why that failed.
@@ -173,7 +174,7 @@ func (e *Errands) runner(ctx context.Context, order *proto.Errand, failed []Runn
 	e.ended.Unlock()
 	rank := func(n Runner) int {
 		switch {
-		case slices.ContainsFunc(failed, func(f Runner) bool { return f.Name == n.Name }):
+		case n.Avoided, slices.ContainsFunc(failed, func(f Runner) bool { return f.Name == n.Name }):
 			return 3
 		case n.Name == last:
 			return 0

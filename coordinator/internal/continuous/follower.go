@@ -57,6 +57,8 @@ type record struct {
 // follower is what the manager knows of the files it follows. The manager's mutex guards it; what is
 // stored is replaced as a whole.
 type follower struct {
+	// queued are the files whose job waits for its turn.
+	queued []chain.File
 	record record
 	job    *job.Job // as the record has it: the pattern of all that follow
 	steady *job.Job // the same with the default of spec.updates, if that applies
@@ -237,11 +239,15 @@ func (m *Manager) setLinks(f *follower, changed []chain.Link) *Write {
 // ended is the write after the job of the link under way has ended; nil: it goes on.
 func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 	link := f.chain.Active()
+	f.queued = nil
 	if link == nil || link.Orphan() {
 		return nil
 	}
 	e := jobs.Numbered(link.JobNumber)
 	if e != nil && !e.ended() {
+		if e.GetPhase() == proto.Phase_PHASE_PENDING {
+			f.queued = link.Files
+		}
 		return nil
 	}
 	var changed []chain.Link

@@ -119,7 +119,7 @@ func (f *follower) count() {
 	for _, link := range f.chain {
 		f.heldBack += link.HeldBack()
 		unpublished := link.State == chain.Training || head != nil && link.Number == head.Number && link.Number != f.published
-		if link.State == chain.Again || unpublished && f.trouble != "" {
+		if link.State == chain.Again || unpublished && (f.trouble != "" || f.queued != nil) {
 			f.waiting += len(link.Files)
 		}
 	}

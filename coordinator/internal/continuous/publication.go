@@ -32,7 +32,7 @@ type Publisher interface {
 // checkpointsFolder is where a place of models has the checkpoints of jobs that name no other folder.
 const checkpointsFolder = "checkpoints"
 
-// Publication publishes the model of the job that a coordinator was started with.
+// Publication publishes the model of a single job.
 type Publication struct {
 	Cluster   Cluster
 	Publisher Publisher
@@ -40,6 +40,8 @@ type Publication struct {
 	Log       *slog.Logger
 	// Job is the job's name, and Models the model store. Without one nothing is published.
 	Job, Models string
+	// Number is that of a job that was submitted with a store. With 0, it is the newest job of the name: the one that the coordinator was started with.
+	Number uint64
 	// Written is what the function of that name returns for the job.
 	Written string
 	// Term is that of the leadership.
@@ -49,6 +51,8 @@ type Publication struct {
 
 	// begun is the number of the job that the Ledger was last told of. Only Run uses it.
 	begun uint64
+	// over says that nothing is left to do for the job with the Number, for as long as it does not run again.
+	over bool
 
 	mu      sync.Mutex
 	trouble string // why the last attempt failed
@@ -116,9 +120,9 @@ func CheckModels(ctx context.Context, models string) error {
 	return err
 }
 
-// Run publishes the model of the job that the coordinator was started with once it is done.
+// Run publishes the model of the job once it is done.
 func (p *Publication) Run(ctx context.Context) {
-	for {
+	for !p.over {
 		err := p.publishIfDone(ctx)
 		if errors.Is(err, ErrDeposed) || ctx.Err() != nil {
 			return // the leadership ends
@@ -171,10 +175,15 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 	var held interface{ Reasons() []string }
 	if errors.As(err, &held) {
 		reasons := held.Reasons()
+		p.Log.Error("the model is not published", "job", p.Job, "error", err)
+		if p.Number > 0 {
+			return p.Cluster.Commit(ctx, func(jobs Jobs) (*Write, error) {
+				return jobs.Published(e.Number, &proto.Publication{Models: models, HeldBack: reasons}), nil
+			})
+		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.heldBack, p.held, p.trouble = reasons, e.Number, ""
-		p.Log.Error("the model is not published", "job", p.Job, "error", err)
 		return nil
 	}
 	if err != nil {
@@ -189,7 +198,7 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 		}
 	}
 	return p.Cluster.Commit(ctx, func(jobs Jobs) (*Write, error) {
-		if now := jobs.Named(p.Job); now == nil || now.Number != e.Number {
+		if now := p.job(jobs); now == nil || now.Number != e.Number {
 			return nil, nil // it was submitted again meanwhile
 		}
 		w := jobs.Published(e.Number, published)
@@ -202,12 +211,20 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 	})
 }
 
+func (p *Publication) job(jobs Jobs) *Job {
+	if p.Number > 0 {
+		return jobs.Numbered(p.Number)
+	}
+	return jobs.Named(p.Job)
+}
+
 // due returns the job and its status if its model is to be published now.
 func (p *Publication) due(ctx context.Context) (e *Job, s *proto.JobStatus, err error) {
 	err = p.Cluster.Commit(ctx, func(jobs Jobs) (_ *Write, err error) {
-		if e = jobs.Named(p.Job); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.GetPublication().GetModels() != p.Models && p.held != e.Number {
+		if e = p.job(jobs); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.GetPublication().GetModels() != p.Models && p.held != e.Number {
 			s, err = jobs.Status(e.Number)
 		} else {
+			p.over = p.Number > 0 && (e == nil || e.ended() || e.GetPhase() == proto.Phase_PHASE_PENDING)
 			err = observe(p.Publisher, jobs, e)
 		}
 		return nil, err

@@ -33,6 +33,7 @@ type piece struct {
 	work, result []byte
 	done         bool
 	owner        string
+	doubted      bool      // one worker has failed at it
 	began        time.Time // zero unless its owner works on it
 }
 
@@ -110,7 +111,8 @@ func (r *Round) deal(workers []string) {
 	}
 }
 
-// Done takes the result of a piece. With failed, the pieces behind it are not needed.
+// Done takes the result of a piece. A failure may be the machine's, so another worker tries the piece too. If that fails as
+// well, the pieces behind it are not needed.
 func (r *Round) Done(number int, result []byte, failed bool, now time.Time) {
 	if number >= len(r.pieces) || r.pieces[number].done {
 		return
@@ -118,6 +120,12 @@ func (r *Round) Done(number int, result []byte, failed bool, now time.Time) {
 	p := &r.pieces[number]
 	if !p.began.IsZero() {
 		r.longest = max(r.longest, now.Sub(p.began))
+	}
+	if failed && !p.doubted && len(r.workers) > 1 {
+		p.doubted = true
+		p.owner = r.workers[(slices.Index(r.workers, p.owner)+1)%len(r.workers)]
+		p.began = time.Time{}
+		return
 	}
 	p.work, p.result, p.done = nil, result, true
 	if failed {

@@ -70,6 +70,10 @@ func TestAFaultEndsTheRoundOnceEarlierPiecesAreDone(t *testing.T) {
 	}
 	r.Done(1, nil, true, start)
 	r.Done(2, nil, false, start)
+	if number, _, ok := r.Next("c", all, start); !ok || number != 1 {
+		t.Fatal("no other worker tries the piece")
+	}
+	r.Done(1, nil, true, start)
 	if _, ok := r.Merge("b", all, time.Time{}); ok {
 		t.Error("an earlier fault may be missed")
 	}

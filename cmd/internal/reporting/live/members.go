@@ -65,6 +65,11 @@ func (c *cluster) members() (all []report.Node, spent []report.Share) {
 		if n.GetRole() == "ps" {
 			row.Shards, row.Leads, row.Memory = fmt.Sprint(n.GetReplicas()), fmt.Sprint(n.GetLeaders()), show.Bytes(n.GetMemoryBytes())
 		}
+		if n.GetAvoided() != "" {
+			row.Trouble = "avoided"
+		} else if speed := n.GetSpeed(); speed > 0 && speed < 1 {
+			row.Trouble = fmt.Sprintf("at %.0f %% speed", 100*speed)
+		}
 		if row.Spent != nil {
 			spent = stages
 		}

@@ -1,0 +1,229 @@
+package coordinator
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/store"
+	"github.com/fathom-train/fathom/proto"
+)
+
+// One job runs at a time. A follower's jobs go first, and the others in the order of their submission. A job that lets another
+// one pass becomes pending again, and keeps its position.
+
+// yieldPatience bounds how long a job may train before it lets a follower's job pass.
+const yieldPatience = 5 * time.Minute
+
+// hosted is the run whose groups the servers have, or are about to have; it may be nil.
+func (l *leader) hosted() *run { return cmp.Or(l.held, l.run) }
+
+// unsaved reports whether a job is done, and no checkpoint has its model.
+func (e *entry) unsaved() bool {
+	return e.phase() == proto.Phase_PHASE_DONE && e.finalCheckpoint() == ""
+}
+
+// serversAsked is the job's spec.cluster.ps.
+func (e *entry) serversAsked() int {
+	if e.servers == 0 {
+		e.servers = 1 // a job that cannot be read is set aside when its turn comes
+		if j, err := job.FromJSON(e.spec); err == nil {
+			e.servers = j.Spec.Cluster.PS
+		}
+	}
+	return e.servers
+}
+
+// placeable reports whether the cluster has a majority of the servers that a job asks for.
+func (l *leader) placeable(e *entry, now time.Time) bool {
+	takers, _ := l.takers(now)
+	return len(takers) > e.serversAsked()/2
+}
+
+// queue lists the jobs that wait, in their order.
+func (l *leader) queue(now time.Time) (waiting []*entry) {
+	active := l.active()
+	for _, e := range l.entries {
+		if !e.ended() && e.aside == nil && (active == nil || active.entry != e) {
+			waiting = append(waiting, e)
+		}
+	}
+	rank := func(e *entry) int {
+		switch {
+		case e.started(): // another leader had set it aside
+			return 0
+		case l.makesDo(now) && !l.placeable(e, now):
+			return 3
+		case e.submitted.Follows:
+			return 1
+		}
+		return 2
+	}
+	slices.SortStableFunc(waiting, func(a, b *entry) int { return rank(a) - rank(b) })
+	return waiting
+}
+
+// startNext takes the first job of the queue.
+func (l *leader) startNext(now time.Time) *write {
+	for _, e := range l.queue(now) {
+		r := l.load(e)
+		if r == nil {
+			continue
+		}
+		if e.started() {
+			l.run = r
+			return nil
+		}
+		w := l.setPosition(e, now, func(p *position) {
+			p.status.Phase = proto.Phase_PHASE_STARTING
+			for _, other := range l.entries {
+				p.turn = max(p.turn, other.position.turn+1)
+			}
+			p.status.StartedUnixNano = cmp.Or(p.status.StartedUnixNano, now.UnixNano())
+		})
+		return w.and(&write{apply: func() {
+			if l.run != nil {
+				r.before = l.run.place
+			}
+			if l.run != nil && l.run.unsaved() {
+				l.held = l.run
+			}
+			l.run = r
+			r.requeued = r.position.digest != ""
+			for _, n := range l.nodes {
+				if n.role == roleWorker || n.tooSmall { // this job has other data and another model
+					n.avoidance = avoidance{}
+				}
+			}
+		}})
+	}
+	return nil
+}
+
+// passOver is the write by which a job without enough servers lets the next one pass, or nil.
+func (l *leader) passOver(r *run, now time.Time) *write {
+	if r.place != nil || !l.makesDo(now) || l.placeable(r.entry, now) {
+		return nil
+	}
+	waiting := l.queue(now)
+	if len(waiting) == 0 || !l.placeable(waiting[0], now) {
+		return nil
+	}
+	return l.requeue(r, l.setPosition(r.entry, now, toPending), now)
+}
+
+func toPending(p *position) { p.status.Phase = proto.Phase_PHASE_PENDING }
+
+// requeue completes the write that makes the active job pending.
+func (l *leader) requeue(r *run, w *write, now time.Time) *write {
+	submitted := r.submitted
+	if files := l.filesOf(r, now); len(files) > 0 {
+		submitted.Files = files
+	}
+	record := store.Put(l.keys.spec(r.number), encode(specRecord{Run: r.entry.run, Spec: r.spec, submission: submitted}))
+	return w.and(&write{ops: []store.Op{record}, apply: func() {
+		r.submitted = submitted
+		r.checkpoints.refuseRequests()
+		l.run = nil
+	}})
+}
+
+// filesOf lists the files that a job has begun with, as a worker reports them. Their folder may grow while the job waits.
+func (l *leader) filesOf(r *run, now time.Time) []uint32 {
+	for _, n := range l.live(roleWorker, now) {
+		if l.ready(r, n) {
+			return n.worker(r.id()).GetData().GetFiles()
+		}
+	}
+	return nil
+}
+
+// mustYield reports whether a job that trains is to stop for a follower's.
+func (l *leader) mustYield(r *run, now time.Time) bool {
+	if r.trains.IsZero() {
+		r.trains = now
+	}
+	// It trains for twice as long as it took to start, so that frequent files do not starve it.
+	turn := min(2*r.trains.Sub(r.taken), yieldPatience)
+	if r.submitted.Follows || r.job.Spec.Checkpoint.Dir == "" || now.Sub(r.trains) < turn || now.Before(r.reshard.notBefore) {
+		return false
+	}
+	return slices.ContainsFunc(l.entries, func(e *entry) bool {
+		return e.submitted.Follows && e.phase() == proto.Phase_PHASE_PENDING && e.aside == nil && l.placeable(e, now)
+	})
+}
+
+// yield is the write that interrupts a job at the checkpoint of its cut, or nil. It goes on from there as after a resharding.
+func (l *leader) yield(r *run, now time.Time) *write {
+	if r.reshard.failures >= cutFailuresMax {
+		r.reshard = resharding{notBefore: now.Add(reshardPause)}
+		return nil
+	}
+	from := r.cut()
+	if from == nil || r.checkpoints.busy() || len(l.eligible(r, now)) == 0 {
+		return nil
+	}
+	then := target{Phase: proto.Phase_PHASE_TRAINING, LastStep: r.position.lastStep}
+	return l.requeue(r, l.reform(r, now, originOf(from), then, toPending), now)
+}
+
+// checkResumed fails a job whose files were changed or deleted while it waited.
+func (l *leader) checkResumed(r *run, now time.Time) {
+	workers := l.live(roleWorker, now)
+	same := func(n *node) bool { return n.worker(r.id()).GetData().GetDigest() == "" || l.ready(r, n) }
+	if r.requeued && len(workers) > 0 && !slices.ContainsFunc(workers, same) {
+		r.fail(true, "its data have changed while it let another job pass: bring them back and restore its checkpoint, or submit it again")
+	}
+}
+
+// pendingDetail says what a job in the queue waits for.
+func (l *leader) pendingDetail(e *entry, now time.Time) string {
+	r := l.active()
+	if r == nil {
+		return "waits to be started"
+	}
+	detail := fmt.Sprintf("waits for job %s to end", r.name)
+	switch {
+	case !l.placeable(e, now) && l.makesDo(now):
+		return l.lacksServers(e, now)
+	case e.position.placed:
+		return fmt.Sprintf("was interrupted at step %d, and %s", e.position.status.GetStep(), detail)
+	case !e.submitted.Follows || r.submitted.Follows:
+		return detail
+	case r.job.Spec.Checkpoint.Dir == "":
+		return detail + ", which cannot be interrupted without spec.checkpoint.dir"
+	}
+	return fmt.Sprintf("waits for job %s to stop at a checkpoint", r.name)
+}
+
+func (l *leader) lacksServers(e *entry, now time.Time) string {
+	takers, _ := l.takers(now)
+	return fmt.Sprintf("waits for parameter servers, and lets other jobs pass: it asks for %d (spec.cluster.ps) and needs a majority of them, but the cluster has %d",
+		e.serversAsked(), len(takers))
+}
+
+// warnings are what the submitter of a job should know before it begins.
+func (l *leader) warnings(e *entry, j *job.Job, now time.Time) (all []string) {
+	if !l.placeable(e, now) {
+		all = append(all, "the job "+l.lacksServers(e, now))
+	}
+	if j.Spec.Checkpoint.Dir == "" {
+		all = append(all, "the model of this job will be lost when the next job begins: export it before that, or keep it with --publish, spec.checkpoint.dir or the coordinator's --checkpoint-dir")
+	}
+	for _, before := range l.entries {
+		r := l.hosted()
+		held := r != nil && r.entry == before && before.unsaved()
+		if before != e && (held || !before.ended() && before.savesNothing()) {
+			return append(all, fmt.Sprintf("this job will replace the model of job %s, of which no checkpoint is kept", before.name))
+		}
+	}
+	return all
+}
+
+// savesNothing reports whether a job has no place for checkpoints.
+func (e *entry) savesNothing() bool {
+	j, err := job.FromJSON(e.spec)
+	return err == nil && j.Spec.Checkpoint.Dir == ""
+}
