@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -41,6 +43,9 @@ as no pause), and whether the two models are bit-identical. If they are not, the
 code is 1.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if f.Slow != "" && !cmd.Flags().Changed("faults") {
+				f.Faults = 0
+			}
 			if err := f.check(); err != nil {
 				return err
 			}
@@ -57,6 +62,8 @@ code is 1.`,
 	cmd.Flags().IntVar(&f.Faults, "faults", 20, "number of faults to inject")
 	cmd.Flags().BoolVar(&f.Leaders, "leaders", false, "only kill the parameter server that leads shard 0")
 	cmd.Flags().DurationVar(&f.Hang, "hang", 0, "stop the leader of shard 0 for this long instead of killing it, as if its machine no longer responded")
+	cmd.Flags().StringVar(&f.Slow, "slow", "", "slow down the process with this `NAME`, such as worker-1, for the whole training; other faults then need --faults")
+	cmd.Flags().Float64Var(&f.Speed, "speed", 0.5, "with --slow: the share of the time in which that process may run")
 	cmd.Flags().StringVar(&f.Hash, "hash", "", "hash of the undisturbed model, if known; this skips the first training")
 	cmd.Flags().StringVar(&f.run.workdir, "workdir", "", "directory of logs and data (default a new one in the temporary directory)")
 	cmd.Flags().BoolVar(&f.run.insecure, "insecure", false, "disable TLS between the processes, so that every user of this machine can reach them")
@@ -66,7 +73,10 @@ code is 1.`,
 }
 
 func (f *chaosFlags) check() error {
-	if f.Faults < 1 {
+	if f.Slow != "" && !(f.Speed >= 0.01 && f.Speed < 1) {
+		return usageError{errors.New("--speed must be at least 0.01, and less than 1"), ""}
+	}
+	if f.Faults < 0 || f.Faults == 0 && f.Slow == "" {
 		return usageError{errors.New("--faults must be at least 1"), ""}
 	}
 	if f.Hang < 0 {
@@ -86,6 +96,9 @@ var errOtherModel = errors.New("the model differs from that of the undisturbed r
 
 // chaos trains the job twice and compares.
 func (a *app) chaos(ctx context.Context, j *job.Job, f *chaosFlags) error {
+	if names := chaos.Processes(j.Spec.Cluster); f.Slow != "" && !slices.Contains(names, f.Slow) {
+		return usageError{fmt.Errorf("--slow %s: the processes of this job are %s", f.Slow, strings.Join(names, ", ")), ""}
+	}
 	dir, err := train.MakeWorkdir(f.run.workdir)
 	if err != nil {
 		return err

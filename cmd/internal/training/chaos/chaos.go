@@ -21,9 +21,12 @@ type Options struct {
 	Leaders bool // no other fault than killing the server that leads shard 0
 	// Hang, unless it is zero, is how long that server is stopped instead of being killed.
 	Hang time.Duration
-	Hash string // of the model, if known: then the job is not trained undisturbed first
-	Dir  string // of the clusters' files
-	Log  io.Writer
+	// Slow names a process that runs only for the share Speed of the time; empty: none.
+	Slow  string
+	Speed float64
+	Hash  string // of the model, if known: then the job is not trained undisturbed first
+	Dir   string // of the clusters' files
+	Log   io.Writer
 	// Train trains the job on a cluster of its own, with its files in dir, and returns the
 	// last status, nil when it was not trained, and how often which process was started
 	// again. An error beside a status is of the cluster's stop. The faults are made
@@ -53,6 +56,10 @@ func Run(ctx context.Context, j *job.Job, o Options) (*Report, error) {
 	}
 	fmt.Fprintf(o.Log, "%s: trains with %d faults of seed %d\n", r.Job, o.Faults, o.Seed)
 	m := &Maker{plan: draw(o.Seed, o.Faults, o.Leaders || o.Hang > 0, j.Spec.Cluster), told: func(f Outcome) { fmt.Fprintf(o.Log, "  %s\n", f) }}
+	if o.Slow != "" {
+		m.slow = &Slowed{Process: o.Slow, Speed: o.Speed}
+		r.Slowed = m.slow
+	}
 	for i := 0; i < len(m.plan) && o.Hang > 0; i++ {
 		m.plan[i].hangs, m.plan[i].lasts = true, o.Hang
 	}

@@ -47,17 +47,8 @@ func (f fault) String() string {
 // number and the job's cluster. With leaders all are of kindLeader.
 func draw(seed uint64, n int, leaders bool, c job.Cluster) []fault {
 	rng := rand.New(rand.NewPCG(seed, 0xc4a05))
-	byRole := map[plan.Role][]string{plan.Etcd: {"etcd"}, plan.Coordinator: {"coordinator"}}
-	for i := range c.PS {
-		byRole[plan.PS] = append(byRole[plan.PS], fmt.Sprint("ps-", i))
-	}
-	for i := range c.Workers {
-		byRole[plan.Worker] = append(byRole[plan.Worker], fmt.Sprint("worker-", i))
-	}
-	var everyone []string
-	for _, r := range plan.Roles() {
-		everyone = append(everyone, byRole[r]...)
-	}
+	byRole := processesByRole(c)
+	everyone := Processes(c)
 	one := func(r plan.Role) []string { return byRole[r][rng.IntN(len(byRole[r])):][:1] }
 	faults := make([]fault, n)
 	for i := range faults {
@@ -86,4 +77,25 @@ func draw(seed uint64, n int, leaders bool, c job.Cluster) []fault {
 		faults[i] = f
 	}
 	return faults
+}
+
+func processesByRole(c job.Cluster) map[plan.Role][]string {
+	byRole := map[plan.Role][]string{plan.Etcd: {"etcd"}, plan.Coordinator: {"coordinator"}}
+	for i := range c.PS {
+		byRole[plan.PS] = append(byRole[plan.PS], fmt.Sprint("ps-", i))
+	}
+	for i := range c.Workers {
+		byRole[plan.Worker] = append(byRole[plan.Worker], fmt.Sprint("worker-", i))
+	}
+	return byRole
+}
+
+// Processes names those of a local cluster.
+func Processes(c job.Cluster) []string {
+	byRole := processesByRole(c)
+	var everyone []string
+	for _, r := range plan.Roles() {
+		everyone = append(everyone, byRole[r]...)
+	}
+	return everyone
 }

@@ -3,6 +3,7 @@ package chaos
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -53,6 +54,7 @@ func (o Outcome) String() string {
 type Maker struct {
 	plan []fault
 	told func(Outcome)
+	slow *Slowed // may be nil
 
 	cluster Cluster
 	self    *identity.Source
@@ -75,6 +77,9 @@ func (m *Maker) Start(ctx context.Context, c Cluster, self *identity.Source, gro
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { m.run(ctx) })
+	if m.slow != nil {
+		running.Go(func() { m.slow.throttle(ctx, c) })
+	}
 	return func() {
 		cancel()
 		running.Wait()
@@ -206,6 +211,9 @@ func (m *Maker) Status(s *proto.JobStatus) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.job, m.steps = s.GetJob(), max(m.steps, s.GetSteps())
+	if m.slow != nil && strings.Contains(s.GetDetail(), m.slow.Process+" ") {
+		m.slow.Status = s.GetDetail()
+	}
 }
 
 // shardStep is how far shard 0 is; the others are never more than the depth of

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -14,6 +15,7 @@ type Report struct {
 	Job    string    `json:"job"`
 	Seed   uint64    `json:"seed"`
 	Faults []Outcome `json:"faults"`
+	Slowed *Slowed   `json:"slowed,omitempty"`
 	// Made is how many of the faults were made before the training ended.
 	Made int `json:"made"`
 	// Recovery is of the faults that held the training up.
@@ -71,10 +73,15 @@ func (r *Report) Write(w io.Writer) error {
 		}
 		rows = append(rows, row)
 	}
-	for _, line := range show.Columns("rlrlr", rows) {
-		fmt.Fprintln(w, line)
+	if len(r.Faults) > 0 {
+		for _, line := range show.Columns("rlrlr", rows) {
+			fmt.Fprintln(w, line)
+		}
+		fmt.Fprintf(w, "\n%d of %d faults made; %s\n", r.Made, len(r.Faults), r.Recovery)
 	}
-	fmt.Fprintf(w, "\n%d of %d faults made; %s\n", r.Made, len(r.Faults), r.Recovery)
+	if s := r.Slowed; s != nil {
+		fmt.Fprintf(w, "%s ran for %.0f%% of the time\nstatus    %s\n", s.Process, 100*s.Speed, cmp.Or(s.Status, "did not name it"))
+	}
 	if r.UndisturbedSeconds > 0 {
 		fmt.Fprintf(w, "undisturbed run %s, this one %s\n", show.Seconds(r.UndisturbedSeconds), show.Seconds(r.DisturbedSeconds))
 	}
