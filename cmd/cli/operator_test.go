@@ -226,7 +226,9 @@ func trainsAndServesVersions(s *operatorSite) {
 	}
 	s.train(`{layout: auto, schedule: "@every 24h", serve: {events: "s3://data/events"}}`)
 	s.run(pod, `^job.batch/clicks-worker\n$`)
-	s.edit(`{train: {epochs: 7}}`, "Stalled", `trains the edited job when this one has ended`)
+	s.edit(`{train: {epochs: 7}}`, "Accepted=false", `trains the edited job when this one has ended`)
+	s.run(health, `^Progressing`)
+	s.await(`kubectl get trainingjob clicks -o yaml`, `runs in one pod, because`)
 	s.report(&proto.JobStatus{Phase: proto.Phase_PHASE_DONE, Publication: &proto.Publication{Models: models, Model: models + "/000001"}})
 	s.await(events, `Published`)
 	s.report(nil)
@@ -240,7 +242,8 @@ func trainsAndServesVersions(s *operatorSite) {
 	s.skipped.Add(int64(25 * time.Hour))
 	s.await(pod+`; kubectl get secrets`, `clicks-worker`, `clicks-serve-tls`)
 	finish("000003")
-	s.edit(`{launch: {serve: null}}`, "Ready")
+	s.edit(`{train: {epochs: 8}, launch: {image: "fathom:missing"}}`, "Stalled", `a pod with the new settings does not run`, `000003`)
+	s.edit(`{train: {epochs: 7}, launch: {image: null, serve: null}}`, "Ready")
 	s.await(`kubectl get deployments,services,hpa`+ofClicks, `No resources found`)
 }
 

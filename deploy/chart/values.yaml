@@ -17,6 +17,10 @@ namespaces: []
 # Lets the cluster's roles view and edit read and write TrainingJobs. It needs an administrator; see docs/security.md first.
 aggregateRoles: false
 
+# Lets every service account of the watched namespaces read a node by its name. The coordinators then know zones, and replace the
+# local volumes of deleted nodes. It needs an administrator.
+readNodes: false
+
 # These are for the operator's own pods, of which one leads.
 replicas: 1
 resources:

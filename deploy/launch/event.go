@@ -23,7 +23,7 @@ type Event struct {
 // Events returns what was noted about a job's objects, the oldest first.
 // Kubernetes keeps events for about an hour.
 func (c *Cluster) Events(ctx context.Context, job string) ([]Event, error) {
-	return c.events(ctx, func(e Event) bool { return concerns(e, job) })
+	return c.events(ctx, "", func(e Event) bool { return concerns(e, job) })
 }
 
 // concerns reports whether an event is about an object of the job: all their
@@ -39,8 +39,13 @@ func concerns(e Event, job string) bool {
 	return false
 }
 
-func (c *Cluster) events(ctx context.Context, wanted func(Event) bool) ([]Event, error) {
-	list, err := c.at(events).List(ctx, metav1.ListOptions{})
+// eventsAbout asks only for the events of one object, because a namespace may have very many.
+func (c *Cluster) eventsAbout(ctx context.Context, kind, name string) ([]Event, error) {
+	return c.events(ctx, "involvedObject.name="+name, func(e Event) bool { return e.Object == strings.ToLower(kind)+"/"+name })
+}
+
+func (c *Cluster) events(ctx context.Context, selector string, wanted func(Event) bool) ([]Event, error) {
+	list, err := c.at(events).List(ctx, metav1.ListOptions{FieldSelector: selector})
 	if err != nil {
 		return nil, c.explain("list events", err)
 	}

@@ -27,6 +27,29 @@ type claim struct {
 	Status   struct {
 		Phase string `json:"phase"`
 	} `json:"status"`
+	// NodeDeleted is set by volumesOf.
+	NodeDeleted bool `json:"-"`
+}
+
+// selectedNode on a claim names the node for which its volume was made.
+const selectedNode = "volume.kubernetes.io/selected-node"
+
+// volumesOf lists the claims of a job. Of those that hold up a pod, it notes whether their node is deleted, if nodes may be read.
+func (c *Cluster) volumesOf(ctx context.Context, job string, waiting []pod) ([]claim, error) {
+	all, err := list[claim](ctx, c, claims, job)
+	for _, p := range waiting {
+		held := p.heldBy(all)
+		if held == nil || held.Metadata.Annotations[selectedNode] == "" {
+			continue
+		}
+		name := held.Metadata.Annotations[selectedNode]
+		_, err := c.objects.Resource(nodes).Get(ctx, name, metav1.GetOptions{})
+		held.NodeDeleted = apierrors.IsNotFound(err)
+		if err != nil && !held.NodeDeleted && !apierrors.IsForbidden(err) {
+			return nil, c.explain("look at node "+name, err)
+		}
+	}
+	return all, err
 }
 
 // silent reports whether Kubernetes has lost contact with the pod's node. Reading nodes takes
@@ -65,7 +88,7 @@ func (p *pod) heldBy(all []claim) *claim {
 // be that of a node that is alive, such as too little memory, a selector or a cordon.
 func (p *pod) tied(all []claim) *claim {
 	held := p.heldBy(all)
-	if held == nil || held.Metadata.Annotations[lostAnnotation] != "" {
+	if held == nil || held.Metadata.Annotations[lostAnnotation] != "" || held.NodeDeleted && p.onlyTaints() {
 		return held
 	}
 	for _, reason := range p.refusals() {
@@ -74,6 +97,11 @@ func (p *pod) tied(all []claim) *claim {
 		}
 	}
 	return held
+}
+
+// onlyTaints reports whether nothing but its volume and taints keep a pod from the nodes. Newer schedulers do not say which taints.
+func (p *pod) onlyTaints() bool {
+	return !slices.ContainsFunc(p.refusals(), func(reason string) bool { return !aboutVolume(reason) && !strings.Contains(reason, "taint") })
 }
 
 // refusals returns the parts of a message such as "0/3 nodes are available: 1 Insufficient memory, 2 node(s) had ...".
@@ -123,7 +151,7 @@ func (c *Cluster) Warnings(ctx context.Context, name string, s State) ([]Warning
 
 // losses are the warnings about nodes that are lost. copies is the size of each component's raft groups.
 func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[string]int) (all []Warning, err error) {
-	volumes, err := list[claim](ctx, c, claims, name)
+	volumes, err := c.volumesOf(ctx, name, s.pods)
 	if err != nil && !apierrors.IsForbidden(err) {
 		return nil, err
 	}
@@ -143,6 +171,11 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 			case p.heldBy(volumes) != nil:
 				doubts = append(doubts, Warning{Text: fmt.Sprintf("pod %s must run where its volume is, and that node may only be full, cordoned or not selected (%s), so the volume is kept",
 					p.Metadata.Name, strings.Join(p.refusals(), ", "))})
+				if doubt := &doubts[len(doubts)-1]; p.onlyTaints() && copies[set.Name] >= 3 && set.Ready == set.Want-1 {
+					doubt.Text += ". The other replicas have all data. If you have deleted that node, have the pod made again elsewhere; " +
+						"coordinators that may read nodes find that out by themselves"
+					doubt.Commands = []string{c.deleteClaims(manifest.Claim(p.Metadata.Name)), c.deletePods(p.Metadata.Name)}
+				}
 				continue
 			default:
 				continue

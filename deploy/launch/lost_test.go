@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/fathom-train/fathom/deploy/launch/launchtest"
 	"github.com/fathom-train/fathom/deploy/manifest"
@@ -239,4 +241,17 @@ func TestServersOfModelsAreNotTheJobOfTheirName(t *testing.T) {
 	s.Put("services", object{"apiVersion": "v1", "kind": "Service", "metadata": object{"name": name + "-serve",
 		"labels": object{nameLabel: owner, instanceLabel: name, ownerLabel: owner, componentLabel: "serve"}}}, "kubectl")
 	wantActions(t, but(launched(t, c, rendered(t, manifest.Options{}), false), Created), map[string]Action{})
+}
+
+func TestADeletedNodeIsKnownToBeLostAmongTaintedOnes(t *testing.T) {
+	s, c := connect(t)
+	launched(t, c, rendered(t, manifest.Options{}), false)
+	patch := []byte(`{"metadata": {"annotations": {"` + selectedNode + `": "drained"}}}`)
+	if _, err := c.at(claims).Patch(t.Context(), "data-quickstart-ps-1", types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	tie(s, "ps-1", "1 node(s) had untolerated taint(s), 2 node(s) had volume node affinity conflict")
+	wantText(t, warnings(t, c), "pod quickstart-ps-1 cannot be scheduled where its volume is")
+	s.Deny("get nodes")
+	wantText(t, warnings(t, c), "so the volume is kept", "If you have deleted that node", "--wait=false data-quickstart-ps-1")
 }

@@ -22,18 +22,17 @@ func (c *Cluster) diagnose(ctx context.Context, job string, s *State) (err error
 	}
 	var volumes []claim
 	if slices.ContainsFunc(s.pods, func(p pod) bool { return p.stateful() && p.unschedulable() }) {
-		if volumes, err = list[claim](ctx, c, claims, job); err != nil && !apierrors.IsForbidden(err) {
+		if volumes, err = c.volumesOf(ctx, job, s.pods); err != nil && !apierrors.IsForbidden(err) {
 			return err
 		}
-	}
-	// Only events tell why a pod is not made, or why its volumes are not mounted.
-	noted, err := c.events(ctx, func(e Event) bool { return strings.Contains(e.Object, "/"+job+"-") })
-	if err != nil && !apierrors.IsForbidden(err) {
-		return err
 	}
 	for i, component := range s.Components {
 		if component.settled() || component.Name == "worker" && s.Over() {
 			continue
+		}
+		noted, err := c.eventsOf(ctx, s, component)
+		if err != nil && !apierrors.IsForbidden(err) {
+			return err
 		}
 		why, hopeless := s.mistakeOf(component, volumes, noted)
 		if why != "" && component.Text == "starting" {
@@ -44,6 +43,28 @@ func (c *Cluster) diagnose(ctx context.Context, job string, s *State) (err error
 		}
 	}
 	return nil
+}
+
+// eventsOf returns those of a component's set, and of its first pods that wait on a node. Only events tell why a pod is not made,
+// or why its volumes are not mounted.
+func (c *Cluster) eventsOf(ctx context.Context, s *State, component Component) (noted []Event, err error) {
+	for _, set := range s.sets {
+		switch {
+		case !set.is(component):
+		case set.Kind == "Deployment":
+			noted, err = c.events(ctx, "involvedObject.kind=ReplicaSet", func(e Event) bool { return isOf(e.Object, "replicaset/"+set.Metadata.Name) })
+		default:
+			noted, err = c.eventsAbout(ctx, set.Kind, set.Metadata.Name)
+		}
+	}
+	const podsMax = 3 // all have the same volumes
+	waiting := slices.DeleteFunc(s.podsOf(component), func(p pod) bool { return p.Status.Phase != "Pending" || p.unschedulable() })
+	for i := 0; i < min(len(waiting), podsMax) && err == nil; i++ {
+		var more []Event
+		more, err = c.eventsAbout(ctx, "Pod", waiting[i].Metadata.Name)
+		noted = append(noted, more...)
+	}
+	return noted, err
 }
 
 func (c Component) settled() bool {

@@ -8,10 +8,6 @@ import (
 	"fmt"
 	"io"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-
 	"github.com/fathom-train/fathom/deploy/manifest"
 )
 
@@ -22,20 +18,7 @@ const proposalBytesMax = 1 << 20
 // manifest.ProposalObjects.
 func (c *Cluster) Propose(ctx context.Context, r Request, short, store string) (proposal string, err error) {
 	account, config, pod := manifest.ProposalObjects(r.Objects, short, store)
-	needed := []temporary{{config, configMaps}}
-	if account != nil {
-		accounts := schema.GroupVersionResource{Version: "v1", Resource: "serviceaccounts"}
-		wanted, err := plain(account)
-		if err != nil {
-			return "", err
-		}
-		if _, err := c.at(accounts).Get(ctx, wanted.GetName(), metav1.GetOptions{}); apierrors.IsNotFound(err) {
-			needed = append(needed, temporary{account, accounts})
-		} else if err != nil {
-			return "", c.explain("look at "+account.Name(), err)
-		}
-	}
-	err = c.withTemporary(ctx, append(needed, temporary{pod, pods}), func(name string) (err error) {
+	err = c.withLonePod(ctx, account, config, pod, func(name string) (err error) {
 		if err := c.awaitPod(ctx, name, "the pod that reads the data to complete the job", r.Tell); err != nil {
 			return err
 		}

@@ -59,6 +59,8 @@ func (c *Cluster) PlanServing(ctx context.Context, job string, s *manifest.Servi
 // Served is what one inference server answers with.
 type Served struct {
 	Version string `json:"version"`
+	// Pending is the store's current model, unless that answers.
+	Pending string `json:"pending"`
 	// Error is why a newer model is not loaded, and CatalogError why a changed catalog is not.
 	Error        string `json:"error"`
 	CatalogError string `json:"catalog_error"`

@@ -124,7 +124,7 @@ func (c *Cluster) noteLosses(ctx context.Context, job string, all []pod) error {
 // untie deletes the claim that keeps a pod from being scheduled, if the other replicas can do
 // without its data. The pod goes, too, because that is what wakes its StatefulSet to make new ones.
 func (t Tender) untie(ctx context.Context, c *Cluster, p pod, all []pod) error {
-	volumes, err := list[claim](ctx, c, claims, t.Job)
+	volumes, err := c.volumesOf(ctx, t.Job, []pod{p})
 	if err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func (c *Cluster) awaitPod(ctx context.Context, name, what string, tell func(str
 			hopeless = hopeless || one.State.Waiting != nil && one.State.Waiting.Reason == "CreateContainerConfigError"
 		}
 		if reason == "" && time.Since(began) > mountMax {
-			noted, _ := c.events(ctx, func(e Event) bool { return e.Object == "pod/"+name }) // without them the time decides
+			noted, _ := c.eventsAbout(ctx, "Pod", name) // without them the time decides
 			reason, hopeless = p.mistake(noted)
 		}
 		if reason != told && reason != "" && !hopeless && tell != nil {
@@ -123,4 +123,37 @@ func (c *Cluster) makeAnew(ctx context.Context, r schema.GroupVersionResource, o
 		}
 	}
 	return c.at(r).Create(ctx, wanted, metav1.CreateOptions{})
+}
+
+// TryAnew is Try for a job that is to replace the cluster of its name, or whose cluster is gone.
+func (c *Cluster) TryAnew(ctx context.Context, r Request) error {
+	if err := c.Preflight(ctx, r.Objects, r.Options.Issuer == "", r.Watches); err != nil {
+		return err
+	}
+	account, config, pod := manifest.LoneTrialObjects(r.Objects)
+	err := c.withLonePod(ctx, account, config, pod, func(name string) error {
+		return c.awaitPod(ctx, name, "a pod with the new settings", r.Tell)
+	})
+	if errors.Is(err, errQuota) {
+		return nil
+	}
+	return err
+}
+
+// withLonePod is withTemporary for the objects of manifest.LoneTrialObjects.
+func (c *Cluster) withLonePod(ctx context.Context, account, config, pod manifest.Object, do func(name string) error) error {
+	needed := []temporary{{config, configMaps}}
+	if account != nil {
+		accounts := schema.GroupVersionResource{Version: "v1", Resource: "serviceaccounts"}
+		wanted, err := plain(account)
+		if err != nil {
+			return err
+		}
+		if _, err := c.at(accounts).Get(ctx, wanted.GetName(), metav1.GetOptions{}); apierrors.IsNotFound(err) {
+			needed = append(needed, temporary{account, accounts})
+		} else if err != nil {
+			return c.explain("look at "+account.Name(), err)
+		}
+	}
+	return c.withTemporary(ctx, append(needed, temporary{pod, pods}), do)
 }

@@ -121,7 +121,7 @@ func (c *Cluster) wait(ctx context.Context, job string, timeout time.Duration, u
 		f.Text += fmt.Sprintf("\n%s: %d of %d pods are ready", component.Label(), component.Ready, component.Want)
 	}
 	if missing > 0 { // their sets are told why, such as by a quota
-		f.Text += fmt.Sprintf("\npods that are not there yet: %d", missing) + c.eventsText(ctx, func(e Event) bool {
+		f.Text += fmt.Sprintf("\npods that are not there yet: %d", missing) + c.eventsText(ctx, "involvedObject.kind!=Pod", func(e Event) bool {
 			return concerns(e, job) && !strings.HasPrefix(e.Object, "pod/")
 		})
 	}
@@ -176,7 +176,7 @@ func (c *Cluster) why(ctx context.Context, p pod) string {
 			text += "\n  it said: " + strings.TrimSpace(lastLine(t.Message))
 		}
 	}
-	text += c.eventsText(ctx, func(e Event) bool { return e.Object == "pod/"+name })
+	text += c.eventsText(ctx, "involvedObject.name="+name, func(e Event) bool { return e.Object == "pod/"+name })
 	lines, from, err := c.lastLines(ctx, p)
 	switch {
 	case err != nil:
@@ -193,8 +193,8 @@ func lastLine(s string) string {
 }
 
 // eventsText tells the newest of the events that are wanted.
-func (c *Cluster) eventsText(ctx context.Context, wanted func(Event) bool) string {
-	all, err := c.events(ctx, wanted)
+func (c *Cluster) eventsText(ctx context.Context, selector string, wanted func(Event) bool) string {
+	all, err := c.events(ctx, selector, wanted)
 	if err != nil {
 		return fmt.Sprintf("\n  its events cannot be read: %v", err)
 	}

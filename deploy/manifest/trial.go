@@ -3,6 +3,7 @@ package manifest
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // TrialObjects returns a ConfigMap with the job, and a pod like the workers among the objects of Render. The pod only
@@ -47,4 +48,22 @@ func Trial(objects []Object) Object {
 		"metadata": Object{"annotations": Object{annotation: field(config, "data", "spec")}},
 		"spec":     Object{"volumes": []any{Object{"name": "job", "configMap": nil, "downwardAPI": Object{"items": []any{item}}}}},
 	}).(Object)
+}
+
+// LoneTrialObjects is TrialObjects for a job whose other objects may not exist. account is that of the workers, or nil.
+func LoneTrialObjects(objects []Object) (account, config, pod Object) {
+	config, pod = TrialObjects(objects)
+	pod = merge(pod, Object{"spec": Object{"affinity": Object{"podAffinity": nil}}}).(Object) // it may ask for the job's other pods
+	for _, volume := range field(pod, "spec", "volumes").([]any) {
+		if name := field(volume, "name").(string); strings.Contains(name, "credentials") { // the job has no certificates yet, and this pod needs none
+			pod = merge(pod, Object{"spec": Object{"volumes": []any{Object{"name": name, "secret": Object{"optional": true}}}}}).(Object)
+		}
+	}
+	at := slices.IndexFunc(objects, func(o Object) bool {
+		return o["kind"] == "ServiceAccount" && field(o, "metadata", "name") == field(pod, "spec", "serviceAccountName")
+	})
+	if at >= 0 { // a patch may name one of the user's
+		account = objects[at]
+	}
+	return account, config, pod
 }

@@ -61,3 +61,22 @@ rules:
 - {apiGroups: [fathom.dev], resources: [trainingjobs], verbs: {{ toJson $verbs }}}
 {{- end }}
 {{- end }}
+{{- if .Values.readNodes }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: {{ .Release.Namespace }}-{{ $name }}-nodes}
+rules:
+- {apiGroups: [""], resources: [nodes], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: {{ .Release.Namespace }}-{{ $name }}-nodes}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ .Release.Namespace }}-{{ $name }}-nodes}
+subjects:
+- {kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }}}
+# Each job has a service account of its own for its coordinators.
+{{- range .Values.namespaces | default (list .Release.Namespace) }}
+- {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:serviceaccounts:{{ . }}"}
+{{- end }}
+{{- end }}

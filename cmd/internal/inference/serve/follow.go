@@ -39,6 +39,8 @@ type followed struct {
 	events   *intake.Intake // nil: it takes none
 	// catalogError is why the files of the catalog are not in service, or empty.
 	catalogError atomic.Pointer[string]
+	// pointed is the model that the store has last named as current.
+	pointed atomic.Pointer[ref]
 
 	// taking is held while versions are loaded, which may take minutes.
 	taking sync.Mutex
@@ -115,6 +117,7 @@ type update struct {
 func (f *followed) apply(ctx context.Context, w *wanted, now time.Time) error {
 	u := &update{followed: f, next: f.standing.Load().clone(), now: now}
 	is := u.next
+	f.pointed.Store(&w.current)
 	v := u.obtain(ctx, w.current)
 	if v == nil && (is.current == nil || w.withdrawn[is.current.at]) {
 		v = u.fallBack(ctx, w.current)

@@ -18,6 +18,8 @@ type ModelStatus struct {
 	// From is the location of the current version, and Before that of the previous one.
 	From   string `json:"from"`
 	Before string `json:"before,omitempty"`
+	// Pending is the location of the store's current model while another one answers.
+	Pending string `json:"pending,omitempty"`
 	// Refused is an artifact that cannot be loaded, and Error says why. Without Error, it was rolled back.
 	Refused string     `json:"refused,omitempty"`
 	Error   string     `json:"error,omitempty"`
@@ -43,6 +45,9 @@ func (f *followed) status() ModelStatus {
 	is := f.standing.Load()
 	v := is.current
 	s := ModelStatus{Name: f.name, Version: v.id(), Hash: v.model.Hash, Step: v.model.Step, From: v.at, Refused: is.left}
+	if asked := f.pointed.Load(); asked != nil && is.inUse(*asked).at != v.at && asked.at != is.left {
+		s.Pending = asked.at
+	}
 	if n := len(is.history); n > 0 {
 		s.Before = is.history[n-1].at
 	}

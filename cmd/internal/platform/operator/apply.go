@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
@@ -28,6 +30,8 @@ func (p *pass) apply(ctx context.Context) error {
 	}
 	if refusal == nil {
 		p.setCondition(conditionAccepted, true, "Accepted", "")
+	} else if passes(refusal) {
+		p.setCondition(conditionAccepted, false, reasonDeferred, p.explain(refusal))
 	} else {
 		p.setCondition(conditionAccepted, false, "Refused", p.explain(refusal))
 		if p.job == nil {
@@ -51,6 +55,17 @@ func (p *pass) apply(ctx context.Context) error {
 		p.nextApply = p.Now().Add(p.backoff)
 	}
 	return context.Cause(ctx)
+}
+
+var errAfterTraining = errors.New("the operator trains the edited job when this one has ended")
+
+// passes reports whether what keeps a spec from being accepted needs no person.
+func passes(err error) bool {
+	var api apierrors.APIStatus
+	if errors.As(err, &api) {
+		return api.Status().Code >= http.StatusInternalServerError || apierrors.IsTooManyRequests(err)
+	}
+	return errors.Is(err, errAfterTraining) || errors.Is(err, launch.ErrUnreachable) || errors.Is(err, context.DeadlineExceeded)
 }
 
 func (p *pass) edited() bool { return p.generation != p.status.AcceptedGeneration }
@@ -84,7 +99,7 @@ func (p *pass) accept(ctx context.Context) (r *launch.Rollout, err error) {
 		return nil, err
 	}
 	if anew {
-		err = p.clear(ctx)
+		err = p.makeWay(ctx, j)
 	} else if s.StartTime != nil {
 		err = p.checkEdit(j)
 	}

@@ -52,8 +52,12 @@ func (p *pass) judgeHealth() {
 
 	var stalled, reconciling, message string
 	verdict, ready := meta.FindStatusCondition(s.Conditions, conditionAccepted), meta.FindStatusCondition(s.Conditions, conditionReady)
+	unaccepted := verdict != nil && verdict.Status == metav1.ConditionFalse && verdict.ObservedGeneration == p.generation
 	switch {
-	case verdict != nil && verdict.Status == metav1.ConditionFalse && verdict.ObservedGeneration == p.generation:
+	case unaccepted && verdict.Reason == reasonDeferred && !p.pods.lasts(p.Now()):
+		reconciling = verdict.Reason
+		message = verdict.Message
+	case unaccepted && verdict.Reason != reasonDeferred:
 		stalled, message = verdict.Reason, verdict.Message
 	case s.Phase == phaseFailed:
 		stalled, message = phase, s.Message

@@ -1,10 +1,13 @@
 package operator
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/deploy/launch"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -34,6 +37,7 @@ func TestHealthAsDeploymentToolsReadIt(t *testing.T) {
 		"a suspended job":                  {phaseSuspended, history{unready}, ""},
 		"a model that is held back":        {phaseFailed, history{ready, func(p *pass) { p.status.Reason = reasonHeldBack }}, "Stalled=HeldBack"},
 		"a refused edit":                   {phaseComplete, history{refused}, "Ready=Complete Stalled=Refused"},
+		"an edit that waits":               {phaseTraining, history{ready, func(p *pass) { p.setCondition(conditionAccepted, false, reasonDeferred, "") }}, "Ready=InService Reconciling=Deferred"},
 		"a refusal of an earlier edit":     {phaseStarting, history{refused, func(p *pass) { p.generation++ }}, "Reconciling=Starting"},
 		"an edit that is not rolled out":   {phaseFollowing, history{ready, func(p *pass) { p.status.AcceptedGeneration++ }}, "Ready=InService Reconciling=Following"},
 		"an image that may still come":     {phaseStarting, history{func(p *pass) { p.pods = fresh }}, "Reconciling=Starting"},
@@ -66,5 +70,37 @@ func TestHealthAsDeploymentToolsReadIt(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestOnlyLastingRefusalsNeedAPerson(t *testing.T) {
+	for err, want := range map[error]bool{
+		errAfterTraining:      true,
+		launch.ErrUnreachable: true,
+		apierrors.NewServiceUnavailable("etcd is slow"): true,
+		apierrors.NewTooManyRequests("later", 1):        true,
+		apierrors.NewBadRequest("no such field"):        false,
+		&launch.Failure{Input: true}:                    false,
+	} {
+		if got := passes(fmt.Errorf("check: %w", err)); got != want {
+			t.Errorf("%v passes: %v", err, got)
+		}
+	}
+}
+
+func TestServersMustHaveTheCurrentModel(t *testing.T) {
+	for name, c := range map[string]struct {
+		launch.Served
+		behind, waits bool
+	}{
+		"a large model":           {launch.Served{Pending: "2"}, true, true},
+		"a damaged model":         {launch.Served{Pending: "2", Error: "damaged"}, false, true},
+		"an unreadable store":     {launch.Served{Error: "denied"}, true, true},
+		"a rollback":              {launch.Served{}, true, false},
+		"a follower's next model": {launch.Served{Pending: "2"}, false, false},
+	} {
+		if why := notLoaded([]launch.Served{{}, c.Served}, c.behind); (why != "") != c.waits {
+			t.Errorf("%s: %q", name, why)
+		}
 	}
 }

@@ -66,6 +66,18 @@ func (p *pass) startsOver(j *launcher.Job) bool {
 	return (s.ended() || s.Layout == launcher.LayoutPod && !s.Formed) && len(p.trainsOtherwise(j)) > 0
 }
 
+// makeWay clears the cluster for the next version, once a trial pod has accepted that.
+func (p *pass) makeWay(ctx context.Context, j *launcher.Job) error {
+	request, err := j.Render(p.resource.GetNamespace())
+	if err != nil {
+		return err
+	}
+	if err := p.cluster.TryAnew(ctx, request); err != nil {
+		return err
+	}
+	return p.clear(ctx)
+}
+
 // clear removes the cluster of the accepted job with its volumes, and returns when it is gone.
 func (p *pass) clear(ctx context.Context) error {
 	p.status.ClusterRemoved = p.status.ended()

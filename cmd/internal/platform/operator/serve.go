@@ -19,7 +19,7 @@ import (
 const (
 	// askEvery is how often inference servers that answer are asked for their version.
 	askEvery = 20 * time.Second
-	// loadPatience is how long they are waited for after a model is published. After a rollback they never load it.
+	// loadPatience is how long they may take to notice a published model. After a rollback they never load it.
 	loadPatience = time.Minute
 )
 
@@ -118,6 +118,7 @@ func (p *pass) watchServers(ctx context.Context) error {
 	*s.Serving = serving{URL: wanted.URL(), Version: strings.Join(versions, ", "), Ready: fmt.Sprintf("%d/%d", c.Ready, c.Want)}
 	_, published := checkpoint.Split(s.Model, 1)
 	behind := s.Phase == phaseComplete && !slices.Equal(versions, []string{strings.TrimLeft(published, "0")})
+	unloaded := notLoaded(served, behind)
 	switch {
 	case state.Mistake != "" && !state.Ready:
 		p.setCondition(conditionServing, false, "PodsNotReady", state.Mistake)
@@ -125,6 +126,8 @@ func (p *pass) watchServers(ctx context.Context) error {
 		p.setCondition(conditionServing, false, "NoModel", "the inference servers wait for the first model")
 	case !state.Ready:
 		p.setCondition(conditionServing, false, "PodsNotReady", state.Summary())
+	case unloaded != "":
+		p.setCondition(conditionServing, false, "Loading", unloaded)
 	case behind && !slices.ContainsFunc(s.Warnings, superseded) && p.Now().Before(p.loadedBy):
 		p.setCondition(conditionServing, false, "Loading", "the inference servers load model "+published)
 	default:
@@ -132,6 +135,20 @@ func (p *pass) watchServers(ctx context.Context) error {
 		p.setCondition(conditionServing, true, "Serving", "version "+s.Serving.Version+" answers")
 	}
 	return nil
+}
+
+// notLoaded says why a server does not answer with its store's current model, or is empty. behind says that it lacks the
+// model that a job has ended with. Without that, as for a follower, a model that is merely being loaded does not count.
+func notLoaded(served []launch.Served, behind bool) string {
+	for _, one := range served {
+		switch {
+		case one.Error != "" && (behind || one.Pending != ""):
+			return "an inference server cannot load the store's current model: " + one.Error
+		case behind && one.Pending != "":
+			return "the inference servers load " + one.Pending
+		}
+	}
+	return ""
 }
 
 // noteServed keeps the troubles of the servers as warnings, and returns the versions that answer.

@@ -121,11 +121,11 @@ func (p *pass) checkEdit(j *launcher.Job) error {
 	if lines == nil {
 		return nil
 	}
-	next := remedy
+	next := errors.New(remedy)
 	if p.job.Launch.Publish != "" && !p.status.ended() {
-		next = "the operator trains the edited job when this one has ended"
+		next = errAfterTraining
 	}
-	return fmt.Errorf("what a job trains cannot change once it has started: %s\n%s", next, strings.Join(lines, "\n"))
+	return fmt.Errorf("what a job trains cannot change once it has started: %w\n%s", next, strings.Join(lines, "\n"))
 }
 
 // trainsOtherwise lists the changes to the accepted job that need another training.

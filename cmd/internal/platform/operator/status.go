@@ -66,6 +66,7 @@ const (
 	conditionReconciling = "Reconciling"
 	conditionStalled     = "Stalled"
 
+	reasonDeferred    = "Deferred" // of the condition Accepted
 	reasonCannotStart = "CannotStart"
 	reasonJobFailed   = "JobFailed"
 	reasonHeldBack    = "HeldBack"

@@ -12,6 +12,7 @@ import (
 	rpc "google.golang.org/grpc/status"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
@@ -42,6 +43,9 @@ func (p *pass) watch(ctx context.Context) error {
 	}
 	for _, w := range warnings {
 		s.Warnings = append(s.Warnings, strings.Join(append([]string{w.Text}, w.Commands...), "\n"))
+	}
+	if l := p.job.Launch; state.OnePod && l.Layout == launcher.LayoutAuto && l.TrainRows == 0 && p.job.Spec.Data.Synthetic == nil {
+		s.Warnings = append(s.Warnings, "the job runs in one pod, because it counts as small without spec.launch.train_rows: give that number, or spec.launch.layout")
 	}
 	var current *proto.JobStatus
 	led := true
