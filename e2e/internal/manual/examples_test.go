@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -75,6 +76,15 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 			t.Fatal(err)
 		}
 		run(t, dir, strings.ReplaceAll(strings.Join(examples(t, "README.md"), "\n"), "make quickstart", strings.TrimSpace(string(recipe))+fewer))
+	})
+	t.Run("a standing cluster", func(t *testing.T) {
+		t.Parallel()
+		dir := t.TempDir()
+		copyInto(t, dir, tutorial+"/.")
+		all := examples(t, "docs/operations.md")
+		first := slices.IndexFunc(all, func(block string) bool { return strings.Contains(block, "--checkpoint-dir") })
+		published := `timeout 60 sh -c 'until fathom store list models; do sleep 0.2; done'`
+		run(t, dir, all[first], all[first+1], published, `kill $(jobs -p)`)
 	})
 	pages, err := filepath.Glob(filepath.Join(root, "docs/*.md"))
 	if err != nil || len(pages) <= len(notRun) {
