@@ -5,16 +5,18 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
 const (
-	// hedgeAfter is how long a call waits before it is sent a second time. Each further copy waits for as long again.
-	hedgeAfter = 250 * time.Millisecond
-	copiesMax  = 5
+	// hedgeAfter is how long a call waits before it is repeated. Each further round waits for twice as long.
+	hedgeAfter  = 250 * time.Millisecond
+	hedgeRounds = 4
 )
 
 // hedged repeats a call while it is not answered, and returns the first answer. etcd's client takes its members in turn,
-// also one that hangs. The call must do no harm if a copy arrives late.
+// also one that hangs, so each round has two copies. The call must do no harm if a copy arrives late.
 func hedged[T any](ctx context.Context, call func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -22,20 +24,26 @@ func hedged[T any](ctx context.Context, call func(context.Context) (T, error)) (
 		value T
 		err   error
 	}
-	answers := make(chan answer, copiesMax)
-	for copies := 1; ; copies++ {
-		go func() {
-			value, err := call(ctx)
-			answers <- answer{value, err}
-		}()
-		var late <-chan time.Time
-		if copies < copiesMax {
-			late = time.After(time.Duration(copies) * hedgeAfter)
-		}
+	answers := make(chan answer, 1+2*hedgeRounds)
+	send := func() {
+		value, err := call(ctx)
+		answers <- answer{value, err}
+	}
+	go send()
+	late := time.After(hedgeAfter)
+	for round := 0; ; {
 		select {
 		case a := <-answers:
-			return a.value, a.err
+			if status.Code(a.err) != codes.Unavailable || round == hedgeRounds { // else one member's connection has broken
+				return a.value, a.err
+			}
 		case <-late:
+			go send()
+			go send()
+			round++
+			if round < hedgeRounds {
+				late = time.After(hedgeAfter << round)
+			}
 		}
 	}
 }

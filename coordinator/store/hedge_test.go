@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/credentials/insecure"
 )
@@ -54,9 +55,9 @@ func TestAHungMemberDeposesNobodyAndItsLateWritesDoNothing(t *testing.T) {
 	defer closeStore(t, s)
 	l := lead(t, s, "election", "a")
 	member.Lock()
-	const writes = 20 // they outlast a lease
-	for i := range writes {
-		write(t, l, Put("key", fmt.Append(nil, i)))
+	var writes int64
+	for began := time.Now(); time.Since(began) < leaseTTL; writes++ {
+		write(t, l, Put("key", fmt.Append(nil, writes)))
 	}
 	member.Unlock()
 	for range 4 { // behind the late copies, on both connections
