@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
@@ -132,45 +131,50 @@ func (l *leader) observeTrouble(r *run, now time.Time) {
 	}
 	l.observed = now
 	l.metrics.short.WithLabelValues().Set(float64(l.shortShards(r, now)))
-	var culprits, unstarted [][]string
 	for _, n := range l.nodes {
 		replicas, _ := l.holds(n.name, now)
-		switch {
-		case !n.alive(now) && replicas > 0:
-			culprits = append(culprits, []string{n.name, "gone"})
-		case !n.alive(now):
-		case n.avoided(now):
-			culprits = append(culprits, []string{n.name, "avoided"})
-		case l.culprit(r, n, now) != "":
-			culprits = append(culprits, []string{n.name, "slow"})
-		}
+		alive := n.alive(now)
+		l.metrics.culprits.set(!alive && replicas > 0, n.name, "gone")
+		l.metrics.culprits.set(alive && n.avoided(now), n.name, "avoided")
+		l.metrics.culprits.set(alive && !n.avoided(now) && l.culprit(r, n, now) != "", n.name, "slow")
 	}
 	for _, e := range l.entries {
 		starts := e.phase() == proto.Phase_PHASE_STARTING
 		stuck := starts && (len(l.live(roleWorker, now)) == 0 || host{l}.Stranded(e.number))
-		if stuck || (starts || e.phase() == proto.Phase_PHASE_PENDING) && !l.placeable(e, now) {
-			unstarted = append(unstarted, []string{e.name})
+		if !e.ended() {
+			l.metrics.unstarted.set(stuck || (starts || !e.started()) && !l.placeable(e, now), e.name)
 		}
 	}
-	l.metrics.culprits.set(culprits)
-	l.metrics.unstarted.set(unstarted)
+	l.metrics.culprits.sweep()
+	l.metrics.unstarted.sweep()
 }
 
-// flags is a gauge whose series are 1 or absent.
+// flags is a gauge of 0 and 1 for things that come and go.
 type flags struct {
 	*prometheus.GaugeVec
-	raised [][]string
+	// The labels of the series that were set since the last sweep, and only before it.
+	fresh, stale map[prometheus.Gauge][]string
 }
 
-// set deletes only the series that are over, because a scrape that missed one would restart its alert.
-func (f *flags) set(raised [][]string) {
-	for _, old := range f.raised {
-		if !slices.ContainsFunc(raised, func(labels []string) bool { return slices.Equal(labels, old) }) {
-			f.DeleteLabelValues(old...)
-		}
+func (f *flags) set(raised bool, labels ...string) {
+	series := f.WithLabelValues(labels...)
+	if raised {
+		series.Set(1)
+	} else {
+		series.Set(0)
 	}
-	for _, labels := range raised {
-		f.WithLabelValues(labels...).Set(1)
+	if f.fresh == nil {
+		f.fresh = map[prometheus.Gauge][]string{}
 	}
-	f.raised = raised
+	f.fresh[series] = labels
+	delete(f.stale, series)
+}
+
+// sweep deletes the series that were not set again. Deleting all first could restart an alert, whose scrape has missed its series.
+func (f *flags) sweep() {
+	for _, labels := range f.stale {
+		f.DeleteLabelValues(labels...)
+	}
+	f.stale = f.fresh
+	f.fresh = nil
 }

@@ -12,16 +12,16 @@ import (
 	"sync"
 	"time"
 
-	shards "github.com/fathom-train/fathom/ps/client"
-	"google.golang.org/grpc/status"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
+	shards "github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/tracing"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
@@ -275,8 +275,9 @@ func (a *Agent) notify(notices []dataset.Notice) {
 // fail reports an error that ends the task.
 func (a *Agent) fail(err error) {
 	var input *dataset.InputError
-	// No other worker can mend wrong numbers, or what a shard has judged, such as two results for one lane.
-	fatal := errors.As(err, new(*trainer.NumericalError)) || len(status.Convert(err).Details()) > 0
+	// No other worker can mend wrong numbers, or what a shard or the coordinator has judged, such as two results for one lane.
+	answer := status.Convert(err)
+	fatal := errors.As(err, new(*trainer.NumericalError)) || len(answer.Details()) > 0 || answer.Code() == codes.InvalidArgument
 	a.log.Error("task failed", "error", err)
 	a.mu.Lock()
 	a.report.Failure = &proto.Failure{Message: err.Error(), Input: errors.As(err, &input), Local: !fatal}

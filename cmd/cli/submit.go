@@ -48,7 +48,7 @@ func (a *app) newSubmit() *cobra.Command {
 			if flags.publish != "" && len(j.PerSeed()) > 1 {
 				return fault.Input(errors.New("--publish takes one model, and spec.train.seeds trains several: give one seed"))
 			}
-			a.tellOf(j, train.ClusterNotices(j, given, false))
+			a.tellOf(j, train.ClusterNotices(j, given, flags.publish != ""))
 			return a.withControl(&f, func(c client.API) error {
 				for _, one := range j.PerSeed() {
 					if err := a.submit(cmd.Context(), c, one, flags.publish, f.output); err != nil {

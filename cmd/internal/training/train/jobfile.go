@@ -62,7 +62,7 @@ func ClusterNotices(j *job.Job, given job.Given, placed bool) (all []string) {
 		all = append(all, notice)
 	}
 	if j.LosesBest() && !placed {
-		all = append(all, "without spec.checkpoint.dir, restore_best is off: the job ends with its last model, and fathom run with the best. Set it to get the same model")
+		all = append(all, "without spec.checkpoint.dir, restore_best is off: the job ends with its last model, and fathom run with the best. Set it to get the same model, unless the coordinator has --checkpoint-dir")
 	}
 	return all
 }
