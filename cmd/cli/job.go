@@ -88,13 +88,14 @@ func (a *app) newJobExplain() *cobra.Command {
 }
 
 func (a *app) newJobPropose() *cobra.Command {
-	f := jobFlags{follow: true}
+	var f jobFlags
 	var o output
 	cmd := &cobra.Command{
 		Use:   "propose SHORT.yaml",
 		Short: "Print the job that fills in a short one, as fathom guesses it from the data",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			f.follow = f.publish != ""
 			s, err := a.sourceFor(args[0], nil, &f)
 			if err != nil {
 				return err

@@ -57,7 +57,7 @@ func (a *app) sourceFor(path string, sets []string, f *jobFlags) (s jobSource, e
 			return nil, err
 		}
 		if !f.follow || f.publish == "" {
-			return s.propose(a.interrupts.ctx, given, f.from)
+			return s.propose(a.interrupts.ctx, given, f)
 		}
 		header, err := guessesHeader(given.Spec.Data)
 		if err != nil {
@@ -65,7 +65,7 @@ func (a *app) sourceFor(path string, sets []string, f *jobFlags) (s jobSource, e
 		}
 		proposal, err = storedGuesses(a.interrupts.ctx, f.publish, header)
 		if proposal == nil && err == nil {
-			proposal, err = s.propose(a.interrupts.ctx, given, f.from)
+			proposal, err = s.propose(a.interrupts.ctx, given, f)
 			s.unstored = append(header, proposal...)
 		}
 		return proposal, err
@@ -74,14 +74,15 @@ func (a *app) sourceFor(path string, sets []string, f *jobFlags) (s jobSource, e
 }
 
 // propose returns the job that fills in a short one: that of the earlier run for a warm start, and else that of fathom init.
-func (s *jobSource) propose(ctx context.Context, given *job.Job, from string) (proposal []byte, err error) {
+func (s *jobSource) propose(ctx context.Context, given *job.Job, f *jobFlags) (proposal []byte, err error) {
+	from := f.from
 	if given.Spec.From != nil {
 		from = cmp.Or(from, given.Spec.From.Model)
 	}
 	if from != "" && given.Spec.Data.Format != job.FormatSynthetic {
 		return earlierJob(ctx, from, given.Spec.Data)
 	}
-	proposal, s.guesses, err = draft.Propose(ctx, given)
+	proposal, s.guesses, err = draft.Propose(ctx, given, f.follow)
 	if err != nil && initFlag.MatchString(err.Error()) {
 		err = fmt.Errorf("%w\nfathom init takes these flags, and writes a job that you can edit", err)
 	}

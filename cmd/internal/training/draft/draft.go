@@ -28,6 +28,8 @@ type Options struct {
 	// Events says that the data are an event log, and Columns names those of some Roles.
 	Events  bool
 	Columns map[string]string
+	// Follows says that the data are only the first files of a follower.
+	Follows bool
 }
 
 // Tables are looks at the files of the splits. Valid and Test are nil if those have none.
@@ -119,6 +121,9 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.limit()
 	if d.used() < job.FieldsMax && o.Types[s.clockName()] != typeDrop {
 		d.markClock(s.clock)
+		if o.Follows {
+			d.expectWeeks(s.clock)
+		}
 	}
 	d.findSequences()
 	d.proposeListwise(columnNamed(columns, d.data.Group))

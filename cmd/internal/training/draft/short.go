@@ -12,7 +12,7 @@ import (
 )
 
 // Propose returns the job that fills in a short one (job.Complete), and a summary of its guesses. The job finds its files from anywhere.
-func Propose(ctx context.Context, short *job.Job) (text []byte, summary []string, err error) {
+func Propose(ctx context.Context, short *job.Job, follows bool) (text []byte, summary []string, err error) {
 	given := short.Spec.Data
 	if given.Format == job.FormatSynthetic {
 		const head = "apiVersion: %s\nkind: %s\nmetadata:\n  name: synthetic\nspec:\n  defaults: %d\n"
@@ -24,6 +24,7 @@ func Propose(ctx context.Context, short *job.Job) (text []byte, summary []string
 	}
 	o := optionsOf(given)
 	o.Data.Root = root
+	o.Follows = follows
 	if !o.Events && !bucket.IsURL(root) {
 		findSplitsBelow(&o.Data)
 	}

@@ -54,22 +54,46 @@ func (c *column) timeFormat() string {
 	return ""
 }
 
+// weekdayDays is how many days of records it takes to tell whether the weekday matters.
+const weekdayDays = 14
+
+// expectWeeks adds the weekday if the first files are too short to judge it. A follower keeps its fields for good, and without
+// this one it would predict each Saturday with Friday's rate.
+func (d *Draft) expectWeeks(clock *column) {
+	if clock == nil || !clock.isTime() || d.used() >= job.FieldsMax {
+		return
+	}
+	if times, days := clock.allTimes(); len(times) > 0 && days < weekdayDays {
+		weekday := job.Field{Name: d.freeName(clock.name + "_weekday"), Column: clock.name, Part: "weekday", TimeFormat: clock.timeFormat()}
+		d.fields = append(d.fields, field{Field: weekday, of: clock, why: "the coming weeks will show whether it matters"})
+	}
+}
+
+// allTimes returns the different values of a column and the days that they span, or nothing unless all are times.
+func (c *column) allTimes() (times []time.Time, days float64) {
+	format := c.timeFormat()
+	for t := range c.counts {
+		at, ok := dataset.ParseTime(t, format, "")
+		if !ok {
+			return nil, 0
+		}
+		times = append(times, at)
+	}
+	if len(times) == 0 {
+		return nil, 0
+	}
+	return times, slices.MaxFunc(times, time.Time.Compare).Sub(slices.MinFunc(times, time.Time.Compare)).Hours() / 24
+}
+
 // timeFields returns the parts of a time that come round often enough to be learned, and the time as a number for what
 // changes slowly. Unless the user has named the type, the label must depend on them, as each request will need the column.
 func (d *Draft) timeFields(f field, s *sample) (all []field) {
-	var times []time.Time
 	format := f.of.timeFormat()
-	for t := range f.of.counts {
-		if at, ok := dataset.ParseTime(t, format, ""); ok {
-			times = append(times, at)
-		}
-	}
-	if len(times) == len(f.of.counts) {
-		days := slices.MaxFunc(times, time.Time.Compare).Sub(slices.MinFunc(times, time.Time.Compare)).Hours() / 24
+	if times, days := f.of.allTimes(); len(times) > 0 {
 		for _, p := range []struct {
 			part string
 			days float64
-		}{{"hour", 1.5}, {"weekday", 14}, {"day", 90}, {"month", 540}} {
+		}{{"hour", 1.5}, {"weekday", weekdayDays}, {"day", 90}, {"month", 540}} {
 			first := dataset.TimePart(p.part, times[0])
 			if days >= p.days && slices.ContainsFunc(times, func(t time.Time) bool { return dataset.TimePart(p.part, t) != first }) {
 				part := field{Field: job.Field{Column: f.Name, Part: p.part, TimeFormat: format}, of: f.of, why: fmt.Sprintf("it recurs in the %.0f days of the data", days)}
