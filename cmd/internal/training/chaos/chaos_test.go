@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -126,4 +128,27 @@ func TestMakerFindsTheLeaderThroughTheCoordinators(t *testing.T) {
 	if o := <-told; !o.Made || o.Step == 0 || o.Fault != "kill -9 ps-1, leader of shard 0" {
 		t.Errorf("told %+v", o)
 	}
+}
+
+func TestASlowedProcessIsStoppedInTurnsAndLeftRunning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sent := make(signals)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		slow := &Slowed{Process: "worker-1", Speed: 0.25}
+		go slow.throttle(ctx, sent)
+		expect := func(signal syscall.Signal, after time.Duration) {
+			t.Helper()
+			begun := time.Now()
+			got := <-sent
+			if got != fmt.Sprint("worker-1 ", signal) || time.Since(begun) != after {
+				t.Fatalf("got %q after %s, want %q after %s", got, time.Since(begun), signal, after)
+			}
+		}
+		expect(syscall.SIGSTOP, throttlePeriod/4)
+		expect(syscall.SIGCONT, 3*throttlePeriod/4)
+		expect(syscall.SIGSTOP, throttlePeriod/4)
+		cancel()
+		expect(syscall.SIGCONT, 0)
+	})
 }

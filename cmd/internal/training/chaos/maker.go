@@ -3,6 +3,7 @@ package chaos
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -149,6 +150,10 @@ func (m *Maker) make(ctx context.Context, f fault, at shardStep) Outcome {
 	signal := syscall.SIGKILL
 	if f.kind == kindStop {
 		signal = syscall.SIGSTOP
+		if m.slow != nil && slices.Contains(names, m.slow.Process) {
+			m.slow.stopped.Lock()
+			defer m.slow.stopped.Unlock()
+		}
 	}
 	missing := 0
 	for _, n := range names {

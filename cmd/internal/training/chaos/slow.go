@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -15,15 +16,20 @@ type Slowed struct {
 	Speed   float64 `json:"speed"`
 	// Status is the last one of the job that has named it.
 	Status string `json:"status,omitempty"`
+
+	// stopped is held by whoever has stopped the process, so that nobody else continues it.
+	stopped sync.Mutex
 }
 
 // throttle stops and continues the process until ctx ends, as a container's CPU limit does.
 func (s *Slowed) throttle(ctx context.Context, c Cluster) {
 	runs := time.Duration(s.Speed * float64(throttlePeriod))
 	for waitFor(ctx, runs) {
+		s.stopped.Lock()
 		// A signal fails only while the process is being started again.
 		_ = c.Signal(s.Process, syscall.SIGSTOP)
 		waitFor(ctx, throttlePeriod-runs)
 		_ = c.Signal(s.Process, syscall.SIGCONT)
+		s.stopped.Unlock()
 	}
 }
