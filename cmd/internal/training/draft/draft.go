@@ -121,9 +121,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.limit()
 	if d.used() < job.FieldsMax && o.Types[s.clockName()] != typeDrop {
 		d.markClock(s.clock)
-		if o.Follows {
-			d.expectWeeks(s.clock)
-		}
+		d.expectWeeks(s.clock, o.Follows)
 	}
 	d.findSequences()
 	d.proposeListwise(columnNamed(columns, d.data.Group))

@@ -54,18 +54,24 @@ func (c *column) timeFormat() string {
 	return ""
 }
 
-// weekdayDays is how many days of records it takes to tell whether the weekday matters.
-const weekdayDays = 14
+const (
+	// weekdayDays is how many days of records it takes to tell whether the weekday matters.
+	weekdayDays = 14
+	// From logDays on, records with a clock are taken for a log that will go on.
+	logDays = 2
+)
 
-// expectWeeks adds the weekday if the first files are too short to judge it. A follower keeps its fields for good, and without
-// this one it would predict each Saturday with Friday's rate.
-func (d *Draft) expectWeeks(clock *column) {
+// expectWeeks adds the weekday to a log that is too young to judge it. Updates keep the fields of the first job, and without
+// this one they would predict each Saturday with Friday's rate.
+func (d *Draft) expectWeeks(clock *column, follows bool) {
 	if clock == nil || !clock.isTime() || d.used() >= job.FieldsMax {
 		return
 	}
-	if times, days := clock.allTimes(); len(times) > 0 && days < weekdayDays {
+	times, days := clock.allTimes()
+	young := len(times) > 0 && days < weekdayDays
+	if young && (follows || days >= logDays) {
 		weekday := job.Field{Name: d.freeName(clock.name + "_weekday"), Column: clock.name, Part: "weekday", TimeFormat: clock.timeFormat()}
-		d.fields = append(d.fields, field{Field: weekday, of: clock, why: "the coming weeks will show whether it matters"})
+		d.fields = append(d.fields, field{Field: weekday, of: clock, why: "too few days to judge it, but updates need it for a weekly cycle"})
 	}
 }
 

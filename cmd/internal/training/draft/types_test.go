@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,7 +82,6 @@ func TestFieldsThatValidationDoesNotKnow(t *testing.T) {
 		return []string{flag(r.IntN(50) < i/10%24), fmt.Sprintf("1410%02d%02d", 1+i/240, i/10%24), fmt.Sprint(i/20 + r.IntN(2)), fmt.Sprint("u", r.IntN(100_000))}
 	})
 	wantKinds(t, typed(t, log, Options{}), "session=left user=left hour_hour=category hour_weekday= hour=")
-	wantKinds(t, typed(t, log, Options{Follows: true}), "hour_weekday=") // 20 days have shown that it does not matter
 	wantKinds(t, typed(t, log, Options{Types: map[string]string{"hour": "time"}}), "hour_hour=category hour_weekday=category hour_month= hour=number")
 	wantKinds(t, typed(t, log, Options{Types: map[string]string{"session": "categorical", "hour": "drop", "user": "categorical"}}), "session=category user=category hour=left")
 	log.Train.Estimated *= 30 // of so many records, users recur
@@ -198,11 +198,22 @@ func TestCountsAndRankedIDs(t *testing.T) {
 	wantKinds(t, got, "a=number b=unsure c=category d=category e=unsure f=unsure")
 }
 
-func TestAFollowerGetsTheWeekdayThatItsFirstDaysCannotJudge(t *testing.T) {
+func TestAYoungLogGetsTheWeekdayThatItCannotJudge(t *testing.T) {
 	t.Parallel()
-	log := table([]string{"click", "time", "site"}, 1200, func(i int) []string {
-		return []string{flag(i%7 < i%3), fmt.Sprintf("2026-03-%02d %02d:%02d:00", 2+i/240, i/10%24, i%10), fmt.Sprint("s", i%3)}
-	})
-	wantKinds(t, typed(t, log, Options{}), "time_weekday=")
-	wantKinds(t, typed(t, log, Options{Follows: true}), "time_weekday=category")
+	for _, c := range []struct {
+		days          int
+		follows, want bool
+	}{{1, false, false}, {1, true, true}, {5, false, true}, {20, false, false}, {20, true, false}} {
+		log := table([]string{"click", "time", "site"}, 240*c.days, func(i int) []string {
+			return []string{flag(i%5 < i%3), fmt.Sprintf("2026-03-%02d %02d:%02d:00", 2+i/240, i/10%24, i%10), fmt.Sprint("s", i%3)}
+		})
+		d, err := New(log, Options{Data: job.Data{Format: job.FormatCSV}, Follows: c.follows})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := slices.ContainsFunc(d.fields, func(f field) bool { return f.Part == "weekday" && !f.left })
+		if got != c.want {
+			t.Errorf("%+v: the job has the weekday: %t", c, got)
+		}
+	}
 }
