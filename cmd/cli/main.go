@@ -114,6 +114,7 @@ fathom init train.csv, or fathom init --example quickstart.`,
 	addGroup(root, "other", "Other commands:", a.newBench(), a.newChaos(), a.newVersion(), a.newResident())
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
+	groupFlags(root)
 
 	started = new(bool)
 	a.markStarted(root, started)

@@ -80,8 +80,8 @@ The working directory then contains the trained model in artifact, a report for 
 browser in report.html, the result in result.json, and the logs. The first Ctrl-C
 stops the cluster cleanly, and a second one kills it.
 
-With --budget 5% or --budget 200MB, the exported model is fitted into that size, and
-the result compares it with the full one (docs/budgets.md).
+With --budget auto, the exported model is the smallest that is as good as the full one.
+With --budget 5% or --budget 200MB, it is fitted into that size (docs/budgets.md).
 
 To continue an interrupted or killed run, use --resume --workdir DIR without a job
 file. It ends with the same model as without the interruption. Add --set data.root=DIR
