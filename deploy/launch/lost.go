@@ -171,7 +171,8 @@ func (c *Cluster) losses(ctx context.Context, name string, s State, copies map[s
 			case p.heldBy(volumes) != nil:
 				doubts = append(doubts, Warning{Text: fmt.Sprintf("pod %s must run where its volume is, and that node may only be full, cordoned or not selected (%s), so the volume is kept",
 					p.Metadata.Name, strings.Join(p.refusals(), ", "))})
-				if doubt := &doubts[len(doubts)-1]; p.onlyTaints() && copies[set.Name] >= 3 && set.Ready == set.Want-1 {
+				doubt := &doubts[len(doubts)-1]
+				if p.onlyTaints() && copies[set.Name] >= 3 && set.Ready == set.Want-1 {
 					doubt.Text += ". The other replicas have all data. If you have deleted that node, have the pod made again elsewhere; " +
 						"coordinators that may read nodes find that out by themselves"
 					doubt.Commands = []string{c.deleteClaims(manifest.Claim(p.Metadata.Name)), c.deletePods(p.Metadata.Name)}

@@ -35,12 +35,12 @@ func Revived(from, to About) string {
 	return fmt.Sprintf("this model may have the histories of users whom the other one had removed (%s): update it with spec.data.events.forget", show.Grouped(n))
 }
 
-// LoadAbout reads that of an artifact.
+// LoadAbout reads the log's time span and removed users from an artifact.
 func LoadAbout(ctx context.Context, of *export.About) (About, error) {
 	return (&Folder{Location: of.AttachedAt, Files: of.Attached}).About(ctx)
 }
 
-// About reads that of the folder, which may be nil.
+// About reads the log's time span and removed users from the folder, which may be nil.
 func (f *Folder) About(ctx context.Context) (a About, err error) {
 	if f == nil || !f.has(aboutFile) {
 		return a, nil

@@ -43,7 +43,7 @@ type Config struct {
 	Max, Rate int
 }
 
-// Defaults has those of a Config.
+// Defaults is the configuration of fathom serve --events without further flags.
 var Defaults = Config{Flush: 5 * time.Second, Max: 1_000_000, Rate: 20_000}
 
 // Models calls use with the loaded versions of the model, the current one first. They stay loaded meanwhile.

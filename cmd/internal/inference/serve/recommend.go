@@ -17,7 +17,7 @@ import (
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// recommendation is the answer to a wish.
+// recommendation is the answer to a request.
 type recommendation struct {
 	// ID is that of the request, or a new one if the list is logged.
 	ID    string        `json:"id,omitempty"`
@@ -30,10 +30,10 @@ type recommendation struct {
 	Warning string   `json:"warning,omitempty"`
 }
 
-// listing is a wish that is being answered.
+// listing is a request that is being answered.
 type listing struct {
 	*Server
-	*wish
+	*recommendRequest
 	exchange *exchange
 	answer   recommendation
 	// request is to the retrieval model, and logUser its user if that model is of an event log.
@@ -60,7 +60,7 @@ func (s *Server) recommend(w http.ResponseWriter, r *http.Request) {
 
 func (l *listing) find(r *http.Request, h http.Header) (err error) {
 	var query engine.Query
-	if l.wish, query, err = readWish(l.exchange.body.Bytes()); err != nil {
+	if l.recommendRequest, query, err = readRecommendRequest(l.exchange.body.Bytes()); err != nil {
 		return err
 	}
 	logs := l.requests.draws()
@@ -78,8 +78,8 @@ func (l *listing) find(r *http.Request, h http.Header) (err error) {
 	switch {
 	case !l.personal():
 	case q.Model().Data.Events != nil:
-		l.logUser, err = l.answer.readLogged(q, l.wish, f.events)
-	case l.User != nil || len(l.wish.Events) > 0:
+		l.logUser, err = l.answer.readLogged(q, l.recommendRequest, f.events)
+	case l.User != nil || len(l.recommendRequest.Events) > 0:
 		err = engine.ErrNoEvents
 	default:
 		err = l.answer.readUser(l.exchange, q, l.Context, q)
@@ -123,18 +123,27 @@ func (l *listing) rank(ctx context.Context, hits []engine.Hit, output, id string
 
 // shown describes the answer for the log.
 func (l *listing) shown() *shown {
-	m, user, context := l.request.Model(), "", string(l.Context)
-	s := &shown{columns: [2]string{"user", l.request.Catalog().Columns[0]}, time: l.request.Stages.Begun, items: l.answer.Items, offset: l.Offset}
+	m := l.request.Model()
+	s := &shown{
+		columns: [2]string{"user", l.request.Catalog().Columns[0]},
+		time:    l.request.Stages.Begun,
+		request: l.answer.ID,
+		version: m.Version,
+		model:   m.Hash,
+		ranker:  l.ranker,
+		items:   l.answer.Items,
+		offset:  l.Offset,
+	}
 	if e := m.Data.Events; e != nil {
 		s.columns[0] = e.User
 	}
 	if u := l.logUser; u != nil {
-		user, s.history = u.ID, slices.Clone(u.History()[max(0, len(u.History())-shownHistory):])
+		s.user = u.ID
+		s.history = slices.Clone(u.History()[max(0, len(u.History())-shownHistory):])
 	}
-	if context == "{}" {
-		context = ""
+	if context := string(l.Context); context != "{}" {
+		s.context = context
 	}
-	s.texts = [...]string{l.answer.ID, m.Version, m.Hash, l.ranker, context, user}
 	return s
 }
 
@@ -171,7 +180,7 @@ func (to *recommendation) readUser(x *exchange, q *engine.Request, context []byt
 }
 
 // readLogged is readUser for the model of an event log. It leaves in the context what only a ranker reads.
-func (to *recommendation) readLogged(q *engine.Request, w *wish, live *intake.Intake) (*engine.User, error) {
+func (to *recommendation) readLogged(q *engine.Request, w *recommendRequest, live *intake.Intake) (*engine.User, error) {
 	var columns map[string]json.RawMessage
 	if json.Unmarshal(w.Context, &columns) != nil {
 		return nil, errors.New("context must be an object with the user's columns")

@@ -28,16 +28,25 @@ type shown struct {
 	// columns name those of the user and the item.
 	columns [2]string
 	time    time.Time
-	// texts are the request's id, the version, the hashes of the model and the ranker, the context, and the user.
-	texts   [6]string
-	history []string
-	items   []engine.Item
-	offset  int
+	// request is the id that the caller has given, or the server.
+	request string
+	version string
+	// model and ranker are hashes.
+	model, ranker string
+	context, user string
+	history       []string
+	items         []engine.Item
+	offset        int
+}
+
+// texts returns the first columns of each of its rows.
+func (s *shown) texts() []string {
+	return []string{s.request, s.version, s.model, s.ranker, s.context, s.user}
 }
 
 // bytes is about the size of its rows.
 func (s *shown) bytes() (n int64) {
-	for _, text := range slices.Concat(s.texts[:], s.history) {
+	for _, text := range slices.Concat(s.texts(), s.history) {
 		n += int64(len(text)) + 8
 	}
 	return (n + 64) * int64(len(s.items))
@@ -69,15 +78,16 @@ func (f *shownFile) fits(a *logged) bool { return a.shown != nil && a.shown.colu
 
 func (f *shownFile) write(a *logged) error {
 	s := a.shown
+	texts := s.texts()
 	for i, item := range s.items {
-		for column, text := range append(s.texts[:], item.Item) {
+		for column, text := range append(texts, item.Item) {
 			if to := f.rows.Field(column).(*array.StringBuilder); text == "" {
 				to.AppendNull()
 			} else {
 				to.Append(text)
 			}
 		}
-		rest := f.rows.Fields()[len(s.texts)+1:]
+		rest := f.rows.Fields()[len(texts)+1:]
 		history := rest[0].(*array.ListBuilder)
 		history.Append(true)
 		history.ValueBuilder().(*array.StringBuilder).AppendValues(s.history, nil)

@@ -14,8 +14,8 @@ import (
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
-// wish is the body of POST /v1/recommend.
-type wish struct {
+// recommendRequest is the body of POST /v1/recommend.
+type recommendRequest struct {
 	ID      id              `json:"id"`
 	Context json.RawMessage `json:"context"`
 	User    *id             `json:"user"`
@@ -37,8 +37,8 @@ type wish struct {
 	} `json:"rank"`
 }
 
-// wishBytesMax limits a wish or a batch of events, whose lists take many times as much memory. idBytesMax limits the id of a wish.
-const wishBytesMax, idBytesMax = 1 << 20, 256
+// requestBytesMax limits a request or a batch of events, whose lists take many times as much memory. idBytesMax limits the id of a request.
+const requestBytesMax, idBytesMax = 1 << 20, 256
 
 type filter map[string]scalars
 
@@ -130,8 +130,8 @@ func (e *event) UnmarshalJSON(text []byte) (err error) {
 
 // decodeSmall reads a body that is like an example.
 func decodeSmall(body []byte, to any, example string) error {
-	if len(body) > wishBytesMax {
-		return failure{http.StatusRequestEntityTooLarge, fmt.Errorf("the request has more than %d bytes: send shorter lists", wishBytesMax)}
+	if len(body) > requestBytesMax {
+		return failure{http.StatusRequestEntityTooLarge, fmt.Errorf("the request has more than %d bytes: send shorter lists", requestBytesMax)}
 	}
 	d := json.NewDecoder(bytes.NewReader(standardJSON(body)))
 	d.DisallowUnknownFields()
@@ -145,8 +145,8 @@ func decodeSmall(body []byte, to any, example string) error {
 	return nil
 }
 
-func readWish(body []byte) (w *wish, q engine.Query, err error) {
-	w = &wish{Context: []byte("{}"), K: 10}
+func readRecommendRequest(body []byte) (w *recommendRequest, q engine.Query, err error) {
+	w = &recommendRequest{Context: []byte("{}"), K: 10}
 	if err := decodeSmall(body, w, `{"user": "u17"} or {"context": {...}, "k": 10}, perhaps with exclude, filter and rank`); err != nil {
 		return nil, q, err
 	}
@@ -167,13 +167,13 @@ func readWish(body []byte) (w *wish, q engine.Query, err error) {
 	return w, q, err
 }
 
-// personal reports whether the wish is for a user, which one for similar items need not be.
-func (w *wish) personal() bool {
+// personal reports whether the request is for a user, which one for similar items need not be.
+func (w *recommendRequest) personal() bool {
 	return w.Item == nil || len(*w.Item) == 0 || w.User != nil || len(w.Events) > 0 || string(w.Context) != "{}"
 }
 
 // user returns the id, which the context may have in the column of the log's user.
-func (w *wish) user(m *engine.Model) string {
+func (w *recommendRequest) user(m *engine.Model) string {
 	var columns map[string]json.RawMessage
 	var found id
 	if w.User != nil {
