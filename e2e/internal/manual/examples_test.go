@@ -38,32 +38,35 @@ var notRun = map[string]string{
 	"cli.md":           "it is a reference",
 	"glossary.md":      "it is a reference",
 	"faq.md":           "it is a reference",
-	"tutorial.md":      "all of its examples run first",
+	"tutorial.md":      "it has a test of its own",
 }
 
-// runTutorial runs the tutorial up to its last step, and returns its directory and that step. Afterwards the data have only every
-// tenth record, which is enough for the many later trainings, and keeps all days.
-func runTutorial(t *testing.T) (dir, last string) {
-	const thin = `awk 'NR % 10 == 1' clicks.csv > tenth.csv && mv tenth.csv clicks.csv`
-	dir = t.TempDir()
+// thin leaves every tenth record of the tutorial's data, which is enough for the many later trainings, and keeps all days.
+const thin = `awk 'NR % 10 == 1' clicks.csv > tenth.csv && mv tenth.csv clicks.csv`
+
+// tutorialFiles returns a directory with the data, the job and the first model of the tutorial.
+func tutorialFiles(t *testing.T) string {
+	dir := t.TempDir()
 	steps := examples(t, "docs/tutorial.md")
-	last = steps[len(steps)-1]
-	steps[len(steps)-1] = thin
-	checkOutputs(t, "docs/tutorial.md", run(t, dir, steps...))
-	return dir, last
+	search := slices.IndexFunc(steps, func(step string) bool { return strings.Contains(step, "--budget") })
+	run(t, dir, append(steps[:search], thin)...)
+	return dir
 }
 
 func TestTheTutorialWorksAsPrinted(t *testing.T) {
 	t.Parallel()
-	dir, last := runTutorial(t)
-	run(t, dir, strings.TrimSpace(last)+" --set train.epochs=2")
+	steps := examples(t, "docs/tutorial.md")
+	// The last step trains several models, and the page shows none of its output.
+	last := len(steps) - 1
+	steps[last] = thin + "\n" + strings.TrimSpace(steps[last]) + " --set train.epochs=2"
+	checkOutputs(t, "docs/tutorial.md", run(t, t.TempDir(), steps...))
 }
 
 // The examples of the README work as printed, and so does the first example of every guide, in the directory that the tutorial leaves.
 func TestExamplesOfTheManualRun(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
-	tutorial, _ := runTutorial(t)
+	tutorial := tutorialFiles(t)
 
 	t.Run("README.md", func(t *testing.T) {
 		t.Parallel()
