@@ -13,7 +13,7 @@ var mainFeatures = []struct {
 	name string
 	sets []string
 }{
-	{"dimension search", []string{"spec.search={budget: {fraction: 0.5}}"}},
+	{"`spec.search`", []string{"spec.search={budget: {fraction: 0.5}}"}},
 	{"`order: time`", []string{"spec.data.order=time"}},
 	{"`mode: async`", []string{"spec.train.mode=async"}},
 	{"several tasks", []string{"spec.data.tasks=[{name: click}, {name: like}]"}},

@@ -155,7 +155,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 		return nil, fmt.Errorf("publishing gate: %s", e.verdict.Failures[i])
 	}
 	if e.log.few() {
-		e.note("the update has fewer than %d new choices, so its events are not compared with those of other files", fewChoices)
+		e.note("the update has fewer than %d new positive interactions, so its events are not compared with those of other files", fewChoices)
 	}
 	e.verdict.Passed = len(e.verdict.Failures) == 0
 	all := slices.Concat(before.Files, e.verdict.Files)

@@ -67,6 +67,6 @@ func (q quotas) notice(sample []moment, least float64, of string) string {
 	if heaviest.UserID == "" || share < least {
 		return ""
 	}
-	return fmt.Sprintf("user %.40q has %.0f%% of %s, so only some of these count: if it is a robot or the id of all guests, list it in spec.data.events.forget",
+	return fmt.Sprintf("user %.40q has %.0f%% of %s, so only some of these count: if it is a bot or the id of all guests, list it in spec.data.events.forget",
 		heaviest.UserID, 100*share, of)
 }

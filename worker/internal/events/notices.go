@@ -52,7 +52,7 @@ func (at *plan) noteSurvey(s *survey, e *job.Events, listed []uint64) {
 		at.tell("spec.data.events.actions names actions that the log lacks, such as %.40q: check their spelling", absent[:min(len(absent), shown)])
 	}
 	if len(unlisted) > 0 {
-		at.tell("actions that spec.data.events.actions does not name, such as %.40q, count as choices of weight 1", unlisted[:min(len(unlisted), shown)])
+		at.tell("actions that spec.data.events.actions does not name, such as %.40q, count as positive interactions of weight 1", unlisted[:min(len(unlisted), shown)])
 	}
 }
 

@@ -98,7 +98,7 @@ func (w *piece) sort(ctx context.Context) error {
 	byUser, n := map[uint64][]Event{}, 0
 	err := w.usersIn(ctx, chunksOf(w.Number))(func(user uint64, e []Event) error {
 		if byUser[user], n = append(byUser[user], e...), n+1; n > rangeEventsMax {
-			return inputError("one user has millions of events, which is probably a robot or the id of all guests: list it in spec.data.events.forget")
+			return inputError("one user has millions of events, which is probably a bot or the id of all guests: list it in spec.data.events.forget")
 		}
 		return nil
 	})

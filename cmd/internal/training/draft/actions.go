@@ -93,9 +93,9 @@ func repeatsOf(pairs map[[2]uint64][]int64) float64 {
 
 func (d *Draft) repeatsRemark() string {
 	if d.repeats < repeatsMin {
-		return fmt.Sprintf("%.1f%% of the choices repeat an item from an earlier visit, so items that a user has had are not recommended", 100*d.repeats)
+		return fmt.Sprintf("%.1f%% of the positive interactions repeat an item from an earlier visit, so items that a user has had are not recommended", 100*d.repeats)
 	}
-	return fmt.Sprintf("%.1f%% of the choices repeat an item from an earlier visit, so such items are recommended again", 100*d.repeats)
+	return fmt.Sprintf("%.1f%% of the positive interactions repeat an item from an earlier visit, so such items are recommended again", 100*d.repeats)
 }
 
 // namedActions returns those of the log, the most frequent first, with the share of each as a text.
