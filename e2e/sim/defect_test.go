@@ -109,7 +109,7 @@ var defects = append([]defect{
 
 // skips are defects in which a function returns at once. Each has a test that must find it.
 var skips = []struct{ name, file, head, result, test string }{
-	{"a late block stays with its worker", "coordinator/task/evaluation.go", "now time.Time) (late []int) {", "nil", "WorkerReachesNoServer"},
+	{"a late block stays with its worker", "coordinator/task/evaluation.go", "now time.Time) (late []int) {", "nil", "WorkerHangsInEveryEvaluation"},
 	{"memory is used again while the log has it", "ps/replica/reuse.go", "(cmds [][]byte) [][]byte {", "cmds", "TestSimulation$"},
 	{"workers are not told of lost steps", "coordinator/recompute.go", "(sum uint64) {", "0", "SoleReplica"},
 	{"steps without a log are never saved", "ps/replica/unlogged.go", "save() error {", "nil", "SoleReplica"},

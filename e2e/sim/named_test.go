@@ -3,12 +3,18 @@ package sim
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker"
 )
 
 // elect lets one of the two coordinators lead. They start together, so either may have won.
@@ -113,6 +119,33 @@ func TestNamedFaults(t *testing.T) {
 func TestAJobEndsThoughAWorkerReachesNoServer(t *testing.T) {
 	known := baseline(t, nil)
 	o := simulate(t, "cut-", 0, schedule{}, known.copy(), func(c *cluster) { c.cutOff(workers[:1], servers, true) })
+	if got := o.status.GetModelHash(); got != known.model {
+		t.Errorf("the model is %q, want %s", got, known.model)
+	}
+}
+
+// The worker trains and reports as a sound one does, so nothing but its late blocks gives it away.
+func TestAJobEndsThoughAWorkerHangsInEveryEvaluation(t *testing.T) {
+	var hung atomic.Bool
+	hang := func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		if method != proto.Membership_ReportEvaluation_FullMethodName {
+			return invoke(ctx, method, req, reply, cc, opts...)
+		}
+		hung.Store(true)
+		<-ctx.Done()
+		return status.FromContextError(ctx.Err()).Err()
+	}
+	known := baseline(t, nil)
+	o := simulate(t, "hung-", 0, schedule{}, known.copy(), func(c *cluster) {
+		c.worker = func(cfg *worker.Config) {
+			cfg.DialOptions = append(cfg.DialOptions, grpc.WithChainUnaryInterceptor(hang))
+		}
+		c.kill(c.node(workers[0]), false)
+		c.start(c.node(workers[0]))
+	})
+	if !hung.Load() {
+		t.Error("the worker was given no block")
+	}
 	if got := o.status.GetModelHash(); got != known.model {
 		t.Errorf("the model is %q, want %s", got, known.model)
 	}
