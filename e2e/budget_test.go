@@ -191,7 +191,7 @@ func TestBudgetsGiveOneModelAndLastFromDayToDay(t *testing.T) {
 }
 
 func TestAResumedRunFinishesItsComparison(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	r := start(t, nil, "run", writeVisitsJob(t, 1), "--budget", "0.5%", "--compare")
 	r.HeldLogged("visits-hashed", limit)
@@ -208,7 +208,7 @@ func TestAResumedRunFinishesItsComparison(t *testing.T) {
 }
 
 func TestASearchGivesItsWidthsToABudgetAndFallsDue(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	job := writeVisitsJob(t, 1)
 	r := start(t, nil, "run", job, "--training-budget", "10MB", "--set", "spec.search={strategy: uniform, budget: {fraction: 0.5}}",

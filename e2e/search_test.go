@@ -77,7 +77,7 @@ func TestSearchFindsTheSameWinnerWhateverIsKilled(t *testing.T) {
 // The same of a search that finds clusters of samples: the winner has the network that
 // tells the cluster, and the files alone score as was reported.
 func TestClustersOfSamplesAreTheSameWhateverIsKilled(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	job := writeFile(t, "search.yaml", smallJob+`
   search:
@@ -127,7 +127,7 @@ func TestClustersOfSamplesAreTheSameWhateverIsKilled(t *testing.T) {
 // cluster; the tables of the winner have the size that was reported, and the files alone,
 // with a byte per weight, score as was reported.
 func TestThresholdsOfSingleWeightsDropRowsAndDimensions(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	job := writeFile(t, "search.yaml", smallJob+`
   embedding: {precision: f8}
@@ -168,7 +168,7 @@ func TestThresholdsOfSingleWeightsDropRowsAndDimensions(t *testing.T) {
 // A supernet that is kept serves other searches: the same one ends with the same model,
 // one of a smaller budget with a smaller model.
 func TestSearchesShareASupernet(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	job := writeFile(t, "search.yaml", searchJob)
 	run := func(args ...string) process.Result {

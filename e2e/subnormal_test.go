@@ -18,7 +18,7 @@ import (
 // Intel processors compute with subnormal numbers about 25 times as slowly, and AMD's do not, so no timing would show them
 // everywhere. The job has ids that are unread for over a thousand steps, and a learning rate that lets hidden units die.
 func TestALongTrainingLeavesNoSubnormalNumber(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	job := writeFile(t, "job.yaml", `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: long}, spec: {defaults: 2,
   data: {format: synthetic, synthetic: {train_rows: 48000, numeric: 1, categorical: 3, vocabulary: 5000}},

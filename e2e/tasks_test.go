@@ -161,7 +161,7 @@ func TestGateJudgesEveryTask(t *testing.T) {
 }
 
 func TestInitAndTuneWithSeveralLabels(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	shop(t, dir, 1, 6000, false)

@@ -216,7 +216,7 @@ const harm = 0.004
 
 // TestAdviceDoesNotHarm trains a model, does what fathom diagnose recommends before and after training, and trains again.
 func TestAdviceDoesNotHarm(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	for name, w := range worlds {
 		t.Run(name, func(t *testing.T) {

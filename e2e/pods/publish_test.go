@@ -30,7 +30,7 @@ var overfitting = strings.NewReplacer("train_rows: 20000", "train_rows: 8000", "
 // TestRenderedPodsPublishASearchAndRecover: they publish the model of fathom run. With empty volumes they continue from the
 // newest checkpoint, end with the same best model, and do not publish it twice.
 func TestRenderedPodsPublishASearchAndRecover(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	t.Parallel()
 	backend := s3mem.New()
 	if err := backend.CreateBucket("models"); err != nil {

@@ -102,7 +102,7 @@ func sharedFlags(name string, lanes int) []string {
 // Workers without a disk cache divide the first pass and the epoch. A second job needs no first pass, and neither do workers
 // that take the place of others in its middle, with a new coordinator. There are fewer of them in the end, and the model is the same.
 func TestEachWorkerReadsItsShare(t *testing.T) {
-	tier.CI(t)
+	tier.Long(t)
 	dir, workers := t.TempDir(), sized(3, 8)
 	records := sized(400_000, 10_000_000)
 	size := criteo{records: records, files: 2, group: sized(10_000, 1<<20), page: usualPage, ids: 1000}.write(t, dir)
