@@ -42,11 +42,11 @@ func TestShardThatCannotBeOpenedEndsTheJob(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		c.coordinator("c0")
 		for _, name := range []string{"ps-0", "ps-1"} { // one alone may just lack a mount
-		c.server(name, func(g *proto.GroupReport) {
-			g.Error = "tensor hidden_1 has 268435456 weights, at most 67108864 fit"
-			g.Unusable = true
-			g.Configured = false
-		}, "c0")
+			c.server(name, func(g *proto.GroupReport) {
+				g.Error = "tensor hidden_1 has 268435456 weights, at most 67108864 fit"
+				g.Unusable = true
+				g.Configured = false
+			}, "c0")
 		}
 		c.server("ps-2", nil, "c0")
 		c.worker("worker-0", simWorker{digest: "d"}, "c0")
