@@ -37,7 +37,7 @@ func TestTheOperatorNeedsNoPerson(t *testing.T) {
 	}
 	s.quiet(`fathom init "$DATA" && sed -i 's/^  name: .*/  name: clicks/' job.yaml && echo '  search: {budget: {fraction: 0.5}}' >> job.yaml`)
 	want := s.run(`fathom run job.yaml --workdir local`, hash)
-	s.installOperator()
+	s.installOperator("--set defaults.layout=cluster") // so small a job would get one pod
 	s.run(`kubectl apply -f job.yaml`, `trainingjob.fathom.dev/clicks created`)
 	s.await(`kubectl fathom status`, `clicks +(training|evaluating)`)
 	node := s.quiet(busiestNode)
