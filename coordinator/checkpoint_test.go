@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fathom-train/fathom/compute/model"
@@ -30,6 +31,7 @@ func into(dir string, more func(*job.Job)) func(*job.Job) {
 // manifests reads what is in a directory of checkpoints.
 func manifests(t *testing.T, dir string) []*checkpoint.Manifest {
 	t.Helper()
+	synctest.Wait() // old ones may still be being deleted when the job is done
 	b, err := checkpoint.Open(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
