@@ -5,8 +5,10 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/compute/random"
@@ -22,6 +24,11 @@ import (
 // several, and the shard sees one push.
 // Fault N18: a push or pull larger than a message.
 func TestLargePushAndPullGoInParts(t *testing.T) {
+	// On a real clock, a busy machine could make the client send a part again, which would spoil the counts.
+	synctest.Test(t, pushAndPullInParts)
+}
+
+func pushAndPullInParts(t *testing.T) {
 	const wide, rows, size = 1024, 9000, 1 << 20 // 37 MB of rows, 4 MB of a tensor
 	sgd := optim.Config{Name: "sgd", LearningRate: 1}
 	schema, err := fsm.MarshalSchema(fsm.Schema{Job: "j", Run: run, Lanes: 1, PreImages: 1,
@@ -39,18 +46,15 @@ func TestLargePushAndPullGoInParts(t *testing.T) {
 	var pulls atomic.Int64
 	s := &server{local: NewLocal(run, routes, []*fsm.State{state}).transport.(*local),
 		pulls: func(context.Context) error { pulls.Add(1); return nil }}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := bufconn.Listen(1 << 20)
 	const most = pushPart + 1<<20
 	g := grpc.NewServer(grpc.ForceServerCodecV2(frame.Codec{}), grpc.MaxRecvMsgSize(most), grpc.MaxSendMsgSize(frame.MaxReply))
 	proto.RegisterParameterServerServer(g, s)
 	go g.Serve(l)
 	t.Cleanup(g.Stop)
-	c := Dial("j", run)
+	c := Dial("j", run, grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return l.DialContext(ctx) }))
 	t.Cleanup(func() { c.Close() })
-	routes[0].Members = []Member{{Node: "ps-0", Address: l.Addr().String()}}
+	routes[0].Members = []Member{{Node: "ps-0", Address: "passthrough:///ps-0"}}
 	c.SetRoutes(routes)
 
 	keys, counts := make([]shard.Key, rows), make([]uint32, rows)
