@@ -39,19 +39,19 @@ func ArtifactOf(dir string, m *export.Manifest) *Artifact {
 // Sizes is the one size that people are told.
 func (r *Artifact) Sizes() string { return show.Bytes(cmp.Or(r.Bytes, r.FileBytes)) }
 
-// decodedBytes estimates what a server with one core decodes of a compact model: the network, and a cache of all rows up to
+// decodedBytes estimates what a server with one core decodes of a compact model: the network, an index, and a cache of all rows up to
 // its limit (see trainer.Scorer.CacheRows).
 func decodedBytes(m *export.Manifest) (n int64) {
 	const keyBytes, cacheBytes = 48, 4 << 20
+	const indexBytes, indexedMax = 16, 16 << 20
 	var vectors, width int64
 	for _, t := range m.Tables {
-		if t.Schema.Sums() {
-			n += t.Rows * (keyBytes + 8)
-		} else {
+		n += t.Rows * indexBytes
+		if !t.Schema.Sums() {
 			vectors, width = vectors+t.Rows, max(width, int64(t.Schema.Width()))
 		}
 	}
-	n = min(cacheBytes, n+vectors*(keyBytes+4*width))
+	n = min(n, indexedMax) + min(cacheBytes, vectors*(keyBytes+4*width))
 	for _, t := range m.Tensors {
 		n += 4 * int64(t.Size())
 	}

@@ -120,7 +120,7 @@ func (a *Artifact) openCompact(read func(*tableFile, File) ([]byte, error)) (err
 		}
 		rest = rest[of.Bytes:]
 	}
-	return nil
+	return a.indexCompact()
 }
 
 // readWhole reads a file into the memory of a table. A server must not depend on a file that can be overwritten or lost.

@@ -127,8 +127,9 @@ type CompactTable struct {
 
 	file                        []byte
 	gapBits, blockBits, endBits int
-	ends, rows                  uint64   // where they begin in the file, in bits
-	sizes                       []uint64 // of the codes of each form
+	ends, rows                  uint64        // where they begin in the file, in bits
+	sizes                       []uint64      // of the codes of each form
+	index                       *compactIndex // or nil
 }
 
 // OpenCompact checks the file of a table whose rows have so many weights, and keeps it.
@@ -198,6 +199,9 @@ func (t *CompactTable) each(f func(k shard.Key, form uint64, codes bitReader) er
 }
 
 func (t *CompactTable) find(k shard.Key) (form []Component, codes bitReader, ok bool) {
+	if t.index != nil {
+		return t.findIndexed(t.Short(k))
+	}
 	want, within := t.Short(k), t.KeyBits-t.blockBits
 	r, end := t.block(want >> within)
 	for short := want >> within << within; r.at < end; short++ {
@@ -247,5 +251,5 @@ func (t *CompactTable) Scan(row []float32, f func(k shard.Key, row []float32) er
 	})
 }
 
-// Bytes is the size of its file, and of its memory.
+// Bytes is the size of its file.
 func (t *CompactTable) Bytes() int64 { return int64(len(t.file)) }

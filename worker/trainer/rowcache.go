@@ -22,12 +22,7 @@ func (s *Scorer) CacheRows(gather func(table int, dst []float32, keys []shard.Ke
 		return
 	}
 	stored, key := []float32(nil), make([]shard.Key, 1)
-	s.counters = &rowCache{width: 2, read: func(row []float32, table int32, k shard.Key) {
-		stored, key[0] = grow(stored, embedding.CounterWidth), k
-		gather(int(table), stored, key)
-		sum := embedding.TallyOf(stored)
-		row[0], row[1] = float32(sum.Negatives), float32(sum.Positives)
-	}}
+	s.decode = gather
 	s.rows = &rowCache{read: func(row []float32, field int32, k shard.Key) {
 		for _, part := range t.plan.Fields[field] {
 			stored, key[0] = grow(stored, t.plan.Tables[part.Table].Width), part.Key.Row(k)
@@ -43,7 +38,7 @@ func (s *Scorer) CacheRows(gather func(table int, dst []float32, keys []shard.Ke
 	}
 }
 
-// rowCache is a hash table of rows. The owner of a key is its field, or its table of counters.
+// rowCache is a hash table of rows. The owner of a key is its field.
 type rowCache struct {
 	width  int
 	slots  []cachedKey // at most half full
@@ -107,21 +102,17 @@ func (c *rowCache) find(index []int32, keys []shard.Key, offsets []int32, first,
 // gatherCached fills the model's input by way of the caches.
 func (s *Scorer) gatherCached() {
 	t, data, statistics := s.t, &s.s.data, &s.s.statistics
-	if bytes := s.rows.bytes() + s.counters.bytes(); bytes == 0 || bytes > rowCacheBytes {
+	if bytes := s.rows.bytes(); bytes == 0 || bytes > rowCacheBytes {
 		s.rows.reset()
-		s.counters.reset()
 	}
 	if len(t.plan.Counters) > 0 {
 		t.expand(&s.s)
 	}
 	for i, keys := range statistics.keys {
-		r, table := &statistics.counters[i], int32(len(t.plan.Tables)+i)
+		r := &statistics.counters[i]
 		r.oneByOne(keys, embedding.CounterWidth, nil, 0)
-		s.index = grow(s.index, len(keys))
-		s.counters.find(s.index, keys, []int32{0, int32(len(keys))}, table, table+1)
-		for o, row := range s.index { // the other folds stay zero
-			*(*[2]float32)(r.values[o*embedding.CounterWidth:]) = [2]float32(s.counters.values[2*row:])
-		}
+		// Most values of a cross are rare, so a cache would only slow their counts down.
+		s.decode(len(t.plan.Tables)+i, r.values, keys)
 	}
 	s.index = grow(s.index, len(data.Keys))
 	s.rows.find(s.index, data.Keys, data.Offsets, 0, int32(data.Fields))

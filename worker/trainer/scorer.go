@@ -21,9 +21,10 @@ type Scorer struct {
 	others []*Scorer
 	sums   []float64
 	read   dataset.Records // by Scan
-	// rows and counters are nil without CacheRows. index has the place in rows of each occurrence.
-	rows, counters *rowCache
-	index          []int32
+	// rows and decode are nil without CacheRows. index has the place in rows of each occurrence.
+	rows   *rowCache
+	decode func(table int, dst []float32, keys []shard.Key)
+	index  []int32
 }
 
 // NewScorer returns a Scorer of a model with the given dense tensors. Weights answers it with rows
