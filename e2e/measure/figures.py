@@ -20,29 +20,12 @@ import screen
 import shop
 import simulated
 import updates
+from budgets import budgets
 from programs import Result
 from shell import Shell
 from suite import ALL, ROOT, DataSet, drawn
 
 PAIRS = 5
-
-
-def budgets(sh: Shell) -> Iterator[Result]:
-    for name in "amazon", "movielens", "frappe", "anime":
-        d, runs = ALL[name], []
-        (here := Shell(sh.places, sh.work / name)).work.mkdir()
-        here.link(name)
-        here(f"fathom init train.csv --label {d.label} --positive-label {d.positive}")
-        command = "fathom run job.yaml --budget auto"
-        for seed in 1, 2, 3:
-            found = json.loads(here(f"{command} --set spec.train.seed={seed} --workdir small{seed} -o json"))["frontier"]
-            here(f"fathom export --model small{seed} --point 1 --out full{seed}")
-            plain = next(point for point in found["points"] if point["method"] == "rows and bits")
-            change = here.auc(name, f"small{seed}/artifact") - here.auc(name, f"full{seed}")
-            runs.append((here.kilobytes(f"full{seed}"), plain["artifact_bytes"] / 1000, here.kilobytes(f"small{seed}/artifact"), change))
-        *kilobytes, changes = zip(*runs, strict=True)
-        means = {f"{of}, KB": round(mean(each)) for of, each in zip(("full", "rows and bits", "exported"), kilobytes, strict=True)}
-        yield {"data": name, **means, "change of AUC": mean(changes), "worst change of AUC": min(changes), "command": command}
 
 
 def sizes(sh: Shell) -> Iterator[Result]:

@@ -14,6 +14,10 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
+import sklearn
+from sklearn.feature_extraction.text import TfidfVectorizer
+from sklearn.linear_model import LogisticRegression
+from sklearn.pipeline import make_pipeline
 from suite import BINARY, CLASSES, REGRESSION, DataSet, Places, read
 
 Result = dict[str, Any]
@@ -165,4 +169,21 @@ def vowpalwabbit(t: Trial) -> Result:
     return t.data.score_apart(t.files, p) | {"cpu_seconds": seconds, "version": peer.__version__}
 
 
-PROGRAMS = {program.__name__: program for program in (fathom, lightgbm, catboost, vowpalwabbit, truth)}
+def tfidf(t: Trial) -> Result:
+    """Fit a logistic regression to the TF-IDF of the words, in a set that has text. Validation chooses the penalty."""
+    parts = {split: read(file) for split, file in t.files.items()}
+    if "text" not in parts["train"]:
+        return {}
+    parts["both"] = pd.concat([parts["train"], parts["valid"]])
+
+    def predicted(strength: float, train: str, split: str) -> np.ndarray:
+        model = make_pipeline(TfidfVectorizer(sublinear_tf=True), LogisticRegression(C=strength, max_iter=1000))
+        return np.asarray(model.fit(parts[train]["text"], t.data.labels(parts[train])).predict_proba(parts[split]["text"]))
+
+    began = time.process_time()
+    best = min((1, 2, 4, 8, 16), key=lambda c: t.data.score(t.data.labels(parts["valid"]), predicted(c, "train", "valid"))["loss"])
+    p = predicted(best, "both", "test")
+    return t.data.score_apart(t.files, p) | {"cpu_seconds": time.process_time() - began, "version": sklearn.__version__}
+
+
+PROGRAMS = {program.__name__: program for program in (fathom, lightgbm, catboost, vowpalwabbit, tfidf, truth)}

@@ -71,6 +71,16 @@ def one_file(name: str) -> Source:
     return lambda places: _shuffled(read(places.find(name)), 0.1, 0.2)
 
 
+def texts(name: str, text: str, label: str, others: str = "") -> Source:
+    """Take the sentences of a file and some other columns, and number the classes."""
+
+    def source(places: Places) -> Splits:
+        file = read(places.find(name)).drop_duplicates(text)
+        return _shuffled(file[others.split()].assign(text=file[text], label=file[label].factorize(sort=True)[0]), 0.1, 0.2)
+
+    return source
+
+
 def bundled(name: str) -> Source:
     """A small table of scikit-learn. It has no validation split, so each program holds out its own."""
     return lambda _: _shuffled(getattr(datasets, f"load_{name}")(as_frame=True).frame, 0, 0.3)
@@ -171,6 +181,7 @@ TUNING = [
     DataSet("cancer", bundled("breast_cancer"), "target"),
     DataSet("prices", drawn(generated.prices, 1000, 0, 10_000), task=REGRESSION, ids="district", floor=16.5),
     DataSet("forest", table("forest"), "Cover_Type", CLASSES, drop="Id"),
+    DataSet("airline-tweets", texts("Tweets.csv", "text", "airline_sentiment", "airline name tweet_location user_timezone"), task=CLASSES),
     DataSet("california", files("california/{}.parquet"), "value", REGRESSION),
     DataSet("wide", drawn(generated.wide, 20_000, 4000, 10_000), ids="user|item", floor=0.8),
     DataSet("amazon", table("amazon_access"), "ACTION", ids=".*"),
@@ -204,6 +215,7 @@ HELD_OUT = [
     DataSet("wine", bundled("wine"), "target", CLASSES),
     DataSet("diabetes", bundled("diabetes"), "target", REGRESSION),
     DataSet("digits", bundled("digits"), "target", CLASSES),
+    DataSet("offensive-tweets", texts("labeled_data.csv", "tweet", "class"), task=CLASSES),
     DataSet("shoppers", one_file("online_shoppers_intention.csv"), "Revenue", ids="Oper.*|Browser|Region|Traffic.*"),
     DataSet("job-change", one_file("aug_train.csv"), "target", positive="1.0", drop="enrollee_id"),
     DataSet("credit", one_file("UCI_Credit_Card.csv"), "default_payment_next_month", ids="SEX|EDUCATION|MARRIAGE", drop="ID"),

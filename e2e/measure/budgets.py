@@ -1,0 +1,51 @@
+"""What --budget auto makes of unedited jobs. The test files are out of fathom's sight."""
+
+import json
+from collections.abc import Iterator
+from statistics import mean, median
+
+import pandas as pd
+from programs import Result
+from shell import Shell
+from suite import ALL, GROUPS, read
+
+SETS = ["amazon", "movielens", "frappe", "anime", *(one.name for one in GROUPS["time"])]
+SERVED_RECORDS, REQUEST_RECORDS, ROUNDS = 20_000, 100, 10
+
+
+def served(sh: Shell, full: str, small: str, test: pd.DataFrame) -> Result:
+    """Send both models the same records in turns, and each only once, so that no cache knows them."""
+    records = json.loads(test[:SERVED_RECORDS].to_json(orient="records", date_format="iso"))
+    requests = [{"records": records[at : at + REQUEST_RECORDS]} for at in range(0, len(records), REQUEST_RECORDS)]
+    with sh.serving(f"--model {full}") as first, sh.serving(f"--model {small}") as second:
+        ratios = []
+        for turn in range(ROUNDS):
+            seconds = []
+            for server in first, second:
+                began = server.cpu_seconds()
+                for request in requests[turn::ROUNDS]:
+                    server.post("predict", request)
+                seconds.append(server.cpu_seconds() - began)
+            ratios.append(seconds[1] / seconds[0])
+        return {"CPU time served": median(ratios), "full, MB served": first.resident_megabytes(), "MB served": second.resident_megabytes()}
+
+
+def budgets(sh: Shell) -> Iterator[Result]:
+    for name in SETS:
+        d, runs = ALL[name], []
+        files = d.prepare(sh.places)
+        test = read(files["test"])
+        here = Shell(sh.places, sh.work / name)
+        here.work.mkdir()
+        here.link(name)
+        (here.work / files["test"].name).unlink()
+        here(f"fathom init {files['train'].name} --label {d.label} --positive-label {d.positive}")
+        for seed in 1, 2, 3:
+            full, small = f"full{seed}", f"run{seed}/artifact"
+            here(f"fathom run job.yaml --budget auto --set train.seed={seed} --workdir run{seed} --page off")
+            here(f"fathom export --model run{seed} --point 1 --out {full}")
+            before, after = (d.score(d.labels(test), here.predictions(model, files["test"]))["score"] for model in (full, small))
+            sizes = {"full, KB": here.kilobytes(full), "KB": here.kilobytes(small)}
+            runs.append(sizes | {"change of AUC": after - before} | served(here, full, small, test.drop(columns=d.label)))
+        means = {column: mean(run[column] for run in runs) for column in runs[0]}
+        yield {"data": name} | {column: round(value) if "KB" in column or "MB" in column else value for column, value in means.items()}
