@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/fathom-train/fathom/coordinator/internal/monitor"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/coordinator/task"
@@ -15,7 +16,7 @@ import (
 // not formed before: widths and optimizers are part of them.
 func (r *run) open() bool {
 	d := &r.job.Spec.Data
-	return len(r.job.Spec.Auto) > 0 || d.VectorsOpen() || d.NeedsFit() || d.Holdout.AwaitsBound() || r.job.AwaitsTimes()
+	return len(r.job.Spec.Auto) > 0 || d.VectorsOpen() || d.NeedsFit() || d.Holdout.AwaitsBound() || d.LabelDelay.Open() || r.job.AwaitsTimes()
 }
 
 // settled is the submitted job with what it left open worked out for the training
@@ -26,6 +27,13 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 	}
 	full.Spec.Data.Seen = seenSplits(data)
 	full.Spec.Data = full.Spec.Data.WithHoldoutFrom(data.GetValidFrom())
+	if full.Spec.Data.LabelDelay.Open() {
+		var window job.DelayWindow
+		if err := json.Unmarshal(data.GetDelayWindow(), &window); err != nil {
+			return nil, nil, fmt.Errorf("the workers have not applied spec.data.label_delay: %w", err)
+		}
+		full.Spec.Data = full.Spec.Data.WithDelayWindow(window)
+	}
 	full = full.WithTimes(data.GetOldestUnix(), data.GetNewestUnix())
 	var found []job.FoundVectors
 	for _, v := range data.GetVectors() {
@@ -51,7 +59,8 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 		return nil, nil, err
 	}
 	rows := int64(train.GetRows())
-	full = full.Resolve(job.Facts{Records: rows, Merged: int64(train.GetMerged()), Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values, Rare: rare})
+	full = full.Resolve(job.Facts{Records: rows, Merged: int64(train.GetMerged()), Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values, Rare: rare,
+		Resampled: monitor.Resampled(full, data.GetSplits())})
 	if err := full.Validate(); err != nil {
 		return nil, nil, fmt.Errorf("with what follows from %d training rows: %w", rows, err)
 	}

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -16,6 +17,17 @@ import (
 // splitCalibrated is position.split during that last validation.
 const splitCalibrated = "calibrated"
 
+// splitLevel is position.split while the offset of the calibration is fitted again, after the final stage. The model has then
+// learned the validation records, so their score is not kept.
+const splitLevel = "level"
+
+// awaitsLevel reports whether that is still to be done. With a scoring value, the stage cannot train through the calibration.
+func (r *run) awaitsLevel() bool {
+	stage := r.position.status.GetFinalStage()
+	calibrated := r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.rows(splitValid) > 0
+	return stage != nil && stage.GetLevel() == nil && calibrated && len(r.job.Spec.Data.FixedColumns()) > 0
+}
+
 // calibrates reports whether the validations of the stage under way fit a calibration.
 func (r *run) calibrates() bool {
 	return r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.position.stage != stageSupernet && !r.position.inFinalStage() && r.rows(splitValid) > 0
@@ -23,12 +35,16 @@ func (r *run) calibrates() bool {
 
 // fitter returns what fits a calibration to the evaluation that begins; nil: it gets none.
 func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
-	if !r.calibrates() || r.position.split != splitValid {
+	levels := r.position.split == splitLevel
+	if !levels && (!r.calibrates() || r.position.split != splitValid) {
 		return nil
 	}
 	j := r.job
 	rate := r.sampledRate()
 	return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
+		if levels {
+			blocks.KeepSlope()
+		}
 		if head := j.Head(); !head.Plain {
 			c := &proto.Calibration{}
 			for _, t := range head.Calibrated(blocks, result) {
@@ -37,7 +53,7 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 			return c
 		}
 		slope, offset, ok := blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), rate)
-		if !ok {
+		if !ok && !levels {
 			return nil
 		}
 		c := j.Recalibrated(slope, offset)
@@ -45,11 +61,12 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 	}
 }
 
-// sampledRate returns the rate of positives among all new records of an update that validates on a random sample of them. It is
-// 0 for other jobs, and for those whose records count unequally.
+// sampledRate returns the rate of positives among all new records of an update that validates on a random sample of them. The level
+// after a final stage uses it too. It is 0 otherwise, and for jobs whose records count unequally.
 func (r *run) sampledRate() float64 {
 	d := &r.job.Spec.Data
-	if r.job.Spec.From == nil || !d.Holdout.Random() || !d.Holdout.Validates() || d.Weight != "" || d.NegativeRate != 1 {
+	whole := r.job.Spec.From != nil || r.position.split == splitLevel
+	if !whole || !d.Holdout.Random() || !d.Holdout.Validates() || d.Weight != "" || d.NegativeRate != 1 {
 		return 0
 	}
 	var records, positives float64
@@ -86,23 +103,36 @@ func calibrationIn(scores []*proto.Score, step uint64) *proto.Calibration {
 // awaitsCalibration reports whether one is about to be fitted for the model of a step. Its checkpoint waits for that,
 // or what a warm start inherits would depend on timing.
 func (r *run) awaitsCalibration(step uint64) bool {
+	if r.awaitsLevel() {
+		return step == r.position.status.GetSteps()
+	}
 	return r.calibrates() && step == r.position.lastStep &&
 		(r.phase() == proto.Phase_PHASE_TRAINING || r.position.split == splitValid && r.evaluation.result() == nil)
 }
 
 // trainedSpec is the job of the model of a step where it differs from the submitted one: that of a search's winner,
-// or one with a fitted calibration or blend.
+// or one with a fitted calibration, a blend or the checksums of its records.
 func (r *run) trainedSpec(step uint64) []byte {
+	if level := r.position.status.GetFinalStage().GetLevel(); level != nil && step == r.position.status.GetSteps() {
+		return r.measured.WithCalibration(level.Of).JSON()
+	}
 	if r.position.inFinalStage() {
 		return r.measured.JSON()
 	}
+	trained := r.job
 	if c := r.calibrationAt(step); c != nil {
-		return r.job.WithCalibration(c.Of).JSON()
+		trained = trained.WithCalibration(c.Of)
 	}
-	if r.position.stage == stageRetrain {
-		return r.stageSpec
+	learned := slices.DeleteFunc(slices.Clone(r.position.marks), func(entry string) bool {
+		return !strings.HasPrefix(entry, "train:") && !strings.HasPrefix(entry, "earlier:") // the others are of the final stage
+	})
+	if len(learned) > 0 && r.position.stage != stageSupernet {
+		trained = trained.HavingLearned(learned)
 	}
-	return nil
+	if trained == r.job && r.position.stage != stageRetrain {
+		return nil
+	}
+	return trained.JSON()
 }
 
 // storedScoresAt are the scores that an export of the model of a step will have.

@@ -56,6 +56,9 @@ func (r *run) trainingAt(p *position, step uint64) {
 	r.trainTo(p, uint64(r.sequence().Stop(int64(max(step-p.start, 1))-1)))
 	if p.inFinalStage() { // all other scores are older
 		s.Scores = slices.DeleteFunc(s.Scores, (*proto.Score).GetFinal)
+		if s.FinalStage != nil {
+			s.FinalStage.Level = nil
+		}
 		return
 	}
 	scores := s.Scores
@@ -65,7 +68,7 @@ func (r *run) trainingAt(p *position, step uint64) {
 			s.Scores = append(s.Scores, score)
 		}
 	}
-	p.factor = monitor.JudgeJob(r.job, p.stageScores()).Factor
+	p.factor = monitor.JudgeJob(r.job, s.GetSplits(), p.stageScores()).Factor
 	s.LearningRateFactor, s.Stopped = p.factor, ""
 }
 
@@ -134,7 +137,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	if client.Ended(p.status.GetPhase()) {
 		return nil, errors.New("position of the checkpoint: the job has ended there")
 	}
-	if len(j.Spec.Auto) > 0 || j.Spec.From != nil || j.Spec.Data.NeedsFit() || j.Spec.Data.Holdout.AwaitsBound() {
+	if len(j.Spec.Auto) > 0 || j.Spec.From != nil || j.Spec.Data.NeedsFit() || j.Spec.Data.Holdout.AwaitsBound() || j.Spec.Data.LabelDelay.Open() {
 		of, err := job.FromJSON(m.Spec)
 		if err != nil {
 			return nil, fmt.Errorf("spec of the checkpoint: %w", err)

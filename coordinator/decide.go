@@ -70,12 +70,14 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 	training := r.phase() == proto.Phase_PHASE_TRAINING
 	more := r.position.lastStep < r.position.status.GetSteps()
 	keep := func(p *position) {
-		if score != nil {
+		if r.position.split == splitLevel {
+			p.status.FinalStage.Level = score.GetCalibration()
+		} else if score != nil {
 			p.status.Scores = append(p.status.Scores, score)
 		}
 	}
 	if r.position.split == splitValid {
-		verdict := monitor.JudgeJob(r.job, append(r.position.stageScores(), score))
+		verdict := monitor.JudgeJob(r.job, r.position.status.GetSplits(), append(r.position.stageScores(), score))
 		score.Best = verdict.Best == score
 		if score.Best && r.restoresBest() {
 			if _, ok := r.checkpoints.at(r.position.lastStep); !ok {

@@ -88,6 +88,13 @@ func (l *leader) nextInFinalStage(r *run, now time.Time, keep func(p *position))
 	switch {
 	case r.position.lastStep < r.position.status.GetSteps():
 		return l.move(r, now, r.train)
+	case r.awaitsLevel() && r.position.split != splitLevel:
+		return l.move(r, now, func(p *position) { r.evaluate(p, splitLevel) })
+	case r.awaitsLevel(): // the last checkpoint waits until it is stored
+		return l.move(r, now, keep, func(p *position) {
+			p.status.Phase = proto.Phase_PHASE_TRAINING
+			p.split = ""
+		})
 	case r.position.split != splitTest && r.job.TestsAtEnd() && r.rows(splitTest) > 0:
 		return l.move(r, now, func(p *position) { r.evaluate(p, splitTest) })
 	}

@@ -144,11 +144,11 @@ func foundShape(ctx context.Context, j, before *job.Job, location string, of *ch
 	err = stored.With(ctx, location, func(b checkpoint.Bucket) error {
 		searched := frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: of.StateHash}
 		f, err := frontier.Search(before.Spec.Budget, searched.Scorer(ctx, func([]frontier.Candidate) error { return errNotSearched }))
-		if err != nil || f.Chosen == 0 || f.Points[f.Chosen-1].Cuts == "" {
+		if err != nil || f.Chosen == 0 || f.Points[f.Chosen-1].Trainable() == "" {
 			return cmp.Or(err, errNotSearched)
 		}
 		full, p := f.Points[0], f.Points[f.Chosen-1]
-		shape, err := searched.Shape(ctx, p.Cuts)
+		shape, err := searched.Shape(ctx, p.Trainable())
 		if shape == nil {
 			return cmp.Or(err, errNotSearched)
 		}
@@ -156,7 +156,7 @@ func foundShape(ctx context.Context, j, before *job.Job, location string, of *ch
 		if err != nil {
 			return err
 		}
-		kept = keptShape{job: before.InShape(shaped), cuts: p.Cuts}
+		kept = keptShape{job: before.InShape(shaped), cuts: p.Trainable()}
 		memory := fmt.Sprintf("about %d %% of its memory", 100*p.ServerBytes/full.ServerBytes)
 		if j.Spec.Budget.Training == "" && before.Spec.Budget.Training == "" {
 			rows := map[string]int64{}

@@ -172,6 +172,8 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 		w.Split, w.Round, w.Version = r.evaluation.split, r.evaluation.round, r.position.lastStep
 		if r.position.closing() && !r.position.inFinalStage() { // the job of that stage has its calibration
 			w.Calibration = r.calibrationAt(w.Version)
+		} else {
+			w.Calibration = r.position.status.GetFinalStage().GetLevel()
 		}
 		if w.Split == splitTrain {
 			lo, hi := r.scored()

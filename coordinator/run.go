@@ -173,11 +173,14 @@ func (r *run) beginPhase() {
 		lo, hi := r.scored()
 		n := blocks(hi - lo)
 		r.evaluation = r.newEvaluation(r.position.split, 0, n, &splitScores{blocks: r.newCollector(1), fit: r.fitter()})
-		if r.position.split == splitCalibrated {
+		if r.position.validatesAgain() {
 			r.evaluation.split, r.evaluation.round = splitValid, 1
 		}
 	}
 }
+
+// validatesAgain reports whether the validation split is scored for another purpose than to judge the training.
+func (p *position) validatesAgain() bool { return p.split == splitCalibrated || p.split == splitLevel }
 
 // blocks is the number of evaluation blocks of a split.
 func blocks(rows int64) int {
@@ -190,7 +193,7 @@ func (r *run) scored() (lo, hi int64) {
 	if r.position.split == splitTrain {
 		return r.sequence().Part(int(r.position.status.GetPart()))
 	}
-	if r.position.split == splitCalibrated {
+	if r.position.validatesAgain() {
 		return 0, r.rows(splitValid)
 	}
 	return 0, r.rows(r.position.split)

@@ -2226,11 +2226,12 @@ func (x *JobStatus) GetFinalStage() *FinalStage {
 type FinalStage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// measured is the location of the checkpoint of the model that was scored. It is empty in a warm start of an event log.
-	Measured      string `protobuf:"bytes,1,opt,name=measured,proto3" json:"measured,omitempty"`
-	Records       uint64 `protobuf:"varint,2,opt,name=records,proto3" json:"records,omitempty"`
-	Epochs        uint64 `protobuf:"varint,3,opt,name=epochs,proto3" json:"epochs,omitempty"`
-	StepsBefore   uint64 `protobuf:"varint,4,opt,name=steps_before,json=stepsBefore,proto3" json:"steps_before,omitempty"`       // the last step that was trained before it
-	SamplesBefore uint64 `protobuf:"varint,5,opt,name=samples_before,json=samplesBefore,proto3" json:"samples_before,omitempty"` // that the job had trained on
+	Measured      string       `protobuf:"bytes,1,opt,name=measured,proto3" json:"measured,omitempty"`
+	Records       uint64       `protobuf:"varint,2,opt,name=records,proto3" json:"records,omitempty"`
+	Epochs        uint64       `protobuf:"varint,3,opt,name=epochs,proto3" json:"epochs,omitempty"`
+	StepsBefore   uint64       `protobuf:"varint,4,opt,name=steps_before,json=stepsBefore,proto3" json:"steps_before,omitempty"`       // the last step that was trained before it
+	SamplesBefore uint64       `protobuf:"varint,5,opt,name=samples_before,json=samplesBefore,proto3" json:"samples_before,omitempty"` // that the job had trained on
+	Level         *Calibration `protobuf:"bytes,6,opt,name=level,proto3" json:"level,omitempty"`                                       // fitted after the stage, for a job with a scoring value
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2298,6 +2299,13 @@ func (x *FinalStage) GetSamplesBefore() uint64 {
 		return x.SamplesBefore
 	}
 	return 0
+}
+
+func (x *FinalStage) GetLevel() *Calibration {
+	if x != nil {
+		return x.Level
+	}
+	return nil
 }
 
 // Publication tells whether the model of a job has reached its place of models.
@@ -4479,8 +4487,9 @@ type DataReport struct {
 	// The times that the training records of an update span, if its rows expire by days.
 	OldestUnix    int64    `protobuf:"varint,10,opt,name=oldest_unix,json=oldestUnix,proto3" json:"oldest_unix,omitempty"`
 	NewestUnix    int64    `protobuf:"varint,11,opt,name=newest_unix,json=newestUnix,proto3" json:"newest_unix,omitempty"`
-	ValidFrom     string   `protobuf:"bytes,12,opt,name=valid_from,json=validFrom,proto3" json:"valid_from,omitempty"` // where the newest records begin, if the holdout gives only their share
-	Files         []uint32 `protobuf:"fixed32,13,rep,packed,name=files,proto3" json:"files,omitempty"`                 // checksums of the names of the files; empty if they are very many
+	ValidFrom     string   `protobuf:"bytes,12,opt,name=valid_from,json=validFrom,proto3" json:"valid_from,omitempty"`       // where the newest records begin, if the holdout gives only their share
+	Files         []uint32 `protobuf:"fixed32,13,rep,packed,name=files,proto3" json:"files,omitempty"`                       // checksums of the names of the files; empty if they are very many
+	DelayWindow   []byte   `protobuf:"bytes,14,opt,name=delay_window,json=delayWindow,proto3" json:"delay_window,omitempty"` // job.DelayWindow as JSON, if the job has a delay of its labels
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4602,6 +4611,13 @@ func (x *DataReport) GetValidFrom() string {
 func (x *DataReport) GetFiles() []uint32 {
 	if x != nil {
 		return x.Files
+	}
+	return nil
+}
+
+func (x *DataReport) GetDelayWindow() []byte {
+	if x != nil {
+		return x.DelayWindow
 	}
 	return nil
 }
@@ -6843,14 +6859,15 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\bfrontier\x18e \x01(\fR\bfrontier\x12 \n" +
 	"\vrecommender\x18n \x01(\fR\vrecommender\x126\n" +
 	"\vfinal_stage\x18x \x01(\v2\x15.fathom.v1.FinalStageR\n" +
-	"finalStage\"\xa4\x01\n" +
+	"finalStage\"\xd2\x01\n" +
 	"\n" +
 	"FinalStage\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\tR\bmeasured\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x16\n" +
 	"\x06epochs\x18\x03 \x01(\x04R\x06epochs\x12!\n" +
 	"\fsteps_before\x18\x04 \x01(\x04R\vstepsBefore\x12%\n" +
-	"\x0esamples_before\x18\x05 \x01(\x04R\rsamplesBefore\"\xb6\x01\n" +
+	"\x0esamples_before\x18\x05 \x01(\x04R\rsamplesBefore\x12,\n" +
+	"\x05level\x18\x06 \x01(\v2\x16.fathom.v1.CalibrationR\x05level\"\xb6\x01\n" +
 	"\vPublication\x12\x16\n" +
 	"\x06models\x18\x01 \x01(\tR\x06models\x12\x14\n" +
 	"\x05model\x18\x02 \x01(\tR\x05model\x12\x14\n" +
@@ -7070,7 +7087,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\rFieldMeasures\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\x04R\x04step\x12\x14\n" +
 	"\x05norms\x18\x02 \x03(\x02R\x05norms\x12\x1c\n" +
-	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\xe0\x03\n" +
+	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\x83\x04\n" +
 	"\n" +
 	"DataReport\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12,\n" +
@@ -7090,7 +7107,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"newestUnix\x12\x1d\n" +
 	"\n" +
 	"valid_from\x18\f \x01(\tR\tvalidFrom\x12\x14\n" +
-	"\x05files\x18\r \x03(\aR\x05files\"\xb4\x01\n" +
+	"\x05files\x18\r \x03(\aR\x05files\x12!\n" +
+	"\fdelay_window\x18\x0e \x01(\fR\vdelayWindow\"\xb4\x01\n" +
 	"\bFieldFit\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05edges\x18\x02 \x03(\x02R\x05edges\x12\x12\n" +
@@ -7447,86 +7465,87 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	28, // 19: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
 	17, // 20: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
 	27, // 21: fathom.v1.JobStatus.final_stage:type_name -> fathom.v1.FinalStage
-	72, // 22: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
-	35, // 23: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
-	34, // 24: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
-	33, // 25: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
-	35, // 26: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
-	37, // 27: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
-	44, // 28: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
-	48, // 29: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
-	43, // 30: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
-	26, // 31: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
-	42, // 32: fathom.v1.Errand.verify_files:type_name -> fathom.v1.StoredFile
-	36, // 33: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
-	45, // 34: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
-	47, // 35: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
-	46, // 36: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
-	50, // 37: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	53, // 38: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	54, // 39: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
-	49, // 40: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
-	32, // 41: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
-	39, // 42: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
-	32, // 43: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
-	30, // 44: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	52, // 45: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
-	29, // 46: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	51, // 47: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
-	57, // 48: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	68, // 49: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	41, // 50: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
-	1,  // 51: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	56, // 52: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	60, // 53: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	58, // 54: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	59, // 55: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	62, // 56: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
-	66, // 57: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
-	61, // 58: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
-	64, // 59: fathom.v1.Table.columns:type_name -> fathom.v1.Column
-	63, // 60: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
-	65, // 61: fathom.v1.Column.init:type_name -> fathom.v1.Init
-	65, // 62: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
-	56, // 63: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 64: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	67, // 65: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	69, // 66: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	35, // 67: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	0,  // 68: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	4,  // 69: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	6,  // 70: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	8,  // 71: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	8,  // 72: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	9,  // 73: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	22, // 74: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	23, // 75: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	18, // 76: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	8,  // 77: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	10, // 78: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	12, // 79: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	16, // 80: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	40, // 81: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	70, // 82: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	5,  // 83: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	7,  // 84: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	26, // 85: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	26, // 86: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	26, // 87: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	24, // 88: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	25, // 89: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	19, // 90: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	20, // 91: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	13, // 92: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	13, // 93: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	26, // 94: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	55, // 95: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	71, // 96: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	83, // [83:97] is the sub-list for method output_type
-	69, // [69:83] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	35, // 22: fathom.v1.FinalStage.level:type_name -> fathom.v1.Calibration
+	72, // 23: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	35, // 24: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
+	34, // 25: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
+	33, // 26: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
+	35, // 27: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
+	37, // 28: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
+	44, // 29: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
+	48, // 30: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
+	43, // 31: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
+	26, // 32: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
+	42, // 33: fathom.v1.Errand.verify_files:type_name -> fathom.v1.StoredFile
+	36, // 34: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
+	45, // 35: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
+	47, // 36: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
+	46, // 37: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
+	50, // 38: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
+	53, // 39: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	54, // 40: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	49, // 41: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
+	32, // 42: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
+	39, // 43: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
+	32, // 44: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
+	30, // 45: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
+	52, // 46: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	29, // 47: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
+	51, // 48: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
+	57, // 49: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	68, // 50: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	41, // 51: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
+	1,  // 52: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	56, // 53: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	60, // 54: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	58, // 55: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	59, // 56: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	62, // 57: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
+	66, // 58: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
+	61, // 59: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
+	64, // 60: fathom.v1.Table.columns:type_name -> fathom.v1.Column
+	63, // 61: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
+	65, // 62: fathom.v1.Column.init:type_name -> fathom.v1.Init
+	65, // 63: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
+	56, // 64: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 65: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	67, // 66: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	69, // 67: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	35, // 68: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	0,  // 69: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	4,  // 70: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	6,  // 71: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	8,  // 72: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	8,  // 73: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	9,  // 74: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	22, // 75: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	23, // 76: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	18, // 77: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	8,  // 78: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	10, // 79: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	12, // 80: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	16, // 81: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	40, // 82: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	70, // 83: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	5,  // 84: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	7,  // 85: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	26, // 86: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	26, // 87: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	26, // 88: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	24, // 89: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	25, // 90: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	19, // 91: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	20, // 92: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	13, // 93: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	13, // 94: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	26, // 95: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	55, // 96: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	71, // 97: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	84, // [84:98] is the sub-list for method output_type
+	70, // [70:84] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }

@@ -3,10 +3,12 @@ package worker
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -74,6 +76,13 @@ func (o *openData) describeTimes(ctx context.Context, r *proto.DataReport, j *jo
 	d := o.settings
 	if j.Spec.Data.Holdout.AwaitsBound() {
 		r.ValidFrom = d.Holdout.ValidFrom
+	}
+	if delay := d.LabelDelay; delay != nil {
+		if r.DelayWindow, err = json.Marshal(delay.Window); err != nil {
+			return err
+		}
+		r.Notices = append(r.Notices, &proto.Notice{Text: fmt.Sprintf("records from %s on wait for late labels: keep their files, with the labels up to date, for the next update",
+			time.Unix(delay.Window.Until, 0).UTC().Format(time.DateTime))})
 	}
 	if j.Calendar() == nil {
 		return nil
@@ -174,6 +183,9 @@ func (o *openData) describeMarks(ctx context.Context, r *proto.DataReport, j *jo
 		if r.Marks, info.Seen = append(r.Marks, found...), len(found) > 0; info.Seen {
 			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
 				"the earlier model has trained on records of the %s split in its final stage, so this job does not score it: hold out newer records", info.Split)})
+		} else if share := o.LearnedShare(info.Split, j.Spec.Data.Learned); share > 0 {
+			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
+				"the earlier model has trained on about %.0f%% of the records of the %s split, so its scores are too good: hold out newer records", 100*share, info.Split)})
 		}
 		if slices.Contains(j.FinalSplits(), info.Split) {
 			own, err := split.Marks(ctx)
@@ -182,6 +194,9 @@ func (o *openData) describeMarks(ctx context.Context, r *proto.DataReport, j *jo
 			}
 			r.Marks = append(r.Marks, own...)
 		}
+	}
+	if o.events == nil {
+		r.Marks = append(r.Marks, o.LearnedBy(j)...)
 	}
 	slices.Sort(r.Marks)
 	r.Marks = slices.Compact(r.Marks)

@@ -36,6 +36,17 @@ func (c *Collector) Platt(was float64) (slope, offset float64, ok bool) {
 	return c.PlattAtRate(was, 0)
 }
 
+// KeepSlope lets Platt fit only the offset, and that exactly. It is for records that a model has learned, which would make any slope too steep.
+func (c *Collector) KeepSlope() {
+	c.keepsSlope = true
+	for _, part := range c.parts {
+		part.KeepSlope()
+	}
+}
+
+// KeepsSlope reports whether KeepSlope was called.
+func (c *Collector) KeepsSlope() bool { return c.keepsSlope }
+
 // PlattAtRate is Platt for a random sample of records whose rate of positives is known, unless that is 0. The mean score then
 // follows this rate, which is far less noisy than that of the sample.
 func (c *Collector) PlattAtRate(was, rate float64) (slope, offset float64, ok bool) {
@@ -54,6 +65,9 @@ func (c *Collector) PlattAtRate(was, rate float64) (slope, offset float64, ok bo
 	was = cmp.Or(was, 1)
 	slope = root(min(1, SlopeMin/was), SlopeMax/was, func(slope float64) float64 { return sums(bins, slope, offsetFor(slope, positives)).gradient })
 	slope = 1 + Shrink(slope-1, c.unit/sums(bins, slope, offsetFor(slope, positives)).information)
+	if c.keepsSlope {
+		return 1, offsetFor(1, cmp.Or(float64(rate*samples), positives)), true
+	}
 	raw := sums(bins, 1, 0)
 	wanted := raw.predicted + Shrink(positives-raw.predicted, float64(c.unit*raw.variance))
 	if off := float64(rate*samples) - raw.predicted; rate > 0 && rate < 1 && off != 0 {

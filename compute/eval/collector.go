@@ -37,6 +37,8 @@ type Collector struct {
 	fileSize         int64
 	bins             []logitBin
 	unit             float64 // the weight of one effective sample
+
+	keepsSlope bool
 }
 
 // Add takes a block, unless it has one of that number.

@@ -25,6 +25,7 @@ func Undefined() Statistic { return Statistic{Value: math.NaN()} }
 
 // Minus returns the paired difference to a metric of the same samples.
 func (s Statistic) Minus(other Statistic) Statistic {
+	s.used = min(s.used, other.used)
 	return s.plus(-1, other)
 }
 

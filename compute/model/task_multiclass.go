@@ -126,7 +126,10 @@ func (softmax) finish(r *eval.Result) {
 }
 
 // calibrate is temperature scaling. A slope must gain more than fitting one number to noise does (Akaike's criterion).
-func (s softmax) calibrate(_ *eval.Collector, r eval.Result) (slope, offset float64) {
+func (s softmax) calibrate(c *eval.Collector, r eval.Result) (slope, offset float64) {
+	if c.KeepsSlope() {
+		return 1, 0
+	}
 	slope, least := 1, r.Sums[0]-r.Weight/r.Effective
 	for i, other := range slopes {
 		if total := s.slope * float64(other); r.Sums[i] < least && total >= eval.SlopeMin && total <= eval.SlopeMax {

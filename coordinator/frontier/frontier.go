@@ -6,6 +6,7 @@ package frontier
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/eval"
 )
@@ -20,6 +21,8 @@ const (
 	Uniform = 'u'
 	// Inherited takes the shape of the small model that a warm start follows.
 	Inherited = 'i'
+	// Folded moves statistics into the rows of their ids. It is the last cut, because training cannot continue behind it.
+	Folded = 's'
 )
 
 // The values of Candidate.Method.
@@ -48,6 +51,9 @@ type Candidate struct {
 	Encoded bool `json:"encoded,omitempty"`
 }
 
+// Trainable returns the cuts of the shape that a warm start can continue in.
+func (c Candidate) Trainable() string { return strings.TrimSuffix(c.Cuts, string(Folded)) }
+
 // Unit is the loss that shares refer to. It is that of the model, unless a constant prediction would add only little to it:
 // then small errors already change the order of the records.
 func Unit(loss, constantAdds float64) float64 { return min(loss, 10*constantAdds) }
@@ -59,6 +65,8 @@ type Point struct {
 	Refused string `json:"refused,omitempty"`
 	// ShapeLoss is the share by which the cuts have raised the loss. Only a shape has it.
 	ShapeLoss float64 `json:"shape_loss,omitempty"`
+	// Foldable says that the shape allows the cut Folded.
+	Foldable bool `json:"foldable,omitempty"`
 	// Bytes is the size of the whole artifact. For a shape, it is an estimate without the tables.
 	Bytes      int64 `json:"artifact_bytes"`
 	TableBytes int64 `json:"table_bytes"`

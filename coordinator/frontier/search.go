@@ -77,6 +77,7 @@ func SearchFor(budget job.Budget, scorer Scorer, number int) (*Frontier, error) 
 	plain, uniform := like, like
 	plain.Method, uniform.Method, uniform.Cuts = TablesOnly, OneWidth, string(Uniform)
 	shown = append(shown, s.score(plain, uniform)...)
+	s.fold()
 	f := s.frontier(shown)
 	if number > 0 && number <= len(f.Points) {
 		f.Points[number-1] = s.encode(f.Points[number-1])
@@ -206,6 +207,18 @@ func (s *search) fill(planned []Point) {
 		add(p.Cuts)
 	}
 	s.score(all...)
+}
+
+// fold lets the best model so far compete with its statistics folded. That takes some accuracy, which finer rows may make up for.
+func (s *search) fold() {
+	best, ok := s.choose()
+	if !ok || !best.Foldable || best.Method == Full {
+		return
+	}
+	folded := Candidate{Method: Supernet, Cuts: best.Cuts + string(Folded), Budget: best.Budget, TableLoss: best.TableLoss}
+	finer := folded
+	finer.TableLoss /= 3
+	s.score(folded, finer)
 }
 
 // choose returns the smallest model within the ceilings that is as good as the best one there.

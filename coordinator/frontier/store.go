@@ -86,6 +86,21 @@ type Shape struct {
 	Sources []int
 	// Maps has the matrices [width of the source, own width] that these rows are multiplied by. One is empty if they stay as they are.
 	Maps [][]float32
+	// Folds are added to the rows after that.
+	Folds []Fold
+	// FinalLoss estimates the share of the loss that its cuts add only after the final stage.
+	FinalLoss float64
+}
+
+// Fold is a statistic of one id that has become part of the id's first-order weight.
+type Fold struct {
+	// Field, At and Kind are those of its embedding.Statistic.
+	Field, At int
+	Kind      string
+	// Counter and Into are the full model's tables with the counts and with the id's rows.
+	Counter, Into int
+	// Weights has a factor for each number of the statistic.
+	Weights []float32
 }
 
 // PutShape writes the shape that some cuts lead to.

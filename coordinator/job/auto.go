@@ -153,6 +153,9 @@ func (j *Job) Like(of *Job) *Job {
 	if h := of.Spec.Data.Holdout; h != nil {
 		s.Spec.Data = s.Spec.Data.WithHoldoutFrom(h.ValidFrom)
 	}
+	if delay := of.Spec.Data.LabelDelay; delay != nil {
+		s.Spec.Data = s.Spec.Data.WithDelayWindow(delay.Window)
+	}
 	s.vectorsLike(of, true)
 	s.Spec.Data.keepTransforms(&of.Spec.Data)
 	s.Spec.Data = s.Spec.Data.FittedLike(of.Spec.Data)

@@ -2,6 +2,7 @@ package job
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/optim"
 )
@@ -73,14 +74,19 @@ func (j *Job) TestsAtEnd() bool {
 // learnedMax bounds Data.Learned.
 const learnedMax = 96
 
-// HavingLearned returns the job with the checksums of its own final stage in front of the inherited ones.
+// HavingLearned returns the job with the checksums of its own records in front of the inherited ones.
 func (j *Job) HavingLearned(own []string) *Job {
 	s := j.apart()
-	inherited := slices.DeleteFunc(slices.Clone(s.Spec.Data.Learned), func(mark string) bool { return slices.Contains(own, mark) })
+	inherited := slices.DeleteFunc(slices.Clone(s.Spec.Data.Learned), func(mark string) bool {
+		return slices.Contains(own, mark) || isSample(mark) // the own samples include the inherited ones
+	})
 	all := slices.Concat(own, inherited)
 	s.Spec.Data.Learned = all[:min(len(all), learnedMax)]
 	return s
 }
+
+// isSample tells the samples of single records in Data.Learned from the checksums of consecutive ones.
+func isSample(entry string) bool { return strings.Contains(entry, ":") }
 
 // clock checks the field with the time of a record.
 func (c *checker) clock(d *Data) {
@@ -182,6 +188,6 @@ var finalRules = map[string]rule{
 	"spec.train.final_stage.epochs":               means("How many epochs it trains on those records.").in(1, 100).byDefault("`1`, and `final_epochs` for an event log"),
 	"spec.train.final_stage.learning_rate_factor": means("What the learning rates of the job are multiplied by.").in(0.0001, 10).byDefault("`0.2`, and `1` for an event log"),
 	"spec.data.fields[].clock":                    means("Marks the quantile field that has the time of a record. Statistics then [count only the past](features.md#how-leakage-is-prevented). With `unused`, the model does not read it.").byDefault("`false`"),
-	"spec.data.learned":                           means("Checksums by which a warm start recognizes the records of earlier final stages. fathom fills them in."),
+	"spec.data.learned":                           means("Checksums by which fathom [recognizes the records that a model has learned](splits.md#learned-records). fathom fills them in."),
 	"spec.data.seen":                              means("The held-out splits that have such records, and are therefore not scored. fathom fills them in."),
 }

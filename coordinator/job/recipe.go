@@ -95,12 +95,12 @@ var lengthRules = []defaultRule{
 }
 
 var stoppingRules = []defaultRule{
-	{autoMetric, "`log_loss`. `gauc` with a group and one monitored task, otherwise `auc` with `positive_weight` or a `scoring_value`, and `ndcg` for retrieval.",
+	{autoMetric, "`log_loss`. `gauc` with a group and one monitored task, otherwise `auc` with `positive_weight`, a `scoring_value` or resampled training files, and `ndcg` for retrieval.",
 		"The loss is less noisy than the AUC, but with a group only the order within it counts.", func(r resolver) any {
 			switch {
 			case r.Data.Group != "" && (len(r.Data.Tasks) <= 1 || r.Train.Monitor.Task != "") && r.Data.hasMetric(Monitor{Metric: MetricGAUC, Task: r.Train.Monitor.Task}):
 				return MetricGAUC
-			case len(r.Data.FixedColumns()) > 0:
+			case len(r.Data.FixedColumns()) > 0 || r.Resampled:
 				return MetricAUC
 			}
 			return only(!r.retrieves() && r.Train.PositiveWeight == 1, MetricLogLoss)

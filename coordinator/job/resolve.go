@@ -18,6 +18,8 @@ type Facts struct {
 	Merged int64
 	// Positives is the share of the positive labels, and negative if it is not known.
 	Positives float64
+	// Resampled says that the validation files have clearly another share.
+	Resampled bool
 	// Parts is the number of files in time order.
 	Parts int
 	// Values has the number of different values by field, as far as they were counted.

@@ -37,7 +37,7 @@ func (j *Job) withoutUnused(keepIdentity bool) *Job {
 		return s // these go by the positions of the fields
 	}
 	needed := map[string]bool{}
-	if keepIdentity && d.Holdout.Random() && d.IdentifiedBy() != ByPosition {
+	if keepIdentity && (d.Holdout.Random() && d.IdentifiedBy() != ByPosition || slices.ContainsFunc(d.Learned, isSample)) {
 		for _, f := range d.IdentityFields() {
 			needed[f.Name] = true
 		}

@@ -89,6 +89,8 @@ type Data struct {
 	Order string `json:"order,omitempty"`
 	// Holdout takes the splits that name no files out of the training files.
 	Holdout *Holdout `json:"holdout,omitempty"`
+	// LabelDelay leaves out the records whose labels may still change.
+	LabelDelay *LabelDelay `json:"label_delay,omitempty"`
 	// Learned has checksums of records that final stages of the earlier models have trained on, and in the job of a trained
 	// model also those of its own. Seen names the held-out splits in which the workers have found such records.
 	Learned []string `json:"learned,omitempty"`

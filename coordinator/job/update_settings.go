@@ -42,6 +42,7 @@ func (d *Data) timeColumn() string {
 }
 
 func (j *Job) updatesDefaults() {
+	j.Spec.Data.delayDefaults()
 	if j.Spec.Updates == nil {
 		return
 	}
@@ -68,6 +69,7 @@ func (u *Updates) ExpireSeconds() int64 {
 }
 
 func (c *checker) updates(j *Job) {
+	c.labelDelay(&j.Spec.Data)
 	switch u := j.Spec.Updates; {
 	case u == nil:
 	case j.Spec.Data.Events != nil:

@@ -78,6 +78,9 @@ func (r *Result) briefLines() []string {
 	if line := r.budgetLine(); line != "" {
 		lines = append(lines, line)
 	}
+	if r.Budget != nil && r.Budget.Chose {
+		lines = append(lines, "         "+choseCaveat)
+	}
 	return append(lines, "model    "+r.ModelHash)
 }
 

@@ -27,6 +27,8 @@ type Budget struct {
 	Score frontier.Score `json:"score,omitzero"`
 	// BeforeFinalStage says that the scores are those of the same shape and bits before the model's final stage.
 	BeforeFinalStage bool `json:"before_final_stage,omitempty"`
+	// Chose says that the records of the scores have had a part in choosing the model.
+	Chose bool `json:"records_chose_it,omitempty"`
 }
 
 // BudgetModel is one of the two.
@@ -122,9 +124,16 @@ func (b *Budget) String() string {
 		full, compact = full.Tasks[0], compact.Tasks[0]
 	}
 	metric, _ := full.Headline()
-	return fmt.Sprintf("budget %s: files of %s instead of %s, %s %s %s instead of %s", b.Size,
+	line := fmt.Sprintf("budget %s: files of %s instead of %s, %s %s %s instead of %s", b.Size,
 		show.Bytes(b.Compact.FileBytes), show.Bytes(b.Full.FileBytes), b.Difference.Split, MetricTitle(metric), compact.Cell(metric), full.Cell(metric))
+	if b.Chose {
+		line += " " + choseCaveat
+	}
+	return line
 }
+
+// choseCaveat follows a score that is not independent.
+const choseCaveat = "(on records that helped to choose this model)"
 
 // modelRows compare the two models. A frontier has their sizes, so only a budget without one needs withSizes.
 func (b *Budget) modelRows(withSizes bool) [][]string {
@@ -170,6 +179,9 @@ func (b *Budget) notes() (notes []string) {
 	var most float32
 	if b.BeforeFinalStage {
 		notes = append(notes, "The sizes are those after the final stage, and the scores those before it.")
+	}
+	if b.Chose {
+		notes = append(notes, "These records have helped to choose the model, so later ones may show a larger loss. Test files give an independent score.")
 	}
 	if b.Difference.Split == "train" {
 		notes = append(notes, "The model has trained on the records of these scores, so they only compare the two models. After a final stage, the run's working directory has the checkpoint that held-out records can judge.")

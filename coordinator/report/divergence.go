@@ -5,7 +5,9 @@ import (
 	"fmt"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/coordinator/internal/monitor"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
 )
 
 // A loss has jumped if it is higher by jumpShare, and by jumpSum over all records, which a few of them cannot cause.
@@ -13,14 +15,14 @@ const jumpShare, jumpSum = 0.1, 20
 
 // addDivergence warns if the validation loss has jumped while the ranking got worse, or has always been far above that of a
 // constant. Overfitting raises it slowly, or only makes the model too confident.
-func (r *Result) addDivergence(j *job.Job) {
+func (r *Result) addDivergence(j *job.Job, splits []*proto.SplitInfo) {
 	jumped := func(q *Quality, from float64) bool {
 		return from > 0 && q.LogLoss > (1+jumpShare)*from && (q.LogLoss-from)*q.effective() > jumpSum
 	}
-	seen, useless := "", len(r.Epochs) > 0 && j.Spec.Train.PositiveWeight == 1
+	seen, useless := "", len(r.Epochs) > 0 && monitor.TrueOdds(j, splits)
 	for i, e := range r.Epochs {
 		q, before := e.Valid, r.Epochs[max(i-1, 0)].Valid
-		if seen == "" && jumped(q, before.LogLoss) && q.AUC < before.AUC {
+		if seen == "" && !monitor.Resampled(j, splits) && jumped(q, before.LogLoss) && q.AUC < before.AUC {
 			seen = fmt.Sprintf("jumped from %.4f to %.4f at step %d", before.LogLoss, q.LogLoss, e.Step)
 		}
 		constant := q.BaseLoss

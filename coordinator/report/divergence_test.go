@@ -23,7 +23,7 @@ func TestADivergedTrainingIsNamed(t *testing.T) {
 		for step, s := range c.scores {
 			r.Epochs = append(r.Epochs, Epoch{Step: uint64(step), Valid: &Quality{LogLoss: s[0], AUC: Measure(s[1]), Samples: c.samples, MeanLabel: new(0.5)}})
 		}
-		r.addDivergence(new(job.Job{}.WithDefaults()))
+		r.addDivergence(new(job.Job{}.WithDefaults()), nil)
 		if got := strings.Join(r.Warnings, ""); !strings.Contains(got, c.want) || (c.want != "") != strings.Contains(got, "learning_rate") {
 			t.Errorf("%s: %q", name, got)
 		}

@@ -21,6 +21,10 @@ type Evaluation struct {
 	// Group is the column of the groups, and Against names the other model or its columns.
 	Group   string `json:"group,omitempty"`
 	Against string `json:"against,omitempty"`
+	// Weight is the column of the sample weights.
+	Weight string `json:"weight,omitempty"`
+	// Learned says that one of the models has trained on the records. No row then says which model is better.
+	Learned bool `json:"learned,omitempty"`
 	// Rows are ordered by task, column, segment and metric.
 	Rows     []Evaluated `json:"metrics"`
 	Warnings []string    `json:"warnings,omitempty"`
@@ -56,6 +60,8 @@ type Evaluated struct {
 	Low     Measure `json:"low"`
 	High    Measure `json:"high"`
 	*Paired
+	// unfair withholds the verdict.
+	unfair bool
 }
 
 // Paired compares with another model on the same records. Difference is the value minus that of the other.
@@ -76,13 +82,18 @@ type Curves struct {
 // The segments of a field's values that the model has a row for, and of the others.
 const KnownIDs, NewIDs = "(known)", "(new)"
 
-func (r Evaluated) ofIDs() bool { return r.Segment == KnownIDs || r.Segment == NewIDs }
+// RowlessIDs takes the place of NewIDs where a budget has dropped rows, so that the model cannot tell which ids are new.
+const RowlessIDs = "(no row)"
+
+func (r Evaluated) ofIDs() bool {
+	return r.Segment == KnownIDs || r.Segment == NewIDs || r.Segment == RowlessIDs
+}
 
 // verdict says whether the model is better or worse than the other beyond chance. It is empty otherwise.
 func (r Evaluated) verdict() string {
 	metric, _ := eval.MetricNamed(r.Metric)
 	switch higher, lower := r.DifferenceLow > 0, r.DifferenceHigh < 0; {
-	case r.Metric == MeanPrediction || r.Metric == MeanLabel || !higher && !lower:
+	case r.unfair || r.Metric == MeanPrediction || r.Metric == MeanLabel || !higher && !lower:
 		return ""
 	case lower == metric.Less:
 		return "better"
@@ -115,7 +126,11 @@ type segmentTable struct {
 }
 
 func (e *Evaluation) tables() (all []taskTables) {
-	for _, task := range runs(e.Rows, func(r Evaluated) string { return r.Task }) {
+	rows := slices.Clone(e.Rows)
+	for i := range rows {
+		rows[i].unfair = e.Learned
+	}
+	for _, task := range runs(rows, func(r Evaluated) string { return r.Task }) {
 		columns := runs(task, func(r Evaluated) string { return fmt.Sprint(r.By, r.ofIDs()) })
 		overall := columns[0]
 		at := slices.IndexFunc(overall, func(r Evaluated) bool { return r.Metric == e.shown })
@@ -163,7 +178,7 @@ func overallRows(metrics []Evaluated) [][]string {
 // segmentsOf shows one of the metrics that each segment has.
 func segmentsOf(segments [][]Evaluated, metric int) segmentTable {
 	first := segments[0][metric]
-	head := []string{show.Clip(first.By, 20), "records", first.Metric, "low", "high"}
+	head := []string{text.Line(first.By), "records", first.Metric, "low", "high"}
 	described := slices.IndexFunc(segments[0], func(r Evaluated) bool { return r.Metric == MeanPrediction })
 	if first.Paired != nil {
 		head = append(head[:3], "difference", "low", "high", "")
@@ -173,7 +188,7 @@ func segmentsOf(segments [][]Evaluated, metric int) segmentTable {
 	t := segmentTable{Rows: [][]string{head}}
 	for _, metrics := range segments {
 		r := metrics[metric]
-		row := []string{show.Clip(r.Segment, 20), show.Grouped(r.Records), figureOf(r.Value), figureOf(r.Low), figureOf(r.High)}
+		row := []string{text.Line(r.Segment), show.Grouped(r.Records), figureOf(r.Value), figureOf(r.Low), figureOf(r.High)}
 		if r.Paired != nil {
 			row = append(row[:3], r.comparedCells()[1:]...)
 		} else if described >= 0 {
@@ -189,6 +204,9 @@ func (e *Evaluation) title() string {
 	title := fmt.Sprintf("%s on %s records", e.Job, show.Grouped(e.Records))
 	if e.Group != "" {
 		title += ", in groups by " + e.Group
+	}
+	if e.Weight != "" {
+		title += ", weighted by " + e.Weight
 	}
 	if e.Against != "" {
 		title += ", against " + e.Against
@@ -217,11 +235,46 @@ func (e *Evaluation) Lines() []string {
 		}
 		lines = slices.Concat(lines, []string{""}, show.Columns("lrrrrrl", t.Overall))
 		for _, s := range t.Segments {
-			lines = slices.Concat(lines, []string{""}, show.Columns("lrrrrrr", s.Rows[:min(len(s.Rows), 1+segmentsListed)]))
+			lines = slices.Concat(lines, []string{""}, show.Columns("lrrrrrr", narrowed(s.Rows[:min(len(s.Rows), 1+segmentsListed)])))
 			if more := len(s.Rows) - 1 - segmentsListed; more > 0 {
 				lines = append(lines, fmt.Sprintf("-o json and -o html have %d more", more))
 			}
 		}
 	}
 	return append(lines, "", e.legend())
+}
+
+// nameWidth is that of the names of segments in a terminal.
+const nameWidth = 20
+
+// narrowed shortens the names in the first column of a table. Each keeps the part where it differs from the most similar one.
+func narrowed(rows [][]string) [][]string {
+	const context = 6
+	short := make([][]string, len(rows))
+	used := map[string]int{}
+	for i, row := range rows {
+		name, alike := []rune(row[0]), 0
+		for k, other := range rows {
+			if k != i {
+				alike = max(alike, commonPrefix(name, []rune(other[0])))
+			}
+		}
+		shown := show.Clip(row[0], nameWidth)
+		if kept := commonPrefix(name, []rune(shown)); shown != row[0] && alike+context/2 >= kept {
+			shown = show.Clip("..."+string(name[max(0, alike-context):]), nameWidth)
+		}
+		used[shown]++
+		if used[shown] > 1 {
+			shown = fmt.Sprintf("%s #%d", show.Clip(shown, nameWidth-4), used[shown])
+		}
+		short[i] = append([]string{shown}, row[1:]...)
+	}
+	return short
+}
+
+func commonPrefix(a, b []rune) (n int) {
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return n
 }

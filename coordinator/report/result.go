@@ -144,7 +144,7 @@ func New(s *proto.JobStatus) (*Result, error) {
 	r.Parts, r.Fields = PartsOf(s), fieldsOf(s)
 	r.addScores(s.GetScores(), s.GetStage(), j.Spec.Train.RestoreBest)
 	r.Notices = NoticesOf(s)
-	r.addDivergence(j)
+	r.addDivergence(j, s.GetSplits())
 	if r.Recommender, err = RecommenderOf(s); err != nil {
 		return nil, err
 	} else if r.Recommender != nil {

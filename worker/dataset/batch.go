@@ -29,6 +29,12 @@ func (b *Batch) Weight(sample int) float32 {
 	return b.Samples[sample]
 }
 
+// Split.Read gives a record without a group one of its own: the number of its row, below bits that hardly any hash has.
+const ungrouped, ungroupedShift = 1<<28 - 1, 36
+
+// Ungrouped reports whether a sample from Split.Read has no value in the column of the groups.
+func (b *Batch) Ungrouped(sample int) bool { return b.Groups[sample]>>ungroupedShift == ungrouped }
+
 // Relative divides the weights of the samples by a mean weight.
 func (b *Batch) Relative(mean float64) {
 	for i, w := range b.Samples {

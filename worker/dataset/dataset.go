@@ -69,7 +69,9 @@ type Set struct {
 	// inventory saves the scans, and recalled says that it has saved the decoding, too.
 	inventory Inventory
 	recalled  bool
-	enough    int // see OpenSome; 0: all rows
+	// recognizes says that scored records are compared with those that the model has learned.
+	recognizes bool
+	enough     int // see OpenSome; 0: all rows
 
 	// What follows is nil unless the set is of a Pass. told is what its index says.
 	parked     *source.Parked
@@ -163,7 +165,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	if err != nil {
 		return nil, err
 	}
-	if sc.Scoring = scoring; d.Format != job.FormatSynthetic && (!scoring || d.Holdout.Random() && len(d.Train) > 0) {
+	if sc.Scoring = scoring; d.Format != job.FormatSynthetic && (!scoring || len(d.Learned) > 0 || d.Holdout.Random() && len(d.Train) > 0) {
 		if err := sc.Identify(d); err != nil {
 			return nil, err
 		}
@@ -181,6 +183,7 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	}
 	s := &Set{runRows: d.ShuffleRunRows, fixed: fixed, files: source.NewFiles(log), schema: sc, fields: fields, numbers: numbersOf(d), format: d.Format, vocabulary: newVocabulary(sc, crosses, fields), windowRows: d.ShuffleWindowRows, inTime: d.InTime(), splits: make(map[string]*Split), log: log}
 	s.chooses = d.ChoosesIdentity() && !scoring
+	s.recognizes = len(d.Learned) > 0
 	s.entries = map[string][]unitEntry{}
 	s.cache = newCache(d.CacheBytes, s.read)
 	s.spill = &spill{files: s.files, log: log}
@@ -280,7 +283,7 @@ func (s *Set) load(ctx context.Context, u *unit, found func(*encode.Encoder, []f
 	e := s.encoders.Get().(*encode.Encoder)
 	defer s.encoders.Put(e)
 	e.Begin(u.split, u.number, u.Records)
-	e.Surveys = u.rows == 0 && (s.chooses || !s.schema.Scoring) && !s.schema.HeldOut(u.split) // while it is indexed
+	e.Surveys = u.rows == 0 && (s.chooses || s.recognizes || !s.schema.Scoring) && !s.schema.HeldOut(u.split) // while it is indexed
 	e.Census = u.census
 	var held []string
 	defer func() { e.Also = nil }()
@@ -310,6 +313,7 @@ type unitName struct {
 
 // encodeUnit is load with an encoder that has begun the unit.
 func encodeUnit(ctx context.Context, e *encode.Encoder, u *source.Unit, found func(*encode.Encoder, []fault.Record, *cells.Records)) error {
+	e.SetFile(u.Src.Name())
 	return u.Src.Load(ctx, u, func(r *cells.Records) error {
 		faults, err := e.Encode(r)
 		if err != nil {

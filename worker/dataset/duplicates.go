@@ -197,6 +197,10 @@ func (s *Set) duplicateNotices() (all []Notice) {
 				"%s of the records of %s duplicate training records, so its score may look better than the model is: remove the overlap between the splits", percent(share), name)})
 		}
 	}
+	if share := s.sampleOf("test").shareIn(s.sampleOf("valid")); share > 0 {
+		all = append(all, Notice{Split: "test", Text: fmt.Sprintf(
+			"%s of the records of test duplicate validation records, so its score is too good, above all after a final stage: remove the overlap between the splits", percent(share))})
+	}
 	return all
 }
 

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -115,6 +116,9 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 			if !s.schema.Held.Random() {
 				msg += "; set valid_from and test_from within the times of these files, or for a warm start add --set data.holdout.updates=0.1"
 			}
+		}
+		if s.schema.Delayed != nil {
+			msg += "; data.label_delay leaves out the records from " + time.Unix(s.schema.Window.Until, 0).UTC().Format(time.DateTime) + " on, and those that an earlier model has learned"
 		}
 		if g := s.schema.Identity.Group; g != nil {
 			msg += fmt.Sprintf("; column %q may have too few groups", g.Column)

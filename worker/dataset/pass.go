@@ -210,6 +210,8 @@ type report struct {
 	Vectors    []job.FoundVectors
 	Fits       []job.Fit
 	Notices    []Notice
+	// Samples has the text of each split's recordSample.
+	Samples [len(schema.SplitNames)]string
 	// Fields is JSON, since gob takes a pointer to 0 for none.
 	Fields []byte
 }

@@ -221,6 +221,9 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 	}
 	x.Report = report{Digest: s.computeDigest(), BadRecords: s.badRecords, Labelled: s.found.Labelled, Vectors: s.Vectors(), Fits: s.foundFits(),
 		Weighing: s.foundWeights(), Notices: s.Notices()}
+	for i, name := range schema.SplitNames {
+		x.Report.Samples[i] = s.sampleOf(name).within(learnedMax).text(name)
+	}
 	if x.Report.Fields, err = json.Marshal(s.readValues()); err != nil {
 		return Round{}, fmt.Errorf("encode the index of the data: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -29,7 +30,9 @@ func (p *Split) Raw(ctx context.Context, lo, hi, most int64) (*Raw, error) {
 	r.batch = Batch{Fields: len(s.schema.Fields), Offsets: []int32{0}}
 	var one Batch
 	for i := range most {
-		at := lo + (2*i+1)*(hi-lo)/(2*most)
+		// Equal distances would fall in step with a file whose records repeat a pattern.
+		from, to := lo+i*(hi-lo)/most, lo+(i+1)*(hi-lo)/most
+		at := from + int64(random.Below(0, uint64(i), uint64(to-from)))
 		if err := p.readRaw(ctx, &one, at, at+1); err != nil {
 			return nil, err
 		}

@@ -33,6 +33,7 @@ const visitRows = 128
 // VisitTest is OpenScoring of the test split for a caller that needs every record once, and only a few later. It shows the
 // records to visit as they are checked, in any order and on several goroutines at once. visit must not keep the batch.
 func VisitTest(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, error) {
+	d.Learned = nil
 	return openScoring(ctx, d, "test", log, func(s *Set) { s.visit, s.glanced = visit, true })
 }
 
@@ -89,6 +90,15 @@ func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 		}
 		if labelled, err = hasLabel(files[0], &d); err != nil {
 			return nil, err
+		}
+		recognized := false
+		if labelled {
+			if recognized, err = recognizable(files[0], d); err != nil {
+				return nil, err
+			}
+		}
+		if !recognized {
+			d.Learned = nil
 		}
 	}
 	if len(d.Train) == 0 { // a holdout needs the true values to tell the split of a record

@@ -96,6 +96,11 @@ func (p *Split) readRaw(ctx context.Context, dst *Batch, lo, hi int64) error {
 			b.AppendRow((*block.Batch)(dst), int(lo-p.start[i]))
 		}
 	}
+	for r, group := range dst.Groups {
+		if group == uint64(p.set.schema.Group.Hash.Missing()) { // all guests together would be one large group
+			dst.Groups[r] = ungrouped<<ungroupedShift | uint64(hi-int64(dst.N-r))
+		}
+	}
 	return nil
 }
 

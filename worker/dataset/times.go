@@ -12,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
@@ -112,14 +113,22 @@ func withoutOutliers(times []int64) (oldest, newest int64) {
 }
 
 // WithHoldoutBound returns the data with the bound from which their newest records are held out, unless they have it or need none.
+// It applies their label delay first.
 func WithHoldoutBound(ctx context.Context, d job.Data) (job.Data, error) {
+	d, err := withDelay(ctx, d)
 	h := d.Holdout
-	if !h.AwaitsBound() {
-		return d, nil
+	if err != nil || !h.AwaitsBound() {
+		return d, err
 	}
 	texts, err := Inventory{}.sampleColumn(ctx, d, h.Column)
 	if err != nil {
 		return d, err
+	}
+	if delay := d.LabelDelay; delay != nil && delay.Column == h.Column {
+		texts = slices.DeleteFunc(texts, func(text string) bool {
+			at, _ := encode.RecordTime([]byte(text), d.DateOrder)
+			return at >= delay.Window.Until
+		})
 	}
 	texts = inOrder(texts, d)
 	for _, bound := range texts[int(float64(len(texts))*(1-h.Newest)):] {

@@ -58,7 +58,7 @@ embedding: {tables: per_field, fields: [{name: b, method: hash, buckets: 50, wid
 				t.Fatal(err)
 			}
 		}
-		if bytes := cached.rows.bytes() + cached.counters.bytes(); !slices.Equal(scores[0], scores[1]) || bytes > 2*rowCacheBytes {
+		if bytes := cached.rows.bytes(); !slices.Equal(scores[0], scores[1]) || bytes > 2*rowCacheBytes {
 			t.Fatalf("batch %d: the scores differ, or the cache has grown to %d bytes", batch, bytes)
 		}
 	}

@@ -127,6 +127,14 @@ func (m *Unknown) removalExplains(table int, u dataset.UnknownValues) bool {
 	return ok && kept < 1 && (1-u.Share >= kept/2 || expected < 10)
 }
 
+// Thinned reports whether a budget has dropped rows of a field.
+func (m *Unknown) Thinned(field int) bool {
+	return slices.ContainsFunc(m.plan.Fields[field], func(p embedding.Part) bool {
+		kept, ok := m.Kept[m.plan.Tables[p.Table].Name]
+		return ok && kept < 1
+	})
+}
+
 // Reset forgets the values that have been counted.
 func (m *Unknown) Reset() {
 	clear(m.of)

@@ -146,7 +146,7 @@ func (f *follower) dueFiles(all chain.Chain) []chain.File {
 
 // admitFresh checks the job of a retraining. It needs all recent files, or its model would forget ids too early.
 func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link, recent []chain.File) (*Admission, error) {
-	files, missing := chain.Locate(recent, f.found)
+	files, missing := chain.Locate(recent, f.found, f.job.Spec.Data.LabelDelay != nil)
 	if missing != nil {
 		return nil, fmt.Errorf("%s is gone or has changed: keep the files for spec.updates.expire_days, or lower that", missing.Base())
 	}

@@ -146,7 +146,10 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	f.looked = now.Add(max(lookPause, min(lookShare*now.Sub(begin), lookPauseMax)))
 	f.found = found
 	f.seen, f.fresh = f.settling.Still(found, now), true
-	changed := f.chain.Changed(f.seen)
+	var changed []chain.File
+	if f.job.Spec.Data.LabelDelay == nil { // otherwise files are meant to get their late labels
+		changed = f.chain.Changed(f.seen)
+	}
 	for _, file := range changed {
 		if len(f.changed) < len(changed) {
 			m.Log.Warn("a file has changed since it was trained on; it is not trained on again", "file", file.Name)

@@ -11,8 +11,10 @@ package monitor
 import (
 	"cmp"
 	"fmt"
+	"math"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -32,10 +34,35 @@ func Judge(t *job.Train, scores []*proto.Score) Verdict {
 	return judge(t, t.PositiveWeight == 1, scores)
 }
 
-// JudgeJob is Judge that knows of fields with a scoring value, which make all predictions too high until they are calibrated.
-func JudgeJob(j *job.Job, scores []*proto.Score) Verdict {
-	t := &j.Spec.Train
-	return judge(t, t.PositiveWeight == 1 && len(j.Spec.Data.FixedColumns()) == 0, scores)
+// JudgeJob is Judge that knows whether the predictions are off until they are calibrated.
+func JudgeJob(j *job.Job, splits []*proto.SplitInfo, scores []*proto.Score) Verdict {
+	return judge(&j.Spec.Train, TrueOdds(j, splits), scores)
+}
+
+// TrueOdds reports whether a job's uncalibrated predictions are meant to have the odds of its validation records.
+func TrueOdds(j *job.Job, splits []*proto.SplitInfo) bool {
+	return j.Spec.Train.PositiveWeight == 1 && len(j.Spec.Data.FixedColumns()) == 0 && !Resampled(j, splits)
+}
+
+// Resampled reports whether the training files have clearly other odds than the validation files, as after balancing the classes.
+func Resampled(j *job.Job, splits []*proto.SplitInfo) bool {
+	const ratio, sigmas = 1.5, 4
+	d := &j.Spec.Data
+	if len(d.Valid) == 0 || len(d.Tasks) > 0 || len(splits) < 2 || splits[1].GetSplit() != "valid" {
+		return false
+	}
+	var logOdds [2]float64
+	var variance float64
+	for i, s := range splits[:2] {
+		p := s.GetPositives()
+		if p <= 0 || p >= 1 {
+			return false
+		}
+		logOdds[i] = kernel.Ln(p / (1 - p))
+		variance += 1 / (float64(s.GetRows()) * p * (1 - p))
+	}
+	apart := math.Abs(logOdds[0] + kernel.Ln(d.NegativeRate) - logOdds[1])
+	return apart > max(kernel.Ln(ratio), sigmas*math.Sqrt(variance))
 }
 
 // judge is Judge. trueOdds says that the predictions are meant to have the odds of the data.

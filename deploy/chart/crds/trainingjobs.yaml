@@ -667,9 +667,60 @@ spec:
                       jsonl, parquet and arrow files. In libsvm and libffm files,
                       the label is the first item of each line.
                     type: string
+                  label_delay:
+                    description: Leaves the newest records out of all splits, because
+                      their labels are not complete yet. Updates train on them later.
+                      See late labels.
+                    properties:
+                      column:
+                        description: The column with the time of a record, as a date
+                          or a Unix time.
+                        type: string
+                      days:
+                        description: How many days after its record a label may still
+                          change.
+                        maximum: 3650
+                        minimum: 0
+                        type: number
+                      window:
+                        description: The records that this job takes. fathom fills
+                          it in.
+                        properties:
+                          earlier:
+                            description: The files of earlier jobs that are read again.
+                            items:
+                              type: string
+                            type: array
+                          from:
+                            description: The Unix time up to which earlier jobs have
+                              trained.
+                            maximum: 1099511627776
+                            minimum: 0
+                            type: integer
+                          late:
+                            description: The new files that are older than `from`,
+                              and are taken whole.
+                            items:
+                              type: string
+                            type: array
+                          of:
+                            description: The hash of the model that this update continues.
+                            type: string
+                          until:
+                            description: The Unix time from which on records wait.
+                            maximum: 1099511627776
+                            minimum: 0
+                            type: integer
+                          waiting:
+                            description: The files with records that wait.
+                            items:
+                              type: string
+                            type: array
+                        type: object
+                    type: object
                   learned:
-                    description: Checksums by which a warm start recognizes the records
-                      of earlier final stages. fathom fills them in.
+                    description: Checksums by which fathom recognizes the records
+                      that a model has learned. fathom fills them in.
                     items:
                       type: string
                     type: array

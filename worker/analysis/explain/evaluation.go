@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -36,14 +38,16 @@ type Evaluation struct {
 	// measures has those of the model by output, and then those of the other model.
 	measures [][]*measures
 	records  uint64
+	// ungrouped counts the records that lack a group.
+	ungrouped uint64
 }
 
 // Details say what an Evaluation measures.
 type Details struct {
 	By         []*Division
 	Thresholds []float64
-	// Group is the column of the groups, and Against names the other model. Both may be empty.
-	Group, Against string
+	// Group and Weight are columns, and Against names the other model. All may be empty.
+	Group, Weight, Against string
 }
 
 // Scored is a batch with the predictions of the model. The rest is only for Details.
@@ -129,6 +133,7 @@ func (e *Evaluation) samplesOf(b Scored) []eval.Sample {
 		unit := e.records // of the records that depend on each other
 		if len(b.Groups) > 0 {
 			s.Group, unit = b.Groups[r], b.Groups[r]
+			e.ungrouped += uint64(indicator(b.Ungrouped(r)))
 		}
 		s.Bucket = uint8(random.Below(0, unit, eval.Buckets))
 		s.Segments[everything.Division] = everything.Number
@@ -159,11 +164,18 @@ func (e *Evaluation) Result() (r *report.Evaluation, err error) {
 			return nil, err
 		}
 	}
-	r = &report.Evaluation{Records: e.records, Group: e.Details.Group, Against: e.Details.Against}
+	r = &report.Evaluation{Records: e.records, Group: e.Details.Group, Weight: e.Details.Weight, Against: e.Details.Against}
+	if e.ungrouped > 0 {
+		r.Warnings = []string{fmt.Sprintf("%s records have no value in column %q, so the metrics within groups leave them out", show.Grouped(e.ungrouped), r.Group)}
+	}
 	divisions := []*Division{{names: []string{""}}}
 	divisions = append(divisions, e.Details.By...)
 	for _, field := range e.ids {
-		divisions = append(divisions, &Division{Column: e.Unknown.Fields()[field].Name, names: []string{report.KnownIDs, report.NewIDs}})
+		names := []string{report.KnownIDs, report.NewIDs}
+		if e.Unknown.Thinned(field) {
+			names[1] = report.RowlessIDs
+		}
+		divisions = append(divisions, &Division{Column: e.Unknown.Fields()[field].Name, names: names})
 	}
 	for k, o := range e.Head.Outputs {
 		for d, division := range divisions {

@@ -73,6 +73,8 @@ type checks struct {
 	task string
 	// retrieval says that only positives are read.
 	retrieval bool
+	// delayed says that the labels of a new file are not complete yet.
+	delayed bool
 	// otherClasses are the tasks whose list of classes is not the current model's.
 	otherClasses []string
 	// columns are those of an event log, or nil, and itemColumns those of its catalog.
@@ -100,7 +102,9 @@ func (c checks) file(m *measured, h history) bool {
 	before := len(c.verdict.Failures)
 	c.records(m, h)
 	if m.Records > 0 {
-		c.labels(m, h)
+		if !c.delayed {
+			c.labels(m, h)
+		}
 		c.duplicates(m, h)
 		for _, field := range slices.Sorted(maps.Keys(m.Missing)) {
 			c.missing(m, h, field)
@@ -111,7 +115,9 @@ func (c checks) file(m *measured, h history) bool {
 		for _, field := range slices.Sorted(maps.Keys(m.Cardinality)) {
 			c.cardinality(m, h, field)
 		}
-		c.quality(m, h)
+		if !c.delayed {
+			c.quality(m, h)
+		}
 	}
 	return len(c.verdict.Failures) == before
 }

@@ -124,6 +124,7 @@ func (e *examination) measure(ctx context.Context, of job.Data, name string, sco
 // asTest describes all records of training files as a test split, which is neither shuffled nor sampled.
 func asTest(d job.Data, files ...string) job.Data {
 	d.Train, d.Valid, d.Test, d.Holdout, d.Order = nil, nil, files, nil, ""
+	d.Learned = nil
 	return d
 }
 

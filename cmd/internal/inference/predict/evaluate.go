@@ -8,11 +8,9 @@ import (
 	"iter"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/model"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/worker/analysis/explain"
@@ -30,6 +28,8 @@ type Question struct {
 	Other  *Predictions
 	Name   string
 	Scores []string
+	// Warnings are about the terms of the question.
+	Warnings []string
 }
 
 // Columns returns those that the data must show (job.Data.Shown).
@@ -41,6 +41,7 @@ type asking struct {
 	records *dataset.Split
 	texts   func() ([]string, error, bool)
 	other   []float64
+	decimal string
 }
 
 // CheckEvaluable refuses a model that Answer is not for.
@@ -66,7 +67,7 @@ func (p *Predictions) Answer(ctx context.Context, q *Question) (_ *report.Evalua
 	p.met.Reset()
 	next, stop := iter.Pull2(records.Texts(ctx))
 	defer stop()
-	p.asking = &asking{Question: q, records: records, texts: next}
+	p.asking = &asking{Question: q, records: records, texts: next, decimal: p.source.Decimal}
 	if err := p.score(ctx); err != nil {
 		return nil, err
 	}
@@ -78,7 +79,18 @@ func (p *Predictions) Answer(ctx context.Context, q *Question) (_ *report.Evalua
 		return nil, fault.Input(errors.New("no record has both a label and a weight above 0"))
 	}
 	r.Job, r.StateHash = p.models.Name, p.models.Hash
-	r.Warnings = slices.Concat(report.Measured(p.result).Faults(scored), report.SegmentLines(p.worst))
+	if warning := p.learned(); warning != "" {
+		r.Learned = true
+		r.Warnings = append(r.Warnings, warning)
+	}
+	if q.Other != nil && q.Other.learned() != "" {
+		r.Learned = true
+		r.Warnings = append(r.Warnings, q.Name+": "+q.Other.learned())
+	}
+	r.Warnings = slices.Concat(r.Warnings, q.Warnings, report.Measured(p.result).Faults(scored), report.SegmentLines(p.worst))
+	if p.source.Weight != "" && r.Weight == "" {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the records lack the column %q, so the metrics have no weights", p.source.Weight))
+	}
 	for _, n := range p.notices() {
 		r.Warnings = append(r.Warnings, n.String())
 	}
@@ -137,12 +149,14 @@ func (p *Predictions) survey(ctx context.Context, q *Question, records *dataset.
 	if len(b.Groups) > 0 {
 		d.Group = p.source.Group
 	}
+	if len(b.Samples) > 0 {
+		d.Weight = p.source.Weight
+	}
 	if len(q.By) == 0 {
 		return d, nil
 	}
 	for _, column := range q.By {
-		ids := slices.ContainsFunc(p.met.Fields(), func(f job.Field) bool { return f.Name == column && f.Type != "numeric" && f.Part == "" })
-		d.By = append(d.By, &explain.Division{Column: column, IDs: ids})
+		d.By = append(d.By, explain.NewDivision(column, p.source))
 	}
 	for row, err := range records.Texts(ctx) {
 		if err != nil {
@@ -180,8 +194,8 @@ func (a *asking) readTexts(ctx context.Context, first int64, n int) (rows [][]st
 			return nil, cmp.Or(err, dataset.ErrChanged)
 		}
 		for k, text := range row[len(a.By):] {
-			score, err := strconv.ParseFloat(text, 64)
-			if err != nil || !(math.Abs(score) <= math.MaxFloat32) {
+			score, ok := explain.Number(text, a.decimal)
+			if !ok || !(math.Abs(score) <= math.MaxFloat32) {
 				where, err := a.records.LocateRow(ctx, first+int64(i))
 				return nil, cmp.Or(err, fault.Input(fmt.Errorf("%s: column %q has %.40q, but a comparison needs a finite score for every record", where, a.Scores[k], text)))
 			}

@@ -338,6 +338,9 @@ func (p *Predictions) end() {
 			e.Calibration = &report.Calibrated{Reliability: report.ReliabilityOf(p.result.Reliability), Segments: p.worst}
 		}
 	}
+	if warning := p.learned(); warning != "" {
+		e.Notices = append(e.Notices, dataset.Notice{Text: warning})
+	}
 	if _, same, ok := p.compare(); ok {
 		e.AsReported = &same
 	}
@@ -353,6 +356,11 @@ func (p *Predictions) end() {
 // notices adds the values that the model has no row for to what the data say.
 func (p *Predictions) notices() []dataset.Notice {
 	return append(p.data.Notices(), p.met.Notices()...)
+}
+
+// learned is a warning if the model has trained on the records, and otherwise empty.
+func (p *Predictions) learned() string {
+	return p.data.LearnedWarning(p.models.Members[0].Job, p.split, p.Reported != "")
 }
 
 // compare looks for the reported score of a split and reports whether this is it, to
@@ -398,6 +406,9 @@ func (p *Predictions) Summary() (lines []string) {
 		prediction, label := q.Calibration()
 		lines = append(lines, line, fmt.Sprintf("mean prediction %s, mean label %s", prediction, label))
 		lines = append(append(lines, q.Faults(scored)...), report.SegmentLines(p.worst)...)
+	}
+	if warning := p.learned(); warning != "" {
+		lines = append(lines, "warning: "+warning)
 	}
 	for _, n := range p.notices() {
 		lines = append(lines, "data: "+n.String())

@@ -125,8 +125,8 @@ class _Estimator(BaseEstimator):
             seed = check_random_state(seed).randint(2**31 - 1)
         named = network(**{key: getattr(self, key) for key in NETWORK}) | {"train.epochs": self.epochs, "train.seed": seed}
         splits: Json = {"data.holdout": {"valid": self.validation_fraction}}
-        if validated:
-            splits = {"data.holdout": None}
+        if validated:  # users predict their eval_set afterwards, for cross-validation and stacking
+            splits = {"data.holdout": None, "train.final_stage": None}
         elif rows < SMALL_ROWS or not self.validation_fraction:
             splits = {"data.holdout": None, "train.restore_best": None, "calibration": None}
         return merged(splits, {path: value for path, value in named.items() if value is not None}, self.settings)

@@ -46,6 +46,8 @@ type Encoder struct {
 	thin        thin
 	portion     portion
 	identities  identities
+	// late says that the file is one of job.DelayWindow.Late.
+	late bool
 	// Surveys may be set after Begin. Sightings then has the good records of the record batch, of all splits.
 	Surveys   bool
 	Sightings []Sighting
@@ -128,6 +130,7 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 	if err := e.identify(r.Rec); err != nil {
 		return nil, err
 	}
+	e.keepWindow(r.Rec)
 	if err := e.portion.assign(e, r.Rec); err != nil {
 		return nil, err
 	}

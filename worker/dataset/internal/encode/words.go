@@ -28,8 +28,15 @@ func (e *Encoder) encodeWords(i int, f *schema.Field, c *Column, a arrow.Array) 
 	c.settle()
 }
 
+// textBytesMax is the limit of a line in a text file, which the cells of other formats must keep too.
+const textBytesMax = 1 << 20
+
 // AddWords adds the words of a row's text to a column.
 func (e *Encoder) AddWords(row, i int, f *schema.Field, c *Column, text string) {
+	if len(text) > textBytesMax {
+		e.Fault(row, 1+f.Col, "field %q has a text of %d bytes, and the limit is %d: shorten it", f.Name, len(text), textBytesMax)
+		return
+	}
 	// A text that is a number has one spelling in all formats, and one that marks a missing value has no words.
 	if normal := e.Schema.Normal.Value(&e.text, cells.UnsafeBytes(text)); len(normal) == 0 || tokens.IsASCII(text) {
 		text = cells.UnsafeString(normal)

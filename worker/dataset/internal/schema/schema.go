@@ -89,6 +89,9 @@ type Schema struct {
 	// Held takes splits out of the training files, by the column that order reads, or is nil.
 	Held  *job.Holdout
 	Order *Field
+	// Delayed reads the time by which only the records of Window are taken, or is nil.
+	Delayed *Field
+	Window  job.DelayWindow
 	// Identity is set by Identify.
 	Identity Identity
 	// Rules is the version of the rules by which values are read (job.Data.Rules).
@@ -178,6 +181,10 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 	if s.Held = d.Holdout; s.Held != nil && s.Held.Column != "" {
 		s.Order = &Field{Name: s.Held.Column, Column: s.Held.Column, Numeric: true, ValuesMax: 1, Col: read(s.Held.Column)}
 	}
+	if delay := d.LabelDelay; delay != nil && !delay.Open() && len(d.Train) > 0 {
+		s.Delayed = &Field{Name: delay.Column, Column: delay.Column, Col: read(delay.Column)}
+		s.Window = delay.Window
+	}
 	for _, column := range d.Shown {
 		f := &Field{Name: column, Column: column, Col: -1}
 		if column != s.Label {
@@ -228,7 +235,7 @@ func (s *Schema) DropLabel() {
 	for i := range s.Dense {
 		s.Dense[i].Col--
 	}
-	for _, f := range slices.Concat([]*Field{s.Weight, s.Group, s.Order, s.Identity.Group}, s.Identity.Others, s.Identity.Removed, s.Shown) {
+	for _, f := range slices.Concat([]*Field{s.Weight, s.Group, s.Order, s.Delayed, s.Identity.Group}, s.Identity.Others, s.Identity.Removed, s.Shown) {
 		if f != nil {
 			f.Col--
 		}

@@ -1,0 +1,100 @@
+package job
+
+import (
+	"path/filepath"
+	"strings"
+)
+
+// LabelDelay keeps records out of all splits until their labels are complete.
+type LabelDelay struct {
+	// Days is how long after its record a label may still change, and Column has the time of a record.
+	Days   float64 `json:"days"`
+	Column string  `json:"column,omitempty"`
+	// Window is filled in by the coordinator and the workers.
+	Window DelayWindow `json:"window,omitzero"`
+}
+
+// DelayWindow says which records a job with a LabelDelay takes. Each update goes on where the job before has stopped.
+type DelayWindow struct {
+	// Of is the hash of the model that the job continues.
+	Of string `json:"of,omitempty"`
+	// From and Until are Unix times. Until is 0 as long as the files have not been looked at.
+	From  int64 `json:"from,omitempty"`
+	Until int64 `json:"until,omitempty"`
+	// Earlier are files of earlier jobs that are read too, and Waiting those that still have records behind Until.
+	Earlier []string `json:"earlier,omitempty"`
+	Waiting []string `json:"waiting,omitempty"`
+	// Late are new files whose records are all older than From. They are taken whole.
+	Late []string `json:"late,omitempty"`
+}
+
+// Open reports whether the window has yet to be found. l may be nil.
+func (l *LabelDelay) Open() bool { return l != nil && l.Window.Until == 0 }
+
+// WithDelayWindow returns the data with a window, unless they have one or need none.
+func (d Data) WithDelayWindow(w DelayWindow) Data {
+	if d.LabelDelay.Open() {
+		d.LabelDelay = new(*d.LabelDelay)
+		d.LabelDelay.Window = w
+	}
+	return d
+}
+
+// delayDefaults comes before a warm start gives up its holdout by time.
+func (d *Data) delayDefaults() {
+	if d.LabelDelay != nil {
+		d.LabelDelay = new(*d.LabelDelay)
+		setDefault(&d.LabelDelay.Column, d.timeColumn())
+	}
+}
+
+// keepDelay hands the waiting files of the model with a hash to a warm start.
+func (d *Data) keepDelay(was *Data, hash string) {
+	if was.LabelDelay == nil || d.LabelDelay == nil {
+		return
+	}
+	d.LabelDelay = new(*d.LabelDelay)
+	before := was.LabelDelay.Window
+	if before.Of == hash { // it is this very job, which is resumed
+		d.LabelDelay.Window = before
+		return
+	}
+	w := DelayWindow{Of: hash, From: before.Until}
+	for _, name := range before.Waiting {
+		if was.Root != "" && was.Root != d.Root && !filepath.IsAbs(name) && !strings.Contains(name, "://") {
+			root, settings, has := strings.Cut(was.Root, "?")
+			name = strings.TrimSuffix(root, "/") + "/" + name
+			if has {
+				name += "?" + settings
+			}
+		}
+		w.Earlier = append(w.Earlier, name)
+	}
+	d.LabelDelay.Window = w
+}
+
+func (c *checker) labelDelay(d *Data) {
+	const path = "spec.data.label_delay"
+	switch {
+	case d.LabelDelay == nil:
+	case d.Events != nil || !d.format().Columns:
+		c.fault(path, "is for tables with a time column: remove it")
+	case d.LabelDelay.Days == 0:
+		c.fault(path+".days", "is required: say how long after its record a label may still change")
+	case d.LabelDelay.Column == "":
+		c.fault(path+".column", "is required: name the column with the time of a record")
+	}
+}
+
+var delayRules = map[string]rule{
+	"spec.data.label_delay":                means("Leaves the newest records out of all splits, because their labels are not complete yet. Updates train on them later. See [late labels](splits.md#late-labels)."),
+	"spec.data.label_delay.days":           means("How many days after its record a label may still change.").in(0, 3650),
+	"spec.data.label_delay.column":         means("The column with the time of a record, as a date or a Unix time.").byDefault("that of the `clock` field, or of the holdout"),
+	"spec.data.label_delay.window":         means("The records that this job takes. fathom fills it in."),
+	"spec.data.label_delay.window.of":      means("The hash of the model that this update continues."),
+	"spec.data.label_delay.window.from":    means("The Unix time up to which earlier jobs have trained.").in(0, 1<<40),
+	"spec.data.label_delay.window.until":   means("The Unix time from which on records wait.").in(0, 1<<40),
+	"spec.data.label_delay.window.earlier": means("The files of earlier jobs that are read again."),
+	"spec.data.label_delay.window.waiting": means("The files with records that wait."),
+	"spec.data.label_delay.window.late":    means("The new files that are older than `from`, and are taken whole."),
+}

@@ -1,0 +1,121 @@
+package dataset
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+)
+
+// delayedFilesMax is how many of the last files of a split are searched for young records.
+const delayedFilesMax = 1000
+
+// timedFile is a file with the Unix times that its records span.
+type timedFile struct {
+	// name is for a job, and location tells whether two names mean the same file.
+	name, location string
+	oldest, newest int64
+}
+
+// timedFiles returns the files of some patterns. It passes over those without any time, such as empty ones.
+func timedFiles(ctx context.Context, d job.Data, patterns []string) (all []timedFile, err error) {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	var named []timedFile
+	for _, pattern := range patterns {
+		found, err := source.Find(ctx, in, d, "train", []string{pattern})
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range found {
+			named = append(named, timedFile{name: f.NameIn(d.Root, pattern), location: f.Name})
+		}
+	}
+	for _, f := range named[max(0, len(named)-delayedFilesMax):] {
+		d.Train = []string{f.name}
+		texts, err := Inventory{}.sampleColumn(ctx, d, d.LabelDelay.Column)
+		if err != nil {
+			return nil, err
+		}
+		var times []int64
+		for _, text := range texts {
+			if at, ok := encode.RecordTime([]byte(text), d.DateOrder); ok {
+				times = append(times, at)
+			}
+		}
+		if len(times) > 0 {
+			f.oldest, f.newest = withoutOutliers(times)
+			all = append(all, f)
+		}
+	}
+	return all, nil
+}
+
+// withDelay returns the data with the window of their label delay, and with the earlier files among the training files.
+func withDelay(ctx context.Context, d job.Data) (job.Data, error) {
+	if d.LabelDelay == nil || len(d.Train) == 0 {
+		return d, nil
+	}
+	if d.LabelDelay.Open() {
+		w, err := findWindow(ctx, d)
+		if err != nil {
+			return d, err
+		}
+		d = d.WithDelayWindow(w)
+	}
+	earlier := slices.DeleteFunc(slices.Clone(d.LabelDelay.Window.Earlier), func(name string) bool { return slices.Contains(d.Train, name) })
+	d.Train = append(earlier, d.Train...)
+	return d, nil
+}
+
+// findWindow takes the newest record for the time of the export.
+func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
+	w := d.LabelDelay.Window
+	files, err := timedFiles(ctx, d, d.Train)
+	if err != nil {
+		return w, err
+	}
+	if len(files) == 0 {
+		return w, &InputError{Msg: fmt.Sprintf("column %q of data.label_delay has neither dates nor Unix times: name the column with the time of a record", d.LabelDelay.Column)}
+	}
+	held, err := timedFiles(ctx, d, slices.Concat(d.Valid, d.Test))
+	if err != nil {
+		return w, err
+	}
+	delay := int64(d.LabelDelay.Days * 24 * 60 * 60)
+	w.Until = max(1, w.From)
+	for _, f := range slices.Concat(files, held) {
+		w.Until = max(w.Until, f.newest-delay+1)
+	}
+	for _, f := range files {
+		if f.newest < w.From {
+			w.Late = append(w.Late, f.name)
+		}
+	}
+	// A file that reaches from the earlier bound to the present is a new export of the waiting records.
+	if slices.ContainsFunc(files, func(f timedFile) bool { return f.oldest <= w.From && f.newest >= w.From+delay }) {
+		w.Earlier = nil
+	}
+	earlier, err := timedFiles(ctx, d, w.Earlier)
+	if err != nil {
+		return w, fmt.Errorf("records of an earlier file wait for data.label_delay, so put it back, or export a file that includes its days: %w", err)
+	}
+	earlier = slices.DeleteFunc(earlier, func(old timedFile) bool {
+		return slices.ContainsFunc(files, func(f timedFile) bool { return f.location == old.location })
+	})
+	w.Earlier = nil
+	for i, f := range slices.Concat(earlier, files) {
+		if i < len(earlier) {
+			w.Earlier = append(w.Earlier, f.name)
+		}
+		// The times are those of a sample, so a file stays a little longer than they say.
+		if f.newest+(f.newest-f.oldest)/8 >= w.Until {
+			w.Waiting = append(w.Waiting, f.name)
+		}
+	}
+	return w, nil
+}
