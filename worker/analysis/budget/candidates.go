@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/coordinator/frontier"
@@ -30,6 +31,8 @@ type candidates struct {
 	full, final           *full
 	from                  *job.From // of a warm start, with the location that the job of an artifact lacks
 	teacher, finalTeacher *distill.Teacher
+	examiner              *distill.Teacher // has the validation records
+	finalTest             *scored          // nil without test files
 	judge                 *judge
 	probed, finals        map[string]*probed // by cuts
 }
@@ -114,6 +117,9 @@ func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, er
 		slices.ContainsFunc(c.full.Plan.Tables, func(t embedding.Table) bool { return t.OOV || t.Head }) {
 		return nil, errNoShape
 	}
+	if c.full.large != nil && strings.ContainsRune(cuts, frontier.Folded) { // an id and its counts are in different ranges of keys
+		return nil, errNoShape
+	}
 	if stored, err := c.searchStore().Shape(ctx, cuts); err != nil {
 		return nil, err
 	} else if stored != nil {
@@ -140,7 +146,10 @@ func (c *candidates) teach(ctx context.Context) error {
 		return nil
 	}
 	var err error
-	c.teacher, err = c.newTeacher(ctx, c.full)
+	if c.teacher, err = c.newTeacher(ctx, c.full); err != nil || !c.judgesFinal() {
+		return err
+	}
+	c.teacher.Final, err = c.teachFinal(ctx)
 	return err
 }
 
@@ -198,9 +207,14 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 		if c.judge, err = newJudge(ctx, c.full, cmp.Or(c.final, c.full).Job); err != nil {
 			return p, err
 		}
+		if err := c.examineFinal(ctx); err != nil {
+			c.judge = nil
+			return p, err
+		}
 	}
 	if one.Method == frontier.Full {
-		p.Score = c.judge.reported(c.judge.test.full)
+		shown := cmp.Or(c.finalTest, &c.judge.test)
+		p.Score = c.judge.reported(*shown, shown.full)
 		return p, m.describe(&p, cmp.Or(c.final, m).Artifact.Manifest)
 	}
 	tables, err := c.probe(ctx, one.Cuts, m)
@@ -226,6 +240,11 @@ func (c *candidates) probe(ctx context.Context, cuts string, m *full) (*probed, 
 	tables, logLoss, err := m.probe(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if cuts == "" && c.judgesFinal() {
+		if err := c.readmit(ctx, tables); err != nil {
+			return nil, err
+		}
 	}
 	for i := 0; i < len(tables) && cuts != ""; i++ {
 		whole, err := c.probe(ctx, "", c.full)
@@ -258,6 +277,7 @@ func (m *full) estimate() (p frontier.Point, err error) {
 		return p, err
 	}
 	p.ServerBytes = max(1, memory.Rows+memory.Dense)
+	p.Foldable = m.large == nil && len(m.net.Foldable()) > 0
 	p.Cost, err = m.Job.PredictionCost()
 	return p, err
 }

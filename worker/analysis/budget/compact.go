@@ -3,6 +3,7 @@ package budget
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"compress/flate"
 	"context"
 	"encoding/json"
@@ -24,6 +25,7 @@ import (
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // probed is a model whose tables have been measured.
@@ -41,7 +43,7 @@ const manifestGrowth, manifestGrowthEach = 400, 50
 // predictionError is the share of a ceiling that is left free if the size is only predicted.
 const predictionError = 0.01
 
-// compact chooses the rows and bits of a point, and fills in its scores, which are those of m. It stores the artifact of the
+// compact chooses the rows and bits of a point, and fills in its scores. It stores the artifact of the
 // exported model, which is m itself or m after its final stage. If the point is only predicted, it stores how to encode that.
 func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported *probed) error {
 	j := c.judge
@@ -49,7 +51,7 @@ func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported
 	if err != nil {
 		return err
 	}
-	r := report.Budget{Size: p.Budget, Full: report.SizesOf(exported.Artifact.Manifest), BeforeFinalStage: exported != m}
+	r := report.Budget{Size: p.Budget, Full: report.SizesOf(exported.Artifact.Manifest), BeforeFinalStage: exported != m, Chose: true}
 	p.Predicted = m.large != nil
 	if r.Limit, err = exported.limit(ctx, p, header, r, j); err != nil {
 		return err
@@ -63,7 +65,7 @@ func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported
 		return err
 	}
 	if p.Encoded {
-		if _, err := exported.pack(p, header, r, all, j, j.test.full); err != nil {
+		if _, err := exported.pack(p, header, r, all, j.test, j.test.full); err != nil {
 			return err
 		}
 		p.Predicted, p.PredictedBytes = false, p.Bytes
@@ -71,17 +73,13 @@ func (c *candidates) compact(ctx context.Context, p *frontier.Point, m, exported
 			return err
 		}
 	}
-	judged := all
-	if exported != m {
-		if judged, err = m.fitCandidate(ctx, p.Candidate, limit); err != nil {
-			return err
-		}
-	}
-	tested, err := m.score(ctx, p, j, judged)
+	on, tested, err := c.judgePoint(ctx, p, m, exported, all, limit)
 	if err != nil {
 		return err
 	}
-	file, err := exported.pack(p, header, r, all, j, tested)
+	r.BeforeFinalStage = exported != m && c.finalTest == nil
+	r.Chose = on.split != "test" || r.BeforeFinalStage && c.judgesFinal()
+	file, err := exported.pack(p, header, r, all, on, tested)
 	if err != nil {
 		return err
 	}
@@ -100,37 +98,56 @@ func (m *probed) limit(ctx context.Context, p *frontier.Point, header export.Com
 	}
 	empty, err := m.fit(ctx, math.MaxInt64, math.MaxFloat32)
 	if err == nil {
-		_, err = m.pack(p, header, r, empty, j, j.test.full)
+		_, err = m.pack(p, header, r, empty, j.test, j.test.full)
 	}
 	return r.Limit - (p.Bytes - p.TableBytes) - int64(manifestGrowth+manifestGrowthEach*(len(empty)+len(m.Job.Spec.Data.Tasks))), err
 }
 
-// score is judge.judge for the model with some tables.
-func (m *probed) score(ctx context.Context, p *frontier.Point, j *judge, all []stored) (*probe.Score, error) {
-	if err := m.listJudged(ctx); err != nil {
-		return nil, err
+// judgePoint fills in the scores of a point, given the tables of its exported model. It returns the score to report, and its records.
+func (c *candidates) judgePoint(ctx context.Context, p *frontier.Point, m, exported *probed, all []stored, limit int64) (on scored, tested *probe.Score, err error) {
+	judged := all
+	if exported != m {
+		if judged, err = m.fitCandidate(ctx, p.Candidate, limit); err != nil {
+			return on, nil, err
+		}
+	}
+	measured, err := m.rounded(ctx, p.Candidate, judged, false)
+	if err != nil {
+		return on, nil, err
+	}
+	if tested, err = c.judge.judge(ctx, p, measured.served, replaced{tables: measured.tables}, measured.dense); err != nil {
+		return on, nil, fault.Input(fmt.Errorf("with the budget %s: %w", p.Budget, err))
+	}
+	if !c.judgesFinal() {
+		return c.judge.test, tested, nil
+	}
+	final, err := exported.rounded(ctx, p.Candidate, all, true)
+	if err != nil {
+		return on, nil, err
+	}
+	atEnd, err := c.judgeFinal(ctx, p, measured, final)
+	return *cmp.Or(c.finalTest, &c.judge.test), cmp.Or(atEnd, tested), err
+}
+
+// rounded returns the model with some tables. final says that it has had its final stage.
+func (m *probed) rounded(ctx context.Context, of frontier.Candidate, all []stored, final bool) (rounded, error) {
+	if err := m.listJudged(ctx, final); err != nil {
+		return rounded{}, err
 	}
 	tables, err := eachTable(len(all), func(i int) (*export.CompactTable, error) { return m.standIn(ctx, i, all[i]) })
 	if err != nil {
-		return nil, err
+		return rounded{}, err
 	}
-	header, err := m.header(p.Candidate)
-	if err != nil {
-		return nil, err
-	}
-	tested, err := j.judge(ctx, p, servedJob(m.Job, p.Budget), replaced{tables: tables}, header.Dense)
-	if err != nil {
-		return nil, fault.Input(fmt.Errorf("with the budget %s: %w", p.Budget, err))
-	}
-	return tested, nil
+	header, err := m.header(of)
+	return rounded{m.full, servedJob(m.Job, of.Budget), tables, header.Dense}, err
 }
 
 // header returns the artifact of a candidate without its rows and scores.
 func (m *probed) header(of frontier.Candidate) (c export.CompactModel, err error) {
 	c = export.CompactModel{Manifest: *m.Artifact.Manifest, Dense: m.Dense, Int8: of.Method != frontier.TablesOnly}
 	served, to := servedJob(m.Job, of.Budget).WithoutUnused(), &c.Manifest
-	served.Spec.Data.Learned = nil // no job continues from it
-	to.Job, to.Precision, to.Tables = served.JSON(), "", nil
+	served.Spec.Data.Learned = dataset.FewLearned(served.Spec.Data.Learned)
+	to.Job, to.Precision, to.Tables = briefJob(served), "", nil
 	to.Scores, to.MeasuredScores = []checkpoint.Score{}, nil
 	to.Fields = slices.DeleteFunc(slices.Clone(to.Fields), func(f checkpoint.Field) bool {
 		return !slices.ContainsFunc(served.Spec.Data.ResolvedFields(), func(kept job.Field) bool { return kept.Name == f.Name })
@@ -144,13 +161,43 @@ func (m *probed) header(of frontier.Candidate) (c export.CompactModel, err error
 	return c, err
 }
 
+// briefJob leaves out the settings of the optimizers and the cluster, which can be larger than a small model's network.
+func briefJob(served *job.Job) []byte {
+	type train struct {
+		Epochs      int             `json:"epochs"`
+		Seed        uint64          `json:"seed"`
+		Monitor     job.Monitor     `json:"monitor"`
+		RestoreBest bool            `json:"restore_best"`
+		FinalStage  *job.FinalStage `json:"final_stage,omitempty"`
+		Compute     string          `json:"compute"`
+	}
+	type spec struct {
+		job.Spec
+		Train      train     `json:"train"`
+		Cluster    *struct{} `json:"cluster,omitempty"`
+		Checkpoint *struct{} `json:"checkpoint,omitempty"`
+	}
+	t := served.Spec.Train
+	text, err := json.Marshal(struct {
+		*job.Job
+		Spec spec `json:"spec"`
+	}{served, spec{Spec: served.Spec, Train: train{t.Epochs, t.Seed, t.Monitor, t.RestoreBest, t.FinalStage, t.Compute}}})
+	if err == nil {
+		_, err = job.FromJSON(text)
+	}
+	if err != nil { // some other setting depends on these
+		return served.JSON()
+	}
+	return text
+}
+
 // pack completes an artifact and the report in it, and describes it in its point.
-func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget, all []stored, j *judge, tested *probe.Score) ([]byte, error) {
+func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget, all []stored, t scored, tested *probe.Score) ([]byte, error) {
 	for i, s := range all {
 		c.Tables, r.Tables = append(c.Tables, s.CompactTable), append(r.Tables, s.describe(m.table(i), m.tables[i].leftOut))
 	}
 	// predict would also compare the AUC within groups, which is not measured here.
-	if t := j.test; t.split != "train" && t.N == t.Total && m.Job.Spec.Data.Group == "" {
+	if t.split != "train" && t.N == t.Total && m.Job.Spec.Data.Group == "" {
 		scores := []checkpoint.Score{{Split: t.split, Samples: uint64(t.N), AUC: tested.AUC, LogLoss: tested.LogLoss, Values: tested.Result.Values}}
 		if r.BeforeFinalStage {
 			c.Manifest.MeasuredScores = scores
@@ -168,7 +215,7 @@ func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget,
 			return err
 		}
 		r.Compact = report.SizesOf(written)
-		r.Full.Quality, r.Compact.Quality, r.Difference = qualityOf(j.test.full), qualityOf(tested), differenceOf(tested, j.test.full, j.test.split)
+		r.Full.Quality, r.Compact.Quality, r.Difference = qualityOf(t.full), qualityOf(tested), differenceOf(tested, t.full, t.split)
 		if c.Manifest.Budget, err = json.Marshal(r); err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -70,19 +71,23 @@ func (c *candidates) readChoice(ctx context.Context, b checkpoint.Bucket) (none 
 	p := f.Points[f.Chosen-1]
 	again := &frontier.Candidate{Method: p.Method, Budget: p.Budget, TableLoss: p.TableLoss, TablesBefore: p.TableBytes}
 	if c.full.inFoundShape() {
+		if p.Cuts != p.Trainable() { // the statistics have their tables again
+			again.TablesBefore = 0
+		}
 		return earlierChoice{Candidate: again}, nil
 	}
 	if same, err := sameLayout(before, c.full.Job); err != nil || !same {
 		return none, err
 	}
-	if p.Cuts == "" {
+	again.Cuts = strings.TrimPrefix(p.Cuts, p.Trainable()) // today's statistics are folded anew
+	if p.Trainable() == "" {
 		return earlierChoice{Candidate: again}, nil
 	}
-	shape, err := searched.Shape(ctx, p.Cuts)
+	shape, err := searched.Shape(ctx, p.Trainable())
 	if shape == nil {
 		return none, err
 	}
-	again.Cuts = string(frontier.Inherited)
+	again.Cuts = string(frontier.Inherited) + again.Cuts
 	return earlierChoice{again, *shape}, nil
 }
 

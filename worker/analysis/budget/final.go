@@ -4,12 +4,19 @@ import (
 	"context"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/client"
+	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/analysis/internal/distill"
+	"github.com/fathom-train/fathom/worker/analysis/probe"
 )
 
 // A model with a final stage has seen its validation records, so the search runs on the measured model, which has not. Each
 // candidate is cut, probed and judged there. Its artifact is the final model in the same shape, with the same worth for a
 // row of a frequency. The newest ids are frequent in the final model, and so they keep their rows.
+//
+// The labels show how much of a candidate's difference from the measured model is harmless. Where its artifact differs more
+// from the final model, on the records of that stage, the excess counts as a loss.
 
 // finalOf returns the final model in the shape of a measured one, with its tables.
 func (c *candidates) finalOf(ctx context.Context, cuts string, measured *probed) (*probed, error) {
@@ -44,13 +51,11 @@ func (c *candidates) finalShape(ctx context.Context, cuts string, measured *dist
 	} else if stored != nil {
 		return distill.Open(*stored)
 	}
-	if c.finalTeacher == nil {
-		var err error
-		if c.finalTeacher, err = c.newTeacher(ctx, c.final); err != nil {
-			return nil, err
-		}
+	teacher, err := c.teachFinal(ctx)
+	if err != nil {
+		return nil, err
 	}
-	n, err := c.finalTeacher.Adopt(ctx, measured)
+	n, err := teacher.Adopt(ctx, measured)
 	if err != nil {
 		return nil, err
 	}
@@ -61,3 +66,129 @@ func (c *candidates) finalShape(ctx context.Context, cuts string, measured *dist
 func (c *candidates) searchStore() frontier.Store {
 	return frontier.Store{Buckets: c.store.Buckets, Hash: c.full.Artifact.Manifest.StateHash}
 }
+
+func (c *candidates) teachFinal(ctx context.Context) (_ *distill.Teacher, err error) {
+	if c.finalTeacher == nil {
+		c.finalTeacher, err = c.newTeacher(ctx, c.final)
+	}
+	return c.finalTeacher, err
+}
+
+// judgesFinal reports whether there is a final model with predictions for single records.
+func (c *candidates) judgesFinal() bool { return c.final != nil && c.final.Job.Head().Retrieval == nil }
+
+// examineFinal prepares what judgeFinal compares with.
+func (c *candidates) examineFinal(ctx context.Context) (err error) {
+	if !c.judgesFinal() {
+		return nil
+	}
+	if c.examiner, err = distill.NewExaminer(ctx, c.full.Model, c.judge.valid.Records); err != nil {
+		return err
+	}
+	if c.final.Job.TestsAtEnd() {
+		c.finalTest = new(c.judge.test)
+		c.finalTest.full, err = c.judge.score(ctx, c.final.Job, c.final.Rows, c.final.Dense, c.judge.test)
+	}
+	return err
+}
+
+// rounded is a shape with compact tables, as it would be served.
+type rounded struct {
+	*full
+	served *job.Job
+	tables []*export.CompactTable
+	dense  [][]float32
+}
+
+// Pull implements trainer.Weights. Compact counts have no folds, so a value that is kept reads its exact counts.
+func (r rounded) Pull(ctx context.Context, version uint64, wanted []client.Rows, _ [][]float32) error {
+	for i, w := range wanted {
+		t := r.tables[w.Table]
+		if t != nil && int(w.Table) < len(r.Plan.Tables) {
+			t.Gather(w.Values, w.Keys)
+			continue
+		}
+		if err := r.Rows.Pull(ctx, version, wanted[i:i+1], nil); err != nil {
+			return err
+		}
+		for at, k := range w.Keys {
+			if t != nil && !t.Has(k) {
+				clear(w.Values[at*w.Width:][:w.Width])
+			}
+		}
+	}
+	return nil
+}
+
+// missed is distill.Teacher.Missed for the model.
+func (r rounded) missed(ctx context.Context, t *distill.Teacher) (float64, error) {
+	plan, err := r.served.Embedding()
+	if err != nil {
+		return 0, err
+	}
+	return t.Missed(ctx, &probe.Model{Job: r.served, Plan: plan, Rows: probe.NewRows(r, len(r.tables)), Dense: r.dense}, r.net)
+}
+
+// missed returns how much a change misses of the measured model and of the final one, in tolerances.
+func (c *candidates) missed(ctx context.Context, measured, final rounded) (before, after float64, err error) {
+	teacher, err := c.teachFinal(ctx)
+	if err != nil {
+		return 0, 0, err
+	}
+	if before, err = measured.missed(ctx, c.examiner); err != nil {
+		return 0, 0, err
+	}
+	after, err = final.missed(ctx, teacher)
+	return before / recalledShare, after / recalledShare, err
+}
+
+// readmit gives those tables their rows back that were left out, but that matter in the final model.
+func (c *candidates) readmit(ctx context.Context, tables []*table) error {
+	for i, t := range tables {
+		if t.leftOut == "" {
+			continue
+		}
+		empty, err := c.full.store(ctx, i, emptyPlan(t.absent))
+		if err != nil {
+			return err
+		}
+		without := make([]*export.CompactTable, len(tables))
+		without[i] = empty.CompactTable
+		before, after, err := c.missed(ctx, rounded{c.full, c.full.Job, without, c.full.Dense}, rounded{c.final, c.final.Job, without, c.final.Dense})
+		if err != nil {
+			return err
+		}
+		if after-before > readmitted {
+			t.leftOut = ""
+		}
+	}
+	return nil
+}
+
+// readmitted is the part of the tolerance that leaving out one table may use.
+const readmitted = 0.25
+
+// judgeFinal adds what the exported model of a point loses. With test files, it returns its score on them.
+func (c *candidates) judgeFinal(ctx context.Context, p *frontier.Point, measured, final rounded) (*probe.Score, error) {
+	before, after, err := c.missed(ctx, measured, final)
+	if err != nil {
+		return nil, err
+	}
+	excess := max(0, after-before)
+	p.Shortfall = max(p.Shortfall+excess, excess)
+	if len(final.net.Folds) > 0 { // folding removes no noise, so the labels cannot excuse what it misses
+		p.Shortfall = max(p.Shortfall, before, after)
+	}
+	p.Refuted = p.Refuted || excess > refutingExcess
+	if c.finalTest == nil {
+		return nil, nil
+	}
+	tested, err := c.judge.score(ctx, final.served, replaced{tables: final.tables}, final.dense, *c.finalTest)
+	if err == nil {
+		p.Score = c.judge.reported(*c.finalTest, tested)
+	}
+	return tested, err
+}
+
+// refutingExcess is from how many tolerances on a shape that is kept from day to day misses something new.
+const refutingExcess = 3

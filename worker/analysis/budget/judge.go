@@ -129,7 +129,7 @@ func (j *judge) judge(ctx context.Context, p *frontier.Point, of *job.Job, rows 
 			return nil, err
 		}
 	}
-	p.Score = j.reported(s)
+	p.Score = j.reported(j.test, s)
 	return s, nil
 }
 
@@ -156,10 +156,10 @@ func (j *judge) refutes(s frontier.Score) bool {
 }
 
 // reported returns the main metric of the monitored task, or else of the first.
-func (j *judge) reported(s *probe.Score) frontier.Score {
+func (j *judge) reported(on scored, s *probe.Score) frontier.Score {
 	tasks := s.EachTask()
 	k := max(0, slices.IndexFunc(tasks, func(t *probe.Score) bool { return t.Result.Task == j.monitor.Task }))
-	return j.test.compare(s, k, mainMetric(tasks[k]))
+	return on.compare(s, k, mainMetric(tasks[k]))
 }
 
 func (on scored) compare(s *probe.Score, task int, metric string) frontier.Score {

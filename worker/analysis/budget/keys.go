@@ -61,10 +61,10 @@ func (r recorder) Pull(ctx context.Context, _ uint64, wanted []client.Rows, _ []
 }
 
 // readKeys returns, by table, the ascending keys that a search reads. They depend on the records and not on the weights, so
-// it has a model without any weights read them. The final model is only taught.
+// it has a model without any weights read them. The final model is only taught, unless there are test files.
 func (m *full) readKeys(ctx context.Context, final bool) ([][]shard.Key, error) {
 	read := make(recorder, len(m.net.Sources))
-	if !final {
+	if !final || m.Job.TestsAtEnd() {
 		var err error
 		if read, err = m.judgedKeys(ctx); err != nil {
 			return nil, err

@@ -170,7 +170,11 @@ func (p projected) Pull(ctx context.Context, version uint64, wanted []client.Row
 		if err := p.from.Rows.Pull(ctx, version, []client.Rows{read}, nil); err != nil {
 			return err
 		}
-		copy(w.Values, p.net.Project(w.Values, int(w.Table), read.Values))
+		rows, err := p.from.project(ctx, p.net, int(w.Table), w.Keys, read.Values)
+		if err != nil {
+			return err
+		}
+		copy(w.Values, rows)
 	}
 	return nil
 }
@@ -212,7 +216,10 @@ func (m *full) frequenciesOf(ctx context.Context, table int, keys []shard.Key) (
 func (m *full) scan(ctx context.Context, table int, f func(k shard.Key, row []float32, frequency float32)) error {
 	width := m.table(table).Schema.Width()
 	return m.Artifact.Scan(ctx, m.net.Sources[table], func(keys []shard.Key, weights []float32) error {
-		weights = m.net.Project(nil, table, weights)
+		weights, err := m.trained.project(ctx, m.net, table, keys, weights)
+		if err != nil {
+			return err
+		}
 		frequencies, err := m.frequenciesOf(ctx, table, keys)
 		if err = cmp.Or(err, artifact.CheckFinite(weights)); err != nil {
 			return err
@@ -233,7 +240,10 @@ func (m *full) scanKeys(ctx context.Context, table int, all []shard.Key, f func(
 		if err = cmp.Or(err, m.weights.Pull(ctx, 0, []client.Rows{read}, nil)); err != nil {
 			return err
 		}
-		weights := m.net.Project(nil, table, read.Values)
+		weights, err := m.trained.project(ctx, m.net, table, keys, read.Values)
+		if err != nil {
+			return err
+		}
 		for i, k := range keys {
 			if frequencies[i] > 0 {
 				f(k, weights[i*width:(i+1)*width], frequencies[i])

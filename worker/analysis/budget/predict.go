@@ -97,11 +97,15 @@ func (m *full) standIn(ctx context.Context, table int, s stored) (*export.Compac
 }
 
 // listJudged fills in the keys that standIn needs.
-func (m *full) listJudged(ctx context.Context) error {
+func (m *full) listJudged(ctx context.Context, final bool) error {
 	if m = m.trained; m.large == nil || m.judged != nil {
 		return nil
 	}
-	all, err := m.judgedKeys(ctx)
+	list := m.judgedKeys
+	if final {
+		list = func(ctx context.Context) ([][]shard.Key, error) { return m.readKeys(ctx, true) }
+	}
+	all, err := list(ctx)
 	if err != nil {
 		return err
 	}

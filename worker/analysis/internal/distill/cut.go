@@ -20,6 +20,7 @@ func (t *Teacher) Cut(ctx context.Context, from *Net, kind byte, seed uint64) (*
 		return nil, nil
 	}
 	var edits []edit
+	var finalLoss float64
 	switch kind {
 	case frontier.Layers:
 		if n := t.cut(from, narrowerLayers(from.Job, 2)); n != nil && t.distance(n) < t.distance(from)+cutLoss {
@@ -27,7 +28,9 @@ func (t *Teacher) Cut(ctx context.Context, from *Net, kind byte, seed uint64) (*
 		}
 		edits = narrowerLayers(from.Job, 3)
 	case frontier.Fields, frontier.Dimensions:
-		edits = t.cheapest(from, kind)
+		edits, finalLoss = t.cheapest(from, kind)
+	case frontier.Folded:
+		return t.fold(ctx, from, seed)
 	case frontier.Uniform:
 		for i, of := range from.Plan.Tables {
 			if width := of.EmbeddingWidth(); len(from.Maps[i]) > 0 && width > 1 {
@@ -39,6 +42,7 @@ func (t *Teacher) Cut(ctx context.Context, from *Net, kind byte, seed uint64) (*
 	if n == nil {
 		return nil, nil
 	}
+	n.FinalLoss += finalLoss
 	return n, t.tune(ctx, n, seed)
 }
 
@@ -79,7 +83,7 @@ func (t *Teacher) edited(from *Net, edits ...edit) *Net {
 	if j.Validate() != nil || j.WithoutUnused().Validate() != nil {
 		return nil
 	}
-	n, err := newNet(j, frontier.Shape{})
+	n, err := newNet(j, frontier.Shape{FinalLoss: from.FinalLoss})
 	if err != nil || len(n.Plan.Tables) == 0 {
 		return nil
 	}
@@ -158,6 +162,8 @@ func withWidth(fields []int, width int) edit {
 type removal struct {
 	edit
 	loss, price float64
+	// final is the part of the loss that only the final stage has brought.
+	final float64
 }
 
 const (
@@ -171,7 +177,7 @@ const (
 )
 
 // cheapest returns the fields or the dimensions to remove next.
-func (t *Teacher) cheapest(n *Net, kind byte) (edits []edit) {
+func (t *Teacher) cheapest(n *Net, kind byte) (edits []edit, finalLoss float64) {
 	all := t.removals(n, kind)
 	slices.SortStableFunc(all, func(a, b removal) int { return cmp.Compare(a.price, b.price) })
 	least, loss := int(leastShare*float64(len(all))), 0.0
@@ -180,8 +186,9 @@ func (t *Teacher) cheapest(n *Net, kind byte) (edits []edit) {
 			break
 		}
 		edits = append(edits, r.edit)
+		finalLoss += r.final
 	}
-	return edits
+	return edits, finalLoss
 }
 
 // rowOverhead is what a row takes on the servers beside its weights, counted in weights with their optimizer state.
@@ -189,6 +196,16 @@ const rowOverhead = 4
 
 func (t *Teacher) removals(n *Net, kind byte) (all []removal) {
 	tables, total := t.importance(n)
+	final, finalTotal := tables, total
+	if t.Final != nil {
+		final, finalTotal = t.Final.importance(n)
+	}
+	// lossOf is that of removing the numbers [from, to) of a table's column, after the later ones.
+	lossOf := func(table, column, from, to int) (loss, news float64) {
+		m, f := tables[table][column], final[table][column]
+		news = excess((f.loss(from, 0)-f.loss(to, 0))/finalTotal, max(0, m.loss(from, 0)-m.loss(to, 0))/total)
+		return (m.loss(from, t.trust)-m.loss(to, t.trust))/total + news, news
+	}
 	rows := func(table int) float64 { return float64(t.Artifact.Manifest.Tables[n.Sources[table]].Rows) }
 	// By table: its memory on the servers, with the counts of its field.
 	memory, allMemory, allDims := make([]float64, len(tables)), tiny, tiny
@@ -213,17 +230,19 @@ func (t *Teacher) removals(n *Net, kind byte) (all []removal) {
 				least = 1
 			}
 			for width := of.EmbeddingWidth() - 1; width >= least; width-- {
-				m := tables[i][n.embeddingColumn()]
-				loss := (m.loss(width, t.trust) - m.loss(width+1, t.trust)) / total
+				loss, news := lossOf(i, n.embeddingColumn(), width, width+1)
 				price = max(price, loss/saved) // the later ones go first
-				all = append(all, removal{withWidth(of.Fields, width), loss, price})
+				all = append(all, removal{withWidth(of.Fields, width), loss, price, news})
 			}
 		case !needed:
 			loss, saved := 0.0, (1/float64(len(tables))+float64(of.Width)/allDims+memory[i]/allMemory)/3
-			for _, m := range tables[i] {
-				loss += m.loss(0, t.trust)
+			news := 0.0
+			for column, m := range tables[i] {
+				ofColumn, newsOfColumn := lossOf(i, column, 0, m.dim)
+				loss += ofColumn
+				news += newsOfColumn
 			}
-			all = append(all, removal{func(s *job.Spec) { s.Data.Fields[f].Unused = true }, loss / total, loss / total / saved})
+			all = append(all, removal{func(s *job.Spec) { s.Data.Fields[f].Unused = true }, loss, loss / saved, news})
 		}
 	}
 	return all

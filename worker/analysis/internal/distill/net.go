@@ -82,7 +82,12 @@ func (n *Net) forward(b *batch) []float32 {
 	}
 	n.columns = n.Plan.Room(n.columns, b.seen)
 	n.Plan.Gather(n.columns, b.seen, n.tables)
-	return n.network.Forward(n.Dense, model.Input{N: b.N, Columns: n.columns, Events: b.seen.Spans, Dense: b.Dense, Train: true, Share: 1})
+	logits := n.network.Forward(n.Dense, model.Input{N: b.N, Columns: n.columns, Events: b.seen.Spans, Dense: b.Dense, Train: true, Share: 1})
+	if len(n.Folds) > 0 {
+		logits = slices.Clone(logits)
+		n.addFolded(logits, b, 1)
+	}
+	return logits
 }
 
 func (n *Net) backward(b *batch, dLogits []float32) {

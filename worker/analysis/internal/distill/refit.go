@@ -36,21 +36,25 @@ func (t *Teacher) layerInputs(n *Net, widths map[string]int) map[string]*inputs 
 	}
 	all := map[string]*inputs{}
 	for name, x := range read {
-		w := widths[name]
-		in, rows := &inputs{make([]float32, w), make([]float32, w*w)}, len(x)/w
-		kernel.SumRows(in.mean, x)
-		kernel.Scale(1/float32(rows), in.mean)
-		for row := range slices.Chunk(x, w) {
-			kernel.Axpy(-1, in.mean, row)
-		}
-		gemm.Gemm(true, false, w, w, rows, x, w, x, w, in.covariance, w, false)
-		kernel.Scale(1/float32(rows), in.covariance)
-		for i, mean := range in.mean {
-			in.covariance[i*w+i] += float32(ridge*in.covariance[i*w+i]) + float32(1e-6*mean*mean) + 1e-12
-		}
-		all[name] = in
+		all[name] = inputsOf(x, widths[name])
 	}
 	return all
+}
+
+// inputsOf measures rows of w numbers, which it overwrites.
+func inputsOf(x []float32, w int) *inputs {
+	in, rows := &inputs{make([]float32, w), make([]float32, w*w)}, len(x)/w
+	kernel.SumRows(in.mean, x)
+	kernel.Scale(1/float32(rows), in.mean)
+	for row := range slices.Chunk(x, w) {
+		kernel.Axpy(-1, in.mean, row)
+	}
+	gemm.Gemm(true, false, w, w, rows, x, w, x, w, in.covariance, w, false)
+	kernel.Scale(1/float32(rows), in.covariance)
+	for i, mean := range in.mean {
+		in.covariance[i*w+i] += float32(ridge*in.covariance[i*w+i]) + float32(1e-6*mean*mean) + 1e-12
+	}
+	return in
 }
 
 // equations returns the normal equations for the outputs of weights w, given some of the inputs. There is a row for each.
@@ -166,13 +170,15 @@ func (in *inputs) chooseUnits(units map[string]string, w []float32, old, now []s
 }
 
 // level moves the last bias of a model with one logit, so that its mean is the teacher's. Removed first-order weights have shifted it.
-func (t *Teacher) level(n *Net) {
+func (t *Teacher) level(n *Net) { t.levelOn(n, t.lessons[:min(4, len(t.lessons))]) }
+
+func (t *Teacher) levelOn(n *Net, batches []*batch) {
 	last := len(n.Dense) - 1
 	if t.head.Logits != 1 || last < 0 || len(n.Dense[last]) != 1 || !strings.HasSuffix(n.network.Params()[last].Name, "bias") {
 		return
 	}
 	var shift, records float32
-	for _, b := range t.lessons[:min(4, len(t.lessons))] {
+	for _, b := range batches {
 		shift, records = shift+kernel.Sum(b.logits)-kernel.Sum(n.forward(b)), records+float32(b.N)
 	}
 	n.Dense[last][0] += shift / records

@@ -19,6 +19,8 @@ import (
 // Teacher is the full model, with its outputs for a sample of records.
 type Teacher struct {
 	*probe.Model
+	// Final is the same model after its final stage, or nil. What matters there is not cut here.
+	Final *Teacher
 	whole *Net
 	head  *model.Head
 	// lessons are training records, and exams are held out.
@@ -67,9 +69,9 @@ type Lessons struct {
 	Change func(b *dataset.Batch, number int) *dataset.Batch
 }
 
-// NewTeacher reads the samples from the data that a model was trained on.
-func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set, how Lessons) (t *Teacher, err error) {
-	t = &Teacher{Model: m, head: m.Job.Head(), values: map[int]map[shard.Key]bool{}}
+// withoutRecords returns a teacher that can prepare batches.
+func withoutRecords(m *probe.Model) (t *Teacher, err error) {
+	t = &Teacher{Model: m, head: m.Job.Head()}
 	if t.whole, err = Whole(m.Job, m.Dense); err != nil {
 		return nil, err
 	}
@@ -79,6 +81,15 @@ func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set, how Less
 			return nil, err
 		}
 	}
+	return t, nil
+}
+
+// NewTeacher reads the samples from the data that a model was trained on.
+func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set, how Lessons) (t *Teacher, err error) {
+	if t, err = withoutRecords(m); err != nil {
+		return nil, err
+	}
+	t.values = map[int]map[shard.Key]bool{}
 	train, _ := data.Split("train")
 	if err := t.readLessons(ctx, train); err != nil {
 		return nil, err
@@ -197,7 +208,10 @@ func (t *Teacher) pull(ctx context.Context, first int, keys [][]shard.Key) ([]em
 		}
 		clear(places)
 		t.note(first+i, w.Keys)
-		w.Table, w.Width = uint16(first+i), t.Artifact.Manifest.Tables[first+i].Schema.Width()
+		w.Table, w.Width = uint16(first+i), embedding.CounterWidth
+		if first+i < len(t.Plan.Tables) {
+			w.Width = t.Plan.Tables[first+i].Width
+		}
 		w.Values = make([]float32, len(w.Keys)*w.Width)
 		tables[i] = embedding.TableRows{Values: w.Values, Index: index}
 	}
@@ -208,7 +222,7 @@ func (t *Teacher) pull(ctx context.Context, first int, keys [][]shard.Key) ([]em
 func (t *Teacher) partial() bool { return t.Job.Spec.From != nil || t.Job.Spec.Data.InTime() }
 
 func (t *Teacher) note(table int, keys []shard.Key) {
-	if !t.partial() || t.Artifact.Manifest.Tables[table].Rows > smallTable {
+	if t.values == nil || !t.partial() || t.Artifact.Manifest.Tables[table].Rows > smallTable {
 		return
 	}
 	if t.values[table] == nil {
@@ -307,5 +321,5 @@ const tiny = 1e-20
 // show that what is missing was overfitted.
 func (t *Teacher) Loss(n *Net) float64 {
 	loss, divergence := t.examine(n, t.exams)
-	return (float64(t.trust*(loss-t.loss)) + float64((1-t.trust)*divergence)) / t.unit
+	return (float64(t.trust*(loss-t.loss))+float64((1-t.trust)*divergence))/t.unit + n.FinalLoss
 }
