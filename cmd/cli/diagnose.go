@@ -216,7 +216,6 @@ func (a *app) diagnoseModels(ctx context.Context, f *diagnoseFlags) (err error) 
 
 // judging reads the sample of records that models are evaluated on.
 func (a *app) judging(ctx context.Context, f *predictFlags, j *job.Job, most int64) (*probe.Records, error) {
-	a.warnIfSeen(j, f.split)
 	if j.Spec.Data.Retrieval() != nil && f.split == "" {
 		return nil, fault.Input(errors.New("a retrieval model is measured against the catalog of its job: use --split instead of --data"))
 	}
@@ -229,5 +228,8 @@ func (a *app) judging(ctx context.Context, f *predictFlags, j *job.Job, most int
 		return nil, err
 	}
 	defer data.Close() // read only
+	if warning := data.LearnedWarning(j, split, f.split != ""); warning != "" {
+		fmt.Fprintln(a.err, "warning:", warning)
+	}
 	return probe.Read(ctx, data, split, most)
 }

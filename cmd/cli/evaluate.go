@@ -29,6 +29,10 @@ type evaluateFlags struct {
 	predictFlags
 	predict.Question
 	group, metric string
+	// weight is nil unless the flag is given.
+	weight *string
+	// agreed has the columns that replace those of the jobs in a comparison.
+	agreed struct{ Weight, Group string }
 }
 
 var evaluateFormats = []string{"table", "json", "html"}
@@ -67,8 +71,12 @@ scores of another program. The files may be larger than memory. See docs/evaluat
 	cmd.Flags().StringArrayVar(&f.files, "data", nil, "file, glob, folder or URL with labelled records, or - for the standard input; repeatable, and more files may follow as arguments")
 	cmd.Flags().StringVar(&f.split, "split", "", "measure on a split of the job instead: train, valid or test")
 	cmd.Flags().StringVar(&f.root, "root", "", "directory or URL that file names are relative to (default the current directory)")
-	cmd.Flags().StringArrayVar(&f.By, "by", nil, "`COLUMN` whose values, or ranges of numbers, are measured apart (up to 4 times)")
+	cmd.Flags().StringArrayVar(&f.By, "by", nil, "`COLUMN` whose values, ranges of numbers or periods of time are measured apart (up to 4 times)")
 	cmd.Flags().StringVar(&f.group, "group", "", "`COLUMN` of the groups, such as requests or users (default: that of the job)")
+	cmd.Flags().Func("weight", "`COLUMN` of the sample weights, or an empty text for none (default: that of the job)", func(name string) error {
+		f.weight = &name
+		return nil
+	})
 	cmd.Flags().StringVar(&f.Name, "against", "", "`DIR` of a second model to compare with")
 	cmd.Flags().StringArrayVar(&f.Scores, "against-column", nil, "`COLUMN` with the scores of another program to compare with; repeat it for each prediction of the model")
 	cmd.Flags().Float64SliceVar(&f.Thresholds, "threshold", []float64{0.5}, "probabilities from which on a record counts as positive, for the precision, the recall and the F1 score")
@@ -106,6 +114,11 @@ func (a *app) evaluate(ctx context.Context, f *evaluateFlags) (err error) {
 	if err != nil {
 		return err
 	}
+	if f.Name != "" {
+		if err := a.agreeOnTerms(ctx, f); err != nil {
+			return err
+		}
+	}
 	var r *report.Evaluation
 	err = a.withPredictions(ctx, f, f.model, f.Columns(), func(p *predict.Predictions) (err error) {
 		if f.Name == "" {
@@ -135,6 +148,33 @@ func (a *app) evaluate(ctx context.Context, f *evaluateFlags) (err error) {
 	return errors.Join(err, done(err))
 }
 
+// agreeOnTerms chooses the weights and the groups of a comparison, so that it does not matter which model is named first.
+func (a *app) agreeOnTerms(ctx context.Context, f *evaluateFlags) error {
+	var weights, groups []string
+	for _, location := range []string{f.model, f.Name} {
+		models, release, err := openKept(ctx, a.resident, artifact.OpenLazily, location)
+		if err != nil {
+			return err
+		}
+		d := models.Members[0].Job.Spec.Data
+		weights = append(weights, d.Weight)
+		groups = append(groups, d.Group)
+		if err := release(); err != nil {
+			return err
+		}
+	}
+	agreed := func(flag string, given bool, columns []string) string {
+		column := slices.Max(columns) // which is not the empty one
+		if !given && columns[0] != columns[1] {
+			f.Warnings = append(f.Warnings, fmt.Sprintf("only one of the two models was trained with the %ss of column %q, and both are measured with them: choose with --%[1]s", flag, column))
+		}
+		return column
+	}
+	f.agreed.Weight = agreed("weight", f.weight != nil, weights)
+	f.agreed.Group = agreed("group", f.group != "", groups)
+	return nil
+}
+
 // withPredictions opens a model and the records to measure it on, which show some columns.
 func (a *app) withPredictions(ctx context.Context, f *evaluateFlags, location string, shown []string, use func(*predict.Predictions) error) (err error) {
 	models, release, err := openKept(ctx, a.resident, artifact.OpenLazily, location)
@@ -152,9 +192,8 @@ func (a *app) withPredictions(ctx context.Context, f *evaluateFlags, location st
 	if err := f.show(ctx, &d, split, shown); err != nil {
 		return err
 	}
-	a.warnIfSeen(models.Members[0].Job, f.split)
 	log := slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	p, err := predict.New(ctx, models, d, split, predict.Options{Log: log})
+	p, err := predict.New(ctx, models, d, split, predict.Options{Log: log, Reported: f.split})
 	if err != nil {
 		return err
 	}
@@ -163,14 +202,21 @@ func (a *app) withPredictions(ctx context.Context, f *evaluateFlags, location st
 
 // show makes the data read some more columns, and that of --group.
 func (f *evaluateFlags) show(ctx context.Context, d *job.Data, split string, columns []string) error {
-	d.Shown, d.Group = columns, cmp.Or(f.group, d.Group)
+	d.Shown, d.Group = columns, cmp.Or(f.group, f.agreed.Group, d.Group)
+	d.Weight = cmp.Or(f.agreed.Weight, d.Weight)
+	if f.weight != nil {
+		d.Weight = *f.weight
+	}
+	if f.weight != nil && d.Weight != "" {
+		columns = append(slices.Clone(columns), d.Weight)
+	}
 	switch format := job.FormatNamed(d.Format); {
 	case format.Columns && f.group != "":
 		return dataset.CheckColumns(ctx, *d, split, append(slices.Clone(columns), f.group))
 	case format.Columns:
 		return dataset.CheckColumns(ctx, *d, split, columns)
 	case len(columns) > 0 || f.group != "" && (!format.Sparse() || f.group != job.QueryColumn):
-		return fault.Input(fmt.Errorf("--by, --group and --against-column name columns, and format %s has none", d.Format))
+		return fault.Input(fmt.Errorf("--weight, --by, --group and --against-column name columns, and format %s has none", d.Format))
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,14 +21,9 @@ import (
 
 // initFlags are the flags of fathom init.
 type initFlags struct {
-	out, positive, example     string
-	weight, group              string
-	labels, valid, test, types []string
-	events                     bool
-	catalog, columns           []string
-	// clock is nil unless the flag is given.
-	clock   *string
-	reading reading
+	out, example string
+	labels       []string
+	guessFlags
 }
 
 func (a *app) newInit() *cobra.Command {
@@ -69,21 +63,8 @@ With --example, fathom writes a job for generated data or a public data set inst
 	}
 	cmd.Flags().StringVar(&f.out, "out", "", "the job file to write (default job.yaml, or NAME.yaml of an example)")
 	cmd.Flags().StringArrayVar(&f.labels, "label", nil, "`COLUMN` of the label; repeat it for several tasks (default: found by its name or values)")
-	cmd.Flags().StringVar(&f.positive, "positive-label", "", `the value of the first label that counts as positive, such as yes or "<30", or a condition such as ">= 4"`)
-	cmd.Flags().StringArrayVar(&f.types, "type", nil, "`COLUMN=TYPE` sets a column's type: "+strings.Join(draft.Types(), ", ")+" (repeatable)")
-	cmd.Flags().StringVar(&f.weight, "weight", "", "`COLUMN` of the sample weights; it does not become a feature")
-	cmd.Flags().StringVar(&f.group, "group", "", "`COLUMN` of the groups within which records are ranked, such as requests or users; a random holdout keeps them whole")
-	cmd.Flags().Func("clock", "`COLUMN` with the time of a record, or an empty text for none (default: found by its values)", func(name string) error {
-		f.clock = &name
-		return nil
-	})
-	cmd.Flags().StringSliceVar(&f.valid, "valid", nil, "files of the validation split (default: held out of DATA)")
-	cmd.Flags().StringSliceVar(&f.test, "test", nil, "files of the test split (default: held out of DATA)")
-	cmd.Flags().BoolVar(&f.events, "events", false, "the data are an event log, even if a column looks like a label: write a job that recommends items")
-	cmd.Flags().StringArrayVar(&f.catalog, "catalog", nil, "`FILE` with one record for each item of an event log that may be recommended (repeatable; default: the items of the log)")
-	cmd.Flags().StringArrayVar(&f.columns, "column", nil, "`ROLE=COLUMN` names a column of an event log: "+strings.Join(draft.Roles(), ", ")+" (repeatable; default: found by its name)")
+	f.guessFlags.add(cmd)
 	cmd.Flags().StringVar(&f.example, "example", "", "write the example with this `NAME`, such as quickstart; fathom init without arguments lists all")
-	f.reading.add(cmd)
 	return cmd
 }
 
@@ -115,25 +96,15 @@ func (a *app) writeExample(f *initFlags) error {
 // initJob looks at the data and writes the job.
 func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	out := cmp.Or(f.out, "job.yaml")
-	d := job.Data{Rules: job.RulesDefault, Train: files, Valid: f.valid, Test: f.test, Catalog: f.catalog, Root: ".", Weight: f.weight, Group: f.group}
-	f.reading.apply(&d)
-	events := f.events || len(f.catalog)+len(f.columns) > 0
-	if !events {
-		draft.FindSplits(&d)
-	}
-	types, err := columnTypes(f.types)
+	o, err := f.options()
 	if err != nil {
 		return err
 	}
-	o := draft.Options{Data: d, Positive: f.positive, Types: types, Events: events, Columns: map[string]string{}}
-	if f.clock != nil {
-		o.Columns["time"] = *f.clock
-	}
-	for _, flag := range f.columns {
-		role, name, _ := strings.Cut(flag, "=")
-		if o.Columns[role] = name; !slices.Contains(draft.Roles(), role) {
-			return fault.Input(fmt.Errorf("--column %q is not ROLE=COLUMN with one of the roles %s", flag, strings.Join(draft.Roles(), ", ")))
-		}
+	o.Data.Rules = job.RulesDefault
+	o.Data.Root = "."
+	o.Data.Train = files
+	if !o.Events {
+		draft.FindSplits(&o.Data)
 	}
 	if len(f.labels) > 0 {
 		o.Label, o.MoreLabels = f.labels[0], f.labels[1:]
@@ -158,23 +129,6 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	printEscaped(a.out, made.Summary())
 	_, err = fmt.Fprintf(a.out, "\n%s is written; read it, then train with\n  fathom run %s\n", text.Line(out), text.Shell(out))
 	return err
-}
-
-// columnTypes reads the values of --type.
-func columnTypes(flags []string) (map[string]string, error) {
-	types := map[string]string{}
-	for _, flag := range flags {
-		at := strings.LastIndexByte(flag, '=')
-		if at < 0 || !slices.Contains(draft.Types(), flag[at+1:]) {
-			return nil, fault.Input(fmt.Errorf("--type %q is not COLUMN=TYPE with one of the types %s", flag, strings.Join(draft.Types(), ", ")))
-		}
-		column, kind := flag[:at], flag[at+1:]
-		if other, twice := types[column]; twice && other != kind {
-			return nil, fault.Input(fmt.Errorf("--type makes column %q both %s and %s: give it one type", column, other, kind))
-		}
-		types[column] = kind
-	}
-	return types, nil
 }
 
 // writeNew writes a file that must not be there.

@@ -30,6 +30,8 @@ type jobFlags struct {
 	newOnly bool
 	// force overrules the publishing gate for a job that is trained once.
 	force bool
+	// guess is nil in the commands that lack these flags.
+	guess *guessFlags
 }
 
 // publishesJobs is how --publish is described by the commands that also publish a job without --follow.

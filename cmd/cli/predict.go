@@ -163,7 +163,6 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	a.warnIfSeen(model.Members[0].Job, f.split)
 	log := slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	kept := cmp.Or(a.resident, &resident{})
 	scorer, err := predict.New(ctx, model, d, split, predict.Options{Format: f.format, Keep: f.keep,
@@ -187,13 +186,6 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 		}
 	}
 	return nil
-}
-
-// warnIfSeen says that a held-out split cannot judge the model of a job, if a final stage has trained on it.
-func (a *app) warnIfSeen(j *job.Job, split string) {
-	if slices.Contains(j.FinalSplits(), split) || slices.Contains(j.Spec.Data.Seen, split) {
-		fmt.Fprintf(a.err, "warning: a final stage trains on the %s split, so its scores are too good: use --data with later records\n", split)
-	}
 }
 
 // data describes the records to score and names the split they are in.

@@ -71,7 +71,7 @@ func (a *app) newRun() *cobra.Command {
 		Long: `Train a job on this machine.
 
 DATA is a file, a folder or a URL with one table. It stands for the job that fathom
-init writes. A short job, such as data: {train: clicks.csv, label: clicked}, is
+init writes, and takes its flags. A short job, such as data: {train: clicks.csv}, is
 filled in likewise. With --from, both stand for the job of that run on the new data.
 The whole job is stored as job.yaml in the working directory.
 
@@ -105,6 +105,9 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 				return err
 			}
 			f.job.follow = f.job.follow || f.serve != ""
+			if f.resume && f.job.guess.given() {
+				return errGuessed
+			}
 			if f.resume {
 				return a.resumeOrFollow(cmd.Context(), args, f.job.sets, &f)
 			}
@@ -202,6 +205,8 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.Flags().StringVar(&f.serve, "serve", "", "for an event log: --follow, serve the models at this address, such as localhost:8080, and train on the events that are sent there")
 	cmd.Flags().StringVar(&f.tensorboard, "tensorboard", "", "write TensorBoard event files to this directory, with one TensorBoard run per job")
 	f.log.add(cmd)
+	f.job.guess = new(guessFlags)
+	f.job.guess.add(cmd)
 	return cmd
 }
 

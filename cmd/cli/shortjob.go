@@ -47,6 +47,9 @@ func (a *app) sourceFor(path string, sets []string, f *jobFlags) (s jobSource, e
 	} else {
 		s.text, err = a.jobText(path)
 	}
+	if err == nil && f.guess.given() && (!job.IsShort(s.text) || f.from != "") {
+		return s, errGuessed
+	}
 	if err != nil || !job.IsShort(s.text) {
 		return jobSource{text: s.text, sets: sets}, err
 	}
@@ -59,7 +62,7 @@ func (a *app) sourceFor(path string, sets []string, f *jobFlags) (s jobSource, e
 		if !f.follow || f.publish == "" {
 			return s.propose(a.interrupts.ctx, given, f)
 		}
-		header, err := guessesHeader(given.Spec.Data)
+		header, err := guessesHeader(given.Spec.Data, f.guess)
 		if err != nil {
 			return nil, err
 		}
@@ -82,8 +85,13 @@ func (s *jobSource) propose(ctx context.Context, given *job.Job, f *jobFlags) (p
 	if from != "" && given.Spec.Data.Format != job.FormatSynthetic {
 		return earlierJob(ctx, from, given.Spec.Data)
 	}
-	proposal, s.guesses, err = draft.Propose(ctx, given, f.follow)
-	if err != nil && initFlag.MatchString(err.Error()) {
+	flags, err := cmp.Or(f.guess, new(guessFlags)).options()
+	if err != nil {
+		return nil, err
+	}
+	flags.Follows = f.follow
+	proposal, s.guesses, err = draft.Propose(ctx, given, flags)
+	if err != nil && f.guess == nil && initFlag.MatchString(err.Error()) {
 		err = fmt.Errorf("%w\nfathom init takes these flags, and writes a job that you can edit", err)
 	}
 	return proposal, err
@@ -156,6 +164,9 @@ func (s jobSource) store(path, dir string) error {
 			return err
 		}
 		sets = append(sets, splits...)
+		if delay := j.Spec.Data.LabelDelay; delay != nil {
+			sets = append(sets, "spec.data.label_delay.column="+strconv.Quote(delay.Column))
+		}
 		if u := j.Spec.Updates; u != nil && u.TimeColumn != "" { // the holdout may have named it
 			sets = append(sets, "spec.updates.time_column="+strconv.Quote(u.TimeColumn))
 		}

@@ -54,12 +54,20 @@ func earlierJob(ctx context.Context, dir string, given job.Data) ([]byte, error)
 const guessesFile = "guesses.yaml"
 
 // guessesHeader is the first line of that file. It tells which short job the proposal was made for.
-func guessesHeader(given job.Data) ([]byte, error) {
+func guessesHeader(given job.Data, flags *guessFlags) ([]byte, error) {
 	root, err := bucket.Absolute(given.Root)
 	if err != nil {
 		return nil, err
 	}
-	settings, err := json.Marshal([]any{root, given.Train, given.Valid, given.Test, given.Catalog, given.Label, given.PositiveLabel})
+	all := []any{root, given.Train, given.Valid, given.Test, given.Catalog, given.Label, given.PositiveLabel}
+	if flags.given() {
+		o, err := flags.options()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, o)
+	}
+	settings, err := json.Marshal(all)
 	return fmt.Appendf(nil, "# fathom has guessed this job for the files and the label with the digest %.8x.\n", sha256.Sum256(settings)), err
 }
 

@@ -25,6 +25,8 @@ var (
 	otherTimes = strings.Fields(`birth birthday birthdate dob born expiry expires expiration`)
 	// clockWords are all that the names of many clocks have.
 	clockWords = strings.Fields(`time timestamp ts date datetime dt day at utc unix ms event created log request click impression`)
+	// laterWords name times that come after the record, or that belong to its user.
+	laterWords = strings.Fields(`updated modified loaded load ingested ingestion etl exported processed synced delivered delivery shipped last`)
 	// occasions are ids of something that happens once. They determine its time, and that is still the clock.
 	occasions = strings.Fields(`session visit request req query qid search impression auction order invoice transaction basket cart receipt
 		view pageview list slate event batch day week hour month period round game match`)
@@ -118,9 +120,9 @@ func (c *clock) belongsTo(id *column) bool {
 	if again < max(often, len(c.texts)/10) || 50*differing > again {
 		return false
 	}
-	// An id that only ever comes in one run of a log in time order is an occasion, whatever it is called.
+	// An id that only ever comes in one run is an occasion, whatever it is called.
 	entity := slices.ContainsFunc([][]string{userWords, itemWords}, func(words []string) bool { return idOf([]*column{id}, words) != nil })
-	return entity || !c.sorted()
+	return entity || !c.sorted() && 10*len(slices.Compact(slices.Clone(id.codes))) > 11*len(id.distinct)
 }
 
 // sorted reports whether the records are nearly in the order of the time, in either direction. A few files may be out of turn.
@@ -140,7 +142,7 @@ func (c *clock) sorted() bool {
 func (c *clock) rate(all []*clock, later *column) {
 	latest := !slices.ContainsFunc(all, func(other *clock) bool { return other != c && other.not == "" && other.mostlyLater(c) })
 	plain := !slices.ContainsFunc(wordsOf(c.name), func(w string) bool { return !slices.Contains(clockWords, w) })
-	for _, sign := range []bool{c.time, c.precedes(later), c.sorted(), plain, latest} {
+	for _, sign := range []bool{c.time, !c.named(laterWords...), c.precedes(later), c.sorted(), plain, latest} {
 		if c.merit *= 2; sign {
 			c.merit++
 		}

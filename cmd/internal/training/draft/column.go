@@ -47,6 +47,7 @@ func newColumn(name, stored string, texts []string) *column {
 	c.count()
 	c.markMissing(missing)
 	c.findOddMissing()
+	c.findOddDates()
 	return c
 }
 
@@ -144,6 +145,19 @@ func (c *column) findOddMissing() {
 	}
 	c.odd, c.strays = append(odd, strays...), strays
 	c.markMissing(c.odd)
+}
+
+// findOddDates takes a few stray texts among dates for missing values.
+func (c *column) findOddDates() {
+	if c.numeric() || !c.nearlyAll(date.MatchString) {
+		return
+	}
+	// A number would be missing in all other columns too.
+	strays := slices.DeleteFunc(slices.Clone(c.distinct), func(t string) bool { return t == "" || date.MatchString(t) || dateLike(t) || !math.IsNaN(number(t)) })
+	if len(strays) > 0 && len(strays) <= straysMax {
+		c.odd, c.strays = strays, strays
+		c.markMissing(strays)
+	}
 }
 
 // numeric reports whether all values are numbers.

@@ -30,6 +30,8 @@ type Options struct {
 	Columns map[string]string
 	// Follows says that the data are only the first files of a follower.
 	Follows bool
+	// LabelDelay is in days, and nil to find out.
+	LabelDelay *float64
 }
 
 // Tables are looks at the files of the splits. Valid and Test are nil if those have none.
@@ -43,6 +45,7 @@ type Draft struct {
 	labels  []*label
 	fields  []field
 	taken   map[string]bool  // the names of columns and fields
+	clock   string           // the column with the time of a record
 	holdout string           // why the splits are as they are
 	remarks []string         // what the user should check
 	repeats float64          // the share of an event log's choices that repeat an item of their user
@@ -205,12 +208,20 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 // divide decides the holdout. It returns the records that training will see and, by column, the values of those that
 // validate. There are none of the latter if they are held out at random.
 func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, later map[string]*column, err error) {
-	s, later = &sample{rows: []int{}, records: d.label.records}, map[string]*column{}
+	s, later = &sample{rows: []int{}}, map[string]*column{}
 	others := d.validationColumns(tables.Valid)
 	clock, err := d.clockOf(columns, others, o)
 	if err != nil {
 		return nil, nil, err
 	}
+	if clock != nil {
+		d.clock = clock.name
+		d.checkTimes(clock)
+	}
+	if err := d.delayLabels(columns, clock, o.LabelDelay); err != nil {
+		return nil, nil, err
+	}
+	s.records = d.label.records
 	cut, h := d.holdOut(columns, clock), d.data.Holdout
 	var valid []int
 	for r := range d.label.texts {
@@ -327,7 +338,7 @@ func (d *Draft) findMissing(later map[string]*column) {
 	}
 	var odd []string
 	for _, c := range read {
-		if !c.numeric() {
+		if !c.numeric() && c.strays == nil {
 			continue
 		}
 		other := cmp.Or(later[c.name], c)

@@ -34,6 +34,12 @@ func idsOf(columns []*column, words []string) (all []*column) {
 			}
 		}
 	}
+	for _, c := range columns { // such as user_pseudo_id
+		name := wordsOf(c.name)
+		if len(name) == 3 && name[2] == "id" && len(all) > 0 && slices.Contains(words, name[0]) && !slices.Contains(things, name[1]) {
+			all = append(all, c)
+		}
+	}
 	return all
 }
 
@@ -61,6 +67,9 @@ func (d *Draft) findID(role string, candidates []*column) *column {
 	found := cmp.Or(candidates...)
 	if i := slices.IndexFunc(candidates, func(c *column) bool { return c.objectionToID(candidates) == "" }); i >= 0 {
 		found = candidates[i]
+	}
+	if found != nil && 2*found.present < len(found.texts) {
+		d.warn("%s is empty in %.0f%% of the events; choose another column with --column %s=NAME", quote(found.name), 100-100*float64(found.present)/float64(len(found.texts)), role)
 	}
 	var others []string
 	for _, c := range candidates {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
-	"strconv"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
@@ -41,7 +40,7 @@ const listMin, clicksMax = 4, 1.5
 
 // proposeListwise adds the listwise term for requests with about one click.
 func (d *Draft) proposeListwise(group *column) {
-	if group == nil || group.present < len(group.texts) || d.label.task.Type != model.Binary {
+	if group == nil || 50*group.present < 49*len(group.texts) || d.label.task.Type != model.Binary {
 		return
 	}
 	lists := len(slices.Compact(slices.Clone(group.codes)))
@@ -67,15 +66,38 @@ func (d *Draft) proposeListwise(group *column) {
 func (c *column) position(names ...string) bool {
 	words := wordsOf(c.name)
 	named := len(words) > 0 && slices.Contains(names, words[len(words)-1])
-	return named && c.numeric() && c.whole && len(c.counts) > 2 && (c.min == 0 || c.min == 1)
+	return named && c.numeric() && c.whole && len(c.counts) > 2 && c.firstPlace() != ""
+}
+
+// firstPlace returns 0 or 1, whichever the positions begin with, or "". Rare and negative ones stand for an unknown place.
+func (c *column) firstPlace() string {
+	var unknown int
+	var places [2]int
+	for t, n := range c.counts {
+		if x := number(t); x < 0 {
+			unknown += n
+		} else if x < 2 {
+			places[int(x)] += n
+		}
+	}
+	switch {
+	case 4*unknown > c.present || places[0]+places[1] == 0:
+		return ""
+	case 2*places[0] > places[1]:
+		return "0"
+	}
+	return "1"
 }
 
 // fixPosition gives the field of a position a scoring value. Without groups, that may as well be a property of the request.
 func (d *Draft) fixPosition(f field, group *column) field {
-	c, first := f.of, strconv.Itoa(int(f.of.min))
+	c := f.of
+	if f.left || f.given || !c.position("position", "pos", "slot", "rank") {
+		return f
+	}
+	first := c.firstPlace()
 	const bias = "if it is where an item was shown, it is unknown when ranking: give its field scoring_value: %q to remove the position bias"
 	switch {
-	case f.left || f.given || !c.position("position", "pos", "slot", "rank"):
 	case group != nil && c.position("position", "pos", "slot") && 10*group.with(c.coded).values > 9*len(c.codes):
 		if len(c.counts) <= rateValues {
 			f = f.asCategory()

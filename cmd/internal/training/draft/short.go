@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"reflect"
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -12,7 +14,7 @@ import (
 )
 
 // Propose returns the job that fills in a short one (job.Complete), and a summary of its guesses. The job finds its files from anywhere.
-func Propose(ctx context.Context, short *job.Job, follows bool) (text []byte, summary []string, err error) {
+func Propose(ctx context.Context, short *job.Job, flags Options) (text []byte, summary []string, err error) {
 	given := short.Spec.Data
 	if given.Format == job.FormatSynthetic {
 		const head = "apiVersion: %s\nkind: %s\nmetadata:\n  name: synthetic\nspec:\n  defaults: %d\n"
@@ -24,7 +26,7 @@ func Propose(ctx context.Context, short *job.Job, follows bool) (text []byte, su
 	}
 	o := optionsOf(given)
 	o.Data.Root = root
-	o.Follows = follows
+	o.take(flags)
 	if !o.Events && !bucket.IsURL(root) {
 		findSplitsBelow(&o.Data)
 	}
@@ -43,6 +45,22 @@ func Propose(ctx context.Context, short *job.Job, follows bool) (text []byte, su
 		d.listwise = false
 	}
 	return d.YAML(d.Name()), d.Summary(), nil
+}
+
+// take adds the flags of fathom init that were given beside a short job.
+func (o *Options) take(flags Options) {
+	o.Follows = flags.Follows
+	o.Types = flags.Types
+	o.Events = o.Events || flags.Events
+	o.LabelDelay = cmp.Or(flags.LabelDelay, o.LabelDelay)
+	maps.Copy(o.Columns, flags.Columns)
+	o.Positive = cmp.Or(flags.Positive, o.Positive)
+	given, own := reflect.ValueOf(flags.Data), reflect.ValueOf(&o.Data).Elem()
+	for i := range given.NumField() {
+		if !given.Field(i).IsZero() {
+			own.Field(i).Set(given.Field(i))
+		}
+	}
 }
 
 // optionsOf returns the flags of fathom init that some settings stand for.
@@ -65,6 +83,11 @@ func optionsOf(given job.Data) Options {
 		o.Columns["time"] = h.Column
 	} else if h != nil {
 		o.Columns["time"] = "" // statistics must not take a random holdout for later records
+	}
+	if delay := given.LabelDelay; delay != nil {
+		o.LabelDelay = &delay.Days
+	} else if given.Holdout != nil && given.Holdout.Column != "" { // its dates may lie among the young records
+		o.LabelDelay = new(0.0)
 	}
 	return o
 }

@@ -52,18 +52,25 @@ func firstWords(text string) (words []string) {
 	return words
 }
 
+// sentenceBytes is the mean length up to which the words of a text are added up. In a mean of n words, each needs an embedding
+// n times as large for the same effect, which the weight decay does not allow.
+const sentenceBytes = 400
+
 func (f field) asText() field {
 	f.Type, f.why = typeText, "text, which is split into words"
+	if f.of.bytes <= sentenceBytes*f.of.present {
+		f.Pooling = "sum"
+	}
 	return f
 }
 
 // titleBytes is the mean length up to which the text of an item is a title.
 const titleBytes = 80
 
-// asTitle adds up the words of a short text. In a mean, they would weigh too little beside the item's id to place a new item.
+// asTitle adds up the words only of a short text, because those of a description would drown the item's id.
 func (f field) asTitle() field {
-	if f.of.bytes <= titleBytes*f.of.present {
-		f.Pooling = "sum"
+	if f.of.bytes > titleBytes*f.of.present {
+		f.Pooling = ""
 	}
 	return f
 }

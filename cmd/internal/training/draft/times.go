@@ -2,6 +2,7 @@ package draft
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"time"
@@ -31,11 +32,41 @@ func (c *column) isTime() bool {
 		since = 1e8
 	}
 	for _, unit := range []float64{1, 1e3, 1e6, 1e9} {
-		if c.min > since*unit && c.max < 3e9*unit {
-			return len(c.counts) > manyValues || named
+		if c.nearlyAll(func(t string) bool { return number(t) > since*unit && number(t) < 3e9*unit }) {
+			return named || len(c.counts) > manyValues && c.runsLikeTime(unit)
 		}
 	}
 	return false
+}
+
+// runsLikeTime tells Unix times from ids with as many digits: they are in order, or whole minutes, or they seldom recur within a few years.
+func (c *column) runsLikeTime(second float64) bool {
+	const years = 10 * 365 * daySeconds
+	times := mapped(c, nil, number)
+	sorted := slices.DeleteFunc(slices.Sorted(slices.Values(times)), math.IsNaN)
+	span := (sorted[len(sorted)*49/50] - sorted[len(sorted)/50]) / second
+	seldomRecur := 2*len(c.counts) > c.present
+	inOrder := (&clock{seconds: times}).sorted()
+	return inOrder && (seldomRecur || span < years) || seldomRecur && span < years ||
+		c.nearlyAll(func(t string) bool { return math.Mod(number(t), 60*second) == 0 })
+}
+
+// strayTime reports whether a value of a column of times stands for an unknown one.
+func (c *column) strayTime(at time.Time) bool {
+	return at.Year() < 1973 && c.numeric() && c.max > 1e8 || at.Year() >= 2100
+}
+
+// checkTimes names the values of the time column that are no likely times.
+func (d *Draft) checkTimes(c *column) {
+	if !c.isTime() || c.timeFormat() != "" {
+		return
+	}
+	for _, t := range c.distinct {
+		if at, ok := dataset.ParseTime(t, "", ""); t != "" && (!ok || c.strayTime(at)) {
+			d.warn("%s has the time of a record, but also values such as %.24q; correct them, or leave them empty", quote(c.name), t)
+			return
+		}
+	}
 }
 
 // dayNumbers reports whether the values could be a spreadsheet's dates, from 1927 to 2064.
@@ -83,7 +114,9 @@ func (c *column) allTimes() (times []time.Time, days float64) {
 		if !ok {
 			return nil, 0
 		}
-		times = append(times, at)
+		if format != "" || !c.strayTime(at) {
+			times = append(times, at)
+		}
 	}
 	if len(times) == 0 {
 		return nil, 0

@@ -76,6 +76,9 @@ func (d *Draft) writeFiles(w *writer) {
 		}
 		w.line(2, "holdout: "+holdout(h))
 	}
+	if delay := d.data.LabelDelay; delay != nil {
+		w.line(2, fmt.Sprintf("label_delay: {days: %v, column: %s}  # younger records wait for their labels", delay.Days, quote(delay.Column)))
+	}
 	if d.data.Format == job.FormatCSV && d.data.Delimiter != "" && d.data.Delimiter != "," {
 		w.line(2, "delimiter: "+quote(d.data.Delimiter))
 	}
@@ -221,6 +224,25 @@ func (d *Draft) Data() []byte {
 	return w.b.Bytes()
 }
 
+// tableRoles names the columns that are more than features.
+func (d *Draft) tableRoles() string {
+	var roles []string
+	add := func(role, column string) {
+		if column != "" {
+			roles = append(roles, role+": "+quote(column))
+		}
+	}
+	add("time column", d.clock)
+	add("group", d.data.Group)
+	add("weight", d.data.Weight)
+	for _, f := range d.fields {
+		if !f.left && f.ScoringValue != "" {
+			add("position", f.Name)
+		}
+	}
+	return strings.Join(roles, ", ")
+}
+
 // Summary says in a few lines what was guessed.
 func (d *Draft) Summary() (lines []string) {
 	if d.data.Events != nil {
@@ -229,6 +251,9 @@ func (d *Draft) Summary() (lines []string) {
 	}
 	for _, l := range d.labels {
 		lines = append(lines, l.summary()...)
+	}
+	if roles := d.tableRoles(); roles != "" {
+		lines = append(lines, roles)
 	}
 	var numbers, categories, texts, made, vectors, left []string
 	for _, in := range d.data.Dense {

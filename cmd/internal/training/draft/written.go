@@ -13,6 +13,20 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
+// nearlyAll reports whether a column has values, and at most one in fifty fails a test. A few marks such as 0 or -1 must not decide its role.
+func (c *column) nearlyAll(test func(string) bool) bool {
+	spare := c.present / 50
+	for t, n := range c.counts {
+		if !test(t) {
+			spare -= n
+		}
+		if spare < 0 {
+			return false
+		}
+	}
+	return len(c.counts) > 0
+}
+
 // every reports whether a column has values, and all of them pass a test.
 func (c *column) every(test func(string) bool) bool {
 	for t := range c.counts {

@@ -1,0 +1,168 @@
+package draft
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+const daySeconds = 24 * 60 * 60
+
+// aged is a labelled record with the days since it came about.
+type aged struct {
+	days     float64
+	positive bool
+}
+
+// ages returns those of all records in days, counted from the newest one. It is NaN for a record without a time.
+func (c *column) ages() []float64 {
+	format := c.timeFormat()
+	days := mapped(c, nil, func(text string) float64 {
+		if at, ok := dataset.ParseTime(text, format, ""); ok && dataset.IsClock(at.UnixMicro()) {
+			return float64(at.Unix()) / daySeconds
+		}
+		return math.NaN()
+	})
+	sorted := slices.Sorted(slices.Values(days))
+	newest := sorted[len(sorted)-1-len(sorted)/1000] // a few clocks are wrong
+	for r := range days {
+		days[r] = max(0, newest-days[r])
+	}
+	return days
+}
+
+// delayLabels applies the delay that the user has named, or proposes one. The young records then have no part in any other guess.
+func (d *Draft) delayLabels(columns []*column, clock *column, given *float64) error {
+	if clock == nil || !clock.isTime() {
+		if given != nil && *given > 0 {
+			return errors.New("--label-delay needs a column with the date or the Unix time of a record: name it with --clock COLUMN")
+		}
+		return nil
+	}
+	ages := clock.ages()
+	if given == nil {
+		given = new(d.proposeDelay(ages))
+	}
+	if *given == 0 {
+		return nil
+	}
+	d.data.LabelDelay = &job.LabelDelay{Days: *given, Column: clock.name}
+	if len(d.data.Valid) > 0 { // the newest records are in other files
+		return nil
+	}
+	if !slices.ContainsFunc(ages, func(days float64) bool { return days > *given }) {
+		return fmt.Errorf("--label-delay %v leaves no record, because all are younger: wait for more days, or lower it", *given)
+	}
+	keepRecords(columns, func(r int) bool { return !(ages[r] < *given) })
+	return nil
+}
+
+// proposeDelay returns the days that the slowest binary label seems to need, or 0.
+func (d *Draft) proposeDelay(ages []float64) (days float64) {
+	for _, l := range d.labels {
+		if l.task.Type != model.Binary {
+			continue
+		}
+		var records []aged
+		for r, positive := range mapped(l.column, nil, l.test()) {
+			if l.texts[r] != "" && !math.IsNaN(ages[r]) {
+				records = append(records, aged{ages[r], positive})
+			}
+		}
+		slices.SortStableFunc(records, func(a, b aged) int { return cmp.Compare(a.days, b.days) })
+		delay, share := findDelay(records)
+		const falls = "the rate of %s falls to %.0f%% of the usual one at the end of the log, as if its labels arrive late; "
+		switch {
+		case delay == 0:
+		case len(d.data.Valid)+len(d.data.Test) > 0:
+			d.warn(falls+"if they do, add --label-delay %v, and hold out older records", quote(l.name), 100*share, delay)
+		default:
+			d.warn(falls+"the last %v days wait for later updates; --label-delay DAYS changes that, and 0 turns it off", quote(l.name), 100*share, delay)
+			days = max(days, delay)
+		}
+	}
+	return days
+}
+
+const (
+	// missingLabels is the share of the positives that may still be missing after the delay.
+	missingLabels = 0.02
+	// The young records must have at most fallenShare of the usual rate, and fallenBelow of the lowest rate of any earlier stretch.
+	fallenShare, fallenBelow = 0.7, 0.85
+	// delayEvidence is the least gain of the log likelihood, which is that of about five standard errors.
+	delayEvidence = 12
+)
+
+// findDelay fits an exponential delay to records by ascending age. It returns after how many days nearly all labels are there, and
+// what share of the usual rate the young records have. The days are 0 unless that is far below all earlier variation.
+func findDelay(records []aged) (days, share float64) {
+	if len(records) < enough {
+		return 0, 0
+	}
+	span := records[len(records)*99/100].days
+	if span < logDays {
+		return 0, 0
+	}
+	const periods = 256
+	var sizes, ages, positives []float64
+	for some := range slices.Chunk(records, len(records)/periods) {
+		sizes = append(sizes, float64(len(some)))
+		ages = append(ages, some[len(some)/2].days)
+		positives = append(positives, rateOf(some)*float64(len(some)))
+	}
+	// The Poisson likelihood with the best usual rate, if a share of the positives is late by a mean number of days.
+	likelihood := func(late, mean float64) (sum float64) {
+		var exposure, all float64
+		for i, age := range ages {
+			arrived := 1 - float64(late*kernel.Exp64(-age/mean))
+			sum += float64(positives[i] * kernel.Ln(arrived))
+			exposure += float64(sizes[i] * arrived)
+			all += positives[i]
+		}
+		return sum - float64(all*kernel.Ln(exposure))
+	}
+	best, typical := likelihood(0, 1)+delayEvidence, 0.0
+	for mean := span / 4; mean > span/1000; mean /= 1.15 {
+		for _, late := range []float64{0.99, 0.85, 0.7, 0.55} {
+			if fit := likelihood(late, mean); fit > best {
+				best, typical = fit, mean
+				days = mean * kernel.Ln(late/missingLabels)
+			}
+		}
+	}
+	young := slices.IndexFunc(records, func(r aged) bool { return r.days >= typical })
+	days = min(days, records[len(records)/2].days) // half of the records must be left
+	if young <= 0 || 4*young > len(records) {
+		return 0, 0
+	}
+	rate := rateOf(records[:young])
+	for from := 2 * young; from+young <= len(records); from += (young + 1) / 2 {
+		if rate > fallenBelow*rateOf(records[from:from+young]) {
+			return 0, 0
+		}
+	}
+	if share = rate / rateOf(records[2*young:]); !(share < fallenShare) {
+		return 0, 0
+	}
+	if days < 2 {
+		return math.Ceil(10*days) / 10, share
+	}
+	return math.Round(days), share
+}
+
+func rateOf(records []aged) float64 {
+	positives := 0
+	for _, r := range records {
+		if r.positive {
+			positives++
+		}
+	}
+	return float64(positives) / float64(len(records))
+}
