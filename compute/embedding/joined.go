@@ -39,7 +39,7 @@ func fills(pieces []Piece, columns []model.Column) bool {
 
 // joined is the rows of all tables of a plan that is whole. Row 0 is for the fields that read none.
 type joined struct {
-	rows []float32
+	rows, grads []float32
 	// first is the first row of each table.
 	first []int32
 	// index has the row of every occurrence. byTable has them table by table, and then zeros.
@@ -58,16 +58,7 @@ const joinedEntries = 256
 func (p *Plan) moveJoined(columns [][]float32, s Samples, tables []TableRows, back bool) {
 	j, stride := joinedPool.Get().(*joined), p.Tables[0].Width
 	defer joinedPool.Put(j)
-	j.rows, j.first = append(j.rows[:0], make([]float32, stride)...), j.first[:0]
-	for i := range p.Tables {
-		j.first = append(j.first, int32(len(j.rows)/stride))
-		if back {
-			j.rows = append(j.rows, tables[i].Grads...)
-		} else {
-			j.rows = append(j.rows, tables[i].Values...)
-		}
-	}
-	j.setIndex(p, s, tables)
+	j.fill(p, s, tables, back)
 	fields := len(p.Fields)
 	samples := max(1, joinedEntries/fields)
 	for lo := 0; lo < s.N; lo += samples {
@@ -86,6 +77,38 @@ func (p *Plan) moveJoined(columns [][]float32, s Samples, tables []TableRows, ba
 	for i := 0; back && i < len(p.Tables); i++ {
 		copy(tables[i].Grads, j.rows[int(j.first[i])*stride:])
 	}
+}
+
+// fill takes the rows of the tables, or with back their gradients.
+func (j *joined) fill(p *Plan, s Samples, tables []TableRows, back bool) {
+	stride := p.Tables[0].Width
+	j.rows, j.first = append(j.rows[:0], make([]float32, stride)...), j.first[:0]
+	for i := range p.Tables {
+		j.first = append(j.first, int32(len(j.rows)/stride))
+		if back {
+			j.rows = append(j.rows, tables[i].Grads...)
+		} else {
+			j.rows = append(j.rows, tables[i].Values...)
+		}
+	}
+	j.setIndex(p, s, tables)
+}
+
+// AsOneTable calls f with the rows of all tables as those of one, whose gradients are zero, and then overwrites the tables'
+// gradients with these. It does nothing and returns false if the plan does not allow that.
+func (p *Plan) AsOneTable(s Samples, tables []TableRows, f func(TableRows)) bool {
+	if !p.whole() || p.HasSequences() {
+		return false
+	}
+	j := joinedPool.Get().(*joined)
+	defer joinedPool.Put(j)
+	j.fill(p, s, tables, false)
+	j.grads = append(j.grads[:0], make([]float32, len(j.rows))...)
+	f(TableRows{Values: j.rows, Index: j.index, Grads: j.grads})
+	for i := range p.Tables {
+		copy(tables[i].Grads, j.grads[int(j.first[i])*p.Tables[0].Width:])
+	}
+	return true
 }
 
 // shortEntry is how many occurrences of an entry are copied at once, whatever their number. Numeric fields have one to

@@ -41,7 +41,8 @@ var effects = map[string]string{
 	"spec.data.synthetic": harmless, "spec.data.max_bad_records": harmless, "spec.data.shuffle_window_rows": harmless,
 	"spec.data.shuffle_version": harmless, "spec.data.shuffle_run_rows": harmless, "spec.train.listwise": harmless, "spec.data.identity": compared,
 	"spec.data.cache_bytes": harmless, "spec.data.rules": harmless, // GoOn keeps the earlier rules
-	"spec.data.label_delay": harmless, "spec.data.learned": harmless, "spec.data.logged": harmless, "spec.data.seen": harmless, "spec.data.fields[].clock": harmless, "spec.train.final_stage": harmless,
+	"spec.data.label_delay": harmless, "spec.data.fields[].edge_weight": harmless,
+	"spec.data.learned": harmless, "spec.data.logged": harmless, "spec.data.seen": harmless, "spec.data.fields[].clock": harmless, "spec.train.final_stage": harmless,
 	"spec.data.label": otherTarget,
 	"spec.data.tasks": otherTarget, "spec.data.tasks[].weight": harmless, "spec.data.tasks[].slope": harmless, "spec.data.tasks[].offset": harmless,
 	"spec.data.events":  harmless,

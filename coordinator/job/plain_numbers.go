@@ -20,6 +20,9 @@ func (d *Data) keepTransforms(before *Data) {
 	for i := range d.Fields {
 		f := &d.Fields[i]
 		k := fieldNamed(before.Fields, f.Name)
+		if k >= 0 { // its rows were learned for that weight
+			f.EdgeWeight = before.Fields[k].EdgeWeight
+		}
 		if !f.TransformByDefault || k < 0 || before.Fields[k].Type != f.Type {
 			continue
 		}

@@ -79,8 +79,14 @@ var lengthRules = []defaultRule{
 			}
 			return max(batch, 8*r.Train.Lanes) // which matters only for more lanes than the next rule gives
 		}},
-	{"train.pipeline_depth", "2 in a large job, and otherwise 1.", "Workers go on while a step is committed, and many workers get further in that time.",
-		func(r resolver) any { return only(r.large(), new(2)) }},
+	{"train.pipeline_depth", "2 in a large job, 0 for 10 or more validated epochs over 500,000 to 2 million records, and otherwise 1.",
+		"Workers go on while a step is committed, and many workers get further in that time. But fresh gradients save epochs.",
+		func(r resolver) any {
+			if r.costlyEpochs() && r.Records <= 2_000_000 {
+				return new(0)
+			}
+			return only(r.large(), new(2))
+		}},
 	{"train.transfer", "`bf16` in a large job without `noise_scale`, and otherwise `f32`.", "The network's gradients are most of the traffic of many workers.",
 		func(r resolver) any { return only(r.large() && r.Train.NoiseScale == 0, model.BF16) }},
 	{autoLanes, "4 up to 12.5 million records, and [up to 64 for more](scaling.md#lanes). For retrieval, one for every 1,024 records of a batch.",
@@ -105,9 +111,9 @@ var stoppingRules = []defaultRule{
 			}
 			return only(!r.retrieves() && r.Train.PositiveWeight == 1, MetricLogLoss)
 		}},
-	{"train.monitor.per_epoch", "One for every 500,000 records, from 1 to 8. 1 in a warm start.",
+	{"train.monitor.per_epoch", "One for every 500,000 records, from 1 to 8, and at most 16 in all epochs together. 1 in a warm start.",
 		"A long epoch shows its progress, and can return to an earlier model.", func(r resolver) any {
-			return only(r.judged() && r.From == nil && !r.job.Async(), int(min(r.Records/500_000, 8)))
+			return only(r.judged() && r.From == nil && !r.job.Async(), min(int(r.Records/500_000), 8, 16/r.Train.Epochs))
 		}},
 	{autoMinDelta, "0.03 % of the log loss of a constant prediction. 0.00001 with `tasks`.",
 		"Smaller gains are not worth another epoch.", func(r resolver) any {
@@ -116,9 +122,13 @@ var stoppingRules = []defaultRule{
 			}
 			return math.Ceil(300*eval.BaseLogLoss(r.Positives)) / 1e6
 		}},
-	{autoStopping, "On with validation data. Its `patience` is 3 to 10 validations, enough to span an epoch and 150 steps.",
-		"A few steps without a gain may be chance.", func(r resolver) any {
-			return only(r.judged(), &EarlyStopping{Patience: max(3, r.Train.Monitor.PerEpoch, int(min(10, 1+149/r.job.StepsPerEpoch(r.Records))))})
+	{autoStopping, "On with validation data. Its `patience` is 3 to 10 validations, enough to span an epoch and 150 steps. Its `min_gain` is 0.01 for 10 or more epochs over at least 500,000 records, if the log loss is monitored.",
+		"A few steps without a gain may be chance. Costly epochs must pay, and smaller data give too noisy a curve to tell.", func(r resolver) any {
+			e := &EarlyStopping{Patience: max(3, r.Train.Monitor.PerEpoch, int(min(10, 1+149/r.job.StepsPerEpoch(r.Records))))}
+			if r.costlyEpochs() && r.Train.Monitor.Metric == MetricLogLoss {
+				e.MinGain = 0.01
+			}
+			return only(r.judged(), e)
 		}},
 	{autoRestoreBest, "`true` with validation data in `sync` mode, unless there is only one validation. It needs `spec.checkpoint.dir`, which `fathom run` sets.",
 		"Early stopping ends after the best model.", func(r resolver) any {
@@ -344,6 +354,11 @@ func pairs(fields int) float64 { return float64(max(1, fields*(fields-1)/2)) }
 // learnsAllPairs reports whether there are enough records to factorize the interactions of all fields, and not only of the ids.
 func (r resolver) learnsAllPairs() bool {
 	return len(r.ids()) > 1 && r.Records >= 500_000 && float64(r.Records) >= 1000*pairs(len(r.Data.Fields))
+}
+
+// costlyEpochs reports whether a training from scratch has many long epochs, of which the validation may save some.
+func (r resolver) costlyEpochs() bool {
+	return r.Records >= 500_000 && r.Train.Epochs >= 10 && r.judged() && r.From == nil && r.Search == nil && !r.retrieves() && !r.job.Async()
 }
 
 // onePass reports whether a training from scratch sees each record once, and so cannot memorize it.

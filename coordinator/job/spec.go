@@ -192,6 +192,8 @@ type Field struct {
 	Bins int `json:"bins,omitempty"`
 	// Edges are the ascending edges of a quantile field's bins; empty until they are fitted.
 	Edges []float32 `json:"edges,omitempty"`
+	// EdgeWeight is what the rows of a number's two edges weigh together; 0 stands for the constant of that name.
+	EdgeWeight float32 `json:"edge_weight,omitempty"`
 	// Mean and Deviation are those of a standardized field; Deviation is 0 until they are fitted.
 	Mean      float32 `json:"mean,omitempty"`
 	Deviation float32 `json:"deviation,omitempty"`
@@ -412,6 +414,8 @@ type Plateau struct {
 // improvement.
 type EarlyStopping struct {
 	Patience int `json:"patience"` // default 2
+	// MinGain is the share of all gain over a constant that the next epoch must promise. Otherwise it is the last, with lower learning rates.
+	MinGain float64 `json:"min_gain,omitempty"`
 }
 
 // Checkpoint says where checkpoints go and when they are made; the result does

@@ -55,6 +55,7 @@ func (f Field) Crossed() bool { return len(f.Cross) > 0 }
 var transformRules = map[string]rule{
 	"spec.data.fields[].bins": means("The maximum number of bins of a `quantile` field. In a field with `cross`, the bins of each `quantile` member are merged into at most this many.").
 		in(0, binsMax).byDefault("`48`; in a cross, the bins of the member"),
+	"spec.data.fields[].edge_weight":          means("What the embeddings of a number's two edges are multiplied by, in a `quantile` field. With a lower weight, the weight decay smooths the curve more. A warm start keeps that of the earlier model.").in(0, 10).byDefault("`0.4`"),
 	"spec.data.fields[].transform_by_default": means("Filled in by fathom. It says that the job has left `transform` out, so that a warm start keeps the earlier model's."),
 	"spec.data.fields[].edges": means("The edges of the bins of a `quantile` field, in ascending order. Filled in by fathom, and kept when training continues. If you set them, `bins` has no effect.").
 		byDefault("quantiles of the training split"),

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -218,7 +219,7 @@ func TestCompactTablesInFilesOfTheirOwnStillOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer a.Close()
-	if !reflect.DeepEqual(a.CompactModel().Tables, c.Tables) {
+	if !slices.EqualFunc(a.CompactModel().Tables, c.Tables, func(x, y *CompactTable) bool { return bytes.Equal(x.file, y.file) }) {
 		t.Error("the tables have changed")
 	}
 }

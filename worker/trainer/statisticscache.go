@@ -17,6 +17,8 @@ const statisticsCacheBytes = 32 << 20
 type StatisticsCache struct {
 	mu   sync.Mutex
 	last *recordStatistics
+	// rowless is settled by the first epoch too.
+	rowless *rowless
 }
 
 // recordStatistics are the statistics of one run's records, by row number.
@@ -65,8 +67,7 @@ func (t *Trainer) numberRecords(s *slot) {
 	if c.cache = nil; t.cached == nil {
 		return
 	}
-	unseen := t.cfg.Job.BaseVersion(t.cfg.Base, s.step) + 1 // the first step that its version lacks
-	if epoch, _, _, _ := t.steps.Lane(int64(unseen-t.cfg.Start), 0); epoch > 1 {
+	if t.hasCounted(s.step) {
 		c.cache, c.records = t.cached, t.order.RowNumbers(c.records[:0], t.cfg.Job.Spec.Train.Seed, s.epoch, s.lo, s.hi)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -36,7 +37,44 @@ func Judge(t *job.Train, scores []*proto.Score) Verdict {
 
 // JudgeJob is Judge that knows whether the predictions are off until they are calibrated.
 func JudgeJob(j *job.Job, splits []*proto.SplitInfo, scores []*proto.Score) Verdict {
-	return judge(&j.Spec.Train, TrueOdds(j, splits), scores)
+	t, trueOdds := &j.Spec.Train, TrueOdds(j, splits)
+	v := judge(t, trueOdds, scores)
+	if j.Spec.Defaults >= 2 { // min_delta says when to stop, and is no reason to throw a better model away
+		exact := *t
+		exact.Monitor.MinDelta = min(t.Monitor.MinDelta, 1e-9)
+		v.Best = judge(&exact, trueOdds, scores).Best
+	}
+	if e := t.EarlyStopping; e != nil && e.MinGain > 0 && trueOdds {
+		v.coolDown(t, scores)
+	}
+	return v
+}
+
+// coolFactor multiplies the learning rates in the last epoch.
+const coolFactor = 0.25
+
+// coolDown ends a training that has nearly converged with one epoch at lower learning rates. That gains most of what the rest of
+// the schedule would.
+func (v *Verdict) coolDown(t *job.Train, scores []*proto.Score) {
+	scores = slices.DeleteFunc(slices.Clone(scores), func(s *proto.Score) bool { return s.GetSplit() != "valid" || s.GetCalibrated() })
+	epoch := t.Monitor.PerEpoch
+	loss := func(i int) float64 { return scores[i].Of(t.Monitor.Task).GetLogLoss() }
+	for i := 2 * epoch; i < len(scores); i++ {
+		now := scores[i].Of(t.Monitor.Task)
+		gained := cmp.Or(now.GetBaseLoss(), eval.BaseLogLoss(now.GetMeanLabel())) - loss(i)
+		expected, before := loss(i-epoch)-loss(i), loss(i-2*epoch)-loss(i-epoch)
+		if expected > 0 && before > expected { // the gains fall by about the same factor from epoch to epoch
+			expected *= expected / before
+		}
+		if gained <= 0 || expected >= t.EarlyStopping.MinGain*gained || int(scores[i].GetEpoch()) < t.Monitor.MinEpochs {
+			continue
+		}
+		v.Factor = min(v.Factor, coolFactor)
+		if i+epoch < len(scores) {
+			v.Stop = cmp.Or(v.Stop, "the validation loss has settled")
+		}
+		return
+	}
 }
 
 // TrueOdds reports whether a job's uncalibrated predictions are meant to have the odds of its validation records.

@@ -23,6 +23,8 @@ const (
 	// The linear baseline is trained on between so many records, if there are as many. It takes fewer after a short training,
 	// which it is not to prolong.
 	trainMin, trainMax = 30_000, 500_000
+	// trainValuesMax bounds the values of those records, so that a wide table takes fewer.
+	trainValuesMax = 5_000_000
 	// scoredRecords is the most records of a split on which the models are compared.
 	scoredRecords = 200_000
 	// To find held-out records, the others must be decoded, too. About a decodedShare of the trained samples are, unless that
@@ -102,7 +104,7 @@ func compare(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifa
 		return nil
 	}
 	rows := int64(float64(r.Splits["train"]) / max(d.NegativeRate, 1e-9))
-	train, err := data.Sample(ctx, "train", rows, min(max(work/2, trainMin), trainMax))
+	train, err := data.Sample(ctx, "train", rows, max(trainMin, min(work/2, trainMax, int64(trainValuesMax/len(d.ResolvedFields())))))
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,8 @@ const (
 	permutedMin, permutedMax = 200, 20_000
 	// workShare is how many samples were trained on for each that is scored here. Scoring one takes a small part of the time of training on it.
 	workShare = 12
+	// scoredMax bounds the records that are scored for all columns together.
+	scoredMax = 160_000
 )
 
 // importance measures how much worse the model is when a column has the values of other records. work is how many samples it was
@@ -28,7 +30,7 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 	} else if !bothLabels(labels) {
 		return nil, nil
 	}
-	rows := balanced(labels, int(min(max(work/workShare/int64(len(columns)+1), permutedMin), permutedMax)))
+	rows := balanced(labels, int(min(max(min(work/workShare, scoredMax)/int64(len(columns)+1), permutedMin), permutedMax)))
 	before, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, rows, rows, ""))
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ const (
 	// namingRecords is in how many records the texts of values are looked for.
 	namingRecords = 50_000
 	// The segments of a report are measured on one record for so many trained samples, and on at least segmentedMin.
-	segmentedShare, segmentedMin = 32, 50_000
+	segmentedShare, segmentedMin = 100, 50_000
 )
 
 // Segments finds the groups of records on which a model is miscalibrated.

@@ -1,6 +1,7 @@
 package onnx
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -99,7 +100,8 @@ func (b *builder) layers(q binned) bag {
 	rank := b.Do("Mul", b.Do("Add", b.cast(q.at, graph.Float32), q.share), b.Scalar(2))
 	rank = b.Do("Div", rank, byField(b, q.fields, func(f job.Field) float32 { return float32(max(len(f.Edges)-1, 1)) }))
 	rank = b.Do("Sub", rank, byField(b, q.fields, func(f job.Field) float32 { return float32(min(len(f.Edges)-1, 1)) })) // 0 of a constant
-	one, edge := b.Scalar(1), b.Scalar(job.EdgeWeight)
+	one := b.Scalar(1)
+	edge := byField(b, q.fields, func(f job.Field) float32 { return cmp.Or(f.EdgeWeight, job.EdgeWeight) })
 	weights := b.joined([]graph.Value{b.Do("Where", q.absent, one, b.Do("Mul", b.Do("Sub", one, q.share), edge)),
 		b.Do("Mul", q.share, edge), b.Do("Where", q.absent, b.Scalar(0), rank)})
 	return bag{fields: q.fields, layered: true,

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -149,11 +150,15 @@ func (m *additive) add(c coded, penalty float32) *term {
 
 // fit makes one bounded Newton step for the weights of a term.
 func (m *additive) fit(t *term) {
-	for i, o := range m.outputs {
-		for k, r := range o.without {
-			r.Step(t.features, t.weights[i*folds+k], t.penalty)
-		}
+	var all sync.WaitGroup
+	for k := range folds {
+		all.Go(func() {
+			for i, o := range m.outputs {
+				o.without[k].Step(t.features, t.weights[i*folds+k], t.penalty)
+			}
+		})
 	}
+	all.Wait()
 }
 
 // keep adds and fits a term.

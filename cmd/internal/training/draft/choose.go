@@ -68,6 +68,11 @@ func (d *Draft) choose(s *sample) {
 	c.gainMin = max(gainMin, gainShare*c.model.constant)
 	singles := c.settleNumbers(c.fitSingles())
 	c.settleTexts()
+	for i, f := range d.fields {
+		if f.Transform == job.TransformQuantile && f.of != s.clock && s.records >= enoughRecords { // each bin has records enough for a value of its own
+			d.fields[i].EdgeWeight = 1
+		}
+	}
 	var made []field
 	for _, one := range singles {
 		if f := d.fields[one.of[0]]; f.Type != typeNumeric && !f.several() && f.ScoringValue == "" && one.values > rateValues && one.gain > c.gainMin && one.rated {

@@ -52,6 +52,8 @@ type Draft struct {
 	actions map[string]int64 // how many events each of its actions has
 	// listwise says that the loss gets such a term.
 	listwise bool
+	// minCount is that of the embeddings, or 0 for the default.
+	minCount int
 }
 
 func columnsOf(t *dataset.Table, format string) []*column {
@@ -121,6 +123,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	}
 	d.dropCopies(s)
 	d.choose(s)
+	d.proposeMinCount(s)
 	d.limit()
 	if d.used() < job.FieldsMax && o.Types[s.clockName()] != typeDrop {
 		d.markClock(s.clock)

@@ -38,6 +38,9 @@ func Propose(ctx context.Context, short *job.Job, flags Options) (text []byte, s
 	if len(given.Fields)+len(given.Dense) > 0 { // they replace the proposed ones
 		d.fields, d.data.Dense = nil, nil
 	}
+	if d.fields == nil || short.Spec.Search != nil || !reflect.ValueOf(short.Spec.Embedding).IsZero() {
+		d.minCount = 0
+	}
 	if given.Holdout != nil || given.InTime() {
 		d.data.Holdout = nil
 	}

@@ -36,6 +36,9 @@ func (d *Draft) YAML(name string) []byte {
 	}
 	w.b.Write(d.Data())
 	w.line(1, "model: {name: "+d.modelName()+d.historySetting()+"}")
+	if d.minCount > 0 {
+		w.line(1, fmt.Sprintf("embedding: {min_count: %d}  # rarer values say nothing about the label", d.minCount))
+	}
 	w.line(1, "train:")
 	w.line(2, "restore_best: true  # keeps the best model; training ends when the validations no longer improve")
 	w.line(2, "final_stage: {}  # once the model is scored, it trains on the held-out records too, but never on test files")
@@ -163,6 +166,9 @@ func settings(f job.Field) string {
 	}
 	if f.Bins != 0 {
 		parts = append(parts, "bins: "+strconv.Itoa(f.Bins))
+	}
+	if f.EdgeWeight != 0 && f.Transform == job.TransformQuantile {
+		parts = append(parts, fmt.Sprint("edge_weight: ", f.EdgeWeight))
 	}
 	if f.Clock {
 		parts = append(parts, "clock: true")

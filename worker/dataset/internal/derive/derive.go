@@ -4,6 +4,7 @@
 package derive
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -32,10 +33,11 @@ type Field struct {
 	From    int
 	Members []Member
 
-	hash     shard.Hasher
-	missing  shard.Key
-	edges    []float32
-	edgeKeys []shard.Key // the row of each edge
+	hash       shard.Hasher
+	missing    shard.Key
+	edges      []float32
+	edgeKeys   []shard.Key // the row of each edge
+	edgeWeight float32
 	// deviation is 0 unless the field is standardized.
 	mean, deviation float64
 }
@@ -71,6 +73,7 @@ func New(fields []job.Field) (*Plan, error) {
 	for i, f := range fields {
 		h := shard.NewHasher(f.KeyName())
 		p.Fields[i] = Field{Name: f.Name, From: -1, hash: h, missing: h.Missing(), edges: f.Edges, mean: float64(f.Mean), deviation: float64(f.Deviation)}
+		p.Fields[i].edgeWeight = cmp.Or(f.EdgeWeight, job.EdgeWeight)
 		for at := range f.Edges {
 			p.Fields[i].edgeKeys = append(p.Fields[i].edgeKeys, h.Mixed(uint64(at)))
 		}
@@ -142,12 +145,12 @@ func (f *Field) put(keys []shard.Key, weights []float32, k shard.Key, x float32)
 	at, last := bin(f.edges, x), len(f.edges)-1
 	var share float32
 	if at == last || x <= f.edges[at] {
-		keys[0], weights[0], n = f.edgeKeys[at], job.EdgeWeight, 1
+		keys[0], weights[0], n = f.edgeKeys[at], f.edgeWeight, 1
 	} else {
 		lo, hi := float64(f.edges[at]), float64(f.edges[at+1])
 		share = float32((float64(x) - lo) / (hi - lo))
-		keys[0], weights[0] = f.edgeKeys[at], job.EdgeWeight*(1-share)
-		keys[1], weights[1], n = f.edgeKeys[at+1], job.EdgeWeight*share, 2
+		keys[0], weights[0] = f.edgeKeys[at], f.edgeWeight*(1-share)
+		keys[1], weights[1], n = f.edgeKeys[at+1], f.edgeWeight*share, 2
 	}
 	if last == 0 {
 		return n
