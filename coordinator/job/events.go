@@ -26,6 +26,10 @@ type Events struct {
 	Histories *bool `json:"histories,omitempty"`
 	// Forget lists files with users whose events are dropped.
 	Forget []string `json:"forget,omitempty"`
+	// Unlearned lists files whose events a warm start stores and counts, but does not train its towers on.
+	Unlearned []string `json:"unlearned,omitempty"`
+	// Trained says which files of servers a follower's model has.
+	Trained *Trained `json:"trained,omitempty"`
 	// Digest identifies what the workers have built, and Blend has the fitted weights of the final order.
 	Digest string    `json:"digest,omitempty"`
 	Blend  []float32 `json:"blend,omitempty"`
@@ -83,8 +87,8 @@ const (
 // EventItems is the file with the catalog, among the records and in the artifact.
 const EventItems = "items.parquet"
 
-// BlendWeights is the length of Events.Blend.
-const BlendWeights = 14
+// TrendWeights is the length of Events.Blend, and BlendWeights its length in a model without trends.
+const TrendWeights, BlendWeights = 84, 14
 
 // EventsFolder is where the folder of the checkpoints has the records and the counts.
 func (j *Job) EventsFolder() string { return j.Metadata.Name + "-" + j.Spec.Data.Events.Digest }
@@ -168,8 +172,11 @@ func (c *checker) events(j *Job) {
 	if columns := []string{e.User, e.Item, e.Time, e.Action}; slices.Contains(columns[:3], "") || len(slices.Compact(slices.Sorted(slices.Values(columns)))) < 4 {
 		c.fault(path, "user, item, time and action must be different columns, and only action may be left out")
 	}
-	if e.Digest != "" && !stateHash.MatchString(e.Digest) || len(e.Blend) != 0 && len(e.Blend) != BlendWeights {
+	if e.Digest != "" && !stateHash.MatchString(e.Digest) || !slices.Contains([]int{0, BlendWeights, TrendWeights}, len(e.Blend)) {
 		c.fault(path, "fathom fills in digest and blend: leave them out")
+	}
+	if len(e.Unlearned) > 0 && !e.Continues {
+		c.fault(path+".unlearned", "needs a warm start: move these files to spec.data.train")
 	}
 	c.actions(e)
 	const byTime, alike, goesOn = "the newest events are held out: remove it", "every event counts alike: remove it", "training goes on with the newest events: "
@@ -230,6 +237,12 @@ var eventRules = map[string]rule{
 	"spec.data.events.final_epochs":     means("How many epochs the model trains on the newest events.").in(1, 100).byDefault("`3`"),
 	"spec.data.events.histories":        means("Whether the artifact has the users' histories, which are [personal data](event-logs.md#personal-data).").byDefault("`true`, or in a warm start as in the earlier model"),
 	"spec.data.events.forget":           means("Files with the user column of the log. The events of these users are dropped, also those that an earlier model has stored, and in all later warm starts.").byDefault("none"),
+	"spec.data.events.unlearned":        means("Files whose events a warm start adds to the histories and counts, without training on them. A follower fills it in after a rollback.").byDefault("none"),
+	"spec.data.events.trained":          means("Which files of servers the model has, so that a server need not read them. A follower fills it in."),
+	"spec.data.events.trained.follower": means("Identifies the follower in the names of the files that it has merged."),
+	"spec.data.events.trained.model":    means("The number of the model."),
+	"spec.data.events.trained.until":    means("When the newest of these files was written, in milliseconds since 1970."),
+	"spec.data.events.trained.sums":     means("A checksum of the files' names for each period of five minutes."),
 	"spec.data.events.digest":           means("Identifies the records that were built. fathom fills it in."),
 	"spec.data.events.blend":            means("The fitted weights of the final order. fathom fills them in."),
 }

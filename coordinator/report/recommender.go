@@ -24,7 +24,7 @@ type Recommender struct {
 	Last LastStep `json:"last_step,omitzero"`
 }
 
-// LogSpan is the time in which a log is dense, with the half-life of recent popularity. All are texts for people.
+// LogSpan is the time in which a log is dense, with the half-life of the best live counter. All are texts for people.
 type LogSpan struct {
 	From     string `json:"from"`
 	To       string `json:"to"`
@@ -55,6 +55,8 @@ type Lists struct {
 const (
 	Served, ServedByID, TowersAlone, OwnHistory = "model", "model, bare id", "towers alone", "own history"
 	Repeat, FirstTime, NewUser                  = "repeat", "first time", "new user"
+	// These two count the events of all users as they come.
+	ServedLive, LivePopularity = "model, live", "live popularity"
 )
 
 // RecommenderOf returns nil unless the job has measured one.
@@ -91,7 +93,8 @@ func (r *Recommender) notes() (notes []string) {
 	} else {
 		notes = []string{
 			fmt.Sprintf("these scores are from before the model trained on the newest events, and were measured on %s of them", show.Grouped(r.Events)),
-			"the last three columns are recalls, and a bare id lacks the events since its counts were taken"}
+			"the last three columns are recalls, and a bare id lacks the events since its counts were taken",
+			"live lists count all events at once, as serve --events does"}
 	}
 	var actions []string
 	recalls := r.Methods[0].RecallOfAction
@@ -102,7 +105,7 @@ func (r *Recommender) notes() (notes []string) {
 		notes = append(notes, "the model's recall by action is "+strings.Join(actions[:min(len(actions), actionsShown)], ", "))
 	}
 	if s := r.Span; s != nil {
-		notes = append(notes, fmt.Sprintf("the log spans %s to %s, and popularity has a half-life of %s", s.From, s.To, s.HalfLife))
+		notes = append(notes, fmt.Sprintf("the log spans %s to %s, and live popularity is best with a half-life of %s", s.From, s.To, s.HalfLife))
 	}
 	return notes
 }
@@ -114,10 +117,20 @@ func (r *Recommender) lines() (lines []string) {
 	return append(lines, show.Wrap(strings.Join(r.notes(), "; "), 80)...)
 }
 
+// liveGain is the factor of the recall from which a model should not be served without live events.
+const liveGain = 1.5
+
 // Warnings name the simple methods that win.
 func (r *Recommender) Warnings() (all []string) {
-	for _, m := range r.Methods {
-		if own := r.Methods[0]; m.Recall > own.Recall && m.Method != ServedByID && m.Method != TowersAlone {
+	var own Lists
+	for i, m := range r.Methods {
+		if m.Method == ServedLive && m.Recall > liveGain*own.Recall {
+			all = append(all, fmt.Sprintf("the items' popularity changes quickly, so the recall is %.4f with live events and %.4f without: serve the model with --events", m.Recall, own.Recall))
+		}
+		if i == 0 || m.Method == ServedLive { // its baselines follow it
+			own = m
+		}
+		if m.Recall > own.Recall && m.Method != ServedByID && m.Method != TowersAlone {
 			advice := "the log may be too small, or its histories may say little"
 			if m.Method == OwnHistory && own.RecallOf[Repeat] == 0 {
 				advice = "users repeat items, so give the task repeats: true"

@@ -182,6 +182,19 @@ func (c *Catalog) encode(pieces bool) error {
 	return nil
 }
 
+// With returns a copy of what ListCatalog has read, with more items that have only an id.
+func (c *Catalog) With(ids []string) (*Catalog, error) {
+	more := *c
+	more.text, more.starts = slices.Clip(c.text), slices.Clip(c.starts)
+	for _, id := range ids {
+		more.text = append(more.text, id...)
+		for range c.Columns {
+			more.starts = append(more.starts, len(more.text))
+		}
+	}
+	return &more, more.encode(false)
+}
+
 // Len is the number of items.
 func (c *Catalog) Len() int { return (len(c.starts) - 1) / len(c.Columns) }
 

@@ -4,7 +4,6 @@
 package blend
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"sync"
@@ -31,19 +30,46 @@ const (
 	ownFast
 	ownLast
 	seenCosine
-	// The last two are divided by the square root of the history's length.
+	// These two are divided by the square root of the history's length.
 	shortCosine
 	shortRecent
+	// onlyLive says that the item has live events, and none in the model.
+	onlyLive
+	// trend is the first of one input for each of events.HalfLives.
+	trend
+	inputs = trend + len(events.HalfLives)
 )
 
 // Weights has one number for each input.
-type Weights = [job.BlendWeights]float32
+type Weights = [inputs]float32
+
+// Blend has the weights of each situation.
+type Blend [job.TrendWeights / inputs]Weights
+
+// situation tells guests from users with a history, and live counts from those of the model alone, of which the short ones
+// are soon out of date.
+func situation(guest, live bool) (n int) {
+	if guest {
+		n = 1
+	}
+	if live {
+		n += 2
+	}
+	return n
+}
+
+// personal returns a blend that gives guests recent popularity.
+func personal(w Weights) Blend { return Blend{w, {Recent: 1}, w, {Recent: 1}} }
 
 // WeightsOf returns those of a job, or plausible ones if none are fitted yet.
-func WeightsOf(e *job.Events) Weights {
+func WeightsOf(e *job.Events) Blend {
 	w := Weights{Cosine: 4, Neighbors: 0.2, Recent: 0.4, ownSlow: 0.5}
 	copy(w[:], e.Blend)
-	return w
+	b := personal(w)
+	for i := range len(e.Blend) / inputs {
+		copy(b[i][:], e.Blend[i*inputs:])
+	}
+	return b
 }
 
 const (
@@ -61,10 +87,12 @@ type Blender struct {
 	index   *nearest.Index
 	ids     dataset.IDs
 	numbers map[uint64]int32
-	// places has that of each item of counts, or -1. logs has the inputs total, Recent and latest of each place.
+	// places has that of each item of counts, or -1. keys and stored have the id's key and the counts of each place.
 	places []int32
-	totals []float32
-	logs   [][3]float32
+	keys   []uint64
+	stored []counts
+	// trending has the best places by each of events.HalfLives.
+	trending [][]int32
 	// popular has all places by their recent counts, and fresh those of the new items.
 	popular, fresh []int32
 	chosen         nearest.Set
@@ -87,24 +115,24 @@ func New(d job.Data, c *events.Counts, index *nearest.Index, id func(place int) 
 		if item.Total > 0 {
 			b.chosen.Add(int(place))
 		}
-		b.numbers[key], b.places[n], b.totals, b.popular = n, place, append(b.totals, item.Total), append(b.popular, place)
-		b.logs = append(b.logs, [3]float32{kernel.Log(item.Total + 1), kernel.Log(item.Recent + 0.1), kernel.Log(item.Latest + 0.1)})
+		b.numbers[key] = n
+		b.places[n] = place
+		b.keys = append(b.keys, key)
+		b.stored = append(b.stored, countsOf(&item))
 		if !b.Trained(int(place)) {
 			b.fresh = append(b.fresh, place)
 		}
 	}
-	slices.SortStableFunc(b.popular, func(x, y int32) int {
-		return cmp.Or(cmp.Compare(b.logs[y][1], b.logs[x][1]), cmp.Compare(b.totals[y], b.totals[x]))
-	})
+	b.sortPopular()
 	b.tallies.New = func() any { return &tallies{at: make([]int32, index.Len()), all: make([]tally, 1)} }
 	return b
 }
 
 // Trained reports whether an item is no longer new.
-func (b *Blender) Trained(place int) bool { return b.totals[place] >= trainedEvents }
+func (b *Blender) Trained(place int) bool { return b.stored[place][ofTotal] >= trainedEvents }
 
 // Chosen reports whether an item has any event.
-func (b *Blender) Chosen(place int) bool { return b.totals[place] > 0 }
+func (b *Blender) Chosen(place int) bool { return b.stored[place][ofTotal] > 0 }
 
 // Number returns an item's place in the counts.
 func (b *Blender) Number(id string) (n int32, known bool) {
@@ -126,6 +154,8 @@ type Query struct {
 	// Among has the places that may be listed. Allows, unless it is nil, bars some more.
 	Among  nearest.Set
 	Allows func(place int) bool
+	// Live has the choices of all users since the model, or is nil.
+	Live *Live
 }
 
 func (q *Query) admits(place int) bool {
@@ -192,8 +222,8 @@ func (b *Blender) neighbors(number int32) []events.Neighbor {
 type Candidate struct {
 	Place  int32
 	Inputs Weights
-	// untried says that neither the log nor the history has the item.
-	untried bool
+	// untried says that neither the log nor the history has the item, and live that the counts include live events.
+	untried, live bool
 }
 
 // Candidates returns at least q.K items if that many are allowed, the popular ones first.
@@ -206,18 +236,6 @@ func (b *Blender) Candidates(q Query) []Candidate {
 		return (has && q.Seen || !has && q.Unseen) && q.admits(place)
 	}
 	var places, near, own []int32
-	for i := 0; q.Unseen && i < len(b.popular) && len(places) < max(fromPopular, q.K); i++ {
-		place := int(b.popular[i])
-		if !q.Among.Has(place) {
-			continue
-		}
-		if !b.Chosen(place) && len(places) >= q.K { // those without events come last
-			break
-		}
-		if allows(place) {
-			places = append(places, b.popular[i])
-		}
-	}
 	if q.Unseen && len(q.History) > 0 { // an item without events was never a negative, so its cosine is too high
 		query := nearest.Query{Vector: q.Vector, Among: q.Among.And(b.chosen), Allows: allows}
 		for _, h := range b.index.Search([]nearest.Query{query}, max(fromTowers, q.K))[0] {
@@ -233,18 +251,42 @@ func (b *Blender) Candidates(q Query) []Candidate {
 	}
 	places = append(places, events.Best(near, max(fromNeighbors, q.K), func(place int32) float32 { return t.of(place).neighbors[0] })...)
 	places = append(places, events.Best(own, max(fromHistory, q.K), func(place int32) float32 { return t.of(place).own[0]/5 + t.of(place).own[1] })...)
-	all := make([]Candidate, 0, len(places))
+	var live *present
+	if q.Live != nil { // only now, so that events do not wait for the search of the towers
+		q.Live.mu.RLock()
+		defer q.Live.mu.RUnlock()
+		live = q.Live.present()
+	}
+	if q.Unseen {
+		places = append(b.popularAmong(&q, live, allows), places...)
+	}
+	different := places[:0]
 	for _, place := range places {
 		if x := t.of(place); !x.taken {
-			x.taken, all = true, append(all, Candidate{place, b.inputs(&q, x, scale), !b.Chosen(int(place)) && x.own[0] == 0})
+			x.taken = true
+			different = append(different, place)
 		}
+	}
+	all := make([]Candidate, len(different))
+	for i, place := range different {
+		all[i] = b.candidate(&q, live, t.of(place), scale)
 	}
 	return all
 }
 
-func (b *Blender) inputs(q *Query, t *tally, scale [2]float32) (x Weights) {
-	if copy(x[total:], b.logs[t.place][:]); len(q.History) == 0 {
-		return x
+func (b *Blender) candidate(q *Query, live *present, t *tally, scale [2]float32) Candidate {
+	counted := b.stored[t.place]
+	if live != nil {
+		counted = live.countsOf(b.keys[t.place], &counted)
+	}
+	c := Candidate{Place: t.place, untried: counted[ofTotal] == 0 && t.own[0] == 0, live: live != nil}
+	x := &c.Inputs
+	counted.put(x)
+	if len(q.History) == 0 {
+		return c
+	}
+	if counted[ofTotal] > 0 && !b.Chosen(int(t.place)) {
+		x[onlyLive] = 1
 	}
 	x[Cosine] = kernel.Dot(q.Vector, b.index.Vector(int(t.place)))
 	for k, share := range t.neighbors {
@@ -258,21 +300,19 @@ func (b *Blender) inputs(q *Query, t *tally, scale [2]float32) (x Weights) {
 	}
 	length := float32(math.Sqrt(float64(len(q.History))))
 	x[shortCosine], x[shortRecent] = x[Cosine]/length, x[Recent]/length
-	return x
+	return c
 }
 
 func (c *Candidate) score(w *Weights) (sum float32) {
-	for i, x := range c.Inputs {
+	for i, x := range &c.Inputs {
 		sum += float32(x * w[i])
 	}
 	return sum
 }
 
-// Order returns the best of a query's candidates. An empty history gets recent popularity.
-func (q Query) Order(all []Candidate, w Weights) []nearest.Hit {
-	if len(q.History) == 0 {
-		w = Weights{Recent: 1}
-	}
+// Order returns the best of a query's candidates.
+func (q Query) Order(all []Candidate, b Blend) []nearest.Hit {
+	w := b[situation(len(q.History) == 0, len(all) > 0 && all[0].live)]
 	hits := make([]nearest.Hit, len(all))
 	lowest, untried := float32(math.Inf(1)), float32(math.Inf(-1))
 	for i := range all {

@@ -44,7 +44,7 @@ func TestEachSourceGetsItsItemsIntoTheList(t *testing.T) {
 			q.History = append(q.History, number)
 		}
 		var got []byte
-		for _, hit := range q.Order(b.Candidates(q), c.weights) {
+		for _, hit := range q.Order(b.Candidates(q), personal(c.weights)) {
 			got = append(got, catalog[hit.Item])
 		}
 		for _, place := range b.Explore(q, c.explore, 1) {

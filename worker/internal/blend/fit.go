@@ -11,39 +11,48 @@ type Example struct {
 	Weight     float64
 }
 
-const inputs = len(Weights{})
-
 // ridge pulls the weights toward those that the fit begins with.
 const ridge = 1.0
 
-// Fit maximizes the likelihood of a softmax over each example's candidates, by Newton's method. With fewer than trusted examples,
-// the weights move only part of the way from prior.
-func Fit(examples []Example, prior Weights, trusted int) Weights {
-	w := prior
-	loss, step := newton(examples, w, prior)
+// fitting finds weights that stay near a prior. Those from positive on never fall below 0, so that more users never harm an item.
+type fitting struct {
+	prior    Weights
+	positive int
+	// With fewer than trusted examples, the weights move only part of the way from prior.
+	trusted int
+}
+
+// fit maximizes the likelihood of a softmax over each example's candidates, by Newton's method from w on.
+func (f fitting) fit(examples []Example, w Weights) Weights {
+	loss, step := f.newton(examples, w)
 	for rate, tries := 1.0, 0; tries < 20; tries++ {
 		next := w
 		for i := range next {
 			next[i] -= float32(rate * step[i])
 		}
-		lower, further := newton(examples, next, prior)
+		lower, further := f.newton(examples, next)
 		if !(lower <= loss) {
+			if lower-loss < 1e-6*loss { // only rounding is left
+				break
+			}
 			rate /= 4
 			continue
 		}
-		if w = next; loss-lower < 1e-4*loss {
+		w = next
+		if loss-lower <= 1e-4*loss {
 			break
 		}
 		loss, step, rate = lower, further, 1
 	}
 	for i := range w {
-		w[i] = prior[i] + float32((w[i]-prior[i])*min(1, float32(len(examples))/float32(trusted)))
+		w[i] = f.prior[i] + float32((w[i]-f.prior[i])*min(1, float32(len(examples))/float32(f.trusted)))
 	}
 	return w
 }
 
-// newton returns the loss at w, and the gradient divided by the curvature.
-func newton(examples []Example, w, prior Weights) (loss float64, step [inputs]float64) {
+// newton returns the loss at w, and what to subtract from w.
+func (f fitting) newton(examples []Example, w Weights) (loss float64, step [inputs]float64) {
+	prior := f.prior
 	var curvature [inputs][inputs]float64 // the lower triangle
 	for i := range inputs {
 		step[i], curvature[i][i] = float64(ridge*float64(w[i]-prior[i])), ridge
@@ -77,25 +86,25 @@ func newton(examples []Example, w, prior Weights) (loss float64, step [inputs]fl
 			}
 		}
 	}
-	solve(&curvature, &step)
-	return loss, step
+	return loss, f.solve(&curvature, &step, &w)
 }
 
-// solve replaces b by the solution of a positive definite system, of which a has the lower triangle.
-func solve(a *[inputs][inputs]float64, b *[inputs]float64) {
-	for i := inputs - 1; i > 0; i-- {
-		for j := range i {
-			factor := a[i][j] / a[i][i]
-			b[j] -= float64(factor * b[i])
-			for k := range j + 1 {
-				a[j][k] -= float64(factor * a[i][k])
+// sweeps is how often solve visits each weight. Inputs are alike, so it needs many.
+const sweeps = 2000
+
+// solve returns the best step within the bounds for a quadratic loss, by coordinate descent. a has the lower triangle of its curvature.
+func (f fitting) solve(a *[inputs][inputs]float64, gradient *[inputs]float64, w *Weights) (step [inputs]float64) {
+	for range sweeps {
+		for i := range inputs {
+			rest := gradient[i]
+			for j := range inputs {
+				rest -= float64(a[max(i, j)][min(i, j)] * step[j])
+			}
+			step[i] += rest / a[i][i]
+			if i >= f.positive {
+				step[i] = min(step[i], float64(w[i]))
 			}
 		}
 	}
-	for i := range inputs {
-		for j := range i {
-			b[i] -= float64(a[i][j] * b[j])
-		}
-		b[i] /= a[i][i]
-	}
+	return step
 }

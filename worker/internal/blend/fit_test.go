@@ -9,7 +9,7 @@ import (
 )
 
 func TestFitFindsTheWeightsThatChose(t *testing.T) {
-	r, want := rand.New(rand.NewPCG(1, 1)), Weights{Cosine: 2, Recent: -1, ownLast: 0.5}
+	r, want := rand.New(rand.NewPCG(1, 1)), Weights{Cosine: 2, Recent: -1, ownLast: 0.5, trend: 1}
 	examples := make([]Example, 3000)
 	for n := range examples {
 		e, best := &examples[n], math.Inf(-1)
@@ -23,13 +23,14 @@ func TestFitFindsTheWeightsThatChose(t *testing.T) {
 			}
 		}
 	}
-	prior := WeightsOf(&job.Events{})
-	for i, got := range Fit(examples, prior, 1) {
-		if math.Abs(float64(got-want[i])) > 0.15 {
+	prior := WeightsOf(&job.Events{})[0]
+	f := fitting{prior: prior, positive: trend, trusted: 1}
+	for i, got := range f.fit(examples, prior) {
+		if math.Abs(float64(got-want[i])) > 0.15 || i >= trend && got < 0 {
 			t.Errorf("weight %d is %v, want %v", i, got, want[i])
 		}
 	}
-	if got := Fit(nil, prior, 1); got != prior {
+	if got := f.fit(nil, prior); got != prior {
 		t.Errorf("without examples, the weights move to %v", got)
 	}
 }

@@ -1,12 +1,14 @@
 package blend
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/worker/internal/events"
 	"github.com/fathom-train/fathom/worker/internal/nearest"
@@ -15,7 +17,7 @@ import (
 // method makes the list of a question.
 type method func(*question) []nearest.Hit
 
-func by(w Weights) method {
+func by(w Blend) method {
 	return func(q *question) []nearest.Hit { return q.Order(q.candidates, w) }
 }
 
@@ -31,49 +33,115 @@ func (t *Trial) Fit(ctx context.Context, towers Towers) (*report.Recommender, er
 		return nil, err
 	}
 	d := t.job.Spec.Data
-	prior, trusted := WeightsOf(d.Events), 100
-	if d.Events.Continues {
-		trusted = 3000
-	}
-	// Each half of the users is measured with the weights of the other half.
-	halves := examplesOf(all)
-	crossed, final := [2]Weights{Fit(halves[1], prior, trusted), Fit(halves[0], prior, trusted)}, Fit(slices.Concat(halves[:]...), prior, trusted)
-	served := func(q *question) []nearest.Hit { return q.Order(q.candidates, crossed[q.user%2]) }
-	r := &report.Recommender{K: d.Retrieval().K, Events: len(all), Blend: final[:], Last: t.check(last, served)}
-	if s := t.about.Span; s != nil {
-		r.Span = &report.LogSpan{From: s.Show(s.From), To: s.Show(s.To), HalfLife: s.ShowLength(s.HalfLife())}
-	}
+	f := newFitted(d.Events)
+	f.fit(all, false)
+	served := func(q *question) []nearest.Hit { return q.Order(q.candidates, f.crossed[q.user%2]) }
+	r := &report.Recommender{K: d.Retrieval().K, Events: len(all), Last: t.check(last, f.crossed)}
 	add := func(name string, list method) { r.Methods = append(r.Methods, t.measure(name, all, list)) }
 	add(report.Served, served)
-	add(report.TowersAlone, by(Weights{Cosine: 1}))
-	add("recent popularity", by(Weights{Recent: 1}))
-	add("neighbors", by(Weights{Neighbors: 1}))
+	add(report.TowersAlone, by(personal(Weights{Cosine: 1})))
+	t.addCounter(r, "recent popularity", all)
+	add("neighbors", by(personal(Weights{Neighbors: 1})))
 	if slices.ContainsFunc(all, func(q question) bool { return q.kind == report.Repeat }) {
 		add(report.OwnHistory, func(q *question) []nearest.Hit { return q.own })
 	}
-	n := 0
+	var byID []question
 	err = t.eachStep(ctx, towers, t.steps, false, func(a *asking) error {
+		own := all[len(byID):][:a.step.Len()]
 		stale, err := a.ask(true)
-		for _, q := range stale {
-			all[n].Query, all[n].candidates = q.Query, q.candidates
-			n++
+		for i, q := range stale {
+			q.kind = own[i].kind
+			q.own = served(&q)
+			q.candidates = nil // they take much memory
+			byID = append(byID, q)
 		}
-		return err
+		return cmp.Or(err, a.replay(ctx, own))
 	})
-	add(report.ServedByID, served)
-	return r, err
+	if err != nil {
+		return nil, err
+	}
+	r.Methods = append(r.Methods, t.measure(report.ServedByID, byID, func(q *question) []nearest.Hit { return q.own }))
+	f.fit(all, true)
+	add(report.ServedLive, served)
+	t.addCounter(r, report.LivePopularity, all)
+	for _, w := range f.final {
+		r.Blend = append(r.Blend, w[:]...)
+	}
+	return r, nil
 }
 
+// addCounter adds the best baseline that lists the items by one count, and notes its half-life.
+func (t *Trial) addCounter(r *report.Recommender, name string, all []question) {
+	counter := func(input int) report.Lists {
+		var w Weights
+		w[input] = 1
+		return t.measure(name, all, by(Blend{w, w, w, w}))
+	}
+	best := counter(Recent)
+	if s := t.about.Span; s != nil {
+		r.Span = &report.LogSpan{From: s.Show(s.From), To: s.Show(s.To), HalfLife: s.ShowLength(s.HalfLife())}
+		for k, life := range events.HalfLives {
+			if m := counter(trend + k); m.Recall > best.Recall {
+				best = m
+				r.Span.HalfLife = s.ShowLength(life)
+			}
+		}
+	}
+	r.Methods = append(r.Methods, best)
+}
+
+// fitted is a blend that is being fitted. Each half of the users is measured with the crossed one of the other half.
+type fitted struct {
+	final     Blend
+	crossed   [2]Blend
+	continues bool
+}
+
+func newFitted(e *job.Events) *fitted {
+	prior := WeightsOf(e)
+	return &fitted{prior, [2]Blend{prior, prior}, e.Continues}
+}
+
+// fit finds the weights for users and for guests, with or without live counts.
+func (f *fitted) fit(all []question, live bool) {
+	for _, guest := range []bool{false, true} {
+		at := situation(guest, live)
+		how := fitting{prior: f.final[at], positive: trend, trusted: 100}
+		if f.continues {
+			how.trusted = 3000
+		}
+		if guest {
+			how.positive = 0
+		}
+		halves := examplesOf(all, guest)
+		f.final[at] = how.fit(slices.Concat(halves[:]...), f.final[situation(guest, false)])
+		for half := range halves {
+			f.crossed[half][at] = how.fit(halves[1-half], f.final[at])
+		}
+	}
+}
+
+// guestsLeast is how many choices of new users suffice for the weights of guests. With fewer, all users stand in for them.
+const guestsLeast = 300
+
 // examplesOf divides the questions that the blend could answer by their users. The mean weight is 1.
-func examplesOf(all []question) (halves [2][]Example) {
+func examplesOf(all []question, guest bool) (halves [2][]Example) {
 	var sum float64
+	guests := 0
 	for _, q := range all {
 		sum += float64(q.weight)
+		if len(q.History) == 0 {
+			guests++
+		}
 	}
 	for _, q := range all {
-		right := slices.IndexFunc(q.candidates, func(c Candidate) bool { return int(c.Place) == q.right })
-		if right >= 0 && len(q.History) > 0 {
-			halves[q.user%2] = append(halves[q.user%2], Example{q.candidates, right, float64(q.weight) * float64(len(all)) / sum})
+		candidates, counts := q.candidates, len(q.History) > 0
+		if guest {
+			candidates, counts = q.ofGuest, !counts || guests < guestsLeast
+		}
+		right := slices.IndexFunc(candidates, func(c Candidate) bool { return int(c.Place) == q.right })
+		if right >= 0 && counts {
+			halves[q.user%2] = append(halves[q.user%2], Example{candidates, right, float64(q.weight) * float64(len(all)) / sum})
 		}
 	}
 	return halves
@@ -112,8 +180,10 @@ func (t *Trial) measure(name string, all []question, list method) report.Lists {
 	return m
 }
 
-func (t *Trial) check(all []question, served method) report.LastStep {
-	guest := func(q *question) []nearest.Hit { return q.guest }
+// check measures questions with the blend of each user's half.
+func (t *Trial) check(all []question, halves [2]Blend) report.LastStep {
+	served := func(q *question) []nearest.Hit { return q.Order(q.candidates, halves[q.user%2]) }
+	guest := func(q *question) []nearest.Hit { return Query{K: q.K}.Order(q.ofGuest, halves[q.user%2]) }
 	return report.LastStep{Events: len(all), Recall: t.measure("", all, served).Recall, GuestRecall: t.measure("", all, guest).Recall}
 }
 
@@ -121,7 +191,8 @@ func (t *Trial) check(all []question, served method) report.LastStep {
 func (t *Trial) Check(ctx context.Context, towers Towers) (found report.LastStep, err error) {
 	err = t.eachStep(ctx, towers, events.Last(t.steps, 1), true, func(a *asking) error {
 		all, err := a.ask(false)
-		found = t.check(all, by(WeightsOf(t.job.Spec.Data.Events)))
+		w := WeightsOf(t.job.Spec.Data.Events)
+		found = t.check(all, [2]Blend{w, w})
 		return err
 	})
 	return found, err

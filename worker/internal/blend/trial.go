@@ -1,6 +1,7 @@
 package blend
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -52,15 +53,17 @@ func (t *Trial) Len() (n int) {
 // question is a held-out choice, with the candidates of its list.
 type question struct {
 	Query
-	user       uint64
-	candidates []Candidate
+	user uint64
+	time int64
+	// ofGuest are the candidates of a user without a history.
+	candidates, ofGuest []Candidate
 	// right is the place of its item, or -1.
 	right   int
 	weight  float32
 	kind    string
 	actions []string
-	// own is the list of the baseline that repeats the history, and guest that of a user without one.
-	own, guest []nearest.Hit
+	// own is the list of the baseline that repeats the history.
+	own []nearest.Hit
 }
 
 // asking is one step of a trial with one model.
@@ -101,7 +104,8 @@ func (a *asking) ask(stale bool) ([]question, error) {
 	all, n := make([]question, a.step.Len()), 0
 	weights, k := a.counts.Weights(a.job.Spec.Data.Events), a.job.Spec.Data.Retrieval().K
 	guest := Query{K: k, Unseen: true, Among: a.chosen}
-	popular := guest.Order(a.Candidates(guest), Weights{})
+	ofGuest := a.Candidates(guest)
+	popular := guest.Order(ofGuest, personal(Weights{}))
 	for batch := range slices.Chunk(all, 1024) {
 		values.Reset()
 		for i := range batch {
@@ -114,7 +118,8 @@ func (a *asking) ask(stale bool) ([]question, error) {
 			}
 			var read []events.Event
 			batch[i], read = a.questionOf(held, weights)
-			batch[i].own, batch[i].guest = a.ownItems(read, popular, k), popular
+			batch[i].own = a.ownItems(read, popular, k)
+			batch[i].ofGuest = ofGuest
 			if err := a.counts.Named(events.History{}, read).AddTo(values, events.TowerEvents(a.job)); err != nil {
 				return nil, err
 			}
@@ -127,17 +132,51 @@ func (a *asking) ask(stale bool) ([]question, error) {
 		}
 		for i, width := 0, len(vectors)/len(batch); i < len(batch); i++ {
 			q := &batch[i]
-			q.Vector = vectors[i*width:][:width/2]
+			q.Vector = slices.Clone(vectors[i*width:][:width/2])
 			q.candidates = a.Candidates(q.Query)
 		}
 	}
 	return all, nil
 }
 
+// replay gives the step's questions the candidates of a server that has been sent all earlier choices.
+func (a *asking) replay(ctx context.Context, all []question) error {
+	live := NewLive(a.counts)
+	if live == nil {
+		return nil
+	}
+	stream, err := a.step.Stream(ctx, a.counts)
+	if err != nil {
+		return err
+	}
+	byTime := make([]*question, len(all))
+	for i := range all {
+		byTime[i] = &all[i]
+	}
+	slices.SortFunc(byTime, func(a, b *question) int { return cmp.Compare(a.time, b.time) })
+	weights, everything := a.counts.Weights(a.job.Spec.Data.Events), nearest.AllOf(a.index.Len())
+	candidates := func(q Query) []Candidate {
+		q.Live = live
+		q.Among = everything
+		return slices.DeleteFunc(a.Candidates(q), func(c Candidate) bool { return c.untried })
+	}
+	for _, q := range byTime {
+		var sent []Choice
+		for ; len(stream) > 0 && stream[0].Time < q.time; stream = stream[1:] {
+			e := stream[0]
+			sent = append(sent, Choice{User: e.User, Item: a.ids.Key(a.counts.Items[e.Item].ID), Time: e.Time, Weight: min(1, weights[e.Action]) * float32(e.Users)})
+		}
+		live.Add(sent)
+		q.candidates = candidates(q.Query)
+		q.ofGuest = candidates(Query{K: q.K, Unseen: true})
+	}
+	return ctx.Err()
+}
+
 // questionOf also returns the events of the history that the model reads.
 func (a *asking) questionOf(held events.Query, weights []float32) (q question, read []events.Event) {
 	task, item, hidden := a.job.Spec.Data.Retrieval(), held.Choice[0].Item, map[int]bool{}
-	q = question{user: held.User, right: a.Place(item), weight: events.Heaviest(held.Choice, weights), kind: report.FirstTime}
+	q = question{user: held.User, time: held.Choice[0].Time, right: a.Place(item), weight: events.Heaviest(held.Choice, weights), kind: report.FirstTime}
 	// Items without earlier events are misses: the catalog may list them only because they are about to be chosen.
 	q.Query = Query{K: task.K, Seen: task.Repeats, Unseen: true, Among: a.chosen, Allows: func(place int) bool { return !hidden[place] }}
 	for _, e := range held.Choice {

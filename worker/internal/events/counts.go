@@ -20,6 +20,19 @@ const (
 	neighborEvents = 4 << 20
 )
 
+// HalfLives are those of Item.Trend. They do not depend on the log, so the blend can follow the pace of any items.
+var HalfLives = [...]int64{300 * second, 1800 * second, day / 8, day, 7 * day, 60 * day}
+
+// Faded is what is left of a count after some time.
+func Faded(age int64, halfLife float64) float64 {
+	return kernel.Exp64(max(-60, -math.Ln2*float64(max(0, age))/halfLife))
+}
+
+// Lives returns the half-lives of Item.Recent and Item.Latest.
+func (s Span) Lives() (recent, latest float64) {
+	return recentLife * float64(s.Duration()), latestLife * float64(s.Duration())
+}
+
 // period measures ages by the events, and never by the clock.
 type period struct {
 	Span
@@ -28,7 +41,7 @@ type period struct {
 }
 
 func (p period) weight(at int64, halfLife float64) float64 {
-	return kernel.Exp64(max(-60, -math.Ln2*float64(max(0, p.To-at))/(halfLife*float64(p.Duration()))))
+	return Faded(p.To-at, halfLife*float64(p.Duration()))
 }
 
 // part is what one user has added to the counts of an item.
@@ -36,20 +49,33 @@ type part struct {
 	// counted is when a choice was last added to the total.
 	counted        int64
 	recent, latest float64
+	trend          [len(HalfLives)]float64
+}
+
+// sums are the counts of an item, while they are added up.
+type sums struct {
+	total, recent, latest float64
+	trend                 [len(HalfLives)]float64
 }
 
 // add raises the sums of an item by a choice. A user counts once in a half-life, and for recency only with the heaviest choice.
 // It reports whether the choice counts.
-func (p period) add(sums *[3]float64, parts map[int32]part, c choice) bool {
+func (p period) add(to *sums, parts map[int32]part, c choice) bool {
 	was, again := parts[c.Item]
-	is := part{was.counted, max(was.recent, float64(c.weight)*p.weight(c.Time, recentLife)), max(was.latest, float64(c.weight)*p.weight(c.Time, latestLife))}
+	is := was
+	is.recent = max(was.recent, float64(c.weight)*p.weight(c.Time, recentLife))
+	is.latest = max(was.latest, float64(c.weight)*p.weight(c.Time, latestLife))
+	for k, life := range HalfLives {
+		is.trend[k] = max(was.trend[k], float64(min(1, c.weight))*Faded(p.To-c.Time, float64(life)))
+		to.trend[k] += is.trend[k] - was.trend[k]
+	}
 	counts := !again || c.Time-was.counted >= p.HalfLife()
 	if counts {
 		is.counted = c.Time
-		sums[0]++
+		to.total++
 	}
-	sums[1] += is.recent - was.recent
-	sums[2] += is.latest - was.latest
+	to.recent += is.recent - was.recent
+	to.latest += is.latest - was.latest
 	parts[c.Item] = is
 	return counts
 }
@@ -76,7 +102,7 @@ func (w *piece) count(ctx context.Context, step int) error {
 	if step == len(w.Periods)-1 {
 		name = CountsFile
 	}
-	sums := make([][3]float64, len(w.names.Items))
+	sums := make([]sums, len(w.names.Items))
 	var links []link
 	err := w.allUsers(ctx)(func(user uint64, history []Event) error {
 		first, l, before, credit := int32(len(links)), link{}, int64(math.MinInt64), float32(0)
@@ -109,8 +135,12 @@ func (w *piece) count(ctx context.Context, step int) error {
 	}
 	for i, s := range sums {
 		item := &w.names.Items[i]
-		item.Total, item.Recent, item.Latest = float32(s[0]), float32(s[1]), float32(s[2])
+		item.Total, item.Recent, item.Latest = float32(s.total), float32(s.recent), float32(s.latest)
+		for k, users := range s.trend {
+			item.Trend[k] = float32(users)
+		}
 	}
+	w.names.Span = &p.Span
 	if err := w.names.findNeighbors(ctx, links); err != nil {
 		return err
 	}

@@ -28,8 +28,8 @@ func timesOf(sample []moment) []int64 {
 	return times
 }
 
-// divide decides the ranges of the users, the span, which choices count, and which are the newest.
-func (at *plan) divide(s *survey, e *job.Events) error {
+// divide decides the ranges of the users, the span, which choices count, and which are the newest. live is that of liveSpan.
+func (at *plan) divide(s *survey, e *job.Events, live *Span) error {
 	if s.Tally.Events == s.Tally.Earlier && len(s.Removed) == 0 || s.Tally.Events == 0 {
 		return inputError("the log has no event with both a user and an item: check the columns %q and %q", e.User, e.Item)
 	}
@@ -62,6 +62,9 @@ func (at *plan) divide(s *survey, e *job.Events) error {
 	early := slices.DeleteFunc(slices.Clone(all), func(m moment) bool { return !m.Earlier && at.Span.at(m.Time) >= at.Cut })
 	if e.Continues {
 		at.Span = at.Span.continued(newest)
+	}
+	if live != nil {
+		at.Span.To = live.bound(at.Span.To, newest)
 	}
 	at.findSteps(at.Span.inside(early), at.Span.inside(all), at.Span.inside(newest), each)
 	return nil

@@ -28,6 +28,8 @@ const (
 	aboutFile  = "log.json"
 	// queriesFile has a sample of the newest choices. Each is two entries of its user: the history, and the events of the choice.
 	queriesFile = "queries.bin"
+	// streamFile has the newest choices as a server would be sent them: those of all users, or of a sample. See Folder.streamShare.
+	streamFile = "stream.bin"
 	// summaryFile is written last.
 	summaryFile = "prepared.json"
 )
@@ -48,6 +50,8 @@ type Event struct {
 type Counts struct {
 	Actions []string
 	Items   []Item
+	// Span is that of the counted events. It is nil in counts without a Trend.
+	Span *Span
 }
 
 // Item is what the log says of one.
@@ -56,6 +60,8 @@ type Item struct {
 	// Total counts its choices. In Recent they fade with time, and in Latest faster.
 	Total, Recent, Latest float32
 	Neighbors             []Neighbor
+	// Trend counts its users, with each of the HalfLives.
+	Trend [len(HalfLives)]float32
 }
 
 // Neighbor is an item with its share of what is chosen near another one.
@@ -125,6 +131,13 @@ func (c *Counts) write(w io.Writer) error {
 		}
 		_, err = w.Write(b)
 	}
+	if err != nil || c.Span == nil {
+		return err
+	}
+	err = binary.Write(w, binary.LittleEndian, c.Span)
+	for i := 0; i < len(c.Items) && err == nil; i++ {
+		err = binary.Write(w, binary.LittleEndian, c.Items[i].Trend[:])
+	}
 	return err
 }
 
@@ -136,9 +149,19 @@ func parseCounts(file []byte) (*Counts, error) {
 	}
 	c.Items = make([]Item, d.length())
 	for i := range c.Items {
-		c.Items[i] = Item{string(d.bytes(d.length())), d.count(), d.count(), d.count(), make([]Neighbor, d.length())}
+		c.Items[i] = Item{ID: string(d.bytes(d.length())), Total: d.count(), Recent: d.count(), Latest: d.count()}
+		c.Items[i].Neighbors = make([]Neighbor, d.length())
 		for k := range c.Items[i].Neighbors {
 			c.Items[i].Neighbors[k] = Neighbor{int32(d.below(uint64(len(c.Items)))), d.count()}
+		}
+	}
+	if len(d.rest) == 0 {
+		return c, d.err
+	}
+	c.Span = &Span{int64(binary.LittleEndian.Uint64(d.bytes(8))), int64(binary.LittleEndian.Uint64(d.bytes(8)))}
+	for i := range c.Items {
+		for k := range HalfLives {
+			c.Items[i].Trend[k] = d.count()
 		}
 	}
 	return c, d.err

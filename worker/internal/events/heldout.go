@@ -1,9 +1,12 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"math"
+	"slices"
 	"sort"
 )
 
@@ -107,4 +110,29 @@ func (f *Folder) stepBegins(step int) int64 {
 		return math.MaxInt64
 	}
 	return f.Steps[step-1]
+}
+
+// streamShare is for how many users one of the stream stands, which keeps it at about a million choices.
+func (f *Folder) streamShare() uint64 { return 1 + uint64(f.Update.Choices)>>20 }
+
+// Sent is a choice of the stream, which stands for those of so many Users.
+type Sent struct {
+	Event
+	User, Users uint64
+}
+
+// Stream returns the choices of the step by their time. It needs counts of the folder that have a Span.
+func (s Step) Stream(ctx context.Context, c *Counts) (all []Sent, err error) {
+	err = s.folder.read(ctx, streamFile, func(r io.Reader) error {
+		return c.eachUser(r, func(user uint64, choices []Event) error {
+			for _, e := range choices {
+				if !s.Knows(e) && e.Time < s.folder.stepBegins(s.number+1) {
+					all = append(all, Sent{e, user, s.folder.streamShare()})
+				}
+			}
+			return nil
+		})
+	})
+	slices.SortFunc(all, func(a, b Sent) int { return cmp.Compare(a.Time, b.Time) })
+	return all, err
 }

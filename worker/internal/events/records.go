@@ -212,12 +212,15 @@ func (w *piece) writeRecords(ctx context.Context, name string, n int, records it
 
 // writeUsers writes the histories for serving, and the sample of the newest choices.
 func (w *piece) writeUsers(ctx context.Context) error {
-	var sample, entry []byte
+	var sample, stream, entry []byte
 	err := w.Folder.create(ctx, UsersFile, func(to io.Writer) error {
-		sample = nil
+		sample, stream = nil, nil
 		return w.allUsers(ctx)(func(user uint64, history []Event) error {
 			_, choices := w.choices(user, history)
 			for _, c := range choices {
+				if c.Newest && user%w.Folder.streamShare() == 0 {
+					stream = appendUser(stream, user, []Event{c.Event})
+				}
 				if c.Newest && (len(sample) == 0 || hashOf(user, uint64(c.Item), c.Time) <= w.Sampled) {
 					earlier := sort.Search(len(history), func(i int) bool { return w.Span.at(history[i].Time) >= c.Time })
 					sample = appendUser(appendUser(sample, user, kept(history[:earlier])), user, c.events)
@@ -229,7 +232,7 @@ func (w *piece) writeUsers(ctx context.Context) error {
 		})
 	})
 	if err == nil {
-		err = w.createWith(ctx, queriesFile, sample)
+		err = cmp.Or(w.createWith(ctx, queriesFile, sample), w.createWith(ctx, streamFile, stream))
 	}
 	switch {
 	case err != nil:

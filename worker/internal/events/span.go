@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -82,6 +83,37 @@ func (s Span) continued(sample []moment) Span {
 		s.To = max(s.To, sharedEnd(sample, denseEnd(times, examined, endDensity)))
 	}
 	return s
+}
+
+// liveSpan returns the time from the end of the earlier model to when the last file of an update was written. It is nil unless
+// servers have written all of them.
+func liveSpan(files []string, earlier *Span) *Span {
+	if earlier == nil || !earlier.Clock() {
+		return nil
+	}
+	live := &Span{earlier.To, earlier.To}
+	for _, name := range files {
+		file, served := job.ParseServed(name)
+		if !served {
+			return nil
+		}
+		live.To = max(live.To, file.Written.UnixMicro())
+	}
+	return live
+}
+
+// bound moves the end of a log into a liveSpan. It may lie later only if many users do, as with local times without a zone.
+func (s Span) bound(end int64, sample []moment) int64 {
+	ahead := map[uint64]bool{}
+	for _, m := range sample {
+		if m.Time > s.To {
+			ahead[m.User] = true
+		}
+	}
+	if len(ahead) <= loneUsers {
+		end = min(end, s.To)
+	}
+	return max(end, s.From)
 }
 
 // sharedEnd moves an end back to a time that several users have reached, so that a robot cannot carry the log on alone.

@@ -95,6 +95,10 @@ func (w *piece) each(ctx context.Context, found map[uint64]bool, f func(e datase
 			return nil
 		})
 	})
+	if err == nil && len(d.Events.Unlearned) > 0 { // they count as if the earlier model had stored them
+		d.Train = d.Events.Unlearned
+		t.Bad, err = dataset.ReadEvents(ctx, d, job.Share{}, take)
+	}
 	t.Earlier = t.Events
 	return t, err
 }
@@ -183,7 +187,11 @@ func (p *Pass) settle(ctx context.Context, at *plan, surveys []survey) error {
 	if s.Tally.Bad > d.MaxBadRecords {
 		return inputError("the log has %d bad records: correct them, or raise spec.data.max_bad_records", s.Tally.Bad)
 	}
-	if err := at.divide(&s, d.Events); err != nil {
+	before, err := p.Earlier.About(ctx)
+	if err != nil {
+		return err
+	}
+	if err := at.divide(&s, d.Events, liveSpan(d.Train, before.Span)); err != nil {
 		return err
 	}
 	catalog, unlisted, err := s.catalog(ctx, d)

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -28,6 +30,12 @@ type eventLog struct {
 	// towerEvents is how many of a history the user's tower gets.
 	towerEvents int
 	free        func() error
+	// live counts the events that a server has taken, and alsoRemoved has the removals of other versions. Both may be nil.
+	live        atomic.Pointer[blend.Live]
+	alsoRemoved atomic.Pointer[events.About]
+	// listing is held while the catalog is given new items, of which listed are the last ones.
+	listing sync.Mutex
+	listed  []string
 }
 
 func (l *eventLog) close() error {
@@ -47,6 +55,7 @@ func (m *Model) loadEvents(ctx context.Context, j *job.Job) (err error) {
 	if l.counts, err = events.LoadCounts(ctx, about, events.CountsFile); err != nil {
 		return err
 	}
+	l.live.Store(blend.NewLive(l.counts))
 	var file []byte
 	if file, l.free, err = about.Load(ctx, events.UsersFile); err == nil {
 		l.users, err = events.ParseUsers(file, l.counts)
@@ -141,8 +150,8 @@ func (r *Request) AddUser(u *User) error {
 	if err != nil {
 		return err
 	}
-	if l.about.Removes(key) {
-		u.Live = nil
+	if r.model.Removes(key) {
+		stored, u.Live = nil, nil
 	}
 	u.Known = len(stored)+len(u.Live) > 0
 	for i, action := range u.actions() {
@@ -237,8 +246,17 @@ func (m *Model) Lacking(user uint64, fresh []Event) ([]Event, error) {
 	return m.log.lacking(stored, fresh, m.CurrentCatalog().blender), err
 }
 
-// Removes reports whether the model was trained to forget a user.
-func (m *Model) Removes(user uint64) bool { return m.log.about.Removes(user) }
+// Removes reports whether the model was trained or told to forget a user.
+func (m *Model) Removes(user uint64) bool {
+	also := m.log.alsoRemoved.Load()
+	return m.log.about.Removes(user) || also != nil && also.Removes(user)
+}
+
+// Removed returns the ascending keys of the users whom the model was trained to forget.
+func (m *Model) Removed() []uint64 { return m.log.about.Removed }
+
+// Remove lets the model answer without the histories of more users. Their keys ascend, and replace those of an earlier call.
+func (m *Model) Remove(users []uint64) { m.log.alsoRemoved.Store(&events.About{Removed: users}) }
 
 // Revived warns if the model lacks a removal of the one that it replaces. Otherwise it is empty.
 func (m *Model) Revived(before *Model) string { return events.Revived(before.log.about, m.log.about) }

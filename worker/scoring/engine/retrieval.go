@@ -125,7 +125,7 @@ func (r *Request) pagerOf(w *rules, record int, q nearest.Query) pager {
 // blend lets the pager of an event log's user explore, and find its items by the blend unless they are to be similar to others.
 func (r *Request) blend(p *pager, u *User, vector []float32) {
 	b, hidden, weights := r.catalog.blender, r.hidden(u, p.SeenActions), blend.WeightsOf(r.model.Data.Events)
-	q := blend.Query{History: u.numbers, Vector: vector, Seen: p.seen, Unseen: p.unseen}
+	q := blend.Query{History: u.numbers, Vector: vector, Seen: p.seen, Unseen: p.unseen, Live: r.model.log.live.Load()}
 	if len(hidden) > 0 {
 		q.Allows = func(place int) bool { return !hidden[place] }
 	}

@@ -1,0 +1,90 @@
+package blend
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/worker/internal/events"
+)
+
+// The counts of an item. See events.Item.
+const (
+	ofTotal = iota
+	ofRecent
+	ofLatest
+	ofTrend
+	kinds = ofTrend + len(events.HalfLives)
+)
+
+type counts [kinds]float32
+
+func countsOf(item *events.Item) counts {
+	c := counts{item.Total, item.Recent, item.Latest}
+	copy(c[ofTrend:], item.Trend[:])
+	return c
+}
+
+// put writes the inputs that stand for the counts.
+func (c *counts) put(x *Weights) {
+	x[total] = kernel.Log(c[ofTotal] + 1)
+	x[Recent] = kernel.Log(c[ofRecent] + 0.1)
+	x[latest] = kernel.Log(c[ofLatest] + 0.1)
+	for k, users := range c[ofTrend:] {
+		x[trend+k] = kernel.Log(users + 0.1)
+	}
+}
+
+const (
+	// Each half-life gives fromTrend candidates among its trendingMax best items, and each of risingBy gives fromLive.
+	fromTrend, fromLive = 10, 20
+	trendingMax         = 500
+)
+
+// sortPopular orders the places by the model's counts.
+func (b *Blender) sortPopular() {
+	recent := make([]float32, len(b.stored))
+	for place := range b.stored {
+		recent[place] = kernel.Log(b.stored[place][ofRecent] + 0.1)
+		b.popular = append(b.popular, int32(place))
+	}
+	slices.SortStableFunc(b.popular, func(x, y int32) int {
+		return cmp.Or(cmp.Compare(recent[y], recent[x]), cmp.Compare(b.stored[y][ofTotal], b.stored[x][ofTotal]))
+	})
+	for k := ofTrend; k < kinds && b.counts.Span != nil; k++ {
+		b.trending = append(b.trending, events.Best(b.popular, trendingMax, func(place int32) float32 { return b.stored[place][k] }))
+	}
+}
+
+// popularAmong returns the candidates that many users have chosen. Items without events only fill up to q.K.
+func (b *Blender) popularAmong(q *Query, live *present, allows func(place int) bool) (places []int32) {
+	take := func(sorted []int32, n int) {
+		for i := 0; i < len(sorted) && n > 0; i++ {
+			place := int(sorted[i])
+			if !q.Among.Has(place) {
+				continue
+			}
+			if !b.Chosen(place) && len(places) >= q.K { // those without events come last
+				return
+			}
+			if allows(place) {
+				places = append(places, sorted[i])
+				n--
+			}
+		}
+	}
+	take(b.popular, max(fromPopular, q.K))
+	for _, sorted := range b.trending {
+		take(sorted, max(fromTrend, q.K))
+	}
+	listed := func(item uint64) bool {
+		n, known := b.numbers[item]
+		return known && b.places[n] >= 0 && allows(int(b.places[n]))
+	}
+	for by := 0; by < len(risingBy) && live != nil; by++ {
+		for _, r := range live.best(by, max(fromLive, q.K), listed) {
+			places = append(places, b.places[b.numbers[r.item]])
+		}
+	}
+	return places
+}
