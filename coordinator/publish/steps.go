@@ -67,6 +67,9 @@ func (p *Publisher) add(ctx context.Context, e *proto.Errand) error {
 	if err := p.shelf.Add(ctx, e, broken && !e.GetOnce()); err != nil {
 		return err
 	}
+	if err := artifact.KeepRemovals(ctx, e.GetModels(), e.GetName()); err != nil {
+		return err
+	}
 	return gate.Copy(ctx, e.GetCheckpoint(), checkpoint.Join(e.GetModels(), e.GetName()))
 }
 

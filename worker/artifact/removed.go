@@ -2,7 +2,11 @@ package artifact
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
+	"slices"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
@@ -36,4 +40,48 @@ func (s Store) Changing(ctx context.Context, change func() error) (warning strin
 		return "", err
 	}
 	return Revived(ctx, checkpoint.Join(s.place, before), checkpoint.Join(s.place, after)), nil
+}
+
+// removedFile is where a model store has the users whom any of its models has removed.
+const removedFile = "removed.json"
+
+// Removed returns the ascending keys of the users who are removed in all models of a store.
+func Removed(ctx context.Context, store string) (users []uint64, err error) {
+	text, err := checkpoint.ReadFile(ctx, store, removedFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	if json.Unmarshal(text, &users) != nil || !slices.IsSorted(users) {
+		return nil, fmt.Errorf("%s is damaged: restore it, or delete it, so that the next model writes it again", checkpoint.Join(store, removedFile))
+	}
+	return users, nil
+}
+
+// KeepRemovals adds those of a model to its store, where they outlast a rollback.
+func KeepRemovals(ctx context.Context, store, name string) error {
+	location := checkpoint.Join(store, name)
+	m, err := export.ManifestAt(ctx, location)
+	if err != nil || len(m.Attached) == 0 {
+		return err
+	}
+	m.AttachedAt = location
+	about, err := events.LoadAbout(ctx, &m.About)
+	if err != nil || len(about.Removed) == 0 {
+		return err
+	}
+	return checkpoint.Update(ctx, store, removedFile, func(write func([]byte) error) error {
+		users, err := Removed(ctx, store)
+		if err != nil {
+			return err
+		}
+		users = append(users, about.Removed...)
+		slices.Sort(users)
+		text, err := json.Marshal(slices.Compact(users))
+		if err != nil {
+			return err
+		}
+		return write(text)
+	})
 }

@@ -3,10 +3,12 @@ package dataset
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"path"
 	"slices"
 	"strings"
@@ -18,6 +20,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
 // ServedEvents begins the names of the files of events that a server writes.
@@ -145,4 +148,47 @@ func (w *EventWriter) line(values []string) string {
 		}
 	}
 	return strings.Join(values, w.delimiter) + "\n"
+}
+
+// Read returns the events of a file that such a writer has written.
+func (w *EventWriter) Read(ctx context.Context, file string) (all []SentEvent, err error) {
+	d := w.d
+	d.Test, d.TestShare, d.MaxBadRecords = []string{file}, job.Share{}, 0
+	if err := w.checkColumns(ctx, file); err != nil {
+		return nil, err
+	}
+	for row, err := range Texts(ctx, d, w.columns) {
+		if err != nil {
+			return nil, err
+		}
+		e := SentEvent{User: strings.Clone(row[0]), Item: strings.Clone(row[1])}
+		if e.Time, err = EventTime(row[2], &d); err != nil {
+			return nil, &InputError{File: file, Msg: err.Error()}
+		}
+		rest := row[3:]
+		if d.Events.Action != "" {
+			e.Action = strings.Clone(rest[0])
+			rest = rest[1:]
+		}
+		if len(rest) > 0 {
+			e.Request = strings.Clone(rest[0])
+		}
+		all = append(all, e)
+	}
+	return all, nil
+}
+
+// checkColumns refuses the file of another job, which would lose columns if its events were written again.
+func (w *EventWriter) checkColumns(ctx context.Context, file string) error {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	files, err := source.Resolve(ctx, in, w.d, "train", []string{file})
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	names, err := source.ColumnNames(files[0], w.d)
+	if err == nil && len(names) > len(w.columns) {
+		return &InputError{File: file, Msg: "it has more columns than the job reads, so it is left as it is"}
+	}
+	return err
 }

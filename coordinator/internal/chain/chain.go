@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/fathom-train/fathom/coordinator/job"
 )
 
 // File is a file as it was when it was found. Version tells its states apart.
@@ -24,6 +26,10 @@ type File struct {
 	HeldBack string `json:"held_back,omitempty"`
 	// Released: somebody has overruled the gate. A file that is still HeldBack waits for its job.
 	Released bool `json:"released,omitempty"`
+	// Quiet: a server has written it, and the model that had it was given up. The next one stores its events without training on them.
+	Quiet bool `json:"quiet,omitempty"`
+	// Merged is job.ServedFile.Model if this follower has merged it, and otherwise 0.
+	Merged uint64 `json:"-"`
 }
 
 // settings matches the query of a URL, as package bucket finds it.
@@ -49,12 +55,17 @@ const (
 	Aside = "aside"
 )
 
-// Link is what became of some files. A link never goes, so that no number names two models; files
-// that it lets go are as new.
+// Link is what became of some files. The last link never goes, so that no number names two models; files
+// that a link lets go are as new.
 type Link struct {
 	Number uint64 `json:"number"`
 	State  string `json:"state"`
 	Files  []File `json:"files,omitempty"`
+	// Digests stand for more files, and Forgotten counts those of which nothing is kept. See Fold.
+	Digests   []byte `json:"digests,omitempty"`
+	Forgotten int    `json:"forgotten,omitempty"`
+	// Day is job.ServedFile.Day of its newest such file, or 0.
+	Day int64 `json:"day,omitempty"`
 	// Why its files are aside, or its job failed.
 	Why string `json:"why,omitempty"`
 	// Once: a job of these files failed for a reason that need not be theirs.
@@ -151,6 +162,8 @@ func (c Chain) with(name string) (l *Link, at int) {
 // without returns the link after it let a file go.
 func (l Link) without(name string) Link {
 	l.Files = slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return bare(f.Name) == bare(name) })
+	key := keyOf(name)
+	l.keepDigests(func(d digest) bool { return d.key() != key })
 	return l
 }
 
@@ -186,7 +199,7 @@ func (c Chain) Take(seen []File) []Link {
 	}
 	changed := Chain{}
 	size := 0
-	for _, w := range c.waiting(seen) {
+	for _, w := range withQuiet(c.waiting(seen)) {
 		if size += len(w.Name) + fileOverhead; len(next.Files) == FilesMax || size > filesBytes && len(next.Files) > 0 {
 			break
 		}
@@ -195,6 +208,9 @@ func (c Chain) Take(seen []File) []Link {
 			break
 		}
 		next.Files = append(next.Files, w.File)
+		if served, ok := job.ParseServed(w.Name); ok {
+			next.Day = max(next.Day, served.Day())
+		}
 		if w.aside == nil {
 			continue
 		}
@@ -221,36 +237,39 @@ type waiting struct {
 func (c Chain) Waiting(seen []File) []File {
 	var files []File
 	for _, w := range c.waiting(seen) {
-		files = append(files, w.File)
+		if !w.Quiet {
+			files = append(files, w.File)
+		}
 	}
 	return files
 }
 
 func (c Chain) waiting(seen []File) (all []waiting) {
-	type place struct {
-		link *Link
-		file File
-	}
-	known := map[string]place{}
 	var accepted []place // released files that the newest model has
 	for i := range c {
 		for _, f := range c[i].Files {
-			known[bare(f.Name)] = place{&c[i], f}
 			if f.Released && c[i].State == Trained {
 				accepted = append(accepted, place{&c[i], f})
 			}
 		}
 	}
+	places := c.places(seen)
 	last := -1 // of the files seen that a model has
-	for i, f := range seen {
-		if k := known[bare(f.Name)]; k.link != nil && k.link.State == Trained {
+	for i, k := range places {
+		if k.trained() {
 			last = i
 		}
 	}
+	continues := c.Head() != nil
 	for i, f := range seen {
-		k := known[bare(f.Name)]
-		switch {
-		case k.link == nil || k.link.State == Aside && !same(k.file, f):
+		switch k := places[i]; {
+		case k.link == nil:
+			f.Quiet = continues && f.Merged > 0
+		case k.link.State != Aside:
+			continue
+		case k.link.Hash != "" && isServed(f):
+			f.Quiet = continues
+		case !same(k.file, f) && (k.link.Job != "" || !isServed(f)): // a removal changes a server's file, which stays left out
 		case k.file.HeldBack == "":
 			continue
 		case k.file.Released:
@@ -259,23 +278,17 @@ func (c Chain) waiting(seen []File) (all []waiting) {
 		case !slices.ContainsFunc(accepted, func(a place) bool { return a.link.Number > k.link.Number && bare(a.file.Name) < bare(f.Name) }):
 			continue
 		}
-		f.Late = i < last
-		all = append(all, waiting{f, k.link})
+		f.Late = i < last && !f.Quiet
+		all = append(all, waiting{f, places[i].link})
 	}
 	return all
 }
 
 // Changed are the files that are others than those that were trained on.
 func (c Chain) Changed(seen []File) (changed []File) {
-	now := map[string]File{}
-	for _, f := range seen {
-		now[bare(f.Name)] = f
-	}
-	for _, l := range c {
-		for _, f := range l.Files {
-			if n, ok := now[bare(f.Name)]; ok && l.State == Trained && !same(f, n) {
-				changed = append(changed, n)
-			}
+	for i, k := range c.places(seen) {
+		if k.trained() && !same(k.file, seen[i]) && !isServed(seen[i]) {
+			changed = append(changed, seen[i])
 		}
 	}
 	return changed
@@ -314,6 +327,7 @@ func name(number uint64) string { return fmt.Sprintf("%06d", number) }
 // released lets all files go.
 func (l Link) released() Link {
 	l.State, l.Files, l.Why = Aside, nil, ""
+	l.Digests, l.Forgotten = nil, 0
 	return l
 }
 
@@ -333,15 +347,23 @@ func (l *Link) Check() error {
 }
 
 // Unkept returns the links whose models are deleted when the newest keep ones stay. Nobody may go back to them. Models
-// that were given up are counted separately, so that they never displace a good one.
+// that were given up are counted separately, so that they never displace a good one. Where servers write the files, models
+// are minutes apart, so the last one of each of the last keep days stays too.
 func (c Chain) Unkept(keep int) (old []Link) {
 	head := c.Head()
 	var good, givenUp int
+	var today, day int64 // of the newest model, and of the oldest so far
 	for _, l := range slices.Backward(c) {
 		if l.Checkpoint == "" {
 			continue
 		}
-		if (good >= keep || l.State != Trained && givenUp >= keep) && (head == nil || l.Number != head.Number) {
+		daily := false
+		if l.State == Trained && l.Day != 0 && (day == 0 || l.Day < day) {
+			day = l.Day
+			today = max(today, day)
+			daily = day > today-int64(keep)
+		}
+		if !daily && (good >= keep || l.State != Trained && givenUp >= keep) && (head == nil || l.Number != head.Number) {
 			old = append(old, l)
 		}
 		if l.State == Trained {

@@ -37,6 +37,8 @@ func (c Chain) LeaveOut(f File) ([]Link, error) {
 	l, at := c.with(f.Name)
 	out := Link{Number: c.next(), State: Aside, Files: []File{f}, Why: "left out"}
 	switch {
+	case l == nil && c.places([]File{f})[0].trained():
+		return nil, fmt.Errorf("%s is in an old model, and the one before it is not kept any more", f.Name)
 	case l == nil:
 		return []Link{out}, nil
 	case l.State == Aside || l.State == Again:
@@ -77,7 +79,10 @@ func (c Chain) Retry(name string) ([]Link, error) {
 		return nil, fmt.Errorf("%s is not set aside: it is %s", name, l.State)
 	case l.Files[at].HeldBack != "":
 		l.Files = slices.Clone(l.Files)
-		l.Files[at].Released = true
+		together := l.live() // as they were held back
+		for i := range l.Files {
+			l.Files[i].Released = l.Files[i].Released || i == at || together
+		}
 		return []Link{*l}, nil
 	}
 	return []Link{l.without(name)}, nil
@@ -87,7 +92,7 @@ func (c Chain) Retry(name string) ([]Link, error) {
 // before files were followed. The gate checks them again.
 func (c Chain) RetryAll() (changed []Link) {
 	for _, l := range c {
-		if l.State == Aside && len(l.Files) > 0 && l.Job != "" {
+		if l.State == Aside && len(l.Files)+len(l.Digests) > 0 && l.Job != "" {
 			changed = append(changed, l.released())
 		}
 	}

@@ -22,19 +22,29 @@ func (f *Fresh) Pending() bool { return f != nil && f.Checkpoint == "" && f.Why 
 // Recent returns the files of the newest model whose records are less than so many seconds older than its newest ones, or
 // all with 0. older says that the model has others, too.
 func (c Chain) Recent(seconds int64) (files []File, older bool) {
+	first := len(c) - c.RecentLinks(seconds)
+	for _, l := range slices.Backward(c[first:]) {
+		if l.State == Trained {
+			files = append(files, l.Files...)
+		}
+	}
+	return files, first > 0
+}
+
+// RecentLinks is how many of the newest links have the Recent files.
+func (c Chain) RecentLinks(seconds int64) int {
 	var elapsed, later int64
-	for _, l := range slices.Backward(c) {
+	for i, l := range slices.Backward(c) {
 		if l.State != Trained {
 			continue
 		}
 		elapsed += max(0, later-l.Age) // a calendar starts over when a checkpoint is lost
 		later = l.Age
 		if seconds > 0 && elapsed >= seconds {
-			return files, true
+			return len(c) - 1 - i
 		}
-		files = append(files, l.Files...)
 	}
-	return files, false
+	return len(c)
 }
 
 // Outdated reports whether updates have added a share of the bytes of the recent files, since the last training from scratch.

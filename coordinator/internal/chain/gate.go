@@ -16,7 +16,8 @@ type Rejection struct {
 func (l *Link) Overruled() bool { return len(l.Files) > 0 && l.Files[0].Released }
 
 // Rejected is the link under way after the gate has stopped its model. Files that have failed are held back, and the
-// others are as new. If only the model has failed, halves of the files are tried until one file is to blame.
+// others are as new. If only the model has failed, halves of the files are tried until one file is to blame. Those of
+// servers are not halved, because small parts of anything would pass.
 func (c Chain) Rejected(r Rejection) []Link {
 	l := c.Active()
 	var held []File
@@ -27,11 +28,14 @@ func (c Chain) Rejected(r Rejection) []Link {
 		}
 	}
 	if len(held) == 0 {
-		if len(l.Files) > 1 {
+		if len(l.Files) > 1 && !l.live() {
 			return c.Failed(r.Model, true)
 		}
 		held = slices.Clone(l.Files)
-		held[0].HeldBack = r.Model
+		for i := range held {
+			held[i].HeldBack = r.Model
+			held[i].Released = false
+		}
 	}
 	l.State, l.Why, l.Files, l.Once, l.Failures = Aside, heldBack, held, false, 0
 	return []Link{*l}

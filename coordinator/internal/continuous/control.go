@@ -159,15 +159,15 @@ func (f *follower) tell() *proto.Follower {
 	for _, link := range slices.Backward(f.chain) {
 		switch link.State {
 		case chain.Trained:
-			told.Files += uint64(len(link.Files))
+			told.Files += uint64(link.Count())
 		case chain.Aside, chain.Again:
 			told.Aside += uint64(len(link.Files))
 		}
-		if len(link.Files) == 0 || len(told.Links) >= linksTold && link.HeldBack() == 0 || len(told.Links) == 2*linksTold {
+		if len(link.Files) == 0 && link.State != chain.Trained || len(told.Links) >= linksTold && link.HeldBack() == 0 || len(told.Links) == 2*linksTold {
 			continue
 		}
 		one := &proto.FollowLink{Number: link.Number, State: link.State, Why: link.Why, Job: link.Job, StateHash: link.Hash,
-			Count: uint64(len(link.Files)), Files: tellFiles(link.Files), Contest: link.Contest}
+			Count: uint64(link.Count()), Files: tellFiles(link.Files), Contest: link.Contest}
 		if fresh := link.Fresh; fresh.Pending() && fresh.JobNumber > 0 {
 			one.Retraining = fresh.Job
 		} else if fresh != nil {

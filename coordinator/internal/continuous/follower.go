@@ -77,6 +77,7 @@ type follower struct {
 	thinned   uint64
 	retrained int
 	found     []chain.File
+	upkeep    upkeep
 	// aside is why this coordinator cannot go on with it; nil: it can.
 	aside error
 
@@ -122,9 +123,9 @@ func (k keys) follow() string     { return k.cluster + "/follow/" }
 func (k keys) followJob() string  { return k.follow() + "job" }
 func (k keys) followLink() string { return k.follow() + "links/" }
 
-func (k keys) link(l chain.Link) store.Op {
-	return store.Put(fmt.Sprintf("%s%016d", k.followLink(), l.Number), encode(l))
-}
+func (k keys) linkKey(l chain.Link) string { return fmt.Sprintf("%s%016d", k.followLink(), l.Number) }
+
+func (k keys) link(l chain.Link) store.Op { return store.Put(k.linkKey(l), encode(l)) }
 
 // loadFollower reads what is followed; nil: nothing is.
 func (m *Manager) loadFollower(ctx context.Context, s store.Store) (*follower, error) {
@@ -181,7 +182,11 @@ func (r *record) parse(sets ...string) (*job.Job, error) {
 
 // jobOf is the job of a link: the one that is followed, on its files, from the model before, which lies at from.
 func (f *follower) jobOf(l, head *chain.Link, from string) (*job.Job, error) {
-	sets := jobSets(f.jobName(l), l.Files)
+	learned, quiet := splitQuiet(l.Files, head != nil && f.job.Spec.Data.Events != nil)
+	sets := jobSets(f.jobName(l), learned)
+	if len(quiet) > 0 {
+		sets = append(sets, "spec.data.events.unlearned="+string(encode(quiet)))
+	}
 	if f.job.Spec.Updates == nil && f.updates(l) != nil {
 		sets = append(sets, defaultUpdates)
 	}
@@ -225,12 +230,21 @@ func (m *Manager) setLinks(f *follower, changed []chain.Link) *Write {
 	if len(changed) == 0 {
 		return nil
 	}
+	return m.changeLinks(f, changed, nil)
+}
+
+// changeLinks is setLinks that also removes some.
+func (m *Manager) changeLinks(f *follower, changed, removed []chain.Link) *Write {
 	w := &Write{}
+	for _, link := range removed {
+		w.Ops = append(w.Ops, store.Delete(m.keys.linkKey(link)))
+	}
 	for _, link := range changed {
 		w.Ops = append(w.Ops, m.keys.link(link))
 	}
 	w.Apply = func() {
-		f.chain, f.version = f.chain.Apply(changed), f.version+1
+		f.chain = f.chain.Apply(changed).Without(removed)
+		f.version++
 		f.fresh, f.tidied, f.listed = true, false, false
 	}
 	return w

@@ -21,8 +21,9 @@ import (
 
 const (
 	// ListName is the file of that copy; docs/formats/models.md describes it.
-	ListName   = "files.json"
-	listFormat = 1
+	ListName = "files.json"
+	// A list has foldedFormat once it lacks names, because earlier versions would train on those files again.
+	listFormat, foldedFormat = 1, 2
 )
 
 // fileList is the content of that file.
@@ -56,8 +57,8 @@ func (list *fileList) decode(text []byte, models string) error {
 	if err := json.Unmarshal(text, list); err != nil {
 		return err
 	}
-	if list.Format != listFormat {
-		return fmt.Errorf("it has format %d, and this version of fathom reads format %d", list.Format, listFormat)
+	if list.Format != listFormat && list.Format != foldedFormat {
+		return fmt.Errorf("it has format %d, and this version of fathom reads up to format %d", list.Format, foldedFormat)
 	}
 	for i := range list.Links {
 		link := &list.Links[i]
@@ -79,6 +80,9 @@ func (list *fileList) decode(text []byte, models string) error {
 // that a copy of the place does not refer to the original.
 func (m *Manager) listOf(f *follower) *fileList {
 	list := &fileList{Format: listFormat, Job: f.job.Metadata.Name, Cluster: m.Identity, Links: append([]chain.Link{}, f.chain...)}
+	if f.chain.Folded() {
+		list.Format = foldedFormat
+	}
 	for i := range list.Links {
 		relocate(&list.Links[i], func(location string) string {
 			if _, name := checkpoint.Split(location, 3); checkpoint.Join(f.record.Models, name) == location {

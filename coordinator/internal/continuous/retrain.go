@@ -138,6 +138,9 @@ func (f *follower) dueFiles(all chain.Chain) []chain.File {
 	if f.job.Spec.From != nil && !older { // the model that the follower began with knows ids that are in none of these files
 		return nil
 	}
+	if all[len(all)-all.RecentLinks(f.updates(head).ExpireSeconds()):].Folded() { // after expire_days was raised
+		return nil
+	}
 	if head.Fresh.Pending() || all.Outdated(recent, share) {
 		return recent
 	}

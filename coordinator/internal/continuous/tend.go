@@ -90,6 +90,9 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 	if err := m.lookForFiles(ctx, f); err != nil {
 		return err
 	}
+	if err := m.merge(ctx, f); err != nil {
+		return err
+	}
 	if err := m.retry(ctx, f); err != nil {
 		return err
 	}
@@ -100,7 +103,7 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(m.repair(ctx, f), m.tidy(ctx, f), m.thin(ctx, f)) // last: who may not delete still trains
+	return errors.Join(m.repair(ctx, f), m.tidy(ctx, f), m.thin(ctx, f), m.fold(ctx, f)) // last: who may not delete still trains
 }
 
 // publish makes the newest model known.
@@ -140,6 +143,7 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	if err != nil {
 		return fmt.Errorf("look for new files: %w", err)
 	}
+	f.markMerged(found)
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -197,6 +201,9 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	j, err := f.jobOf(link, head, from)
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)
+	}
+	if e := j.Spec.Data.Events; e != nil {
+		e.Trained = job.NewTrained(f.tag(), link.Number, all.Trained(f.found, link))
 	}
 	if link.Contest, err = m.contest(ctx, f, head, j); err != nil {
 		return err

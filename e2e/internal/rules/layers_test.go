@@ -89,7 +89,7 @@ var layers = map[string][]string{
 	"coordinator/placement":          {"shard"},
 	"coordinator/internal/firstpass": {},
 	// monitor decides what follows from the validations; recipe is its former name.
-	"coordinator/internal/chain":   {},
+	"coordinator/internal/chain":   {"coordinator/job"},
 	"coordinator/internal/monitor": {"proto", "compute/eval", "coordinator/job"},
 	"coordinator/recipe":           {"proto", "coordinator/job", "coordinator/internal/monitor"},
 	"coordinator/store":            {"proto/identity"},
@@ -226,7 +226,7 @@ var layers = map[string][]string{
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
 	"worker/finish": {"coordinator/frontier", "compute/gemm", "coordinator/job", "coordinator/report", "proto", "proto/fault", "proto/text",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/budget", "worker/analysis/explain", "worker/analysis/gate", "worker/artifact", "worker/dataset"},
-	"coordinator/publish": {"ps/bucket", "coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
+	"coordinator/publish": {"coordinator/internal/chain", "ps/bucket", "coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/gate", "worker/artifact", "worker/dataset", "worker/finish"},
 	"cmd/internal/reporting/follow": {"coordinator/client", "coordinator/job", "coordinator/report", "proto", "proto/text", "proto/text/show",
 		"ps/checkpoint", "ps/export", "worker/analysis/gate"},
@@ -292,7 +292,7 @@ var owners = map[string][]string{
 	"google.golang.org/grpc":                 {"cmd/internal/platform/operator", "cmd/internal/reporting/follow", "coordinator/internal/continuous", "proto", "proto/identity", "ps", "ps/bucket", "ps/frame", "ps/replica", "ps/client", "worker", "coordinator", "coordinator/store", "coordinator/client", "deploy/launch", "cmd/internal/training/hashes", "worker/artifact", "cmd/internal/training/train", "cmd/internal/training/tune", "cmd/internal/platform/embedded", "cmd/cli", "cmd/internal/analysis/bench", "cmd/internal/training/chaos", "cmd/internal/reporting/live", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "e2e/process"},
 	"go.opentelemetry.io/otel":               {"ps/tracing"},
 	"go.opentelemetry.io/proto/otlp":         {"ps/tracing"}, // of its test
-	"github.com/redis/go-redis/v9":           {"cmd/internal/inference/intake"},
+	"github.com/redis/go-redis/v9":           {"cmd/internal/inference/intake", "e2e/serving"},
 	"golang.org/x/time":                      {"cmd/internal/inference/intake"},
 	"github.com/go-json-experiment/json":     {"cmd/internal/inference/serve", "worker/dataset/internal/source"}, // until it is encoding/json/v2
 	"github.com/rivo/uniseg":                 {"worker/dataset/internal/tokens"},

@@ -47,6 +47,7 @@ func (e *examination) openLog(ctx context.Context) (err error) {
 	d.Train, d.Valid, d.Test = events.Last(append(d.Train, d.Test...), 1), nil, nil
 	j.Spec.Data, e.Job = d, &j
 	e.itemColumns = d.TowerColumns(true)
+	e.live = !slices.ContainsFunc(e.log.files, func(f dataset.Arrived) bool { return !dataset.IsServed(f.Name) })
 	if e.log.irregular() {
 		e.Skip = append(slices.Clip(e.Skip), job.CheckRecords)
 	}
