@@ -80,7 +80,11 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 		}
 		return a.whileServing(ctx, control, j, dir, f, func(ctx context.Context) error { return a.tellEvents(ctx, control, new(follow.Events), f.output) })
 	})
-	return a.explainFailure(err, dir)
+	err = a.explainFailure(err, dir)
+	if exitCode(err) == exitInterrupted && f.serve != "" { // the error ends with the command that continues
+		return fmt.Errorf("%w --serve %s", err, text.Shell(f.serve))
+	}
+	return err
 }
 
 // prepareFollowing reads the job of a local follower, and stores it in its working directory.

@@ -111,7 +111,7 @@ Without --credentials or --plain, only localhost can connect. See docs/serving.m
 	cmd.Flags().StringVar(&cfg.Listen, "listen", "127.0.0.1:8080", "address to listen on for HTTP")
 	cmd.Flags().StringVar(&cfg.GRPC, "grpc", "127.0.0.1:8081", "address to listen on for gRPC")
 	cmd.Flags().DurationVar(&cfg.Linger, "linger", 0, "at shutdown, report not ready but keep answering for this long, so that a load balancer can stop sending requests")
-	cmd.Flags().StringVar(&cfg.LogRequests, "log-requests", "", "write a sample of the requests and lists to this directory as Parquet files, for use as training data")
+	cmd.Flags().StringVar(&cfg.LogRequests, "log-requests", "", "write a sample of the requests and lists to this directory or URL as Parquet files, for use as training data")
 	cmd.Flags().Float64Var(&cfg.LogShare, "log-sample", 0.01, "with --log-requests: the fraction of requests to log, chosen at random")
 	cmd.Flags().StringSliceVar(&cfg.LogKeep, "log-keep", nil, "with --log-requests: also log this column, which the model does not read, such as an impression id (repeatable)")
 	cmd.Flags().StringVar(&cfg.TableCache, "table-cache", "", "map the embedding tables from files in this directory on a local disk, so that they need not fit into memory; servers may share it")

@@ -3,7 +3,9 @@ package manifest
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/fathom-train/fathom/proto/identity"
 )
@@ -20,6 +22,11 @@ type Serving struct {
 	Catalog string
 	// Events is the URL of the folder for the events that the servers are sent, and EventsRedis that of a Redis server; empty: none.
 	Events, EventsRedis string
+	// EventsFlush, Split, LogRequests and LogSample are those flags of fathom serve, unless they are zero. The log needs a URL.
+	EventsFlush time.Duration
+	Split       []string
+	LogRequests string
+	LogSample   float64
 	// Wait lets servers wait for the first model of a store.
 	Wait bool
 	// Claim is a volume claim that is mounted read-only at /models; empty: none.
@@ -98,6 +105,22 @@ func (s Serving) reaches(place string) bool {
 	return strings.Contains(place, "://") || s.Claim != "" && strings.HasPrefix(place+"/", modelsPath+"/")
 }
 
+// redisPassword matches a URL with one, even if it is not escaped as it should be.
+var redisPassword = regexp.MustCompile(`^[^/]*//[^:]*:.+@|^[^/]*:[^/]+@|password=`)
+
+func wholeSplit(arms []string) bool {
+	var sum uint64
+	for _, arm := range arms {
+		version, number, _ := strings.Cut(arm, "=")
+		percent, err := strconv.ParseUint(number, 10, 7)
+		if err != nil || version == "" {
+			return false
+		}
+		sum += percent
+	}
+	return sum == 100
+}
+
 func (s Serving) validate() error {
 	switch {
 	case !nameOfObjects.MatchString(s.Name) || len(s.Name) > setNameMax:
@@ -112,6 +135,16 @@ func (s Serving) validate() error {
 		return fmt.Errorf("%w: events %q: the pods need the URL of a bucket to write to", ErrOptions, s.Events)
 	case s.EventsRedis != "" && s.Events == "":
 		return fmt.Errorf("%w: Redis only passes events on, so a folder for them is needed too", ErrOptions)
+	case redisPassword.MatchString(s.EventsRedis):
+		return fmt.Errorf("%w: the URL of Redis has a password, which everybody could read in the manifests: put it into the key FATHOM_REDIS_PASSWORD of --env-secret", ErrOptions)
+	case s.EventsFlush != 0 && (s.Events == "" || s.EventsFlush < time.Second || s.EventsFlush > time.Hour):
+		return fmt.Errorf("%w: the time between two files of events must be from 1s to 1h, and needs a folder for them", ErrOptions)
+	case s.LogRequests != "" && !strings.Contains(s.LogRequests, "://"):
+		return fmt.Errorf("%w: request log %q: the pods need the URL of a bucket to write to", ErrOptions, s.LogRequests)
+	case s.LogSample != 0 && (s.LogRequests == "" || !(s.LogSample > 0 && s.LogSample <= 1)):
+		return fmt.Errorf("%w: the share of the logged requests must be above 0 and at most 1, and needs a place for the log", ErrOptions)
+	case len(s.Split) > 0 && !wholeSplit(s.Split):
+		return fmt.Errorf("%w: split %q: want versions with percentages that add up to 100, such as stable=90,current=10", ErrOptions, s.Split)
 	case s.Least < 1 || s.Most < s.Least:
 		return fmt.Errorf("%w: %d to %d servers", ErrOptions, s.Least, s.Most)
 	case s.TableCache < 0:
@@ -173,10 +206,17 @@ func (r render) servingPod(s Serving) *pod {
 	// Kubernetes would read $(NAME) in an argument as a variable.
 	args := []string{"serve", "--name", r.name(compServe), "--model", s.Name + "=" + strings.ReplaceAll(s.Model, "$", "$$"),
 		"--listen", fmt.Sprintf(":%d", httpPort), "--grpc", fmt.Sprintf(":%d", grpcPort)}
-	for _, flag := range [][2]string{{"--catalog", s.Catalog}, {"--events", s.Events}, {"--events-redis", s.EventsRedis}} {
+	for _, flag := range [][2]string{{"--catalog", s.Catalog}, {"--events", s.Events}, {"--events-redis", s.EventsRedis},
+		{"--split", strings.Join(s.Split, ",")}, {"--log-requests", s.LogRequests}} {
 		if flag[1] != "" {
 			args = append(args, flag[0], strings.ReplaceAll(flag[1], "$", "$$"))
 		}
+	}
+	if s.EventsFlush != 0 {
+		args = append(args, "--events-flush", s.EventsFlush.String())
+	}
+	if s.LogSample != 0 {
+		args = append(args, "--log-sample", fmt.Sprint(s.LogSample))
 	}
 	if s.Wait {
 		args = append(args, "--wait")

@@ -18,10 +18,13 @@ SELECT shown.*, (clicks.item IS NOT NULL)::INTEGER AS label
 FROM shown LEFT JOIN clicks ON clicks.request = shown.fathom_request AND clicks.item = shown.item;
 
 -- The 95 % interval takes users as independent, and not their lists. A guest counts as one user for each request.
+-- With --split, the column version has the arm, whose number changes with every update.
 CREATE VIEW click_rates AS
 WITH users AS (
-  SELECT fathom_version AS version, count(*) AS shown, sum(label) AS clicks
-  FROM labelled GROUP BY fathom_version, coalesce(user_id, fathom_request)
+  SELECT coalesce(fathom_arm, fathom_version) AS version, count(*) AS shown, sum(label) AS clicks
+  -- The empty union gives the logs of older servers that column too.
+  FROM (FROM labelled UNION ALL BY NAME SELECT NULL::VARCHAR AS fathom_arm WHERE false)
+  GROUP BY coalesce(fathom_arm, fathom_version), coalesce(user_id, fathom_request)
 ), rates AS (
   SELECT *, sum(clicks) OVER own / sum(shown) OVER own AS rate FROM users WINDOW own AS (PARTITION BY version)
 ), totals AS (

@@ -20,13 +20,13 @@ def served(sh: Shell, full: str, small: str, test: pd.DataFrame) -> Result:
     with sh.serving(f"--model {full}") as first, sh.serving(f"--model {small}") as second:
         ratios = []
         for turn in range(ROUNDS):
-            seconds = []
-            for server in first, second:
+            seconds = {}
+            for server in (first, second) if turn % 2 else (second, first):
                 began = server.cpu_seconds()
                 for request in requests[turn::ROUNDS]:
                     server.post("predict", request)
-                seconds.append(server.cpu_seconds() - began)
-            ratios.append(seconds[1] / seconds[0])
+                seconds[server.pid] = server.cpu_seconds() - began
+            ratios.append(seconds[second.pid] / seconds[first.pid])
         return {"CPU time served": median(ratios), "full, MB served": first.resident_megabytes(), "MB served": second.resident_megabytes()}
 
 
@@ -46,6 +46,9 @@ def budgets(sh: Shell) -> Iterator[Result]:
             here(f"fathom export --model run{seed} --point 1 --out {full}")
             before, after = (d.score(d.labels(test), here.predictions(model, files["test"]))["score"] for model in (full, small))
             sizes = {"full, KB": here.kilobytes(full), "KB": here.kilobytes(small)}
-            runs.append(sizes | {"change of AUC": after - before} | served(here, full, small, test.drop(columns=d.label)))
+            frontier = json.loads((here.work / f"run{seed}/result.json").read_text())["frontier"]
+            costs = [point["prediction_nanoseconds"] for point in frontier["points"]]
+            found = {"change of AUC": after - before, "estimated cost": costs[frontier["chosen"]] / costs[0]}
+            runs.append(sizes | found | served(here, full, small, test.drop(columns=d.label)))
         means = {column: mean(run[column] for run in runs) for column in runs[0]}
         yield {"data": name} | {column: round(value) if "KB" in column or "MB" in column else value for column, value in means.items()}

@@ -14,6 +14,7 @@ import generated
 import headline
 import large
 import logs
+import loop
 import race
 import ranking
 import screen
@@ -148,4 +149,4 @@ def require_idle_cores() -> None:
 
 TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
 UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
-FIGURES = {measure.__name__: measure for measure in (*UNTIMED, *TIMED)}
+FIGURES = {measure.__name__: measure for measure in (*UNTIMED, loop.news, loop.age, *TIMED)}

@@ -71,11 +71,11 @@ def milliseconds_until(holds: Callable[[], bool], pause: float) -> float:
 def sharing(sh: Shell) -> Result:
     port = free_port()
     tools = subprocess.check_output([ROOT / ".ci/tools", "valkey"], text=True).strip()
-    flags = f"--model run --events-redis redis://127.0.0.1:{port} --events"
+    flags = f"--model run --events-redis redis://127.0.0.1:{port} --events shared --events-flush 1h"
     command = [f"{tools}/bin/valkey-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""]
     with subprocess.Popen(command, cwd=sh.work, stdout=subprocess.DEVNULL) as valkey:
         try:
-            with sh.serving(f"{flags} first") as first, sh.serving(f"{flags} second") as second:
+            with sh.serving(flags) as first, sh.serving(flags) as second:
 
                 def delay(user: str) -> float:
                     began = time.perf_counter()

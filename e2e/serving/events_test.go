@@ -7,9 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -53,8 +51,10 @@ func TestAListFollowsFromTheModelAndTheEvents(t *testing.T) {
 		t.Error("events that the model has change its lists")
 	}
 
-	// The truth is a request that brings the whole history.
+	// The truth is a request that brings the whole history, to a server that has been sent each event once.
 	var want []string
+	truth := serve(t, "--model", shop.at("first"), "--events", shop.at("truth"))
+	truth.send(false, fresh...)
 	whole := slices.Concat(past, fresh)
 	slices.SortStableFunc(whole, func(a, b event) int { return int(a.Time - b.Time) })
 	for user := range 60 {
@@ -64,7 +64,7 @@ func TestAListFollowsFromTheModelAndTheEvents(t *testing.T) {
 				items, actions = append(items, e.Item), append(actions, e.Action)
 			}
 		}
-		want = append(want, s.list(wish{"context": wish{"hist_item": items, "hist_action": actions}})...)
+		want = append(want, truth.list(wish{"context": wish{"hist_item": items, "hist_action": actions}})...)
 	}
 	check := func(s *server, when string) {
 		t.Helper()
@@ -81,7 +81,7 @@ func TestAListFollowsFromTheModelAndTheEvents(t *testing.T) {
 
 	other := serve(t, flags...)
 	check(other, "on a second server")
-	s.send(false, event{"late", "p1", "view", shopStart + 33*day})
+	s.send(false, event{"late", "p210", "view", shopStart + 32*day})
 	s.end(syscall.SIGTERM)
 	other.until("it has read the last file of the first server", func() bool { return len(other.list(wish{"user": "late", "seen": "only"})) == 1 })
 
@@ -209,48 +209,50 @@ func TestOneCommandRunsTheLoop(t *testing.T) {
 	}
 }
 
-func TestServersShareEventsThroughRedis(t *testing.T) {
+func TestLiveEventsLiftAnItemUnlessTheyAreOfOneUser(t *testing.T) {
+	tier.CI(t)
 	t.Parallel()
-	program := os.Getenv("FATHOM_VALKEY")
-	if program == "" {
-		t.Skip("needs the path of valkey-server or redis-server in FATHOM_VALKEY, which .ci/run sets")
-	}
 	shop := newShop(t, shopEvents(1, 1000, 0, 30))
 	shop.train("run", 0)
-	_, next := process.Loopback(t)
-	address := next()
-	host, port, _ := net.SplitHostPort(address) // Loopback has joined them
-	startRedis := func() *process.Process {
-		return process.Start(t, exec.Command(program, "--bind", host, "--port", port, "--save", "", "--dir", shop.dir, "--requirepass", "secret"))
+	s := serve(t, "--model", shop.at("run"), "--events", shop.at("live"))
+	var sale []event
+	for i := range int64(300) {
+		at := shopStart + 60*day + i // a month after the log
+		sale = append(sale, event{"robot", "p210", "purchase", at}, event{fmt.Sprint("visitor", i), "p211", "view", at})
 	}
-	sharing := func(folder string) *server { // with a folder of its own, only Redis can bring the events of others
-		return serve(t, "--model", shop.at("run"), "--events", shop.at(folder), "--events-redis", "redis://:secret@"+address)
+	s.send(true, sale...)
+	if list := s.list(wish{"user": "guest"}); list[0] != "p211" || slices.Contains(list, "p210") {
+		t.Errorf("a guest gets %v", list)
 	}
-	up := func(s *server, value string) {
-		s.until("the metric is "+value, func() bool { return s.shows(s.metrics+"/metrics", `fathom_serve_events_up{part="redis"} `+value) })
+	if said := shop.train("next", 0, "--from="+shop.at("run"), "--set=spec.data.train="+shop.at("live"), "--fail-on-gate"); !strings.Contains(said, "live events are unusual") {
+		t.Errorf("the gate does not warn: %s", said)
 	}
-	has := func(s *server, user string) bool { return len(s.list(wish{"user": user, "seen": "only"})) == 1 }
+}
 
-	redis, first, second := startRedis(), sharing("first"), sharing("second")
-	first.send(false, event{"early", "p1", "view", shopStart + 31*day})
-	second.until("the event has come", func() bool { return has(second, "early") })
-	if !has(sharing("third"), "early") {
-		t.Error("a server that starts later lacks the event")
+func TestEventsAndRemovalsOutlastARollback(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	shop, s := newShop(t, shopEvents(1, 1000, 0, 30)), reserve(t)
+	s.client = s.connect(nil)
+	writeText(t, shop.at("forget.csv"), "user\nnobody\n")
+	flags := []string{"run", shop.at("job.yaml"), "--serve", s.http, "--set=spec.data.events.interval_seconds=1", "--set=spec.data.events.forget=[forget.csv]"}
+	s.Process = process.StartRunIn(t, shop.at("loop"), nil, append(flags, small...)...).Process
+	serves := func(version string) {
+		s.until("it serves version "+version, func() bool { return s.shows(s.http+"/v1/models", `"version":"`+version+`"`) })
 	}
-
-	if err := redis.Cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
+	knows := func(s *server, user string) bool { return len(s.list(wish{"user": user, "seen": "only"})) > 0 }
+	serves("1")
+	writeText(t, shop.at("forget.csv"), "user\nu1\n")
+	s.send(true, event{"new", "p1", "view", shopStart + 30*day})
+	serves("2")
+	cli(t, 0, "store", "back", shop.at("loop/models"))
+	serves("1")
+	if started := serve(t, "--model", shop.at("loop/models")); knows(s, "u1") || knows(started, "u1") || !knows(started, "u2") {
+		t.Error("the removal does not hold for the earlier version")
 	}
-	redis.Wait(limit)
-	up(first, "0")
-	if first.send(false, event{"meanwhile", "p2", "view", shopStart + 31*day}); !has(first, "meanwhile") || !has(second, "early") {
-		t.Error("without Redis, the servers lack events that they have had")
-	}
-	startRedis()
-	second.until("the event has come after the outage", func() bool { return has(second, "meanwhile") })
-	up(first, "1")
-	first.end(syscall.SIGTERM)
-	if log := first.Stderr.String(); !strings.Contains(log, "Redis cannot be used") || strings.Contains(log, "secret") {
-		t.Errorf("the log should tell of the outage, and not the password:\n%s", log)
+	s.send(true, event{"u2", "p1", "view", shopStart + 31*day})
+	serves("3")
+	if !knows(serve(t, "--model", shop.at("loop/models")), "new") {
+		t.Error("the next model lacks the event of the withdrawn one")
 	}
 }

@@ -68,3 +68,19 @@ def check_click_rates(folder: Path) -> None:
     assert (rate, low, high) == pytest.approx((20 / 201, 20 / 201 - margin, 20 / 201 + margin))
     rows = db.sql("SELECT user_id, hist_item, item, label FROM labelled").to_arrow_table()
     assert len(fathom.train(rows, label="label", epochs=1).predict(rows)) == 201
+
+
+def test_the_manuals_sql_compares_the_arms(tmp_path, monkeypatch):
+    root = Path(__file__).parents[3]
+    monkeypatch.chdir(tmp_path)
+    log(0)[:1000].rename(columns={"who": "user"}).to_csv("log.csv", index=False)
+    model = fathom.train("log.csv", epochs=1)
+    flags = "--events events --events-flush 1s --log-requests log --log-sample 1 --split 1=50,current=50"
+    with serving("--model", model.path, *flags.split()) as ready:
+        client = fathom.Client(f"http://{ready['http']}")
+        for user in range(40):
+            client.send_events([{"user": user, "item": client.recommend(user)[0]["item"]}])
+    sql = (root / "docs/shop.md").read_text().split("```sql")[1].split("```")[0]
+    script = "deploy/sql/click_rates.sql"
+    db = duckdb.connect().execute(sql.replace(f".read {script}", (root / script).read_text()))
+    assert db.sql("SELECT version, click_rate FROM click_rates").fetchall() == [("1", 0.1), ("current", 0.1)]

@@ -62,6 +62,7 @@ def test_eval_set_and_class_weight(clicks):
     weights = 1 + 3 * clicks.clicked
     same = FathomClassifier(epochs=2).fit(*first, weights[:4000], eval_set=valid, eval_sample_weight=[weights[4000:]])
     assert np.array_equal(fitted.predict_proba(X), same.predict_proba(X))
+    assert "final_stage" not in fitted.model_.result  # which would train on the eval_set
     with pytest.raises(ValueError, match="classes that y lacks"):
         same.fit(*first, eval_set=[(X[:1], ["new"])])
     with pytest.raises(ValueError, match="keys are among"):

@@ -3,6 +3,7 @@
 package intake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,6 +65,8 @@ type Intake struct {
 	writer  *writer
 	reader  *reader
 	redis   *sharing // nil: none
+	// unlisted limits the warnings of listNewItems.
+	unlisted rate.Sometimes
 }
 
 // New reads the events that the models of a name lack. Run keeps them up to date.
@@ -72,17 +75,16 @@ func New(ctx context.Context, c Config, name string, models Models, to prometheu
 		return nil, fault.Input(fmt.Errorf("--events-flush must be from 1s to 1h, --events-max at least %d, and --events-rate at least 1", BatchMax))
 	}
 	in := &Intake{Config: c, log: log, metrics: newMetrics(to), models: models, limiter: rate.NewLimiter(rate.Limit(c.Rate), max(c.Rate, BatchMax))}
+	in.unlisted.Interval = time.Hour
 	err := models(func(all []*engine.Model) (err error) {
 		in.data, in.ids = all[0].Data, dataset.IDsOf(all[0].Data)
 		_, in.clock = all[0].LogEnd()
-		in.memory, in.reader = newMemory(in), &reader{Intake: in, read: map[string]dataset.Arrived{}}
+		in.memory = newMemory(in)
+		in.reader = &reader{Intake: in}
 		if in.writer, err = newWriter(ctx, in); err != nil {
 			return err
 		}
-		files, err := in.reader.readAll(ctx, all)
-		for _, f := range files {
-			in.reader.read[f.Name] = f
-		}
+		in.reader.read, err = in.reader.readAll(ctx, all, nil)
 		return err
 	})
 	if err == nil && c.Redis != "" {
@@ -91,6 +93,7 @@ func New(ctx context.Context, c Config, name string, models Models, to prometheu
 	if err != nil {
 		return nil, fmt.Errorf("--events: %w", err)
 	}
+	in.listNewItems(ctx, nil)
 	return in, nil
 }
 
@@ -99,6 +102,7 @@ func (in *Intake) Run(ctx context.Context) error {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(func() { in.reader.follow(ctx) })
+	all.Go(func() { in.followNewItems(ctx) })
 	if in.redis != nil {
 		all.Go(func() { in.redis.run(ctx) })
 	}
@@ -146,7 +150,7 @@ func (in *Intake) Add(ctx context.Context, all []dataset.SentEvent, durable bool
 		}
 		in.metrics.count("taken", len(kept))
 		in.redis.send(kept)
-		return in.memory.add(models, kept)
+		return in.memory.add(nil, kept)
 	})
 	if err != nil || !durable || written == nil {
 		return removed, err
@@ -167,16 +171,44 @@ func (in *Intake) Prepare(ctx context.Context, m, current *engine.Model) error {
 	if m.Data.Events == nil {
 		return fault.Input(errors.New("--events needs the model of an event log"))
 	}
-	if m.Continues(current) {
-		return nil
+	if !m.Continues(current) {
+		if _, err := in.reader.readAll(ctx, []*engine.Model{m}, m); err != nil {
+			return err
+		}
 	}
-	_, err := in.reader.readAll(ctx, []*engine.Model{m})
+	err := in.memory.recount(m, false)
+	in.listNewItems(ctx, m)
 	return err
 }
 
-// Prune drops the events that all loaded versions have. No version may be between Prepare and its service.
+// Prune drops the events that all loaded versions have, and gives new ones those that have come since Prepare.
+// No version may be between Prepare and its service.
 func (in *Intake) Prune() {
-	if err := in.models(in.memory.prune); err != nil {
+	if err := in.memory.recount(nil, true); err != nil {
 		in.log.Error("the events that the model has could not be dropped from memory", "error", err)
+	}
+}
+
+// listNewItems lets the served models and a coming one, which may be nil, recommend the items that only live events name.
+func (in *Intake) listNewItems(ctx context.Context, coming *engine.Model) {
+	err := in.models(func(models []*engine.Model) (err error) {
+		for _, m := range append(models, coming) {
+			if m != nil {
+				err = cmp.Or(err, m.ListNewItems(ctx))
+			}
+		}
+		return err
+	})
+	if err != nil && ctx.Err() == nil {
+		in.unlisted.Do(func() { in.log.Warn("new items are recommended only with the next model", "error", err) })
+	}
+}
+
+// followNewItems calls listNewItems until ctx ends, in a small share of the time.
+func (in *Intake) followNewItems(ctx context.Context) {
+	for ctx.Err() == nil {
+		began := time.Now()
+		in.listNewItems(ctx, nil)
+		pause(ctx, max(lookPause/10, lookShare*time.Since(began)))
 	}
 }

@@ -2,10 +2,10 @@ package intake
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
@@ -20,6 +20,10 @@ type memory struct {
 	mu     sync.RWMutex
 	byUser map[uint64][]engine.Event
 	events int
+	// dropped counts the events that the limits have taken out since the models last counted all.
+	dropped atomic.Int64
+	// counting is held by add, and exclusively by recount, so that no event slips between the two.
+	counting sync.RWMutex
 }
 
 func newMemory(in *Intake) *memory { return &memory{Intake: in, byUser: map[uint64][]engine.Event{}} }
@@ -37,34 +41,50 @@ func (m *memory) of(user uint64) []engine.Event {
 	return slices.Clone(m.byUser[user])
 }
 
-// lacking returns those of a user's events that some model lacks, sorted and without duplicates.
-func (m *memory) lacking(models []*engine.Model, user uint64, events []engine.Event) (all []engine.Event, err error) {
-	for _, model := range models {
-		some, err := model.Lacking(user, events)
-		if err != nil {
-			return nil, err
+// count tells the served models and a coming one, which may be nil, the events that each lacks. It returns those that any
+// lacks, sorted and without duplicates.
+func (m *memory) count(coming *engine.Model, byUser map[uint64][]engine.Event, anew bool) (map[uint64][]engine.Event, error) {
+	all := make(map[uint64][]engine.Event, len(byUser))
+	err := m.models(func(models []*engine.Model) (err error) {
+		if coming != nil {
+			models = append(models, coming)
 		}
-		all = append(all, some...)
+		for _, model := range models {
+			lacking := make(map[uint64][]engine.Event, len(byUser))
+			for user, events := range byUser {
+				if lacking[user], err = model.Lacking(user, events); err != nil {
+					return err
+				}
+				all[user] = append(all[user], lacking[user]...)
+			}
+			model.Count(lacking, anew)
+		}
+		return nil
+	})
+	for user, events := range all {
+		slices.SortFunc(events, m.compare)
+		all[user] = slices.CompactFunc(events, func(a, b engine.Event) bool { return m.compare(a, b) == 0 })
 	}
-	slices.SortFunc(all, m.compare)
-	return slices.CompactFunc(all, func(a, b engine.Event) bool { return m.compare(a, b) == 0 }), nil
+	return all, err
 }
 
-// add keeps the events that some of the models lack.
-func (m *memory) add(models []*engine.Model, all []dataset.SentEvent) error {
+// add keeps the events that a served model or the coming one lacks.
+func (m *memory) add(coming *engine.Model, all []dataset.SentEvent) error {
 	byUser := map[uint64][]engine.Event{}
 	for _, e := range all {
 		user := m.ids.Key(e.User)
 		byUser[user] = append(byUser[user], engine.Event{Item: e.Item, Action: e.Action, Time: e.Time})
 	}
+	m.counting.RLock()
+	byUser, err := m.count(coming, byUser, false)
 	for user, events := range byUser {
-		events, err := m.lacking(models, user, events)
-		if err != nil {
-			return err
-		}
 		m.insert(user, events)
 	}
-	return nil
+	m.counting.RUnlock()
+	if n := m.dropped.Load(); err == nil && n > int64(m.Max/2) && m.dropped.CompareAndSwap(n, 0) { // which bounds the counts
+		return m.recount(coming, false)
+	}
+	return err
 }
 
 func (m *memory) insert(user uint64, events []engine.Event) {
@@ -77,7 +97,9 @@ func (m *memory) insert(user uint64, events []engine.Event) {
 			own = slices.Insert(own, at, e)
 		}
 	}
-	m.set(user, slices.Delete(own, 0, max(0, len(own)-userMax)))
+	surplus := max(0, len(own)-userMax)
+	m.dropped.Add(int64(surplus + max(0, len(events)-userMax)))
+	m.set(user, slices.Delete(own, 0, surplus))
 	if m.events > m.Max {
 		m.evict()
 	}
@@ -106,23 +128,25 @@ func (m *memory) evict() {
 	for i := 0; m.events > m.Max/10*9; i++ {
 		m.set(visits[i].user, nil)
 	}
+	m.dropped.Add(int64(before - m.events))
 	m.metrics.count("evicted", before-m.events)
 	m.log.Warn("the memory for events is full, so those of the longest absent users count only with the next model: update the model more often, or raise --events-max",
 		"evicted", before-m.events)
 }
 
-// prune keeps only the events that some of the models lack.
-func (m *memory) prune(models []*engine.Model) (err error) {
-	m.mu.RLock()
-	users := slices.Collect(maps.Keys(m.byUser))
-	m.mu.RUnlock()
-	for i := 0; i < len(users) && err == nil; i++ {
-		var events []engine.Event
-		m.mu.Lock() // for one user at a time, so that requests go on
-		if events, err = m.lacking(models, users[i], m.byUser[users[i]]); err == nil {
-			m.set(users[i], events)
-		}
+// recount lets the models count exactly what is in memory. With prune, it keeps only the events that some of them lack.
+// Lists go on meanwhile, and new events wait.
+func (m *memory) recount(coming *engine.Model, prune bool) error {
+	m.counting.Lock()
+	defer m.counting.Unlock()
+	lacking, err := m.count(coming, m.byUser, true)
+	if err != nil || !prune {
+		return err
+	}
+	for user, events := range lacking {
+		m.mu.Lock()
+		m.set(user, events)
 		m.mu.Unlock()
 	}
-	return err
+	return nil
 }

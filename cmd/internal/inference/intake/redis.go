@@ -3,9 +3,10 @@ package intake
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"os"
+	"io/fs"
 	"slices"
 	"strconv"
 	"sync"
@@ -14,10 +15,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
+	"golang.org/x/time/rate"
 
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
-	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
 
 // PasswordEnv names the variable with the password of Redis, which other users could see in a command line.
@@ -28,8 +30,12 @@ const (
 	sharedFor = 10 * time.Minute
 	// redisPause is how long a read waits for events, and the time between two attempts.
 	redisPause = time.Second
-	// unsentMax bounds the events that wait for Redis.
-	unsentMax = 100_000
+	// unsentMax bounds the events that wait for Redis, and sentMax those of one attempt, which must fit into a small Redis.
+	unsentMax, sentMax = 100_000, 1000
+	// The stream has at most entriesMax entries of entryEvents each, which is about 40 MB with short ids.
+	entriesMax, entryEvents = 20_000, 20
+	// identityFile has a random text, by which the servers of one folder know each other.
+	identityFile = ".fathom-identity"
 )
 
 var quietRedis = sync.OnceFunc(logging.Disable) // the client would print every failed attempt
@@ -38,7 +44,9 @@ var quietRedis = sync.OnceFunc(logging.Disable) // the client would print every 
 // it may lose some.
 type sharing struct {
 	*Intake
-	client *redis.Client
+	client *redisClient
+	// untidy limits the warnings of tidy.
+	untidy rate.Sometimes
 	stream string
 	// last is the id of the last entry that was read.
 	last    string
@@ -51,14 +59,17 @@ type sharing struct {
 
 // newSharing reads what the stream has. A server that is down is no error.
 func newSharing(ctx context.Context, in *Intake, name string) (*sharing, error) {
-	o, err := redis.ParseURL(in.Redis)
-	if err != nil { // it may quote the password
-		return nil, fault.Input(errors.New("--events-redis: want a URL such as redis://HOST:6379/0, or with TLS rediss://HOST:6379/0"))
-	}
 	quietRedis()
-	o.Password, o.ContextTimeoutEnabled = cmp.Or(o.Password, os.Getenv(PasswordEnv)), true
-	o.DialTimeout, o.DialerRetries, o.MaxRetries = cmp.Or(o.DialTimeout, redisPause), 1, -1
-	s := &sharing{Intake: in, client: redis.NewClient(o), stream: "fathom:events:" + name, last: "0", unsent: make(chan []dataset.SentEvent, unsentMax)}
+	identity, err := identityOf(ctx, in.Folder)
+	if err != nil {
+		return nil, err
+	}
+	client, err := newRedisClient(in.Redis)
+	if err != nil { // it may quote the password
+		return nil, fault.Input(errors.New("--events-redis: want a URL such as redis://HOST:6379/0, with TLS rediss://HOST:6379/0, or for Sentinel redis://HOST:26379?master_name=NAME"))
+	}
+	s := &sharing{Intake: in, client: client, stream: "fathom:events:" + name + ":" + identity, last: "0", unsent: make(chan []dataset.SentEvent, unsentMax)}
+	s.untidy.Interval = time.Hour
 	s.health = health{Intake: in, part: "redis", consequence: "Redis cannot be used, so the events of other servers come only through the folder"}
 	ctx, cancel := context.WithTimeout(ctx, 10*redisPause)
 	defer cancel()
@@ -67,6 +78,20 @@ func newSharing(ctx context.Context, in *Intake, name string) (*sharing, error) 
 	}
 	s.health.note(err)
 	return s, nil
+}
+
+// identityOf returns that of a folder, which the first server draws.
+func identityOf(ctx context.Context, folder string) (identity string, err error) {
+	err = checkpoint.Update(ctx, folder, identityFile, func(write func([]byte) error) error {
+		text, err := checkpoint.ReadFile(ctx, folder, identityFile)
+		if errors.Is(err, fs.ErrNotExist) {
+			text = []byte(rand.Text())
+			err = write(text)
+		}
+		identity = string(text)
+		return err
+	})
+	return identity, err
 }
 
 // send never waits.
@@ -100,7 +125,7 @@ func (s *sharing) run(ctx context.Context) {
 	}
 }
 
-// publish sends what waits as one entry, and tries until it works or ctx ends.
+// publish sends what waits, and tries until it works or ctx ends.
 func (s *sharing) publish(ctx context.Context) {
 	var events []dataset.SentEvent
 	for ctx.Err() == nil {
@@ -112,38 +137,63 @@ func (s *sharing) publish(ctx context.Context) {
 				events = slices.Clone(first)
 			}
 		}
-		for len(s.unsent) > 0 && len(events) < BatchMax {
+		for len(s.unsent) > 0 && len(events) < sentMax {
 			events = append(events, <-s.unsent...)
 		}
-		err := s.append(ctx, events)
+		some := events[:min(len(events), sentMax)]
+		err := s.append(ctx, some)
 		s.refused.Store(&err)
 		if err != nil {
 			pause(ctx, redisPause)
 			continue
 		}
-		s.backlog.Add(-int64(len(events)))
-		events = nil
+		s.backlog.Add(-int64(len(some)))
+		events = events[len(some):]
 	}
 }
 
+// append adds events to the stream. Each entry also drops those that are too old.
 func (s *sharing) append(ctx context.Context, events []dataset.SentEvent) error {
-	text, err := json.Marshal(events)
-	if err != nil {
-		return err
-	}
+	client := s.client.now()
 	kept := sharedFor + 2*s.Flush
 	oldest := strconv.FormatInt(time.Now().Add(-kept).UnixMilli(), 10)
-	_, err = s.client.Pipelined(ctx, func(p redis.Pipeliner) error {
-		p.XAdd(ctx, &redis.XAddArgs{Stream: s.stream, MinID: oldest, Values: []any{"server", s.writer.id, "events", text}})
+	_, err := client.Pipelined(ctx, func(p redis.Pipeliner) error {
+		for some := range slices.Chunk(events, entryEvents) {
+			text, err := json.Marshal(some)
+			if err != nil {
+				return err
+			}
+			p.XAdd(ctx, &redis.XAddArgs{Stream: s.stream, MinID: oldest, Values: []any{"server", s.writer.id, "events", text}})
+		}
+		return nil
+	})
+	if redis.HasErrorPrefix(err, "OOM") { // running servers have read the entries, and other clients need the room
+		return errors.Join(err, client.XTrimMaxLen(ctx, s.stream, 0).Err())
+	}
+	if err == nil {
+		s.tidy(ctx, kept)
+	}
+	return err
+}
+
+// tidy bounds the stream, and lets it expire after the last server. Events are shared even if that is not permitted.
+func (s *sharing) tidy(ctx context.Context, kept time.Duration) {
+	_, err := s.client.now().Pipelined(ctx, func(p redis.Pipeliner) error {
+		p.XTrimMaxLen(ctx, s.stream, entriesMax)
 		p.Expire(ctx, s.stream, kept)
 		return nil
 	})
-	return err
+	if err != nil && ctx.Err() == nil {
+		s.untidy.Do(func() { s.log.Warn("the stream in Redis could not be bounded: permit XTRIM and EXPIRE", "error", err) })
+	}
 }
 
 // receive takes in some entries, and reports whether there were any. It waits for them unless block is negative.
 func (s *sharing) receive(ctx context.Context, block time.Duration) (bool, error) {
-	streams, err := s.client.XRead(ctx, &redis.XReadArgs{Streams: []string{s.stream, s.last}, Count: 100, Block: block}).Result()
+	streams, err := s.client.now().XRead(ctx, &redis.XReadArgs{Streams: []string{s.stream, s.last}, Count: 1000, Block: block}).Result()
+	if s.client.redirect(err) {
+		return true, nil
+	}
 	if errors.Is(err, redis.Nil) || err == nil && len(streams) == 0 {
 		return false, nil
 	} else if err != nil {
@@ -163,5 +213,5 @@ func (s *sharing) receive(ctx context.Context, block time.Duration) (bool, error
 		}
 		all = append(all, events...)
 	}
-	return true, s.models(func(models []*engine.Model) error { return s.memory.add(models, all) })
+	return true, s.memory.add(nil, all)
 }

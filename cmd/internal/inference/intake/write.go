@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -19,8 +20,6 @@ const (
 	waitingMax = 400_000
 	// filePause is the least time between two files, and writeTimeout the most that one may take.
 	filePause, writeTimeout = time.Second, 20 * time.Second
-	// fileTime is the format of the time in a file's name.
-	fileTime = "20060102T150405.000Z"
 )
 
 // ErrNotDurable is the error of a client who has waited for its events to be written.
@@ -132,7 +131,7 @@ func (w *writer) flush(ctx context.Context) error {
 	if len(b.events) == 0 {
 		return nil
 	}
-	name := fmt.Sprintf("%s%s-%s.%s", dataset.ServedEvents, time.Now().UTC().Format(fileTime), w.id, w.data.Format)
+	name := job.ServedFile{Written: time.Now(), ID: w.id}.Name(w.data.Format)
 	b.err = w.create(ctx, name, func(to io.Writer) error { return w.format.Write(to, b.events) })
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
@@ -54,6 +55,18 @@ func (s *Server) openEvents(ctx context.Context) (err error) {
 		return fault.Input(errors.New("--events needs a model that was trained on an event log; see docs/event-logs.md"))
 	}
 	f.events, err = intake.New(ctx, s.Events, f.name, f.withModels, s.Registry, s.Log)
+	return err
+}
+
+// noteRemovals adds those of a new version and of its store to the ones that hold for all versions.
+func (f *followed) noteRemovals(ctx context.Context, m *engine.Model) (err error) {
+	var stored []uint64
+	if f.store.pointer != nil {
+		stored, err = artifact.Removed(ctx, f.store.pointer.Store)
+	}
+	all := slices.Concat(f.removed, m.Removed(), stored)
+	slices.Sort(all)
+	f.removed = slices.Compact(all)
 	return err
 }
 

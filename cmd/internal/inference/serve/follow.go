@@ -37,6 +37,8 @@ type followed struct {
 	metrics  *metrics
 	observer *observer
 	events   *intake.Intake // nil: it takes none
+	// removed has the ascending keys of the users whom the store or any version has removed. taking guards it.
+	removed []uint64
 	// catalogError is why the files of the catalog are not in service, or empty.
 	catalogError atomic.Pointer[string]
 	// pointed is the model that the store has last named as current.
@@ -245,6 +247,9 @@ func (u *update) retain(also []*version) {
 // commit puts the changes so far into service.
 func (u *update) commit() {
 	is := u.next
+	for _, v := range is.loaded {
+		v.model.Remove(u.removed)
+	}
 	changed := !slices.Equal(u.standing.Swap(is).loaded, is.loaded)
 	u.next = is.clone()
 	for _, v := range u.dropped {
@@ -252,7 +257,7 @@ func (u *update) commit() {
 			u.log.Error("an unloaded model could not be closed", "model", u.name, "error", err)
 		}
 	}
-	if len(u.dropped) > 0 && u.events != nil {
+	if changed && u.events != nil {
 		u.events.Prune()
 	}
 	if changed && is.current.model.CurrentCatalog() != nil {

@@ -2,11 +2,13 @@ package serve
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
@@ -35,8 +38,11 @@ const (
 
 // requestLog writes a sample of the answered requests to Parquet files. Its failures never fail a request.
 type requestLog struct {
-	dir      string
-	share    float64
+	dir   string
+	share float64
+	// listTime replaces logFileTime for lists, so that they are as durable as the events that answer them.
+	listTime time.Duration
+	uploads  *uploads // nil unless dir only stages the files of a bucket
 	log      *slog.Logger
 	written  prometheus.Counter
 	lost     prometheus.Counter
@@ -76,11 +82,12 @@ type logFile struct {
 	file    *os.File
 	folder  string
 	began   time.Time
+	life    time.Duration
 	records int
 }
 
 // newRequestLog begins to log; close ends it.
-func newRequestLog(c Config, m *metrics) (*requestLog, error) {
+func newRequestLog(ctx context.Context, c Config, m *metrics) (*requestLog, error) {
 	if !(c.LogShare > 0 && c.LogShare <= 1) {
 		return nil, fault.Input(fmt.Errorf("the share of requests to log is %v: want a number above 0, up to 1", c.LogShare))
 	}
@@ -89,11 +96,21 @@ func newRequestLog(c Config, m *metrics) (*requestLog, error) {
 			return nil, fault.Input(fmt.Errorf("--log-keep %q: want the name of a column that does not begin with %s", column, dataset.AnsweredPrefix))
 		}
 	}
-	if err := os.MkdirAll(c.LogRequests, 0o755); err != nil {
-		return nil, fault.Input(fmt.Errorf("log requests: %w", err))
-	}
 	l := &requestLog{dir: c.LogRequests, share: c.LogShare, log: c.Log, written: m.logged.WithLabelValues("written"), lost: m.logged.WithLabelValues("lost"),
 		incoming: make(chan logged, 1024), stop: make(chan struct{}), done: make(chan struct{})}
+	l.listTime = logFileTime
+	if c.Events.Folder != "" {
+		l.listTime = c.Events.Flush
+	}
+	var err error
+	if bucket.IsURL(c.LogRequests) {
+		err = l.uploadTo(ctx, c.LogRequests)
+	} else {
+		err = os.MkdirAll(c.LogRequests, 0o755)
+	}
+	if err != nil {
+		return nil, fault.Input(fmt.Errorf("log requests: %w", err))
+	}
 	go l.run()
 	return l, nil
 }
@@ -153,12 +170,13 @@ func (l *requestLog) close() {
 	if l != nil {
 		close(l.stop)
 		<-l.done
+		l.uploads.close()
 	}
 }
 
 func (l *requestLog) run() {
 	defer close(l.done)
-	tick := time.NewTicker(logFileTime / 10)
+	tick := time.NewTicker(time.Second / 2)
 	defer tick.Stop()
 	for {
 		select {
@@ -175,7 +193,7 @@ func (l *requestLog) run() {
 			return
 		case now := <-tick.C:
 			for _, f := range slices.Clone(l.files) {
-				if now.Sub(f.began) >= logFileTime {
+				if now.Sub(f.began) >= f.life {
 					l.finish(f)
 				}
 			}
@@ -221,8 +239,9 @@ func (l *requestLog) begin(a *logged) (*logFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &logFile{file: file, folder: a.folder, began: a.Time}
+	f := &logFile{file: file, folder: a.folder, began: a.Time, life: logFileTime}
 	if a.shown != nil {
+		f.life = l.listTime
 		f.logWriter = newShownFile(file, a.shown)
 		return f, nil
 	}
@@ -249,6 +268,10 @@ func (l *requestLog) finish(f *logFile) {
 	whole := filepath.Join(filepath.Dir(hidden), strings.TrimPrefix(filepath.Base(hidden), ".")+".parquet")
 	if err := errors.Join(f.file.Close(), os.Rename(hidden, whole)); err != nil {
 		l.failed(f.folder, f.records, err)
+		return
+	}
+	if l.uploads != nil {
+		l.uploads.add(upload{path.Join(f.folder, filepath.Base(whole)), f.records, f.Bytes()})
 		return
 	}
 	l.written.Add(float64(f.records))

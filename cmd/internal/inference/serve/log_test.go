@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -8,7 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/fathom-train/fathom/worker/scoring/engine"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
@@ -56,4 +60,27 @@ func TestHugeRequestsAreNotLogged(t *testing.T) {
 	if written, lost := testutil.ToFloat64(s.metrics.logged.WithLabelValues("written")), testutil.ToFloat64(s.metrics.logged.WithLabelValues("lost")); written != 1 || lost != 18 {
 		t.Errorf("%v records are written and %v lost, want 1 and 18", written, lost)
 	}
+}
+
+func TestTheLogWaitsForItsBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		c := Config{LogRequests: "file://" + dir, LogShare: 1, Log: slog.New(slog.DiscardHandler)}
+		c.Events.Folder, c.Events.Flush = "events", time.Second
+		l, err := newRequestLog(t.Context(), c, newMetrics(nil))
+		obstacle := filepath.Join(dir, "shop"+shownSuffix)
+		if err = errors.Join(err, os.WriteFile(obstacle, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		defer l.close()
+		l.addList("shop", &shown{columns: [2]string{"user", "item"}, time: time.Now(), items: []engine.Item{{Item: "p1"}}})
+		time.Sleep(5 * time.Second) // virtual
+		if err := os.Remove(obstacle); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		if files, _ := filepath.Glob(obstacle + "/*.parquet"); len(files) != 1 || testutil.ToFloat64(l.written) != 1 {
+			t.Errorf("before the server has ended, the bucket has %v", files)
+		}
+	})
 }

@@ -41,6 +41,8 @@ type listing struct {
 	logUser *engine.User
 	// ranker is the hash of the model that has ranked the items, or empty.
 	ranker string
+	// arm is the user's part of the split, or empty.
+	arm string
 }
 
 // recommend answers POST /v1/recommend.
@@ -129,6 +131,7 @@ func (l *listing) shown() *shown {
 		time:    l.request.Stages.Begun,
 		request: l.answer.ID,
 		version: m.Version,
+		arm:     l.arm,
 		model:   m.Hash,
 		ranker:  l.ranker,
 		items:   l.answer.Items,
@@ -159,6 +162,7 @@ func (l *listing) retriever(model, version string) (*followed, error) {
 	if is := f.standing.Load(); version == "" && len(l.split) > 0 {
 		user := dataset.IDsOf(is.current.model.Data).Key(cmp.Or(l.user(is.current.model), string(l.ID), rand.Text()))
 		version = l.split.versionOf(user, is)
+		l.arm = cmp.Or(version, currentVersion)
 	}
 	if l.request, err = f.request(version); err == nil && l.request.Catalog() == nil {
 		defer l.request.Close()

@@ -66,7 +66,7 @@ type Config struct {
 	// Linger is how long the server keeps answering at shutdown while it reports not ready, so that load
 	// balancers have time to send requests elsewhere.
 	Linger time.Duration
-	// LogRequests is the directory of the request log, or empty for none. LogShare is the fraction that is logged.
+	// LogRequests is the directory or URL of the request log, or empty for none. LogShare is the fraction that is logged.
 	LogRequests string
 	LogShare    float64
 	// LogKeep are columns that the log keeps although no model reads them.
@@ -116,7 +116,7 @@ func New(ctx context.Context, c Config) (s *Server, err error) {
 		}
 	}()
 	if c.LogRequests != "" {
-		if s.requests, err = newRequestLog(c, s.metrics); err != nil {
+		if s.requests, err = newRequestLog(ctx, c, s.metrics); err != nil {
 			return s, err
 		}
 	}

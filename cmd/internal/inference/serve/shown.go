@@ -29,8 +29,8 @@ type shown struct {
 	columns [2]string
 	time    time.Time
 	// request is the id that the caller has given, or the server.
-	request string
-	version string
+	request      string
+	version, arm string
 	// model and ranker are hashes.
 	model, ranker string
 	context, user string
@@ -70,7 +70,8 @@ func newShownFile(w io.WriteSeeker, first *shown) *shownFile {
 		arrow.Field{Name: job.HistoryItems, Type: arrow.ListOf(arrow.BinaryTypes.String), Nullable: true},
 		arrow.Field{Name: own + "position", Type: arrow.PrimitiveTypes.Int32},
 		arrow.Field{Name: own + "score", Type: arrow.PrimitiveTypes.Float32},
-		arrow.Field{Name: own + "time", Type: &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"}}), nil)
+		arrow.Field{Name: own + "time", Type: &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"}},
+		arrow.Field{Name: own + "arm", Type: arrow.BinaryTypes.String, Nullable: true}), nil)
 	return &shownFile{columns: first.columns, to: dataset.NewParquetFile(w, schema), rows: array.NewRecordBuilder(memory.DefaultAllocator, schema)}
 }
 
@@ -94,6 +95,7 @@ func (f *shownFile) write(a *logged) error {
 		rest[1].(*array.Int32Builder).Append(int32(s.offset + i + 1))
 		rest[2].(*array.Float32Builder).Append(item.Score)
 		rest[3].(*array.TimestampBuilder).Append(arrow.Timestamp(s.time.UnixMicro()))
+		rest[4].(*array.StringBuilder).AppendValues([]string{s.arm}, []bool{s.arm != ""})
 	}
 	f.total += a.bytes
 	if f.pending += a.bytes; f.pending < shownGroupBytes {

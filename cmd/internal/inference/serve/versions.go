@@ -201,6 +201,9 @@ func (f *followed) load(ctx context.Context, r ref, before *version) (*version, 
 		files, _ := f.catalogFiles(ctx) // reading them reports what is wrong
 		err = f.loadCatalog(ctx, v, files)
 	}
+	if err == nil && m.Data.Events != nil {
+		err = f.noteRemovals(ctx, m)
+	}
 	if err == nil && f.events != nil {
 		err = f.events.Prepare(ctx, m, before.model)
 	}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator"
@@ -202,6 +203,7 @@ func (j *Job) Serving(namespace string) (*manifest.Serving, error) {
 		Name: j.Metadata.Name, Namespace: namespace, Image: l.Image, Model: l.Publish, Wait: true,
 		EnvSecret: l.EnvSecret, CASecret: l.CASecret, Issuer: l.Issuer, Labels: o.Labels, Patches: o.Patches,
 		Catalog: s.Catalog, Events: s.Events, EventsRedis: s.EventsRedis, Plain: s.Plain, Clients: s.AllowNamespace,
+		EventsFlush: time.Duration(s.EventsFlush) * time.Second, Split: s.Split, LogRequests: s.LogRequests, LogSample: s.LogSample,
 		Least: least, Most: cmp.Or(s.Most, max(10, least)), CPU: cmp.Or(s.CPU, o.WorkerCPU),
 		Memory: cmp.Or(int64(s.Memory)*gib, memory), TableCache: int64(s.TableCacheSize) * gib,
 	}, nil

@@ -38,12 +38,17 @@ func proposedWeight(action string) any {
 // repeatsMin is the share of repeated choices from which a user's own items are recommended.
 const repeatsMin = 0.01
 
+// returnsMin is the share of returns within a visit from which they are mentioned.
+const returnsMin = 0.05
+
 // readEvents counts the actions and the repeats. It reads all events of some pairs of user and item, because a sample of the
 // lines would hide that pairs recur.
 func (d *Draft) readEvents(ctx context.Context, events int64) error {
 	data, pairs, rounded := d.data, map[[2]uint64][]int64{}, int64(0)
 	data.MaxBadRecords, d.actions = math.MaxInt64, map[string]int64{}
 	chosen := map[string]bool{}
+	byAction := map[[2]uint64][]int64{} // a purchase after its view is no return
+	ids := dataset.IDsOf(data)
 	bad, err := dataset.ReadEvents(ctx, data, job.Share{}, func(e dataset.Event) error {
 		if d.actions[e.Action] == 0 && len(d.actions) <= manyValues {
 			chosen[e.Action] = proposedWeight(e.Action) == 1
@@ -56,6 +61,8 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 		}
 		if pair := [2]uint64{e.User, e.Item}; e.User != 0 && e.Item != 0 && chosen[e.Action] && random.Word(e.User, e.Item)%uint64(1+events/500_000) == 0 {
 			pairs[pair] = append(pairs[pair], e.Time)
+			pair[1] ^= ids.Key(e.Action)
+			byAction[pair] = append(byAction[pair], e.Time)
 		}
 		return nil
 	})
@@ -68,15 +75,17 @@ func (d *Draft) readEvents(ctx context.Context, events int64) error {
 	if rounded > 0 {
 		d.warn("%s", dataset.RoundedIDs(rounded, d.data.Events))
 	}
-	d.repeats = repeatsOf(pairs)
+	d.repeats, _ = repeatsOf(pairs)
+	_, d.returns = repeatsOf(byAction)
 	return err
 }
 
-// repeatsOf returns the share of the visits to an item that are not the user's first. pairs has the times of each user and item.
-func repeatsOf(pairs map[[2]uint64][]int64) float64 {
+// repeatsOf returns the share of the visits to an item that are not the user's first, and that of the events which return to it
+// within a visit. pairs has the times of each user and item.
+func repeatsOf(pairs map[[2]uint64][]int64) (repeats, returns float64) {
 	all := slices.Concat(slices.Collect(maps.Values(pairs))...)
 	if len(all) == 0 {
-		return 0
+		return 0, 0
 	}
 	slices.Sort(all)
 	pause, again := dataset.VisitPause(all[len(all)/20], all[len(all)-1-len(all)/20]), 0
@@ -85,10 +94,12 @@ func repeatsOf(pairs map[[2]uint64][]int64) float64 {
 		for i := 1; i < len(times); i++ {
 			if times[i]-times[i-1] > pause {
 				again++
+			} else if times[i] > times[i-1] {
+				returns++
 			}
 		}
 	}
-	return float64(again) / float64(again+len(pairs))
+	return float64(again) / float64(again+len(pairs)), returns / float64(len(all))
 }
 
 func (d *Draft) repeatsRemark() string {

@@ -49,6 +49,7 @@ type Draft struct {
 	holdout string           // why the splits are as they are
 	remarks []string         // what the user should check
 	repeats float64          // the share of an event log's choices that repeat an item of their user
+	returns float64          // the share of its positive interactions that go back to an item within one visit
 	actions map[string]int64 // how many events each of its actions has
 	// listwise says that the loss gets such a term.
 	listwise bool

@@ -126,6 +126,13 @@ func TestWhatTheJobSaysOfItsData(t *testing.T) {
 			item := r.IntN(40)
 			return []any{flag(r.IntN(60) < item), r.IntN(50), item, fmt.Sprint("t", item)}
 		}},
+		{"one time of 0", "y timestamp a", "holdout: {column: timestamp", func(r *rand.Rand, i int) []any {
+			return []any{r.IntN(2), either(i == 700, 0, 1_700_000_000+900*i), i % 7}
+		}},
+		{"ids like Unix times", "y advertiser a", "name: advertiser;!column: advertiser", func(r *rand.Rand, i int) []any {
+			id := r.IntN(200)
+			return []any{flag(r.IntN(250) < id), 1_200_000_000 + 1_234_567*id, i % 7}
+		}},
 		{"amount of positives", "y a paid", "left out: paid: it gives", func(r *rand.Rand, i int) []any {
 			return []any{i % 2, r.Float64(), float64(i%2) * r.Float64()}
 		}},

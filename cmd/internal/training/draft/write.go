@@ -253,6 +253,9 @@ func (d *Draft) tableRoles() string {
 func (d *Draft) Summary() (lines []string) {
 	if d.data.Events != nil {
 		lines = []string{"event log with " + d.roles(), "repeats: " + d.repeatsRemark()}
+		if d.repeats < repeatsMin && d.returns >= returnsMin {
+			lines = append(lines, fmt.Sprintf(`returns: %.1f%% go back to an item within one visit; requests with "seen": "allow" list such items too`, 100*d.returns))
+		}
 		lines = append(lines, d.actionLines()...)
 	}
 	for _, l := range d.labels {
