@@ -48,7 +48,7 @@ def budgets(sh: Shell) -> Iterator[Result]:
             sizes = {"full, KB": here.kilobytes(full), "KB": here.kilobytes(small)}
             frontier = json.loads((here.work / f"run{seed}/result.json").read_text())["frontier"]
             costs = [point["prediction_nanoseconds"] for point in frontier["points"]]
-            found = {"change of AUC": after - before, "estimated cost": costs[frontier["chosen"]] / costs[0]}
+            found = {"change of AUC": after - before, "estimated cost": costs[frontier["chosen"] - 1] / costs[0]}
             runs.append(sizes | found | served(here, full, small, test.drop(columns=d.label)))
         means = {column: mean(run[column] for run in runs) for column in runs[0]}
         yield {"data": name} | {column: round(value) if "KB" in column or "MB" in column else value for column, value in means.items()}
