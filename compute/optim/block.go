@@ -15,12 +15,12 @@ type Block struct {
 	n                    int
 	rows, gradients, out [BlockRows][]float32
 	last                 [BlockRows]uint64
-	pace                 lanes
+	pace                 perRow
 	count                [BlockRows]uint32
 	idle, discarded      []float32
 
 	// numbers are the rows and g their gradients, transposed. columns are views of them.
-	numbers, g []lanes
+	numbers, g []perRow
 	columns    []columnLanes
 	timings    []timing // by timetable
 	update     updateLanes
@@ -47,14 +47,14 @@ func (b *Block) Release() {
 
 func (r *Rows) newBlock() *Block {
 	b := &Block{of: r, idle: make([]float32, r.numbers), discarded: make([]float32, r.numbers),
-		numbers: make([]lanes, r.numbers), g: make([]lanes, r.width)}
-	drift, decay := make([]lanes, r.width), make([]lanes, r.width)
+		numbers: make([]perRow, r.numbers), g: make([]perRow, r.width)}
+	drift, decay := make([]perRow, r.width), make([]perRow, r.width)
 	for i := range r.columns {
 		c := &r.columns[i]
 		slots := b.numbers[c.Slots:c.end()]
 		view := columnLanes{w: b.numbers[c.Weights:][:c.Width], g: b.g[c.Weights:][:c.Width], m: slots[:c.Width], drift: drift, decay: decay}
 		if c.rowWise() {
-			view.v = make([]lanes, c.Width)
+			view.v = make([]perRow, c.Width)
 		} else {
 			view.v = slots[c.Width : 2*c.Width]
 		}
@@ -226,13 +226,13 @@ func (b *Block) nextSecond(c *rowColumn, view *columnLanes) {
 	fillLanes(view.v, second)
 }
 
-func fillLanes(dst []lanes, with *lanes) {
+func fillLanes(dst []perRow, with *perRow) {
 	for j := range dst {
 		dst[j] = *with
 	}
 }
 
-func meanLanes(of []lanes) (mean lanes) {
+func meanLanes(of []perRow) (mean perRow) {
 	for j := range of {
 		kernel.Add(mean[:], of[j][:])
 	}

@@ -13,56 +13,56 @@ import (
 // BlockRows is how many rows Rows takes through its kernels together.
 const BlockRows = 16
 
-// lanes has one number of each row of a block.
-type lanes [BlockRows]float32
+// perRow has one number of each row of a block.
+type perRow [BlockRows]float32
 
-func everyLane(x float32) (l lanes) {
+func everyLane(x float32) (l perRow) {
 	for i := range l {
 		l[i] = x
 	}
 	return l
 }
 
-// flat returns the numbers of some lanes as one slice.
-func flat(l []lanes) []float32 {
+// flat returns the numbers of some perRow values as one slice.
+func flat(l []perRow) []float32 {
 	return unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(l))), len(l)*BlockRows)
 }
 
 // columnLanes is a column of a block. Each slice has one entry for each weight.
 type columnLanes struct {
-	w, m, v []lanes
+	w, m, v []perRow
 	// average is nil if the weights are not averaged.
-	average []lanes
+	average []perRow
 	// g has the gradients for stepLanes, which overwrites them.
-	g []lanes
+	g []perRow
 	// drift and decay are room for skipLanes.
-	drift, decay []lanes
+	drift, decay []perRow
 }
 
 // constantLanes are the settings of a column, alike in every lane.
 type constantLanes struct {
-	beta1, rest1, beta2, rest2 lanes
-	epsilon                    lanes
+	beta1, rest1, beta2, rest2 perRow
+	epsilon                    perRow
 	// decay is the decoupled weight decay, and coupled the one that is added to the gradient.
-	decay, coupled lanes
+	decay, coupled perRow
 	// pull is the first moment that coupled builds up, per unit of weight.
-	pull lanes
+	pull perRow
 	// The trust ratio has at least the weight norm floor, and lies between least and most.
-	floor, least, most lanes
-	half, one          lanes
+	floor, least, most perRow
+	half, one          perRow
 }
 
 // gapLanes are the gapFactors of each row.
-type gapLanes [gapFactorCount]lanes
+type gapLanes [gapFactorCount]perRow
 
 // updateLanes is what a step does to each row.
 type updateLanes struct {
-	rate lanes
+	rate perRow
 	// The corrected first moment of the direction is old times the stored one, plus fresh times the gradient.
-	old, fresh lanes
-	correct2   lanes
+	old, fresh perRow
+	correct2   perRow
 	// average is the share of the average that stays, and averageRest is one minus that.
-	average, averageRest lanes
+	average, averageRest perRow
 }
 
 // trust returns the trust ratio of lane i from the squares of the norms.

@@ -1,7 +1,7 @@
 #include "go_asm.h"
 #include "textflag.h"
 
-// LANES is the size of the type lanes.
+// LANES is the size of the type perRow.
 #define LANES (4*const_BlockRows)
 
 #define CONSTANT(at) at(AX)(DX*1)

@@ -5,7 +5,7 @@
 // The kernels take the first eight rows of a block and then the others. R0 has the constants and R1 the factors, both for
 // these rows. R2 to R7 walk along the slices of the column, and R9 counts its weights.
 
-// LANES is the size of the type lanes.
+// LANES is the size of the type perRow.
 #define LANES (4*const_BlockRows)
 
 // WITH_CONSTANT, WITH_FACTOR and WITH_GAP set d to a op one of these. y14 is lost.

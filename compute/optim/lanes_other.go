@@ -8,5 +8,5 @@ const noVector = "compute/optim: BUG: no vector code"
 
 func skipVector(*columnLanes, *constantLanes, *gapLanes)    { panic(noVector) }
 func stepVector(*columnLanes, *constantLanes, *updateLanes) { panic(noVector) }
-func loadVector(*lanes, *[BlockRows][]float32, int)         { panic(noVector) }
-func storeVector(*lanes, *[BlockRows][]float32, int)        { panic(noVector) }
+func loadVector(*perRow, *[BlockRows][]float32, int)        { panic(noVector) }
+func storeVector(*perRow, *[BlockRows][]float32, int)       { panic(noVector) }

@@ -28,7 +28,7 @@ type keptStep struct {
 	rate float32
 	// plain and ahead make the first moment of the direction, without and with looking ahead.
 	plain, ahead                   momentShares
-	correct2, average, averageRest lanes
+	correct2, average, averageRest perRow
 }
 
 // momentShares are updateLanes.old and updateLanes.fresh.

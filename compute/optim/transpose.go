@@ -6,7 +6,7 @@ import "github.com/fathom-train/fathom/compute/kernel"
 const transposed = 4
 
 // loadLanes transposes the first len(dst) numbers of the rows.
-func loadLanes(dst []lanes, rows *[BlockRows][]float32) {
+func loadLanes(dst []perRow, rows *[BlockRows][]float32) {
 	if kernel.SIMD() && len(dst) >= transposed {
 		loadVector(&dst[0], rows, len(dst))
 		return
@@ -19,7 +19,7 @@ func loadLanes(dst []lanes, rows *[BlockRows][]float32) {
 }
 
 // storeLanes is the inverse of loadLanes.
-func storeLanes(rows *[BlockRows][]float32, src []lanes) {
+func storeLanes(rows *[BlockRows][]float32, src []perRow) {
 	if kernel.SIMD() && len(src) >= transposed {
 		storeVector(&src[0], rows, len(src))
 		return

@@ -1,7 +1,7 @@
 #include "go_asm.h"
 #include "textflag.h"
 
-// LANES is the size of the type lanes, and ROW that of a slice.
+// LANES is the size of the type perRow, and ROW that of a slice.
 #define LANES (4*const_BlockRows)
 #define ROW 24
 

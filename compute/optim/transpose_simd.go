@@ -5,7 +5,7 @@ package optim
 // loadVector and storeVector move n numbers of each row, at least transposed.
 //
 //go:noescape
-func loadVector(block *lanes, rows *[BlockRows][]float32, n int)
+func loadVector(block *perRow, rows *[BlockRows][]float32, n int)
 
 //go:noescape
-func storeVector(block *lanes, rows *[BlockRows][]float32, n int)
+func storeVector(block *perRow, rows *[BlockRows][]float32, n int)

@@ -156,6 +156,8 @@ type Data struct {
 	CacheBytes int64 `json:"cache_bytes"`
 	// TestShare leaves out the test files of other shares. It is for fathom predict, and no setting of a job.
 	TestShare Share `json:"-"`
+	// TestName is what messages call the test files, if they stand for others. See Only.
+	TestName string `json:"-"`
 	// Lacking lists the columns of labels and of fields with a ScoringValue that are not read from the files to be scored. It is no
 	// setting either.
 	Lacking []string `json:"-"`
@@ -447,4 +449,15 @@ type Cluster struct {
 // OutageLimit is how long the job may stand still because an object store or a volume is away.
 func (c Cluster) OutageLimit() time.Duration {
 	return time.Duration(cmp.Or(c.OutageMinutes, 360) * float64(time.Minute))
+}
+
+// Only returns the settings for reading some files that are no split, such as a catalog. Readers take them for the test
+// split, and messages call them by the name.
+func (d Data) Only(name string, files ...string) Data {
+	d.Train, d.Valid, d.Holdout = nil, nil, nil
+	d.Test = files
+	d.TestName = name
+	d.TestShare = Share{}
+	d.Order = ""
+	return d
 }

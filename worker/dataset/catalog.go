@@ -72,11 +72,11 @@ func readCatalog(ctx context.Context, d job.Data, all, pieces bool) (*Catalog, e
 func (c *Catalog) read(ctx context.Context, d job.Data, all bool) (err error) {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
-	d.Test, d.TestShare, d.Order = d.Catalog, job.Share{}, ""
+	d = d.Only("data.catalog", d.Catalog...)
 	if d.Encoding != "" && isUTF8(ctx, in, d) {
 		d.Encoding = ""
 	}
-	if _, err := source.Find(ctx, in, d, "catalog", d.Catalog); err != nil { // Fit would call them test files
+	if _, err := source.Find(ctx, in, d, "catalog", d.Catalog); err != nil {
 		return err
 	}
 	if c.data, err = Fit(ctx, d); err != nil {

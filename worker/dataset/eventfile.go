@@ -152,8 +152,8 @@ func (w *EventWriter) line(values []string) string {
 
 // Read returns the events of a file that such a writer has written.
 func (w *EventWriter) Read(ctx context.Context, file string) (all []SentEvent, err error) {
-	d := w.d
-	d.Test, d.TestShare, d.MaxBadRecords = []string{file}, job.Share{}, 0
+	d := w.d.Only("the event log", file)
+	d.MaxBadRecords = 0
 	if err := w.checkColumns(ctx, file); err != nil {
 		return nil, err
 	}

@@ -66,10 +66,12 @@ func ReadEvents(ctx context.Context, d job.Data, share job.Share, f func(Event) 
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
 	columns, ids := []string{d.Events.User, d.Events.Item, d.Events.Time}, IDsOf(d)
-	if d.TestShare = share; d.Events.Action != "" {
+	d = d.Only("the event log", d.Train...)
+	d.TestShare = share
+	if d.Events.Action != "" {
 		columns = append(columns, d.Events.Action)
 	}
-	files, err := source.Resolve(ctx, in, d, "test", d.Train)
+	files, err := source.Resolve(ctx, in, d, "test", d.Test)
 	if err = cmp.Or(err, checkMembers(d, columns, files)); err != nil {
 		return 0, err
 	}

@@ -66,10 +66,10 @@ func (p *Pass) removed(ctx context.Context) (listed, all []uint64, err error) {
 }
 
 func listedUsers(ctx context.Context, d job.Data) (users []uint64, err error) {
-	if d.Test = d.Events.Forget; len(d.Test) == 0 {
+	if len(d.Events.Forget) == 0 {
 		return nil, nil
 	}
-	if d, err = dataset.Fit(ctx, d); err != nil {
+	if d, err = dataset.Fit(ctx, d.Only("the list of users", d.Events.Forget...)); err != nil {
 		return nil, err
 	}
 	ids := dataset.IDsOf(d)

@@ -245,7 +245,7 @@ func TestBadLogs(t *testing.T) {
 
 func FuzzFiles(f *testing.F) {
 	var counts bytes.Buffer
-	must(0, (&Counts{[]string{""}, []Item{{"a", 1, 1, 1, []Neighbor{{0, 0.5}}}}}).write(&counts))
+	must(0, (&Counts{[]string{""}, []Item{{ID: "a", Total: 1, Neighbors: []Neighbor{{0, 0.5}}}}, &Span{1, 2}}).write(&counts))
 	f.Add(counts.Bytes(), appendUser(nil, 7, []Event{{Time: -5}, {Time: 9, Newest: true}}))
 	f.Fuzz(func(t *testing.T, counts, file []byte) {
 		c, err := parseCounts(counts)

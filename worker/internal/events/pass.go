@@ -85,8 +85,7 @@ func (p *Pass) Merge(ctx context.Context, state []byte, encoded [][]byte, _ int)
 		if err := dataset.Present(ctx, d); err != nil {
 			return next, err
 		}
-		d.Test = d.Train
-		files, err := dataset.CountTestFiles(ctx, d)
+		files, err := dataset.CountTestFiles(ctx, d.Only("the event log", d.Train...))
 		at.Shares = min(files, sharesMax)
 		return at.round(), err
 	}

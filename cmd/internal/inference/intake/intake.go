@@ -5,10 +5,12 @@ package intake
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -50,14 +52,22 @@ var Defaults = Config{Flush: 5 * time.Second, Max: 1_000_000, Rate: 20_000}
 // Models calls use with the loaded versions of the model, the current one first. They stay loaded meanwhile.
 type Models func(use func([]*engine.Model) error) error
 
-// Intake is safe for concurrent use.
-type Intake struct {
+// setting is what all parts of an Intake share. It does not change after New.
+type setting struct {
 	Config
 	log     *slog.Logger
 	metrics *metrics
 	models  Models
 	data    job.Data
 	ids     dataset.IDs
+	format  *dataset.EventWriter
+	// id tells this server's files and entries from those of others.
+	id string
+}
+
+// Intake is safe for concurrent use.
+type Intake struct {
+	*setting
 	// clock says that the times of the log are dates.
 	clock   bool
 	limiter *rate.Limiter
@@ -74,21 +84,25 @@ func New(ctx context.Context, c Config, name string, models Models, to prometheu
 	if c.Flush < time.Second || c.Flush > time.Hour || c.Max < BatchMax || c.Rate < 1 {
 		return nil, fault.Input(fmt.Errorf("--events-flush must be from 1s to 1h, --events-max at least %d, and --events-rate at least 1", BatchMax))
 	}
-	in := &Intake{Config: c, log: log, metrics: newMetrics(to), models: models, limiter: rate.NewLimiter(rate.Limit(c.Rate), max(c.Rate, BatchMax))}
+	s := &setting{Config: c, log: log, metrics: newMetrics(to), models: models, id: strings.ToLower(rand.Text()[:8])}
+	in := &Intake{setting: s, limiter: rate.NewLimiter(rate.Limit(c.Rate), max(c.Rate, BatchMax))}
 	in.unlisted.Interval = time.Hour
 	err := models(func(all []*engine.Model) (err error) {
 		in.data, in.ids = all[0].Data, dataset.IDsOf(all[0].Data)
 		_, in.clock = all[0].LogEnd()
-		in.memory = newMemory(in)
-		in.reader = &reader{Intake: in}
-		if in.writer, err = newWriter(ctx, in); err != nil {
+		in.memory = newMemory(s)
+		in.reader = &reader{setting: s, memory: in.memory}
+		if s.format, err = dataset.NewEventWriter(s.data); err != nil {
+			return err
+		}
+		if in.writer, err = newWriter(ctx, s); err != nil {
 			return err
 		}
 		in.reader.read, err = in.reader.readAll(ctx, all, nil)
 		return err
 	})
 	if err == nil && c.Redis != "" {
-		in.redis, err = newSharing(ctx, in, name)
+		in.redis, err = newSharing(ctx, s, in.memory, name)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--events: %w", err)
@@ -117,16 +131,16 @@ func (in *Intake) Time(text string, now time.Time) (int64, error) {
 		return now.UnixMicro(), nil
 	}
 	at, err := dataset.EventTime(text, &in.data)
-	if err == nil && (in.ahead(at, now) || time.UnixMicro(at).Year() < 1900) {
+	if err == nil && (ahead(at, now) || time.UnixMicro(at).Year() < 1900) {
 		return 0, fmt.Errorf("its time %.40q is more than a day ahead of the server's clock, or before 1900: correct it, or leave it out", text)
 	}
 	return at, err
 }
 
-func (in *Intake) ahead(at int64, now time.Time) bool { return at > now.Add(aheadMax).UnixMicro() }
+func ahead(at int64, now time.Time) bool { return at > now.Add(aheadMax).UnixMicro() }
 
 // Check returns an error unless the event can be added.
-func (in *Intake) Check(e dataset.SentEvent) error { return in.writer.format.Check(e) }
+func (in *Intake) Check(e dataset.SentEvent) error { return in.format.Check(e) }
 
 // Add takes checked events, all or none, and returns how many it has dropped because their users are removed. With durable, it
 // waits until they are in the folder.

@@ -16,7 +16,7 @@ const userMax = 1000
 
 // memory has the events by the keys of their users, each user's in the order of compare.
 type memory struct {
-	*Intake
+	*setting
 	mu     sync.RWMutex
 	byUser map[uint64][]engine.Event
 	events int
@@ -26,7 +26,7 @@ type memory struct {
 	counting sync.RWMutex
 }
 
-func newMemory(in *Intake) *memory { return &memory{Intake: in, byUser: map[uint64][]engine.Event{}} }
+func newMemory(in *setting) *memory { return &memory{setting: in, byUser: map[uint64][]engine.Event{}} }
 
 func (m *memory) compare(a, b engine.Event) int {
 	if a.Time != b.Time {

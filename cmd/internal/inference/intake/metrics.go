@@ -29,7 +29,7 @@ func (m *metrics) count(outcome string, n int) { m.events.WithLabelValues(outcom
 
 // health tells when a part begins to fail, and when it works again. It is for one goroutine.
 type health struct {
-	*Intake
+	*setting
 	part, consequence string
 	failing           bool
 }

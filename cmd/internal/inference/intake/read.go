@@ -26,7 +26,8 @@ const (
 
 // reader takes events from the files of the folder.
 type reader struct {
-	*Intake
+	*setting
+	memory *memory
 	// read has the files that were read for all versions, as they were then. Only follow uses it.
 	read map[string]reading
 }
@@ -102,7 +103,7 @@ func (r *reader) readFile(ctx context.Context, coming *engine.Model, last readin
 	var some []dataset.SentEvent
 	now := time.Now()
 	_, err := dataset.ReadEvents(ctx, r.dataOf(last.file.Name), job.Share{}, func(e dataset.Event) (err error) {
-		if e.User != 0 && e.Item != 0 && !r.ahead(e.Time, now) {
+		if e.User != 0 && e.Item != 0 && !ahead(e.Time, now) {
 			some = append(some, dataset.SentEvent{User: e.UserID, Item: e.ItemID, Action: e.Action, Time: e.Time})
 		}
 		if len(some) == waitingMax {
@@ -128,7 +129,7 @@ func (r *reader) readFile(ctx context.Context, coming *engine.Model, last readin
 
 // follow reads the files that others write, until ctx ends.
 func (r *reader) follow(ctx context.Context) {
-	h := health{Intake: r.Intake, part: "read", consequence: "the folder of the events cannot be read, so those of other servers may be missing"}
+	h := health{setting: r.setting, part: "read", consequence: "the folder of the events cannot be read, so those of other servers may be missing"}
 	var before map[string]dataset.Arrived
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -158,7 +159,7 @@ func (r *reader) readNew(ctx context.Context, files []dataset.Arrived, before ma
 			continue
 		}
 		switch file, served := job.ParseServed(f.Name); {
-		case served && file.ID == r.writer.id: // this server has its own events
+		case served && file.ID == r.id: // this server has its own events
 			r.read[f.Name] = reading{file: f}
 		case served || f.Whole || before[f.Name] == f:
 			due = append(due, reading{file: f})

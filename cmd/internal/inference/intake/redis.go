@@ -43,7 +43,8 @@ var quietRedis = sync.OnceFunc(logging.Disable) // the client would print every 
 // sharing passes events between servers through a Redis stream. It only makes them arrive sooner than through the folder, so
 // it may lose some.
 type sharing struct {
-	*Intake
+	*setting
+	memory *memory
 	client *redisClient
 	// untidy limits the warnings of tidy.
 	untidy rate.Sometimes
@@ -58,7 +59,7 @@ type sharing struct {
 }
 
 // newSharing reads what the stream has. A server that is down is no error.
-func newSharing(ctx context.Context, in *Intake, name string) (*sharing, error) {
+func newSharing(ctx context.Context, in *setting, to *memory, name string) (*sharing, error) {
 	quietRedis()
 	identity, err := identityOf(ctx, in.Folder)
 	if err != nil {
@@ -68,9 +69,9 @@ func newSharing(ctx context.Context, in *Intake, name string) (*sharing, error) 
 	if err != nil { // it may quote the password
 		return nil, fault.Input(errors.New("--events-redis: want a URL such as redis://HOST:6379/0, with TLS rediss://HOST:6379/0, or for Sentinel redis://HOST:26379?master_name=NAME"))
 	}
-	s := &sharing{Intake: in, client: client, stream: "fathom:events:" + name + ":" + identity, last: "0", unsent: make(chan []dataset.SentEvent, unsentMax)}
+	s := &sharing{setting: in, memory: to, client: client, stream: "fathom:events:" + name + ":" + identity, last: "0", unsent: make(chan []dataset.SentEvent, unsentMax)}
 	s.untidy.Interval = time.Hour
-	s.health = health{Intake: in, part: "redis", consequence: "Redis cannot be used, so the events of other servers come only through the folder"}
+	s.health = health{setting: in, part: "redis", consequence: "Redis cannot be used, so the events of other servers come only through the folder"}
 	ctx, cancel := context.WithTimeout(ctx, 10*redisPause)
 	defer cancel()
 	for more := true; more && err == nil; {
@@ -163,7 +164,7 @@ func (s *sharing) append(ctx context.Context, events []dataset.SentEvent) error 
 			if err != nil {
 				return err
 			}
-			p.XAdd(ctx, &redis.XAddArgs{Stream: s.stream, MinID: oldest, Values: []any{"server", s.writer.id, "events", text}})
+			p.XAdd(ctx, &redis.XAddArgs{Stream: s.stream, MinID: oldest, Values: []any{"server", s.id, "events", text}})
 		}
 		return nil
 	})
@@ -202,12 +203,12 @@ func (s *sharing) receive(ctx context.Context, block time.Duration) (bool, error
 	var all []dataset.SentEvent
 	for _, entry := range streams[0].Messages {
 		s.last = entry.ID
-		if entry.Values["server"] == s.writer.id {
+		if entry.Values["server"] == s.id {
 			continue
 		}
 		var events []dataset.SentEvent
 		text, _ := entry.Values["events"].(string) // anything else is no JSON
-		if json.Unmarshal([]byte(text), &events) != nil || slices.ContainsFunc(events, func(e dataset.SentEvent) bool { return s.Check(e) != nil }) {
+		if json.Unmarshal([]byte(text), &events) != nil || slices.ContainsFunc(events, func(e dataset.SentEvent) bool { return s.format.Check(e) != nil }) {
 			s.log.Warn("an entry in Redis is skipped, because no server of this model has written it", "stream", s.stream, "entry", entry.ID)
 			continue
 		}

@@ -2,11 +2,9 @@ package intake
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 	"time"
 
@@ -46,10 +44,7 @@ func (b *batch) wait(ctx context.Context) error {
 
 // writer puts events into the folder. What it fails to write goes into the next file.
 type writer struct {
-	*Intake
-	format *dataset.EventWriter
-	// id tells this server's files from those of others.
-	id string
+	*setting
 	// soon asks for the next file before its time.
 	soon chan struct{}
 
@@ -59,11 +54,8 @@ type writer struct {
 }
 
 // newWriter tries whether it may write.
-func newWriter(ctx context.Context, in *Intake) (w *writer, err error) {
-	w = &writer{Intake: in, id: strings.ToLower(rand.Text()[:8]), soon: make(chan struct{}, 1), next: &batch{done: make(chan struct{})}}
-	if w.format, err = dataset.NewEventWriter(in.data); err != nil {
-		return nil, err
-	}
+func newWriter(ctx context.Context, in *setting) (w *writer, err error) {
+	w = &writer{setting: in, soon: make(chan struct{}, 1), next: &batch{done: make(chan struct{})}}
 	return w, w.create(ctx, ".fathom-events", func(io.Writer) error { return nil })
 }
 
@@ -96,7 +88,7 @@ func (w *writer) add(events []dataset.SentEvent, urgent bool) *batch {
 }
 
 func (w *writer) run(ctx context.Context) error {
-	h := health{Intake: w.Intake, part: "write", consequence: "events cannot be written to their folder, so a crash would lose them"}
+	h := health{setting: w.setting, part: "write", consequence: "events cannot be written to their folder, so a crash would lose them"}
 	h.note(nil)
 	tick := time.NewTicker(w.Flush)
 	defer tick.Stop()

@@ -3,6 +3,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -130,14 +131,18 @@ func NewFiles(log *slog.Logger) *place.Files { return place.New(diskCache(), log
 // Find returns the files that the patterns of one split name: in the order of the
 // patterns, the matches of a glob and what a folder holds by name.
 func Find(ctx context.Context, in *place.Files, d job.Data, split string, patterns []string) (all []place.File, err error) {
+	name := "data." + split
+	if split == schema.SplitNames[2] {
+		name = cmp.Or(d.TestName, name)
+	}
 	for _, p := range patterns {
 		// The first rules left nothing out.
 		found, err := in.Find(ctx, d.Root, p, d.Rules < job.RulesNormal)
 		if errors.Is(err, place.ErrPattern) {
-			return nil, &fault.InputError{Msg: fmt.Sprintf("data.%s: %q is not a valid pattern", split, p)}
+			return nil, &fault.InputError{Msg: fmt.Sprintf("%s: %q is not a valid pattern", name, p)}
 		}
 		if err != nil {
-			return nil, FaultOf(err, "data."+split+": ")
+			return nil, FaultOf(err, name+": ")
 		}
 		if len(found) == 0 {
 			what := "no such file"
@@ -148,11 +153,11 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 			if !filepath.IsAbs(p) && !strings.Contains(p, "://") {
 				where = fmt.Sprintf(" in data.root %q (another directory: --root DIR, or for a training --set spec.data.root=DIR)", d.Root)
 			}
-			return nil, &fault.InputError{Msg: fmt.Sprintf("data.%s: %s: %q%s", split, what, p, where)}
+			return nil, &fault.InputError{Msg: fmt.Sprintf("%s: %s: %q%s", name, what, p, where)}
 		}
 		for _, f := range found {
 			if slices.ContainsFunc(all, func(g place.File) bool { return f.Name == g.Name }) {
-				return nil, &fault.InputError{File: f.Name, Msg: fmt.Sprintf("data.%s names this file twice (again by %q)", split, p)}
+				return nil, &fault.InputError{File: f.Name, Msg: fmt.Sprintf("%s names this file twice (again by %q)", name, p)}
 			}
 			all = append(all, f)
 		}
