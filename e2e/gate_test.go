@@ -233,7 +233,7 @@ func TestTheGateLetsMovieLensPass(t *testing.T) {
 	t.Parallel()
 	dir, err := filepath.Abs("../../shared/data/movielens-days")
 	if _, missing := os.Stat(dir); err != nil || missing != nil {
-		t.Skip("shared/data/movielens-days is not beside the repository; see docs/datasets.md")
+		t.Skip("shared/data/movielens-days is not beside the repository; see e2e/measure/README.md")
 	}
 	first := filepath.Join(t.TempDir(), "first")
 	run := []string{"run", "../deploy/jobs/movielens-small.yaml", "--page", "off", "--set", "spec.data.root=" + dir, "--set", "spec.data.order=time",

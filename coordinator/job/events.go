@@ -241,7 +241,7 @@ var eventRules = map[string]rule{
 	"spec.data.events.trained":          means("Which files of servers the model has, so that a server need not read them. A follower fills it in."),
 	"spec.data.events.trained.follower": means("Identifies the follower in the names of the files that it has merged."),
 	"spec.data.events.trained.model":    means("The number of the model."),
-	"spec.data.events.trained.until":    means("When the newest of these files was written, in milliseconds since 1970."),
+	"spec.data.events.trained.until":    means("When the newest of these files was written, in milliseconds since 1970.").in(0, 1e15),
 	"spec.data.events.trained.sums":     means("A checksum of the files' names for each period of five minutes."),
 	"spec.data.events.digest":           means("Identifies the records that were built. fathom fills it in."),
 	"spec.data.events.blend":            means("The fitted weights of the final order. fathom fills them in."),

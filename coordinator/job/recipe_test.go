@@ -112,7 +112,7 @@ func TestTheAverageIsTheModelAtEveryValidation(t *testing.T) {
 	j := mustParse(t, "f", bare, newest).ForRows(records)
 	rows, _ := j.Spec.Train.Optimizers()
 	o, err := optim.New(optim.Config{Name: optim.SGD, LearningRate: 1, AverageSteps: rows.AverageSteps, AverageStops: rows.AverageStops})
-	if err != nil || j.Spec.Train.Monitor.PerEpoch != 7 {
+	if err != nil || j.Spec.Train.Monitor.PerEpoch != 3 {
 		t.Fatal(err, j.Spec.Train.Monitor)
 	}
 	w, slots := []float32{0}, make([]float32, o.Slots(1))

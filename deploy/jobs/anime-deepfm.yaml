@@ -1,5 +1,5 @@
 # DeepFM on Anime, which predicts whether a user rates a series 8 or higher. The field genres
-# is a list, separated by "|". docs/datasets.md says where to get the data.
+# is a list, separated by "|". e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/anime-deepfm.yaml --set spec.data.root=DIR
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob

@@ -1,5 +1,5 @@
 # DIN on Amazon Beauty: attention over the products that a user has reviewed before.
-# docs/histories.md explains the model, and docs/datasets.md says where to get the data.
+# docs/histories.md explains the model, and e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/beauty-din.yaml --set spec.data.root=DIR
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob

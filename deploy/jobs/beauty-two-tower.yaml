@@ -1,5 +1,5 @@
 # Two towers on Amazon Beauty: which of 12,101 products does a user review next?
-# docs/retrieval.md explains the model, and docs/datasets.md says where to get the data.
+# docs/retrieval.md explains the model, and e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/beauty-two-tower.yaml --set spec.data.root=DIR
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob

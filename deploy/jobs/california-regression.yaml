@@ -1,5 +1,5 @@
 # A regression of the median house price of Californian districts, in units of 100,000 dollars.
-# docs/datasets.md says where to get the data.
+# e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/california-regression.yaml --set spec.data.root=DIR
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob

@@ -1,5 +1,5 @@
 # DeepFM on Frappe, which predicts whether an app is used in a context.
-# docs/datasets.md says where to get the data.
+# e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/frappe-deepfm.yaml --set spec.data.root=DIR
 # The hyperparameters are those of DeepFM_frappe_x1 in the BARS benchmark, which reached
 # a test AUC of 0.9842 in 14 epochs.

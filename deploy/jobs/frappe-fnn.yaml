@@ -1,5 +1,5 @@
 # FNN on Frappe, which predicts whether an app is used in a context.
-# docs/datasets.md says where to get the data.
+# e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/frappe-fnn.yaml --set spec.data.root=DIR
 # The BARS benchmark has no FNN on this data set, so these are its hyperparameters for DNN.
 apiVersion: fathom.dev/v1alpha1

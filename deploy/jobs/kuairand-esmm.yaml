@@ -1,5 +1,5 @@
 # ESMM on KuaiRand, where a video can only be watched for long after a click.
-# docs/tasks.md explains the model, and docs/datasets.md says where to get the data.
+# docs/tasks.md explains the model, and e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/kuairand-esmm.yaml --set spec.data.root=DIR
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob

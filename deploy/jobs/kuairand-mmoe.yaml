@@ -1,5 +1,5 @@
 # MMoE on KuaiRand, which predicts both the click on a video and whether it is watched for long.
-# docs/tasks.md explains the model, and docs/datasets.md says where to get the data.
+# docs/tasks.md explains the model, and e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/kuairand-mmoe.yaml --set spec.data.root=DIR
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob

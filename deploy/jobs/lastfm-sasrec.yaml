@@ -1,5 +1,5 @@
 # SASRec on Last.fm: a causal transformer finds the artist that a user tags next.
-# docs/retrieval.md explains the model, and docs/datasets.md says where to get the data.
+# docs/retrieval.md explains the model, and e2e/measure/README.md says where to get the data.
 #   fathom run deploy/jobs/lastfm-sasrec.yaml --set spec.data.root=DIR
 apiVersion: fathom.dev/v1alpha1
 kind: TrainingJob

@@ -1,4 +1,4 @@
-"""Runs the quality suite (docs/quality.md) or the other measurements (docs/benchmarks.md), and writes the tables of the manual."""
+"""Runs the quality suite or the other measurements of docs/benchmarks.md, and writes the tables of the manual."""
 
 import argparse
 import json
@@ -22,7 +22,8 @@ from suite import ALL, BINARY, GROUPS, ROOT, Places
 RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measure/figures.jsonl"
 PAGES = [
     ROOT / "README.md",
-    *(ROOT / f"docs/{page}.md" for page in ("quality", "benchmarks", "optimizers", "scaling", "event-logs", "shop", "ranking")),
+    ROOT / "e2e/measure/README.md",
+    *(ROOT / f"docs/{page}.md" for page in ("benchmarks", "optimizers", "scaling", "event-logs", "shop", "ranking")),
     ROOT / "docs/incremental-training.md",
 ]
 CHART = ROOT / "docs/images/auc-over-cpu-time.svg"

@@ -1,4 +1,4 @@
-"""The data sets of the quality suite, and how their predictions are scored. docs/datasets.md says where the real ones come from."""
+"""The data sets of the quality suite, and how their predictions are scored. e2e/measure/README.md says where the real ones come from."""
 
 import subprocess
 import tempfile
@@ -29,7 +29,7 @@ class Places:
         for folder in self.data:
             if (folder / name).exists():
                 return folder / name
-        raise SystemExit(f"no folder of --data has {name}: see docs/datasets.md, or choose other sets with --sets")
+        raise SystemExit(f"no folder of --data has {name}: see e2e/measure/README.md, or choose other sets with --sets")
 
 
 Source = Callable[[Places], Splits]

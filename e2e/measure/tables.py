@@ -19,6 +19,7 @@ SCORES: Columns = {
     "LightGBM": ("lightgbm", "score", mean, ".4f"),
     "CatBoost": ("catboost", "score", mean, ".4f"),
     "VW": ("vowpalwabbit", "score", mean, ".4f"),
+    "TF-IDF": ("tfidf", "score", mean, ".4f"),
     "truth": ("truth", "score", mean, ".4f"),
 }
 COSTS: Columns = {
@@ -84,15 +85,16 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
     """The figures of the README, from the tables that explain them."""
     rows = {one["table"]: one["rows"] for one in figures}
     ours, catboost = (mean(r["score"] for r in results if (r["set"], r["program"]) == ("ratings", name)) for name in ("fathom", "catboost"))
-    sizes = next(row for row in rows["budgets"] if row["data"] == "movielens")
+    by_gain = sorted(rows["budgets"], key=lambda row: row["full, KB"] / row["KB"])
+    sizes = by_gain[(len(by_gain) - 1) // 2]
     race = [[row for row in rows["movielens"] if row["program"].startswith(name)][-1] for name in ("fathom", "PyTorch")]
     table = [
         ["figure", "compared with", "fathom", "the other"],
-        ["[AUC on later ratings](docs/quality.md#later-records)", "CatBoost", f"{ours:.3f}", f"{catboost:.3f}"],
+        ["[AUC on later ratings](docs/benchmarks.md#later-records)", "CatBoost", f"{ours:.3f}", f"{catboost:.3f}"],
         [
             "[KB of a model with `--budget auto`](docs/benchmarks.md#size-and-accuracy)",
             "the full model",
-            f"{sizes['exported, KB']:,}",
+            f"{sizes['KB']:,}",
             f"{sizes['full, KB']:,}",
         ],
         [

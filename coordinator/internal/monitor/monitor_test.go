@@ -127,3 +127,19 @@ func TestAModelWorseThanAConstantIsNotTheBest(t *testing.T) {
 		}
 	}
 }
+
+func TestASettledTrainingEndsAfterOneCoolEpochAndKeepsIt(t *testing.T) {
+	j := &job.Job{Spec: job.Spec{Defaults: 2, Train: job.Train{
+		Monitor: job.Monitor{Metric: job.MetricLogLoss, MinDelta: 0.001, PerEpoch: 1}, EarlyStopping: &job.EarlyStopping{Patience: 3, MinGain: 0.01}}}}
+	var all []*proto.Score
+	for i, want := range []struct {
+		loss    float64
+		factor  float32
+		stopped bool
+	}{{0.56, 1, false}, {0.52, 1, false}, {0.50, 1, false}, {0.496, coolFactor, false}, {0.4959, coolFactor, true}} {
+		all = append(all, &proto.Score{Split: "valid", Epoch: uint64(i + 1), LogLoss: want.loss, MeanLabel: 0.5})
+		if v := JudgeJob(j, nil, all); v.Factor != want.factor || (v.Stop != "") != want.stopped || v.Best != all[i] {
+			t.Errorf("after epoch %d, the verdict is %+v", i+1, v)
+		}
+	}
+}

@@ -326,6 +326,36 @@ spec:
                         description: 'The column with the time: timestamps, dates,
                           or numbers that grow with time.'
                         type: string
+                      trained:
+                        description: Which files of servers the model has, so that
+                          a server need not read them. A follower fills it in.
+                        properties:
+                          follower:
+                            description: Identifies the follower in the names of the
+                              files that it has merged.
+                            type: string
+                          model:
+                            description: The number of the model.
+                            minimum: 0
+                            type: integer
+                          sums:
+                            description: A checksum of the files' names for each period
+                              of five minutes.
+                            items:
+                              type: string
+                            type: array
+                          until:
+                            description: When the newest of these files was written,
+                              in milliseconds since 1970.
+                            type: integer
+                        type: object
+                      unlearned:
+                        description: Files whose events a warm start adds to the histories
+                          and counts, without training on them. A follower fills it
+                          in after a rollback.
+                        items:
+                          type: string
+                        type: array
                       user:
                         description: The column with the id of the user.
                         type: string
@@ -365,6 +395,14 @@ spec:
                         deviation:
                           description: What the values of a `standard` field are divided
                             by. Filled in by fathom, and kept when training continues.
+                          type: number
+                        edge_weight:
+                          description: What the embeddings of a number's two edges
+                            are multiplied by, in a `quantile` field. With a lower
+                            weight, the weight decay smooths the curve more. A warm
+                            start keeps that of the earlier model.
+                          maximum: 10
+                          minimum: 0
                           type: number
                         edges:
                           description: The edges of the bins of a `quantile` field,
@@ -1616,6 +1654,11 @@ spec:
                         description: The URL of the folder in which the servers keep
                           the events that they are sent.
                         type: string
+                      events_flush_seconds:
+                        description: The time between two files of events or lists.
+                        maximum: 3600
+                        minimum: 0
+                        type: integer
                       events_redis:
                         description: The URL of a Redis or Valkey server that passes
                           events among the servers at once.
@@ -1625,6 +1668,15 @@ spec:
                         maximum: 1048576
                         minimum: 0
                         type: integer
+                      log_requests:
+                        description: The URL to which the servers write a sample of
+                          the requests and lists.
+                        type: string
+                      log_sample:
+                        description: The share of the requests that is logged.
+                        maximum: 1
+                        minimum: 0
+                        type: number
                       memory:
                         description: The memory of an inference server, in GiB. It
                           must hold two models during an update.
@@ -1640,6 +1692,12 @@ spec:
                         description: Serves without TLS and authentication, for use
                           behind an ingress or a service mesh.
                         type: boolean
+                      split:
+                        description: Shares the users among labels or versions, such
+                          as `[stable=90, current=10]`.
+                        items:
+                          type: string
+                        type: array
                       table_cache_size:
                         description: Keeps the embedding tables on the node's disk,
                           and requests this many GiB of it.
@@ -2775,6 +2833,14 @@ spec:
                     description: Stops training when the validation metric stops improving.
                       Write `{}` to turn it on with its defaults.
                     properties:
+                      min_gain:
+                        description: If the next epoch is expected to add less than
+                          this share to what the validation loss has gained over a
+                          constant, it is the last one, and has a quarter of the learning
+                          rates.
+                        maximum: 1
+                        minimum: 0
+                        type: number
                       patience:
                         description: The number of consecutive validations without
                           improvement before training stops.

@@ -14,7 +14,8 @@ def fathom(tmp_path_factory):
     env = os.environ | {"FATHOM_RUNS": str(home / "runs"), "FATHOM_DATA_CACHE": f"{home}/cache,1GB"}
 
     def run(*args, output="json"):
-        done = subprocess.run([os.environ["FATHOM"], *map(str, args), "-o", output], env=env, capture_output=True, text=True, check=False)
+        flags = ["-o", output] if output else []
+        done = subprocess.run([os.environ["FATHOM"], *map(str, args), *flags], env=env, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout) if output == "json" else done.stdout
 

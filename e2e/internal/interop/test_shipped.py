@@ -23,29 +23,29 @@ def log(seed, n, first=0, last=30, sale=0):
     day, item, offer = np.sort(r.uniform(first, last, n)), r.integers(400, size=n), r.integers(2, size=n)
     logit = np.sin(item) - 1 + 3 * (offer - 0.5) * (day >= sale)
     columns = {"item": [f"i{i}" for i in item], "offer": np.array(["plain", "cut"])[offer], "price": r.random(n).round(4)}
-    return pd.DataFrame(columns | {"time": (START + day * DAY).round("s"), "label": (r.logistic(size=n) < logit).astype(int)})
+    return pd.DataFrame(columns | {"time": START + pd.to_timedelta(day, unit="D").round("s"), "label": (r.logistic(size=n) < logit).astype(int)})
 
 
 def predictions(fathom, model, records):
     records.to_csv("scored.csv", index=False)
-    return pd.read_csv(io.StringIO(fathom("predict", "--model", model, "--data", "scored.csv", output="text")))["prediction"]
+    return pd.read_csv(io.StringIO(fathom("predict", "--model", model, "--data", "scored.csv", output=None)))["prediction"]
 
 
 def test_a_budget_keeps_what_the_final_stage_has_learned(fathom):
     log(1, 20_000, sale=24).to_csv("log.csv", index=False)
-    fathom("init", "log.csv")
+    fathom("init", "log.csv", output=None)
     fathom("run", "job.yaml", "--budget", "auto", "--workdir", "run")
     fathom("export", "--model", "run", "--point", 1, "--out", "full")
     later = log(2, 10_000, 30, 32)
     full, small = (roc_auc_score(later.label, predictions(fathom, model, later)) for model in ("full", "run"))
     assert small > full - 0.003 > 0.75
 
-    fathom("export", "--model", "run", "--format", "onnx", "--values", "scored.csv", "--out", "small.onnx")
-    session = ort.InferenceSession("small.onnx")
+    fathom("export", "--model", "run", "--format", "onnx", "--values", "scored.csv", "--out", "onnx")
+    assert "offer" in [one.name for one in ort.InferenceSession("onnx/model.onnx").get_inputs()]
+
     later[:3000].to_csv("next.csv", index=False)
     fathom("run", "job.yaml", "--from", "run", "--workdir", "next", "--set", "data.train=[next.csv]")
     assert roc_auc_score(later.label[3000:], predictions(fathom, "next", later[3000:])) > small - 0.003
-    assert "offer" in [one.name for one in session.get_inputs()]
 
 
 def test_learned_records_are_recognized_in_any_order_and_format(fathom):
@@ -57,7 +57,7 @@ def test_learned_records_are_recognized_in_any_order_and_format(fathom):
         records.sample(frac=1, random_state=1).assign(theirs=0.3).to_parquet("other.parquet")
         flags = "evaluate", "--model", "run", "--data", "other.parquet", "--against-column", "theirs"
         assert ("has trained on" in json.dumps(fathom(*flags))) == learned
-        assert ("better" in fathom(*flags, output="text")) != learned
+        assert ("better" in fathom(*flags, output=None)) != learned
 
 
 def test_late_labels_keep_the_level_and_lose_no_record(fathom):
@@ -73,7 +73,7 @@ def test_late_labels_keep_the_level_and_lose_no_record(fathom):
             return json.load(manifest)["manifest"]["spec"]["spec"]["data"]["label_delay"]["window"]
 
     export("month.csv", 0, 30, 30)
-    fathom("init", "month.csv")
+    fathom("init", "month.csv", output=None)
     fathom("run", "job.yaml", "--workdir", "run", "--set", "train.epochs=3")
     export("month.csv", 0, 30, 33)
     export("days.csv", 30, 33, 33)

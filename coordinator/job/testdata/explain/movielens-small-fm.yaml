@@ -82,18 +82,18 @@ spec:
 #       A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.
 # ~ train.batch_size: 8192
 #       Large batches are cheaper, but a model learns by the step.
-# ~ train.pipeline_depth: 1
-#       Workers go on while a step is committed, and many workers get further in that time.
+# ~ train.pipeline_depth: 0
+#       Workers go on while a step is committed, and many workers get further in that time. But fresh gradients save epochs.
 # ~ train.lanes: 4
 #       Each lane can occupy a worker, and costs one gradient of the network.
 # ~ train.monitor.metric: "log_loss"
 #       The loss is less noisy than the AUC, but with a group only the order within it counts.
-# ~ train.monitor.per_epoch: 2
+# ~ train.monitor.per_epoch: 1
 #       A long epoch shows its progress, and can return to an earlier model.
 # ~ train.monitor.min_delta: 0.00001
 #       Smaller gains are not worth another epoch.
-# ~ train.early_stopping: {"patience":3}
-#       A few steps without a gain may be chance.
+# ~ train.early_stopping: {"patience":3,"min_gain":0.01}
+#       A few steps without a gain may be chance. Costly epochs must pay, and smaller data give too noisy a curve to tell.
 # ~ train.restore_best: true
 #       Early stopping ends after the best model.
 # ~ calibration.method: "platt"
@@ -118,7 +118,7 @@ spec:
 #       A long memory steadies small batches, but slows down a growing one, whose gradients shrink.
 # ~ train.optimizer.epsilon: 0.000001
 #       It must stay below the gradient of a value that occurs once in a batch. In a warm start, it keeps single records from moving their rows far.
-# ~ train.optimizer.look_ahead: 2
+# ~ train.optimizer.look_ahead: 1
 #       Stale gradients and momentum together make the weights oscillate.
 # ~ train.optimizer.schedule: "linear"
 #       The last steps must be small, but the newest file must still count.
@@ -134,7 +134,7 @@ spec:
 #       A long memory steadies small batches, but slows down a growing one, whose gradients shrink.
 # ~ train.dense_optimizer.epsilon: 0.000001
 #       It must stay below the gradient of a value that occurs once in a batch.
-# ~ train.dense_optimizer.look_ahead: 2
+# ~ train.dense_optimizer.look_ahead: 1
 #       Stale gradients and momentum together make the weights oscillate.
 # ~ train.dense_optimizer.schedule: "linear"
 #       The last steps must be small, but the newest file must still count.
@@ -148,7 +148,7 @@ spec:
 # parameters: 1 of the network, and 11 per row of the table
 # memory of one server, predicted: 195 MiB for every 1,000,000 rows of 204 bytes, less than 1 MiB for the network, 256 MiB for the process; give it 451 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
-# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 3,800,000 records a second, bound by the time from pull to update; with twice the servers 4,900,000
+# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 2,000,000 records a second, bound by the time from pull to update; with twice the servers 2,500,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: 0c403cd1c9863e4cb726706c9f1879d98051465d65f29fa6bc85d0bffba926e7 until the rows are counted, then that of the job with all values
+# digest: 6c7acf11bd4ead6eb09afebeab859052f9bf7ad2e2f58bbd067e55f04c881d32 until the rows are counted, then that of the job with all values

@@ -154,7 +154,7 @@ spec:
 #   train.batch_size: 2048
 #       Large batches are cheaper, but a model learns by the step.
 #   train.pipeline_depth: 1
-#       Workers go on while a step is committed, and many workers get further in that time.
+#       Workers go on while a step is committed, and many workers get further in that time. But fresh gradients save epochs.
 #   train.lanes: 4
 #       Each lane can occupy a worker, and costs one gradient of the network.
 #   train.monitor.metric: "log_loss"
@@ -164,7 +164,7 @@ spec:
 # ~ train.monitor.min_delta: 0.00001
 #       Smaller gains are not worth another epoch.
 #   train.early_stopping: {"patience":3}
-#       A few steps without a gain may be chance.
+#       A few steps without a gain may be chance. Costly epochs must pay, and smaller data give too noisy a curve to tell.
 #   calibration.method: "platt"
 #       Regularization distorts the probabilities.
 #   model.hidden: [128,64]
