@@ -168,6 +168,9 @@ func (f *follower) tell() *proto.Follower {
 		}
 		one := &proto.FollowLink{Number: link.Number, State: link.State, Why: link.Why, Job: link.Job, StateHash: link.Hash,
 			Count: uint64(link.Count()), Files: tellFiles(link.Files), Contest: link.Contest}
+		if len(one.Files) == 0 { // clients call a link by its first file
+			one.Files = []*proto.FollowedFile{{Name: "(an old file)"}}
+		}
 		if fresh := link.Fresh; fresh.Pending() && fresh.JobNumber > 0 {
 			one.Retraining = fresh.Job
 		} else if fresh != nil {

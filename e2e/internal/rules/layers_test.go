@@ -464,7 +464,7 @@ func TestPackagesImportOnlyTheirLayers(t *testing.T) {
 
 // A row of the table of folders begins with a path, and may name folders below it.
 func TestTheArchitecturePageMatchesTheTree(t *testing.T) {
-	page, err := os.ReadFile(root + "/docs/architecture.md")
+	page, err := os.ReadFile(root + "/CONTRIBUTING.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"slices"
 	"strings"
@@ -63,6 +64,10 @@ func (f *followed) noteRemovals(ctx context.Context, m *engine.Model) (err error
 	var stored []uint64
 	if f.store.pointer != nil {
 		stored, err = artifact.Removed(ctx, f.store.pointer.Store)
+	}
+	if errors.Is(err, fs.ErrPermission) { // S3 also answers that for a missing file, unless the server may list
+		f.log.Warn("the store's removed users cannot be read, so only those of the loaded versions count", "error", err)
+		err = nil
 	}
 	all := slices.Concat(f.removed, m.Removed(), stored)
 	slices.Sort(all)
