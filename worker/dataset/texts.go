@@ -128,6 +128,7 @@ func openTexts(ctx context.Context, d job.Data, columns []string, files []source
 	if schema.Sparse(d.Format) {
 		return nil, nil, &InputError{Msg: "format " + d.Format + " has no named columns"}
 	}
+	d.Learned = nil // recognizing records would need further columns
 	d.Fields, d.Weight, d.Group, d.Train, d.Valid, d.Test, d.Holdout = nil, "", "", nil, nil, nil, nil
 	for _, c := range columns {
 		d.Fields = append(d.Fields, job.Field{Name: c})

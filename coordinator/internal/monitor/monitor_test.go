@@ -129,7 +129,7 @@ func TestAModelWorseThanAConstantIsNotTheBest(t *testing.T) {
 }
 
 func TestASettledTrainingEndsAfterOneCoolEpochAndKeepsIt(t *testing.T) {
-	j := &job.Job{Spec: job.Spec{Defaults: 2, Train: job.Train{
+	j := &job.Job{Spec: job.Spec{Defaults: 2, Train: job.Train{PositiveWeight: 1,
 		Monitor: job.Monitor{Metric: job.MetricLogLoss, MinDelta: 0.001, PerEpoch: 1}, EarlyStopping: &job.EarlyStopping{Patience: 3, MinGain: 0.01}}}}
 	var all []*proto.Score
 	for i, want := range []struct {

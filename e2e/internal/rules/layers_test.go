@@ -90,7 +90,7 @@ var layers = map[string][]string{
 	"coordinator/internal/firstpass": {},
 	// monitor decides what follows from the validations; recipe is its former name.
 	"coordinator/internal/chain":   {"coordinator/job"},
-	"coordinator/internal/monitor": {"proto", "compute/eval", "coordinator/job"},
+	"coordinator/internal/monitor": {"compute/kernel", "proto", "compute/eval", "coordinator/job"},
 	"coordinator/recipe":           {"proto", "coordinator/job", "coordinator/internal/monitor"},
 	"coordinator/store":            {"proto/identity"},
 	"coordinator/client":           {"proto"},
@@ -187,7 +187,7 @@ var layers = map[string][]string{
 	"cmd/internal/reporting/runs":        {"coordinator/report", "ps/newfile"},
 	"cmd/internal/reporting/tensorboard": {"coordinator/report/jobtest", "proto/text/show", "proto"},
 	"cmd/internal/reporting/live":        {"cmd/internal/platform/process", "coordinator/report/jobtest", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/reporting/runs", "proto/text/show", "coordinator/client", "proto"},
-	"coordinator/report": {"coordinator/frontier", "ps/bucket", "ps/checkpoint", "coordinator/report/jobtest", "worker/artifact", "proto/text/show", "proto/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
+	"coordinator/report": {"coordinator/internal/monitor", "coordinator/frontier", "ps/bucket", "ps/checkpoint", "coordinator/report/jobtest", "worker/artifact", "proto/text/show", "proto/version", "compute/eval", "compute/model", "coordinator/job", "coordinator/search",
 		"proto", "proto/text", "ps/export", "ps/newfile", "shard", "worker/dataset"},
 	"cmd/internal/reporting/progress": {"coordinator/report", "proto/text/show", "proto", "worker/dataset"},
 	// matrix is the algebra of looking into models, diagnose what is found there.
@@ -196,7 +196,7 @@ var layers = map[string][]string{
 	// probe scores records with changed models, for diagnose and for quantize, which stores embeddings in fewer bits.
 	"worker/analysis/probe": {"worker/internal/parallel", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
-	"worker/analysis/explain": {"ps/newfile", "compute/model", "coordinator/client", "worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
+	"worker/analysis/explain": {"proto/text/show", "ps/newfile", "compute/model", "coordinator/client", "worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
 	"worker/analysis/budget": {"ps/bucket", "worker/internal/blend", "ps/fsm", "worker/internal/parallel", "worker/artifact/untrained", "worker/analysis/internal/distill", "ps/table", "coordinator/frontier", "compute/eval", "proto", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",
 		"compute/embedding", "compute/kernel", "compute/model", "compute/random", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"cmd/internal/analysis/quantize": {"worker/analysis/budget", "worker/analysis/probe", "worker/artifact", "worker/artifact/untrained", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "coordinator/search", "ps/checkpoint", "ps/client", "ps/export", "ps/table", "shard", "worker/dataset"},
@@ -463,7 +463,7 @@ func TestPackagesImportOnlyTheirLayers(t *testing.T) {
 }
 
 // A row of the table of folders begins with a path, and may name folders below it.
-func TestTheArchitecturePageMatchesTheTree(t *testing.T) {
+func TestTheMapOfTheCodeMatchesTheTree(t *testing.T) {
 	page, err := os.ReadFile(root + "/CONTRIBUTING.md")
 	if err != nil {
 		t.Fatal(err)
