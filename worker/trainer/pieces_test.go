@@ -40,10 +40,11 @@ func TestLaneInPiecesHasTheBitsOfTheWhole(t *testing.T) {
 	const attention = "embedding_dim: 8, attention_layers: 2, attention_dim: 12, heads: 2, "
 	for _, model := range []string{
 		"{name: lr}", "{name: fm, embedding_dim: 16}", "{name: fm, embedding_dim: 10}",
+		"{name: deepfm, embedding_dim: 10, hidden: [37, 16], batch_norm: false, dropout: 0.2}",
 		"{name: autoint, " + attention + "wide: true}", "{name: autoint, " + attention + "layer_norm: true, scale: true}",
 		"{name: autoint, " + attention + "layer_norm: true, norm_placement: peri, residual: false}",
 	} {
-		for _, n := range []int{1, 15, 16, 17, 133} {
+		for _, n := range []int{1, 15, 16, 17, 133, 509} {
 			whole, want := laneOf(t, model, n, false)
 			loss, got := laneOf(t, model, n, true)
 			context := fmt.Sprintf("%s, %d samples", model, n)

@@ -347,6 +347,8 @@ spec:
                           until:
                             description: When the newest of these files was written,
                               in milliseconds since 1970.
+                            maximum: 1000000000000000
+                            minimum: 0
                             type: integer
                         type: object
                       unlearned:
