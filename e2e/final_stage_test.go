@@ -96,11 +96,11 @@ func TestTheExportedModelKnowsTheNewestRecords(t *testing.T) {
 	}
 	cli(t, 0, "predict", "--model", first.Workdir, writeFile(t, "request.csv", "user,ad\nu1,a100\n"))
 
-	// The budget is judged on the measured model, and keeps the ads that only the final one knows.
+	// The budget reports the final model on the test file, and keeps the ads that only that model knows.
 	small := filepath.Join(t.TempDir(), "small")
 	said, _ := cli(t, 0, "export", "--model", first.Workdir, "--serving-budget", "auto", "--out", small, "-o", "json")
-	if b := budgetIn(t, said).Budget; math.Abs(b.Full.AUC-float64(before)) > 1e-4 {
-		t.Errorf("the budget has judged a model of AUC %v, and the measured one has %v", b.Full.AUC, before)
+	if b := budgetIn(t, said).Budget; math.Abs(b.Full.AUC-float64(after)) > 1e-4 || b.Chose {
+		t.Errorf("the budget has judged a model of AUC %v, and the final one has %v", b.Full.AUC, after)
 	}
 	if got := judge(t, "predict", "--model", small, later).AUC; got < float64(after)-0.02 {
 		t.Errorf("on later records the shrunk model has an AUC of %v, and the full one %v", got, after)

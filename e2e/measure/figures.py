@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Iterator
 from math import ceil
 from pathlib import Path
-from statistics import mean, median
+from statistics import median
 
 import generated
 import headline
@@ -24,7 +24,7 @@ import updates
 from budgets import budgets
 from programs import Result
 from shell import Shell
-from suite import ALL, ROOT, DataSet, drawn
+from suite import ROOT, DataSet, drawn
 
 PAIRS = 5
 

@@ -123,7 +123,8 @@ def aged(sh: Shell, days: int) -> Result:
         with sh.serving("--model models --events live") as server:
             starts.append(server.cpu_seconds())
     counts = {"files written": files + UPDATES, "files left": len(list(sh.work.glob("live/served-*")))}
-    return counts | {"CPU s of a start": median(starts), "s until a model": median(seconds[-3:]), "KB of state": state.stat().st_size / 1000}
+    times = {"CPU s of a start": median(starts), "s until a model": median(seconds[-3:])}
+    return counts | times | {"KB of state": state.stat().st_size / 1000}
 
 
 def age(sh: Shell) -> Iterator[Result]:
