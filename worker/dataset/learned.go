@@ -18,8 +18,8 @@ import (
 // A model keeps samples of the identities of its training records in job.Data.Learned. A sample has all identities whose lowest
 // bits are 0. So among other records with such an identity, it tells which the model has learned, however they are ordered or mixed.
 
-// A sample has at most learnedMax records, and fewLearnedMax in a small model.
-const learnedMax, fewLearnedMax = 384, 96
+// A sample has at most learnedMax records. Those of a small model share fewLearnedMax, so that updates do not make it grow.
+const learnedMax, fewLearnedMax = 384, 192
 
 // recordSample is a sample of the different records of a split.
 type recordSample struct {
@@ -123,10 +123,11 @@ func (s *Set) LearnedBy(j *job.Job) (entries []string) {
 
 // FewLearned returns what a small model keeps of job.Data.Learned.
 func FewLearned(learned []string) (entries []string) {
+	samples := len(samplesIn(learned))
 	for i, entry := range learned {
 		kind, _, _ := strings.Cut(entry, ":")
 		for _, r := range samplesIn(learned[i : i+1]) {
-			entries = append(entries, r.within(fewLearnedMax).text(kind))
+			entries = append(entries, r.within(fewLearnedMax/samples).text(kind))
 		}
 	}
 	return entries

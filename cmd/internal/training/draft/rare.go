@@ -44,7 +44,7 @@ func covariances(values coded, sizes []int, t *target) (bands [rareBands]covaria
 	}
 	for code, n := range sizes {
 		if band := bandOf(n); band < rareBands {
-			products := (float64(sums[code]*sums[code]) - squares[code]) / 2
+			products := float64((float64(sums[code]*sums[code]) - squares[code]) / 2)
 			bands[band].add(covariance{products, float64(products * products), float64(n * (n - 1) / 2)})
 		}
 	}

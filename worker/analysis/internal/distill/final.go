@@ -80,7 +80,7 @@ func (t *Teacher) Missed(ctx context.Context, m *probe.Model, shape *Net) (float
 		wrong += divergence
 		half := b.N / 2 * t.head.Logits // the outputs for another record are twice as far off as their mean
 		apart, _ := t.divergence(b, slices.Concat(b.logits[half:], b.logits[:half]))
-		spread += apart / 2
+		spread += float64(apart / 2)
 	}
 	return wrong / spread, nil
 }
