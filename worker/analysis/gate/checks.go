@@ -75,7 +75,7 @@ type checks struct {
 	retrieval bool
 	// delayed says that the labels of a new file are not complete yet.
 	delayed bool
-	// live says that servers have written all files. An unusual day is no broken export, so only the model can fail.
+	// live says that servers have written all files. An unusual day is no broken export, so only the lists can fail.
 	live bool
 	// otherClasses are the tasks whose list of classes is not the current model's.
 	otherClasses []string
@@ -89,7 +89,7 @@ func (c checks) fail(f report.GateFailure, format string, args ...any) {
 		if f.Task, f.Reason = c.task, fmt.Sprintf(format, args...); c.task != "" {
 			f.Reason = "for task " + c.task + ", " + f.Reason
 		}
-		if c.live && f.File != "" && f.Check != Unreadable {
+		if c.live && f.Check != job.CheckLists && f.Check != Unreadable {
 			c.note("the live events are unusual, and count all the same: %s", f.Reason)
 			return
 		}
