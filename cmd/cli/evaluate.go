@@ -202,7 +202,8 @@ func (a *app) withPredictions(ctx context.Context, f *evaluateFlags, location st
 
 // show makes the data read some more columns, and that of --group.
 func (f *evaluateFlags) show(ctx context.Context, d *job.Data, split string, columns []string) error {
-	d.Shown, d.Group = columns, cmp.Or(f.group, f.agreed.Group, d.Group)
+	d.Shown = columns
+	d.Group = cmp.Or(f.group, f.agreed.Group, d.Group)
 	d.Weight = cmp.Or(f.agreed.Weight, d.Weight)
 	if f.weight != nil {
 		d.Weight = *f.weight

@@ -82,7 +82,8 @@ func (p *Plan) moveJoined(columns [][]float32, s Samples, tables []TableRows, ba
 // fill takes the rows of the tables, or with back their gradients.
 func (j *joined) fill(p *Plan, s Samples, tables []TableRows, back bool) {
 	stride := p.Tables[0].Width
-	j.rows, j.first = append(j.rows[:0], make([]float32, stride)...), j.first[:0]
+	j.rows = append(j.rows[:0], make([]float32, stride)...)
+	j.first = j.first[:0]
 	for i := range p.Tables {
 		j.first = append(j.first, int32(len(j.rows)/stride))
 		if back {

@@ -19,7 +19,8 @@ func (r *Result) addDivergence(j *job.Job, splits []*proto.SplitInfo) {
 	jumped := func(q *Quality, from float64) bool {
 		return from > 0 && q.LogLoss > (1+jumpShare)*from && (q.LogLoss-from)*q.effective() > jumpSum
 	}
-	seen, useless := "", len(r.Epochs) > 0 && monitor.TrueOdds(j, splits)
+	seen := ""
+	useless := len(r.Epochs) > 0 && monitor.TrueOdds(j, splits)
 	for i, e := range r.Epochs {
 		q, before := e.Valid, r.Epochs[max(i-1, 0)].Valid
 		if seen == "" && !monitor.Resampled(j, splits) && jumped(q, before.LogLoss) && q.AUC < before.AUC {

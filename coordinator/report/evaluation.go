@@ -253,7 +253,8 @@ func narrowed(rows [][]string) [][]string {
 	short := make([][]string, len(rows))
 	used := map[string]int{}
 	for i, row := range rows {
-		name, alike := []rune(row[0]), 0
+		name := []rune(row[0])
+		alike := 0
 		for k, other := range rows {
 			if k != i {
 				alike = max(alike, commonPrefix(name, []rune(other[0])))

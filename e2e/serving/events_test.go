@@ -232,7 +232,8 @@ func TestLiveEventsLiftAnItemUnlessTheyAreOfOneUser(t *testing.T) {
 func TestEventsAndRemovalsOutlastARollback(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
-	shop, s := newShop(t, shopEvents(1, 1000, 0, 30)), reserve(t)
+	shop := newShop(t, shopEvents(1, 1000, 0, 30))
+	s := reserve(t)
 	s.client = s.connect(nil)
 	writeText(t, shop.at("forget.csv"), "user\nnobody\n")
 	flags := []string{"run", shop.at("job.yaml"), "--serve", s.http, "--set=spec.data.events.interval_seconds=1", "--set=spec.data.events.forget=[forget.csv]"}

@@ -44,7 +44,9 @@ func TestServersShareEventsThroughRedis(t *testing.T) {
 	}
 	has := func(s *server, user string) bool { return len(s.list(wish{"user": user, "seen": "only"})) == 1 }
 
-	redis, first, second := startRedis(), sharing("live"), sharing("live")
+	redis := startRedis()
+	first := sharing("live")
+	second := sharing("live")
 	first.send(false, event{"early", "p1", "view", shopStart + 31*day})
 	second.until("the event has come", func() bool { return has(second, "early") })
 	if !has(sharing("live"), "early") {
@@ -59,7 +61,8 @@ func TestServersShareEventsThroughRedis(t *testing.T) {
 	}
 	redis.Wait(limit)
 	up(first, "0")
-	if first.send(false, event{"meanwhile", "p2", "view", shopStart + 31*day}); !has(first, "meanwhile") || !has(second, "early") {
+	first.send(false, event{"meanwhile", "p2", "view", shopStart + 31*day})
+	if !has(first, "meanwhile") || !has(second, "early") {
 		t.Error("without Redis, the servers lack events that they have had")
 	}
 	startRedis()
@@ -80,7 +83,8 @@ func TestRedisMayBeFullOrAClusterOrBehindSentinel(t *testing.T) {
 	apart := func(address string) string { return strings.Replace(address, ":", " ", 1) }
 	// start returns the address of a server, and a function that repeats a command until it works.
 	start := func(settings string, flags ...string) (string, func(string)) {
-		address, dir := next(), t.TempDir()
+		address := next()
+		dir := t.TempDir()
 		host, port, _ := net.SplitHostPort(address) // Loopback has joined them
 		writeText(t, dir+"/conf", fmt.Sprintf("bind %s\nbind-source-addr %[1]s\nprotected-mode no\nport %s\ndir %s\n%s\n", host, port, dir, settings))
 		process.Start(t, exec.Command(program, append([]string{dir + "/conf"}, flags...)...))

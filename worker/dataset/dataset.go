@@ -165,7 +165,8 @@ func newSet(d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, error) 
 	if err != nil {
 		return nil, err
 	}
-	if sc.Scoring = scoring; d.Format != job.FormatSynthetic && (!scoring || len(d.Learned) > 0 || d.Holdout.Random() && len(d.Train) > 0) {
+	sc.Scoring = scoring
+	if d.Format != job.FormatSynthetic && (!scoring || len(d.Learned) > 0 || d.Holdout.Random() && len(d.Train) > 0) {
 		if err := sc.Identify(d); err != nil {
 			return nil, err
 		}

@@ -92,7 +92,8 @@ func (p *pipeline) pullSettled(ctx context.Context, set *denseSet, rows []client
 	asked := slices.Clone(rows)
 	known.mu.RLock()
 	for i := range asked {
-		if r := &asked[i]; p.settled(i, set.step) {
+		r := &asked[i]
+		if p.settled(i, set.step) {
 			r.Keys = slices.DeleteFunc(slices.Clone(r.Keys), known.tables[i].has)
 			r.Values = r.Values[:len(r.Keys)*r.Width]
 		}

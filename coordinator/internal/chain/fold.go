@@ -18,7 +18,8 @@ func keyOf(name string) [keyBytes]byte {
 }
 
 func digestOf(f File) digest {
-	key, state := keyOf(f.Name), sha256.Sum256(fmt.Appendf(nil, "%d %s", f.Size, f.Version))
+	key := keyOf(f.Name)
+	state := sha256.Sum256(fmt.Appendf(nil, "%d %s", f.Size, f.Version))
 	return digest(append(key[:], state[:]...))
 }
 

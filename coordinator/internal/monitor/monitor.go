@@ -37,7 +37,8 @@ func Judge(t *job.Train, scores []*proto.Score) Verdict {
 
 // JudgeJob is Judge that knows whether the predictions are off until they are calibrated.
 func JudgeJob(j *job.Job, splits []*proto.SplitInfo, scores []*proto.Score) Verdict {
-	t, trueOdds := &j.Spec.Train, TrueOdds(j, splits)
+	t := &j.Spec.Train
+	trueOdds := TrueOdds(j, splits)
 	v := judge(t, trueOdds, scores)
 	if j.Spec.Defaults >= 2 { // min_delta says when to stop, and is no reason to throw a better model away
 		exact := *t

@@ -468,8 +468,9 @@ func TestTheMapOfTheCodeMatchesTheTree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, folders, _ := strings.Cut(string(page), "## Folders")
 	described := map[string]bool{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z0-9/]+)` \\|(.*)").FindAllStringSubmatch(string(page), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z0-9/]+)` \\|(.*)").FindAllStringSubmatch(folders, -1) {
 		described[row[1]] = true
 		for _, name := range regexp.MustCompile("`([a-z]+)`").FindAllStringSubmatch(row[2], -1) {
 			described[row[1]+"/"+name[1]] = true

@@ -147,7 +147,9 @@ func (m *probed) header(of frontier.Candidate) (c export.CompactModel, err error
 	c = export.CompactModel{Manifest: *m.Artifact.Manifest, Dense: m.Dense, Int8: of.Method != frontier.TablesOnly}
 	served, to := servedJob(m.Job, of.Budget).WithoutUnused(), &c.Manifest
 	served.Spec.Data.Learned = dataset.FewLearned(served.Spec.Data.Learned)
-	to.Job, to.Precision, to.Tables = briefJob(served), "", nil
+	to.Job = briefJob(served)
+	to.Precision = ""
+	to.Tables = nil
 	to.Scores, to.MeasuredScores = []checkpoint.Score{}, nil
 	to.Fields = slices.DeleteFunc(slices.Clone(to.Fields), func(f checkpoint.Field) bool {
 		return !slices.ContainsFunc(served.Spec.Data.ResolvedFields(), func(kept job.Field) bool { return kept.Name == f.Name })
@@ -215,7 +217,9 @@ func (m *probed) pack(p *frontier.Point, c export.CompactModel, r report.Budget,
 			return err
 		}
 		r.Compact = report.SizesOf(written)
-		r.Full.Quality, r.Compact.Quality, r.Difference = qualityOf(t.full), qualityOf(tested), differenceOf(tested, t.full, t.split)
+		r.Full.Quality = qualityOf(t.full)
+		r.Compact.Quality = qualityOf(tested)
+		r.Difference = differenceOf(tested, t.full, t.split)
 		if c.Manifest.Budget, err = json.Marshal(r); err != nil {
 			return err
 		}

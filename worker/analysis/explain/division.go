@@ -156,7 +156,8 @@ func (d *Division) settlePeriods() {
 		months = (months + 11) / 12 * 12
 	}
 	at := time.Date(first.Year(), first.Month()-(first.Month()-1)%time.Month(months), 1, 0, 0, 0, 0, time.UTC)
-	next, layout := func() time.Time { return at.AddDate(0, months, 0) }, time.DateOnly
+	next := func() time.Time { return at.AddDate(0, months, 0) }
+	layout := time.DateOnly
 	for _, length := range []time.Duration{7 * day, day, 6 * time.Hour, time.Hour, 10 * time.Minute, time.Minute} {
 		if last.Sub(first) >= numbersShown*length {
 			break

@@ -1,6 +1,9 @@
 package blend
 
 import (
+	"math"
+	"slices"
+
 	"github.com/fathom-train/fathom/compute/kernel"
 )
 
@@ -89,12 +92,13 @@ func (f fitting) newton(examples []Example, w Weights) (loss float64, step [inpu
 	return loss, f.solve(&curvature, &step, &w)
 }
 
-// sweeps is how often solve visits each weight. Inputs are alike, so it needs many.
+// sweeps is how often solve visits each weight at most. Inputs are alike, so it needs many.
 const sweeps = 2000
 
 // solve returns the best step within the bounds for a quadratic loss, by coordinate descent. a has the lower triangle of its curvature.
 func (f fitting) solve(a *[inputs][inputs]float64, gradient *[inputs]float64, w *Weights) (step [inputs]float64) {
 	for range sweeps {
+		before := step
 		for i := range inputs {
 			rest := gradient[i]
 			for j := range inputs {
@@ -104,6 +108,9 @@ func (f fitting) solve(a *[inputs][inputs]float64, gradient *[inputs]float64, w 
 			if i >= f.positive {
 				step[i] = min(step[i], float64(w[i]))
 			}
+		}
+		if slices.EqualFunc(before[:], step[:], func(a, b float64) bool { return math.Abs(a-b) < 1e-7 }) {
+			break
 		}
 	}
 	return step

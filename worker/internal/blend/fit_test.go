@@ -9,7 +9,8 @@ import (
 )
 
 func TestFitFindsTheWeightsThatChose(t *testing.T) {
-	r, want := rand.New(rand.NewPCG(1, 1)), Weights{Cosine: 2, Recent: -1, ownLast: 0.5, trend: 1}
+	r := rand.New(rand.NewPCG(1, 1))
+	want := Weights{Cosine: 2, Recent: -1, ownLast: 0.5, trend: 1}
 	examples := make([]Example, 3000)
 	for n := range examples {
 		e, best := &examples[n], math.Inf(-1)

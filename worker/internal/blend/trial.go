@@ -154,7 +154,8 @@ func (a *asking) replay(ctx context.Context, all []question) error {
 		byTime[i] = &all[i]
 	}
 	slices.SortFunc(byTime, func(a, b *question) int { return cmp.Compare(a.time, b.time) })
-	weights, everything := a.counts.Weights(a.job.Spec.Data.Events), nearest.AllOf(a.index.Len())
+	weights := a.counts.Weights(a.job.Spec.Data.Events)
+	everything := nearest.AllOf(a.index.Len())
 	candidates := func(q Query) []Candidate {
 		q.Live = live
 		q.Among = everything

@@ -128,7 +128,8 @@ func findDelay(records []aged) (days, share float64) {
 		}
 		return sum - float64(all*kernel.Ln(exposure))
 	}
-	best, typical := likelihood(0, 1)+delayEvidence, 0.0
+	best := likelihood(0, 1) + delayEvidence
+	typical := 0.0
 	for mean := span / 4; mean > span/1000; mean /= 1.15 {
 		for _, late := range []float64{0.99, 0.85, 0.7, 0.55} {
 			if fit := likelihood(late, mean); fit > best {

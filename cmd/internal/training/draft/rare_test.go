@@ -8,7 +8,8 @@ import (
 func TestRareValuesCovaryOnlyIfTheyCarrySignal(t *testing.T) {
 	for _, effect := range []float64{0, 0.2} {
 		r := rand.New(rand.NewPCG(1, 2))
-		values, labels := coded{values: 10_000}, new(target)
+		values := coded{values: 10_000}
+		labels := new(target)
 		for range 30_000 {
 			id := r.Int32N(int32(values.values))
 			values.codes = append(values.codes, id)

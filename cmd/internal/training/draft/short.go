@@ -58,7 +58,8 @@ func (o *Options) take(flags Options) {
 	o.LabelDelay = cmp.Or(flags.LabelDelay, o.LabelDelay)
 	maps.Copy(o.Columns, flags.Columns)
 	o.Positive = cmp.Or(flags.Positive, o.Positive)
-	given, own := reflect.ValueOf(flags.Data), reflect.ValueOf(&o.Data).Elem()
+	given := reflect.ValueOf(flags.Data)
+	own := reflect.ValueOf(&o.Data).Elem()
 	for i := range given.NumField() {
 		if !given.Field(i).IsZero() {
 			own.Field(i).Set(given.Field(i))

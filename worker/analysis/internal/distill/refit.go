@@ -43,7 +43,8 @@ func (t *Teacher) layerInputs(n *Net, widths map[string]int) map[string]*inputs 
 
 // inputsOf measures rows of w numbers, which it overwrites.
 func inputsOf(x []float32, w int) *inputs {
-	in, rows := &inputs{make([]float32, w), make([]float32, w*w)}, len(x)/w
+	in := &inputs{make([]float32, w), make([]float32, w*w)}
+	rows := len(x) / w
 	kernel.SumRows(in.mean, x)
 	kernel.Scale(1/float32(rows), in.mean)
 	for row := range slices.Chunk(x, w) {

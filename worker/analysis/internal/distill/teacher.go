@@ -208,7 +208,8 @@ func (t *Teacher) pull(ctx context.Context, first int, keys [][]shard.Key) ([]em
 		}
 		clear(places)
 		t.note(first+i, w.Keys)
-		w.Table, w.Width = uint16(first+i), embedding.CounterWidth
+		w.Table = uint16(first + i)
+		w.Width = embedding.CounterWidth
 		if first+i < len(t.Plan.Tables) {
 			w.Width = t.Plan.Tables[first+i].Width
 		}
