@@ -281,7 +281,7 @@ func (b *Blender) candidate(q *Query, live *present, t *tally, scale [2]float32)
 	}
 	c := Candidate{Place: t.place, untried: counted[ofTotal] == 0 && t.own[0] == 0, live: live != nil}
 	x := &c.Inputs
-	counted.put(x)
+	counted.put(x, b.counts.Span != nil)
 	if len(q.History) == 0 {
 		return c
 	}
@@ -290,7 +290,9 @@ func (b *Blender) candidate(q *Query, live *present, t *tally, scale [2]float32)
 	}
 	x[Cosine] = kernel.Dot(q.Vector, b.index.Vector(int(t.place)))
 	for k, share := range t.neighbors {
-		x[Neighbors+k] = kernel.Log(1 + 1000*share/scale[k])
+		if share > 0 {
+			x[Neighbors+k] = kernel.Log(1 + 1000*share/scale[k])
+		}
 	}
 	if t.own[0] > 0 {
 		x[seen], x[seenCosine] = 1, x[Cosine]

@@ -1,6 +1,7 @@
 package blend
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -52,6 +53,14 @@ func TestEachSourceGetsItsItemsIntoTheList(t *testing.T) {
 		}
 		if !slices.Equal(got, []byte(c.want)) {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestQuickLogHasFiveDecimals(t *testing.T) {
+	for x := float32(0.1); x < 1e9; x *= 1.001 {
+		if got := quickLog(x); math.Abs(float64(got)-math.Log(float64(x))) > 1e-5 {
+			t.Fatalf("the logarithm of %v is given as %v", x, got)
 		}
 	}
 }

@@ -240,15 +240,19 @@ func (p *present) countsOf(key uint64, stored *counts) (sums counts) {
 // best returns the n allowed items with the highest live count of risingBy[by].
 func (p *present) best(by, n int, allows func(item uint64) bool) []rising {
 	compare := func(a, b rising) int {
-		return cmp.Or(cmp.Compare(b.ranks[by], a.ranks[by]), cmp.Compare(a.item, b.item))
+		if a.ranks[by] != b.ranks[by] {
+			return cmp.Compare(b.ranks[by], a.ranks[by])
+		}
+		return cmp.Compare(a.item, b.item)
 	}
 	best := make([]rising, 0, n+1)
-	for _, r := range p.rising {
+	for i := range p.rising {
+		r := &p.rising[i]
 		if len(best) == n && r.ranks[by] < best[n-1].ranks[by] || !allows(r.item) {
 			continue
 		}
-		at, _ := slices.BinarySearchFunc(best, r, compare)
-		best = slices.Insert(best, at, r)
+		at, _ := slices.BinarySearchFunc(best, *r, compare)
+		best = slices.Insert(best, at, *r)
 		best = best[:min(len(best), n)]
 	}
 	return best

@@ -2,6 +2,7 @@ package blend
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -25,14 +26,35 @@ func countsOf(item *events.Item) counts {
 	return c
 }
 
-// put writes the inputs that stand for the counts.
-func (c *counts) put(x *Weights) {
-	x[total] = kernel.Log(c[ofTotal] + 1)
-	x[Recent] = kernel.Log(c[ofRecent] + 0.1)
-	x[latest] = kernel.Log(c[ofLatest] + 0.1)
-	for k, users := range c[ofTrend:] {
-		x[trend+k] = kernel.Log(users + 0.1)
+// put writes the inputs that stand for the counts. Models without trends keep the exact logarithm, and so their scores.
+func (c *counts) put(x *Weights, trends bool) {
+	log := kernel.Log
+	if trends {
+		log = quickLog
 	}
+	x[total] = log(c[ofTotal] + 1)
+	x[Recent] = log(c[ofRecent] + 0.1)
+	x[latest] = log(c[ofLatest] + 0.1)
+	for k, users := range c[ofTrend:] {
+		x[trend+k] = quickLog(users + 0.1)
+	}
+}
+
+// mantissaLogs has the logarithms of 1 to 2 in equal steps.
+var mantissaLogs = func() (logs [257]float32) {
+	for i := range logs {
+		logs[i] = kernel.Log(float32(256+i) / 256)
+	}
+	return logs
+}()
+
+// quickLog interpolates the logarithm of a positive number to five decimals. A list needs about two thousand.
+func quickLog(x float32) float32 {
+	bits := math.Float32bits(x)
+	step := bits >> 15 & 255
+	share := float32(bits&(1<<15-1)) / (1 << 15)
+	mantissa := mantissaLogs[step] + float32(share*(mantissaLogs[step+1]-mantissaLogs[step]))
+	return float32(float32(int32(bits>>23)-127)*math.Ln2) + mantissa
 }
 
 const (
