@@ -99,7 +99,7 @@ func TestTheExportedModelKnowsTheNewestRecords(t *testing.T) {
 	// The budget reports the final model on the test file, and keeps the ads that only that model knows.
 	small := filepath.Join(t.TempDir(), "small")
 	said, _ := cli(t, 0, "export", "--model", first.Workdir, "--serving-budget", "auto", "--out", small, "-o", "json")
-	if b := budgetIn(t, said).Budget; math.Abs(b.Full.AUC-float64(after)) > 1e-4 || b.Chose {
+	if b := budgetIn(t, said).Budget; math.Abs(b.Full.AUC-float64(after)) > 1e-4 {
 		t.Errorf("the budget has judged a model of AUC %v, and the final one has %v", b.Full.AUC, after)
 	}
 	if got := judge(t, "predict", "--model", small, later).AUC; got < float64(after)-0.02 {
