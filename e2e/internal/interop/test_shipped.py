@@ -45,7 +45,9 @@ def test_a_budget_keeps_what_the_final_stage_has_learned(fathom):
 
     later[:3000].to_csv("next.csv", index=False)
     fathom("run", "job.yaml", "--from", "run", "--workdir", "next", "--set", "data.train=[next.csv]")
-    assert roc_auc_score(later.label[3000:], predictions(fathom, "next", later[3000:])) > small - 0.003
+    fathom("export", "--model", "next", "--point", 1, "--out", "next-full")
+    full, small = (roc_auc_score(later.label[3000:], predictions(fathom, model, later[3000:])) for model in ("next-full", "next"))
+    assert small > full - 0.003 > 0.75
 
 
 def test_learned_records_are_recognized_in_any_order_and_format(fathom):
