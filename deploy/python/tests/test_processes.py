@@ -1,18 +1,24 @@
 import contextlib
+import os
 import re
 import socket
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import nbformat
 import psutil
 import pytest
 from conftest import QUICK, daemon, until
-from jupyter_client.manager import start_new_kernel
+from jupyter_client.manager import KernelManager
 from nbclient import NotebookClient
+from traitlets.config import Config
 
 import fathom
+
+# Jupyter chooses TCP ports before the kernel binds them, and another test's connection may take one meanwhile.
+KERNEL = Config(KernelManager={"transport": "ipc", "ip": f"{tempfile.gettempdir()}/fathom-kernel-{os.getpid()}"})
 
 
 def alive(process):
@@ -24,8 +30,12 @@ def alive(process):
 def test_a_stopped_kernel_leaves_no_process_and_can_be_resumed(clicks, tmp_path, how):
     clicks.to_parquet(tmp_path / "clicks.parquet", index=False)
     settings = QUICK | {"train": {"epochs": 25, "early_stopping": {"patience": 25}, "batch_size": 64, "restore_best": False}}
-    manager, kernel = start_new_kernel(cwd=tmp_path)
+    manager = KernelManager(config=KERNEL)
+    manager.start_kernel(cwd=tmp_path)
+    kernel = manager.client()
+    kernel.start_channels()
     try:
+        kernel.wait_for_ready(timeout=120)
         kernel.execute(f"import fathom, pandas; fathom.train(pandas.read_parquet('clicks.parquet'), settings={settings}, workdir='w')")
         until(lambda: "</progress> epoch" in str(kernel.get_iopub_msg(timeout=120)["content"].get("data")))
         python = psutil.Process(manager.provisioner.pid)
@@ -76,7 +86,7 @@ def test_the_example_notebook(tmp_path):
     notebook = nbformat.read(Path(__file__).parents[1] / "example.ipynb", 4)
     checks = "assert scores['fathom'] > scores['LightGBM'] - 0.03 > 0.6 and small.size < model.size and 0 < served[0] < 1"
     notebook.cells.append(nbformat.v4.new_code_cell(checks))
-    shown = str(NotebookClient(notebook, timeout=900).execute(cwd=tmp_path))
+    shown = str(NotebookClient(notebook, timeout=900, config=KERNEL).execute(cwd=tmp_path))
     assert "<progress" in shown and "<iframe" in shown
 
 
