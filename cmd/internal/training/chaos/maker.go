@@ -192,6 +192,9 @@ func (m *Maker) watch(ctx context.Context, from uint64, until time.Time) (effect
 	last, lastAt, longest := from, begun, time.Duration(0)
 	for time.Since(begun) < recoveryMax {
 		if !waitFor(ctx, stepPoll) {
+			if longest >= stallMin { // the others have gone on, and finished while the fault lasted
+				return "paused", longest.Seconds()
+			}
 			return "training ended", 0
 		}
 		at, now := m.step(ctx), time.Now()
