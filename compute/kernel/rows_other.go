@@ -69,3 +69,11 @@ func runVector(offsets *int32, n int) int {
 func onesVector(weights *float32, n int) int {
 	panic(noVector)
 }
+
+func sumLinesVector(c *linesCall, wide bool) int {
+	panic(noVector)
+}
+
+func spreadLinesVector(c *linesCall, wide bool) int {
+	panic(noVector)
+}

@@ -69,3 +69,9 @@ func runVector(offsets *int32, n int) int
 //
 //go:noescape
 func onesVector(weights *float32, n int) int
+
+//go:noescape
+func sumLinesVector(c *linesCall, wide bool) int
+
+//go:noescape
+func spreadLinesVector(c *linesCall, wide bool) int

@@ -1,0 +1,149 @@
+#include "go_asm.h"
+#include "textflag.h"
+
+// CX counts the words, of which R13 is the last. R15 is the next word. R12 counts the lists, and DI points to the vector
+// of the current one.
+#define ARGUMENTS \
+	MOVQ c+0(FP), R14                  \
+	MOVQ linesCall_vectors(R14), SI    \
+	MOVQ linesCall_scalars(R14), R8    \
+	MOVQ linesCall_sumVectors(R14), DI \
+	MOVQ linesCall_sumScalars(R14), R9 \
+	MOVQ linesCall_words(R14), R10     \
+	MOVQ linesCall_weights(R14), R11   \
+	MOVQ linesCall_n(R14), R13         \
+	MOVQ linesCall_stride(R14), AX     \
+	SHLQ $2, AX                        \
+	SUBQ AX, DI                        \
+	DECQ R13                           \
+	MOVQ $-1, R12                      \
+	XORL CX, CX                        \
+	MOVL (R10), R15
+
+// TAKE sets BX to the row of a word, DX to the place of its vector, and AX to -1 if it begins a list or else to 0. It
+// reads the next word early, because on some processors a load waits for the addresses of all stores before it.
+#define TAKE \
+	MOVL R15, BX                    \
+	MOVQ CX, DX                     \
+	CMPQ CX, R13                    \
+	ADCQ $0, DX                     \
+	MOVL (R10)(DX*4), R15           \
+	MOVL BX, AX                     \
+	SHRL $1, BX                     \
+	ANDL $1, AX                     \
+	ADDQ AX, R12                    \
+	NEGQ AX                         \
+	CMPQ R12, linesCall_lists(R14)  \
+	JGE  done                       \
+	CMPQ BX, linesCall_rows(R14)    \
+	JGE  done                       \
+	VMOVQ X5, DX                    \
+	ANDQ AX, DX                     \
+	LEAQ (DI)(DX*4), DI             \
+	MOVQ BX, DX                     \
+	SHLQ $6, DX
+
+// AGAIN prefetches the row of a later word, and goes on with the next one.
+#define AGAIN(label) \
+	LEAQ       24(CX), DX      \
+	CMPQ       DX, R13         \
+	CMOVQGT    R13, DX         \
+	MOVL       (R10)(DX*4), DX \
+	SHLQ       $5, DX          \
+	PREFETCHT0 (SI)(DX*1)      \
+	INCQ       CX              \
+	CMPQ       CX, R13         \
+	JLE        label
+
+// func sumLinesVector(c *linesCall, wide bool) int
+TEXT ·sumLinesVector(SB), NOSPLIT, $0-24
+	ARGUMENTS
+	VMOVQ  linesCall_stride(R14), X5
+	VXORPS X0, X0, X0
+	VXORPS X1, X1, X1
+	VXORPS X2, X2, X2
+	CMPB   wide+8(FP), $0
+	JEQ    pair
+
+whole:
+	TAKE
+	NOTL         AX
+	KMOVW        AX, K1
+	VBROADCASTSS (R11)(CX*4), Z3
+	VMULPS       (SI)(DX*1), Z3, Z6
+	VMULSS       (R8)(BX*4), X3, X8
+	VADDPS       Z6, Z0, K1, Z6
+	VADDSS       X8, X2, K1, X8
+	VMOVAPS      Z6, Z0
+	VMOVAPS      X8, X2
+	VMOVUPS      Z0, (DI)
+	VMOVSS       X2, (R9)(R12*4)
+	PREFETCHT0   1024(DI)
+	AGAIN(whole)
+	JMP          done
+
+pair:
+	TAKE
+	VMOVD        AX, X4
+	VPBROADCASTD X4, Y4
+	VBROADCASTSS (R11)(CX*4), Y3
+	VMULPS       (SI)(DX*1), Y3, Y6
+	VMULPS       32(SI)(DX*1), Y3, Y7
+	VMULSS       (R8)(BX*4), X3, X8
+	VADDPS       Y6, Y0, Y0
+	VADDPS       Y7, Y1, Y1
+	VADDSS       X8, X2, X2
+	VBLENDVPS    Y4, Y6, Y0, Y0
+	VBLENDVPS    Y4, Y7, Y1, Y1
+	VBLENDVPS    X4, X8, X2, X2
+	VMOVUPS      Y0, (DI)
+	VMOVUPS      Y1, 32(DI)
+	VMOVSS       X2, (R9)(R12*4)
+	PREFETCHT0   1024(DI)
+	AGAIN(pair)
+
+done:
+	MOVQ CX, ret+16(FP)
+	VZEROUPPER
+	RET
+
+#define SPREADSCALAR \
+	VMULSS (R9)(R12*4), X3, X2 \
+	VADDSS (R8)(BX*4), X2, X2  \
+	VMOVSS X2, (R8)(BX*4)
+
+// func spreadLinesVector(c *linesCall, wide bool) int
+TEXT ·spreadLinesVector(SB), NOSPLIT, $0-24
+	ARGUMENTS
+	VMOVQ linesCall_stride(R14), X5
+	CMPB  wide+8(FP), $0
+	JEQ   pair
+
+whole:
+	TAKE
+	VBROADCASTSS (R11)(CX*4), Z3
+	VMULPS       (DI), Z3, Z0
+	VADDPS       (SI)(DX*1), Z0, Z0
+	SPREADSCALAR
+	VMOVUPS      Z0, (SI)(DX*1)
+	PREFETCHT0   1024(DI)
+	AGAIN(whole)
+	JMP          done
+
+pair:
+	TAKE
+	VBROADCASTSS (R11)(CX*4), Y3
+	VMULPS       (DI), Y3, Y0
+	VMULPS       32(DI), Y3, Y1
+	VADDPS       (SI)(DX*1), Y0, Y0
+	VADDPS       32(SI)(DX*1), Y1, Y1
+	SPREADSCALAR
+	VMOVUPS      Y0, (SI)(DX*1)
+	VMOVUPS      Y1, 32(SI)(DX*1)
+	PREFETCHT0   1024(DI)
+	AGAIN(pair)
+
+done:
+	MOVQ CX, ret+16(FP)
+	VZEROUPPER
+	RET
