@@ -65,7 +65,6 @@ type Agent struct {
 	log         *slog.Logger
 	session     *client.Session
 	metrics     *trainer.Metrics
-	statistics  trainer.StatisticsCache
 	incarnation uint64
 	orders      chan *proto.NodeOrder // newest order only
 	// folders had the data that were opened last. They belong to the task under way.

@@ -16,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/internal/events"
+	"github.com/fathom-train/fathom/worker/trainer"
 )
 
 // openData is the data of one run, shown in the metrics while it is open.
@@ -25,6 +26,7 @@ type openData struct {
 	// settings are those by which it was opened.
 	settings   job.Data
 	unregister func()
+	statistics trainer.StatisticsCache
 	// events is the folder of an event log, or nil.
 	events *events.Folder
 }

@@ -218,12 +218,12 @@ func TestWholeRowsAreJoined(t *testing.T) {
 	named[2].Unused = true
 	for _, spec := range []Spec{{Tables: PerField}, {Tables: PerField, MinCount: 2}, {Method: Hash, Buckets: 5}} {
 		p := mustNew(t, spec, named)
-		if !p.whole() {
+		if !p.Whole() {
 			t.Fatalf("%+v: the rows are not whole", spec)
 		}
 		joined := checkGradient(t, p, joinedEntries/2+3)
 		p.Tables[0].Columns, p.Tables[0].Fields = nil, []int{0, 0}
-		if general := checkGradient(t, p, joinedEntries/2+3); p.whole() || p.apart() || !slices.EqualFunc(joined, general, slices.Equal) {
+		if general := checkGradient(t, p, joinedEntries/2+3); p.Whole() || p.apart() || !slices.EqualFunc(joined, general, slices.Equal) {
 			t.Errorf("%+v: the two ways differ", spec)
 		}
 	}

@@ -8,10 +8,10 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 )
 
-// whole reports whether every occurrence reads at most one row, and all rows have the model's columns. That is so with one
+// Whole reports whether every occurrence reads at most one row, and all rows have the model's columns. That is so with one
 // table for all fields, and with one for each as long as no budget has narrowed it. The rows of all tables can then stand
 // in one buffer, from which the kernels of a single table gather them.
-func (p *Plan) whole() bool {
+func (p *Plan) Whole() bool {
 	for i := range p.Tables {
 		if !slices.Equal(p.Tables[i].Columns, p.Columns) {
 			return false
@@ -39,7 +39,7 @@ func fills(pieces []Piece, columns []model.Column) bool {
 
 // joined is the rows of all tables of a plan that is whole. Row 0 is for the fields that read none.
 type joined struct {
-	rows, grads []float32
+	rows []float32
 	// first is the first row of each table.
 	first []int32
 	// index has the row of every occurrence. byTable has them table by table, and then zeros.
@@ -93,23 +93,6 @@ func (j *joined) fill(p *Plan, s Samples, tables []TableRows, back bool) {
 		}
 	}
 	j.setIndex(p, s, tables)
-}
-
-// AsOneTable calls f with the rows of all tables as those of one, whose gradients are zero, and then overwrites the tables'
-// gradients with these. It does nothing and returns false if the plan does not allow that.
-func (p *Plan) AsOneTable(s Samples, tables []TableRows, f func(TableRows)) bool {
-	if !p.whole() || p.HasSequences() {
-		return false
-	}
-	j := joinedPool.Get().(*joined)
-	defer joinedPool.Put(j)
-	j.fill(p, s, tables, false)
-	j.grads = append(j.grads[:0], make([]float32, len(j.rows))...)
-	f(TableRows{Values: j.rows, Index: j.index, Grads: j.grads})
-	for i := range p.Tables {
-		copy(tables[i].Grads, j.grads[int(j.first[i])*p.Tables[0].Width:])
-	}
-	return true
 }
 
 // shortEntry is how many occurrences of an entry are copied at once, whatever their number. Numeric fields have one to

@@ -183,7 +183,7 @@ type TableRows struct {
 // samples: for every field the sum over its occurrences of weight times row. The events follow them; see Room.
 func (p *Plan) Gather(columns [][]float32, s Samples, tables []TableRows) {
 	columns, tables = columns[:len(p.Columns)], p.moveEvents(columns[len(p.Columns):], s, tables, false)
-	if p.whole() {
+	if p.Whole() {
 		p.moveJoined(columns, s, tables, false)
 		return
 	}
@@ -230,7 +230,7 @@ func (p *Plan) gather(columns [][]float32, s Samples, tables []TableRows) {
 // what the gradients of the columns come to, samples in ascending order.
 func (p *Plan) Scatter(tables []TableRows, s Samples, columns [][]float32) {
 	switch tables = p.moveEvents(columns[len(p.Columns):], s, tables, true); {
-	case p.whole():
+	case p.Whole():
 		p.moveJoined(columns, s, tables, true)
 	case p.apart():
 		p.move(columns, s, tables, true)

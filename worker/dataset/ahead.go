@@ -55,6 +55,9 @@ func (p *Split) windowBytes() int64 {
 	return min(p.bytes, int64(float64(p.bytes)/float64(rows)*float64(p.set.windowRows)))
 }
 
+// SpareBytes returns what is left of the cache's bound when all records are decoded.
+func (s *Set) SpareBytes() int64 { return max(0, s.cache.capacity-s.bytes()) }
+
 // bytes returns the memory that all blocks would take.
 func (s *Set) bytes() (n int64) {
 	for _, p := range s.splits {

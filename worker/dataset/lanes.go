@@ -68,6 +68,11 @@ func (p *Split) Order(j *job.Job) *Order {
 	return o
 }
 
+// ByLane reports whether every lane has the same rows in all epochs.
+func (o *Order) ByLane() bool {
+	return !slices.ContainsFunc(o.deals, func(deal func() *order.Deal) bool { return deal == nil })
+}
+
 // partOf returns the part of a position, and the positions [lo, hi) that it has.
 func (o *Order) partOf(pos int64) (part int, lo, hi int64) {
 	p := o.split

@@ -168,6 +168,7 @@ func benchTrainer(b testing.TB, j *job.Job) *Trainer {
 	for _, p := range net.Params() {
 		t.sizes = append(t.sizes, p.Size())
 	}
+	t.lines = newLines(t.columns)
 	t.separate, _ = net.(model.Separate)
 	t.input, t.dInput = make([][]float32, len(t.columns)), make([][]float32, len(t.columns))
 	return t
@@ -195,6 +196,7 @@ func TestComputeDoesNotAllocateOnceWarm(t *testing.T) {
 		}
 		step := func() {
 			tr.find(s)
+			tr.readCommon(s)
 			if err := tr.compute(context.Background(), s); err != nil {
 				t.Fatal(err)
 			}

@@ -32,7 +32,11 @@ func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo
 	if c := t.cfg.Job.Spec.Calibration; split == "train" {
 		head = head.ForLabel(c.Slope, c.Offset, 1)
 	}
-	err := t.predict(ctx, split, version, lo, hi, head, func(_ int64, probabilities []float32, b *dataset.Batch) error {
+	var cache *runCache
+	if split == "valid" {
+		cache = t.recordCache(version)
+	}
+	err := t.predict(ctx, split, version, lo, hi, head, cache, func(_ int64, probabilities []float32, b *dataset.Batch) error {
 		t.head.MeasureWeighted(acc, probabilities, b.Truth(0, b.N), b.Samples, b.Groups)
 		return nil
 	})
@@ -43,15 +47,15 @@ func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo
 // split, part by part in the order of the files; first is the number of the first row
 // of the part. f must not keep its arguments. With tasks, it gets the predictions of the job's Head.
 func (t *Trainer) Predict(ctx context.Context, split string, version uint64, lo, hi int64, f func(first int64, probabilities []float32, b *dataset.Batch) error) error {
-	return t.predict(ctx, split, version, lo, hi, t.head, f)
+	return t.predict(ctx, split, version, lo, hi, t.head, nil, f)
 }
 
 // SetData gives a Trainer that only scores other data. It keeps its buffers.
 func (t *Trainer) SetData(data *dataset.Set) { t.cfg.Data, t.ranker = data, nil }
 
-// predict is Predict with a given Head.
-func (t *Trainer) predict(ctx context.Context, split string, version uint64, lo, hi int64, head *model.Head, f func(first int64, probabilities []float32, b *dataset.Batch) error) error {
-	return t.scan(ctx, split, version, pieces(lo, hi), func(s *slot, first int64) error {
+// predict is Predict with a given Head. With a cache, the samples that f gets may have no keys.
+func (t *Trainer) predict(ctx context.Context, split string, version uint64, lo, hi int64, head *model.Head, cache *runCache, f func(first int64, probabilities []float32, b *dataset.Batch) error) error {
+	return t.scanCached(ctx, split, version, pieces(lo, hi), cache, func(s *slot, first int64) error {
 		t.gather(s, false)
 		for i, p := range t.score(s, head) {
 			if p-p != 0 {
@@ -96,6 +100,11 @@ func pieces(lo, hi int64) iter.Seq2[int64, int64] {
 // scan reads ranges of the rows of a split, pulls what the model needs at the
 // version, and calls f with the number of the first row of each.
 func (t *Trainer) scan(ctx context.Context, split string, version uint64, ranges iter.Seq2[int64, int64], f func(s *slot, first int64) error) error {
+	return t.scanCached(ctx, split, version, ranges, nil, f)
+}
+
+// scanCached is scan with a cache of records, which may be nil.
+func (t *Trainer) scanCached(ctx context.Context, split string, version uint64, ranges iter.Seq2[int64, int64], cache *runCache, f func(s *slot, first int64) error) error {
 	data, ok := t.cfg.Data.Split(split)
 	if !ok {
 		return fmt.Errorf("the data have no %s split", split)
@@ -131,11 +140,14 @@ func (t *Trainer) scan(ctx context.Context, split string, version uint64, ranges
 		p := piece{t.scanned.take(func() *slot { return new(slot) }), lo, make(chan error, 1)}
 		p.dense, waiting = dense, append(waiting, p)
 		go func(tensors [][]float32) {
-			if err := data.Read(ctx, &p.data, lo, end); err != nil {
-				p.pulled <- fmt.Errorf("read rows %d to %d of the %s split: %w", lo, end, split, err)
-			} else {
-				p.pulled <- t.pullToScore(ctx, p.slot, version, tensors)
+			p.cacheRows(cache, data, lo, end)
+			if !p.recall(len(t.plan.Fields)) {
+				if err := data.Read(ctx, &p.data, lo, end); err != nil {
+					p.pulled <- fmt.Errorf("read rows %d to %d of the %s split: %w", lo, end, split, err)
+					return
+				}
 			}
+			p.pulled <- t.pullToScore(ctx, p.slot, version, tensors)
 		}(tensors)
 		tensors = nil // once is enough
 		if err := scoreUntil(pullsAhead); err != nil {
@@ -158,5 +170,6 @@ func (t *Trainer) pullToScore(ctx context.Context, s *slot, version uint64, dens
 	t.readCommon(s)
 	t.round(s)
 	t.weigh(s)
+	s.keep()
 	return nil
 }

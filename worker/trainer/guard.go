@@ -159,10 +159,11 @@ func (t *Trainer) size(s *slot, sample, field int, x [][]float32, weighted bool)
 // weight is the largest weight of the values of a sample's field.
 func (s *slot) weight(sample, field int) float32 {
 	i := sample*s.data.Fields + field
-	if s.data.Offsets[i] == s.data.Offsets[i+1] { // a sequence
+	offsets := s.offsets()
+	if offsets[i] == offsets[i+1] { // a sequence
 		return 1
 	}
-	return slices.MaxFunc(s.data.Weights[s.data.Offsets[i]:s.data.Offsets[i+1]], func(a, b float32) int {
+	return slices.MaxFunc(s.data.Weights[offsets[i]:offsets[i+1]], func(a, b float32) int {
 		return cmp.Compare(math.Abs(float64(a)), math.Abs(float64(b)))
 	})
 }

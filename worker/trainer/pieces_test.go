@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/job"
 )
 
@@ -22,13 +23,22 @@ func laneOf(t *testing.T, model string, n int, inPieces bool) (loss float64, gra
 		t.Fatalf("%s does not go in pieces", model)
 	}
 	if !inPieces {
-		tr.separate = nil
+		tr.separate, tr.lines = nil, nil
 	}
+	return computed(t, tr, n)
+}
+
+func computed(t *testing.T, tr *Trainer, n int) (loss float64, grads []float32) {
+	t.Helper()
 	s := &slot{ddense: tr.newDense(), dense: &denseSet{values: tr.newDense(), ready: make(chan struct{})}, step: 1, batch: int64(n)}
 	s.data = benchBatches(1, n)[0]
 	tr.find(s)
 	if err := tr.cfg.Client.Pull(context.Background(), 0, s.request(), s.dense.values); err != nil {
 		t.Fatal(err)
+	}
+	tr.readCommon(s)
+	if tr.lines != nil {
+		s.data.Offsets = nil // as from the cache
 	}
 	if err := tr.compute(context.Background(), s); err != nil {
 		t.Fatal(err)
@@ -39,7 +49,7 @@ func laneOf(t *testing.T, model string, n int, inPieces bool) (loss float64, gra
 func TestLaneInPiecesHasTheBitsOfTheWhole(t *testing.T) {
 	const attention = "embedding_dim: 8, attention_layers: 2, attention_dim: 12, heads: 2, "
 	for _, model := range []string{
-		"{name: lr}", "{name: fm, embedding_dim: 16}", "{name: fm, embedding_dim: 10}",
+		"{name: lr}", "{name: fm, embedding_dim: 16}", "{name: fm, embedding_dim: 10}", "{name: fm, embedding_dim: 1}", "{name: fm, embedding_dim: 35}",
 		"{name: deepfm, embedding_dim: 10, hidden: [37, 16], batch_norm: false, dropout: 0.2}",
 		"{name: autoint, " + attention + "wide: true}", "{name: autoint, " + attention + "layer_norm: true, scale: true}",
 		"{name: autoint, " + attention + "layer_norm: true, norm_placement: peri, residual: false}",
@@ -56,6 +66,30 @@ func TestLaneInPiecesHasTheBitsOfTheWhole(t *testing.T) {
 					t.Fatalf("%s: gradient %d is %v in pieces, %v as a whole", context, i, got[i], want[i])
 				}
 			}
+		}
+	}
+}
+
+// It is not parallel, because the number of threads belongs to the process.
+func TestThreadsOfALaneKeepItsBits(t *testing.T) {
+	defer gemm.SetThreads(1)
+	for _, norm := range []string{"true", "false"} {
+		j, err := job.Parse("bench.yaml", []byte(benchJob), []string{"spec.model={name: deepfm, embedding_dim: 18, hidden: [133], dropout: 0.2, batch_norm: " + norm + "}"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		lane := func(threads int) []float32 {
+			gemm.SetThreads(threads)
+			tr := benchTrainer(t, j)
+			tr.separate = nil
+			if threads == 1 {
+				tr.lines = nil
+			}
+			_, grads := computed(t, tr, 777)
+			return grads
+		}
+		if !slices.Equal(lane(5), lane(1)) {
+			t.Errorf("batch norm %s: five threads give other gradients than one without an index", norm)
 		}
 	}
 }

@@ -19,10 +19,9 @@ const rowlessMax = 1 << 21
 
 // rowless has the keys that are known to have no row in a run. It only saves pulls, so the model does not depend on it.
 type rowless struct {
-	run, start uint64
-	mu         sync.RWMutex
-	tables     []keySet
-	size       int
+	mu     sync.RWMutex
+	tables []keySet
+	size   int
 }
 
 // keySet is a hash table that is at most half full. 0 marks a free slot.
@@ -52,23 +51,12 @@ func (s *keySet) add(k shard.Key) {
 	*s.slot(k) = k
 }
 
-// rowlessOf returns those of a Trainer's run, or nil without a cache.
-func (c *StatisticsCache) rowlessOf(t *Trainer) *rowless {
-	if c == nil {
-		return nil
+// hasCounted reports whether a version includes the whole first epoch.
+func (t *Trainer) hasCounted(version uint64) bool {
+	if version <= t.cfg.Start {
+		return false
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.rowless == nil || c.rowless.run != t.cfg.Run || c.rowless.start != t.cfg.Start {
-		c.rowless = &rowless{run: t.cfg.Run, start: t.cfg.Start, tables: make([]keySet, len(t.plan.Tables))}
-	}
-	return c.rowless
-}
-
-// hasCounted reports whether the version that a step is computed on includes the whole first epoch.
-func (t *Trainer) hasCounted(step uint64) bool {
-	unseen := t.cfg.Job.BaseVersion(t.cfg.Base, step) + 1 // the first step that its version lacks
-	epoch, _, _, _ := t.steps.Lane(int64(unseen-t.cfg.Start), 0)
+	epoch, _, _, _ := t.steps.Lane(int64(version+1-t.cfg.Start), 0) // of the first step that it lacks
 	return epoch > 1
 }
 
@@ -80,7 +68,7 @@ func (t *Trainer) settled(table int, step uint64) bool {
 		return false
 	}
 	of := &t.plan.Tables[table]
-	return len(of.Common) > 0 && of.ExpireSteps == 0 && t.hasCounted(step)
+	return len(of.Common) > 0 && of.ExpireSteps == 0 && t.hasCounted(j.BaseVersion(t.cfg.Base, step))
 }
 
 // pullSettled is pullTraining that answers for the known rowless values itself, and notes further ones.

@@ -53,9 +53,15 @@ func (t *Trainer) makeRoom(s *slot) {
 func (t *Trainer) find(s *slot) {
 	t.makeRoom(s)
 	t.findCounters(s)
-	if t.plain {
+	switch {
+	case t.lines != nil:
+		if !s.records.recalled {
+			s.index.build(s.samples(), s.data.Fields)
+		}
+		s.index.keys(s.keys, t.plan)
+	case t.plain:
 		s.keys[0] = append(s.data.Keys, t.plan.Tables[0].Common...)
-	} else {
+	default:
 		s.keys = t.plan.Keys(s.keys, s.samples())
 	}
 	for i := range s.tables {
@@ -106,6 +112,10 @@ func (s *slot) gradients() []client.RowGradients {
 // readCommon lets the slot's samples read common rows where values have none of their own. Their
 // keys are pushed all the same, with gradients of zero: the servers count them.
 func (t *Trainer) readCommon(s *slot) {
+	if t.lines != nil {
+		s.index.findRows(s.tables, t.plan)
+		return
+	}
 	for i := range s.tables {
 		if r := &s.tables[i]; len(t.plan.Tables[i].Common) > 0 {
 			t.plan.ReadCommon(i, s.samples(), embedding.TableRows{Values: r.values, Index: r.unique.Index}, r.unique.Counts)
@@ -185,7 +195,13 @@ func planned(tables []tableRows) []embedding.TableRows {
 
 // gatherRows fills the model's input with what it sees of the slot's rows.
 func (t *Trainer) gatherRows(s *slot) {
-	if t.input = t.plan.Room(t.input, s.samples()); !t.plain {
+	t.input = t.plan.Room(t.input, s.samples())
+	if t.lines != nil {
+		t.lines.load(s, t.plan)
+		span{t.lines, t.input, 0, s.data.N}.gather(t.lines.parts(len(s.index.words)))
+		return
+	}
+	if !t.plain {
 		t.plan.Gather(t.input, s.samples(), planned(s.tables))
 		return
 	}
@@ -197,6 +213,11 @@ func (t *Trainer) gatherRows(s *slot) {
 
 // scatterRows is the backward pass of gatherRows.
 func (t *Trainer) scatterRows(s *slot) {
+	if t.lines != nil {
+		span{t.lines, t.dInput, 0, s.data.N}.scatter(t.lines.parts(len(s.index.words)))
+		t.lines.store()
+		return
+	}
 	if !t.plain {
 		t.plan.Scatter(planned(s.tables), s.samples(), t.dInput)
 		return

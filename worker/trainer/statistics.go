@@ -23,10 +23,6 @@ type statistics struct {
 	folds []uint8
 	// counts says that the samples are added to the counters.
 	counts bool
-	// cache is nil unless it may be used for the samples. records are their numbers in it, and recalled says that it had them.
-	cache    *recordStatistics
-	records  []uint64
-	recalled bool
 }
 
 // carriesCounters reports whether the counters are those of a search's supernet, which has counted all records.
@@ -51,7 +47,9 @@ func (t *Trainer) drawFolds(s *slot) {
 	}
 	c := &s.statistics
 	c.counts = s.epoch == 1 && !t.counted
-	c.folds = t.order.Folds(c.folds[:0], &s.data, t.cfg.Job.Spec.Train.Seed, s.epoch, s.lo, s.hi)
+	if !s.records.recalled {
+		c.folds = t.order.Folds(c.folds[:0], &s.data, t.cfg.Job.Spec.Train.Seed, s.epoch, s.lo, s.hi)
+	}
 }
 
 // expand swaps the slot's samples for those that the model sees, and sets the keys of their counters.
@@ -78,12 +76,14 @@ func (t *Trainer) findCounters(s *slot) {
 	if !t.plan.Expands() {
 		return
 	}
-	t.expand(s)
+	if !s.records.recalled {
+		t.expand(s)
+	}
 	c := &s.statistics
-	c.recalled = c.cache != nil && c.cache.recall(s.samples(), c.records)
-	for i, keys := range c.keys {
-		if c.recalled {
-			keys = nil
+	for i := range c.counters {
+		var keys []shard.Key
+		if !s.records.recalled {
+			keys = c.keys[i]
 		}
 		r := &c.counters[i]
 		r.unique.Build(keys)
@@ -93,11 +93,8 @@ func (t *Trainer) findCounters(s *slot) {
 
 // weigh computes the statistics of a slot's samples from the counters that it has pulled.
 func (t *Trainer) weigh(s *slot) {
-	if c := &s.statistics; len(c.counters) > 0 && !c.recalled {
+	if c := &s.statistics; len(c.counters) > 0 && !s.records.recalled {
 		t.plan.Weigh(s.samples(), c.read, planned(c.counters), c.folds)
-		if c.cache != nil {
-			c.cache.keep(s.samples(), c.records)
-		}
 	}
 }
 

@@ -14,6 +14,7 @@ func TestLanesSideBySideAndRelaysKeepTheModel(t *testing.T) {
 	for _, sets := range [][]string{
 		{},
 		{"spec.train.transfer=bf16", "spec.train.clip_norm=0.5", "spec.model.hidden=[17, 7]"},
+		{"spec.train.transfer=bf16-rows"},
 		{"spec.train.pipeline_depth=0", "spec.embedding.precision=f16"},
 		{"spec.train.pipeline_depth=3", "spec.model={name: autoint, embedding_dim: 4}"},
 		{"spec.model.hidden=[8, 8, 8]", "spec.train.freeze={active: 1, every: 3}"},

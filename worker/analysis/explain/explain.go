@@ -24,7 +24,7 @@ const (
 	// which it is not to prolong.
 	trainMin, trainMax = 30_000, 500_000
 	// trainValuesMax bounds the values of those records, so that a wide table takes fewer.
-	trainValuesMax = 5_000_000
+	trainValuesMax = 4_000_000
 	// scoredRecords is the most records of a split on which the models are compared.
 	scoredRecords = 200_000
 	// To find held-out records, the others must be decoded, too. About a decodedShare of the trained samples are, unless that

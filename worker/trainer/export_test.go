@@ -1,0 +1,9 @@
+package trainer
+
+// KeptRecords counts the samples of all kept lanes.
+func (c *StatisticsCache) KeptRecords() (n int64) {
+	for _, l := range c.last.lanes {
+		n += int64(l.data.N)
+	}
+	return n
+}

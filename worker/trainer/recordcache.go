@@ -1,0 +1,279 @@
+package trainer
+
+import (
+	"slices"
+	"sync"
+	"unsafe"
+
+	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// StatisticsCache keeps what does not change from one epoch to the next: the indexed records with their transforms and
+// statistics, and which values have no row. It serves the Trainers of one worker, and has the run of the last one. The
+// model does not depend on it. The zero value is ready to use.
+type StatisticsCache struct {
+	mu   sync.Mutex
+	last *runCache
+}
+
+// runCache is what a StatisticsCache has of one run.
+type runCache struct {
+	run, start uint64
+	rowless    rowless
+	scratch    spares[*recallScratch]
+
+	mu sync.RWMutex // guards what follows
+	numbering
+	// splits has the place of each record, by its row number. It is nil once the records have proved too large.
+	splits map[*dataset.Split][]recordPlace
+	lanes  []*keptLane
+	room   int64 // in bytes
+}
+
+// recordPlace is a sample of a kept lane, with the range of its words. That is empty if the record is not kept.
+type recordPlace struct{ lane, sample, lo, hi int32 }
+
+// keptLane has the numbers of the run's values in its words. Its data have no keys and offsets, and no weights if all are 1.
+type keptLane struct {
+	words []uint32
+	data  dataset.Batch
+}
+
+// The memory of a recordPlace, and that of a value with its share of the hash table and of the threads' scratch.
+const placeBytes, valueBytes = 16, 64
+
+// of returns the part of a Trainer's run, or nil without a cache.
+func (c *StatisticsCache) of(t *Trainer) *runCache {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.last == nil || c.last.run != t.cfg.Run || c.last.start != t.cfg.Start {
+		c.last = &runCache{run: t.cfg.Run, start: t.cfg.Start, splits: map[*dataset.Split][]recordPlace{}, room: t.cfg.Data.SpareBytes()}
+		c.last.rowless.tables = make([]keySet, len(t.plan.Tables))
+	}
+	return c.last
+}
+
+// recordCache returns the cache if records that are read at a version stay as they are and come again, or else nil.
+func (t *Trainer) recordCache(version uint64) *runCache {
+	j := t.cfg.Job
+	if t.lines == nil || t.steps == nil || t.cfg.HeldOut || j.Spec.Train.Epochs < 2 {
+		return nil
+	}
+	if len(t.plan.Counters) > 0 {
+		change := j.Async() || j.Spec.Search != nil || j.Spec.Data.InTime() || slices.ContainsFunc(t.plan.Counters, t.losesRows)
+		if change || !t.hasCounted(version) {
+			return nil
+		}
+	}
+	return t.cfg.Statistics.of(t)
+}
+
+// cachedRecords connects a slot with the cache.
+type cachedRecords struct {
+	cache *runCache // nil if it does not apply
+	split *dataset.Split
+	// numbers are those of the samples' rows, and expected is how many records of the split this worker reads.
+	numbers  []uint64
+	expected int64
+	// recalled says that the samples are from the cache.
+	recalled bool
+}
+
+// cacheLane connects a lane with the cache, if a worker with so many lanes meets the same records in every epoch.
+func (t *Trainer) cacheLane(s *slot, lanes int) {
+	train := &t.cfg.Job.Spec.Train
+	r := &s.records
+	r.cache = nil
+	if s.lo < s.hi && (lanes == train.Lanes || t.order.ByLane()) {
+		r.cache = t.recordCache(t.cfg.Job.BaseVersion(t.cfg.Base, s.step))
+	}
+	if r.cache != nil {
+		r.split = t.train
+		r.expected = t.train.Rows() * int64(lanes) / int64(train.Lanes)
+		r.numbers = t.order.RowNumbers(r.numbers[:0], train.Seed, s.epoch, s.lo, s.hi)
+	}
+}
+
+// cacheRows connects the rows [lo, hi) of a split with a cache, which may be nil.
+func (s *slot) cacheRows(cache *runCache, split *dataset.Split, lo, hi int64) {
+	s.records = cachedRecords{cache: cache, split: split, expected: split.Rows(), numbers: s.records.numbers[:0]}
+	for row := lo; cache != nil && row < hi; row++ {
+		s.records.numbers = append(s.records.numbers, uint64(row))
+	}
+}
+
+// keep puts the samples of a slot into the cache. Their statistics must have been computed.
+func (s *slot) keep() {
+	r := &s.records
+	if r.cache == nil || r.recalled || s.data.N == 0 {
+		return
+	}
+	b := &s.data
+	weights := b.Weights[:len(s.index.words)]
+	if !slices.ContainsFunc(weights, func(w float32) bool { return w != 1 }) {
+		weights = nil
+	}
+	floats := len(s.index.words) + len(weights) + len(b.Labels) + len(b.Targets) + len(b.Dense) + len(b.Samples) + 2*len(b.Groups)
+	numbers := r.cache.admit(s, 4*int64(floats)+int64(unsafe.Sizeof(keptLane{})))
+	if numbers == nil {
+		return
+	}
+	kept := &keptLane{words: make([]uint32, len(s.index.words)), data: dataset.Batch{Weights: slices.Clone(weights)}}
+	renumber(kept.words, s.index.words, numbers)
+	appendSamples(&kept.data, b, 0, b.N)
+	r.cache.add(s, kept)
+}
+
+// admit returns the run's numbers of a slot's values, or nil if there is no room for so many bytes. A lane needs all its
+// records, and these are shuffled, so a split is kept whole or not at all.
+func (c *runCache) admit(s *slot, bytes int64) []uint32 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := &s.records
+	if c.splits == nil {
+		return nil
+	}
+	if c.splits[r.split] == nil {
+		if placeBytes*r.split.Rows()+bytes*r.expected/int64(s.data.N) > c.room {
+			return nil
+		}
+		c.splits[r.split] = make([]recordPlace, r.split.Rows())
+		c.room -= placeBytes * r.split.Rows()
+	}
+	before := len(c.values)
+	c.reserve(len(s.index.values))
+	numbers := make([]uint32, len(s.index.values))
+	for i, v := range s.index.values {
+		numbers[i] = c.of(v)
+	}
+	c.room -= bytes + valueBytes*int64(len(c.values)-before)
+	if c.room < 0 {
+		c.splits, c.lanes = nil, nil
+		c.numbering = numbering{}
+		return nil
+	}
+	return numbers
+}
+
+func (c *runCache) add(s *slot, kept *keptLane) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	places := c.splits[s.records.split]
+	if places == nil {
+		return
+	}
+	for i, row := range s.records.numbers {
+		places[row] = recordPlace{int32(len(c.lanes)), int32(i), s.index.starts[i], s.index.starts[i+1]}
+	}
+	c.lanes = append(c.lanes, kept)
+}
+
+// appendSamples appends all that the samples [lo, hi) have beside their fields.
+func appendSamples(to, from *dataset.Batch, lo, hi int) {
+	to.N += hi - lo
+	to.Labels = append(to.Labels, from.Labels[lo:hi]...)
+	to.Dense = append(to.Dense, from.DenseOf(lo, hi)...)
+	if len(from.Targets) > 0 {
+		to.Targets = append(to.Targets, from.Truth(lo, hi)...)
+	}
+	if len(from.Samples) > 0 {
+		to.Samples = append(to.Samples, from.Samples[lo:hi]...)
+	}
+	if len(from.Groups) > 0 {
+		to.Groups = append(to.Groups, from.Groups[lo:hi]...)
+	}
+}
+
+// recallScratch is the memory of one recall.
+type recallScratch struct {
+	places []recordPlace
+	// inLane has the lane's number plus 1 for each value of the run, and is zero between recalls. met are those that have one.
+	inLane, met []uint32
+}
+
+// recallAhead is how many records before its turn a record is prefetched.
+const recallAhead = 6
+
+// recall sets the data and the index of a slot, and reports whether the cache had all its records.
+func (s *slot) recall(fields int) bool {
+	c := s.records.cache
+	s.records.recalled = false
+	if c == nil {
+		return false
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	all := c.splits[s.records.split]
+	if all == nil {
+		return false
+	}
+	scratch := c.scratch.take(func() *recallScratch { return new(recallScratch) })
+	defer c.scratch.give(scratch)
+	scratch.places = grow(scratch.places, len(s.records.numbers))
+	for i, row := range s.records.numbers {
+		if all[row].hi == 0 {
+			return false
+		}
+		scratch.places[i] = all[row]
+	}
+	c.copyRecords(s, scratch.places, fields)
+	scratch.numberForLane(&s.index, c.values)
+	s.records.recalled = true
+	return true
+}
+
+func (c *runCache) copyRecords(s *slot, places []recordPlace, fields int) {
+	b, x := &s.data, &s.index
+	*b = dataset.Batch{Fields: fields, Keys: b.Keys[:0], Weights: b.Weights[:0], Offsets: b.Offsets[:0],
+		Labels: b.Labels[:0], Targets: b.Targets[:0], Dense: b.Dense[:0], Samples: b.Samples[:0], Groups: b.Groups[:0]}
+	x.words = x.words[:0]
+	x.starts = append(x.starts[:0], 0)
+	for i, at := range places {
+		ahead := places[min(i+recallAhead, len(places)-1)]
+		c.lanes[ahead.lane].prefetch(ahead)
+		from := c.lanes[at.lane]
+		x.words = append(x.words, from.words[at.lo:at.hi]...)
+		x.starts = append(x.starts, int32(len(x.words)))
+		if from.data.Weights != nil {
+			b.Weights = append(b.Weights, from.data.Weights[at.lo:at.hi]...)
+		}
+		for len(b.Weights) < len(x.words) {
+			b.Weights = append(b.Weights, 1)
+		}
+		appendSamples(b, &from.data, int(at.sample), int(at.sample)+1)
+	}
+}
+
+// prefetch asks for the first cache lines of a record.
+func (k *keptLane) prefetch(at recordPlace) {
+	var lines [5]int32
+	for i := range lines {
+		lines[i] = min(at.lo+int32(i)*kernel.Line, at.hi-1)
+	}
+	kernel.FetchRows(unsafe.Slice((*float32)(unsafe.Pointer(&k.words[0])), len(k.words)), 1, lines[:])
+	kernel.FetchRows(k.data.Weights, 1, lines[:])
+	kernel.FetchRows(k.data.Labels, 1, []int32{at.sample})
+}
+
+// numberForLane replaces the run's numbers in an index by those that build would give.
+func (r *recallScratch) numberForLane(x *index, ofRun []value) {
+	r.inLane = grow(r.inLane, len(ofRun))
+	inLane, met, words := r.inLane, r.met[:0], x.words
+	for o, w := range words {
+		if inLane[w>>1] == 0 {
+			met = append(met, w>>1)
+			inLane[w>>1] = uint32(len(met))
+		}
+		words[o] = (inLane[w>>1]-1)<<1 | w&1
+	}
+	x.values = grow(x.values, len(met))
+	for i, number := range met {
+		x.values[i] = ofRun[number]
+		inLane[number] = 0
+	}
+	r.met = met
+}
