@@ -86,7 +86,8 @@ func (r *run) schema(s shard.ID) *proto.Schema {
 	w := fsm.Schema{
 		Job: r.groupJob(), Run: r.groupRun(), Seed: r.job.Spec.Train.Seed, Lanes: r.job.Spec.Train.Lanes,
 		PreImages: r.job.PreImages(), PipelineDepth: r.job.Depth(), Async: r.job.Async(), Tables: r.layout.tables, Carry: r.layout.carry,
-		ClipNorm: r.job.Spec.Train.ClipNorm, NoiseScale: r.job.Spec.Train.NoiseScale, NoiseDense: r.layout.noise, Freeze: r.layout.freeze,
+		RoundRows: r.job.RoundsRows(),
+		ClipNorm:  r.job.Spec.Train.ClipNorm, NoiseScale: r.job.Spec.Train.NoiseScale, NoiseDense: r.layout.noise, Freeze: r.layout.freeze,
 		Budget: r.job.Spec.Budget.TrainingBytes(),
 	}
 	if r.position.stage == stageRetrain {

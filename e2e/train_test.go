@@ -122,8 +122,8 @@ func TestSumsOverShardsWhateverIsKilled(t *testing.T) {
 func TestTransferInBF16WhateverIsKilled(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
-	want := process.Undisturbed(t, smallJob, "spec.train.transfer=bf16", "spec.train.epochs=1")
-	r := start(t, nil, "run", writeFile(t, "small.yaml", smallJob), "--set", "spec.train.transfer=bf16", "--set", "spec.train.epochs=1")
+	want := process.Undisturbed(t, smallJob, "spec.train.transfer=bf16-rows", "spec.train.epochs=1")
+	r := start(t, nil, "run", writeFile(t, "small.yaml", smallJob), "--set", "spec.train.transfer=bf16-rows", "--set", "spec.train.epochs=1")
 	leader, goOn := r.HeldPast(5, limit)
 	r.Signal(syscall.SIGKILL, leader)
 	goOn()

@@ -34,7 +34,7 @@ func (j *Job) CostOn(m Machines, workers, servers, shards int) (StepCost, error)
 		return StepCost{}, err
 	}
 	c := cost.Job{Batch: j.Spec.Train.BatchSize, Lanes: j.Spec.Train.Lanes, Shards: shards, Replicas: min(j.Spec.Cluster.Replicas, servers), Depth: j.Depth(),
-		Fields: j.Spec.Data.TypicalValues(), Apart: !j.AddsLanes(), Reduces: j.Reduces()}
+		Fields: j.Spec.Data.TypicalValues(), Apart: !j.AddsLanes(), Reduces: j.Reduces(), RoundsRows: j.RoundsRows()}
 	for _, t := range tables { // every row is taken to be as wide as the widest
 		width := 0
 		for _, column := range t.Columns {

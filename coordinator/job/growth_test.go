@@ -77,7 +77,7 @@ func TestTheDefaultsOfALargeJob(t *testing.T) {
 	wide := []string{newest, "spec.model.hidden=[400, 400, 400]", withPlace}
 	j := mustParse(t, "f", bare, wide...).ForRows(records)
 	want := []BatchStage{{16384, 128}, {32768, 64}, {65536, 64}, {131072, 64}, {262144, 3751}}
-	if got, train := j.BatchStages(records), j.Spec.Train; !slices.Equal(got, want) || train.Lanes != 64 || j.Depth() != 2 || train.Transfer != "bf16" {
+	if got, train := j.BatchStages(records), j.Spec.Train; !slices.Equal(got, want) || train.Lanes != 64 || j.Depth() != 2 || train.Transfer != "bf16-rows" {
 		t.Errorf("stages %v of %+v", got, train)
 	}
 	for _, epochs := range []int{1, 3} {

@@ -87,8 +87,8 @@ var lengthRules = []defaultRule{
 			}
 			return only(r.large(), new(2))
 		}},
-	{"train.transfer", "`bf16` in a large job without `noise_scale`, and otherwise `f32`.", "The network's gradients are most of the traffic of many workers.",
-		func(r resolver) any { return only(r.large() && r.Train.NoiseScale == 0, model.BF16) }},
+	{"train.transfer", "`bf16-rows` in a large job without `noise_scale`, and otherwise `f32`.", "The network's gradients are most of the traffic of many workers, and those of the rows most of the logs.",
+		func(r resolver) any { return only(r.large() && r.Train.NoiseScale == 0, transferRows) }},
 	{autoLanes, "4 up to 12.5 million records, and [up to 64 for more](scaling.md#lanes). For retrieval, one for every 1,024 records of a batch.",
 		"Each lane can occupy a worker, and costs one gradient of the network.", func(r resolver) any {
 			if r.retrieves() { // a lane supplies the negatives

@@ -208,7 +208,7 @@ func (j *Job) Dense() ([]Dense, error) {
 // Packs reports whether training sends a tensor of the model, and its gradients, in bfloat16. Vectors never are: they
 // take few bytes, and statistics need their digits.
 func (j *Job) Packs(p model.Param) bool {
-	return j.Spec.Train.Transfer == model.BF16 && len(p.Shape) > 1
+	return j.Spec.Train.packs() && len(p.Shape) > 1
 }
 
 // numbered is a tensor of one of several layers, like mlp.2.weight.
@@ -250,6 +250,14 @@ func (j *Job) Reduces() bool {
 	o := j.Spec.Train.Optimizer
 	return j.Spec.Train.ClipNorm > 0 || j.Spec.Train.NoiseScale > 0 || o.Layerwise() && o.Granularity != optim.Row
 }
+
+// transferRows is the transfer bf16 that also rounds the summed gradients of rows.
+const transferRows = "bf16-rows"
+
+func (t *Train) packs() bool { return t.Transfer == model.BF16 || t.Transfer == transferRows }
+
+// RoundsRows reports whether the servers round the summed gradients of rows to bfloat16. A dimension search counts in them.
+func (j *Job) RoundsRows() bool { return j.Spec.Train.Transfer == transferRows && j.Spec.Search == nil }
 
 // AddsLanes reports whether a worker may add the gradients of its lanes before it pushes
 // them: not where the servers want to see single lanes.

@@ -311,7 +311,7 @@ type Train struct {
 	// networks' matrix products.
 	Compute string `json:"compute"`
 	// Transfer is the format in which training sends the networks' matrices and their
-	// gradients: f32 (empty) or bf16.
+	// gradients: f32 (empty), bf16 or bf16-rows.
 	Transfer string `json:"transfer,omitempty"`
 	// PositiveWeight is the weight of the samples of label 1 (default 1).
 	PositiveWeight float32 `json:"positive_weight"`

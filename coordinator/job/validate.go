@@ -279,7 +279,7 @@ func (c *checker) scale(t *Train) {
 }
 
 func (c *checker) noise(t *Train) {
-	if t.NoiseScale > 0 && t.Transfer == model.BF16 {
+	if t.NoiseScale > 0 && t.packs() {
 		c.fault("spec.train.noise_scale", "would measure the rounding of spec.train.transfer bf16, too: leave one of them out")
 	}
 	if t.NoiseScale > 0 && t.Lanes < 2 {

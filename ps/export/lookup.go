@@ -153,11 +153,23 @@ func (t *tableFile) gather(keys []shard.Key, dst []float32) error {
 		return nil
 	}
 	width := t.schema.Width()
-	return t.lookUp(keys, func(n int, row storedRow) { t.decode(dst[n*width:], row) }, func(n int) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.absent.GatherAt(dst[n*width:(n+1)*width], keys[n:n+1], t.updates)
+	var absent []shard.Key
+	var places []int
+	err := t.lookUp(keys, func(n int, row storedRow) { t.decode(dst[n*width:], row) }, func(n int) {
+		absent = append(absent, keys[n])
+		places = append(places, n)
 	})
+	if err != nil || len(absent) == 0 {
+		return err
+	}
+	rows := make([]float32, len(absent)*width)
+	t.mu.Lock()
+	t.absent.GatherAt(rows, absent, t.updates)
+	t.mu.Unlock()
+	for i, n := range places {
+		copy(dst[n*width:], rows[i*width:][:width])
+	}
+	return nil
 }
 
 // find calls found for every key, by its place among keys, that has a row, and absent for the others.

@@ -16,8 +16,8 @@ import (
 // lane can be further ahead of the slowest than there are open steps.
 
 // applied returns the pushes that are applied together: of all of a step, or of one lane.
-func (m *model) applied() *summands {
-	to := &m.merge.summands
+func (m *model) applied(g *merge) *summands {
+	to := &g.summands
 	to.first, to.of = to.first[:0], to.of[:0]
 	if m.lone != nil {
 		to.add(0, m.lone)
@@ -36,7 +36,7 @@ func (m *model) applyLane(id wire.PushID, f func(*chunk)) {
 	m.lone = l
 	step := optim.Step{T: id.Step - m.schema.Base, Rate: o.factor / float32(m.schema.Lanes)}
 	for i := range m.tables {
-		m.stepTable(i, step, nil)
+		m.stepTable(&m.merge, i, step, nil)
 	}
 	m.stepDense(step, nil)
 	m.merge.forget()

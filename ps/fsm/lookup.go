@@ -90,24 +90,19 @@ func (s *State) Lookup(version uint64, req *wire.PullRequest, dst []float32) err
 // lookup reads the current weights and lays the images over them, newest
 // first, so that the one next to the version asked for is on top.
 func (m *model) lookup(version uint64, images []*image, req *wire.PullRequest, dst []float32) {
-	for _, r := range req.Tables {
-		i := m.tableIndex(r.Table)
-		t := m.tables[i]
-		n := len(r.Keys) * t.width
-		step := version - m.schema.Base
-		if req.Scoring {
-			t.table.GatherTrained(dst[:n], r.Keys, step)
+	var parts [][]float32 // of the tables, if threads read them
+	threads := threadsFor(len(req.Tables), len(dst))
+	for at, r := range req.Tables {
+		n := len(r.Keys) * m.tables[m.tableIndex(r.Table)].width
+		if threads == 1 {
+			m.lookupRows(version, images, req, at, dst[:n])
 		} else {
-			t.table.GatherAt(dst[:n], r.Keys, step)
-		}
-		for v := len(images) - 1; v >= 0; v-- {
-			if img := &images[v].tables[i]; t.table.Lazy() {
-				img.overlayLazy(dst[:n], r.Keys, t, step)
-			} else {
-				img.overlay(dst[:n], r.Keys, t.width)
-			}
+			parts = append(parts, dst[:n])
 		}
 		dst = dst[n:]
+	}
+	if threads > 1 {
+		sideBySide(threads, len(parts), func(_, at int) { m.lookupRows(version, images, req, at, parts[at]) })
 	}
 	for _, id := range req.Dense {
 		i := m.tensorIndex(id)
@@ -121,6 +116,26 @@ func (m *model) lookup(version uint64, images []*image, req *wire.PullRequest, d
 			dst = dst[len(kernel.PackBF16(dst, from)):]
 		} else {
 			dst = dst[copy(dst, from):]
+		}
+	}
+}
+
+// lookupRows is lookup for one table of the request.
+func (m *model) lookupRows(version uint64, images []*image, req *wire.PullRequest, at int, dst []float32) {
+	keys := req.Tables[at].Keys
+	i := m.tableIndex(req.Tables[at].Table)
+	t := m.tables[i]
+	step := version - m.schema.Base
+	if req.Scoring {
+		t.table.GatherTrained(dst, keys, step)
+	} else {
+		t.table.GatherAt(dst, keys, step)
+	}
+	for v := len(images) - 1; v >= 0; v-- {
+		if img := &images[v].tables[i]; t.table.Lazy() {
+			img.overlayLazy(dst, keys, t, step)
+		} else {
+			img.overlay(dst, keys, t.width)
 		}
 	}
 }

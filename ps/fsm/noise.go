@@ -85,7 +85,7 @@ func (m *model) tableNoise(ti int, t *tableState, widths []int, sums []exact.Sum
 			row = row[w:]
 		}
 	}
-	for _, l := range m.applied().of {
+	for _, l := range m.applied(&m.merge).of {
 		for _, ch := range l.chunks {
 			for _, s := range ch.push.Rows {
 				if s.Table != t.id {
@@ -100,7 +100,7 @@ func (m *model) tableNoise(ti int, t *tableState, widths []int, sums []exact.Sum
 		}
 	}
 	rows := 0
-	m.merged(ti, func(int) {}, func(keys []shard.Key, _ []uint32, g []float32) {
+	m.merged(&m.merge, ti, func(int) {}, func(keys []shard.Key, _ []uint32, g []float32) {
 		for j, k := range keys {
 			if !t.table.Drops(k) {
 				add(g[j*t.width:(j+1)*t.width], 1)
@@ -123,7 +123,7 @@ func (m *model) denseNoise(sums []exact.Sum) {
 		}
 		d, of := m.dense[at], sums[noiseTotals*i:]
 		carried := false
-		for _, l := range m.applied().of {
+		for _, l := range m.applied(&m.merge).of {
 			whole := 0
 			for _, ch := range l.chunks {
 				for _, s := range ch.push.Dense {

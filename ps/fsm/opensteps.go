@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 
@@ -107,7 +106,7 @@ func (m *model) check(c *chunk) (status Status, complete bool, err error) {
 		}
 		if old := l.chunks[c.push.Chunk]; old != nil {
 			// Two workers computing the same task must produce the same bytes.
-			if !bytes.Equal(old.cmd, c.cmd) {
+			if !m.sameChunks(old, c) {
 				return Mismatch, false, fmt.Errorf("%w: chunk %d of step %d lane %d came twice with different content",
 					ErrMismatch, c.push.Chunk, id.Step, id.Lane)
 			}

@@ -73,6 +73,8 @@ type Schema struct {
 	// they do not. NoiseDense are the ids of all trained tensors of the model.
 	NoiseScale float32  `json:"noise_scale,omitempty"`
 	NoiseDense []uint16 `json:"noise_dense,omitempty"`
+	// RoundRows rounds the gradient of a row to bfloat16 once all lanes are added up (rounded.go).
+	RoundRows bool `json:"round_rows,omitempty"`
 	// Budget bounds the bytes of the tables of all shards together (table.Evict); 0: nothing does.
 	Budget int64 `json:"budget,omitempty"`
 	// Freeze trains some layers of the network at a time, if set.

@@ -37,6 +37,7 @@ type model struct {
 	images    []*image
 	openSteps openSteps
 	merge     merge
+	merges    []*merge // one for each thread of a large step
 	// factors are those of the learning rates so far, where a table is lazy.
 	factors []table.Factor
 	// lone is the one lane that is applied by itself; nil in mode sync.

@@ -74,10 +74,7 @@ func (m *model) step() {
 	img := m.nextImage()
 	m.setTrust()
 	m.keepFactor(step)
-	for i := range m.tables {
-		m.stepTable(i, step, img)
-		m.sweep(i, step.T)
-	}
+	m.stepTables(step, img)
 	m.expire(step.T, img)
 	m.stepDense(step, img)
 	m.merge.forget()
@@ -85,10 +82,44 @@ func (m *model) step() {
 	m.reduction.next()
 }
 
+// stepTables updates all tables, side by side if the step is large. img may be nil.
+func (m *model) stepTables(step optim.Step, img *image) {
+	threads := threadsFor(len(m.tables), m.applied(&m.merge).rowFloats())
+	if threads == 1 {
+		for i := range m.tables {
+			m.stepTable(&m.merge, i, step, img)
+			m.sweep(i, step.T)
+		}
+		return
+	}
+	for len(m.merges) < threads {
+		m.merges = append(m.merges, &merge{cursors: make([]cursor, m.schema.Lanes)})
+	}
+	sideBySide(threads, len(m.tables), func(thread, i int) {
+		m.stepTable(m.merges[thread], i, step, img)
+		m.sweep(i, step.T)
+	})
+	for _, g := range m.merges {
+		g.forget()
+	}
+}
+
+// rowFloats counts the gradients of rows in the pushes.
+func (s *summands) rowFloats() (n int) {
+	for _, l := range s.of {
+		for _, ch := range l.chunks {
+			for _, section := range ch.push.Rows {
+				n += len(section.Grads)
+			}
+		}
+	}
+	return n
+}
+
 // stepTable updates the rows of one table. img may be nil.
-func (m *model) stepTable(ti int, step optim.Step, img *image) {
+func (m *model) stepTable(g *merge, ti int, step optim.Step, img *image) {
 	t := m.tables[ti]
-	m.merged(ti, func(rows int) {
+	m.merged(g, ti, func(rows int) {
 		if img != nil {
 			img.tables[ti].reserve(rows, t.before)
 		}
@@ -104,23 +135,28 @@ func (m *model) stepTable(ti int, step optim.Step, img *image) {
 // merged merges the lanes of one table and calls f for blocks of rows: keys
 // ascending, the gradients of a key summed by the tree of lanes and clipped. Before, it
 // calls start with a bound of the rows.
-func (m *model) merged(ti int, start func(rows int), f func(keys []shard.Key, counts []uint32, sums []float32)) {
+func (m *model) merged(g *merge, ti int, start func(rows int), f func(keys []shard.Key, counts []uint32, sums []float32)) {
 	t := m.tables[ti]
-	start(m.merge.start(t.id, m.applied()))
+	start(g.start(t.id, m.applied(g)))
 	block := max(1, min(mergeRows, mergeFloats/t.width))
-	m.merge.reserve(block, t.width)
+	g.reserve(block, t.width)
 	clip := m.clip()
+	rounds := m.roundsTable(t.id)
 	for {
-		n := m.merge.next(t.width)
+		n := g.next(t.width)
 		if n == 0 {
 			return
 		}
-		sums := m.merge.sums[:n*t.width]
-		t.table.ClearFrozen(m.merge.keys[:n], sums)
+		sums := g.sums[:n*t.width]
+		if rounds {
+			kernel.PackBF16(sums, sums)
+			kernel.UnpackBF16(sums)
+		}
+		t.table.ClearFrozen(g.keys[:n], sums)
 		if clip < 1 && !m.schema.Tables[ti].Sums() {
 			kernel.Scale(clip, sums)
 		}
-		f(m.merge.keys[:n], m.merge.counts[:n], sums)
+		f(g.keys[:n], g.counts[:n], sums)
 	}
 }
 
@@ -267,7 +303,7 @@ func (m *model) stepDense(step optim.Step, img *image) {
 // sumDense sums the lanes of the dense tensors by their tree and reports whether any
 // lane carries them: one without samples does not.
 func (m *model) sumDense() (any bool) {
-	pushes := m.applied()
+	pushes := m.applied(&m.merge)
 	for _, d := range m.dense {
 		if !m.merge.addTensor(&d.schema, d.grad[:d.schema.floats(true)], pushes.first, pushes.of) {
 			continue

@@ -234,13 +234,9 @@ func (b *PushBuilder) addDense(s DenseSection) {
 	if len(s.Values) > math.MaxInt32 {
 		panic(fmt.Sprintf("ps/wire: BUG: dense tensor %d of %d elements", s.ID, len(s.Values)))
 	}
-	kind := uint16(sectionDense)
-	if s.BF16 {
-		kind = sectionBF16
-	}
 	for lo := 0; lo < len(s.Values); {
 		n := min(len(s.Values)-lo, b.room(4))
-		b.section(kind, s.ID, 0, n, lo)
+		b.section(s.kind(), s.ID, 0, n, lo)
 		b.buf = appendNumbers(b.buf, s.Values[lo:lo+n])
 		lo += n
 	}

@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/shard"
@@ -40,11 +41,12 @@ const (
 	// one row fits into a chunk.
 	MaxRowWidth = 1 << 14
 
-	pushHeaderSize = 40
-	sectionSize    = 16
-	sectionRows    = 1
-	sectionDense   = 2
-	sectionBF16    = 3
+	pushHeaderSize  = 40
+	sectionSize     = 16
+	sectionRows     = 1
+	sectionDense    = 2
+	sectionBF16     = 3
+	sectionRowsBF16 = 4
 )
 
 // RowSection holds gradients of rows of one table.
@@ -65,6 +67,13 @@ type DenseSection struct {
 	BF16 bool
 }
 
+func (s DenseSection) kind() uint16 {
+	if s.BF16 {
+		return sectionBF16
+	}
+	return sectionDense
+}
+
 // AddDense adds gradients as a DenseSection has them. Workers and servers must do it alike.
 func AddDense(sum, values []float32, bf16 bool) {
 	if bf16 {
@@ -81,7 +90,8 @@ type Push struct {
 	Rows          []RowSection   // ascending by Table, at most one of each
 	Dense         []DenseSection // ascending by ID, at most one of each
 
-	scratch []uint64
+	scratch  []uint64
+	unpacked []float32 // the gradients of rows that came in bfloat16
 }
 
 // ParsePush parses a push command into p, whose slices are reused. They alias
@@ -114,6 +124,7 @@ func ParsePush(cmd []byte, p *Push) error {
 		return fmt.Errorf("%w: push chunk %d of %d", ErrMalformed, p.Chunk, p.Chunks)
 	}
 	p.Rows, p.Dense = p.Rows[:0], p.Dense[:0]
+	p.unpacked = p.unpacked[:0]
 	sections, rest := le.Uint32(body[28:]), body[pushHeaderSize:]
 	for i := range sections {
 		if rest, err = p.section(rest); err != nil {
@@ -149,11 +160,11 @@ func (p *Push) section(b []byte) ([]byte, error) {
 	}
 	n := int(count)
 	switch kind {
-	case sectionRows:
+	case sectionRows, sectionRowsBF16:
 		if width == 0 || offset != 0 {
 			return nil, fmt.Errorf("rows of width %d at offset %d", width, offset)
 		}
-		return p.rows(b, id, int(width), n)
+		return p.rows(b, id, int(width), n, kind == sectionRowsBF16)
 	case sectionDense, sectionBF16:
 		if size := pad8(4 * n); width != 0 || size > len(b) {
 			return nil, fmt.Errorf("%d elements of width %d in %d bytes", n, width, len(b))
@@ -168,8 +179,12 @@ func (p *Push) section(b []byte) ([]byte, error) {
 }
 
 // rows parses the data of n rows and returns what is behind them.
-func (p *Push) rows(b []byte, table uint16, width, n int) ([]byte, error) {
-	size := 8*n + pad8(4*n) + pad8(4*n*width)
+func (p *Push) rows(b []byte, table uint16, width, n int, bf16 bool) ([]byte, error) {
+	floats := n * width
+	if bf16 {
+		floats = kernel.BF16Words(floats)
+	}
+	size := 8*n + pad8(4*n) + pad8(4*floats)
 	if size > len(b) {
 		return nil, fmt.Errorf("%d rows of width %d in %d bytes", n, width, len(b))
 	}
@@ -186,7 +201,14 @@ func (p *Push) rows(b []byte, table uint16, width, n int) ([]byte, error) {
 		}
 	}
 	s.Counts = viewCounts(b[8*n:], n)
-	s.Grads = viewFloats(b[8*n+pad8(4*n):], n*width)
+	s.Grads = viewFloats(b[8*n+pad8(4*n):], floats)
+	if bf16 {
+		from := len(p.unpacked)
+		p.unpacked = slices.Grow(p.unpacked, n*width)[:from+n*width]
+		copy(p.unpacked[from:], s.Grads)
+		s.Grads = p.unpacked[from:]
+		kernel.UnpackBF16(s.Grads)
+	}
 	p.Rows = append(p.Rows, s)
 	return b[size:], nil
 }

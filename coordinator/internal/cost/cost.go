@@ -19,6 +19,8 @@ type Job struct {
 	// Relayed spreads the dense tensors over the servers. Apart forbids adding lanes before they are in the log.
 	// Reduces makes a step wait for a sum over all shards. Unlogged says that the steps skip the log.
 	Relayed, Apart, Reduces, Unlogged bool
+	// RoundsRows says that the sum of all lanes is logged in bfloat16. There is such a sum if their number is a power of two.
+	RoundsRows bool
 }
 
 // Machines are the speeds of every worker and server.
@@ -48,6 +50,8 @@ const (
 const (
 	// coreShare is how much of a machine's cores is of use when all work together.
 	coreShare = 0.7
+	// serialShare is the part of perValue that the threads of a lane cannot divide, by a profile with 16 of them.
+	serialShare = 0.35
 	// jitter is the standard deviation of a worker's time for a step, as a share of it.
 	jitter = 0.1
 	// pullRecords is how many records a worker pulls the rows of at once.
@@ -82,9 +86,10 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 	dense, largest := float64(j.DenseBytes), float64(j.ShardBytes)
 	cores := max(1, coreShare*float64(m.Cores))
 
-	// One worker. Only matrix products, and loading the next step, can use more cores than it has lanes.
-	shared := records * (float64(j.Weights)*perWeight + float64(j.Fields)*perField)
-	byLane := records*float64(j.Fields*j.Width)*perValue + float64(lanes-pushes)*dense*perAdded
+	// One worker. Most of its work can use more cores than it has lanes.
+	rest := records * float64(j.Fields*j.Width) * perValue
+	shared := records*(float64(j.Weights)*perWeight+float64(j.Fields)*perField) + (1-serialShare)*rest
+	byLane := serialShare*rest + float64(lanes-pushes)*dense*perAdded
 	compute := shared/cores + byLane/min(cores, float64(lanes))
 	calls := shards * float64(1+pushes)
 	pulls := math.Ceil(records / pullRecords)
@@ -98,6 +103,10 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 	all := float64(busy)
 	denseLed, denseHeld := max(largest, dense*led), largest+(dense-largest)*held
 	logged := j.rows(batch) * rowBytes
+	added := logged
+	if j.RoundsRows && bits.OnesCount(uint(j.Lanes)) == 1 {
+		logged = j.rows(batch) * float64(12+2*j.Width)
+	}
 	if j.Apart {
 		logged, denseLed, denseHeld = all*gradients, float64(j.Lanes)*denseLed, float64(j.Lanes)*denseHeld
 	}
@@ -123,7 +132,7 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 
 	pull := hops + (keys+max(pullOut, values+dense))/m.Link
 	push := hops + max(pushIn, gradients+float64(pushes)*dense)/m.Link
-	commit := math.Log2(all)*(logged/shards+largest)*perAdded + (copies-1)*logLed/m.Link + min(copies, 2)*(perSync+logHeld/m.Disk) // the leader writes, and then the others
+	commit := math.Log2(all)*(max(added, logged)/shards+largest)*perAdded + (copies-1)*logLed/m.Link + min(copies, 2)*(perSync+logHeld/m.Disk) // the leader writes, and then the others
 	update := j.rows(batch)/shards*float64(j.Width)*perUpdate + float64(j.Weights)*largest/max(1, dense)*perDense
 	working := compute + (calls*perCall+(workerIn+workerOut)*perByte)/cores
 	slowest := working * (1 + jitter*math.Log(all))

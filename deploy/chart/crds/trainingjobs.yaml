@@ -3316,13 +3316,16 @@ spec:
                   transfer:
                     description: The precision in which the network's matrices and
                       their gradients are sent during training. `bf16` halves their
-                      network traffic and their size in the Raft logs. The model differs
-                      slightly from that of `f32`, and is still bit-identical on every
-                      cluster. The servers keep float32 weights, which evaluation
+                      network traffic and their size in the Raft logs. `bf16-rows`
+                      also rounds the summed gradients of embedding rows, which nearly
+                      halves the rest of the logs, except in a dimension search. The
+                      model differs slightly from that of `f32`, and is still bit-identical
+                      on every cluster. The servers keep float32 weights, which evaluation
                       and export use.
                     enum:
                     - f32
                     - bf16
+                    - bf16-rows
                     type: string
                 type: object
               updates:

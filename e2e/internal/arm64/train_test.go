@@ -46,7 +46,7 @@ func TestOneClusterMixesArchitectures(t *testing.T) {
 	job := process.WriteFile(t, "job.yaml", process.SmallJob)
 	same(t, `(ps|worker) .*--name[ =](ps|worker)-0`, job, "--ps", "3", "--replicas", "3", "--workers", "2", "--shards", "2",
 		"--set", "spec.data.synthetic.train_rows=4096", "--set", "spec.train.epochs=1", "--set", "spec.train.batch_size=1024",
-		"--set", "spec.model.hidden=[160, 90]", "--set", "spec.train.transfer=bf16")
+		"--set", "spec.model.hidden=[160, 90]", "--set", "spec.train.transfer=bf16-rows")
 }
 
 // An emulated search takes minutes if it shares the processors, so this test runs alone.

@@ -74,7 +74,7 @@ def test_transforms_are_those_of_numpy_and_onnx_runtime(fathom, write_job, tmp_p
     parts = ["year", "week", "weekday", "hour"]
     fields = [
         {"name": "user"},
-        {"name": "price", "type": "numeric", "transform": "quantile", "bins": 8},
+        {"name": "price", "type": "numeric", "transform": "quantile", "bins": 8, "edge_weight": 0.9},
         {"name": "scaled", "column": "price", "type": "numeric", "transform": "standard"},
         *({"name": part, "column": "time", "part": part} for part in parts),
         {"name": "all", "cross": ["user", "price", "weekday"], "bins": 3},

@@ -1,0 +1,48 @@
+package fsm
+
+import (
+	"bytes"
+
+	"github.com/fathom-train/fathom/ps/wire"
+)
+
+// Gradients of rows are most of a large job's log. With Schema.RoundRows, a step rounds their sums over all lanes to
+// bfloat16. Rounding twice changes nothing, so a leader that has such a sum may log it rounded already.
+
+// roundsTable reports whether the gradients of a table are rounded. Counts stay exact.
+func (m *model) roundsTable(id uint16) bool {
+	i := m.tableIndex(id)
+	return m.schema.RoundRows && i >= 0 && !m.schema.Tables[i].Sums()
+}
+
+// mayRound reports whether a push has the sums that a step would round.
+func (m *model) mayRound(id wire.PushID) bool {
+	return m.schema.RoundRows && id.Lane == 0 && 1+int(id.More) == m.schema.Lanes
+}
+
+// sameChunks reports whether two chunks of a push have the same effect.
+func (m *model) sameChunks(a, b *chunk) bool {
+	if bytes.Equal(a.cmd, b.cmd) {
+		return true
+	}
+	return m.mayRound(a.push.ID) && bytes.Equal(a.push.Rounded(m.roundsTable), b.push.Rounded(m.roundsTable))
+}
+
+// Shorten returns commands with the effect of the given ones, for the log.
+func (s *State) Shorten(cmds [][]byte) [][]byte {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	m := s.model
+	if m == nil || !m.schema.RoundRows {
+		return cmds
+	}
+	short := make([][]byte, len(cmds))
+	var p wire.Push
+	for i, cmd := range cmds {
+		if wire.ParsePush(cmd, &p) != nil || !m.mayRound(p.ID) { // Apply judges all others
+			return cmds
+		}
+		short[i] = p.Rounded(m.roundsTable)
+	}
+	return short
+}

@@ -1,0 +1,33 @@
+package wire
+
+import (
+	"slices"
+
+	"github.com/fathom-train/fathom/compute/kernel"
+)
+
+// Rounded returns the command of a parsed chunk, with the gradients of some tables in bfloat16.
+func (p *Push) Rounded(rounds func(table uint16) bool) []byte {
+	b := PushBuilder{id: p.ID, rows: p.Rows, dense: p.Dense}
+	b.buf = make([]byte, 0, b.bound())
+	b.header(int(p.Chunk))
+	var words []float32
+	for _, s := range p.Rows {
+		if !rounds(s.Table) {
+			b.appendRows(s)
+			continue
+		}
+		words = kernel.PackBF16(slices.Grow(words[:0], kernel.BF16Words(len(s.Grads))), s.Grads)
+		b.section(sectionRowsBF16, s.Table, s.Width, len(s.Keys), 0)
+		b.buf = appendNumbers(b.buf, s.Keys)
+		b.buf = appendNumbers(b.buf, s.Counts)
+		b.buf = appendNumbers(b.buf, words)
+	}
+	for _, s := range p.Dense {
+		b.section(s.kind(), s.ID, 0, len(s.Values), s.Offset)
+		b.buf = appendNumbers(b.buf, s.Values)
+	}
+	le.PutUint32(b.buf[envelopeSize+28:], b.inTop)
+	sealChunk(b.buf, int(p.Chunks))
+	return b.buf
+}
