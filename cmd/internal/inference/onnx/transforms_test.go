@@ -13,7 +13,7 @@ import (
 
 func TestTransformsAndCrosses(t *testing.T) {
 	const fields = `spec.data.fields=[{name: ui, cross: [user, item]}, {name: user}, {name: item}, {name: tags, separator: "|"},
-		{name: age, type: numeric, transform: quantile, edges: [0, 1, 10, 40]}, {name: age_id, column: age},
+		{name: age, type: numeric, transform: quantile, edges: [0, 1, 10, 40], edge_weight: 1}, {name: age_id, column: age},
 		{name: price, type: numeric, transform: standard, mean: 1, deviation: 0.25}, {name: one, column: price, type: numeric, transform: quantile, edges: [1]},
 		{name: clicks, type: numeric, transform: bucket}, {name: four, cross: [tags, age, clicks, one], bins: 2}, {name: ua, cross: [user, age]},
 		{name: rate, cross: [item, age], statistic: target}, {name: count, cross: [item, age], statistic: count}]`

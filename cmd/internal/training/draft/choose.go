@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -85,21 +86,35 @@ func (d *Draft) choose(s *sample) {
 	d.fields = append(d.fields, made...)
 }
 
+// binNumbers cuts each numeric field into few bins and into many, side by side.
+func (c *chooser) binNumbers() (coarse, fine []coded) {
+	coarse, fine = make([]coded, len(c.fields)), make([]coded, len(c.fields))
+	var all sync.WaitGroup
+	for i, f := range c.fields {
+		if f.left || c.doubts(f) || f.Type != typeNumeric {
+			continue
+		}
+		numbers := c.s.numbers(f)
+		all.Go(func() {
+			edges := dataset.QuantileEdges(numbers, job.DefaultBins)
+			coarse[i], fine[i] = binned(numbers, edges, crossBins), binned(numbers, edges, len(edges))
+		})
+	}
+	all.Wait()
+	return coarse, fine
+}
+
 // fitSingles fits the model to all fields, and gives a number few bins unless more pay. It returns the fields as they
 // would take part in a cross.
 func (c *chooser) fitSingles() (singles []candidate) {
 	const rounds = 4
-	fine := make([]coded, len(c.fields))
+	coarse, fine := c.binNumbers()
 	for i, f := range c.fields {
 		if f.left || c.doubts(f) || f.Type == typeText {
 			continue
 		}
-		var one coded
-		if f.Type == typeNumeric {
-			numbers := c.s.numbers(f)
-			edges := dataset.QuantileEdges(numbers, job.DefaultBins)
-			one, fine[i] = binned(numbers, edges, crossBins), binned(numbers, edges, len(edges))
-		} else {
+		one := coarse[i]
+		if f.Type != typeNumeric {
 			one = c.s.categories(f)
 		}
 		gain, penalty := c.model.gain(one)

@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -68,10 +69,14 @@ func columnsOf(t *dataset.Table, format string) []*column {
 			texts[i][r] = strings.TrimSpace(row[i])
 		}
 	}
+	var all sync.WaitGroup
 	for i, name := range t.Columns {
-		columns[i] = newColumn(name, t.Stored[i], texts[i])
-		columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
+		all.Go(func() {
+			columns[i] = newColumn(name, t.Stored[i], texts[i])
+			columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
+		})
 	}
+	all.Wait()
 	return columns
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -24,6 +25,9 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 	d := o.Data
 	if job.FormatNamed(d.Format).Sparse() && !o.Events {
 		return lookSparse(ctx, o)
+	}
+	if os.Getenv("GOGC") == "" { // the sample has millions of strings, which every collection visits
+		defer debug.SetGCPercent(debug.SetGCPercent(250))
 	}
 	var t Tables
 	t.Train, err = dataset.LookAt(ctx, d, "train", sampleRecords)

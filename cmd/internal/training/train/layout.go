@@ -20,11 +20,11 @@ func OneServer(j *job.Job, given job.Given) bool {
 	return true
 }
 
-// processorsOfOne is up to how many processors one worker keeps busy by itself.
-const processorsOfOne = 2
+// processorsOfOne is up to how many processors one worker and one shard keep busy by themselves.
+const processorsOfOne = 32
 
-// OneWorker gives a job that says nothing of its workers a single one on a machine with few
-// processors, and reports whether it did. It uses them all, and what several workers pull, read
+// OneWorker gives a job that says nothing of its workers a single one except on a very large
+// machine, and reports whether it did. It uses them all, and what several workers pull, read
 // and add up each for itself is done once: DeepFM on Frappe is a third faster. The model is the same.
 func OneWorker(j *job.Job, given job.Given, processors int) bool {
 	if given["spec.cluster.workers"] || processors > processorsOfOne || j.Spec.Cluster.Workers == 1 {
@@ -34,9 +34,9 @@ func OneWorker(j *job.Job, given job.Given, processors int) bool {
 	return true
 }
 
-// One shard serves training files of up to smallDataBytes. With up to fewProcessors, which leave none for updating
-// shards side by side, it serves up to mediumDataBytes. Beyond that, a snapshot would need too much memory.
-const smallDataBytes, mediumDataBytes, fewProcessors = 16 << 20, 4 << 30, 4
+// One shard serves training files of up to smallDataBytes. With up to processorsOfOne, it serves up to
+// mediumDataBytes. Beyond that, a snapshot would need too much memory.
+const smallDataBytes, mediumDataBytes = 16 << 20, 4 << 30
 
 // OneShard gives a job with one server a single shard where that is faster, unless it names a number. A single shard
 // needs fewer calls, and no log. The model is the same.
@@ -50,7 +50,7 @@ func OneShard(ctx context.Context, j *job.Job, processors int) {
 	for _, f := range files {
 		bytes += f.Size
 	}
-	if bytes > 0 && (bytes <= smallDataBytes || bytes <= mediumDataBytes && processors <= fewProcessors) {
+	if bytes > 0 && (bytes <= smallDataBytes || bytes <= mediumDataBytes && processors <= processorsOfOne) {
 		*j = *j.WithShards(1)
 	}
 }

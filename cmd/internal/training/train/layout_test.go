@@ -41,7 +41,8 @@ data: {format: synthetic, synthetic: {train_rows: 1000, numeric: 2}}}}`
 		processors, workers int
 	}{
 		{"spec.cluster.ps=1", 2, 1},
-		{"spec.cluster.ps=1", 8, 2},
+		{"spec.cluster.ps=1", 16, 1},
+		{"spec.cluster.ps=1", 64, 2},
 		{"spec.cluster.workers=3", 2, 3},
 	} {
 		j, given, err := job.ParseGiven("job.yaml", []byte(text), []string{c.set})
@@ -62,9 +63,9 @@ data: {format: csv, train: [train.csv], label: y, fields: [{name: x}]}}}`
 		set                       string
 		bytes, processors, shards int
 	}{
-		{"spec.cluster.ps=1", smallDataBytes, 8, 1},
-		{"spec.cluster.ps=1", smallDataBytes + 1, 8, 4},
-		{"spec.cluster.ps=1", smallDataBytes + 1, 4, 1},
+		{"spec.cluster.ps=1", smallDataBytes, 64, 1},
+		{"spec.cluster.ps=1", smallDataBytes + 1, 64, 4},
+		{"spec.cluster.ps=1", smallDataBytes + 1, 16, 1},
 		{"spec.cluster.ps=3", 100, 2, 4},
 		{"spec.cluster.shards=2", 100, 2, 2},
 	} {
