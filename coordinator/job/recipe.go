@@ -122,11 +122,11 @@ var stoppingRules = []defaultRule{
 			}
 			return math.Ceil(300*eval.BaseLogLoss(r.Positives)) / 1e6
 		}},
-	{autoStopping, "On with validation data. Its `patience` is 3 to 10 validations, enough to span an epoch and 150 steps. Its `min_gain` is 0.01 for 10 or more epochs over at least 500,000 records, if the log loss is monitored.",
+	{autoStopping, "On with validation data. Its `patience` is 3 to 10 validations, enough to span an epoch and 150 steps. Its `min_gain` is 0.02 for 10 or more epochs over at least 500,000 records, if the log loss is monitored.",
 		"A few steps without a gain may be chance. Costly epochs must pay, and smaller data give too noisy a curve to tell.", func(r resolver) any {
 			e := &EarlyStopping{Patience: max(3, r.Train.Monitor.PerEpoch, int(min(10, 1+149/r.job.StepsPerEpoch(r.Records))))}
 			if r.costlyEpochs() && r.Train.Monitor.Metric == MetricLogLoss {
-				e.MinGain = 0.01
+				e.MinGain = 0.02
 			}
 			return only(r.judged(), e)
 		}},

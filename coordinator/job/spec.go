@@ -416,7 +416,7 @@ type Plateau struct {
 // improvement.
 type EarlyStopping struct {
 	Patience int `json:"patience"` // default 2
-	// MinGain is the share of all gain over a constant that the next epoch must promise. Otherwise it is the last, with lower learning rates.
+	// MinGain is the share of all gain over a constant that the remaining epochs must promise. Otherwise the next is the last, with lower learning rates.
 	MinGain float64 `json:"min_gain,omitempty"`
 }
 

@@ -63,10 +63,7 @@ func (v *Verdict) coolDown(t *job.Train, scores []*proto.Score) {
 	for i := 2 * epoch; i < len(scores); i++ {
 		now := scores[i].Of(t.Monitor.Task)
 		gained := cmp.Or(now.GetBaseLoss(), eval.BaseLogLoss(now.GetMeanLabel())) - loss(i)
-		expected, before := loss(i-epoch)-loss(i), loss(i-2*epoch)-loss(i-epoch)
-		if expected > 0 && before > expected { // the gains fall by about the same factor from epoch to epoch
-			expected *= expected / before
-		}
+		expected := gainToCome(loss(i-2*epoch)-loss(i-epoch), loss(i-epoch)-loss(i), t.Epochs-int(scores[i].GetEpoch()))
 		if gained <= 0 || expected >= t.EarlyStopping.MinGain*gained || int(scores[i].GetEpoch()) < t.Monitor.MinEpochs {
 			continue
 		}
@@ -76,6 +73,19 @@ func (v *Verdict) coolDown(t *job.Train, scores []*proto.Score) {
 		}
 		return
 	}
+}
+
+// gainToCome estimates what so many further epochs would gain. Gains fall by about the same factor from epoch to epoch.
+func gainToCome(before, last float64, epochs int) (sum float64) {
+	factor := 1.0
+	if last > 0 && before > last {
+		factor = last / before
+	}
+	for range max(1, epochs) {
+		last = float64(last * factor)
+		sum += last
+	}
+	return sum
 }
 
 // TrueOdds reports whether a job's uncalibrated predictions are meant to have the odds of its validation records.

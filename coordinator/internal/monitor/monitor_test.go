@@ -129,7 +129,7 @@ func TestAModelWorseThanAConstantIsNotTheBest(t *testing.T) {
 }
 
 func TestASettledTrainingEndsAfterOneCoolEpochAndKeepsIt(t *testing.T) {
-	j := &job.Job{Spec: job.Spec{Defaults: 2, Train: job.Train{PositiveWeight: 1,
+	j := &job.Job{Spec: job.Spec{Defaults: 2, Train: job.Train{PositiveWeight: 1, Epochs: 10,
 		Monitor: job.Monitor{Metric: job.MetricLogLoss, MinDelta: 0.001, PerEpoch: 1}, EarlyStopping: &job.EarlyStopping{Patience: 3, MinGain: 0.01}}}}
 	var all []*proto.Score
 	for i, want := range []struct {
@@ -141,5 +141,11 @@ func TestASettledTrainingEndsAfterOneCoolEpochAndKeepsIt(t *testing.T) {
 		if v := JudgeJob(j, nil, all); v.Factor != want.factor || (v.Stop != "") != want.stopped || v.Best != all[i] {
 			t.Errorf("after epoch %d, the verdict is %+v", i+1, v)
 		}
+	}
+	for i, s := range all {
+		s.LogLoss = 0.5 - 0.0015*float64(i)
+	}
+	if v := JudgeJob(j, nil, all); v.Factor != 1 || v.Stop != "" {
+		t.Errorf("small gains that go on add up, but the verdict is %+v", v)
 	}
 }

@@ -195,7 +195,8 @@ spec:
                 properties:
                   cache_bytes:
                     description: The memory limit of each worker's cache of decoded
-                      records, in bytes. For an event log, the default is 64 MiB.
+                      and indexed records, in bytes. For an event log, the default
+                      is 64 MiB.
                     maximum: 1125899906842624
                     minimum: 1048576
                     type: integer
@@ -2836,10 +2837,10 @@ spec:
                       Write `{}` to turn it on with its defaults.
                     properties:
                       min_gain:
-                        description: If the next epoch is expected to add less than
-                          this share to what the validation loss has gained over a
-                          constant, it is the last one, and has a quarter of the learning
-                          rates.
+                        description: If the remaining epochs are expected to add less
+                          than this share to what the validation loss has gained over
+                          a constant, the next is the last one, and has a quarter
+                          of the learning rates.
                         maximum: 1
                         minimum: 0
                         type: number

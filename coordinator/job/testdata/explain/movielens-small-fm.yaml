@@ -92,7 +92,7 @@ spec:
 #       A long epoch shows its progress, and can return to an earlier model.
 # ~ train.monitor.min_delta: 0.00001
 #       Smaller gains are not worth another epoch.
-# ~ train.early_stopping: {"patience":3,"min_gain":0.01}
+# ~ train.early_stopping: {"patience":3,"min_gain":0.02}
 #       A few steps without a gain may be chance. Costly epochs must pay, and smaller data give too noisy a curve to tell.
 # ~ train.restore_best: true
 #       Early stopping ends after the best model.
@@ -151,4 +151,4 @@ spec:
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 2,100,000 records a second, bound by the time from pull to update; with twice the servers 2,600,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: 6c7acf11bd4ead6eb09afebeab859052f9bf7ad2e2f58bbd067e55f04c881d32 until the rows are counted, then that of the job with all values
+# digest: 84b407330810519ebd2a9f8b25990eeaef358c05a7d98b3fb87f136ee003b3d0 until the rows are counted, then that of the job with all values
