@@ -43,7 +43,9 @@ func TestRelaysUnderFaults(t *testing.T) {
 	for name, change := range map[string]func(*job.Job){
 		"usual": func(*job.Job) {},
 		"bf16, clipped, no pipeline": func(j *job.Job) {
-			j.Spec.Train.Transfer, j.Spec.Train.ClipNorm, j.Spec.Train.PipelineDepth = "bf16-rows", 0.1, new(0)
+			j.Spec.Train.Transfer = "bf16-rows"
+			j.Spec.Train.ClipNorm = 0.1
+			j.Spec.Train.PipelineDepth = new(0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -132,7 +132,8 @@ func (m *model) lookupRows(version uint64, images []*image, req *wire.PullReques
 		t.table.GatherAt(dst, keys, step)
 	}
 	for v := len(images) - 1; v >= 0; v-- {
-		if img := &images[v].tables[i]; t.table.Lazy() {
+		img := &images[v].tables[i]
+		if t.table.Lazy() {
 			img.overlayLazy(dst, keys, t, step)
 		} else {
 			img.overlay(dst, keys, t.width)

@@ -3,7 +3,7 @@ package trainer
 // KeptRecords counts the samples of all kept lanes.
 func (c *StatisticsCache) KeptRecords() (n int64) {
 	for _, l := range c.last.lanes {
-		n += int64(l.data.N)
+		n += int64(l.extras.N)
 	}
 	return n
 }

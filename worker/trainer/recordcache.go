@@ -31,13 +31,30 @@ type runCache struct {
 	room   int64 // in bytes
 }
 
-// recordPlace is a sample of a kept lane, with the range of its words. That is empty if the record is not kept.
+// recordPlace is a sample of a kept lane, with its range in the packed records. That is empty if the record is not kept.
 type recordPlace struct{ lane, sample, lo, hi int32 }
 
-// keptLane has the numbers of the run's values in its words. Its data have no keys and offsets, and no weights if all are 1.
+// keptLane has the records of a lane.
 type keptLane struct {
-	words []uint32
-	data  dataset.Batch
+	// packed has for each record its label, its words with the run's numbers, and their weights unless all of the lane are 1.
+	// Records are read in a random order, so what lies side by side costs only one cache miss.
+	packed   []float32
+	weighted bool
+	// extras are the samples without their labels and fields.
+	extras dataset.Batch
+}
+
+// asWords reads the bits of floats as words.
+func asWords(f []float32) []uint32 {
+	return unsafe.Slice((*uint32)(unsafe.Pointer(unsafe.SliceData(f))), len(f))
+}
+
+// start is where a sample of an index begins in packed.
+func (k *keptLane) start(x *index, sample int) int32 {
+	if k.weighted {
+		return int32(sample) + 2*x.starts[sample]
+	}
+	return int32(sample) + x.starts[sample]
 }
 
 // The memory of a recordPlace, and that of a value with its share of the hash table and of the threads' scratch.
@@ -112,19 +129,22 @@ func (s *slot) keep() {
 	if r.cache == nil || r.recalled || s.data.N == 0 {
 		return
 	}
-	b := &s.data
-	weights := b.Weights[:len(s.index.words)]
-	if !slices.ContainsFunc(weights, func(w float32) bool { return w != 1 }) {
-		weights = nil
-	}
-	floats := len(s.index.words) + len(weights) + len(b.Labels) + len(b.Targets) + len(b.Dense) + len(b.Samples) + 2*len(b.Groups)
-	numbers := r.cache.admit(s, 4*int64(floats)+int64(unsafe.Sizeof(keptLane{})))
+	b, x := &s.data, &s.index
+	kept := &keptLane{weighted: slices.ContainsFunc(b.Weights, func(w float32) bool { return w != 1 })}
+	floats := int(kept.start(x, b.N)) + len(b.Targets) + len(b.Dense) + len(b.Samples) + 2*len(b.Groups)
+	numbers := r.cache.admit(s, 4*int64(floats)+int64(unsafe.Sizeof(*kept)))
 	if numbers == nil {
 		return
 	}
-	kept := &keptLane{words: make([]uint32, len(s.index.words)), data: dataset.Batch{Weights: slices.Clone(weights)}}
-	renumber(kept.words, s.index.words, numbers)
-	appendSamples(&kept.data, b, 0, b.N)
+	kept.packed = make([]float32, kept.start(x, b.N))
+	for i, label := range b.Labels {
+		lo, hi := x.starts[i], x.starts[i+1]
+		record := kept.packed[kept.start(x, i):kept.start(x, i+1)]
+		record[0] = label
+		renumber(asWords(record[1:]), x.words[lo:hi], numbers)
+		copy(record[1+hi-lo:], b.Weights[lo:hi])
+	}
+	appendExtras(&kept.extras, b, 0, b.N)
 	r.cache.add(s, kept)
 }
 
@@ -167,15 +187,14 @@ func (c *runCache) add(s *slot, kept *keptLane) {
 		return
 	}
 	for i, row := range s.records.numbers {
-		places[row] = recordPlace{int32(len(c.lanes)), int32(i), s.index.starts[i], s.index.starts[i+1]}
+		places[row] = recordPlace{int32(len(c.lanes)), int32(i), kept.start(&s.index, i), kept.start(&s.index, i+1)}
 	}
 	c.lanes = append(c.lanes, kept)
 }
 
-// appendSamples appends all that the samples [lo, hi) have beside their fields.
-func appendSamples(to, from *dataset.Batch, lo, hi int) {
+// appendExtras appends all that the samples [lo, hi) have beside their labels and fields.
+func appendExtras(to, from *dataset.Batch, lo, hi int) {
 	to.N += hi - lo
-	to.Labels = append(to.Labels, from.Labels[lo:hi]...)
 	to.Dense = append(to.Dense, from.DenseOf(lo, hi)...)
 	if len(from.Targets) > 0 {
 		to.Targets = append(to.Targets, from.Truth(lo, hi)...)
@@ -236,27 +255,28 @@ func (c *runCache) copyRecords(s *slot, places []recordPlace, fields int) {
 		ahead := places[min(i+recallAhead, len(places)-1)]
 		c.lanes[ahead.lane].prefetch(ahead)
 		from := c.lanes[at.lane]
-		x.words = append(x.words, from.words[at.lo:at.hi]...)
-		x.starts = append(x.starts, int32(len(x.words)))
-		if from.data.Weights != nil {
-			b.Weights = append(b.Weights, from.data.Weights[at.lo:at.hi]...)
+		b.Labels = append(b.Labels, from.packed[at.lo])
+		words := from.packed[at.lo+1 : at.hi]
+		if from.weighted {
+			b.Weights = append(b.Weights, words[len(words)/2:]...)
+			words = words[:len(words)/2]
 		}
+		x.words = append(x.words, asWords(words)...)
+		x.starts = append(x.starts, int32(len(x.words)))
 		for len(b.Weights) < len(x.words) {
 			b.Weights = append(b.Weights, 1)
 		}
-		appendSamples(b, &from.data, int(at.sample), int(at.sample)+1)
+		appendExtras(b, &from.extras, int(at.sample), int(at.sample)+1)
 	}
 }
 
 // prefetch asks for the first cache lines of a record.
 func (k *keptLane) prefetch(at recordPlace) {
-	var lines [5]int32
-	for i := range lines {
-		lines[i] = min(at.lo+int32(i)*kernel.Line, at.hi-1)
+	lines := make([]int32, 0, 10)
+	for i := at.lo &^ (kernel.Line - 1); i < at.hi && len(lines) < cap(lines); i += kernel.Line {
+		lines = append(lines, i)
 	}
-	kernel.FetchRows(unsafe.Slice((*float32)(unsafe.Pointer(&k.words[0])), len(k.words)), 1, lines[:])
-	kernel.FetchRows(k.data.Weights, 1, lines[:])
-	kernel.FetchRows(k.data.Labels, 1, []int32{at.sample})
+	kernel.FetchRows(k.packed, 1, lines)
 }
 
 // numberForLane replaces the run's numbers in an index by those that build would give.

@@ -22,7 +22,7 @@ import (
 const (
 	// The linear baseline is trained on between so many records, if there are as many. It takes fewer after a short training,
 	// which it is not to prolong.
-	trainMin, trainMax = 30_000, 500_000
+	trainMin, trainMax = 30_000, 250_000
 	// trainValuesMax bounds the values of those records, so that a wide table takes fewer.
 	trainValuesMax = 4_000_000
 	// scoredRecords is the most records of a split on which the models are compared.
