@@ -61,5 +61,5 @@ def draw(figures: list[Result]) -> str:
         parts.append(f'<circle cx="{LEFT + 160 * i}" cy="{height - 38}" r="4.5" fill="{COLORS[i]}"/>')
         parts.append(text(LEFT + 160 * i + 10, height - 34, program, "start"))
     processors = " and ".join(sorted({f"{table['processor']} ({table['simd']})" for table in tables}))
-    parts.append(text(width / 2, height - 10, f"Each line joins a short and a long training. The processor is {processors}."))
+    parts.append(text(width / 2, height - 10, f"Each line joins the trainings of a program. The processor is {processors}."))
     return "\n".join([*parts, "</svg>", ""])

@@ -20,6 +20,7 @@ import ranking
 import screen
 import shop
 import simulated
+import threads
 import updates
 from budgets import budgets
 from programs import Result
@@ -147,6 +148,7 @@ def require_idle_cores() -> None:
         raise SystemExit(f"other processes use {busy:.1f} cores, so this timing is not stored: stop them, or leave out --store")
 
 
-TIMED = (headline.million, headline.movielens, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
+RACES = (headline.million, headline.tail, headline.movielens)
+TIMED = (*RACES, processes, threads.threads, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
 UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
 FIGURES = {measure.__name__: measure for measure in (*UNTIMED, loop.news, loop.age, *TIMED)}

@@ -1,11 +1,16 @@
 """The headline of docs/benchmarks.md: a new user's commands, and four peers with a short and a long training each."""
 
+import json
 import shutil
+import sys
+import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
+from typing import Any
 
+import numpy as np
 import race
 from programs import Result
 from shell import Shell
@@ -24,72 +29,101 @@ class Entry:
     training: str
     # It gets the training and the test file.
     run: Callable[[Path, Path], race.Run]
+    rounds: int
 
 
-def peer(program: str, training: str, **settings: object) -> Entry:
+def peer(program: str, training: str, rounds: int = 1, **settings: object) -> Entry:
     functions: dict[str, Callable[..., race.Run]] = {
         "PyTorch": race.pytorch,
         "LightGBM": race.lightgbm,
         "CatBoost": race.catboost,
         "Vowpal Wabbit": race.vowpalwabbit,
     }
-    return Entry(program, training, lambda train, test: functions[program](train, test, **settings))
+    return Entry(program, training, lambda train, test: functions[program](train, test, **settings), rounds)
 
 
-def fathom(sh: Shell, training: str, command: str) -> Entry:
+def fathom(sh: Shell, training: str, command: str, rounds: int = 1) -> Entry:
     def run(train: Path, _: Path) -> race.Run:
         (sh.work / "job.yaml").unlink(missing_ok=True)
-        seconds = sh.cpu_seconds(f"fathom init {train.name}") + sh.cpu_seconds(f"{command} --workdir run")
+        began = time.monotonic()
+        init = sh.cpu_seconds(f"fathom init {train.name}")
+        seconds = init + sh.cpu_seconds(f"{command} --workdir run")
+        clock = time.monotonic() - began
+        spent = json.loads((sh.work / "run/result.json").read_text())["cpu_seconds"]
         scores = sh.predictions("run")
         shutil.rmtree(sh.work / "run")
-        return seconds, scores, ""
+        return race.Run(np.array([seconds, clock]), scores, fixed=init + spent["command"])
 
-    return Entry("fathom", training, run)
+    return Entry("fathom", training, run, rounds)
 
 
-def compare(sh: Shell, peers: list[Entry]) -> Iterator[Result]:
-    """Every round runs all programs, so that a slow spell of the machine hits them alike."""
-    entries = [fathom(sh, "one pass", ONE_PASS), fathom(sh, "unedited", UNEDITED), *peers]
+def compare(sh: Shell, entries: list[Entry]) -> Iterator[Result]:
+    """The programs of a round run in turn, so that a slow spell of the machine hits them alike."""
     train, test = sh.work / "train.csv", sh.work / "test.csv"
     labels = read(test)["label"].astype(int)
-    rounds = [[entry.run(train, test) for entry in entries] for _ in range(ROUNDS)]
-    for entry, runs in zip(entries, zip(*rounds, strict=True), strict=True):
-        seconds, scores, versions = zip(*runs, strict=True)
+    done: list[list[race.Run]] = [[] for _ in entries]
+    for _ in range(ROUNDS):
+        for entry, runs in zip(entries, done, strict=True):
+            if len(runs) < entry.rounds:
+                runs.append(entry.run(train, test))
+                print(entry.program, entry.training, runs[-1].seconds.round(1), round(runs[-1].fixed, 1), file=sys.stderr)
+    for entry, runs in zip(entries, done, strict=True):
+        seconds = [float(run.seconds[0]) for run in runs]
         yield {
-            "program": f"{entry.program} {versions[0]}".strip(),
+            "program": f"{entry.program} {runs[0].version}".strip(),
             "training": entry.training,
-            "test AUC": median(float(roc_auc_score(labels, each)) for each in scores),
+            "test AUC": median(float(roc_auc_score(labels, run.scores)) for run in runs),
             "CPU s": median(seconds),
-            "lowest": min(seconds),
-            "highest": max(seconds),
+            "lowest": min(seconds) if len(runs) > 1 else "",
+            "highest": max(seconds) if len(runs) > 1 else "",
+            "fixed": median(run.fixed for run in runs) or "",
+            "clock s": median(float(run.seconds[1]) for run in runs),
         }
 
 
-# Each peer has the best of a few settings on the validation records.
+# Each peer has the best of a few settings on the validation records. For PyTorch and Vowpal Wabbit, 128 quantile bins lose
+# 0.004 and 0.002 AUC, and 2,048 gain at most 0.0002. The trees find their own.
+BINS = 512
+FOUR_EPOCHS: dict[str, Any] = {"bins": BINS, "epochs": 4, "batch_size": 2048, "weight_decay": 5e-5}
+CAUTIOUS: dict[str, Any] = {"min_count": 200, "colsample_bytree": 0.3, "cat_smooth": 100, "max_cat_threshold": 4}
 
 
 def million(sh: Shell) -> Iterator[Result]:
     sh(MILLION)
-    cautious = {"min_count": 200, "colsample_bytree": 0.3, "cat_smooth": 100, "max_cat_threshold": 4}
-    peers = [
-        peer("PyTorch", "one pass"),
-        peer("PyTorch", "4 epochs", epochs=4, batch_size=2048, weight_decay=5e-5),
-        peer("LightGBM", "120 trees", trees=120, learning_rate=0.3, **cautious),
-        peer("LightGBM", "900 trees", trees=900, learning_rate=0.1, **cautious),
+    entries = [
+        fathom(sh, "one pass", ONE_PASS),
+        fathom(sh, "unedited", UNEDITED, ROUNDS),
+        peer("PyTorch", "one pass", bins=BINS),
+        peer("PyTorch", "4 epochs", ROUNDS, **FOUR_EPOCHS),
+        peer("PyTorch", "4 epochs, 2 threads", threads=2, **FOUR_EPOCHS),
+        peer("LightGBM", "120 trees", trees=120, learning_rate=0.3, **CAUTIOUS),
+        peer("LightGBM", "900 trees", trees=900, learning_rate=0.1, **CAUTIOUS),
         peer("CatBoost", "30 trees", trees=30, learning_rate=0.7, min_count=200, max_ctr_complexity=1),
         peer("CatBoost", "100 trees", trees=100, learning_rate=0.7, min_count=200, max_ctr_complexity=1),
-        peer("Vowpal Wabbit", "one pass", flags="-l 0.15"),
-        peer("Vowpal Wabbit", "10 passes", flags="-l 0.05 -c -k --passes 10 --holdout_off"),
+        peer("Vowpal Wabbit", "one pass", bins=BINS, flags="-l 0.15"),
+        peer("Vowpal Wabbit", "10 passes", bins=BINS, flags="-l 0.05 -c -k --passes 10 --holdout_off"),
     ]
-    return compare(sh, peers)
+    return compare(sh, entries)
+
+
+def tail(sh: Shell) -> Iterator[Result]:
+    sh(f"{MILLION} --long-tail")
+    entries = [
+        fathom(sh, "unedited", UNEDITED),
+        peer("PyTorch", "4 epochs", **FOUR_EPOCHS),
+        peer("Vowpal Wabbit", "one pass", bins=BINS, flags="-l 0.15"),
+    ]
+    return compare(sh, entries)
 
 
 def movielens(sh: Shell) -> Iterator[Result]:
     for file in ALL["movielens-1m"].prepare(sh.places).values():
         shutil.copyfile(file, sh.work / file.name)
-    peers = [
+    entries = [
+        fathom(sh, "one pass", ONE_PASS),
+        fathom(sh, "unedited", UNEDITED, ROUNDS),
         peer("PyTorch", "one pass", weight_decay=1e-5),
-        peer("PyTorch", "10 epochs", epochs=10, batch_size=8192, learning_rate=0.04, weight_decay=6e-5),
+        peer("PyTorch", "10 epochs", ROUNDS, epochs=10, batch_size=8192, learning_rate=0.04, weight_decay=6e-5),
         peer("LightGBM", "100 trees", trees=100, learning_rate=0.3, min_count=1),
         peer("LightGBM", "600 trees", trees=600, learning_rate=0.1, min_count=1),
         peer("CatBoost", "30 trees", trees=30, learning_rate=0.5, min_count=1),
@@ -97,4 +131,4 @@ def movielens(sh: Shell) -> Iterator[Result]:
         peer("Vowpal Wabbit", "one pass", flags="-l 0.5"),
         peer("Vowpal Wabbit", "10 passes", flags="-l 0.5 -c -k --passes 10 --holdout_off"),
     ]
-    return compare(sh, peers)
+    return compare(sh, entries)

@@ -1,4 +1,4 @@
-"""Trains a DeepFM of fathom's default size on train.npy, in PyTorch. It prints its CPU seconds, and scores test.npy."""
+"""Trains a DeepFM of fathom's default size on train.npy, in PyTorch. It prints its times, and scores test.npy."""
 
 import json
 import sys
@@ -16,8 +16,8 @@ def pairs(e: Any) -> Any:
     return (e.sum(1) ** 2 - (e**2).sum(1)).sum(1) / 2
 
 
-def main(epochs: int = 1, batch_size: int = 1024, learning_rate: float = 0.01, weight_decay: float = 0) -> None:
-    torch.set_num_threads(1)
+def main(epochs: int = 1, batch_size: int = 1024, learning_rate: float = 0.01, weight_decay: float = 0, threads: int = 1) -> None:
+    torch.set_num_threads(threads)
     torch.set_flush_denormal(True)
     torch.manual_seed(1)
     records = torch.from_numpy(np.load("train.npy"))
@@ -35,7 +35,7 @@ def main(epochs: int = 1, batch_size: int = 1024, learning_rate: float = 0.01, w
         e = e.contiguous()
         return linear.sum((1, 2)) + pairs(e) + deep(e.flatten(1))[:, 0]
 
-    began = time.process_time()
+    began, clock = time.process_time(), time.monotonic()
     for epoch in range(epochs):
         if epoch > 0:  # the files are in a random order already
             records = records[torch.randperm(len(records))]
@@ -44,7 +44,7 @@ def main(epochs: int = 1, batch_size: int = 1024, learning_rate: float = 0.01, w
             optimizer.step()
             optimizer.zero_grad()
             decay.step()
-    print(time.process_time() - began, torch.__version__)
+    print(time.process_time() - began, time.monotonic() - clock, torch.__version__)
     with torch.no_grad():
         np.save("scores.npy", torch.cat([logits(ids) for ids in torch.from_numpy(np.load("test.npy")).split(batch_size)]).numpy())
 

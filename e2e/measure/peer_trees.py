@@ -1,4 +1,4 @@
-"""Trains boosted trees on train.npy, with one thread. It prints its CPU seconds, and scores test.npy."""
+"""Trains boosted trees on train.npy, with one thread. It prints its times, and scores test.npy."""
 
 import json
 import sys
@@ -18,14 +18,14 @@ def table(x: np.ndarray, categories: int) -> pd.DataFrame:
 def main(library: str, categories: int, trees: int, **settings: Any) -> None:
     """The first columns after the label are categories."""
     records, ids = np.load("train.npy"), list(range(categories))
-    began = time.process_time()
+    began, clock = time.process_time(), time.monotonic()
     x, y = table(records[:, 1:], categories), records[:, 0]
     if library == "lightgbm":
         model = lightgbm.LGBMClassifier(n_estimators=trees, n_jobs=1, verbose=-1, **settings).fit(x, y, categorical_feature=ids)
     else:
         model = catboost.CatBoostClassifier(trees, cat_features=ids, thread_count=1, verbose=0, allow_writing_files=False, **settings)
         model.fit(x, y)
-    print(time.process_time() - began, sys.modules[library].__version__)
+    print(time.process_time() - began, time.monotonic() - clock, sys.modules[library].__version__)
     np.save("scores.npy", np.asarray(model.predict_proba(table(np.load("test.npy"), categories)))[:, 1])
 
 

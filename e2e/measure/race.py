@@ -1,9 +1,10 @@
-"""The peers of the headline. Each trains on a CSV file, and returns its CPU seconds and its predictions for another."""
+"""The peers of the headline. Each trains on a CSV file, and returns its times and its predictions for another."""
 
 import json
 import os
 import subprocess
 import time
+from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -14,12 +15,10 @@ from suite import ROOT
 
 # These columns of the generated records and of MovieLens are numbers. All others are categories.
 COUNTS, NUMBERS = pl.col(r"^i\d+$"), pl.col(r"^(i\d+|age|year)$")
-# The usual bins for Criteo's counts. They are also those of the model that generates the labels, which favors the peers.
-BINS = pl.when(COUNTS > 2).then(COUNTS.log() ** 2 + 3).otherwise(COUNTS).cast(pl.Int64)
 VW = """import sys, time, vowpalwabbit as vw
-began = time.process_time()
+began, clock = time.process_time(), time.monotonic()
 vw.Workspace(arg_list=["--quiet", *sys.argv[1:]]).finish()
-print(time.process_time() - began, vw.__version__)"""
+print(time.process_time() - began, time.monotonic() - clock, vw.__version__)"""
 
 # PyTorch is much faster if malloc keeps what was freed.
 TORCH_ENV = os.environ | {
@@ -28,8 +27,19 @@ TORCH_ENV = os.environ | {
     "MALLOC_TOP_PAD_": str(256 << 20),
 }
 
-# The CPU seconds, the predictions, and the version of the program.
-Run = tuple[float, np.ndarray, str]
+
+@dataclass
+class Run:
+    # The CPU seconds, and those by the clock.
+    seconds: np.ndarray
+    scores: np.ndarray
+    version: str = ""
+    # fathom's CPU seconds for init, the gate, the export and the report.
+    fixed: float = 0
+
+
+def now() -> np.ndarray:
+    return np.array([time.process_time(), time.monotonic()])
 
 
 @cache
@@ -41,8 +51,15 @@ def read(file: Path) -> pl.DataFrame:
     return pl.read_csv(file, schema_overrides={"zip_code": pl.String})
 
 
-def binned(file: Path) -> pl.DataFrame:
-    return read(file).with_columns(BINS).fill_null(-1)
+def quantile_bins(table: pl.DataFrame, bins: int) -> list[pl.Expr]:
+    """Replace each count by its bin among the quantiles of the first training records, and a missing one by -1."""
+    found = []
+    for column in table.head(200_000).select(COUNTS):
+        edges = pl.Series(np.unique(np.quantile(column.drop_nulls(), np.arange(1, bins) / bins, method="lower")))
+        count = pl.col(column.name)
+        place = pl.lit(edges).search_sorted(count).cast(pl.Int64)
+        found.append(pl.when(count.is_null()).then(-1).otherwise(place).alias(column.name))
+    return found
 
 
 def frequent(table: pl.DataFrame, least: int) -> list[pl.Expr]:
@@ -56,30 +73,34 @@ def script(tools: str, name: str, settings: dict[str, Any], train: np.ndarray, t
     np.save(folder / "train.npy", train)
     np.save(folder / "test.npy", test)
     command: list[str | Path] = [python_of(tools), "-B", ROOT / "e2e/measure" / name, json.dumps(settings)]
-    seconds, version = subprocess.check_output(command, cwd=folder, env=TORCH_ENV, text=True).split()
-    return float(seconds), np.load(folder / "scores.npy"), version
+    *seconds, version = subprocess.check_output(command, cwd=folder, env=TORCH_ENV, text=True).split()
+    return Run(np.array(seconds, float), np.load(folder / "scores.npy"), version)
 
 
-def pytorch(train: Path, test: Path, **settings: Any) -> Run:
-    began = time.process_time()
-    table = binned(train)
-    codes = frequent(table.drop("label"), 10)
+def pytorch(train: Path, test: Path, bins: int = 0, min_count: int = 10, **settings: Any) -> Run:
+    began = now()
+    table = read(train)
+    binned = quantile_bins(table, bins)
+    table = table.with_columns(binned).fill_null(-1)
+    codes = frequent(table.drop("label"), min_count)
     records = table.select("label", *codes).cast(pl.Int32).to_numpy(order="c")
-    reading = time.process_time() - began
-    scored = binned(test).select(codes).to_numpy(order="c")
-    seconds, scores, version = script("torch", "peer_pytorch.py", settings, records, scored, train.parent)
-    return reading + seconds, scores, version
+    reading = now() - began
+    scored = read(test).with_columns(binned).fill_null(-1).select(codes).to_numpy(order="c")
+    run = script("torch", "peer_pytorch.py", settings, records, scored, train.parent)
+    run.seconds += reading
+    return run
 
 
 def trees(train: Path, test: Path, min_count: int, **settings: Any) -> Run:
-    began = time.process_time()
+    began = now()
     table = read(train)
     codes = frequent(table.drop("label", *table.select(NUMBERS).columns), min_count)
     records = table.select("label", *codes, NUMBERS).cast(pl.Float32).to_numpy()
-    reading = time.process_time() - began
+    reading = now() - began
     scored = read(test).select(*codes, NUMBERS).cast(pl.Float32).to_numpy()
-    seconds, scores, version = script("trees", "peer_trees.py", settings | {"categories": len(codes)}, records, scored, train.parent)
-    return reading + seconds, scores, version
+    run = script("trees", "peer_trees.py", settings | {"categories": len(codes)}, records, scored, train.parent)
+    run.seconds += reading
+    return run
 
 
 def lightgbm(train: Path, test: Path, **settings: Any) -> Run:
@@ -90,18 +111,18 @@ def catboost(train: Path, test: Path, **settings: Any) -> Run:
     return trees(train, test, library="catboost", **settings)
 
 
-def vw(csv: Path, *arguments: str) -> tuple[float, str]:
-    """Return the CPU seconds of Vowpal Wabbit on a copy of the file in its own format, and its version."""
-    if not (text := csv.with_suffix(".vw")).exists():
-        table = binned(csv)
-        values = {name: pl.col(name).cast(pl.String).str.replace_all("[|: ]", "_") for name in table.drop("label").columns}
-        features = (pl.format(name + "={}", value).alias(name) for name, value in values.items())
-        table.select(2 * pl.col("label") - 1, pl.lit("|").alias("bar"), *features).write_csv(text, separator=" ", include_header=False)
-    seconds, version = subprocess.check_output([python_of("vw"), "-c", VW, "-d", text, *arguments], cwd=csv.parent, text=True).split()
-    return float(seconds), version
+def vw(csv: Path, binned: list[pl.Expr], *arguments: str) -> list[str]:
+    """Run Vowpal Wabbit on a copy of the file in its own format, and return its two times and its version."""
+    table = read(csv).with_columns(binned).fill_null(-1)
+    values = {name: pl.col(name).cast(pl.String).str.replace_all("[|: ]", "_") for name in table.drop("label").columns}
+    features = (pl.format(name + "={}", value).alias(name) for name, value in values.items())
+    text = csv.with_suffix(".vw")
+    table.select(2 * pl.col("label") - 1, pl.lit("|").alias("bar"), *features).write_csv(text, separator=" ", include_header=False)
+    return subprocess.check_output([python_of("vw"), "-c", VW, "-d", text, *arguments], cwd=csv.parent, text=True).split()
 
 
-def vowpalwabbit(train: Path, test: Path, flags: str) -> Run:
-    seconds, version = vw(train, "--loss_function", "logistic", "-b", "22", "-f", "model", *flags.split())
-    vw(test, "-t", "-i", "model", "-p", "scores")
-    return seconds, np.loadtxt(test.with_name("scores")), version
+def vowpalwabbit(train: Path, test: Path, flags: str, bins: int = 0) -> Run:
+    binned = quantile_bins(read(train), bins)
+    *seconds, version = vw(train, binned, "--loss_function", "logistic", "-b", "22", "-f", "model", *flags.split())
+    vw(test, binned, "-t", "-i", "model", "-p", "scores")
+    return Run(np.array(seconds, float), np.loadtxt(test.with_name("scores")), version)

@@ -22,9 +22,8 @@ def throughput(_: object) -> Iterator[Result]:
     alone = step(Workers=1)
     cases: list[tuple[str, int, Result]] = [
         *(("defaults", workers, {}) for workers in (1, 4, 16, 64)),
-        ("defaults, and one worker at half speed", 16, {"Slowest": 2}),
-        ("batch 65,536, depth 1, f32", 64, {"Set": "train.batch_size=65536 train.pipeline_depth=1 train.transfer=f32"}),
-        *(("256 lanes", workers, {"Set": "train.lanes=256"}) for workers in (64, 256)),
+        ("transfer: bf16", 64, {"Set": "train.transfer=bf16"}),
+        ("256 lanes", 256, {"Set": "train.lanes=256"}),
     ]
     for name, workers, more in cases:
         r = step(Workers=workers, **more)
@@ -33,7 +32,7 @@ def throughput(_: object) -> Iterator[Result]:
             "settings": name,
             "workers": workers,
             "simulated step, ms": 1000 * r["Simulated"],
-            "estimated step, ms": "" if "Slowest" in more else 1000 * r["Estimated"],
+            "estimated step, ms": 1000 * r["Estimated"],
             "million records per second": rate / 1e6,
             "efficiency, %": round(100 * rate / workers / (alone["Batch"] / alone["Simulated"])),
         }
