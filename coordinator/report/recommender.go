@@ -89,7 +89,7 @@ const actionsShown = 8
 
 func (r *Recommender) notes() (notes []string) {
 	if r.Events == 0 {
-		notes = []string{"the update has no new choice to measure on"}
+		notes = []string{"the update has no new positive interaction to measure on"}
 	} else {
 		notes = []string{
 			fmt.Sprintf("these scores are from before the model trained on the newest events, and were measured on %s of them", show.Grouped(r.Events)),

@@ -64,6 +64,6 @@ func (at *plan) noteSorted(s sorted, e *job.Events) {
 			at.Span.Show(s.Example), e.Time, show.Grouped(s.Outside))
 	}
 	if s.Newest == 0 {
-		at.tell("the update has no new choice, so it changes only the histories and the counts")
+		at.tell("the update has no new positive interaction, so it changes only the histories and the counts")
 	}
 }

@@ -147,7 +147,7 @@ func (f *followed) take(ctx context.Context, body *sentEvents) (found receipt, e
 			return found, fmt.Errorf("event %d: %w; no event of the request was taken", i+1, err)
 		}
 		if action := all[i].Action; action != "" && !slices.Contains(actions, action) {
-			found.Warning = fmt.Sprintf("the model does not know the action %.40q, so it counts as a choice: its actions are %.200s", action, strings.Join(actions, ", "))
+			found.Warning = fmt.Sprintf("the model does not know the action %.40q, so it counts as a positive interaction: its actions are %.200s", action, strings.Join(actions, ", "))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, durableTimeout)

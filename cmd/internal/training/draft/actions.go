@@ -129,9 +129,9 @@ func (d *Draft) actionLines() (lines []string) {
 		listed = append(listed, quote(action)+" "+share(action))
 		switch proposedWeight(action) {
 		case job.ActionNever:
-			lines = append(lines, quote(action)+" is no choice, and hides the item from that user")
+			lines = append(lines, quote(action)+" is not a positive interaction, and hides the item from that user")
 		case 0:
-			lines = append(lines, quote(action)+" is no choice, so the model does not learn from it")
+			lines = append(lines, quote(action)+" is not a positive interaction, so the model does not learn from it")
 		}
 	}
 	if len(listed) == 0 {
@@ -145,7 +145,7 @@ func (d *Draft) writeActions(w *writer) {
 	actions, share := d.namedActions()
 	for i, action := range actions {
 		if i == 0 {
-			w.line(3, "actions:  # the weight of each: 0 is no choice, and never also hides the item from that user")
+			w.line(3, "actions:  # the weight of each: 0 is not a positive interaction, and never also hides the item from that user")
 		}
 		w.line(4, fmt.Sprintf("%s: %v  # %s of the events", quote(action), proposedWeight(action), share(action)))
 	}
