@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -372,6 +373,10 @@ func (a *app) clusterOptions(j *job.Job, f *runFlags) train.Options {
 		Waits: func(why string) { a.tellRun(f, "%s: %s", j.Metadata.Name, why) }}
 }
 
+// localPatience is how long a command waits for its own coordinator. The address cannot be wrong, and an election on an
+// overloaded machine takes long.
+const localPatience = 2 * time.Minute
+
 // onLocalCluster calls do with a cluster in dir, stops that, and returns its CPU seconds by role. The context of do ends if the cluster fails.
 func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, o train.Options, restarted func(string, int),
 	do func(context.Context, train.Cluster, client.API) error) (map[string]float64, error) {
@@ -390,6 +395,9 @@ func (a *app) onLocalCluster(ctx context.Context, j *job.Job, dir string, o trai
 	}()
 	control, err := a.dial(c.Coordinators(), c.Identity())
 	if err == nil {
+		if own, ok := control.(*client.Control); ok {
+			own.SetPatience(localPatience)
+		}
 		err = errors.Join(do(up, c, control), control.Close())
 	}
 	if err != nil && up.Err() != nil {

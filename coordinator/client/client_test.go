@@ -376,6 +376,11 @@ func TestControlGivesUpAfterItsPatience(t *testing.T) {
 		if waited := time.Since(begin); waited < patience || waited > patience+5*time.Second {
 			t.Errorf("gave up after %s, want %s", waited, patience)
 		}
+		c.SetPatience(time.Minute)
+		begin = time.Now()
+		if _, err := c.Submit(t.Context(), nil); err == nil || time.Since(begin) < time.Minute {
+			t.Errorf("with a patience of a minute, a submission ends after %s: %v", time.Since(begin), err)
+		}
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}

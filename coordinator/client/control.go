@@ -29,7 +29,8 @@ const watchPatience = 3 * time.Minute
 // Control is the command line's side of the coordinator. Its errors are gRPC
 // status errors, wrapped, or the cause with which somebody has ended the context.
 type Control struct {
-	route *route
+	route    *route
+	patience time.Duration
 }
 
 // API is what Control does, for those that can also be given other coordinators: those of a
@@ -64,8 +65,11 @@ func Dial(addrs []string, options ...grpc.DialOption) (*Control, error) {
 	if len(addrs) == 0 {
 		return nil, errNoAddress
 	}
-	return &Control{route: newRoute(addrs, options)}, nil
+	return &Control{route: newRoute(addrs, options), patience: patience}, nil
 }
+
+// SetPatience sets how long later calls look for a leading coordinator.
+func (c *Control) SetPatience(d time.Duration) { c.patience = d }
 
 // Close ends all connections.
 func (c *Control) Close() error { return c.route.close() }
@@ -79,7 +83,7 @@ type services struct {
 
 // ask sends the leader a request that does no harm if it is repeated.
 func ask[Q, A any](ctx context.Context, c *Control, what string, method func(services, context.Context, Q, ...grpc.CallOption) (A, error), request Q) (answer A, err error) {
-	err = c.call(ctx, patience, what, func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
+	err = c.call(ctx, c.patience, what, func(ctx context.Context, cc services, _ bool, o ...grpc.CallOption) (err error) {
 		answer, err = method(cc, ctx, request, o...)
 		return err
 	})
@@ -134,7 +138,7 @@ func (c *Control) Restore(ctx context.Context, spec []byte, location string) (st
 // Enqueue is Submit with all that a request can ask for. It sets the request's Run.
 func (c *Control) Enqueue(ctx context.Context, request *proto.SubmitRequest) (reply *proto.SubmitReply, err error) {
 	request.Run = rand.Uint64()
-	err = c.call(ctx, patience, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) (err error) {
+	err = c.call(ctx, c.patience, "submit job", func(ctx context.Context, cc services, ambiguous bool, o ...grpc.CallOption) (err error) {
 		reply, err = cc.Submit(ctx, request, o...)
 		if ambiguous && status.Code(err) == codes.AlreadyExists {
 			// Perhaps our own first attempt, at a coordinator of a version that ignores Run.
@@ -241,7 +245,7 @@ func (c *Control) Following(ctx context.Context) (*proto.Follower, error) {
 // error of f ends it and is returned as it is.
 func (c *Control) Watch(ctx context.Context, job string, f func(*proto.JobStatus) error) error {
 	var stop error
-	patient := patience // with the first answer
+	patient := c.patience // with the first answer
 	for {
 		ended := false
 		heard := false
