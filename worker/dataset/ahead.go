@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"context"
+	"runtime/debug"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/order"
@@ -55,8 +56,11 @@ func (p *Split) windowBytes() int64 {
 	return min(p.bytes, int64(float64(p.bytes)/float64(rows)*float64(p.set.windowRows)))
 }
 
-// SpareBytes returns what is left of the cache's bound when all records are decoded.
-func (s *Set) SpareBytes() int64 { return max(0, s.cache.capacity-s.bytes()) }
+// SpareBytes returns what is left of the cache's bound when all records are decoded. A small pod's limit may be below that
+// bound, so half of GOMEMLIMIT counts as one too.
+func (s *Set) SpareBytes() int64 {
+	return max(0, min(s.cache.capacity, debug.SetMemoryLimit(-1)/2)-s.bytes())
+}
 
 // bytes returns the memory that all blocks would take.
 func (s *Set) bytes() (n int64) {

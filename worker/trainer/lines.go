@@ -40,7 +40,7 @@ type strip struct {
 func newLines(columns []model.Column) *lines {
 	l := &lines{columns: columns}
 	scalar := -1
-	if len(columns) > 1 {
+	if slices.ContainsFunc(columns, func(c model.Column) bool { return c.Width > 1 }) {
 		scalar = slices.IndexFunc(columns, func(c model.Column) bool { return c.Width == 1 })
 	}
 	inRow, scalarInRow := 0, 0
