@@ -72,10 +72,11 @@ func (l *leader) soundOthers(r *run, s *shardPlace, n *node, now time.Time) (sou
 	return sound
 }
 
-// writesSlowly compares a replica's disk with the slowest of the others.
+// writesSlowly compares a replica's quickest write with the slowest of the others, because the writes of equal, busy disks
+// differ widely by their size and their place in the queue.
 func writesSlowly(g *proto.GroupReport, others []*proto.GroupReport) (usual float64, slow bool) {
 	for _, o := range others {
-		usual = max(usual, o.GetWriteSeconds())
+		usual = max(usual, o.GetSlowestWriteSeconds())
 	}
 	return usual, usual > 0 && g.GetWriteSeconds() > max(slowWrite.Seconds(), slowWriteTimes*usual)
 }

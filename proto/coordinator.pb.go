@@ -3851,12 +3851,13 @@ type GroupReport struct {
 	Checkpoint *CheckpointReport `protobuf:"bytes,40,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
 	// marks are the state hashes of the last versions that are multiples of an
 	// agreed number, so that replicas can be compared while they run.
-	Marks         []*HashMark `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
-	Opening       uint64      `protobuf:"varint,80,opt,name=opening,proto3" json:"opening,omitempty"`                                // another number each time the replica is opened
-	WriteSeconds  float64     `protobuf:"fixed64,81,opt,name=write_seconds,json=writeSeconds,proto3" json:"write_seconds,omitempty"` // that the quickest of its last few writes to the log took
-	Leaderless    bool        `protobuf:"varint,82,opt,name=leaderless,proto3" json:"leaderless,omitempty"`                          // it is open, and knows no leader
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Marks               []*HashMark `protobuf:"bytes,41,rep,name=marks,proto3" json:"marks,omitempty"`
+	Opening             uint64      `protobuf:"varint,80,opt,name=opening,proto3" json:"opening,omitempty"`                                                       // another number each time the replica is opened
+	WriteSeconds        float64     `protobuf:"fixed64,81,opt,name=write_seconds,json=writeSeconds,proto3" json:"write_seconds,omitempty"`                        // that the quickest of its last few writes to the log took
+	Leaderless          bool        `protobuf:"varint,82,opt,name=leaderless,proto3" json:"leaderless,omitempty"`                                                 // it is open, and knows no leader
+	SlowestWriteSeconds float64     `protobuf:"fixed64,83,opt,name=slowest_write_seconds,json=slowestWriteSeconds,proto3" json:"slowest_write_seconds,omitempty"` // of the same writes as write_seconds
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *GroupReport) Reset() {
@@ -4055,6 +4056,13 @@ func (x *GroupReport) GetLeaderless() bool {
 		return x.Leaderless
 	}
 	return false
+}
+
+func (x *GroupReport) GetSlowestWriteSeconds() float64 {
+	if x != nil {
+		return x.SlowestWriteSeconds
+	}
+	return 0
 }
 
 type CheckpointReport struct {
@@ -7020,7 +7028,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06sha256\x18\x03 \x01(\tR\x06sha256\"4\n" +
 	"\fErrandReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
-	"\x05error\x18\x02 \x01(\tR\x05error\"\xd1\x05\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error\"\x85\x06\n" +
 	"\vGroupReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
@@ -7053,7 +7061,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\rwrite_seconds\x18Q \x01(\x01R\fwriteSeconds\x12\x1e\n" +
 	"\n" +
 	"leaderless\x18R \x01(\bR\n" +
-	"leaderless\"\xad\x01\n" +
+	"leaderless\x122\n" +
+	"\x15slowest_write_seconds\x18S \x01(\x01R\x13slowestWriteSeconds\"\xad\x01\n" +
 	"\x10CheckpointReport\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\bR\x06missed\x12\x14\n" +

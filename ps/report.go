@@ -89,7 +89,8 @@ func (h *hostedGroup) report() *proto.GroupReport {
 	h.mu.RLock()
 	r.Checkpoint = h.checkpoint
 	h.mu.RUnlock()
-	r.WriteSeconds = g.WriteTime().Seconds()
+	quickest, slowest := g.WriteTimes()
+	r.WriteSeconds, r.SlowestWriteSeconds = quickest.Seconds(), slowest.Seconds()
 	members := g.Configuration()
 	r.Voters, r.Learners = members.Voters, members.Learners
 	r.LeaderNode, r.Leader = g.Leader()

@@ -133,8 +133,11 @@ func TestTimed(t *testing.T) {
 		return
 	}
 	for bound, change := range map[string]func(*scenario){
-		"the workers' processors":      func(s *scenario) { s.Cores = 2 },
-		"the servers' disks":           func(s *scenario) { s.Disk = 50e6 },
+		"the workers' processors": func(s *scenario) { s.Cores = 2 },
+		"the servers' disks": func(s *scenario) {
+			s.Disk = 50e6
+			s.Steps = 30 // enough for the coordinator to blame one of the equal disks, which would cost seconds
+		},
 		"the time from pull to update": func(s *scenario) { s.Set += " train.pipeline_depth=0" },
 	} {
 		s := typical()

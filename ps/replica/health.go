@@ -6,13 +6,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// WriteTime is what the quickest of the last few writes to the log has taken, or 0 before there were as many.
-func (g *Group) WriteTime() time.Duration {
-	quickest := g.store.appends[0].Load()
+// WriteTimes returns the range of the last few writes to the log. The quickest is 0 before there were as many.
+func (g *Group) WriteTimes() (quickest, slowest time.Duration) {
+	quickest = time.Duration(g.store.appends[0].Load())
 	for i := range g.store.appends {
-		quickest = min(quickest, g.store.appends[i].Load())
+		took := time.Duration(g.store.appends[i].Load())
+		quickest = min(quickest, took)
+		slowest = max(slowest, took)
 	}
-	return time.Duration(quickest)
+	return quickest, slowest
 }
 
 // CaughtUp reports whether the replica has all that was committed while it was away.

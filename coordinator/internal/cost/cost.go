@@ -132,7 +132,7 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 
 	pull := hops + (keys+max(pullOut, values+dense))/m.Link
 	push := hops + max(pushIn, gradients+float64(pushes)*dense)/m.Link
-	commit := math.Log2(all)*(max(added, logged)/shards+largest)*perAdded + (copies-1)*logLed/m.Link + min(copies, 2)*(perSync+logHeld/m.Disk) // the leader writes, and then the others
+	commit := math.Log2(all)*(max(added, logged)/shards+largest)*perAdded + (copies-1)*logLed/m.Link + min(copies, 2)*perSync + (min(copies-1, 1)*logLed+logHeld)/m.Disk // the leader writes, and then the others
 	update := j.rows(batch)/shards*float64(j.Width)*perUpdate + float64(j.Weights)*largest/max(1, dense)*perDense
 	working := compute + (calls*perCall+(workerIn+workerOut)*perByte)/cores
 	slowest := working * (1 + jitter*math.Log(all))

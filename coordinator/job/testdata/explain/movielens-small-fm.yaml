@@ -148,7 +148,7 @@ spec:
 # parameters: 1 of the network, and 11 per row of the table
 # memory of one server, predicted: 195 MiB for every 1,000,000 rows of 204 bytes, less than 1 MiB for the network, 256 MiB for the process; give it 451 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
-# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 2,100,000 records a second, bound by the time from pull to update; with twice the servers 2,600,000
+# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 2,300,000 records a second, bound by the time from pull to update; with twice the servers 2,800,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
 # digest: 84b407330810519ebd2a9f8b25990eeaef358c05a7d98b3fb87f136ee003b3d0 until the rows are counted, then that of the job with all values

@@ -222,7 +222,7 @@ spec:
 # memory of one server, predicted: 68 MiB for at most 526,682 rows of 136 bytes, 1 MiB for the network, 256 MiB for the process; give it 325 MiB
 # a value that min_count keeps waiting takes 29 bytes instead of a row: 28 MiB on one server for every 1,000,000
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
-# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 360,000 records a second, bound by the time from pull to update; with twice the servers 520,000
+# speed, estimated for machines of 16 cores and 10 Gbit/s: at most 380,000 records a second, bound by the time from pull to update; with twice the servers 550,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # time of all steps with so many, estimated: 5s
 # disk, predicted: 2,907 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
