@@ -1,4 +1,4 @@
-"""The headline of docs/benchmarks.md: a new user's commands, and four peers with a short and a long training each."""
+"""The headline of docs/benchmarks.md: a new user's commands, and four peers with trainings of about that length or less."""
 
 import json
 import shutil
@@ -98,10 +98,8 @@ def million(sh: Shell) -> Iterator[Result]:
         peer("PyTorch", "4 epochs, 2 threads", threads=2, **FOUR_EPOCHS),
         peer("LightGBM", "120 trees", trees=120, learning_rate=0.3, **CAUTIOUS),
         peer("LightGBM", "900 trees", trees=900, learning_rate=0.1, **CAUTIOUS),
-        peer("CatBoost", "30 trees", trees=30, learning_rate=0.7, min_count=200, max_ctr_complexity=1),
-        peer("CatBoost", "100 trees", trees=100, learning_rate=0.7, min_count=200, max_ctr_complexity=1),
-        peer("Vowpal Wabbit", "one pass", bins=BINS, flags="-l 0.15"),
-        peer("Vowpal Wabbit", "10 passes", bins=BINS, flags="-l 0.05 -c -k --passes 10 --holdout_off"),
+        peer("CatBoost", "50 trees", trees=50, learning_rate=0.7, min_count=200, max_ctr_complexity=1),
+        peer("Vowpal Wabbit", "one pass", bins=BINS, flags="-l 0.15"),  # ten passes gain about 0.001
     ]
     return compare(sh, entries)
 
