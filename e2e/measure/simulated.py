@@ -23,7 +23,6 @@ def throughput(_: object) -> Iterator[Result]:
     cases: list[tuple[str, int, Result]] = [
         *(("defaults", workers, {}) for workers in (1, 4, 16, 64)),
         ("transfer: bf16", 64, {"Set": "train.transfer=bf16"}),
-        ("256 lanes", 256, {"Set": "train.lanes=256"}),
     ]
     for name, workers, more in cases:
         r = step(Workers=workers, **more)
