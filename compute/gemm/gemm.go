@@ -103,14 +103,15 @@ func (e Epilogue) apply(c []float32, rows, cols, ldc, j int) {
 	if e.Bias == nil && !e.ReLU {
 		return
 	}
+	if e.Bias != nil && e.ReLU {
+		kernel.AddReLURows(c, rows, ldc, e.Bias[j:j+cols])
+		return
+	}
 	for i := range rows {
 		row := c[i*ldc : i*ldc+cols]
-		switch {
-		case e.Bias == nil:
+		if e.ReLU {
 			kernel.ReLU(row, row)
-		case e.ReLU:
-			kernel.AddReLU(row, e.Bias[j:j+cols])
-		default:
+		} else {
 			kernel.Add(row, e.Bias[j:j+cols])
 		}
 	}

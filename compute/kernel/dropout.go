@@ -29,6 +29,11 @@ const dropChunk = 1024
 // e/4 of the stream, the lowest for e%4 = 0.
 func Drop(y, x []float32, stream, first uint64, threshold uint32, keep float32) {
 	check("Drop", len(y), len(x))
+	if n := len(x) &^ 127; wide() && n > 0 && first%4 == 0 {
+		drop512(&y[0], &x[0], stream, first/4, n, threshold, keep)
+		x, y = x[n:], y[n:]
+		first += uint64(n)
+	}
 	var words [dropChunk/4 + 1]uint64
 	for len(x) > 0 {
 		n := min(len(x), dropChunk)

@@ -93,3 +93,73 @@ drop:
 	JNZ       drop
 	VZEROUPPER
 	RET
+
+// A multiplication takes 15 cycles, so the words in Z16 to Z19 are mixed side by side.
+#define EACH(op, by) op by, Z16, Z16; op by, Z17, Z17; op by, Z18, Z18; op by, Z19, Z19
+#define XORSHIFT512(n, z) VPSRLQ $n, z, Z2; VPXORQ Z2, z, z
+#define XORSHIFTEACH(n) XORSHIFT512(n, Z16); XORSHIFT512(n, Z17); XORSHIFT512(n, Z18); XORSHIFT512(n, Z19)
+
+#define MIXEACH \
+	XORSHIFTEACH(30)   \
+	EACH(VPMULLQ, Z10) \
+	XORSHIFTEACH(27)   \
+	EACH(VPMULLQ, Z12) \
+	XORSHIFTEACH(31)
+
+// DROP512 drops 16 elements by the numbers in y.
+#define DROP512(y, at) \
+	VPMOVZXWD y, Z2              \
+	VPCMPUD   $5, Z6, Z2, K1     \
+	VMULPS.Z  at(SI), Z5, K1, Z3 \
+	VCMPPS    $3, Z3, Z3, K2     \
+	VMOVAPS   Z15, K2, Z3        \
+	VMOVUPS   Z3, at(DI)
+
+#define DROPBOTH(z, y, at) \
+	DROP512(y, at)          \
+	VEXTRACTI64X4 $1, z, Y4 \
+	DROP512(Y4, at+64)
+
+// func drop512(y, x *float32, stream, word uint64, n int, threshold uint32, keep float32)
+TEXT ·drop512(SB), NOSPLIT, $0-48
+	MOVQ         y+0(FP), DI
+	MOVQ         x+8(FP), SI
+	MOVQ         stream+16(FP), AX
+	MOVQ         word+24(FP), BX
+	MOVQ         n+32(FP), CX
+	VBROADCASTSS threshold+40(FP), Z6
+	VBROADCASTSS keep+44(FP), Z5
+	VBROADCASTSS wordsConst<>+56(SB), Z15
+	VPBROADCASTQ wordsConst<>+40(SB), Z10
+	VPBROADCASTQ wordsConst<>+48(SB), Z12
+	VPBROADCASTQ wordsConst<>+32(SB), Z9
+	INCQ         BX
+	IMULQ        wordsConst<>+8(SB), BX
+	ADDQ         AX, BX
+	VPBROADCASTQ BX, Y0
+	VPADDQ       wordsConst<>+0(SB), Y0, Y0
+	VPADDQ       Y9, Y0, Y1
+	VINSERTI64X4 $1, Y1, Z0, Z0 // the counters of eight words
+	VPADDQ       Z9, Z9, Z9     // 8*golden
+	ROLQ         $32, AX
+	VPBROADCASTQ AX, Z8
+
+next:
+	VMOVDQA64 Z0, Z16
+	VPADDQ    Z9, Z16, Z17
+	VPADDQ    Z9, Z17, Z18
+	VPADDQ    Z9, Z18, Z19
+	VPADDQ    Z9, Z19, Z0
+	MIXEACH
+	EACH(VPXORQ, Z8)
+	MIXEACH
+	DROPBOTH(Z16, Y16, 0)
+	DROPBOTH(Z17, Y17, 128)
+	DROPBOTH(Z18, Y18, 256)
+	DROPBOTH(Z19, Y19, 384)
+	ADDQ      $512, SI
+	ADDQ      $512, DI
+	SUBQ      $128, CX
+	JNZ       next
+	VZEROUPPER
+	RET

@@ -169,6 +169,19 @@ func AddReLU(dst, x []float32) {
 	}
 }
 
+// AddReLURows is AddReLU for so many rows of dst, which begin stride numbers apart.
+func AddReLURows(dst []float32, rows, stride int, x []float32) {
+	done := 0
+	if wide() && rows > 0 && stride >= 0 && len(x) >= Line {
+		done = len(x) &^ (Line - 1)
+		_ = dst[(rows-1)*stride+done-1] // the kernel checks no bounds
+		addReLURows512(&dst[0], &x[0], rows, stride, done)
+	}
+	for i := 0; done < len(x) && i < rows; i++ {
+		AddReLU(dst[i*stride+done:i*stride+len(x)], x[done:])
+	}
+}
+
 // ActivationGrad sets dx[i] to dy[i]*scale where y[i] is positive, to 0
 // elsewhere: the gradient of ReLU and of a dropout that multiplies by scale,
 // both of which y[i] has gone through.
@@ -176,7 +189,10 @@ func ActivationGrad(dx, dy, y []float32, scale float32) {
 	check("ActivationGrad", len(dx), len(dy))
 	check("ActivationGrad", len(dx), len(y))
 	n := 0
-	if SIMD() && len(y) >= vector {
+	if wide() && len(y) >= Line {
+		n = len(y) &^ (Line - 1)
+		activationGrad512(&dx[0], &dy[0], &y[0], scale, n)
+	} else if SIMD() && len(y) >= vector {
 		n = len(y) &^ (vector - 1)
 		activationGradVector(&dx[0], &dy[0], &y[0], scale, n)
 	}

@@ -33,6 +33,13 @@ func checkRowKernels(t *testing.T, r *rand.Rand, n, m int) {
 	is("AddReLU", rows, func(x [][]float32) { AddReLU(x[0], x[1]) })
 	is("ActivationGrad", [][]float32{x, y, fill(r, n*m)}, func(x [][]float32) { ActivationGrad(x[0], x[1], x[2], alpha) })
 	is("PairsGrad", [][]float32{x, y, fill(r, n*m)}, func(x [][]float32) { PairsGrad(x[0], x[1], x[2], alpha, n%2 == 0) })
+	is("AddReLURows", [][]float32{x, a[m/5:]}, func(x [][]float32) { AddReLURows(x[0], n, m, x[1]) })
+	for dim := 1; dim <= min(m, Line+1); dim++ {
+		width := m / dim * dim
+		pairs := [][]float32{fill(r, n), fill(r, n*dim), x[:n*width], y[:n*width]}
+		is("SumPairs", pairs, func(x [][]float32) { SumPairs(x[0], x[1], x[2]) })
+		is("SumPairsGrad", pairs, func(x [][]float32) { SumPairsGrad(x[3], x[0], x[1], x[2], make([]float32, width), n%2 == 0) })
+	}
 	is("GatherRows", [][]float32{x, y}, func(x [][]float32) { GatherRows(x[0], m, x[1], m, index) })
 	is("ScatterRows", [][]float32{x, y}, func(x [][]float32) { ScatterRows(x[0], m, x[1], m, index) })
 	is("Drop", rows, func(x [][]float32) { Drop(x[0], x[1], 5, uint64(n), threshold, alpha) })

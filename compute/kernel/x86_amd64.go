@@ -35,3 +35,28 @@ func spreadBagsPair(x *float32, width int, rows *float32, stride int, index, off
 //
 //go:noescape
 func axpyRowsVector(dst *float32, dstStride int, dstIndex *int32, src *float32, srcStride int, srcIndex *int32, n, width int, weights *float32)
+
+// drop512 is Drop for a positive multiple of 128 elements that begin with a word. It and the kernels below need AVX-512.
+//
+//go:noescape
+func drop512(y, x *float32, stream, word uint64, n int, threshold uint32, keep float32)
+
+// activationGrad512 takes a positive multiple of 16.
+//
+//go:noescape
+func activationGrad512(dx, dy, y *float32, scale float32, n int)
+
+// addReLURows512 takes at least one row of a positive multiple of 16 numbers.
+//
+//go:noescape
+func addReLURows512(dst, x *float32, rows, stride, n int)
+
+// sumPairs512 takes at least one sample of width numbers, with 1 to 16 dimensions.
+//
+//go:noescape
+func sumPairs512(y, sums, x *float32, n, dim, width int)
+
+// sumPairsGrad512 takes the same. dims has the numbers from 0 to 16, modulo dim.
+//
+//go:noescape
+func sumPairsGrad512(dy, sums, x *float32, n, dim, width int, dx *float32, dims *[Line + 1]uint32, add bool)

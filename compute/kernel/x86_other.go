@@ -29,3 +29,17 @@ func spreadBagsPair(x *float32, width int, rows *float32, stride int, index, off
 func axpyRowsVector(dst *float32, dstStride int, dstIndex *int32, src *float32, srcStride int, srcIndex *int32, n, width int, weights *float32) {
 	panic(noVector)
 }
+
+func drop512(y, x *float32, stream, word uint64, n int, threshold uint32, keep float32) {
+	panic(noVector)
+}
+
+func activationGrad512(dx, dy, y *float32, scale float32, n int) { panic(noVector) }
+
+func addReLURows512(dst, x *float32, rows, stride, n int) { panic(noVector) }
+
+func sumPairs512(y, sums, x *float32, n, dim, width int) { panic(noVector) }
+
+func sumPairsGrad512(dy, sums, x *float32, n, dim, width int, dx *float32, dims *[Line + 1]uint32, add bool) {
+	panic(noVector)
+}

@@ -1,6 +1,10 @@
 package layer
 
-import "github.com/fathom-train/fathom/compute/kernel"
+import (
+	"math"
+
+	"github.com/fathom-train/fathom/compute/kernel"
+)
 
 // BCEWithLogits returns the sum over samples, in ascending order, of the binary
 // cross entropy of labels [n] (0 or 1) under logits [n], and, unless dLogits is
@@ -30,12 +34,16 @@ func WeightedBCE(logits, labels, weights, dLogits []float32, scale float32) (los
 			dLogits[i] *= w
 		}
 	}
+	var odds [64]float32 // of the less likely label, for the next logits
 	for i, z := range logits {
-		magnitude, positive := z, z
-		if z < 0 {
-			magnitude, positive = -z, 0
+		if i%len(odds) == 0 {
+			next := odds[:copy(odds[:], logits[i:])]
+			for j, logit := range next {
+				next[j] = -float32(math.Abs(float64(logit)))
+			}
+			kernel.ExpSlice(next, next)
 		}
-		loss := positive - float32(z*labels[i]) + kernel.Log1p(kernel.Exp(-magnitude))
+		loss := max(z, 0) - float32(z*labels[i]) + kernel.Log1p(odds[i%len(odds)])
 		if len(weights) > 0 {
 			loss *= weights[i]
 		}

@@ -1,0 +1,50 @@
+package kernel
+
+// SumPairs computes a factorization machine for the samples x [n, fields, dim]. It sets sums [n, dim] to the sums over the
+// fields, and y [n] to the sums of the dot products of all pairs of fields.
+func SumPairs(y, sums, x []float32) {
+	dim, width := pairsShape(y, sums, x)
+	if wide() && width > 0 && dim <= Line {
+		sumPairs512(&y[0], &sums[0], &x[0], len(y), dim, width)
+		return
+	}
+	clear(sums)
+	for i := range y {
+		row := x[i*width:][:width]
+		sum := sums[i*dim:][:dim]
+		SumRows(sum, row)
+		y[i] = Canonical(0.5 * (SumSquares(sum) - SumSquares(row)))
+	}
+}
+
+// SumPairsGrad sets dx to the gradient of SumPairs, or adds that to it. room is scratch memory of the size of one sample.
+func SumPairsGrad(dx, dy, sums, x, room []float32, add bool) {
+	dim, width := pairsShape(dy, sums, x)
+	check("SumPairsGrad", len(dx), len(x))
+	if wide() && width > 0 && dim <= Line {
+		var dims [Line + 1]uint32
+		for i := range dims {
+			dims[i] = uint32(i % dim)
+		}
+		sumPairsGrad512(&dy[0], &sums[0], &x[0], len(dy), dim, width, &dx[0], &dims, add)
+		return
+	}
+	for i, scale := range dy {
+		// Each copy doubles the number of fields that have the sum.
+		for at := copy(room, sums[i*dim:][:dim]); at < width; at *= 2 {
+			copy(room[at:], room[:at])
+		}
+		PairsGrad(dx[i*width:][:width], x[i*width:][:width], room, scale, add)
+	}
+}
+
+// pairsShape returns how many numbers a field and a sample have.
+func pairsShape(y, sums, x []float32) (dim, width int) {
+	if len(y) > 0 && len(sums) > 0 {
+		dim = len(sums) / len(y)
+		width = len(x) / len(sums) * dim
+	}
+	check("SumPairs", len(sums), len(y)*dim)
+	check("SumPairs", len(x), len(y)*width)
+	return dim, width
+}
