@@ -239,3 +239,16 @@ func BenchmarkFillNormal16(b *testing.B) {
 		Init{Kind: Normal, Scale: 0.01}.Fill(x[:], 7)
 	}
 }
+
+func TestPermuteRangeIsPermute(t *testing.T) {
+	for _, n := range []uint64{1, 2, 3, 64, 65, 1025, 1 << 40, 1<<64 - 1} {
+		first := n / 3
+		images := make([]uint64, min(n-first, 300))
+		PermuteRange(images, 7, n, first)
+		for k, got := range images {
+			if want := Permute(7, n, first+uint64(k)); got != want {
+				t.Fatalf("number %d from %d of %d: got %d, want %d", k, first, n, got, want)
+			}
+		}
+	}
+}

@@ -107,3 +107,39 @@ func Permute(stream, n, i uint64) uint64 {
 		}
 	}
 }
+
+// PermuteRange sets dst[k] to Permute(stream, n, first+k). The rounds of one number wait for each other, so it is several
+// times faster to take many numbers through each round.
+func PermuteRange(dst []uint64, stream, n, first uint64) {
+	if first > n || uint64(len(dst)) > n-first {
+		panic(fmt.Sprintf("compute/random: BUG: Permute of %d numbers from %d in a domain of %d", len(dst), first, n))
+	}
+	width := bits.Len64(n - 1)
+	low := width / 2 & 63
+	lowMask := uint64(1)<<low - 1
+	highMask := uint64(1)<<(width-low) - 1
+	// walker is a number that has not landed below n yet, and at its place in dst.
+	type walker struct{ l, r, at uint64 }
+	walkers := make([]walker, 0, 64)
+	for next := uint64(0); next < uint64(len(dst)) || len(walkers) > 0; {
+		for ; next < uint64(len(dst)) && len(walkers) < cap(walkers); next++ {
+			walkers = append(walkers, walker{(first + next) & lowMask, (first + next) >> low, next})
+		}
+		for k := uint64(0); k < permuteRounds; k += 2 {
+			for i := range walkers {
+				walkers[i].r ^= Word(stream, walkers[i].l<<3|k) >> 7 & highMask
+			}
+			for i := range walkers {
+				walkers[i].l ^= Word(stream, walkers[i].r<<3|k|1) >> 7 & lowMask
+			}
+		}
+		left := walkers[:0]
+		for _, w := range walkers {
+			dst[w.at] = w.r<<low | w.l
+			if dst[w.at] >= n {
+				left = append(left, w)
+			}
+		}
+		walkers = left
+	}
+}

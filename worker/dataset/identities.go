@@ -44,10 +44,10 @@ func (o *Order) appendRows(dst []uint64, seed, epoch uint64, lo, hi int64, numbe
 	if o.deals[part] == nil {
 		for order := p.shuffle(seed, epoch); lo < hi; {
 			c := order.Enter(order.WindowOf(lo))
-			for end := min(hi, c.To); lo < end; lo++ {
-				at, row := c.Locate(lo)
+			c.Locate(lo, min(hi, c.To), func(at, row int) {
 				dst = append(dst, number(int(order.Units[at]), row))
-			}
+			})
+			lo = c.To
 		}
 		return dst
 	}
@@ -56,10 +56,9 @@ func (o *Order) appendRows(dst []uint64, seed, epoch uint64, lo, hi int64, numbe
 		w := deal.Window(lane, deal.WindowOf(lane, at))
 		n = min(n, hi-lo, w.To-at)
 		stream := w.Stream(seed, epoch, first, lane)
-		for i := range n {
-			slice, row := w.Locate(stream, at+i)
+		w.Locate(stream, at, at+n, func(slice, row int) {
 			dst = append(dst, number(p.parts[part]+w.Slices[slice].Unit, row))
-		}
+		})
 		lo += n
 	}
 	return dst

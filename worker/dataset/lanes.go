@@ -110,10 +110,9 @@ func (o *Order) ReadEpoch(ctx context.Context, dst *Batch, seed, epoch uint64, l
 		}
 		n = min(n, hi-lo, w.To-at)
 		stream := w.Stream(seed, epoch, first, lane)
-		for i := range n {
-			slice, row := w.Locate(stream, at+i)
+		w.Locate(stream, at, at+n, func(slice, row int) {
 			g.rows = append(g.rows, spot{int32(len(g.blocks) + slice), int32(row)})
-		}
+		})
 		g.blocks, lo = append(g.blocks, w.blocks...), lo+n
 	}
 	g.fill(dst)

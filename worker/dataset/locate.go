@@ -19,8 +19,9 @@ func (p *Split) Locate(ctx context.Context, seed, epoch uint64, position int64) 
 	}
 	order := p.shuffle(seed, epoch)
 	window := order.Enter(order.WindowOf(position))
-	at, row := window.Locate(position)
-	return p.LocateRow(ctx, p.start[order.Units[at]]+int64(row))
+	var number int64
+	window.Locate(position, position+1, func(at, row int) { number = p.start[order.Units[at]] + int64(row) })
+	return p.LocateRow(ctx, number)
 }
 
 // LocateRow is Locate for a row in the order of the files.

@@ -183,11 +183,11 @@ func (g *gather) locate(order *order.Shuffle, lo, hi int64) {
 	g.rows = slices.Grow(g.rows[:0], int(hi-lo))
 	for ; lo < hi; w++ {
 		c := order.Enter(w)
-		for end := min(hi, c.To); lo < end; lo++ {
-			at, row := c.Locate(lo)
+		c.Locate(lo, min(hi, c.To), func(at, row int) {
 			g.wanted[at-g.first] = true
 			g.rows = append(g.rows, spot{int32(at - g.first), int32(row)})
-		}
+		})
+		lo = c.To
 	}
 }
 

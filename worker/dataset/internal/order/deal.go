@@ -194,11 +194,12 @@ func (w *Window) Stream(seed, epoch uint64, first int64, lane int) uint64 {
 	return random.Stream(seed, random.ShuffleWindow, epoch, uint64(first+w.From), uint64(1+lane))
 }
 
-// Locate returns the slice and the row within its unit that the row at of the lane maps to.
-func (w *Window) Locate(stream uint64, at int64) (slice, row int) {
-	at = permute(stream, w.To-w.From, at-w.From, w.run)
-	slice = sort.Search(len(w.Slices), func(i int) bool { return w.Slices[i].at > at }) - 1
-	return slice, w.Slices[slice].Row + int(at-w.Slices[slice].at)
+// Locate calls each with the slice and the row within its unit that the rows [lo, hi) of the lane map to.
+func (w *Window) Locate(stream uint64, lo, hi int64, each func(slice, row int)) {
+	permuteRange(stream, w.To-w.From, lo-w.From, hi-w.From, w.run, func(at int64) {
+		slice := sort.Search(len(w.Slices), func(i int) bool { return w.Slices[i].at > at }) - 1
+		each(slice, w.Slices[slice].Row+int(at-w.Slices[slice].at))
+	})
 }
 
 // stratify returns the numbers of the units. Those in which the odds of a positive are four times those of all

@@ -33,8 +33,7 @@ func everyRow(d *Deal, each func(lane, window, unit, row int)) {
 		lane, at, _ := d.Place(pos)
 		k := d.WindowOf(lane, at)
 		w := d.Window(lane, k)
-		slice, row := w.Locate(w.Stream(3, 1, 0, lane), at)
-		each(lane, k, w.Slices[slice].Unit, row)
+		w.Locate(w.Stream(3, 1, 0, lane), at, at+1, func(slice, row int) { each(lane, k, w.Slices[slice].Unit, row) })
 	}
 }
 

@@ -81,11 +81,13 @@ func (p *Shuffle) Enter(w int) cursor {
 	}
 }
 
-// Locate returns the place and the row within its unit that pos, a position
-// of the window, maps to.
-func (c *cursor) Locate(pos int64) (place, row int) {
+// Locate calls each with the place and the row within its unit that the positions [lo, hi) of the window map to.
+func (c *cursor) Locate(lo, hi int64, each func(place, row int)) {
+	permuteRange(c.stream, c.To-c.From, lo-c.From, hi-c.From, c.shuffle.Run, func(at int64) { each(c.find(c.From + at)) })
+}
+
+func (c *cursor) find(at int64) (place, row int) {
 	start := c.shuffle.start
-	at := c.From + permute(c.stream, c.To-c.From, pos-c.From, c.shuffle.Run)
 	// Units are mostly of equal size: guess, and search if that was wrong.
 	size := start[c.first+1] - c.From
 	place = min(c.first+int((at-c.From)/size), c.last-1)
@@ -95,12 +97,28 @@ func (c *cursor) Locate(pos int64) (place, row int) {
 	return place, int(at - start[place])
 }
 
+// permuteRange calls each with those of n rows that stand at the positions [lo, hi).
+func permuteRange(stream uint64, n, lo, hi, run int64, each func(row int64)) {
+	if run > 1 {
+		for pos := lo; pos < hi; pos++ {
+			each(permute(stream, n, pos, run))
+		}
+		return
+	}
+	const batch = 256
+	var room [batch]uint64
+	for ; lo < hi; lo += batch {
+		rows := room[:min(batch, hi-lo)]
+		random.PermuteRange(rows, stream, uint64(n), uint64(lo))
+		for _, row := range rows {
+			each(int64(row))
+		}
+	}
+}
+
 // permute returns which of n rows stands at a position, if runs of so many rows are shuffled. The stream also decides where
 // the runs begin, so that a group that one epoch cuts in two is whole in most others.
 func permute(stream uint64, n, pos, run int64) int64 {
-	if run <= 1 {
-		return int64(random.Permute(stream, uint64(n), uint64(pos)))
-	}
 	if runs := n / run; pos < runs*run { // the rest is a shorter run, which stays last
 		pos = int64(random.Permute(stream, uint64(runs), uint64(pos/run)))*run + pos%run
 	}

@@ -11,10 +11,7 @@ import (
 func walk(p *Shuffle) (at [][2]int) {
 	for w := range len(p.Window) - 1 {
 		c := p.Enter(w)
-		for pos := c.From; pos < c.To; pos++ {
-			place, row := c.Locate(pos)
-			at = append(at, [2]int{int(p.Units[place]), row})
-		}
+		c.Locate(c.From, c.To, func(place, row int) { at = append(at, [2]int{int(p.Units[place]), row}) })
 	}
 	return at
 }
