@@ -29,6 +29,8 @@ type runCache struct {
 	splits map[*dataset.Split][]recordPlace
 	lanes  []*keptLane
 	room   int64 // in bytes
+	// slab is the unused rest of the memory that the last lane's records were cut from.
+	slab []float32
 }
 
 // recordPlace is a sample of a kept lane, with its range in the packed records. That is empty if the record is not kept.
@@ -59,6 +61,9 @@ func (k *keptLane) start(x *index, sample int) int32 {
 
 // The memory of a recordPlace, and that of a value with its share of the hash table and of the threads' scratch.
 const placeBytes, valueBytes = 16, 64
+
+// slabBytes is enough for most of a slab to lie in huge pages.
+const slabBytes = 32 << 20
 
 // of returns the part of a Trainer's run, or nil without a cache.
 func (c *StatisticsCache) of(t *Trainer) *runCache {
@@ -131,12 +136,11 @@ func (s *slot) keep() {
 	}
 	b, x := &s.data, &s.index
 	kept := &keptLane{weighted: slices.ContainsFunc(b.Weights, func(w float32) bool { return w != 1 })}
-	floats := int(kept.start(x, b.N)) + len(b.Targets) + len(b.Dense) + len(b.Samples) + 2*len(b.Groups)
-	numbers := r.cache.admit(s, 4*int64(floats)+int64(unsafe.Sizeof(*kept)))
+	extras := len(b.Targets) + len(b.Dense) + len(b.Samples) + 2*len(b.Groups)
+	numbers := r.cache.admit(s, kept, 4*int64(extras)+int64(unsafe.Sizeof(*kept)))
 	if numbers == nil {
 		return
 	}
-	kept.packed = make([]float32, kept.start(x, b.N))
 	for i, label := range b.Labels {
 		lo, hi := x.starts[i], x.starts[i+1]
 		record := kept.packed[kept.start(x, i):kept.start(x, i+1)]
@@ -148,20 +152,22 @@ func (s *slot) keep() {
 	r.cache.add(s, kept)
 }
 
-// admit returns the run's numbers of a slot's values, or nil if there is no room for so many bytes. A lane needs all its
-// records, and these are shuffled, so a split is kept whole or not at all.
-func (c *runCache) admit(s *slot, bytes int64) []uint32 {
+// admit gives a lane the memory for its packed records, and returns the run's numbers of its values. It returns nil if there
+// is no room for them and for so many bytes more. A lane needs all its records, and these are shuffled, so a split is kept
+// whole or not at all.
+func (c *runCache) admit(s *slot, kept *keptLane, bytes int64) []uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := &s.records
 	if c.splits == nil {
 		return nil
 	}
+	floats := int64(kept.start(&s.index, s.data.N)+kernel.Line-1) &^ (kernel.Line - 1) // prefetch expects whole cache lines
 	if c.splits[r.split] == nil {
-		if placeBytes*r.split.Rows()+bytes*r.expected/int64(s.data.N) > c.room {
+		if placeBytes*r.split.Rows()+(4*floats+bytes)*r.expected/int64(s.data.N) > c.room {
 			return nil
 		}
-		c.splits[r.split] = make([]recordPlace, r.split.Rows())
+		c.splits[r.split] = makeHuge[recordPlace](r.split.Rows())
 		c.room -= placeBytes * r.split.Rows()
 	}
 	before := len(c.values)
@@ -170,9 +176,16 @@ func (c *runCache) admit(s *slot, bytes int64) []uint32 {
 	for i, v := range s.index.values {
 		numbers[i] = c.of(v)
 	}
+	if int64(len(c.slab)) < floats {
+		// A slab takes a small share of the room, so its unused rest hardly ever displaces records.
+		lanes := min(r.expected/int64(s.data.N), min(slabBytes, c.room/8)/(4*floats))
+		c.slab = makeHuge[float32](max(1, lanes) * floats)
+		c.room -= 4 * int64(len(c.slab))
+	}
+	kept.packed, c.slab = c.slab[:floats], c.slab[floats:]
 	c.room -= bytes + valueBytes*int64(len(c.values)-before)
 	if c.room < 0 {
-		c.splits, c.lanes = nil, nil
+		c.splits, c.lanes, c.slab = nil, nil, nil
 		c.numbering = numbering{}
 		return nil
 	}
