@@ -99,12 +99,22 @@ func (s *survey) raise(level int) {
 	}
 }
 
-// sorted returns the sample in a fixed order, for sums that do not depend on that of the map.
-func (s *survey) sorted() (all []sightings) {
-	for _, k := range slices.Sorted(maps.Keys(s.Of)) {
-		all = append(all, s.Of[k])
+// sorted returns the identities that have several records in a fixed order, for sums that do not depend on that of the map.
+// It only counts the records of all others, which are usually most.
+func (s *survey) sorted() (repeated []sightings, single sightings) {
+	var keys []shard.Key
+	for k, seen := range s.Of {
+		if seen.pooled().count() > 1 {
+			keys = append(keys, k)
+		} else {
+			single = single.plus(seen)
+		}
 	}
-	return all
+	slices.Sort(keys)
+	for _, k := range keys {
+		repeated = append(repeated, s.Of[k])
+	}
+	return repeated, single
 }
 
 // repeats describes how often some records have the identity of another.
@@ -119,7 +129,9 @@ type repeats struct {
 
 func (s *survey) repeats(of func(sightings) outcomes) (r repeats) {
 	var repeated []outcomes
-	for _, seen := range s.sorted() {
+	several, single := s.sorted()
+	r.sampled = of(single).count()
+	for _, seen := range several {
 		o := of(seen)
 		if r.sampled += o.count(); o.count() > 1 {
 			r.twins, r.later, repeated = r.twins+o.count(), r.later+o.count()-1, append(repeated, o)
@@ -206,8 +218,10 @@ func (s *Set) duplicateNotices() (all []Notice) {
 
 // overlap returns the share of a split's records that the training split has, too, or 0 if chance explains them.
 func (s *survey) overlap(split int, train repeats, natural bool) float64 {
-	var records, shared, differing float64
-	for _, seen := range s.sorted() {
+	var shared, differing float64
+	several, single := s.sorted()
+	records := single[split].count()
+	for _, seen := range several {
 		if records += seen[split].count(); seen[0].count() > 0 {
 			shared, differing = shared+seen[split].count(), differing+seen[split].disagreeing(seen[0])/seen[0].count()
 		}
