@@ -21,12 +21,12 @@ var (
 	count = flag.Int("drawn.jobs", usualJobs(), "number of drawn jobs")
 )
 
-// usualJobs is enough for every model in the long tier, and otherwise for half of them.
+// usualJobs is enough for every model in the long tier, and otherwise for a third of them.
 func usualJobs() int {
 	if tier.IsLong() {
 		return len(features[0])
 	}
-	return (len(features[0]) + 1) / 2
+	return (len(features[0]) + 2) / 3
 }
 
 // base is the job that the features are added to.

@@ -10,17 +10,13 @@ import (
 // A choice with a typo would be refused in every job, and never be tested.
 func TestEveryChoiceIsDrawn(t *testing.T) {
 	tier.CI(t)
-	var seen []string
-	for n := range 200 {
+	missing := slices.Concat(slices.Concat(features...)...)
+	for n := 0; n < 200 && len(missing) > 0; n++ {
 		j := &Job{Number: n, File: "job.yaml"}
 		j.draw()
-		seen = append(seen, j.Sets...)
+		missing = slices.DeleteFunc(missing, func(set string) bool { return slices.Contains(j.Sets, set) })
 	}
-	for _, choices := range features {
-		for _, set := range slices.Concat(choices...) {
-			if !slices.Contains(seen, set) {
-				t.Errorf("no job has %s", set)
-			}
-		}
+	if len(missing) > 0 {
+		t.Errorf("no job has %q", missing)
 	}
 }

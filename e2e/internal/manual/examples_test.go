@@ -39,6 +39,9 @@ var notRun = map[string]string{
 	"tutorial.md":      "it has a test of its own",
 }
 
+// slowGuides begin with an example that trains several models, or a large one. The long tier runs those.
+var slowGuides = []string{"benchmarks.md", "budgets.md", "models.md", "recommender.md", "tuning.md"}
+
 // thin leaves every tenth record of the tutorial's data, which is enough for the many later trainings, and keeps all days.
 const thin = `awk 'NR % 10 == 1' clicks.csv > tenth.csv && mv tenth.csv clicks.csv`
 
@@ -92,7 +95,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		t.Fatalf("found the pages %v: %v", pages, err)
 	}
 	for _, page := range pages {
-		if name := filepath.Base(page); notRun[name] == "" {
+		if name := filepath.Base(page); notRun[name] == "" && (tier.IsLong() || !slices.Contains(slowGuides, name)) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				dir := t.TempDir()
