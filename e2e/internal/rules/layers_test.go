@@ -321,7 +321,7 @@ var owners = map[string][]string{
 	"google.golang.org/api":                  {"ps/bucket"},
 	"github.com/aws/aws-sdk-go-v2":           {"ps/bucket"},
 	"golang.org/x/sync":                      {"coordinator/internal/continuous", "ps/fsm", "worker/dataset/internal/place", "ps", "ps/replica", "ps/client", "ps/export", "worker", "worker/dataset", "worker/trainer", "coordinator", "coordinator/client", "deploy/local", "deploy/launch", "cmd/cli"},
-	"golang.org/x/sys":                       {"worker/scoring/internal/mapped", "e2e/scale", "compute/kernel", "compute/gemm", "ps", "ps/export", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/reporting/progress", "cmd/internal/platform/process"},
+	"golang.org/x/sys":                       {"worker/scoring/internal/mapped", "worker/trainer", "e2e/scale", "compute/kernel", "compute/gemm", "ps", "ps/export", "ps/newfile", "ps/table", "ps/replica", "deploy/local", "cmd/internal/reporting/progress", "cmd/internal/platform/process"},
 }
 
 // testModules are for tests only, of every package.

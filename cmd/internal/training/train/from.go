@@ -73,14 +73,14 @@ func inheritedLines(all []*proto.Inherited) []string {
 		}
 		parts[i.GetTaken()] = append(parts[i.GetTaken()], i.GetName())
 	}
-	var rows [][]string
+	var lines []string
 	for _, lot := range lots {
 		names := parts[lot]
 		more := ""
 		if n := len(names) - inheritedNamed; n > 0 {
 			names, more = names[:inheritedNamed], fmt.Sprintf(" and %d more", n)
 		}
-		rows = append(rows, []string{lot, strings.Join(names, ", ") + more})
+		lines = append(lines, show.Wrap(lot+": "+strings.Join(names, ", ")+more, 78)...)
 	}
-	return show.Columns("ll", rows)
+	return lines
 }
