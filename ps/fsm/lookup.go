@@ -5,6 +5,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/ps/wire"
+	"github.com/fathom-train/fathom/shard"
 )
 
 // Floats returns the number of floats Lookup writes for a request.
@@ -124,9 +125,23 @@ func (m *model) lookup(version uint64, images []*image, req *wire.PullRequest, d
 func (m *model) lookupRows(version uint64, images []*image, req *wire.PullRequest, at int, dst []float32) {
 	keys := req.Tables[at].Keys
 	i := m.tableIndex(req.Tables[at].Table)
+	threads := threadsWithin(len(dst))
+	if threads == 1 {
+		m.lookupKeys(version, images, req.Scoring, i, keys, dst)
+		return
+	}
+	width := m.tables[i].width
+	sideBySide(threads, threads, func(_, part int) {
+		lo, hi := part*len(keys)/threads, (part+1)*len(keys)/threads
+		m.lookupKeys(version, images, req.Scoring, i, keys[lo:hi], dst[lo*width:hi*width])
+	})
+}
+
+// lookupKeys is lookup for some keys of table i.
+func (m *model) lookupKeys(version uint64, images []*image, scoring bool, i int, keys []shard.Key, dst []float32) {
 	t := m.tables[i]
 	step := version - m.schema.Base
-	if req.Scoring {
+	if scoring {
 		t.table.GatherTrained(dst, keys, step)
 	} else {
 		t.table.GatherAt(dst, keys, step)

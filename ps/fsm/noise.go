@@ -100,7 +100,7 @@ func (m *model) tableNoise(ti int, t *tableState, widths []int, sums []exact.Sum
 		}
 	}
 	rows := 0
-	m.merged(&m.merge, ti, func(int) {}, func(keys []shard.Key, _ []uint32, g []float32) {
+	m.merged(&m.merge, ti, nil, func(keys []shard.Key, _ []uint32, g []float32) {
 		for j, k := range keys {
 			if !t.table.Drops(k) {
 				add(g[j*t.width:(j+1)*t.width], 1)

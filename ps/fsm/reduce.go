@@ -117,7 +117,7 @@ func (m *model) sums() []exact.Sum {
 	for _, l := range r.norms {
 		var weight2, direction2 exact.Sum
 		t := m.tables[l.table].table
-		m.merged(&m.merge, l.table, func(int) {}, func(keys []shard.Key, _ []uint32, sums []float32) {
+		m.merged(&m.merge, l.table, nil, func(keys []shard.Key, _ []uint32, sums []float32) {
 			t.Norms(keys, sums, step, l.column, func(w, d float32) {
 				weight2.Add(float64(w))
 				direction2.Add(float64(d))
@@ -135,7 +135,7 @@ func (m *model) gradientNorm() (sum exact.Sum) {
 		if m.schema.Tables[i].Sums() {
 			continue
 		}
-		m.merged(&m.merge, i, func(int) {}, func(keys []shard.Key, _ []uint32, sums []float32) {
+		m.merged(&m.merge, i, nil, func(keys []shard.Key, _ []uint32, sums []float32) {
 			for j, k := range keys {
 				if !t.table.Drops(k) {
 					sum.Add(squares(sums[j*t.width : (j+1)*t.width]))

@@ -59,6 +59,7 @@ func TestTablesSideBySideKeepTheirBits(t *testing.T) {
 	schema := example(2, 1)
 	schema.Tables[0].Columns[1].Width = 4000
 	schema.Tables[1].Columns[0].Width = 4000
+	schema.Tables[1].Columns[0].Optimizer.Version = 2 // whose rows are divided too
 	var state *State
 	lanes := func(s *State, step uint64) [][]byte {
 		state = s
@@ -68,6 +69,9 @@ func TestTablesSideBySideKeepTheirBits(t *testing.T) {
 	runtime.GOMAXPROCS(4)
 	if !slices.Equal(weightsAfter(t, schema, lanes), want) {
 		t.Error("threads change the weights")
+	}
+	if !slices.ContainsFunc(state.model.merges, func(g *merge) bool { return cap(g.sums) >= 2*threadFloats }) {
+		t.Error("no table was large enough to be divided")
 	}
 	if n := len(state.model.merges); n != 2 {
 		t.Errorf("%d threads have updated the two tables", n)

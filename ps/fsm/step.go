@@ -119,26 +119,33 @@ func (s *summands) rowFloats() (n int) {
 // stepTable updates the rows of one table. img may be nil.
 func (m *model) stepTable(g *merge, ti int, step optim.Step, img *image) {
 	t := m.tables[ti]
-	m.merged(g, ti, func(rows int) {
+	m.merged(g, ti, func(rows int) int {
 		if img != nil {
 			img.tables[ti].reserve(rows, t.before)
 		}
+		if threads := threadsWithin(rows * t.width); threads > 1 {
+			return 2 * threads * threadFloats / t.width
+		}
+		return 0
 	}, func(keys []shard.Key, counts []uint32, sums []float32) {
 		var before []float32
 		if img != nil {
 			before = img.tables[ti].add(keys, t.before)
 		}
-		t.table.UpdateRows(before, keys, counts, sums, step)
+		t.table.UpdateRowsOn(threadsWithin(len(sums)), before, keys, counts, sums, step)
 	})
 }
 
 // merged merges the lanes of one table and calls f for blocks of rows: keys
 // ascending, the gradients of a key summed by the tree of lanes and clipped. Before, it
-// calls start with a bound of the rows.
-func (m *model) merged(g *merge, ti int, start func(rows int), f func(keys []shard.Key, counts []uint32, sums []float32)) {
+// calls start, if there is one, with a bound of the rows. That may return a larger size for the blocks.
+func (m *model) merged(g *merge, ti int, start func(rows int) (block int), f func(keys []shard.Key, counts []uint32, sums []float32)) {
 	t := m.tables[ti]
-	start(g.start(t.id, m.applied(g)))
+	rows := g.start(t.id, m.applied(g))
 	block := max(1, min(mergeRows, mergeFloats/t.width))
+	if start != nil {
+		block = max(block, start(rows))
+	}
 	g.reserve(block, t.width)
 	clip := m.clip()
 	rounds := m.roundsTable(t.id)

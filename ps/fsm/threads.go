@@ -14,6 +14,15 @@ func threadsFor(n, floats int) int {
 	return max(1, min(runtime.GOMAXPROCS(0), n, floats/threadFloats))
 }
 
+// threadsWithin returns how many threads should share so many numbers of one table. Half of the processors are left to
+// the other tables and shards, and to a local worker.
+func threadsWithin(floats int) int {
+	if floats < 2*threadFloats { // GOMAXPROCS takes a lock
+		return 1
+	}
+	return max(1, min(runtime.GOMAXPROCS(0)/2, floats/threadFloats))
+}
+
 // sideBySide calls f for 0 to n-1 on so many threads. Tables share no state, so their order does not matter.
 func sideBySide(threads, n int, f func(thread, i int)) {
 	var next atomic.Int64

@@ -119,5 +119,6 @@ func (t *Table) UpdateRows(before []float32, keys []shard.Key, counts []uint32, 
 		}
 		g = g[len(w.keys[0])*t.width:]
 	}
-	t.endUpdates(step)
+	t.updater.end(step)
+	t.takeHash(&t.updater)
 }

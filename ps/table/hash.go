@@ -26,15 +26,19 @@ func AddHash(a, b [2]uint64) [2]uint64 {
 // rowSeed puts key and table into the seed of a row's hash: equal rows of two keys must not be interchangeable.
 func rowSeed(id uint16, k shard.Key) uint64 { return uint64(k) + (uint64(id)+1)*0x9e3779b97f4a7c15 }
 
-// rehash adds a row to the hash of the table, and unhash takes it out. They avoid AddHash, because Go passes arrays through memory.
-func (t *Table) rehash(k shard.Key, mem unsafe.Pointer) {
+// rehash adds a row to the hash of the table, and unhash takes it out.
+func (t *Table) rehash(k shard.Key, mem unsafe.Pointer) { t.addRow(&t.hash, k, mem) }
+func (t *Table) unhash(k shard.Key, mem unsafe.Pointer) { t.subtractRow(&t.hash, k, mem) }
+
+// addRow and subtractRow change a sum of hashes. They avoid AddHash, because Go passes arrays through memory.
+func (t *Table) addRow(sum *[2]uint64, k shard.Key, mem unsafe.Pointer) {
 	h := xxh3.Hash128Seed(unsafe.Slice((*byte)(mem), t.stride), rowSeed(t.schema.ID, k))
-	lo, carry := bits.Add64(t.hash[0], h.Lo, 0)
-	t.hash[0], t.hash[1] = lo, t.hash[1]+h.Hi+carry
+	lo, carry := bits.Add64(sum[0], h.Lo, 0)
+	sum[0], sum[1] = lo, sum[1]+h.Hi+carry
 }
 
-func (t *Table) unhash(k shard.Key, mem unsafe.Pointer) {
+func (t *Table) subtractRow(sum *[2]uint64, k shard.Key, mem unsafe.Pointer) {
 	h := xxh3.Hash128Seed(unsafe.Slice((*byte)(mem), t.stride), rowSeed(t.schema.ID, k))
-	lo, borrow := bits.Sub64(t.hash[0], h.Lo, 0)
-	t.hash[0], t.hash[1] = lo, t.hash[1]-h.Hi-borrow
+	lo, borrow := bits.Sub64(sum[0], h.Lo, 0)
+	sum[0], sum[1] = lo, sum[1]-h.Hi-borrow
 }

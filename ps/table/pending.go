@@ -11,8 +11,11 @@ import (
 // With version 2 of Adam and LAMB, an update first does the bookkeeping of a row and leaves it pending. A block of
 // pending rows then goes through the optimizer's vector kernels, and is stored and hashed.
 
-// pending holds the rows whose update has begun.
-type pending struct {
+// updater is what a thread needs to update rows. It holds those whose update has begun.
+type updater struct {
+	table *Table
+	// hash is what its updates have to add to the table's.
+	hash  [2]uint64
 	block *optim.Block
 	rows  []pendingRow
 	// highest is the greatest of their keys.
@@ -42,70 +45,69 @@ func (t *Table) useBlocks(numbers int) {
 	}
 	if columns != nil {
 		t.blocks = optim.NewRows(columns, t.width, numbers)
-		t.pending.steps = make([]optim.Step, len(columns))
 	}
 }
 
 // has reports whether the row of a key is pending. Keys usually ascend.
-func (p *pending) has(k shard.Key) bool {
-	return k <= p.highest && slices.ContainsFunc(p.rows, func(r pendingRow) bool { return r.key == k })
+func (u *updater) has(k shard.Key) bool {
+	return k <= u.highest && slices.ContainsFunc(u.rows, func(r pendingRow) bool { return r.key == k })
 }
 
 // openPending is open for a row that may become pending.
-func (t *Table) openPending(mem unsafe.Pointer) []float32 {
-	p := &t.pending
+func (u *updater) openPending(mem unsafe.Pointer) []float32 {
+	t := u.table
 	if t.runs == nil || t.blocks == nil {
 		return t.open(mem)
 	}
-	if p.opened == nil {
-		p.opened = make([]float32, optim.BlockRows*t.wholeFloats)
+	if u.opened == nil {
+		u.opened = make([]float32, optim.BlockRows*t.wholeFloats)
 	}
-	return t.unpack(p.opened[len(p.rows)*t.wholeFloats:][:t.wholeFloats], t.floats(mem))
+	return t.unpack(u.opened[len(u.rows)*t.wholeFloats:][:t.wholeFloats], t.floats(mem))
 }
 
 // addPending adds a row that has seen the steps up to last, and updates the block if it is full.
-func (t *Table) addPending(r pendingRow, last uint64, step optim.Step) {
-	p := &t.pending
-	if p.block == nil {
-		p.block = t.blocks.Block(t.meanFactor)
+func (u *updater) addPending(r pendingRow, last uint64, step optim.Step) {
+	t := u.table
+	if u.block == nil {
+		u.block = t.blocks.Block(t.meanFactor)
 	}
-	p.rows, p.highest = append(p.rows, r), max(p.highest, r.key)
-	p.block.AddUpdate(r.row, r.g, last, r.pace, r.count)
-	if p.block.Full() {
-		t.updatePending(step)
+	u.rows, u.highest = append(u.rows, r), max(u.highest, r.key)
+	u.block.AddUpdate(r.row, r.g, last, r.pace, r.count)
+	if u.block.Full() {
+		u.updatePending(step)
 	}
 }
 
 // updatePending ends the updates of the pending rows.
-func (t *Table) updatePending(step optim.Step) {
-	p := &t.pending
+func (u *updater) updatePending(step optim.Step) {
+	t := u.table
 	step.Count = 0
-	steps := p.steps[:0]
+	steps := u.steps[:0]
 	for i := range t.columns {
 		if c := &t.columns[i]; c.inBlocks {
 			steps = append(steps, c.stepOf(step))
 		}
 	}
-	p.block.Update(steps)
-	for i := range p.rows {
-		r := &p.rows[i]
+	u.steps = steps
+	u.block.Update(steps)
+	for i := range u.rows {
+		r := &u.rows[i]
 		if len(steps) < len(t.columns) {
 			step.Count = r.count
 			t.updateColumns(r.row, r.g, step, r.pace)
 		}
-		t.storeFrom(r.row, r.key, r.mem, step.T)
+		t.storeFrom(&u.hash, r.row, r.key, r.mem, step.T)
 	}
-	p.rows, p.highest = p.rows[:0], 0
+	u.rows, u.highest = u.rows[:0], 0
 }
 
-// endUpdates leaves no row pending.
-func (t *Table) endUpdates(step optim.Step) {
-	p := &t.pending
-	if p.block == nil {
+// end leaves no row pending.
+func (u *updater) end(step optim.Step) {
+	if u.block == nil {
 		return
 	}
-	t.updatePending(step)
-	p.block.Release()
-	p.block = nil
-	clear(p.rows[:cap(p.rows)]) // they refer to the gradients
+	u.updatePending(step)
+	u.block.Release()
+	u.block = nil
+	clear(u.rows[:cap(u.rows)]) // they refer to the gradients
 }

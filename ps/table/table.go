@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
-	"slices"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/compute/optim"
@@ -73,9 +72,9 @@ type Table struct {
 	age     int
 	unpaced []float32
 
-	// blocks is nil unless some columns are updated in blocks of rows. pending are the rows of the writer's next block.
+	// blocks is nil unless some columns are updated in blocks of rows. updater is the writer's own.
 	blocks  *optim.Rows
-	pending pending
+	updater updater
 
 	// Of a lazy table: the step applied last, and a gradient of nothing.
 	lazy    bool
@@ -96,6 +95,7 @@ func New(s Schema, seed uint64) (*Table, error) {
 		return nil, err
 	}
 	t := &Table{schema: s, seed: seed, width: s.Width()}
+	t.updater.table = t
 	t.rowFloats = t.width
 	at := 0
 	for _, c := range s.Columns {
@@ -231,62 +231,8 @@ func (t *Table) Update(k shard.Key, g []float32, step optim.Step) {
 		panic(fmt.Sprintf("ps/table: BUG: gradient of %d elements for rows of width %d", len(g), t.width))
 	}
 	t.update(nil, t.take(k), k, spread(k), none, g, step)
-	t.endUpdates(step)
-}
-
-// update is Update for a key with its hash and a guess of its row, which may be
-// none. Unless before is nil it gets the weights before the update. led may be a
-// copy of a lazy table's row that has been led on. endUpdates must follow the last call.
-func (t *Table) update(before, led []float32, k shard.Key, h uint64, row uint32, g []float32, step optim.Step) {
-	if t.pending.has(k) {
-		t.updatePending(step)
-	}
-	row = t.confirm(k, h, row)
-	var mem unsafe.Pointer
-	if row == none && !t.opens(k) {
-		if before != nil {
-			t.absent(before)
-		}
-		if t.waiting != nil && t.waiting.wait(k, h, step, t.schema.MinCount) {
-			t.admit(k, h, step)
-		}
-		return
-	}
-	if row == none && t.uses > 0 && t.schema.Sums() && slices.Max(g) == 0 {
-		clear(before) // a later epoch only says that counters are still in use, and must not bring back evicted ones
-		return
-	}
-	if row != none {
-		mem = t.writable(row)
-		t.unhash(k, mem)
-	} else {
-		mem = t.create(k, h)
-	}
-	f := t.openPending(mem)
-	if row == none {
-		t.Init(f, k)
-	}
-	if before != nil {
-		copy(before, f)
-	}
-	if t.replays() {
-		t.newest(f, led, step.T-1)
-		t.replay(f, step.T-1)
-	}
-	var last uint64
-	if t.lazy {
-		last = t.last(f)
-		t.setLast(f, step.T)
-	}
-	t.see(f, step.T)
-	t.use(f, step.T, step.Count)
-	pace := t.pace(f, step)
-	if t.blocks != nil {
-		t.addPending(pendingRow{key: k, mem: mem, row: f, g: g, pace: pace, count: step.Count}, last, step)
-		return
-	}
-	t.updateColumns(f, g, step, pace)
-	t.store(k, mem, step.T)
+	t.updater.end(step)
+	t.takeHash(&t.updater)
 }
 
 // updateColumns updates the columns of a whole row that are not updated in blocks.

@@ -1,0 +1,144 @@
+package table
+
+import (
+	"slices"
+	"sync"
+	"unsafe"
+
+	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/shard"
+)
+
+// An update has two parts. Only the writer may find or make a row, but any thread may then change its numbers.
+
+// claimed is a row that may be changed. Its memory is nil if the key gets no update.
+type claimed struct {
+	mem   unsafe.Pointer
+	isNew bool
+}
+
+// update is Update for a key with its hash and a guess of its row, which may be none. Unless before is nil, it gets the weights
+// before the update. led may be a copy of a lazy table's row that has been led on. The table's updater must be ended afterwards.
+func (t *Table) update(before, led []float32, k shard.Key, h uint64, guess uint32, g []float32, step optim.Step) {
+	if t.updater.has(k) {
+		t.updater.updatePending(step)
+	}
+	if row := t.claim(before, k, h, guess, g, &step); row.mem != nil {
+		t.updater.change(before, led, k, row, g, &step)
+	}
+}
+
+// claim is the first part of an update. For a key that gets no row, it is the whole.
+func (t *Table) claim(before []float32, k shard.Key, h uint64, guess uint32, g []float32, step *optim.Step) claimed {
+	if row := t.confirm(k, h, guess); row != none {
+		return claimed{mem: t.writable(row)}
+	}
+	if !t.opens(k) {
+		if before != nil {
+			t.absent(before)
+		}
+		if t.waiting != nil && t.waiting.wait(k, h, *step, t.schema.MinCount) {
+			t.admit(k, h, *step)
+		}
+		return claimed{}
+	}
+	if t.uses > 0 && t.schema.Sums() && slices.Max(g) == 0 {
+		clear(before) // a later epoch only says that counters are still in use, and must not bring back evicted ones
+		return claimed{}
+	}
+	return claimed{mem: t.create(k, h), isNew: true}
+}
+
+// change is the second part. If all columns are updated in blocks, it writes only to the row and to the updater.
+func (u *updater) change(before, led []float32, k shard.Key, row claimed, g []float32, step *optim.Step) {
+	t := u.table
+	f := u.openPending(row.mem)
+	if row.isNew {
+		t.Init(f, k)
+	} else {
+		t.subtractRow(&u.hash, k, row.mem)
+	}
+	if before != nil {
+		copy(before, f)
+	}
+	if t.replays() {
+		t.newest(f, led, step.T-1)
+		t.replay(f, step.T-1)
+	}
+	var last uint64
+	if t.lazy {
+		last = t.last(f)
+		t.setLast(f, step.T)
+	}
+	t.see(f, step.T)
+	t.use(f, step.T, step.Count)
+	pace := t.pace(f, *step)
+	if t.blocks != nil {
+		u.addPending(pendingRow{key: k, mem: row.mem, row: f, g: g, pace: pace, count: step.Count}, last, *step)
+		return
+	}
+	t.updateColumns(f, g, *step, pace)
+	t.store(k, row.mem, step.T)
+}
+
+// takeHash adds the changes of an updater that has ended to the table's hash. It is a sum, so their order does not matter.
+func (t *Table) takeHash(u *updater) {
+	t.hash = AddHash(t.hash, u.hash)
+	u.hash = [2]uint64{}
+}
+
+// UpdateRowsOn is UpdateRows on up to so many threads, with the same result. It takes one unless the keys ascend, have
+// counts, and belong to a table with only version 2 of Adam and LAMB.
+func (t *Table) UpdateRowsOn(threads int, before []float32, keys []shard.Key, counts []uint32, g []float32, step optim.Step) {
+	if threads <= 1 || counts == nil || !t.divisible(keys) {
+		t.UpdateRows(before, keys, counts, g, step)
+		return
+	}
+	size := t.RowBefore()
+	if before == nil {
+		size = 0 // so that every part of it is nil too
+	}
+	rows := make([]claimed, 0, len(keys))
+	var w walk
+	w.start(t, keys, 1)
+	for w.next(); len(w.keys[0]) > 0; w.next() {
+		for j, k := range w.keys[0] {
+			i := len(rows)
+			step.Count = counts[i]
+			rows = append(rows, t.claim(before[i*size:][:size], k, w.hashes[0][j], w.rows[0][j], g[i*t.width:][:t.width], &step))
+		}
+	}
+	var all sync.WaitGroup
+	var ended sync.Mutex
+	for thread := range threads {
+		lo, hi := thread*len(keys)/threads, (thread+1)*len(keys)/threads
+		own := step
+		all.Go(func() {
+			u := updater{table: t}
+			var ahead [group]unsafe.Pointer
+			for i := lo; i < hi; i++ {
+				ahead[0] = rows[min(i+updateGroup, hi-1)].mem
+				prefetch(&ahead, 1, lines(t.stride, t.stride))
+				if rows[i].mem != nil {
+					own.Count = counts[i]
+					u.change(before[i*size:][:size], nil, keys[i], rows[i], g[i*t.width:][:t.width], &own)
+				}
+			}
+			u.end(own)
+			ended.Lock()
+			defer ended.Unlock()
+			t.takeHash(&u)
+		})
+	}
+	all.Wait()
+}
+
+// divisible reports whether threads can change the rows of some keys side by side.
+func (t *Table) divisible(keys []shard.Key) bool {
+	for i := 1; i < len(keys); i++ {
+		if keys[i] <= keys[i-1] {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(t.columns, func(c column) bool { return !c.inBlocks })
+}

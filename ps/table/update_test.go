@@ -1,0 +1,63 @@
+package table
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/compute/random"
+	"github.com/fathom-train/fathom/shard"
+)
+
+func TestThreadsUpdateATableAlike(t *testing.T) {
+	for name, schema := range map[string]Schema{
+		"plain":   {},
+		"waiting": {MinCount: 3, ExpireSteps: 100, Boost: 2, Frequent: 2},
+		"packed":  {State: "bf16", Uses: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			schema.Name = name
+			adam := optim.Config{Name: optim.Adam, Version: 2, LearningRate: 0.1, WeightDecay: 0.01, EveryRow: true}
+			schema.Columns = []Column{{Name: "embedding", Width: 5, Init: random.Init{Kind: random.Normal, Scale: 0.1}, Optimizer: adam}}
+			wantHash, wantBefore := trainOnThreads(t, schema, 1)
+			for _, threads := range []int{2, 7} {
+				hash, before := trainOnThreads(t, schema, threads)
+				if hash != wantHash || !slices.Equal(before, wantBefore) {
+					t.Errorf("%d threads give other rows than one", threads)
+				}
+			}
+		})
+	}
+}
+
+// trainOnThreads returns the hash of a table after some steps, and the bits of the rows as every second step has found them.
+func trainOnThreads(t *testing.T, schema Schema, threads int) (hash [2]uint64, found []byte) {
+	table, err := New(schema, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer table.Close()
+	r := rand.New(rand.NewPCG(1, 2))
+	for step := uint64(1); step <= 8; step++ {
+		var keys []shard.Key
+		var counts []uint32
+		var g, before []float32
+		for k := shard.Key(1); k < 1000; k += shard.Key(1 + r.IntN(4)) {
+			keys = append(keys, k)
+			counts = append(counts, 1+r.Uint32N(3))
+			for range table.Width() {
+				g = append(g, r.Float32()-0.5)
+			}
+		}
+		if !table.divisible(keys) || table.divisible([]shard.Key{4, 4}) {
+			t.Fatal("threads must take exactly the keys that ascend")
+		}
+		if step%2 == 0 {
+			before = make([]float32, len(keys)*table.RowBefore())
+		}
+		table.UpdateRowsOn(threads, before, keys, counts, g, optim.At(step))
+		found = append(found, asBytes(before)...)
+	}
+	return table.Hash(), found
+}
