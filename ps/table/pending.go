@@ -71,7 +71,8 @@ func (u *updater) addPending(r pendingRow, last uint64, step optim.Step) {
 	if u.block == nil {
 		u.block = t.blocks.Block(t.meanFactor)
 	}
-	u.rows, u.highest = append(u.rows, r), max(u.highest, r.key)
+	u.rows = append(u.rows, r)
+	u.highest = max(u.highest, r.key)
 	u.block.AddUpdate(r.row, r.g, last, r.pace, r.count)
 	if u.block.Full() {
 		u.updatePending(step)
