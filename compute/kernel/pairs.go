@@ -2,6 +2,7 @@ package kernel
 
 // SumPairs computes a factorization machine for the samples x [n, fields, dim]. It sets sums [n, dim] to the sums over the
 // fields, and y [n] to the sums of the dot products of all pairs of fields.
+// With AVX-512 and up to 16 dimensions, one call of a kernel takes all samples.
 func SumPairs(y, sums, x []float32) {
 	dim, width := pairsShape(y, sums, x)
 	if wide() && width > 0 && dim <= Line {

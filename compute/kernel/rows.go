@@ -169,7 +169,8 @@ func AddReLU(dst, x []float32) {
 	}
 }
 
-// AddReLURows is AddReLU for so many rows of dst, which begin stride numbers apart.
+// AddReLURows is AddReLU for so many rows of dst, which begin stride numbers apart. The rows of a small layer are too
+// short to pay for a call each.
 func AddReLURows(dst []float32, rows, stride int, x []float32) {
 	done := 0
 	if wide() && rows > 0 && stride >= 0 && len(x) >= Line {
