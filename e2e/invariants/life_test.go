@@ -179,6 +179,10 @@ func TestEveryKindOfJobLivesOn(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	for name, k := range jobKinds {
+		// These take most of their paths from "validation file", "tasks" and "event log", and are left to the long tier.
+		if !tier.IsLong() && slices.Contains([]string{"clicks", "regression", "classes", "histories"}, name) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			history, _, _ := k.days(t, 1, 4, 1500)

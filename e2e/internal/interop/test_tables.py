@@ -105,6 +105,9 @@ WRITERS = {
     "DuckDB JSON Lines": ("jsonl", duck("FORMAT json"), ["span", "money"]),
 }
 
+# Writers with the same columns share the digest of their reference.
+REFERENCE_DIGESTS = {}
+
 
 @pytest.mark.parametrize("seed", [1, 2])
 @pytest.mark.parametrize("writer", WRITERS)
@@ -119,7 +122,10 @@ def test_one_digest(fathom, write_job, tmp_path, writer, seed):
             job = write_job(tmp_path / "job.yaml", data={"format": file_format, "train": [name], "fields": fields})
             return fathom("data", "inspect", job)["digest"]
 
-        return digest("parquet", "reference") == digest(file_format, "written")
+        key = seed, str(fields)
+        if key not in REFERENCE_DIGESTS:
+            REFERENCE_DIGESTS[key] = digest("parquet", "reference")
+        return REFERENCE_DIGESTS[key] == digest(file_format, "written")
 
     names = [name for name in COLUMNS if name not in lacks]
     fields = [{"name": path.replace(".", "_"), "column": path} for name in names for path in PATHS.get(name, [name])]

@@ -1,4 +1,4 @@
-//go:build linux && !s3only
+//go:build linux && external
 
 package stores
 
