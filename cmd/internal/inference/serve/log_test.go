@@ -1,17 +1,21 @@
 package serve
 
 import (
+	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
@@ -62,6 +66,20 @@ func TestHugeRequestsAreNotLogged(t *testing.T) {
 	}
 }
 
+// missingOnce is a bucket whose folder does not exist at the first write.
+type missingOnce struct {
+	checkpoint.Bucket
+	tried bool
+}
+
+func (b *missingOnce) Create(ctx context.Context, name string, write func(io.Writer) error) error {
+	if !b.tried {
+		b.tried = true
+		return syscall.ENOENT
+	}
+	return b.Bucket.Create(ctx, name, write)
+}
+
 func TestTheLogWaitsForItsBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -73,6 +91,7 @@ func TestTheLogWaitsForItsBucket(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer l.close()
+		l.uploads.to = &missingOnce{Bucket: l.uploads.to}
 		l.addList("shop", &shown{columns: [2]string{"user", "item"}, time: time.Now(), items: []engine.Item{{Item: "p1"}}})
 		time.Sleep(5 * time.Second) // virtual
 		if err := os.Remove(obstacle); err != nil {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -69,12 +68,19 @@ func (u *uploads) run(ctx context.Context) {
 		if err != nil {
 			u.of.log.Warn("the request log waits for its bucket", "error", err)
 		}
-		for err != nil && ctx.Err() == nil && !errors.Is(err, syscall.ENOENT) {
+		for err != nil && ctx.Err() == nil && !u.vanished(f.name) {
 			time.Sleep(time.Second)
 			err = u.copy(ctx, f.name)
 		}
 		u.settle(f, err)
 	}
+}
+
+// vanished reports whether something has deleted a waiting file. The error of a copy does not tell, because it may be the
+// bucket's folder that is missing.
+func (u *uploads) vanished(name string) bool {
+	_, err := os.Stat(filepath.Join(u.of.dir, name))
+	return errors.Is(err, os.ErrNotExist)
 }
 
 func (u *uploads) copy(ctx context.Context, name string) error {
