@@ -10,6 +10,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
@@ -80,7 +81,8 @@ func inheritedLines(all []*proto.Inherited) []string {
 		if n := len(names) - inheritedNamed; n > 0 {
 			names, more = names[:inheritedNamed], fmt.Sprintf(" and %d more", n)
 		}
-		lines = append(lines, show.Wrap(lot+": "+strings.Join(names, ", ")+more, 78)...)
+		line := text.Line(lot + ": " + strings.Join(names, ", ") + more)
+		lines = append(lines, show.Wrap(line, 78)...)
 	}
 	return lines
 }

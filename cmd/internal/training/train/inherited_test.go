@@ -1,0 +1,22 @@
+package train
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fathom-train/fathom/proto"
+)
+
+func TestInheritedNamesAreEscapedAndWrapped(t *testing.T) {
+	parts := slices.Repeat([]*proto.Inherited{{Name: "user\x1b[2J\n embedding", Taken: "continues"}}, inheritedNamed)
+	lines := inheritedLines(parts)
+	for _, line := range lines {
+		if len(line) > 78 || strings.ContainsAny(line, "\x1b\n") {
+			t.Errorf("the line %q is too long, or has a control character", line)
+		}
+	}
+	if got := strings.Count(strings.Join(lines, ""), "embedding"); got != len(parts) {
+		t.Errorf("%q names %d of %d parts", lines, got, len(parts))
+	}
+}
