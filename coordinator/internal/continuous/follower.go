@@ -175,46 +175,6 @@ func (f *follower) decode(value []byte) (err error) {
 	return err
 }
 
-// parse returns the job of the record with more sets.
-func (r *record) parse(sets ...string) (*job.Job, error) {
-	return job.Parse(r.File, []byte(r.Text), append(r.Sets[:len(r.Sets):len(r.Sets)], sets...))
-}
-
-// jobOf is the job of a link: the one that is followed, on its files, from the model before, which lies at from.
-func (f *follower) jobOf(l, head *chain.Link, from string) (*job.Job, error) {
-	learned, quiet := splitQuiet(l.Files, head != nil && f.job.Spec.Data.Events != nil)
-	sets := jobSets(f.jobName(l), learned)
-	if len(quiet) > 0 {
-		sets = append(sets, "spec.data.events.unlearned="+string(encode(quiet)))
-	}
-	if f.job.Spec.Updates == nil && f.updates(l) != nil {
-		sets = append(sets, defaultUpdates)
-	}
-	if head != nil {
-		sets = append(sets, "spec.from.model="+string(encode(from)))
-	}
-	if head != nil || f.job.Spec.From != nil {
-		sets = append(sets, f.job.HoldoutOfLaterFiles()...)
-	}
-	j, err := f.record.parse(sets...)
-	if err == nil && head != nil {
-		j.Spec.From.StateHash = head.Hash
-	}
-	return j, err
-}
-
-// jobSets give the followed job a name and files of its own.
-func jobSets(name string, files []chain.File) []string {
-	var names []string
-	for _, file := range files {
-		names = append(names, file.Name)
-	}
-	return []string{"metadata.name=" + name, "spec.data.train=" + string(encode(names)), "spec.checkpoint.at_end=true"}
-}
-
-// defaultUpdates turns spec.updates on.
-const defaultUpdates = "spec.updates={}"
-
 // updates returns the spec.updates of a link and its successors, or nil.
 func (f *follower) updates(l *chain.Link) *job.Updates {
 	if l.Steady && f.steady != nil {

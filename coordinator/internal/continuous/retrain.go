@@ -156,16 +156,7 @@ func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link,
 	if !chain.FitOneJob(files) {
 		return nil, fmt.Errorf("%d recent files are too many for one job: write larger files, or lower spec.updates.expire_days", len(files))
 	}
-	sets := append(jobSets(f.freshName(head), files), "spec.from=null", "spec.data.order=null")
-	first, err := f.record.parse(sets...)
-	if err != nil {
-		return nil, err
-	}
-	sets = append(sets, first.Retraining()...)
-	if first.Spec.Data.Holdout != nil && first.Spec.Train.FinalStage == nil {
-		sets = append(sets, "spec.train.final_stage={}") // the chain has learned the newest records
-	}
-	j, err := f.record.parse(sets...)
+	j, err := f.freshJob(head, files)
 	if err != nil {
 		return nil, err
 	}
