@@ -162,27 +162,6 @@ func (d *Data) timed() bool {
 	return d.Holdout != nil && d.Holdout.Column != "" || d.Holdout == nil && slices.ContainsFunc(d.Fields, func(f Field) bool { return f.Clock })
 }
 
-var finalRecipe = []defaultRule{
-	{autoFinalEpochs, "2 if the held-out records are the newest and the job has at least 5 epochs, and otherwise 1. As `final_epochs` for an event log.",
-		"New ids need several steps, but the stage must stay a small part of the training.", func(r resolver) any {
-			return only(r.Data.Events == nil && r.Data.timed() && r.Train.Epochs >= 5, 2)
-		}},
-	{autoFinalRate, "0.4 if the held-out records are the newest, and otherwise 0.15 if there is an id and 0.05 if not. In a warm start, whose rates are low already, 1 for the newest records and otherwise 0.5. 1 for an event log.",
-		"The newest records should count more than the others, and a random sample should not. It has news mostly about rare ids.", func(r resolver) any {
-			switch warm, timed := r.From != nil && !r.From.NewLayers, r.Data.timed(); {
-			case r.Data.Events != nil, warm && timed:
-				return 1
-			case warm:
-				return 0.5
-			case timed:
-				return 0.4
-			case len(r.ids()) == 0:
-				return 0.05
-			}
-			return 0.15
-		}},
-}
-
 var finalRules = map[string]rule{
 	"spec.train.final_stage":                      means("Trains the model on the held-out records once it has been scored on them, so that the exported model has seen all records. Write `{}` to turn it on with its defaults. See [the final stage](splits.md#the-final-stage).").byDefault("off, except for an event log"),
 	"spec.train.final_stage.epochs":               means("How many epochs it trains on those records.").in(1, 100).byDefault("`1`, and `final_epochs` for an event log"),

@@ -149,7 +149,7 @@ func (j *Job) withStateFor(ids int64) *Job {
 	}
 	s := j.without(autoState)
 	s.Spec.Train.StatePrecision = ""
-	if (resolver{&s.Spec, Facts{Values: map[string]int64{"": ids}}, s}).manyIDs() {
+	if s.resolverFor(Facts{Values: map[string]int64{"": ids}}).manyIDs() {
 		s.Spec.Train.StatePrecision = embedding.Int8
 	}
 	return s

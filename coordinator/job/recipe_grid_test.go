@@ -81,6 +81,15 @@ func isRuled(path string) bool {
 	return slices.ContainsFunc(recipe, func(r defaultRule) bool { return path == r.path || strings.HasPrefix(path, r.path+".") })
 }
 
+// shownValue returns the JSON of a setting as a reader should see it.
+func shownValue(path, value string) string {
+	value = strings.ReplaceAll(value, `"`, "")
+	if value == "" || value == "false" || value == "0" && path != autoDepth {
+		return "off"
+	}
+	return value
+}
+
 // gridRows returns each setting that a rule decides with its values for gridSizes, and one digest of all those jobs.
 func gridRows(open *Job) (rows map[string][]string, digest []byte) {
 	rows = map[string][]string{}
@@ -90,13 +99,13 @@ func gridRows(open *Job) (rows map[string][]string, digest []byte) {
 		sum.Write([]byte(j.Digest()))
 		for path, value := range leaves(j).values {
 			path = strings.TrimPrefix(path, "spec.")
-			if !isRuled(path) || value == "0" && path != "train.pipeline_depth" || value == "false" || value == `""` {
+			if !isRuled(path) || shownValue(path, value) == "off" {
 				continue
 			}
 			if rows[path] == nil {
 				rows[path] = slices.Repeat([]string{"off"}, len(gridSizes))
 			}
-			rows[path][i] = strings.ReplaceAll(value, `"`, "")
+			rows[path][i] = shownValue(path, value)
 		}
 	}
 	return rows, sum.Sum(nil)

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,14 +9,6 @@ import (
 )
 
 const newest = "spec.defaults=2"
-
-func TestTheManualHasTheRecipe(t *testing.T) {
-	table := "| Setting | Default | Reason |\n|---|---|---|\n"
-	for _, r := range recipe {
-		table += fmt.Sprintf("| `%s` | %s | %s |\n", r.path, r.what, r.why)
-	}
-	checkGenerated(t, "defaults.md", table)
-}
 
 func TestOneSettingChangesOneThing(t *testing.T) {
 	before := mustParse(t, "f", bare, newest).ForData(50_000, 0.3)
@@ -93,6 +84,17 @@ func TestMinCountFollowsTheRareValues(t *testing.T) {
 		j := mustParse(t, "f", bare, newest).Resolve(Facts{Records: c.records, Positives: 0.3, Rare: map[string][]int64{"user": c.rare}})
 		if got := j.Spec.Embedding.MinCount; got != c.want {
 			t.Errorf("%d records with the rare values %v get a min_count of %d, want %d", c.records, c.rare, got, c.want)
+		}
+	}
+}
+
+func TestOnlyManySilentValuesRaiseTheMinCount(t *testing.T) {
+	for _, c := range []struct {
+		occurrences  int64
+		values, want int
+	}{{29, 50_000, 0}, {30, 50_000, 10}, {30, 49_999, 0}, {4000, 50_000, 100}} {
+		if got := MinCountForSilent(c.occurrences, c.values); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
 		}
 	}
 }

@@ -34,17 +34,51 @@ const RareCounts = 4
 
 // defaultRule works out one setting that a job leaves out.
 type defaultRule struct {
-	// path is below spec. The manual shows what, and job explain shows why.
-	path, what, why string
+	// path is below spec.
+	path string
+	// The manual shows what, and job explain also shows why.
+	what cases
+	why  string
 	// value returns nil for the default of WithDefaults.
 	value func(resolver) any
+}
+
+// cases describes a rule for the manual. The first case whose condition holds gives the value.
+type cases []struct{ when, value string }
+
+// otherwise is the condition of a last case.
+const otherwise = "Otherwise."
+
+// always describes a rule that has no conditions.
+func always(value string) cases { return cases{{"", value}} }
+
+// byProfile is the base's rule for a setting that only profiles set.
+func byProfile(path, why string) defaultRule {
+	return defaultRule{path: path, why: why, value: func(resolver) any { return nil }}
 }
 
 // resolver is what a rule sees.
 type resolver struct {
 	*Spec
 	Facts
-	job *Job
+	job  *Job
+	kind jobKind
+}
+
+// value works out a setting by the first of the job's profiles that has a rule for it, and otherwise by the base.
+func (r resolver) value(path string) any {
+	for _, p := range profiles {
+		if !r.is(p.kind) {
+			continue
+		}
+		if slices.Contains(p.off, path) {
+			return nil
+		}
+		if i := slices.IndexFunc(p.rules, func(o override) bool { return o.path == path }); i >= 0 {
+			return p.rules[i].value(r)
+		}
+	}
+	return recipe[slices.IndexFunc(recipe, func(rule defaultRule) bool { return rule.path == path })].value(r)
 }
 
 // only returns the value if the condition holds, and otherwise nil.
@@ -92,13 +126,14 @@ func (j *Job) Resolve(f Facts) *Job {
 		return s
 	}
 	s := j.apart()
-	s.Spec.Auto, f.Records = nil, max(f.Records, 1)
+	r := s.resolverFor(f)
+	s.Spec.Auto = nil
 	for _, rule := range recipe {
 		to := valueAt(reflect.ValueOf(&s.Spec), rule.path)
 		if !slices.Contains(j.Spec.Auto, rule.path) || !to.IsValid() {
 			continue
 		}
-		if value := rule.value(resolver{&s.Spec, f, s}); value != nil {
+		if value := r.value(rule.path); value != nil {
 			to.Set(reflect.ValueOf(value).Convert(to.Type()))
 		} else {
 			to.SetZero()

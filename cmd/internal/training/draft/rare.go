@@ -3,6 +3,8 @@ package draft
 import (
 	"math"
 	"math/bits"
+
+	"github.com/fathom-train/fathom/coordinator/job"
 )
 
 const (
@@ -10,8 +12,6 @@ const (
 	rareBands = 6
 	// A band needs so many pairs of records to show that its values carry no signal, and signalSigmas show that they do.
 	rarePairs, signalSigmas = 5000, 3
-	// A proposed min_count lies between these two, and saves the rows of at least rareValues of the sample.
-	minCountLeast, minCountMost, rareValues = 10, 100, 50_000
 )
 
 // covariance sums the products of the labels' deviations, over the pairs of records that share a value.
@@ -88,9 +88,7 @@ func (d *Draft) proposeMinCount(s *sample) {
 			silent = min(silent, band)
 		}
 	}
-	// A sample shows the frequencies only roughly, so a third of the bound is taken.
-	count := int(min(minCountMost, s.records<<silent/int64(len(s.rows))/3))
-	if silent > 0 && count >= minCountLeast && saved[silent-1] >= rareValues {
-		d.minCount = count
+	if silent > 0 {
+		d.minCount = job.MinCountForSilent(s.records<<silent/int64(len(s.rows)), saved[silent-1])
 	}
 }
