@@ -2,7 +2,6 @@ package job
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/compute/optim"
 )
@@ -70,23 +69,6 @@ func (j *Job) FinalSplits() (names []string) {
 func (j *Job) TestsAtEnd() bool {
 	return j.Spec.Data.Has("test") && !slices.Contains(j.FinalSplits(), "test")
 }
-
-// learnedMax bounds Data.Learned.
-const learnedMax = 96
-
-// HavingLearned returns the job with the checksums of its own records in front of the inherited ones.
-func (j *Job) HavingLearned(own []string) *Job {
-	s := j.apart()
-	inherited := slices.DeleteFunc(slices.Clone(s.Spec.Data.Learned), func(mark string) bool {
-		return slices.Contains(own, mark) || isSample(mark) // the own samples include the inherited ones
-	})
-	all := slices.Concat(own, inherited)
-	s.Spec.Data.Learned = all[:min(len(all), learnedMax)]
-	return s
-}
-
-// isSample tells the samples of single records in Data.Learned from the checksums of consecutive ones.
-func isSample(entry string) bool { return strings.Contains(entry, ":") }
 
 // clock checks the field with the time of a record.
 func (c *checker) clock(d *Data) {

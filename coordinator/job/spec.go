@@ -91,8 +91,8 @@ type Data struct {
 	Holdout *Holdout `json:"holdout,omitempty"`
 	// LabelDelay leaves out the records whose labels may still change.
 	LabelDelay *LabelDelay `json:"label_delay,omitempty"`
-	// Learned has checksums of records that final stages of the earlier models have trained on, and in the job of a trained
-	// model also those of its own. Seen names the held-out splits in which the workers have found such records.
+	// Learned has marks and samples (see learned.go) of the records that the earlier models have trained on, and in the job of
+	// a trained model also those of its own. Seen names the held-out splits in which the workers have found a mark.
 	Learned []string `json:"learned,omitempty"`
 	Seen    []string `json:"seen,omitempty"`
 	// Identity decides the split and the fold of a record.
