@@ -1,0 +1,22 @@
+# A first job, made by fathom init. Change what is wrong; "fathom job explain" shows all
+# settings, "fathom data inspect" the data, and "fathom run" trains.
+apiVersion: fathom.dev/v1alpha1
+kind: TrainingJob
+metadata:
+  name: day1
+spec:
+  defaults: 2  # the version of the rules for all settings that are left out
+  data:
+    format: csv
+    train: [day1.csv]
+    valid: [valid.csv]
+    label: clicked  # found by its name
+    fields:
+      - {name: item}  # 36 different values
+      - {name: site}  # 4 different values
+      # left out: time: a time on which the label does not depend
+  model: {name: deepfm}
+  train:
+    restore_best: true  # keeps the best model; training ends when the validations no longer improve
+    final_stage: {}  # once the model is scored, it trains on the held-out records too, but never on test files
+  calibration: {method: platt}  # corrects the probabilities on the validation records
