@@ -45,6 +45,7 @@ func (l *leader) blended(r *run, now time.Time) *write {
 	return r.staged(l.move(r, now, func(p *position) {
 		p.status.Recommender = r.evaluation.found.(*fittedBlend).text
 		r.enterFinalStage(p, p.lastStep, measured)
-		p.status.Phase, p.split, p.lastStep = proto.Phase_PHASE_TRAINING, "", r.firstStop(p)
+		stageFinalTraining.enter(p)
+		p.lastStep = r.firstStop(p)
 	}))
 }

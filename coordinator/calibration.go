@@ -14,14 +14,7 @@ import (
 // changes no weight, and a checkpoint of any validated step has its own. When training has ended, the validation split is
 // scored once more with the calibration, and then the test split.
 
-// splitCalibrated is position.split during that last validation.
-const splitCalibrated = "calibrated"
-
-// splitLevel is position.split while the offset of the calibration is fitted again, after the final stage. The model has then
-// learned the validation records, so their score is not kept.
-const splitLevel = "level"
-
-// awaitsLevel reports whether that is still to be done. With a scoring value, the stage cannot train through the calibration.
+// awaitsLevel reports whether stageFittingLevel is still to be done. With a scoring value, the final stage cannot train through the calibration.
 func (r *run) awaitsLevel() bool {
 	stage := r.position.status.GetFinalStage()
 	calibrated := r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.rows(splitValid) > 0
@@ -30,13 +23,13 @@ func (r *run) awaitsLevel() bool {
 
 // calibrates reports whether the validations of the stage under way fit a calibration.
 func (r *run) calibrates() bool {
-	return r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.position.stage != stageSupernet && !r.position.inFinalStage() && r.rows(splitValid) > 0
+	return r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.position.searchModel != modelSupernet && !r.position.inFinalStage() && r.rows(splitValid) > 0
 }
 
 // fitter returns what fits a calibration to the evaluation that begins; nil: it gets none.
 func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
-	levels := r.position.split == splitLevel
-	if !levels && (!r.calibrates() || r.position.split != splitValid) {
+	levels := r.position.stage() == stageFittingLevel
+	if !levels && (!r.calibrates() || r.position.stage() != stageValidating) {
 		return nil
 	}
 	j := r.job
@@ -65,7 +58,7 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 // after a final stage uses it too. It is 0 otherwise, and for jobs whose records count unequally.
 func (r *run) sampledRate() float64 {
 	d := &r.job.Spec.Data
-	whole := r.job.Spec.From != nil || r.position.split == splitLevel
+	whole := r.job.Spec.From != nil || r.position.stage() == stageFittingLevel
 	if !whole || !d.Holdout.Random() || !d.Holdout.Validates() || d.Weight != "" || d.NegativeRate != 1 {
 		return 0
 	}
@@ -107,7 +100,7 @@ func (r *run) awaitsCalibration(step uint64) bool {
 		return step == r.position.status.GetSteps()
 	}
 	return r.calibrates() && step == r.position.lastStep &&
-		(r.phase() == proto.Phase_PHASE_TRAINING || r.position.split == splitValid && r.evaluation.result() == nil)
+		(r.position.stage() == stageTraining || r.position.stage() == stageValidating && r.evaluation.result() == nil)
 }
 
 // trainedSpec is the job of the model of a step where it differs from the submitted one: that of a search's winner,
@@ -126,10 +119,10 @@ func (r *run) trainedSpec(step uint64) []byte {
 	learned := slices.DeleteFunc(slices.Clone(r.position.marks), func(entry string) bool {
 		return !strings.HasPrefix(entry, "train:") && !strings.HasPrefix(entry, "earlier:") // the others are of the final stage
 	})
-	if len(learned) > 0 && r.position.stage != stageSupernet {
+	if len(learned) > 0 && r.position.searchModel != modelSupernet {
 		trained = trained.HavingLearned(learned)
 	}
-	if trained == r.job && r.position.stage != stageRetrain {
+	if trained == r.job && r.position.searchModel != modelWinner {
 		return nil
 	}
 	return trained.JSON()

@@ -106,7 +106,7 @@ func (c *checkpoints) tend(ctx context.Context, now time.Time) {
 	if r.place == nil || !r.place.Formed || r.phase() == proto.Phase_PHASE_STARTING || !r.located() {
 		return
 	}
-	if (r.position.countsStatistics() || r.position.fitsBlend()) && r.position.lastStep == r.position.start {
+	if s := r.position.stage(); (s == stageScoringFile || s == stageFittingBlend) && r.position.lastStep == r.position.start {
 		return // nothing is trained yet
 	}
 	if a := c.attempt; a != nil {

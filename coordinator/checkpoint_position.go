@@ -36,7 +36,7 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 	s.Step = step
 	if r.phase() != proto.Phase_PHASE_SEARCHING || step != p.lastStep {
 		r.trainingAt(p, step)
-		if p.stage != stageRetrain {
+		if p.searchModel != modelWinner {
 			record = nil
 		}
 	}
@@ -52,7 +52,7 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 // trainingAt takes a position back to the training behind a step.
 func (r *run) trainingAt(p *position, step uint64) {
 	s := p.status
-	s.Phase, p.split = proto.Phase_PHASE_TRAINING, ""
+	stageTraining.enter(p)
 	r.trainTo(p, uint64(r.sequence().Stop(int64(max(step-p.start, 1))-1)))
 	if p.inFinalStage() { // all other scores are older
 		s.Scores = slices.DeleteFunc(s.Scores, (*proto.Score).GetFinal)
@@ -156,17 +156,17 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 			j.Spec.From.NewLayers, j.Spec.From.ZeroRows = of.Spec.From.NewLayers, of.Spec.From.ZeroRows
 		}
 	}
-	if (p.stage == "") != (j.Spec.Search == nil) {
+	if (p.searchModel == "") != (j.Spec.Search == nil) {
 		return nil, errors.New("the job cannot continue from this checkpoint: one of the two has spec.search, the other has not")
 	}
-	if p.stage == stageSupernet {
+	if p.searchModel == modelSupernet {
 		if err := sameSupernet(m.Spec, j); err != nil {
 			return nil, err
 		}
 	}
 	// The tables are those of the stage the checkpoint is of.
 	r, err := newRun(nil, &entry{name: j.Metadata.Name, spec: j.JSON(), position: p, record: search})
-	if err != nil && p.stage == stageRetrain {
+	if err != nil && p.searchModel == modelWinner {
 		return nil, fmt.Errorf("the job cannot continue from this checkpoint: it is of the winner of a search with other settings; another search begins from the supernet "+
 			"that keep_supernet: true keeps, which is search.checkpoint in result.json (%w)", err)
 	}

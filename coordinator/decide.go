@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/monitor"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -38,10 +37,10 @@ func (l *leader) decide(now time.Time) *write {
 	if w := l.moveReplicas(r, now); w != nil {
 		return w
 	}
-	switch r.phase() {
-	case proto.Phase_PHASE_STARTING:
+	switch r.position.stage() {
+	case stageStarting:
 		return l.start(r, now)
-	case proto.Phase_PHASE_TRAINING:
+	case stageTraining, stageFinalTraining:
 		if w := l.reshard(r, now); w != nil {
 			return w
 		}
@@ -49,16 +48,15 @@ func (l *leader) decide(now time.Time) *write {
 			return nil
 		}
 		return l.next(r, now, nil)
-	case proto.Phase_PHASE_EVALUATING:
-		if r.position.fitsBlend() {
-			return l.blended(r, now)
-		}
+	case stageScoringFile, stageValidating, stageRevalidating, stageTesting, stageFittingLevel, stageFinalTesting:
 		return l.evaluated(r, now)
-	case proto.Phase_PHASE_SURVEYING:
+	case stageFittingBlend:
+		return l.blended(r, now)
+	case stageSurveying:
 		return r.search.surveyed(now)
-	case proto.Phase_PHASE_SEARCHING:
+	case stageSearching:
 		return r.search.next(now)
-	case proto.Phase_PHASE_RESHAPING:
+	case stageReshaping:
 		return r.search.reshaped(now)
 	}
 	panic(fmt.Sprintf("coordinator: BUG: active job in phase %s", r.phase()))
@@ -67,99 +65,91 @@ func (l *leader) decide(now time.Time) *write {
 // next leaves a training or evaluation that is complete. score is what the
 // evaluation found, nil after training.
 func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
-	training := r.phase() == proto.Phase_PHASE_TRAINING
 	more := r.position.lastStep < r.position.status.GetSteps()
 	keep := func(p *position) {
-		if r.position.split == splitLevel {
-			p.status.FinalStage.Level = score.GetCalibration()
-		} else if score != nil {
+		if score != nil {
 			p.status.Scores = append(p.status.Scores, score)
 		}
 	}
-	if r.position.split == splitValid {
-		verdict := monitor.JudgeJob(r.job, r.position.status.GetSplits(), append(r.position.stageScores(), score))
-		score.Best = verdict.Best == score
-		if score.Best && r.restoresBest() {
-			if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
-				return nil // the shards stand still until it is there
-			}
+	switch r.position.stage() {
+	case stageScoringFile:
+		return l.move(r, now, keep, r.train)
+	case stageTraining:
+		if r.rows(splitValid) > 0 && !(more && r.job.Spec.Data.InTime()) {
+			return l.move(r, now, stageValidating.enter)
 		}
-		more = more && verdict.Stop == ""
-		add := keep
-		keep = func(p *position) {
-			add(p)
-			p.factor, p.status.Stopped = verdict.Factor, verdict.Stop
-			if score.Best && r.restoresBest() {
-				p.pin(score.GetVersion())
-			}
+		if more {
+			return l.move(r, now, r.goOn)
+		}
+		return l.close(r, now, nil, keep)
+	case stageValidating:
+		return l.validated(r, now, score, more)
+	case stageRevalidating, stageTesting:
+		return l.close(r, now, score, keep)
+	case stageFinalTraining, stageFittingLevel, stageFinalTesting:
+		return l.nextInFinalStage(r, now, score, keep)
+	}
+	panic(fmt.Sprintf("coordinator: BUG: nothing follows stage %q", r.position.stage()))
+}
+
+// validated judges the training by a validation, and goes on with it if there are more steps and the monitor does not stop it.
+func (l *leader) validated(r *run, now time.Time, score *proto.Score, more bool) *write {
+	verdict := monitor.JudgeJob(r.job, r.position.status.GetSplits(), append(r.position.stageScores(), score))
+	score.Best = verdict.Best == score
+	pins := score.Best && r.restoresBest()
+	if pins {
+		if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
+			return nil // the shards stand still until it is there
 		}
 	}
-	switch {
-	case r.position.inFinalStage():
-		return l.nextInFinalStage(r, now, keep)
-	case r.position.countsStatistics():
-		return l.move(r, now, keep, r.train)
-	case training && r.rows(splitValid) > 0 && !(more && r.job.Spec.Data.InTime()):
-		return l.move(r, now, keep, func(p *position) { r.evaluate(p, splitValid) })
-	case !r.position.closing() && more:
-		return l.move(r, now, keep, r.goOn)
-	case r.position.stage == stageSupernet:
-		if r.job.Spec.Search.KeepSupernet {
-			if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
-				return nil
-			}
-			return l.move(r, now, keep, func(p *position) { p.pin(p.lastStep) }, surveyRows)
+	keep := func(p *position) {
+		p.status.Scores = append(p.status.Scores, score)
+		p.factor, p.status.Stopped = verdict.Factor, verdict.Stop
+		if pins {
+			p.pin(score.GetVersion())
 		}
-		return l.move(r, now, keep, surveyRows)
+	}
+	if more && verdict.Stop == "" {
+		return l.move(r, now, keep, r.goOn)
 	}
 	return l.close(r, now, score, keep)
 }
 
-// A position is stored with the name of the split that it reads. These are the stages that the names stand for, in their order.
-
-// countsStatistics reports whether the job passes over its training records before the first step.
-func (p *position) countsStatistics() bool { return p.split == splitTrain }
-
-// closing reports whether the trained model is scored for the last time.
-func (p *position) closing() bool { return p.split == splitCalibrated || p.tests() }
-
-// tests reports whether that is on the test split.
-func (p *position) tests() bool { return p.split == splitTest }
-
-// fitsBlend reports whether the towers of an event log are trained, and its blend is fitted.
-func (p *position) fitsBlend() bool { return p.split == job.SplitBlend }
-
-// close does what follows training: it goes back to the best model, validates that with its calibration, tests it, and
-// begins the final stage or ends the job.
+// close does what follows the loop of training: it goes back to the best model, validates that with its calibration, tests it, and
+// begins the final stage or ends the job. It is called again after each of these evaluations. A supernet is surveyed instead.
 func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *position)) *write {
+	if r.position.searchModel == modelSupernet {
+		return r.search.survey(now, keep)
+	}
+	current := r.position.stage()
+	leavesLoop := current == stageTraining || current == stageValidating
 	var best *proto.CheckpointInfo
 	// The last validation may be the best: then its checkpoint is not pinned yet.
-	if !r.position.closing() && !score.GetBest() {
+	if leavesLoop && !score.GetBest() {
 		best = r.best()
 	}
-	then := target{Phase: proto.Phase_PHASE_EVALUATING, LastStep: r.position.lastStep}
+	step := r.position.lastStep
 	if best != nil {
-		then.LastStep = best.GetStep()
+		step = best.GetStep()
 	}
+	then := stageEnded
 	switch {
 	case r.job.Spec.Data.Events != nil:
-		then.Split = job.SplitBlend
-	case !r.position.closing() && r.calibrationAt(then.LastStep) != nil:
-		then.Split = splitCalibrated
-	case !r.position.tests() && r.rows(splitTest) > 0:
-		then.Split = splitTest
+		then = stageFittingBlend
+	case leavesLoop && r.calibrationAt(step) != nil:
+		then = stageRevalidating
+	case current != stageTesting && r.rows(splitTest) > 0:
+		then = stageTesting
 	case len(r.job.FinalSplits()) > 0:
-		return l.beginFinalStage(r, now, then.LastStep, keep)
-	default:
-		then.Phase = proto.Phase_PHASE_DONE
+		return l.beginFinalStage(r, now, step, keep)
 	}
 	switch {
 	case best != nil:
-		return l.reform(r, now, originOf(best), then, keep)
-	case then.Split != "":
-		return l.move(r, now, keep, func(p *position) { r.evaluate(p, then.Split) })
+		return l.reform(r, now, originOf(best), then.at(step), keep)
+	case then == stageEnded:
+		return l.finish(r, now, keep)
 	}
-	return l.finish(r, now, keep)
+	return l.move(r, now, keep, then.enter)
 }
 
 // keepTries is how often the checkpoint of submission.Keep is tried. The job then ends with the error in its status, and lets the next one begin.
@@ -205,7 +195,7 @@ func (r *run) isItsOrigin() bool {
 // restoresBest reports whether the job goes back to its best validation. In a job
 // with a search the model that is trained last does.
 func (r *run) restoresBest() bool {
-	return r.job.Spec.Train.RestoreBest && (r.job.Spec.Search == nil || r.position.stage == stageRetrain)
+	return r.job.Spec.Train.RestoreBest && (r.job.Spec.Search == nil || r.position.searchModel == modelWinner)
 }
 
 // best is the checkpoint of the best validation, which is pinned; nil: there is
@@ -236,7 +226,7 @@ func (p *position) pin(step uint64) {
 // on.
 func (r *run) goOn(p *position) {
 	if e := r.job.Spec.Data.Events; e != nil && e.Continues {
-		r.evaluate(p, job.SplitBlend)
+		stageFittingBlend.enter(p)
 		return
 	}
 	if !r.job.Spec.Data.InTime() {
@@ -244,12 +234,12 @@ func (r *run) goOn(p *position) {
 		return
 	}
 	r.locate(p, p.lastStep+1)
-	r.evaluate(p, splitTrain)
+	stageScoringFile.enter(p)
 }
 
 // train begins the steps up to the next validation.
 func (r *run) train(p *position) {
-	p.status.Phase, p.split = proto.Phase_PHASE_TRAINING, ""
+	stageTraining.enter(p)
 	r.trainTo(p, uint64(r.sequence().Stop(int64(p.lastStep-p.start))))
 	p.status.LearningRateFactor = p.factor
 }
@@ -270,15 +260,6 @@ func (r *run) locate(p *position, step uint64) {
 	if r.job.Spec.Data.InTime() {
 		p.status.Part = uint32(part)
 	}
-}
-
-// surveyRows begins the counting of rows.
-func surveyRows(p *position) {
-	p.status.Phase, p.split = proto.Phase_PHASE_SURVEYING, splitSurvey
-}
-
-func (r *run) evaluate(p *position, split string) {
-	p.status.Phase, p.split = proto.Phase_PHASE_EVALUATING, split
 }
 
 // move is setPosition for the active job: it keeps what was measured and prepares

@@ -181,8 +181,10 @@ func (r *run) score() *proto.Score {
 	}
 	s := scoreOf(result, r.evaluation.split != splitTrain)
 	s.Epoch, s.Split, s.Version = r.evaluation.epoch, r.evaluation.split, r.position.lastStep
-	s.Calibration, s.Calibrated = r.evaluation.found.(*splitScores).calibration, r.position.split == splitCalibrated
-	s.LearningRateFactor, s.Stage, s.Final = r.position.factor, r.position.stage, r.position.inFinalStage()
+	s.Calibration = r.evaluation.found.(*splitScores).calibration
+	s.Calibrated = r.position.stage() == stageRevalidating
+	s.LearningRateFactor, s.Stage = r.position.factor, r.position.searchModel
+	s.Final = r.position.inFinalStage()
 	if s.Split == splitTrain {
 		s.Part = r.position.status.GetPart()
 	}

@@ -13,11 +13,6 @@ import (
 // model is kept, because budgets, the gate and the report need a model that has not seen those records. The stage is a warm
 // start from it, with optimizers of its own, so the tables are formed anew. Test files are scored again at its end.
 
-// inFinalStage reports whether that stage has begun. Earlier releases have noted only the blend of an event log.
-func (p *position) inFinalStage() bool {
-	return p.status.GetFinalStage() != nil || len(p.status.GetRecommender()) > 0
-}
-
 // finalRecords returns how many records the final stage of a job has, and their share of positives if that is known.
 func (p *position) finalRecords(j *job.Job) (records int64, positives float64) {
 	if j.Spec.Data.Events != nil {
@@ -79,24 +74,23 @@ func (l *leader) beginFinalStage(r *run, now time.Time, step uint64, keep func(p
 	from.Heir, from.Version = true, step
 	next := r.position.clone()
 	r.enterFinalStage(next, step, measured)
-	then := target{Phase: proto.Phase_PHASE_TRAINING, LastStep: r.firstStop(next)}
+	then := stageFinalTraining.at(r.firstStop(next))
 	return r.staged(l.reform(r, now, from, then, keep, func(p *position) { r.enterFinalStage(p, step, measured) }))
 }
 
-// nextInFinalStage is next for that stage.
-func (l *leader) nextInFinalStage(r *run, now time.Time, keep func(p *position)) *write {
-	switch {
+// nextInFinalStage is next for the three stages that make up the final one.
+func (l *leader) nextInFinalStage(r *run, now time.Time, score *proto.Score, keep func(p *position)) *write {
+	switch current := r.position.stage(); {
 	case r.position.lastStep < r.position.status.GetSteps():
 		return l.move(r, now, r.train)
-	case r.awaitsLevel() && r.position.split != splitLevel:
-		return l.move(r, now, func(p *position) { r.evaluate(p, splitLevel) })
-	case r.awaitsLevel(): // the last checkpoint waits until it is stored
-		return l.move(r, now, keep, func(p *position) {
-			p.status.Phase = proto.Phase_PHASE_TRAINING
-			p.split = ""
-		})
-	case r.position.split != splitTest && r.job.TestsAtEnd() && r.rows(splitTest) > 0:
-		return l.move(r, now, func(p *position) { r.evaluate(p, splitTest) })
+	case current == stageFittingLevel:
+		// The last checkpoint waits until the level is stored, so the job returns to a training that has no steps left.
+		keepLevel := func(p *position) { p.status.FinalStage.Level = score.GetCalibration() }
+		return l.move(r, now, keepLevel, stageFinalTraining.enter)
+	case r.awaitsLevel():
+		return l.move(r, now, stageFittingLevel.enter)
+	case current == stageFinalTraining && r.job.TestsAtEnd() && r.rows(splitTest) > 0:
+		return l.move(r, now, stageFinalTesting.enter)
 	}
 	return l.finish(r, now, keep)
 }

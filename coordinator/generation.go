@@ -50,7 +50,7 @@ func originOf(c *proto.CheckpointInfo) *origin {
 	return &origin{Location: c.GetLocation(), Step: c.GetStep(), Hash: c.GetStateHash()}
 }
 
-// target is the phase a job enters once its groups are formed.
+// target is the stage that a job enters once its groups are formed, as it is stored.
 type target struct {
 	Phase    proto.Phase `json:"phase"`
 	Split    string      `json:"split,omitempty"`
@@ -85,18 +85,16 @@ func (e *entry) groupJob() string {
 // To score the test split with the model of an earlier validation:
 //
 //	info, ok := r.checkpoints.at(best.GetVersion()) // see checkpoint.go
-//	l.reform(r, now, originOf(info), target{Phase: proto.Phase_PHASE_EVALUATING,
-//		Split: splitTest, LastStep: info.GetStep()})
+//	l.reform(r, now, originOf(info), stageTesting.at(info.GetStep()))
 func (l *leader) reform(r *run, now time.Time, from *origin, then target, changes ...func(p *position)) *write {
 	if was := r.position.origin; from != nil && was != nil && (was.Chained || was.Amends) {
 		from.Amends = true
 		from.Chained = from.Heir // the final stage
 	}
 	w := l.move(r, now, append(changes, func(p *position) {
-		if p.status.Phase != proto.Phase_PHASE_PENDING { // else a change has put it back into the queue
-			p.status.Phase = proto.Phase_PHASE_STARTING
+		if p.stage() != stagePending { // else a change has put it back into the queue
+			stageStarting.enter(p)
 		}
-		p.split = ""
 		p.lastStep = then.LastStep
 		p.generation++
 		p.placed = true
@@ -161,7 +159,8 @@ func (r *run) begin(p *position) {
 	if p.then == nil {
 		p.factor = 1
 		if r.job.Spec.Search != nil {
-			p.stage, p.status.Stage, p.status.Epochs = stageSupernet, stageSupernet, uint64(r.job.Spec.Train.Epochs)
+			p.searchModel, p.status.Stage = modelSupernet, modelSupernet
+			p.status.Epochs = uint64(r.job.Spec.Train.Epochs)
 		}
 		r.goOn(p)
 		return

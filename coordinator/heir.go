@@ -166,10 +166,10 @@ func updatesOf(of *checkpoint.Source) (uint64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("position of the checkpoint: %w", err)
 	}
-	switch at.stage {
-	case stageSupernet:
+	switch at.searchModel {
+	case modelSupernet:
 		return 0, errors.New("the checkpoint is of the supernet of a search: continue from the model that was trained with its winner")
-	case stageRetrain:
+	case modelWinner:
 		return of.Step - at.start, nil
 	}
 	return of.Step, nil

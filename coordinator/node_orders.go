@@ -170,13 +170,13 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 	case proto.Phase_PHASE_EVALUATING:
 		w.Task, w.Epoch = proto.Task_TASK_EVALUATE, r.position.status.GetEpoch()
 		w.Split, w.Round, w.Version = r.evaluation.split, r.evaluation.round, r.position.lastStep
-		if r.position.closing() && !r.position.inFinalStage() { // the job of that stage has its calibration
+		if s := r.position.stage(); s == stageRevalidating || s == stageTesting { // the job of the final stage has its calibration
 			w.Calibration = r.calibrationAt(w.Version)
 		} else {
 			w.Calibration = r.position.status.GetFinalStage().GetLevel()
 		}
 		if w.Split == splitTrain {
-			lo, hi := r.scored()
+			lo, hi := r.scored(splitTrain)
 			w.FirstRow, w.EndRow = uint64(lo), uint64(hi)
 		}
 		for _, block := range r.evaluation.share.Of(n.name) {

@@ -77,7 +77,7 @@ func (l *leader) startNext(now time.Time) *write {
 			return nil
 		}
 		w := l.setPosition(e, now, func(p *position) {
-			p.status.Phase = proto.Phase_PHASE_STARTING
+			stageStarting.enter(p)
 			for _, other := range l.entries {
 				p.turn = max(p.turn, other.position.turn+1)
 			}
@@ -111,10 +111,8 @@ func (l *leader) passOver(r *run, now time.Time) *write {
 	if len(waiting) == 0 || !l.placeable(waiting[0], now) {
 		return nil
 	}
-	return l.requeue(r, l.setPosition(r.entry, now, toPending), now)
+	return l.requeue(r, l.setPosition(r.entry, now, stagePending.enter), now)
 }
-
-func toPending(p *position) { p.status.Phase = proto.Phase_PHASE_PENDING }
 
 // requeue completes the write that makes the active job pending.
 func (l *leader) requeue(r *run, w *write, now time.Time) *write {
@@ -165,8 +163,8 @@ func (l *leader) yield(r *run, now time.Time) *write {
 	if from == nil || r.checkpoints.busy() || len(l.eligible(r, now)) == 0 {
 		return nil
 	}
-	then := target{Phase: proto.Phase_PHASE_TRAINING, LastStep: r.position.lastStep}
-	return l.requeue(r, l.reform(r, now, originOf(from), then, toPending), now)
+	then := stageTraining.at(r.position.lastStep)
+	return l.requeue(r, l.reform(r, now, originOf(from), then, stagePending.enter), now)
 }
 
 // checkResumed fails a job whose files were changed or deleted while it waited.

@@ -67,11 +67,11 @@ type submission struct {
 }
 
 // position is where a job stands, its record "plan". It is replaced as a whole, never
-// changed.
+// changed. DESIGN.md says which members are set in which stage.
 type position struct {
 	// status is the job's status as of the last phase change, without the spec.
 	status *proto.JobStatus
-	// split being evaluated; phase EVALUATING only.
+	// split tells apart the stages of the phase EVALUATING, and is also set while surveying and searching. See stage.stored.
 	split string
 	// lastStep is the global step of the next validation, or of the end of the
 	// epoch: the target of TRAINING, the version of EVALUATING. 0 before the
@@ -81,9 +81,9 @@ type position struct {
 	factor float32
 	// digest of the data all workers agreed on; empty until they have.
 	digest string
-	// stage of a job with a search; start is the version its first epoch begins
-	// with.
-	stage string
+	// searchModel is the model that a job with a search is at: modelSupernet or modelWinner. It is stored as "stage".
+	searchModel string
+	// start is the version that the training under way has begun with: that of a warm start, a winner or the final stage.
 	start uint64
 	// enteredNano is when the phase began.
 	enteredNano int64
@@ -223,11 +223,11 @@ func (p *position) clone() *position {
 	return &c
 }
 
-// stageScores are the scores of the stage under way.
+// stageScores are the scores of the model under way: in a search, those of the supernet or of the winner.
 func (p *position) stageScores() []*proto.Score {
 	var scores []*proto.Score
 	for _, s := range p.status.GetScores() {
-		if s.GetStage() == p.stage {
+		if s.GetStage() == p.searchModel {
 			scores = append(scores, s)
 		}
 	}
@@ -253,7 +253,7 @@ func (p *position) record() (positionRecord, error) {
 		return positionRecord{}, fmt.Errorf("encode job status: %w", err)
 	}
 	return positionRecord{Status: status, Split: p.split, LastStep: p.lastStep, Factor: p.factor,
-		Digest: p.digest, EnteredNano: p.enteredNano, Stage: p.stage, Start: p.start,
+		Digest: p.digest, EnteredNano: p.enteredNano, Stage: p.searchModel, Start: p.start,
 		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Resumes: p.resumes, Placed: p.placed, Turn: p.turn, CPU: p.cpu}, nil
 }
 
@@ -266,12 +266,12 @@ func decodePosition(b []byte) (*position, error) {
 	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(r.Status, status); err != nil {
 		return nil, err
 	}
-	// A phase of a newer version of this program reads as unspecified.
-	if status.GetPhase() == proto.Phase_PHASE_UNSPECIFIED || status.GetJob() == "" {
+	p := &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, enteredNano: r.EnteredNano, searchModel: r.Stage, start: r.Start,
+		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, cpu: r.CPU}
+	if p.stage() == stageUnknown || status.GetJob() == "" {
 		return nil, errors.New("its job or phase is missing or unknown")
 	}
-	return &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, enteredNano: r.EnteredNano, stage: r.Stage, start: r.Start,
-		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, cpu: r.CPU}, nil
+	return p, nil
 }
 
 // keys builds the names of the records.

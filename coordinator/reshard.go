@@ -149,7 +149,7 @@ func (l *leader) reshard(r *run, now time.Time) *write {
 		return l.endResharding(r, now, err)
 	}
 	r.reshard.forming = time.Time{}
-	then := target{Phase: proto.Phase_PHASE_TRAINING, LastStep: r.position.lastStep}
+	then := stageTraining.at(r.position.lastStep)
 	return l.withSpec(r, l.reform(r, now, originOf(from), then, func(p *position) {
 		outdated := r.job.Idle(r.rows(splitTrain))
 		p.status.Notices = slices.DeleteFunc(p.status.Notices, func(n *proto.Notice) bool { return slices.Contains(outdated, n.GetText()) })

@@ -125,8 +125,8 @@ func (r *run) setShards(j *job.Job) {
 	}
 }
 
-// setStage prepares the run for the stage its position names: the job its workers
-// are given, and the tables.
+// setStage prepares the run for the model that its position trains (the first one, a search's winner, or that of the final
+// stage): the job its workers are given, and the tables.
 func (r *run) setStage() error {
 	full, err := job.FromJSON(r.spec)
 	if err != nil {
@@ -153,50 +153,50 @@ func (r *run) setStage() error {
 	if r.layout, err = newLayout(r.job); err != nil {
 		return err
 	}
-	if r.position.stage == stageRetrain {
+	if r.position.searchModel == modelWinner {
 		return r.search.carry(full)
 	}
 	return nil
 }
 
-// beginPhase prepares the memory of the phase the position names.
+// beginPhase prepares the memory of the stage that the position names.
 func (r *run) beginPhase() {
 	r.evaluation, r.reshard.floor = nil, nil
 	r.keepBehind(time.Unix(0, r.position.enteredNano))
-	if r.phase() == proto.Phase_PHASE_SURVEYING {
+	switch r.position.stage() {
+	case stageSurveying:
 		n := r.job.Spec.Cluster.Shards
 		r.evaluation = r.newEvaluation(splitSurvey, 0, n, &rowCounts{shards: make([]*search.Survey, n)})
-	}
-	if r.position.fitsBlend() {
+	case stageFittingBlend:
 		r.evaluation = r.newEvaluation(job.SplitBlend, 0, 1, &fittedBlend{})
-	} else if r.phase() == proto.Phase_PHASE_EVALUATING {
-		lo, hi := r.scored()
-		n := blocks(hi - lo)
-		r.evaluation = r.newEvaluation(r.position.split, 0, n, &splitScores{blocks: r.newCollector(1), fit: r.fitter()})
-		if r.position.validatesAgain() {
-			r.evaluation.split, r.evaluation.round = splitValid, 1
-		}
+	case stageScoringFile:
+		r.evaluation = r.newScoring(splitTrain, 0)
+	case stageValidating:
+		r.evaluation = r.newScoring(splitValid, 0)
+	case stageRevalidating, stageFittingLevel: // a round of their own keeps out late blocks of a validation at the same step
+		r.evaluation = r.newScoring(splitValid, 1)
+	case stageTesting, stageFinalTesting:
+		r.evaluation = r.newScoring(splitTest, 0)
 	}
 }
 
-// validatesAgain reports whether the validation split is scored for another purpose than to judge the training.
-func (p *position) validatesAgain() bool { return p.split == splitCalibrated || p.split == splitLevel }
+// newScoring returns the evaluation of the model on a split.
+func (r *run) newScoring(split string, round uint64) *evaluation {
+	lo, hi := r.scored(split)
+	return r.newEvaluation(split, round, blocks(hi-lo), &splitScores{blocks: r.newCollector(1), fit: r.fitter()})
+}
 
 // blocks is the number of evaluation blocks of a split.
 func blocks(rows int64) int {
 	return int((rows + job.EvaluationBlockRows - 1) / job.EvaluationBlockRows)
 }
 
-// scored are the rows [lo, hi) of the split that is evaluated: in the order of time those of
-// one part of the training split, else all.
-func (r *run) scored() (lo, hi int64) {
-	if r.position.split == splitTrain {
+// scored returns the rows [lo, hi) of a split that are evaluated: of the training split those of the next file, and else all.
+func (r *run) scored(split string) (lo, hi int64) {
+	if split == splitTrain {
 		return r.sequence().Part(int(r.position.status.GetPart()))
 	}
-	if r.position.validatesAgain() {
-		return 0, r.rows(splitValid)
-	}
-	return 0, r.rows(r.position.split)
+	return 0, r.rows(split)
 }
 
 // rows of a split as the workers counted them; 0 when there is none, or when an earlier model has trained on it.

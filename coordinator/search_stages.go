@@ -9,22 +9,17 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/search"
-	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/table"
 )
 
-// A job with a search has two stages of training: the supernet and the retrained
-// winner. Between them it is surveyed (how many rows the thresholds keep),
-// searched, and its tables are rebuilt. The supernet's version does not
-// change while candidates are scored on it.
+// A job with a search trains two models: the supernet, and then the winner. Between them it is surveyed (how many rows the
+// thresholds keep), searched, and its tables are rebuilt. The supernet's version does not change while candidates are scored on it.
+// These are the values of position.searchModel, which the status and the scores call their stage.
 const (
-	stageSupernet = "supernet"
-	stageRetrain  = "retrain"
+	modelSupernet = "supernet"
+	modelWinner   = "retrain"
 )
-
-// splitSurvey stands in the place of a split while shards are surveyed.
-const splitSurvey = "survey"
 
 // widthSearch is the search of a job for the widths of its embeddings.
 type widthSearch struct {
@@ -43,7 +38,7 @@ type widthSearch struct {
 // stage is the job that workers are given in the stage under way.
 func (s *widthSearch) stage(full *job.Job) (*job.Job, error) {
 	s.settings = full.Spec.Search
-	if s.run.position.stage != stageRetrain {
+	if s.run.position.searchModel != modelWinner {
 		return full.Supernet(), nil
 	}
 	return s.winner(full)
@@ -177,6 +172,18 @@ func searchSpace(full *job.Job, survey *search.Survey) (search.Space, error) {
 	return space.WithPrecisions(full.Spec.Search.Precisions), nil
 }
 
+// survey begins the counting of rows, once the supernet is trained. keep stores its last validation.
+func (s *widthSearch) survey(now time.Time, keep func(p *position)) *write {
+	r := s.run
+	if !r.job.Spec.Search.KeepSupernet {
+		return s.leader.move(r, now, keep, stageSurveying.enter)
+	}
+	if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
+		return nil
+	}
+	return s.leader.move(r, now, keep, func(p *position) { p.pin(p.lastStep) }, stageSurveying.enter)
+}
+
 // surveyed makes the search space of the shards' surveys and begins the search.
 func (s *widthSearch) surveyed(now time.Time) *write {
 	r := s.run
@@ -196,8 +203,8 @@ func (s *widthSearch) surveyed(now time.Time) *write {
 		r.fail(true, "spec.search: %v", err)
 		return nil
 	}
-	record := &searchRecord{Survey: counts.all, CPUSeconds: map[string]float64{stageSupernet: r.cpuSeconds()}}
-	w := s.leader.move(r, now, func(p *position) { p.status.Phase, p.split = proto.Phase_PHASE_SEARCHING, splitValid })
+	record := &searchRecord{Survey: counts.all, CPUSeconds: map[string]float64{modelSupernet: r.cpuSeconds()}}
+	w := s.leader.move(r, now, stageSearching.enter)
 	w = s.withRecord(w, record)
 	return w.and(&write{apply: func() {
 		if err := s.resume(r.job); err != nil {
@@ -216,10 +223,10 @@ func (s *widthSearch) retrain(now time.Time) *write {
 	}
 	record := *r.record
 	record.CPUSeconds = map[string]float64{
-		stageSupernet: r.record.CPUSeconds[stageSupernet], "search": r.cpuSeconds() - r.record.CPUSeconds[stageSupernet]}
+		modelSupernet: r.record.CPUSeconds[modelSupernet], "search": r.cpuSeconds() - r.record.CPUSeconds[modelSupernet]}
 	w := s.leader.move(r, now, func(p *position) {
-		p.stage, p.status.Stage = stageRetrain, stageRetrain
-		p.status.Phase, p.split = proto.Phase_PHASE_RESHAPING, ""
+		p.searchModel, p.status.Stage = modelWinner, modelWinner
+		stageReshaping.enter(p)
 		p.start = p.lastStep + 1
 		p.lastStep = p.start
 	})

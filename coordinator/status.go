@@ -91,7 +91,7 @@ func (l *leader) measure(r *run, s *proto.JobStatus, now time.Time) {
 	if r.phase() == proto.Phase_PHASE_TRAINING {
 		spent := s.GetTrainSeconds() + seconds(now.Sub(time.Unix(0, r.position.enteredNano)))
 		samples := r.samples(s.GetStep()) + s.GetFinalStage().GetSamplesBefore()
-		if r.position.stage == stageRetrain { // the time is that of the supernet, too
+		if r.position.searchModel == modelWinner { // the time is that of the supernet, too
 			samples += uint64(r.sequence().Samples(int64(r.position.start - 1)))
 		}
 		if spent > 0 {
@@ -147,12 +147,12 @@ func (l *leader) does(r *run, now time.Time) string {
 	if r.phase() != proto.Phase_PHASE_EVALUATING {
 		return r.search.detail()
 	}
-	if r.position.fitsBlend() {
+	if r.position.stage() == stageFittingBlend {
 		return "fits the blend on the newest events"
 	}
 	e := r.evaluation
 	what := "scores the " + e.split + " split"
-	if r.position.split == splitTrain {
+	if r.position.stage() == stageScoringFile {
 		what = "scores it before it trains on it"
 	}
 	return fmt.Sprintf("%s: %s, %d%% scored", r.whereabouts(), what, 100*(e.blocks-e.share.Left())/max(1, e.blocks))

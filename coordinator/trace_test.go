@@ -26,12 +26,13 @@ import (
 )
 
 // TestTraces plays the scripts in testdata/traces against a leader with one server and one worker, which do only what a script
-// says. The output has every write to the store, and every change of the worker's order or of the checkpoint that is ordered.
+// says. The output has every write to the store, every stage, and every change of the worker's order or of the checkpoint that is ordered.
 func TestTraces(t *testing.T) {
 	tracetest.Each(t, "testdata/traces", func(t *testing.T, script *tracetest.Script) {
 		c := &tracedCluster{t: t, script: script, store: store.NewMemory().Open(), data: map[string]*proto.DataReport{}}
 		defer c.store.Close()
 		c.records = tracetest.Records{Script: script, Prefix: "fathom/", Hidden: untraced, JSON: c.recordAsJSON}
+		c.stages = map[uint64]stage{}
 		c.orders[0] = "worker: idle"
 		c.elect(nil)
 		script.Play(tracetest.Commands{
@@ -69,6 +70,8 @@ type tracedCluster struct {
 	data map[string]*proto.DataReport
 	// group is the server's only replica, and nil before the first one is formed.
 	group *proto.GroupReport
+	// stages are the last that were printed, by the number of the job.
+	stages map[uint64]stage
 	// orders are the last lines that were printed about the worker and the server.
 	orders [2]string
 }
@@ -280,7 +283,7 @@ func describeWork(o *proto.WorkerOrder) string {
 	return line
 }
 
-// tracedLeadership prints what each write changes.
+// tracedLeadership prints what each write changes, and the stage that a job enters by it.
 type tracedLeadership struct {
 	store.Leadership
 	cluster *tracedCluster
@@ -296,7 +299,14 @@ func (l tracedLeadership) Write(ctx context.Context, ops ...store.Op) error {
 		return err
 	}
 	c.records.Print(entries)
-	return nil
+	jobs, err := keys{"fathom"}.decodeEntries(entries)
+	for _, e := range jobs {
+		if now := e.position.stage(); now != c.stages[e.number] {
+			c.script.Printf("=> %s: %s", e.name, now)
+			c.stages[e.number] = now
+		}
+	}
+	return err
 }
 
 // recordAsJSON translates the binary records. Of a search, it counts the trials.
