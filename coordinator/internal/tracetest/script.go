@@ -27,6 +27,7 @@ type Script struct {
 	t      *testing.T
 	path   string
 	played strings.Builder
+	quiet  bool
 }
 
 // Commands has what each command does with the words that follow it.
@@ -49,8 +50,18 @@ func Each(t *testing.T, dir string, test func(*testing.T, *Script)) {
 
 // Printf adds a line to the output of the command under way.
 func (s *Script) Printf(format string, a ...any) {
+	if s.quiet {
+		return
+	}
 	line := strings.ReplaceAll(fmt.Sprintf(format, a...), s.Dir, "$DIR")
 	s.played.WriteString(indent + line + "\n")
+}
+
+// Quietly drops the output of a function, such as one that only leads to the state of interest.
+func (s *Script) Quietly(f func()) {
+	s.quiet = true
+	f()
+	s.quiet = false
 }
 
 // Play runs the commands of the trace, calls react after each, and then checks the output.
