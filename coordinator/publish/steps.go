@@ -34,14 +34,7 @@ type Publisher struct {
 	course   report.Run
 }
 
-var _ interface {
-	coordinator.Gate
-	coordinator.Repairs
-	coordinator.Withdrawals
-	continuous.Reporter
-	continuous.Ledger
-	continuous.Referee
-} = (*Publisher)(nil)
+var _ continuous.Complete = (*Publisher)(nil)
 
 // New returns a publisher. Of the models of single jobs, the newest keep ones stay, or all with 0. force publishes
 // such a model even if it fails the publishing gate, or has been overtaken.

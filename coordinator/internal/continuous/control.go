@@ -116,7 +116,7 @@ func (f *follower) correct(r *proto.FollowRequest) ([]chain.Link, error) {
 		}
 	}
 	for _, name := range r.GetLeaveOut() {
-		file, err := all.Find(name, f.seen)
+		file, err := all.Find(name, f.arrivals.settled)
 		if err == nil {
 			err = change(all.LeaveOut(file))
 		}
@@ -155,7 +155,7 @@ func (f *follower) tell() *proto.Follower {
 		return told
 	}
 	told.Name = f.job.Metadata.Name
-	told.Waiting = tellFiles(slices.Concat(f.queued, f.chain.Waiting(f.seen)))
+	told.Waiting = tellFiles(slices.Concat(f.backlog.queued, f.chain.Waiting(f.arrivals.settled)))
 	for _, link := range slices.Backward(f.chain) {
 		switch link.State {
 		case chain.Trained:
@@ -179,8 +179,8 @@ func (f *follower) tell() *proto.Follower {
 		if link.Hash != "" && (link.State != chain.Trained || link.Number <= f.published) {
 			one.Model = link.Name()
 		}
-		if link.Number == f.noticed && link.State == chain.Trained {
-			one.Why = f.notice
+		if link.Number == f.integrity.noticed && link.State == chain.Trained {
+			one.Why = f.integrity.notice
 		}
 		told.Links = append(told.Links, one)
 	}

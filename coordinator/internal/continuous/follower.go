@@ -11,7 +11,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
-	"github.com/fathom-train/fathom/proto"
 )
 
 // A follower trains once on every new file of a job. It runs a chain of ordinary jobs, each of which
@@ -54,65 +53,42 @@ type record struct {
 	Shards int `json:"shards,omitempty"`
 }
 
-// follower is what the manager knows of the files it follows. The manager's mutex guards it; what is
-// stored is replaced as a whole.
+// follower is what the manager knows of the files it follows. The manager's mutex guards it, unless a step's struct says otherwise.
 type follower struct {
-	// queued are the files whose job waits for its turn.
-	queued []chain.File
+	// What is stored, and what follows from that. Each is replaced as a whole.
 	record record
 	job    *job.Job // as the record has it: the pattern of all that follow
 	steady *job.Job // the same with the default of spec.updates, if that applies
 	chain  chain.Chain
 	// version counts the changes of the chain and the record.
 	version int
-	// listed: the list beside the models is that of this version.
-	listed bool
-	// tidied: nothing is left to delete until the chain changes.
-	tidied bool
-	// inUse has the old models that could not be deleted because of a label, each with the head at that time. They are
-	// tried again after the next model. Only tidy uses it.
-	inUse map[uint64]uint64
-	// thinned is the head for which thin is done, and retrained one more than the version at which no retraining was due.
-	// found are the files of the last look, also those that may still grow. Only Run uses the three.
-	thinned   uint64
-	retrained int
-	found     []chain.File
-	upkeep    upkeep
 	// aside is why this coordinator cannot go on with it; nil: it can.
 	aside error
 
-	settling chain.Settling
-	looked   time.Time // when files were last looked for
-	seen     []chain.File
-	fresh    bool         // what was seen, or the chain, is to be looked at
-	changed  []chain.File // since they were trained on
-	// waiting and heldBack count files, as of the last look.
-	waiting, heldBack int
-	judged            judgement
-	// repaired is when the published models were last checked.
-	repaired time.Time
-	// published is the number of the model that the pointer is known to name.
-	published uint64
-	// trouble is what the last try to go on ended with; notBefore is when a job may begin.
-	trouble   string
-	notBefore time.Time
-	// taken is when this leader last began a job.
-	taken time.Time
-	// failed is when a job last came to no model, or when this leader took over.
-	failed time.Time
+	// How far the model store is known to agree with the chain. Most steps wait for that.
+	listed    bool   // the list beside the models is that of this version
+	published uint64 // the number of the model that the pointer names
 
-	integrity integrity
-	// notice is the last damage that was found, in the link with the number noticed.
-	notice  string
-	noticed uint64
+	// trouble is what the last round of tendFollower has ended with.
+	trouble string
+
+	// What each step remembers. None of it is stored: a new leader begins without it, and at most repeats some work.
+	judgement  judgement
+	integrity  integrity
+	arrivals   arrivals
+	backlog    backlog
+	served     servedFiles
+	retries    retries
+	retraining retraining
+	intake     intake
+	repairs    repairs
+	oldModels  oldModels
+	spares     spareCheckpoints
+	oldLinks   oldLinks
 }
 
-const (
-	// keepDefault is how many models stay.
-	keepDefault = 7
-	// settlingTime is how long a file on disk must stand still before it is read.
-	settlingTime = 5 * time.Second
-)
+// keepDefault is how many models stay.
+const keepDefault = 7
 
 // keys names the records of a cluster's follower.
 type keys struct{ cluster string }
@@ -165,7 +141,9 @@ func (f *follower) decode(value []byte) (err error) {
 	if err := json.Unmarshal(value, &f.record); err != nil {
 		return err
 	}
-	f.settling.Time, f.inUse, f.failed = settlingTime, map[uint64]uint64{}, time.Now()
+	f.arrivals.settling.Time = settlingTime
+	f.oldModels.inUse = map[uint64]uint64{}
+	f.retries.lastFailure = time.Now()
 	if f.job, err = f.record.parse(); err != nil {
 		return err
 	}
@@ -205,57 +183,9 @@ func (m *Manager) changeLinks(f *follower, changed, removed []chain.Link) *Write
 	w.Apply = func() {
 		f.chain = f.chain.Apply(changed).Without(removed)
 		f.version++
-		f.fresh, f.tidied, f.listed = true, false, false
+		f.listed = false
+		f.arrivals.unhandled = true
+		f.oldModels.done = false
 	}
 	return w
-}
-
-// ended is the write after the job of the link under way has ended; nil: it goes on.
-func (m *Manager) ended(f *follower, jobs Jobs) *Write {
-	link := f.chain.Active()
-	f.queued = nil
-	if link == nil || link.Orphan() {
-		return nil
-	}
-	e := jobs.Numbered(link.JobNumber)
-	if e != nil && !e.ended() {
-		if e.GetPhase() == proto.Phase_PHASE_PENDING {
-			f.queued = link.Files
-		}
-		return nil
-	}
-	var changed []chain.Link
-	switch {
-	case e == nil:
-		changed = f.chain.Interrupted("its job is gone", false)
-	case e.GetPhase() == proto.Phase_PHASE_CANCELLED:
-		changed = f.chain.Cancelled()
-	case e.GetPhase() == proto.Phase_PHASE_FAILED && faultsContent(e, link.Files):
-		changed = f.chain.Failed(e.GetError(), true)
-	case e.GetPhase() == proto.Phase_PHASE_FAILED:
-		changed = f.chain.Interrupted(e.GetError(), e.GetErrorIsInput())
-	case e.Checkpoint == "":
-		changed = f.chain.Interrupted("its job has made no checkpoint of the model", false)
-	case f.judged.job != link.JobNumber:
-		return nil // the gate comes first
-	case f.judged.damage != nil:
-		changed = f.chain.Interrupted(f.judged.damage.Error(), false)
-	case f.judged.rejection != nil:
-		changed = f.chain.Rejected(*f.judged.rejection)
-		for _, file := range changed[0].Files {
-			if file.HeldBack != "" {
-				m.Log.Error("the publishing gate holds a file back", "file", file.Name, "job", link.Job, "reason", file.HeldBack)
-			}
-		}
-	default:
-		changed = f.chain.Done(e.GetModelHash(), e.Checkpoint)
-		changed[0].Age = f.judged.age
-	}
-	if to := changed[0]; to.State != chain.Trained {
-		if f.failed = time.Now(); to.Once {
-			f.notBefore = time.Now().Add(TroublePause) // what was missing may come back
-		}
-		m.Log.Error("files are not trained on", "job", link.Job, "files", len(link.Files), "now", to.State, "error", to.Why)
-	}
-	return m.setLinks(f, changed)
 }

@@ -38,12 +38,12 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 	var s *proto.JobStatus
 	var location string
 	err := m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
-		if link = f.chain.Active(); link != nil && !link.Orphan() && f.judged.job != link.JobNumber {
+		if link = f.chain.Active(); link != nil && !link.Orphan() && f.judgement.job != link.JobNumber {
 			if e := jobs.Numbered(link.JobNumber); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.Checkpoint != "" {
 				location = e.Checkpoint
 				s, err = jobs.Status(e.Number)
 			} else {
-				err = observe(m.Surroundings, jobs, e)
+				err = observe(m.reporter, jobs, e)
 			}
 		}
 		return nil, err
@@ -59,11 +59,11 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 	if err != nil {
 		return err
 	}
-	if gate, ok := m.Surroundings.(Gate); ok && f.job.Gated() && damage == nil && rejection == nil {
+	if m.gate != nil && f.job.Gated() && damage == nil && rejection == nil {
 		ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
 		defer cancel()
 		s.Publication = &proto.Publication{Models: f.record.Models}
-		rejection, err = gate.Judge(ctx, s, location) // released files, too: they are the next reference
+		rejection, err = m.gate.Judge(ctx, s, location) // released files, too: they are the next reference
 		if err != nil || rejection != nil {
 			damage = m.lostOrigin(ctx, f, s)
 		}
@@ -86,7 +86,7 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	f.judged = judgement{link.JobNumber, rejection, damage, age}
+	f.judgement = judgement{link.JobNumber, rejection, damage, age}
 	return nil
 }
 
@@ -109,18 +109,4 @@ func (m *Manager) rejectChanged(ctx context.Context, f *follower, link *chain.Li
 		return &Rejection{Files: reasons}, nil
 	}
 	return r, nil
-}
-
-// count notes how many files wait and how many are held back, for the metrics. While something is wrong, files that
-// have a job but no published model wait, too. The caller holds mu.
-func (f *follower) count() {
-	f.waiting, f.heldBack = len(f.chain.Waiting(f.seen)), 0
-	head := f.chain.Head()
-	for _, link := range f.chain {
-		f.heldBack += link.HeldBack()
-		unpublished := link.State == chain.Training || head != nil && link.Number == head.Number && link.Number != f.published
-		if link.State == chain.Again || unpublished && (f.trouble != "" || f.queued != nil) {
-			f.waiting += len(link.Files)
-		}
-	}
 }

@@ -42,13 +42,12 @@ func IdentityOf(ctx context.Context) string {
 
 // begin tells the store of a job that trains. One that continues from a checkpoint has begun earlier.
 func (p *Publication) begin(ctx context.Context, e *Job) error {
-	ledger, ok := p.Publisher.(Ledger)
-	if !ok || e == nil || e.Data == "" || e.Number == p.begun || e.ended() || e.GetRestoredFrom() != "" {
+	if p.ledger == nil || e == nil || e.Data == "" || e.Number == p.begun || e.ended() || e.GetRestoredFrom() != "" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	if err := ledger.Begin(ctx, p.Models, p.identity(e)); err != nil {
+	if err := p.ledger.Begin(ctx, p.Models, p.identity(e)); err != nil {
 		return err
 	}
 	p.begun = e.Number

@@ -26,6 +26,7 @@ type Config struct {
 // Manager runs the cluster's follower, if it has one.
 type Manager struct {
 	Config
+	optional
 	keys keys
 	// name is that of the followed job. It needs no lock, so that Jobs may ask for it.
 	name atomic.Value
@@ -43,7 +44,7 @@ type Manager struct {
 
 // Load reads what a cluster follows.
 func Load(ctx context.Context, cfg Config, s store.Store) (*Manager, error) {
-	m := &Manager{Config: cfg, keys: keys{cfg.Prefix}}
+	m := &Manager{Config: cfg, optional: optionalOf(cfg.Surroundings), keys: keys{cfg.Prefix}}
 	f, err := m.loadFollower(ctx, s)
 	m.setFollower(f)
 	return m, err
@@ -70,7 +71,7 @@ func (m *Manager) Backlog() (waiting, heldBack int, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if f := m.follower; f != nil {
-		return f.waiting, f.heldBack, true
+		return f.backlog.waiting, f.backlog.heldBack, true
 	}
 	return 0, 0, false
 }

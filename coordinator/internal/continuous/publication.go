@@ -49,6 +49,8 @@ type Publication struct {
 	// Outage says that the last attempt has found the store away.
 	Outage atomic.Bool
 
+	// optional is what the Publisher implements besides. Run sets it.
+	optional
 	// begun is the number of the job that the Ledger was last told of. Only Run uses it.
 	begun uint64
 	// over says that nothing is left to do for the job with the Number, for as long as it does not run again.
@@ -122,6 +124,7 @@ func CheckModels(ctx context.Context, models string) error {
 
 // Run publishes the model of the job once it is done.
 func (p *Publication) Run(ctx context.Context) {
+	p.optional = optionalOf(p.Publisher)
 	for !p.over {
 		err := p.publishIfDone(ctx)
 		if errors.Is(err, ErrDeposed) || ctx.Err() != nil {
@@ -190,8 +193,8 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 		return err
 	}
 	published := &proto.Publication{Models: models, Model: model}
-	if r, ok := p.Publisher.(Reporter); ok {
-		if found, err := r.Findings(ctx, model); err == nil && len(found) <= findingsMax {
+	if p.reporter != nil {
+		if found, err := p.reporter.Findings(ctx, model); err == nil && len(found) <= findingsMax {
 			published.Findings = found
 		} else {
 			p.Log.Warn("the job's status lacks the findings of its published report", "bytes", len(found), "error", err)
@@ -225,7 +228,7 @@ func (p *Publication) due(ctx context.Context) (e *Job, s *proto.JobStatus, err 
 			s, err = jobs.Status(e.Number)
 		} else {
 			p.over = p.Number > 0 && (e == nil || e.ended() || e.GetPhase() == proto.Phase_PHASE_PENDING)
-			err = observe(p.Publisher, jobs, e)
+			err = observe(p.reporter, jobs, e)
 		}
 		return nil, err
 	})

@@ -16,10 +16,15 @@ type Repairs interface {
 // repairPause is between two checks of the published models.
 const repairPause = 30 * time.Second
 
+// repairs is what repair remembers. Only Run uses it.
+type repairs struct {
+	// last is when the published models were last checked.
+	last time.Time
+}
+
 // repair keeps the published models loadable, also while no file arrives.
 func (m *Manager) repair(ctx context.Context, f *follower) error {
-	store, ok := m.Surroundings.(Repairs)
-	if !ok || time.Since(f.repaired) < repairPause {
+	if m.repairer == nil || time.Since(f.repairs.last) < repairPause {
 		return nil
 	}
 	m.mu.Lock()
@@ -35,12 +40,12 @@ func (m *Manager) repair(ctx context.Context, f *follower) error {
 	}
 	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
 	defer cancel()
-	repaired, err := store.Repair(ctx, f.record.Models, kept)
+	repaired, err := m.repairer.Repair(ctx, f.record.Models, kept)
 	for _, what := range repaired {
 		m.Log.Warn(what)
 	}
 	if err == nil {
-		f.repaired = time.Now()
+		f.repairs.last = time.Now()
 	}
 	return err
 }

@@ -21,10 +21,9 @@ type Reporter interface {
 // findingsMax keeps a job's status within one write to etcd.
 const findingsMax = 256 << 10
 
-// observe shows a job, which may be nil, to somebody who may be a Reporter.
-func observe(to any, jobs Jobs, e *Job) error {
-	r, ok := to.(Reporter)
-	if !ok || e == nil || e.GetPhase() != proto.Phase_PHASE_TRAINING {
+// observe shows a job, which may be nil, to a Reporter, which may be nil too.
+func observe(r Reporter, jobs Jobs, e *Job) error {
+	if r == nil || e == nil || e.GetPhase() != proto.Phase_PHASE_TRAINING {
 		return nil
 	}
 	s, err := jobs.Status(e.Number)
@@ -36,8 +35,7 @@ func observe(to any, jobs Jobs, e *Job) error {
 
 // report adds the report to a published model, unless an earlier cluster has trained it.
 func (m *Manager) report(ctx context.Context, f *follower, link *chain.Link) error {
-	r, ok := m.Surroundings.(Reporter)
-	if !ok {
+	if m.reporter == nil {
 		return nil
 	}
 	order := &proto.Errand{Checkpoint: link.Checkpoint, Models: f.record.Models, Name: link.Name()}
@@ -48,7 +46,7 @@ func (m *Manager) report(ctx context.Context, f *follower, link *chain.Link) err
 		return nil, err
 	})
 	if err == nil && order.Job != nil {
-		if err = r.Report(ctx, order); err != nil && !bucket.Passing(err, false) {
+		if err = m.reporter.Report(ctx, order); err != nil && !bucket.Passing(err, false) {
 			m.Log.Warn("a model has no report", "model", link.Name(), "error", err)
 			return nil // training goes on
 		}

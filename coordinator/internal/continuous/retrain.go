@@ -20,6 +20,12 @@ import (
 // freshAttempts is how often a retraining is tried that fails for other reasons than its input.
 const freshAttempts = 3
 
+// retraining is what retrain remembers. Only Run uses it.
+type retraining struct {
+	// notDue is one more than the version of the follower at which none was due, and 0 before the first check.
+	notDue int
+}
+
 // retrain begins, takes in or cancels a training from scratch. It reports whether new files have to wait.
 func (m *Manager) retrain(ctx context.Context, f *follower) (wait bool, err error) {
 	var all chain.Chain
@@ -36,12 +42,12 @@ func (m *Manager) retrain(ctx context.Context, f *follower) (wait bool, err erro
 		return w, nil
 	})
 	head := all.Head()
-	if err != nil || wait || head == nil || f.retrained == version+1 {
+	if err != nil || wait || head == nil || f.retraining.notDue == version+1 {
 		return wait, err
 	}
 	recent := f.dueFiles(all)
 	if recent == nil {
-		f.retrained = version + 1
+		f.retraining.notDue = version + 1
 		return false, nil
 	}
 	fresh := *cmp.Or(head.Fresh, &chain.Fresh{Job: f.freshName(head)})
@@ -149,7 +155,7 @@ func (f *follower) dueFiles(all chain.Chain) []chain.File {
 
 // admitFresh checks the job of a retraining. It needs all recent files, or its model would forget ids too early.
 func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link, recent []chain.File) (*Admission, error) {
-	files, missing := chain.Locate(recent, f.found, f.job.Spec.Data.LabelDelay != nil)
+	files, missing := chain.Locate(recent, f.arrivals.all, f.job.Spec.Data.LabelDelay != nil)
 	if missing != nil {
 		return nil, fmt.Errorf("%s is gone or has changed: keep the files for spec.updates.expire_days, or lower that", missing.Base())
 	}
@@ -172,8 +178,7 @@ type Referee interface {
 
 // contest lets an update continue from the head's retrained model, if that is the better one. It returns the outcome in words.
 func (m *Manager) contest(ctx context.Context, f *follower, head *chain.Link, update *job.Job) (string, error) {
-	referee, ok := m.Surroundings.(Referee)
-	if !ok || head == nil || head.Fresh == nil || head.Fresh.Checkpoint == "" || f.retrainShare(head) == 0 || update.Spec.From.Model != head.Checkpoint {
+	if m.referee == nil || head == nil || head.Fresh == nil || head.Fresh.Checkpoint == "" || f.retrainShare(head) == 0 || update.Spec.From.Model != head.Checkpoint {
 		return "", nil
 	}
 	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
@@ -194,7 +199,7 @@ func (m *Manager) contest(ctx context.Context, f *follower, head *chain.Link, up
 	if why, err := outgrows(ctx, update.Spec.Budget, head); why != "" || err != nil {
 		return dropped + why, err
 	}
-	wins, scores, err := referee.Compare(ctx, f.record.Models, update, fresh.Checkpoint)
+	wins, scores, err := m.referee.Compare(ctx, f.record.Models, update, fresh.Checkpoint)
 	if !wins || err != nil {
 		return dropped + scores, err
 	}

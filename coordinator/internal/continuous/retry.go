@@ -23,12 +23,18 @@ func faultsContent(e *Job, files []chain.File) bool {
 		slices.ContainsFunc(files, func(f chain.File) bool { return says(f.Base()) })
 }
 
+// retries is what paces the further tries of files.
+type retries struct {
+	// lastFailure is when a job last came to no model, or when this leader took over.
+	lastFailure time.Time
+}
+
 // retry brings back a file that was set aside through no fault of its own, when that is due.
 func (m *Manager) retry(ctx context.Context, f *follower) error {
 	return m.commit(ctx, func(Jobs) (*Write, error) {
-		if f != m.follower || !f.fresh {
+		if f != m.follower || !f.arrivals.unhandled {
 			return nil, nil
 		}
-		return m.setLinks(f, f.chain.Due(f.seen, time.Since(f.failed))), nil
+		return m.setLinks(f, f.chain.Due(f.arrivals.settled, time.Since(f.retries.lastFailure))), nil
 	})
 }

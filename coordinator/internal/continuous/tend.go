@@ -4,21 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/fathom-train/fathom/coordinator/internal/chain"
-	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/ps/bucket"
-	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
 const (
-	// lookPause is between two looks for new files, and at least lookShare times as long as a look
-	// takes: a folder may have many. A look may also be slow because a request hung, hence lookPauseMax.
-	lookPauseMax = time.Minute
-	lookPause    = time.Second
-	lookShare    = 20
 	// arrivalsTimeout bounds a look, publishTimeout the export of a model.
 	arrivalsTimeout = 5 * time.Minute
 	publishTimeout  = 2 * time.Hour
@@ -61,49 +52,36 @@ func (m *Manager) Run(ctx context.Context) {
 	}
 }
 
-// tendFollower does what is due: it takes in a job that has ended, publishes its model, looks for files
-// and begins the next job.
+// tendFollower is one round of a follower. Each step does nothing unless it is due, so a round may stop anywhere, and the next
+// one or the next leader goes on. A step that fails ends the round, because those after it rely on it.
 func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
-	if err := m.judge(ctx, f); err != nil {
-		return err
+	steps := []func(context.Context, *follower) error{
+		// A job that has ended becomes a model, or its files are set aside. The gate's verdict is stored in that same write, so it comes first.
+		m.judge,
+		m.recordOutcome,
+		// Both may give the newest model up. It must not be published if it descends from a withdrawn one, or if its checkpoint is lost.
+		m.leaveWithdrawn,
+		m.verify,
+		// The list must never be behind the models, or a new cluster could not continue from them.
+		func(ctx context.Context, _ *follower) error { return m.saveList(ctx) },
+		// A model reaches the servers even if the data cannot be listed. While it cannot be published, no job builds on it.
+		m.publish,
+		// The remaining steps go by the files that this one finds.
+		m.lookForFiles,
+		// Files can be rewritten only while no job reads them, which on a busy follower is just before the next one begins.
+		m.mergeServedFiles,
+		// A file that is due for another try gets a job of its own, ahead of the new files.
+		m.retry,
+		m.beginJob,
 	}
-	if err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
-		if f != m.follower {
-			return nil, nil
+	for _, step := range steps {
+		if err := step(ctx, f); err != nil {
+			return err
 		}
-		return m.ended(f, jobs), nil
-	}); err != nil {
-		return err
 	}
-	if err := m.leaveWithdrawn(ctx, f); err != nil {
-		return err
-	}
-	if err := m.verify(ctx, f); err != nil {
-		return err
-	}
-	if err := m.saveList(ctx); err != nil {
-		return err
-	}
-	if err := m.publish(ctx, f); err != nil {
-		return err
-	}
-	if err := m.lookForFiles(ctx, f); err != nil {
-		return err
-	}
-	if err := m.merge(ctx, f); err != nil {
-		return err
-	}
-	if err := m.retry(ctx, f); err != nil {
-		return err
-	}
-	wait, err := m.retrain(ctx, f)
-	if err == nil && !wait {
-		err = m.takeFiles(ctx, f)
-	}
-	if err != nil {
-		return err
-	}
-	return errors.Join(m.repair(ctx, f), m.tidy(ctx, f), m.thin(ctx, f), m.fold(ctx, f)) // last: who may not delete still trains
+	// Maintenance comes last, and none of it stops the rest, so that a follower that may not delete still trains. Links are
+	// folded at the very end, because only those whose checkpoints are deleted can be joined.
+	return errors.Join(m.repair(ctx, f), m.deleteModelsAndLeftovers(ctx, f), m.deleteSpareCheckpoints(ctx, f), m.foldOldLinks(ctx, f))
 }
 
 // publish makes the newest model known.
@@ -129,118 +107,4 @@ func (m *Manager) publish(ctx context.Context, f *follower) error {
 		m.Log.Info("a model is published", "model", head.Name(), "hash", head.Hash, "at", f.record.Models)
 	}
 	return nil
-}
-
-// lookForFiles notes which files are there, now and then.
-func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
-	begin := time.Now()
-	if begin.Before(f.looked) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
-	defer cancel()
-	found, err := m.Surroundings.Arrivals(ctx, f.job.Spec.Data)
-	if err != nil {
-		return fmt.Errorf("look for new files: %w", err)
-	}
-	f.markMerged(found)
-	now := time.Now()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	f.looked = now.Add(max(lookPause, min(lookShare*now.Sub(begin), lookPauseMax)))
-	f.found = found
-	f.seen, f.fresh = f.settling.Still(found, now), true
-	var changed []chain.File
-	if f.job.Spec.Data.LabelDelay == nil { // otherwise files are meant to get their late labels
-		changed = f.chain.Changed(f.seen)
-	}
-	for _, file := range changed {
-		if len(f.changed) < len(changed) {
-			m.Log.Warn("a file has changed since it was trained on; it is not trained on again", "file", file.Name)
-		}
-	}
-	f.changed = changed
-	f.count()
-	return nil
-}
-
-// waitsForInterval reports whether it is too early for a job on new files. Repeated jobs and full ones do not wait. The caller holds mu.
-func (f *follower) waitsForInterval(changed []chain.Link) bool {
-	e := f.job.Spec.Data.Events
-	if e == nil || len(changed) != 1 || changed[0].Job != "" || len(changed[0].Files) == chain.FilesMax {
-		return false
-	}
-	return time.Since(f.taken) < time.Duration(e.Interval)*time.Second
-}
-
-// takeFiles begins the next job: its record and which files it has are one write.
-func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
-	m.mu.Lock()
-	if !f.fresh || m.AwaitsFile || !f.listed || time.Now().Before(f.notBefore) {
-		m.mu.Unlock()
-		return nil
-	}
-	all, before := f.chain, f.version
-	changed, head := all.Take(f.seen), all.Head()
-	if f.waitsForInterval(changed) || head != nil && f.retrained != before+1 {
-		changed = nil // until the next look
-	}
-	f.fresh = changed != nil
-	m.mu.Unlock()
-	if changed == nil {
-		return nil
-	}
-	link := &changed[len(changed)-1]
-	if link.Job == "" {
-		link.Steady = head == nil || head.Steady
-	}
-	from, err := m.origin(ctx, f, head)
-	if err != nil {
-		return err
-	}
-	j, err := f.jobOf(link, head, from)
-	if err != nil {
-		return fmt.Errorf("the job for new files: %w", err)
-	}
-	if e := j.Spec.Data.Events; e != nil {
-		e.Trained = job.NewTrained(f.tag(), link.Number, all.Trained(f.found, link))
-	}
-	if link.Contest, err = m.contest(ctx, f, head, j); err != nil {
-		return err
-	}
-	a, err := m.admit(ctx, f, j)
-	if err != nil {
-		return fmt.Errorf("the job for new files: %w", err)
-	}
-	if head == nil && a.From != nil && slices.ContainsFunc(all, func(l chain.Link) bool { return l.Hash == a.From.StateHash }) {
-		return fmt.Errorf("the first model is to be trained again, but --from now names one of the later models, %s: name the model that the training began with", a.Location)
-	}
-	chained := head != nil && a.From.Rows >= m.ChainedRows && from == checkpoint.Join(f.job.Spec.Checkpoint.Dir, a.From.Name)
-	resumes := link.Job != "" // in the cluster that took these files
-	return m.commit(ctx, func(jobs Jobs) (*Write, error) {
-		if f != m.follower || f.version != before {
-			return nil, nil // somebody has corrected it meanwhile
-		}
-		number, w, err := a.Submit(chained, resumes)
-		if err != nil {
-			return nil, err
-		}
-		f.taken = time.Now()
-		link.Job, link.JobNumber = j.Metadata.Name, number
-		for _, file := range link.Files {
-			m.Log.Info("a file is taken", "file", file.Name, "job", link.Job, "late", file.Late)
-		}
-		return w.and(m.setLinks(f, changed)), nil
-	})
-}
-
-// admit checks a job of the follower, with as many shards as its model was last given.
-func (m *Manager) admit(ctx context.Context, f *follower, j *job.Job) (*Admission, error) {
-	m.mu.Lock()
-	shards := f.record.Shards
-	m.mu.Unlock()
-	if shards > 0 {
-		j = j.WithShards(shards)
-	}
-	return m.Cluster.Admit(ctx, j)
 }

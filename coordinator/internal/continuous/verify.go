@@ -25,12 +25,15 @@ const (
 // ErrNotHeld is wrapped by Cluster.Checkpoint if the servers do not hold the job's model.
 var ErrNotHeld = errors.New("the servers no longer hold the model")
 
-// integrity is what a follower knows of its checkpoints. Only Run uses it.
+// integrity is what a follower knows of its checkpoints. Only Run uses it, except for the notice.
 type integrity struct {
 	checkpoint.Verifier
 	next time.Time
 	// lost is the location of the last checkpoint that was found to be beyond repair.
 	lost string
+	// notice is the last damage that was found, in the link with the number noticed.
+	notice  string
+	noticed uint64
 }
 
 // check verifies a checkpoint, on another node if there is much to read.
@@ -100,8 +103,9 @@ func (m *Manager) lostOrigin(ctx context.Context, f *follower, s *proto.JobStatu
 func (m *Manager) notify(f *follower, link *chain.Link, format string, a ...any) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	f.notice, f.noticed = fmt.Sprintf(format, a...), link.Number
-	m.Log.Warn("stored files are damaged or missing", "detail", f.notice)
+	f.integrity.notice = fmt.Sprintf(format, a...)
+	f.integrity.noticed = link.Number
+	m.Log.Warn("stored files are damaged or missing", "detail", f.integrity.notice)
 }
 
 // secureHead is secure for the newest model. It records a new location in the chain.

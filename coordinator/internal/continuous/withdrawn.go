@@ -23,13 +23,12 @@ var ErrModelInUse = errors.New("the model is in use")
 // leaveWithdrawn goes back to before the oldest model that has been withdrawn in the store. Otherwise the next model
 // would continue from it, and bring back what was rolled back.
 func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
-	store, ok := m.Surroundings.(Withdrawals)
 	m.mu.Lock()
-	all, published, looked := f.chain, f.published, f.looked
+	all, published, nextLook := f.chain, f.published, f.arrivals.next
 	m.mu.Unlock()
 	head := all.Head()
 	// The store is asked as often as for new files, and before every new model is published.
-	if !ok || head == nil || head.Number == published && time.Now().Before(looked) {
+	if m.withdrawals == nil || head == nil || head.Number == published && time.Now().Before(nextLook) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
@@ -39,7 +38,7 @@ func (m *Manager) leaveWithdrawn(ctx context.Context, f *follower) error {
 		if link.State != chain.Trained || link.Checkpoint == "" {
 			continue
 		}
-		withdrawn, err := store.Withdrawn(ctx, f.record.Models, link.Name())
+		withdrawn, err := m.withdrawals.Withdrawn(ctx, f.record.Models, link.Name())
 		if err != nil {
 			return err
 		}

@@ -10,18 +10,24 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// thin deletes, once for each published model, what neither a rollback nor the next update needs: the other checkpoints
-// of the kept models' jobs, retrained models that have had their turn, and the records of old jobs.
-func (m *Manager) thin(ctx context.Context, f *follower) error {
+// spareCheckpoints is what deleteSpareCheckpoints remembers. Only Run uses it.
+type spareCheckpoints struct {
+	// doneFor is the number of the head for which nothing is left to delete.
+	doneFor uint64
+}
+
+// deleteSpareCheckpoints deletes, once for each published model, what neither a rollback nor the next update needs: the other
+// checkpoints of the kept models' jobs, retrained models that have had their turn, and the records of old jobs.
+func (m *Manager) deleteSpareCheckpoints(ctx context.Context, f *follower) error {
 	var head *chain.Link
 	var spare []string
-	var spent []scrap
+	var spent []leftover
 	err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
-		if head = f.chain.Head(); head == nil || head.Number != f.published || head.Number == f.thinned || !f.listed {
+		if head = f.chain.Head(); head == nil || head.Number != f.published || head.Number == f.spares.doneFor || !f.listed {
 			head = nil
 			return nil, nil
 		}
-		spare = f.spareCheckpoints(jobs, head)
+		spare = f.spareNames(jobs, head)
 		spent = f.spentRetrainings(jobs, head)
 		return jobs.Forget(f.oldJobs()), nil
 	})
@@ -50,13 +56,13 @@ func (m *Manager) thin(ctx context.Context, f *follower) error {
 			return err
 		}
 	}
-	f.thinned = head.Number
+	f.spares.doneFor = head.Number
 	return nil
 }
 
-// spareCheckpoints names the checkpoints of kept models' jobs that do not hold those models. The one from before the final
+// spareNames names the checkpoints of kept models' jobs that do not hold those models. The one from before the final
 // stage stays where a budget may need it: for the newest model, and to repair a small one.
-func (f *follower) spareCheckpoints(jobs Jobs, head *chain.Link) (names []string) {
+func (f *follower) spareNames(jobs Jobs, head *chain.Link) (names []string) {
 	for _, link := range f.chain {
 		if link.Checkpoint == "" {
 			continue
@@ -80,13 +86,13 @@ func (f *follower) spareCheckpoints(jobs Jobs, head *chain.Link) (names []string
 }
 
 // spentRetrainings are those of other links than the head that still have checkpoints.
-func (f *follower) spentRetrainings(jobs Jobs, head *chain.Link) (all []scrap) {
+func (f *follower) spentRetrainings(jobs Jobs, head *chain.Link) (all []leftover) {
 	for _, link := range f.chain {
 		fresh := link.Fresh
 		if fresh == nil || fresh.Pending() || link.Number == head.Number || fresh.JobNumber == 0 && fresh.Checkpoint == "" {
 			continue
 		}
-		s := scrap{link: link}
+		s := leftover{link: link}
 		if e := jobs.Numbered(fresh.JobNumber); e != nil {
 			s.runs = e.Runs()
 		}

@@ -27,10 +27,10 @@ type MergeOrder struct {
 	Present          []FollowedFile
 }
 
-// upkeep is how far a follower has merged its files and folded its chain. Only Run uses it.
-type upkeep struct {
-	// merged and folded are the heads for which that is done.
-	merged, folded uint64
+// servedFiles is what mergeServedFiles remembers. Only Run uses it.
+type servedFiles struct {
+	// doneFor is the number of the head for which they were last merged.
+	doneFor uint64
 	// trouble is why the last merge has failed.
 	trouble string
 }
@@ -69,78 +69,33 @@ func splitQuiet(files []chain.File, continues bool) (learned []chain.File, quiet
 // mergeRounds bounds the calls of a Merger for one model: one after an interruption, one for the merges, and one for removals.
 const mergeRounds = 3
 
-// merge lets the files of servers be merged, once for each published model and while no job reads any.
-func (m *Manager) merge(ctx context.Context, f *follower) error {
-	merger, ok := m.Surroundings.(Merger)
+// mergeServedFiles lets the files of servers be merged, once for each published model and while no job reads any.
+func (m *Manager) mergeServedFiles(ctx context.Context, f *follower) error {
 	m.mu.Lock()
 	all, published := f.chain, f.published
 	m.mu.Unlock()
 	head := all.Head()
-	if !ok || f.job.Spec.Data.Events == nil || head == nil || head.Number != published || head.Number == f.upkeep.merged || all.Active() != nil {
+	if m.merger == nil || f.job.Spec.Data.Events == nil || head == nil || head.Number != published || head.Number == f.served.doneFor || all.Active() != nil {
 		return nil
 	}
-	f.upkeep.merged = head.Number
+	f.served.doneFor = head.Number
 	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
 	for range mergeRounds {
-		changed, failed := merger.Merge(m.asOwner(ctx, f), MergeOrder{f.job.Spec.Data, f.record.Models, f.tag(), all.Merges(f.found, f.record.Keep), f.found})
-		if failed != nil && failed.Error() != f.upkeep.trouble && ctx.Err() == nil {
-			f.upkeep.trouble = failed.Error()
+		changed, failed := m.merger.Merge(m.asOwner(ctx, f), MergeOrder{f.job.Spec.Data, f.record.Models, f.tag(), all.Merges(f.arrivals.all, f.record.Keep), f.arrivals.all})
+		if failed != nil && failed.Error() != f.served.trouble && ctx.Err() == nil {
+			f.served.trouble = failed.Error()
 			m.Log.Warn("the servers' files cannot be merged, or cleared of removed users; training goes on", "error", failed)
 		}
 		if !changed {
 			break
 		}
 		m.mu.Lock()
-		f.looked = time.Time{}
+		f.arrivals.next = time.Time{}
 		m.mu.Unlock()
 		if err := m.lookForFiles(ctx, f); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// wholeLive replaces linksTold where kept models reach back days, so that a rollback to one of them fits into one write.
-const wholeLive = 40
-
-// wholeLinks is how many of the newest links keep the names of their files.
-func (f *follower) wholeLinks(head *chain.Link) int {
-	switch {
-	case head.Day != 0:
-		return wholeLive
-	case f.retrainShare(head) > 0:
-		return max(linksTold, f.chain.RecentLinks(f.updates(head).ExpireSeconds())+1)
-	}
-	return linksTold
-}
-
-// fold bounds the chain, once for each model.
-func (m *Manager) fold(ctx context.Context, f *follower) (err error) {
-	for more := true; more && err == nil; {
-		err = m.commit(ctx, func(jobs Jobs) (*Write, error) {
-			head := f.chain.Head()
-			more = false
-			if f != m.follower || head == nil || head.Number != f.published || head.Number == f.upkeep.folded {
-				return nil, nil
-			}
-			changed, removed := f.chain.Fold(f.found, f.record.Keep, f.wholeLinks(head))
-			if len(changed)+len(removed) == 0 {
-				f.upkeep.folded = head.Number
-				return nil, nil
-			}
-			more = true
-			w := m.changeLinks(f, changed, removed)
-			names := map[string]bool{}
-			for _, link := range removed {
-				names[link.Job] = true
-				names[f.freshName(&link)] = true
-			}
-			if forget := jobs.Forget(names); forget != nil {
-				w = w.and(forget)
-			}
-			return w, nil
-		})
-	}
-	return err
 }

@@ -12,24 +12,33 @@ import (
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
-// tidy deletes the models that are too many, and the checkpoints of jobs that came to no model.
-func (m *Manager) tidy(ctx context.Context, f *follower) error {
+// oldModels is what deleteModelsAndLeftovers remembers.
+type oldModels struct {
+	// done says that nothing is left to delete until the chain changes.
+	done bool
+	// inUse has the models that could not be deleted because of a label, each with the head at that time. They are tried again
+	// after the next model. Only Run uses it.
+	inUse map[uint64]uint64
+}
+
+// deleteModelsAndLeftovers deletes the models that are too many, and the checkpoints of jobs that came to no model.
+func (m *Manager) deleteModelsAndLeftovers(ctx context.Context, f *follower) error {
 	var head *chain.Link
 	var old []chain.Link
-	var left []scrap
+	var left []leftover
 	err := m.commit(ctx, func(jobs Jobs) (*Write, error) {
 		head = f.chain.Head()
-		if f.tidied || !f.listed || head != nil && head.Number != f.published {
+		if f.oldModels.done || !f.listed || head != nil && head.Number != f.published {
 			return nil, nil // the list and the pointer move first
 		}
 		if head != nil { // else the pointer names one of them
 			old = slices.DeleteFunc(f.chain.Unkept(f.record.Keep), func(link chain.Link) bool {
-				return f.inUse[link.Number] == head.Number || link.Checkpoint == jobs.ChainedTo()
+				return f.oldModels.inUse[link.Number] == head.Number || link.Checkpoint == jobs.ChainedTo()
 			})
 		}
 		var rest bool
-		left, rest = f.scrap(jobs)
-		f.tidied = !rest && len(old)+len(left) == 0
+		left, rest = f.leftovers(jobs)
+		f.oldModels.done = !rest && len(old)+len(left) == 0
 		return nil, nil
 	})
 	if err != nil {
@@ -37,13 +46,13 @@ func (m *Manager) tidy(ctx context.Context, f *follower) error {
 	}
 	for _, link := range old {
 		if err := m.removeModel(ctx, f, link); errors.Is(err, ErrModelInUse) {
-			f.inUse[link.Number] = head.Number
+			f.oldModels.inUse[link.Number] = head.Number
 		} else if err != nil {
 			return fmt.Errorf("delete model %s: %w", link.Name(), err)
 		}
 	}
 	for _, s := range left {
-		if err := m.removeScrap(ctx, f, s); err != nil {
+		if err := m.removeLeftover(ctx, f, s); err != nil {
 			return fmt.Errorf("delete the checkpoints of %s: %w", s.link.Job, err)
 		}
 	}
@@ -81,16 +90,16 @@ func (m *Manager) removeModel(ctx context.Context, f *follower, link chain.Link)
 	})
 }
 
-// scrap is what a job without a model has left: the folders of its runs.
-type scrap struct {
+// leftover is what a job without a model has left: the folders of its runs.
+type leftover struct {
 	link chain.Link
 	runs []string
 }
 
-// scrap finds what may be deleted; rest: there will be more when a cancelled job has ended.
-func (f *follower) scrap(jobs Jobs) (all []scrap, rest bool) {
+// leftovers finds what may be deleted; rest: there will be more when a cancelled job has ended.
+func (f *follower) leftovers(jobs Jobs) (all []leftover, rest bool) {
 	for _, link := range f.chain.Scrap() {
-		s := scrap{link: link}
+		s := leftover{link: link}
 		if e := jobs.Numbered(link.JobNumber); e != nil {
 			if !e.ended() {
 				rest = true
@@ -103,8 +112,8 @@ func (f *follower) scrap(jobs Jobs) (all []scrap, rest bool) {
 	return all, rest
 }
 
-// removeScrap deletes what a job has left, and notes it.
-func (m *Manager) removeScrap(ctx context.Context, f *follower, s scrap) error {
+// removeLeftover deletes what a job has left, and notes it.
+func (m *Manager) removeLeftover(ctx context.Context, f *follower, s leftover) error {
 	if err := f.removeRuns(ctx, f.job.Spec.Checkpoint.Dir, s.link.Job, s.runs); err != nil {
 		return err
 	}

@@ -1,0 +1,89 @@
+package continuous
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/internal/chain"
+)
+
+const (
+	// lookPause is between two looks for new files, and at least lookShare times as long as a look
+	// takes: a folder may have many. A look may also be slow because a request hung, hence lookPauseMax.
+	lookPauseMax = time.Minute
+	lookPause    = time.Second
+	lookShare    = 20
+	// settlingTime is how long a file on disk must stand still before it is read.
+	settlingTime = 5 * time.Second
+)
+
+// arrivals is what the last look for files has found.
+type arrivals struct {
+	settling chain.Settling
+	// next is when the next look is due.
+	next time.Time
+	// all has the files that are there, and settled those of them that no longer grow. Only Run uses all.
+	all, settled []chain.File
+	// changed are those that differ from what was trained on.
+	changed []chain.File
+	// unhandled says that a job may be due, because there has been a look or a change of the chain since takeFiles last found none.
+	unhandled bool
+}
+
+// backlog is what people and metrics are told of the files that no model has yet.
+type backlog struct {
+	// queued are the files whose job waits for its turn.
+	queued []chain.File
+	// waiting and heldBack count files, as of the last look.
+	waiting, heldBack int
+}
+
+// lookForFiles notes which files are there, now and then.
+func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
+	begin := time.Now()
+	if begin.Before(f.arrivals.next) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
+	defer cancel()
+	found, err := m.Surroundings.Arrivals(ctx, f.job.Spec.Data)
+	if err != nil {
+		return fmt.Errorf("look for new files: %w", err)
+	}
+	f.markMerged(found)
+	now := time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f.arrivals.next = now.Add(max(lookPause, min(lookShare*now.Sub(begin), lookPauseMax)))
+	f.arrivals.all = found
+	f.arrivals.settled = f.arrivals.settling.Still(found, now)
+	f.arrivals.unhandled = true
+	var changed []chain.File
+	if f.job.Spec.Data.LabelDelay == nil { // otherwise files are meant to get their late labels
+		changed = f.chain.Changed(f.arrivals.settled)
+	}
+	for _, file := range changed {
+		if len(f.arrivals.changed) < len(changed) {
+			m.Log.Warn("a file has changed since it was trained on; it is not trained on again", "file", file.Name)
+		}
+	}
+	f.arrivals.changed = changed
+	f.countBacklog()
+	return nil
+}
+
+// countBacklog notes how many files wait and how many are held back, for the metrics. While something is wrong, files that
+// have a job but no published model wait, too. The caller holds mu.
+func (f *follower) countBacklog() {
+	f.backlog.waiting = len(f.chain.Waiting(f.arrivals.settled))
+	f.backlog.heldBack = 0
+	head := f.chain.Head()
+	for _, link := range f.chain {
+		f.backlog.heldBack += link.HeldBack()
+		unpublished := link.State == chain.Training || head != nil && link.Number == head.Number && link.Number != f.published
+		if link.State == chain.Again || unpublished && (f.trouble != "" || f.backlog.queued != nil) {
+			f.backlog.waiting += len(link.Files)
+		}
+	}
+}

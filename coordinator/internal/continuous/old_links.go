@@ -1,0 +1,57 @@
+package continuous
+
+import (
+	"context"
+
+	"github.com/fathom-train/fathom/coordinator/internal/chain"
+)
+
+// oldLinks is what foldOldLinks remembers. Only Run uses it.
+type oldLinks struct {
+	// doneFor is the number of the head for which nothing is left to fold.
+	doneFor uint64
+}
+
+// wholeLive replaces linksTold where kept models reach back days, so that a rollback to one of them fits into one write.
+const wholeLive = 40
+
+// wholeLinks is how many of the newest links keep the names of their files.
+func (f *follower) wholeLinks(head *chain.Link) int {
+	switch {
+	case head.Day != 0:
+		return wholeLive
+	case f.retrainShare(head) > 0:
+		return max(linksTold, f.chain.RecentLinks(f.updates(head).ExpireSeconds())+1)
+	}
+	return linksTold
+}
+
+// foldOldLinks bounds the chain, once for each model: old links lose the names of their files, and are then joined.
+func (m *Manager) foldOldLinks(ctx context.Context, f *follower) (err error) {
+	for more := true; more && err == nil; {
+		err = m.commit(ctx, func(jobs Jobs) (*Write, error) {
+			head := f.chain.Head()
+			more = false
+			if f != m.follower || head == nil || head.Number != f.published || head.Number == f.oldLinks.doneFor {
+				return nil, nil
+			}
+			changed, removed := f.chain.Fold(f.arrivals.all, f.record.Keep, f.wholeLinks(head))
+			if len(changed)+len(removed) == 0 {
+				f.oldLinks.doneFor = head.Number
+				return nil, nil
+			}
+			more = true
+			w := m.changeLinks(f, changed, removed)
+			names := map[string]bool{}
+			for _, link := range removed {
+				names[link.Job] = true
+				names[f.freshName(&link)] = true
+			}
+			if forget := jobs.Forget(names); forget != nil {
+				w = w.and(forget)
+			}
+			return w, nil
+		})
+	}
+	return err
+}
