@@ -37,6 +37,8 @@ type decoder struct {
 	zeros   []string            // paths given a value that means "left out"
 	aliases int
 	nodes   int
+	// splits is that of a Source, whose overrides were resolved before.
+	splits *splitOverrides
 }
 
 type placedFault struct {

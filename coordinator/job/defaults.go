@@ -25,6 +25,7 @@ func (j Job) WithDefaults() Job {
 	setDefault(&j.Kind, Kind)
 	j.eventDefaults()
 	j.finalDefaults()
+	j.timeDefaults()
 	j.updatesDefaults()
 	if j.Spec.Search != nil { // it needs a table for every field
 		j.Spec.Data.Fields = slices.DeleteFunc(slices.Clone(j.Spec.Data.Fields), func(f Field) bool { return f.Clock && f.Unused })

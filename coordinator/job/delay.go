@@ -40,14 +40,6 @@ func (d Data) WithDelayWindow(w DelayWindow) Data {
 	return d
 }
 
-// delayDefaults comes before a warm start gives up its holdout by time.
-func (d *Data) delayDefaults() {
-	if d.LabelDelay != nil {
-		d.LabelDelay = new(*d.LabelDelay)
-		setDefault(&d.LabelDelay.Column, d.timeColumn())
-	}
-}
-
 // keepDelay hands the waiting files of the model with a hash to a warm start.
 func (d *Data) keepDelay(was *Data, hash string) {
 	if was.LabelDelay == nil || d.LabelDelay == nil {

@@ -86,8 +86,8 @@ func (d *decoder) parse(root *yaml.Node, stored bool) (*Job, Given, error) {
 		j.Spec.Data.Root = d.beside("spec.data.root", j.Spec.Data.Root)
 	}
 	if !stored {
-		j.updatesDefaults() // while the holdout still names its column
-		d.holdOutForUpdate(&j)
+		j.timeDefaults() // while the holdout still names its column
+		j.holdOutForUpdate(d.splitOverrides())
 		if j.Spec.Data.Format != FormatSynthetic {
 			setDefault(&j.Spec.Data.Rules, j.Spec.Data.defaultRules())
 		}

@@ -26,6 +26,11 @@ func applySet(root *yaml.Node, number int, text string) error {
 	if err != nil {
 		return fmt.Errorf("%s: the value is not valid YAML: %w", clip(path), err)
 	}
+	return putValue(root, number, path, value)
+}
+
+// putValue is applySet for a value that has been parsed.
+func putValue(root *yaml.Node, number int, path string, value *yaml.Node) error {
 	mark(value, -number)
 	path, done, err := byIndex(root, path, number, value.ShortTag() == "!!null" && value.Value != "")
 	if done || err != nil {

@@ -1,10 +1,6 @@
 package job
 
-import (
-	"cmp"
-	"fmt"
-	"slices"
-)
+import "slices"
 
 // Updates keeps a model that is updated for years as small and as good as a fresh one. It has no effect on a first training.
 type Updates struct {
@@ -28,27 +24,12 @@ const (
 	retrainShareDefault = 0.25
 )
 
-// timeColumn returns the column by which the job orders its records, or "".
-func (d *Data) timeColumn() string {
-	for _, f := range d.Fields {
-		if f.Clock {
-			return cmp.Or(f.Column, f.Name)
-		}
-	}
-	if d.Holdout != nil {
-		return d.Holdout.Column
-	}
-	return ""
-}
-
 func (j *Job) updatesDefaults() {
-	j.Spec.Data.delayDefaults()
 	if j.Spec.Updates == nil {
 		return
 	}
 	u := new(*j.Spec.Updates)
 	j.Spec.Updates = u
-	setDefault(&u.TimeColumn, j.Spec.Data.timeColumn())
 	bySteps := j.Spec.Embedding.ExpireSteps > 0 || slices.ContainsFunc(j.Spec.Data.Fields, func(f Field) bool { return f.ExpireSteps > 0 })
 	if u.TimeColumn == "" || bySteps {
 		setDefault(&u.ExpireDays, new(0))
@@ -77,19 +58,6 @@ func (c *checker) updates(j *Job) {
 	case u.ExpireSeconds() > 0 && u.TimeColumn == "":
 		c.fault("spec.updates.time_column", "is required by expire_days: name the column with the time of a record")
 	}
-}
-
-// Retraining returns the settings with which the job is trained from scratch on later files, which the dates of its holdout do not fit.
-func (j *Job) Retraining() []string {
-	h := j.Spec.Data.Holdout
-	if h == nil || h.Random() || h.Newest > 0 {
-		return nil
-	}
-	if len(j.Spec.Data.Valid) > 0 {
-		return []string{"spec.data.holdout=null"}
-	}
-	newest := Holdout{Column: h.Column, Newest: cmp.Or(h.Updates, 0.1)}
-	return []string{fmt.Sprintf("spec.data.holdout=%s", encode(newest))}
 }
 
 var updatesRules = map[string]rule{

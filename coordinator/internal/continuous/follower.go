@@ -57,6 +57,7 @@ type record struct {
 type follower struct {
 	// What is stored, and what follows from that. Each is replaced as a whole.
 	record record
+	source *job.Source
 	job    *job.Job // as the record has it: the pattern of all that follow
 	steady *job.Job // the same with the default of spec.updates, if that applies
 	chain  chain.Chain
@@ -137,20 +138,14 @@ func (m *Manager) loadFollower(ctx context.Context, s store.Store) (*follower, e
 	return f, nil
 }
 
-func (f *follower) decode(value []byte) (err error) {
+func (f *follower) decode(value []byte) error {
 	if err := json.Unmarshal(value, &f.record); err != nil {
 		return err
 	}
 	f.arrivals.settling.Time = settlingTime
 	f.oldModels.inUse = map[uint64]uint64{}
 	f.retries.lastFailure = time.Now()
-	if f.job, err = f.record.parse(); err != nil {
-		return err
-	}
-	if spec := f.job.Spec; spec.Updates == nil && spec.Defaults >= 2 && spec.Data.Events == nil {
-		f.steady, err = f.record.parse(defaultUpdates)
-	}
-	return err
+	return f.readJob()
 }
 
 // updates returns the spec.updates of a link and its successors, or nil.

@@ -5,56 +5,50 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 )
 
-// parse returns the job of the record with more sets.
-func (r *record) parse(sets ...string) (*job.Job, error) {
-	return job.Parse(r.File, []byte(r.Text), append(r.Sets[:len(r.Sets):len(r.Sets)], sets...))
+// readJob parses the job file of the record, from which job.Next derives all jobs of the follower.
+func (f *follower) readJob() (err error) {
+	if f.source, err = job.NewSource(f.record.File, []byte(f.record.Text), f.record.Sets); err != nil {
+		return err
+	}
+	if f.job, err = f.source.Job(); err != nil {
+		return err
+	}
+	if spec := f.job.Spec; spec.Updates == nil && spec.Defaults >= 2 && spec.Data.Events == nil {
+		f.steady, err = f.nextJob(job.ForUpdate, job.Input{Steady: true})
+	}
+	return err
 }
 
 // jobOf is the job of a link: the one that is followed, on its files, from the model before, which lies at from.
 func (f *follower) jobOf(l, head *chain.Link, from string) (*job.Job, error) {
 	learned, quiet := splitQuiet(l.Files, head != nil && f.job.Spec.Data.Events != nil)
-	sets := jobSets(f.jobName(l), learned)
-	if len(quiet) > 0 {
-		sets = append(sets, "spec.data.events.unlearned="+string(encode(quiet)))
-	}
-	if f.job.Spec.Updates == nil && f.updates(l) != nil {
-		sets = append(sets, defaultUpdates)
-	}
+	in := job.Input{Name: f.jobName(l), Data: trainingOn(learned), Unlearned: quiet, Steady: f.updates(l) != nil}
 	if head != nil {
-		sets = append(sets, "spec.from.model="+string(encode(from)))
+		in.Model = from
 	}
-	if head != nil || f.job.Spec.From != nil {
-		sets = append(sets, f.job.HoldoutOfLaterFiles()...)
-	}
-	j, err := f.record.parse(sets...)
+	j, err := f.nextJob(job.ForUpdate, in)
 	if err == nil && head != nil {
 		j.Spec.From.StateHash = head.Hash
 	}
 	return j, err
 }
 
-// jobSets give the followed job a name and files of its own.
-func jobSets(name string, files []chain.File) []string {
-	var names []string
-	for _, file := range files {
-		names = append(names, file.Name)
-	}
-	return []string{"metadata.name=" + name, "spec.data.train=" + string(encode(names)), "spec.checkpoint.at_end=true"}
-}
-
-// defaultUpdates turns spec.updates on.
-const defaultUpdates = "spec.updates={}"
-
 // freshJob is the job that retrains the model of a link from scratch on some files.
 func (f *follower) freshJob(head *chain.Link, files []chain.File) (*job.Job, error) {
-	sets := append(jobSets(f.freshName(head), files), "spec.from=null", "spec.data.order=null")
-	first, err := f.record.parse(sets...)
+	return f.nextJob(job.ForRetraining, job.Input{Name: f.freshName(head), Data: trainingOn(files)})
+}
+
+func (f *follower) nextJob(purpose job.Purpose, in job.Input) (*job.Job, error) {
+	next, err := job.Next(f.source, purpose, in)
 	if err != nil {
 		return nil, err
 	}
-	sets = append(sets, first.Retraining()...)
-	if first.Spec.Data.Holdout != nil && first.Spec.Train.FinalStage == nil {
-		sets = append(sets, "spec.train.final_stage={}") // the chain has learned the newest records
+	return next.Job()
+}
+
+func trainingOn(files []chain.File) (d job.Data) {
+	for _, file := range files {
+		d.Train = append(d.Train, file.Name)
 	}
-	return f.record.parse(sets...)
+	return d
 }
