@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/fathom-train/fathom/cmd/internal/reporting/logs"
+	"github.com/fathom-train/fathom/cmd/internal/training/shortjob"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/coordinator/report/jobtest"
@@ -186,7 +187,7 @@ func TestJobFromStandardInput(t *testing.T) {
 		t.Errorf("code %d, %q %q", code, out.String(), errs.String())
 	}
 	a, _, errs = newTestApp(t, nil)
-	a.in = strings.NewReader(strings.Repeat("#", jobBytesMax+1))
+	a.in = strings.NewReader(strings.Repeat("#", shortjob.BytesMax+1))
 	if code := a.execute([]string{"job", "validate", "-"}); code != exitInput || !strings.Contains(errs.String(), "larger than") {
 		t.Errorf("code %d of a huge job, %q", code, errs.String())
 	}

@@ -100,16 +100,16 @@ func (a *app) newJobPropose() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if !s.completed {
+			if s.Proposal == nil {
 				return fault.Input(errors.New("this job has an apiVersion, so nothing is guessed for it: fathom job explain shows its defaults"))
 			}
-			if err := s.keepGuesses(cmd.Context(), f.publish); err != nil {
+			if err := s.KeepGuesses(cmd.Context(), f.publish); err != nil {
 				return err
 			}
 			if o == outputJSON {
-				return writeLine(a.out, map[string]string{"proposal": string(s.proposal)})
+				return writeLine(a.out, map[string]string{"proposal": string(s.Proposal)})
 			}
-			_, err = a.out.Write(s.proposal)
+			_, err = a.out.Write(s.Proposal)
 			return err
 		},
 	}

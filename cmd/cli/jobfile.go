@@ -7,13 +7,44 @@ import (
 	"io"
 	"os"
 
+	"github.com/fathom-train/fathom/cmd/internal/training/shortjob"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 )
 
-// jobBytesMax bounds a job file, as package job does; real ones have a few kilobytes.
-const jobBytesMax = 1 << 20
+// source reads a job that is trained once, without --from.
+func (a *app) source(path string, sets []string) (shortjob.Whole, error) {
+	return a.sourceFor(path, sets, &jobFlags{})
+}
+
+// sourceFor reads a job. Data and a short job are completed.
+func (a *app) sourceFor(path string, sets []string, f *jobFlags) (w shortjob.Whole, err error) {
+	var text []byte
+	if shortjob.NamesData(path) {
+		text, err = shortjob.ForData(path)
+	} else {
+		text, err = a.jobText(path)
+	}
+	if err != nil {
+		return w, err
+	}
+	short := job.IsShort(text)
+	if f.guess.given() && (!short || f.from != "") {
+		return w, errGuessed
+	}
+	if !short {
+		return shortjob.Whole{Text: text, Sets: sets}, nil
+	}
+	o := shortjob.Options{From: f.from, Follow: f.follow, Publish: f.publish}
+	if f.guess != nil {
+		o.Flags = &shortjob.Flags{Given: f.guess.given()}
+		if o.Flags.Options, err = f.guess.options(); err != nil {
+			return w, err
+		}
+	}
+	return shortjob.Complete(a.interrupts.ctx, path, text, sets, o)
+}
 
 // loadJob reads and resolves a job file ("-" is standard input). The data root
 // and the directory of checkpoints become absolute, because the processes run in
@@ -29,7 +60,7 @@ func (a *app) loadGiven(path string, sets []string) (*job.Job, job.Given, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	return train.ResolveJob(path, s.text, s.sets)
+	return train.ResolveJob(path, s.Text, s.Sets)
 }
 
 // loadSubmitted is loadJob for a coordinator, whose file on Kubernetes is a resolved job. That omits settings that are zero or
@@ -39,7 +70,7 @@ func (a *app) loadSubmitted(path string, sets []string) (*job.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, sets := s.text, s.sets
+	text, sets := s.Text, s.Sets
 	var compact bytes.Buffer
 	if j, err := job.FromJSON(text); err == nil && len(sets) == 0 && json.Compact(&compact, text) == nil && bytes.Equal(compact.Bytes(), j.JSON()) {
 		return j, nil
@@ -74,12 +105,12 @@ func (a *app) readJob(path string) ([]byte, error) {
 		defer f.Close() // read only
 		r = f
 	}
-	text, err := io.ReadAll(io.LimitReader(r, jobBytesMax+1))
+	text, err := io.ReadAll(io.LimitReader(r, shortjob.BytesMax+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(text) > jobBytesMax {
-		return nil, fmt.Errorf("%s: larger than %d bytes", path, jobBytesMax)
+	if len(text) > shortjob.BytesMax {
+		return nil, fmt.Errorf("%s: larger than %d bytes", path, shortjob.BytesMax)
 	}
 	return text, nil
 }

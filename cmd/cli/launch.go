@@ -88,7 +88,7 @@ and 2 after an error.`,
 				return a.launchLocal(cmd.Context(), j.Job)
 			}
 			if !f.diff && f.dryRun == "" {
-				if err := f.source.keepGuesses(cmd.Context(), f.job.publish); err != nil {
+				if err := f.source.KeepGuesses(cmd.Context(), f.job.publish); err != nil {
 					return err
 				}
 			}

@@ -22,16 +22,16 @@ func (a *app) readWithFlags(cmd *cobra.Command, path string, f *manifestFlags) e
 	l.Publish, l.Follow, l.NewOnly, l.ForcePublish = f.job.publish, f.job.follow, f.job.newOnly, f.job.force
 	l.KeepModels = int(min(f.job.keep, math.MaxInt32))
 	s, err := a.sourceFor(path, f.job.settings(), &f.job)
-	printEscaped(a.err, s.guesses)
+	printEscaped(a.err, s.Guesses)
 	if err != nil {
 		return err
 	}
 	f.source = s
-	f.File, f.Text, f.Sets = path, s.text, s.sets
+	f.File, f.Text, f.Sets = path, s.Text, s.Sets
 	if on := cmd.Flag("on"); on != nil && on.Value.String() == onLocal {
 		return nil
 	}
-	r, err := job.ParseResource(path, s.text, s.sets)
+	r, err := job.ParseResource(path, s.Text, s.Sets)
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (a *app) readWithFlags(cmd *cobra.Command, path string, f *manifestFlags) e
 			return err
 		}
 	}
-	if s.completed && (l.Follow || r.Spec.Launch.Follow) && (!f.job.follow || f.job.publish == "") {
+	if s.Proposal != nil && (l.Follow || r.Spec.Launch.Follow) && (!f.job.follow || f.job.publish == "") {
 		return fault.Input(errors.New("a follower keeps the guesses for a short job in its model store: give --follow and --publish as flags, or write a whole job with fathom init"))
 	}
 	for _, name := range takeSettings(cmd, l, r.Spec.Launch) {

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/launcher"
+	"github.com/fathom-train/fathom/cmd/internal/training/shortjob"
 	"github.com/fathom-train/fathom/deploy/manifest"
 	"github.com/fathom-train/fathom/proto/text"
 )
@@ -14,7 +15,7 @@ const gib = 1 << 30
 
 // manifestFlags say what the objects need besides the job.
 type manifestFlags struct {
-	source jobSource
+	source shortjob.Whole
 	launcher.Request
 	job  jobFlags
 	site siteFlags

@@ -129,11 +129,11 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err != nil {
 				return err
 			}
-			j, given, err := train.ResolveJob(args[0], source.text, source.sets)
+			j, given, err := train.ResolveJob(args[0], source.Text, source.Sets)
 			if err != nil {
 				return err
 			}
-			for _, guess := range source.guesses {
+			for _, guess := range source.Guesses {
 				a.tellRun(&f, "%s", text.Line(guess))
 			}
 			if f.compare {
@@ -174,7 +174,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 			if err := train.Prepare(j, dir); err != nil {
 				return err
 			}
-			if err := source.store(args[0], dir); err != nil {
+			if err := source.Store(args[0], dir); err != nil {
 				return err
 			}
 			return a.run(cmd.Context(), j, dir, f.restore, &f)

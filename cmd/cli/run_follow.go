@@ -11,6 +11,7 @@ import (
 
 	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
 	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
+	"github.com/fathom-train/fathom/cmd/internal/training/shortjob"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -27,8 +28,8 @@ func (f *jobFlags) request(path string, text []byte, sets []string, models strin
 
 // followJob returns the request that starts a follower, and its parsed job. here says that the cluster is
 // local, and so gets the default number of servers of fathom run.
-func (f *jobFlags) followJob(path string, s jobSource, here bool) (*proto.FollowJob, *job.Job, error) {
-	what := f.request(path, s.text, s.sets, f.publish)
+func (f *jobFlags) followJob(path string, s shortjob.Whole, here bool) (*proto.FollowJob, *job.Job, error) {
+	what := f.request(path, s.Text, s.Sets, f.publish)
 	j, err := train.ResolveFollowed(what, here)
 	return what, j, err
 }
@@ -36,7 +37,7 @@ func (f *jobFlags) followJob(path string, s jobSource, here bool) (*proto.Follow
 // runFollowing trains on every new file until it is interrupted. It resumes in a working directory that it
 // has used before; with an empty path it uses the job that is stored there.
 func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *runFlags) error {
-	f.workdir = cmp.Or(f.workdir, workdirBeside(path))
+	f.workdir = cmp.Or(f.workdir, train.WorkdirBeside(path))
 	if f.workdir == "" {
 		return fault.Input(errors.New("--follow needs --workdir DIR, from which it resumes after a restart"))
 	}
@@ -94,14 +95,14 @@ func (a *app) prepareFollowing(ctx context.Context, path string, sets []string, 
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, guess := range s.guesses {
+	for _, guess := range s.Guesses {
 		a.tellRun(f, "%s", text.Line(guess))
 	}
 	what, j, err := f.job.followJob(path, s, true)
 	if err == nil && f.serve != "" {
 		var more []string
 		if more, err = setsForServing(j, dir); err == nil {
-			what, j, err = f.job.followJob(path, jobSource{text: s.text, sets: slices.Concat(s.sets, more)}, true)
+			what, j, err = f.job.followJob(path, shortjob.Whole{Text: s.Text, Sets: slices.Concat(s.Sets, more)}, true)
 		}
 	}
 	if err != nil {
@@ -110,7 +111,7 @@ func (a *app) prepareFollowing(ctx context.Context, path string, sets []string, 
 	if err := train.PrepareFollowing(j, dir); err != nil {
 		return nil, nil, err
 	}
-	return what, j, errors.Join(s.keepGuesses(ctx, what.GetModels()), s.store(path, dir))
+	return what, j, errors.Join(s.KeepGuesses(ctx, what.GetModels()), s.Store(path, dir))
 }
 
 // followPause is the interval at which a follower's state is polled.

@@ -55,13 +55,13 @@ func (p *pinned) run(t *testing.T, label, path string, text []byte, sets []strin
 	s, err := a.sourceFor(path, f.settings(), f)
 	var j *job.Job
 	if err == nil {
-		j, _, err = train.ResolveJob(path, s.text, s.sets)
+		j, _, err = train.ResolveJob(path, s.Text, s.Sets)
 	}
 	p.add(label, j, err)
 	if err != nil {
 		return dir
 	}
-	if err := s.store(path, dir); err != nil {
+	if err := s.Store(path, dir); err != nil {
 		t.Fatal(err)
 	}
 	stored, err := os.ReadFile(filepath.Join(dir, "job.yaml"))

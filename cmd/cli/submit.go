@@ -40,8 +40,8 @@ func (a *app) newSubmit() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			printEscaped(a.err, s.guesses)
-			j, given, err := train.ResolveJob(args[0], s.text, s.sets)
+			printEscaped(a.err, s.Guesses)
+			j, given, err := train.ResolveJob(args[0], s.Text, s.Sets)
 			if err != nil {
 				return err
 			}
@@ -73,12 +73,12 @@ func (a *app) submitFollowing(ctx context.Context, path string, sets []string, f
 	if err != nil {
 		return err
 	}
-	printEscaped(a.err, s.guesses)
+	printEscaped(a.err, s.Guesses)
 	what, _, err := flags.followJob(path, s, false)
 	if err != nil {
 		return err
 	}
-	if err := s.keepGuesses(ctx, what.GetModels()); err != nil {
+	if err := s.KeepGuesses(ctx, what.GetModels()); err != nil {
 		return err
 	}
 	return a.withControl(f, func(c client.API) error {

@@ -112,12 +112,12 @@ func (a *app) beginTuning(path string, f *tuneFlags) (*tune.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	j, _, err := train.ResolveJob(path, file.text, file.sets)
+	j, _, err := train.ResolveJob(path, file.Text, file.Sets)
 	if err != nil {
 		return nil, err
 	}
-	printEscaped(a.err, file.guesses)
-	s, err := tune.New(j, path, file.text, file.sets, f.pins)
+	printEscaped(a.err, file.Guesses)
+	s, err := tune.New(j, path, file.Text, file.Sets, f.pins)
 	if err != nil {
 		return nil, fault.Input(err)
 	}

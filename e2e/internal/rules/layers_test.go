@@ -217,6 +217,9 @@ var layers = map[string][]string{
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
 	"cmd/internal/training/train": {"worker/finish", "proto/text", "worker/analysis/budget", "worker/artifact", "proto/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "proto/text/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},
+	// shortjob completes short jobs, and keeps their guesses for the next day.
+	"cmd/internal/training/shortjob": {"cmd/internal/training/draft", "cmd/internal/training/train", "cmd/internal/training/tune", "coordinator/job",
+		"proto/fault", "proto/text", "ps/bucket", "ps/checkpoint", "ps/newfile", "worker/artifact"},
 	// tune runs trials as jobs of a cluster, and makes an ensemble of the best.
 	"cmd/internal/training/tune": {"worker/finish", "worker/artifact", "cmd/internal/inference/predict", "proto/fault", "proto/text/show", "proto/version",
 		"cmd/internal/reporting/live", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/training/train", "compute/eval", "compute/gemm", "compute/model",
@@ -239,7 +242,7 @@ var layers = map[string][]string{
 	"cmd/cli": {"cmd/internal/platform/launcher", "cmd/internal/inference/intake", "cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
 		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/publish", "worker/analysis/gate", "cmd/internal/training/hashes",
 		"coordinator/report/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/inference/scheduling",
-		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",
+		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/shortjob", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",
 		"compute/kernel", "compute/model", "coordinator", "coordinator/client", "coordinator/job", "coordinator/placement", "coordinator/store",
 		"deploy/certs", "deploy/jobs", "deploy/launch", "deploy/launch/launchtest", "deploy/local", "deploy/manifest", "deploy/scale",
 		"proto", "proto/identity", "proto/text", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker", "worker/dataset"},

@@ -113,3 +113,17 @@ func KeepRules(j *job.Job, given job.Given, m *checkpoint.Manifest) error {
 	}
 	return nil
 }
+
+// WorkdirBeside returns the default working directory of a follower, or "" unless it follows a local folder. It must not
+// lie within that folder, where its files would be taken for data.
+func WorkdirBeside(path string) string {
+	info, err := os.Stat(path)
+	if err != nil || !info.IsDir() {
+		return ""
+	}
+	folder, err := filepath.Abs(path)
+	if err != nil {
+		return ""
+	}
+	return folder + "-run"
+}

@@ -1,4 +1,4 @@
-package cli
+package shortjob
 
 import (
 	"bytes"
@@ -12,17 +12,48 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/cmd/internal/training/tune"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // The guesses of fathom init change with the data, and a model must keep its features from day to day. So a short job is
 // guessed only once: an update takes the job of the earlier run, and a follower keeps its guesses in its model store.
+
+// wholeJobFile is where a working directory has its job as a file, with the defaults still open for the next update.
+const wholeJobFile = "job.yaml"
+
+// Store writes the job into a working directory, with its sets and with locations that hold from there.
+func (w Whole) Store(path, dir string) error {
+	target := filepath.Join(dir, wholeJobFile)
+	named, _ := os.Stat(path) // a missing file is the same as no other
+	stored, _ := os.Stat(target)
+	if os.SameFile(named, stored) { // a follower is restarted with its stored job
+		return nil
+	}
+	j, _, err := train.ResolveJob(path, w.Text, w.Sets)
+	if err != nil {
+		return err
+	}
+	source, err := job.NewSource(path, w.Text, w.Sets)
+	if err != nil {
+		return err
+	}
+	whole, err := source.Standalone(j.Spec.Data.Root, j.Spec.Checkpoint.Dir)
+	if err != nil {
+		return err
+	}
+	return newfile.Write(target, func(to io.Writer) error {
+		_, err := to.Write(whole)
+		return err
+	})
+}
 
 // earlierJob returns the job of the run in a working directory, for the files of a short job.
 func earlierJob(ctx context.Context, dir string, given job.Data) ([]byte, error) {
@@ -53,19 +84,29 @@ func earlierJob(ctx context.Context, dir string, given job.Data) ([]byte, error)
 // guessesFile is where a model store has the proposal that completes its follower's short job.
 const guessesFile = "guesses.yaml"
 
-// guessesHeader is the first line of that file. It tells which short job the proposal was made for.
-func guessesHeader(given job.Data, flags *guessFlags) ([]byte, error) {
+// proposeOnce takes the proposal from a follower's model store, and makes one only if there is none.
+func (w *Whole) proposeOnce(ctx context.Context, given *job.Job, o Options) error {
+	header, err := guessesHeader(given.Spec.Data, o.Flags)
+	if err != nil {
+		return err
+	}
+	if w.Proposal, err = storedGuesses(ctx, o.Publish, header); w.Proposal != nil || err != nil {
+		return err
+	}
+	err = w.propose(ctx, given, o)
+	w.unstored = append(header, w.Proposal...)
+	return err
+}
+
+// guessesHeader is the first line of guessesFile. It tells which short job the proposal was made for.
+func guessesHeader(given job.Data, flags *Flags) ([]byte, error) {
 	root, err := bucket.Absolute(given.Root)
 	if err != nil {
 		return nil, err
 	}
 	all := []any{root, given.Train, given.Valid, given.Test, given.Catalog, given.Label, given.PositiveLabel}
-	if flags.given() {
-		o, err := flags.options()
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, o)
+	if flags != nil && flags.Given {
+		all = append(all, flags.Options)
 	}
 	settings, err := json.Marshal(all)
 	return fmt.Appendf(nil, "# fathom has guessed this job for the files and the label with the digest %.8x.\n", sha256.Sum256(settings)), err
@@ -87,29 +128,15 @@ func storedGuesses(ctx context.Context, store string, header []byte) ([]byte, er
 	return proposal, nil
 }
 
-// keepGuesses writes the proposal of a new follower into its model store.
-func (s jobSource) keepGuesses(ctx context.Context, store string) error {
-	if s.unstored == nil {
+// KeepGuesses writes the proposal of a new follower into its model store.
+func (w Whole) KeepGuesses(ctx context.Context, store string) error {
+	if w.unstored == nil {
 		return nil
 	}
 	return artifact.WithBucket(ctx, store, func(b checkpoint.Bucket) error {
-		return b.Create(ctx, guessesFile, func(w io.Writer) error {
-			_, err := w.Write(s.unstored)
+		return b.Create(ctx, guessesFile, func(to io.Writer) error {
+			_, err := to.Write(w.unstored)
 			return err
 		})
 	})
-}
-
-// workdirBeside returns the default working directory of a follower, or "" unless it follows a local folder. It must not
-// lie within that folder, where its files would be taken for data.
-func workdirBeside(path string) string {
-	info, err := os.Stat(path)
-	if err != nil || !info.IsDir() {
-		return ""
-	}
-	folder, err := filepath.Abs(path)
-	if err != nil {
-		return ""
-	}
-	return folder + "-run"
 }

@@ -1,0 +1,55 @@
+package shortjob
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/ps/bucket"
+)
+
+// BytesMax bounds a job file, as package job does; real ones have a few kilobytes.
+const BytesMax = 1 << 20
+
+// jobKey finds the beginning of a job whose file has an unusual name.
+var jobKey = regexp.MustCompile(`apiVersion"?\s*:|(?m)^(spec|data):`)
+
+// NamesData reports whether an argument is a file, folder, pattern or URL with records, and not a job.
+func NamesData(path string) bool {
+	if path == "-" || slices.Contains([]string{".yaml", ".yml"}, strings.ToLower(filepath.Ext(path))) {
+		return false
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return bucket.IsURL(path) || strings.ContainsAny(path, "*?[")
+	}
+	if !info.Mode().IsRegular() {
+		return info.IsDir()
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false // reading it as a job reports that
+	}
+	defer f.Close() // read only
+	head, err := io.ReadAll(io.LimitReader(f, BytesMax+1))
+	return err == nil && len(head) > 0 && !jobKey.Match(head)
+}
+
+// ForData returns the short job that trains on the data at a path.
+func ForData(path string) ([]byte, error) {
+	if _, err := os.Stat(filepath.Join(path, "job.json")); err == nil {
+		return nil, fault.Input(fmt.Errorf("%s is a working directory: name a job file or data, or continue there with fathom run --resume --workdir %s", text.Line(path), text.Shell(path)))
+	}
+	root, err := os.Getwd()
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(map[string]any{"data": map[string]string{"root": root, "train": path}})
+}
