@@ -43,7 +43,8 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		return nil
 	}
 	all, before := f.chain, f.version
-	changed, head := all.Take(f.arrivals.settled), all.Head()
+	changed := all.Take(f.arrivals.settled)
+	head := all.Head()
 	if f.waitsForInterval(changed) || head != nil && f.retraining.notDue != before+1 {
 		changed = nil // until the next look
 	}

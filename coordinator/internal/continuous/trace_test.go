@@ -36,6 +36,7 @@ func TestTraces(t *testing.T) {
 			"back":      func(args []string) { w.ask(&proto.FollowRequest{BackTo: uint64(w.number(args[0]))}) },
 			"leave-out": func(args []string) { w.ask(&proto.FollowRequest{LeaveOut: args}) },
 			"retry":     func(args []string) { w.ask(&proto.FollowRequest{Retry: args}) },
+			"stop":      func([]string) { w.ask(&proto.FollowRequest{Stop: true}) },
 			// The data.
 			"arrive": w.arrive,
 			"days":   w.days,
