@@ -272,8 +272,10 @@ func (s Synthetic) VocabularyMax() int64 {
 
 // Train says how to train.
 type Train struct {
-	Epochs    int `json:"epochs"`     // default 1
-	BatchSize int `json:"batch_size"` // samples of one global step, default 4096
+	// Epochs bounds the passes over the training split, and BatchSize is the samples of one global step. Parse leaves their
+	// defaults to the data (see Spec.Auto). WithDefaults alone gives 1 and 4096.
+	Epochs    int `json:"epochs"`
+	BatchSize int `json:"batch_size"`
 	// BatchDoublings is how often the batch doubles until it has BatchSize, and BatchDoublingSteps how fast: see Job.Growth.
 	BatchDoublings     int64 `json:"batch_doublings,omitempty"`
 	BatchDoublingSteps int64 `json:"batch_doubling_steps,omitempty"`
