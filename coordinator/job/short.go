@@ -1,6 +1,7 @@
 package job
 
 import (
+	"encoding/json"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -9,16 +10,28 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A short job is a file without apiVersion. The sections of spec may stand at its top, and what it leaves out comes from a job
-// that is proposed for its data.
+// A short job is one whose missing settings come from a job that is proposed for its data. A file asks for that by leaving out
+// apiVersion, and the sections of spec may then stand at its top. Kubernetes requires apiVersion, so a resource asks for it by
+// leaving out the format or the features. Complete treats both alike.
 
 // proposedSettings are those that a proposal takes in and may spell otherwise. A label can become a task, and a folder three splits.
 var proposedSettings = []string{"root", "train", "valid", "test", "catalog", "label", "positive_label"}
 
-// IsShort reports whether a text is a short job.
+// IsShort reports whether a job file is a short job.
 func IsShort(text []byte) bool {
 	root, err := parseTree("", text)
 	return err == nil && root.Kind == yaml.MappingNode && lookUp(root, "apiVersion") == nil
+}
+
+// IsShortResource reports whether the JSON of a Kubernetes resource is a short job.
+func IsShortResource(text []byte) bool {
+	var given Job
+	if json.Unmarshal(text, &given) != nil {
+		return false
+	}
+	d := &given.Spec.Data
+	needsFeatures := d.Format != FormatSynthetic && d.Events == nil
+	return d.Format == "" || needsFeatures && len(d.Fields)+len(d.Dense) == 0
 }
 
 // Complete returns the whole job that a short one stands for, and the sets that are still to be applied to it. propose gets what the

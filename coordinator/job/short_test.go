@@ -99,3 +99,20 @@ func TestAPlainNumberGetsQuantilesUnlessTheModelHasBegunWithout(t *testing.T) {
 		t.Error("writing the transform out makes another job")
 	}
 }
+
+func TestAResourceIsShortWithoutItsFormatOrFeatures(t *testing.T) {
+	for data, want := range map[string]bool{
+		`{"train": ["a.csv"]}`:                         true,
+		`{"format": "csv"}`:                            true,
+		`{"fields": [{"name": "a"}]}`:                  true,
+		`{"format": "csv", "fields": [{"name": "a"}]}`: false,
+		`{"format": "csv", "dense": [{"name": "a"}]}`:  false,
+		`{"format": "csv", "events": {}}`:              false,
+		`{"format": "synthetic"}`:                      false,
+		`{"train": 7}`:                                 false, // Parse says what is wrong
+	} {
+		if got := IsShortResource([]byte(`{"spec": {"data": ` + data + `}}`)); got != want {
+			t.Errorf("%s is short: %t, want %t", data, got, want)
+		}
+	}
+}

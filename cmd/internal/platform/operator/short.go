@@ -21,19 +21,13 @@ type guesses struct {
 	Job  string `json:"job" doc:"The proposed job, as fathom init would write it."`
 }
 
-// isShort reports whether data leave their format or their features to fathom.
-func isShort(d job.Data) bool {
-	return d.Format == "" || d.Format != job.FormatSynthetic && d.Events == nil && len(d.Fields)+len(d.Dense) == 0
-}
-
 // completed is wanted with what a short job leaves out.
 func (p *pass) completed(ctx context.Context, image string) (string, error) {
 	text, err := p.wanted(image)
 	if err != nil {
 		return "", err
 	}
-	var given job.Job
-	if json.Unmarshal([]byte(text), &given) != nil || !isShort(given.Spec.Data) {
+	if !job.IsShortResource([]byte(text)) {
 		return text, nil // read says what is wrong, and where
 	}
 	whole, _, err := job.Complete(resourceFile, []byte(text), nil, func(given *job.Job) ([]byte, error) {
