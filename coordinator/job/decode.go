@@ -37,6 +37,8 @@ type decoder struct {
 	zeros   []string            // paths given a value that means "left out"
 	aliases int
 	nodes   int
+	// unquoted has the texts of sets that a file would take for numbers or dates.
+	unquoted []edit
 	// splits is that of a Source, whose overrides were resolved before.
 	splits *splitOverrides
 }
@@ -204,6 +206,9 @@ func (d *decoder) decodeScalar(n *yaml.Node, v reflect.Value, path string) {
 			}
 			wrong(expected)
 			return
+		}
+		if tag != "!!str" {
+			d.unquoted = append(d.unquoted, edit{path, n.Value})
 		}
 		v.SetString(n.Value)
 	case reflect.Bool:

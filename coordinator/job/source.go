@@ -25,7 +25,8 @@ func NewSource(file string, text []byte, sets []string) (*Source, error) {
 	if _, _, err := d.parse(cloneTree(root), false); err != nil {
 		return nil, err
 	}
-	return &Source{file: file, root: root, splits: d.splitOverrides()}, nil
+	s := &Source{file: file, root: root, splits: d.splitOverrides()}
+	return s.with(d.unquoted...)
 }
 
 // Job fills in the defaults and validates, as Parse does.
