@@ -45,28 +45,20 @@ func (j *Job) JSON() []byte { return encode(j) }
 // digest train the same model from the same data. The job's name, the size of
 // the cluster, where the data lie and how much of them is cached do not count.
 func (j *Job) Digest() string {
-	spec := j.WithDefaults().Spec
+	counted := j.WithDefaults() // it copies the sections that are changed here
+	counted.clearUncounted()
+	spec := counted.Spec
 	if !j.hasRecipe() {
 		spec.Defaults = 0
 	}
-	spec.Data.Root = ""
-	spec.Data.CacheBytes = 0
-	for i, f := range spec.Data.Fields { // WithDefaults has copied them
-		spec.Data.Fields[i].TransformByDefault = false
+	for i, f := range spec.Data.Fields {
 		if f.Vectors != nil && f.Vectors.Digest != "" {
 			spec.Data.Fields[i].Vectors = &Vectors{Frozen: f.Vectors.Frozen, Width: f.Vectors.Width, Digest: f.Vectors.Digest}
 		}
 	}
-	spec.Cluster, spec.Checkpoint, spec.Gate = Cluster{}, Checkpoint{}, nil
 	spec.Auto = j.without(autoShards).Spec.Auto
-	if spec.From != nil {
-		spec.From.Model = "" // WithDefaults has copied it
-		spec.From.Replaces = ""
-	}
 	if spec.From == nil || spec.Updates.ExpireSeconds() == 0 {
 		spec.Updates = nil
-	} else {
-		spec.Updates.RetrainShare = nil
 	}
 	// encoding/json writes struct fields in their order and floats in their
 	// shortest form, so equal specs have equal bytes; there are no maps.

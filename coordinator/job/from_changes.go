@@ -10,111 +10,6 @@ import (
 	"github.com/fathom-train/fathom/proto/text"
 )
 
-// What a changed setting does to a warm start.
-const (
-	// harmless settings affect only the training that follows, or fathom compensates for them.
-	harmless = ""
-	// compared settings are looked at by code of their own, below.
-	compared = "compared"
-
-	otherTarget  = "the model will learn another target than it has so far"
-	otherNetwork = "the network computes something else, and layers whose size changes start from random weights, so scores are off until it has been retrained"
-	otherValues  = "its embeddings were trained for the old encoding, so scores are off until they have been retrained"
-	notLearned   = "the model has not learned it yet"
-	forgotten    = "the model loses what it has learned from it"
-)
-
-// effects has every setting, by itself or by a section above it; the longest path counts. A test fails
-// for a new setting until it is listed here.
-var effects = map[string]string{
-	"apiVersion": harmless, "kind": harmless, "metadata": harmless,
-	"spec.defaults": harmless, "spec.auto": harmless, "spec.cluster": harmless, "spec.checkpoint": harmless, "spec.from": harmless, "spec.calibration": harmless, "spec.gate": harmless,
-	"spec.updates":        harmless,
-	"spec.budget.serving": harmless, "spec.budget.cost": harmless, "spec.budget.keep_shape": harmless, "spec.budget.training": "the rarest values lose their rows if the model does not fit",
-	"spec.train.state_precision": "scores change slightly, by rounding",
-	"spec.search":                harmless, // its result is in spec.embedding
-
-	"spec.data.root": harmless, "spec.data.format": harmless, "spec.data.train": harmless, "spec.data.valid": harmless,
-	"spec.data.test": harmless, "spec.data.order": harmless, "spec.data.holdout": harmless, "spec.data.header": harmless,
-	"spec.data.delimiter": harmless, "spec.data.encoding": harmless, "spec.data.quotes": harmless, "spec.data.group": harmless,
-	"spec.data.decimal": harmless, "spec.data.date_order": harmless,
-	"spec.data.synthetic": harmless, "spec.data.max_bad_records": harmless, "spec.data.shuffle_window_rows": harmless,
-	"spec.data.shuffle_version": harmless, "spec.data.shuffle_run_rows": harmless, "spec.train.listwise": harmless, "spec.data.identity": compared,
-	"spec.data.cache_bytes": harmless, "spec.data.rules": harmless, // GoOn keeps the earlier rules
-	"spec.data.label_delay": harmless, "spec.data.fields[].edge_weight": harmless,
-	"spec.data.learned": harmless, "spec.data.logged": harmless, "spec.data.seen": harmless, "spec.data.fields[].clock": harmless, "spec.train.final_stage": harmless,
-	"spec.data.label": otherTarget,
-	"spec.data.tasks": otherTarget, "spec.data.tasks[].weight": harmless, "spec.data.tasks[].slope": harmless, "spec.data.tasks[].offset": harmless,
-	"spec.data.events":  harmless,
-	"spec.data.catalog": harmless, "spec.data.tasks[].k": harmless, "spec.data.tasks[].temperature": harmless,
-	"spec.data.tasks[].uncorrected": harmless, "spec.data.tasks[].repeats": harmless,
-	"spec.data.tasks[].classes": compared, "spec.data.tasks[].shares": compared,
-	"spec.data.dense":          "its weights are kept, and fit only if the network gets the same numbers as before",
-	"spec.data.positive_label": otherTarget,
-	"spec.data.weight":         "records are weighted differently, so the level of the scores can shift",
-	"spec.data.missing":        "other values count as missing, and records with them get other scores",
-	"spec.data.negative_rate":  harmless, // see keepCalibration
-
-	"spec.data.fields[].name": compared, "spec.data.fields[].share": compared,
-	"spec.data.fields[].min_count": compared, "spec.data.fields[].expire_steps": compared,
-	"spec.data.fields[].transform_by_default": harmless,
-	"spec.data.fields[].scoring_value":        "the level of the scores shifts until the model is calibrated again",
-
-	"spec.data.fields[].vectors":     compared,
-	"spec.data.fields[].column":      "it keeps its embeddings, which fit only if the new column has the same values",
-	"spec.data.fields[].type":        otherValues,
-	"spec.data.fields[].transform":   otherValues,
-	"spec.data.fields[].bins":        otherValues,
-	"spec.data.fields[].edges":       otherValues,
-	"spec.data.fields[].mean":        otherValues,
-	"spec.data.fields[].deviation":   otherValues,
-	"spec.data.fields[].part":        otherValues,
-	"spec.data.fields[].time_format": otherValues,
-	"spec.data.fields[].cross":       otherValues,
-	"spec.data.fields[].statistic":   otherValues,
-	"spec.data.fields[].unused":      otherNetwork,
-	"spec.data.fields[].sequence":    otherNetwork,
-	"spec.data.fields[].separator":   otherValues,
-	"spec.data.fields[].pooling":     otherValues,
-	"spec.data.fields[].forms":       "times and decimals that are spelled differently than before may not find their embeddings",
-	"spec.data.fields[].max_values":  "records with long lists get other scores",
-	"spec.data.fields[].padding":     "records with padded histories get other scores",
-	"spec.data.fields[].keep_values": "records with long lists get other scores",
-
-	"spec.model": otherNetwork, "spec.model.dropout": harmless, "spec.model.dropout2": harmless, "spec.model.fixed_batch_norm": harmless,
-	"spec.model.blocks[].dropout": harmless, "spec.model.blocks[].output_dropout": harmless,
-
-	"spec.embedding.tables": compared, "spec.embedding.method": compared, "spec.embedding.buckets": compared,
-	"spec.embedding.remainders": compared, "spec.embedding.combine": compared, "spec.embedding.shared_tables": compared,
-	"spec.embedding.chunk_width": compared, "spec.embedding.width": compared, "spec.embedding.precision": compared,
-	"spec.embedding.scales": compared, "spec.embedding.head": compared, "spec.embedding.min_count": compared,
-	"spec.embedding.expire_steps": compared, "spec.embedding.fields": compared,
-	"spec.embedding.selector": otherNetwork,
-
-	"spec.train.epochs": harmless, "spec.train.batch_size": harmless, "spec.train.lanes": harmless, "spec.train.seed": harmless,
-	"spec.train.seeds": harmless, "spec.train.monitor": harmless, "spec.train.plateau": harmless, "spec.train.early_stopping": harmless,
-	"spec.train.restore_best": harmless, "spec.train.mode": harmless, "spec.train.pipeline_depth": harmless, "spec.train.staleness": harmless,
-	"spec.train.batch_doublings": harmless, "spec.train.batch_doubling_steps": harmless,
-	"spec.train.transfer": harmless, "spec.train.scale_rule": harmless, "spec.train.base_batch_size": harmless, "spec.train.clip_norm": harmless,
-	"spec.train.noise_scale": harmless, "spec.train.freeze": harmless, "spec.train.embedding_init": harmless,
-	"spec.train.linear_rate_factor": harmless, "spec.train.average_weights": harmless, "spec.train.linear_weight_decay": harmless, "spec.train.bias_init": harmless, "spec.train.bias_learning_rate": harmless, "spec.train.new_row_boost": harmless, "spec.train.frequent_share": harmless,
-	"spec.train.optimizer": harmless, "spec.train.dense_optimizer": harmless,
-	"spec.train.optimizer.name":       "the embeddings are kept and the optimizer's state starts over, so its first steps can be too large",
-	"spec.train.dense_optimizer.name": "the network is kept and the optimizer's state starts over, so its first steps can be too large",
-	"spec.train.compute":              "scores change slightly, by rounding",
-	"spec.train.positive_weight":      "the level of the scores will shift during training",
-}
-
-// effectOf looks a setting up in effects.
-func effectOf(path string) (effect string, listed bool) {
-	for path = pattern(path); path != ""; path = path[:max(0, strings.LastIndexAny(path, ".["))] {
-		if effect, listed = effects[path]; listed {
-			break
-		}
-	}
-	return effect, listed
-}
-
 // Changes describes, one line each, the differences from the earlier job that a warm start cannot
 // compensate for, with their effects. j is a result of GoOn. If there are none, the job starts with
 // the scores of the earlier model.
@@ -159,7 +54,7 @@ func (j *Job) Changes(before *Job) ([]string, error) {
 	}
 	// Rows that replay their missed steps stay float32 under a training budget, and a warm start usually does not replay.
 	if replays(before.Spec.Train.Optimizer) && !replays(j.Spec.Train.Optimizer) && j.stateOf(nil) != "" {
-		c.add("without every_row, the servers store the rows with fewer bits", effects["spec.train.state_precision"])
+		c.add("without every_row, the servers store the rows with fewer bits", settings["spec.train.state_precision"].effect)
 	}
 	return c.lines(), nil
 }
@@ -204,8 +99,8 @@ func (c *changes) setting(prefix, name string, d Difference) {
 		}
 		return clip(strings.Trim(json, `"`))
 	}
-	if effect, _ := effectOf(d.Path); effect != harmless && effect != compared && value(d.Before) != value(d.After) {
-		c.add(fmt.Sprintf("%s%s was %s and is %s", prefix, name, value(d.Before), value(d.After)), effect)
+	if s, _ := settingAt(d.Path); s.effect != harmless && s.effect != compared && value(d.Before) != value(d.After) {
+		c.add(fmt.Sprintf("%s%s was %s and is %s", prefix, name, value(d.Before), value(d.After)), s.effect)
 	}
 }
 

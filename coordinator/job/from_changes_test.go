@@ -1,24 +1,12 @@
 package job
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/fathom-train/fathom/compute/optim"
 )
-
-func TestEverySettingHasAnEffectOnWarmStarts(t *testing.T) {
-	walkTypes(reflect.TypeFor[Job](), "", func(path string, typ reflect.Type) {
-		if typ.Kind() == reflect.Struct || typ.Kind() == reflect.Slice && typ.Elem().Kind() == reflect.Struct {
-			return
-		}
-		if _, listed := effectOf(path); !listed {
-			t.Errorf("%s: add to effects (from_changes.go) what changing it does to a warm start", path)
-		}
-	})
-}
 
 const dailyJob = `
 apiVersion: fathom.dev/v1alpha1

@@ -236,21 +236,16 @@ func referenceTable() string {
 	writeReference(&b, reflect.TypeFor[Job](), "", map[reflect.Type]string{})
 	b.WriteString("\n## Settings that fathom fills in\n\nThese appear in the job of a trained model. You need not write them.\n\n| Setting | Description |\n|---|---|\n")
 	walkTypes(reflect.TypeFor[Job](), "", func(path string, _ reflect.Type) {
-		if filledIn(path) && !strings.Contains(path, "dense_optimizer") {
+		if filledIn(path) && !strings.HasSuffix(path, "[]") && !strings.Contains(path, "dense_optimizer") {
 			fmt.Fprintf(&b, "| `%s` | %s |\n", path, strings.TrimSpace(strings.ReplaceAll(rules[path].doc, "Filled in by fathom.", "")))
 		}
 	})
 	return strings.TrimPrefix(b.String(), "\n")
 }
 
-var (
-	saysFilledIn = regexp.MustCompile(`(?i)filled in|Set by `)
-	// Users may set these instead of having them fitted.
-	mayBeSet = regexp.MustCompile(`(fields|dense)\[]\.(edges|mean|deviation|forms|vectors.digest)$|selector$`)
-)
-
 func filledIn(path string) bool {
-	return saysFilledIn.MatchString(rules[path].doc) && !mayBeSet.MatchString(path)
+	s, _ := settingAt(path)
+	return s.writer == byFathom
 }
 
 var anchorOf = strings.NewReplacer(".", "", "[]", "").Replace
@@ -281,9 +276,11 @@ func writeReference(b *strings.Builder, t reflect.Type, path string, written map
 		if typ.Kind() == reflect.Pointer {
 			typ = typ.Elem()
 		}
-		if typ.Kind() == reflect.Struct {
+		switch {
+		case filledIn(here):
+		case typ.Kind() == reflect.Struct:
 			sections = append(sections, fmt.Sprintf("[`%s`](#%s)", m.name, anchorOf(here)))
-		} else if !filledIn(here) {
+		default:
 			fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", m.name, typeName(typ), defaultText(here), meaning(here))
 		}
 	}
@@ -298,7 +295,7 @@ func writeReference(b *strings.Builder, t reflect.Type, path string, written map
 		if typ.Kind() == reflect.Slice || typ.Kind() == reflect.Pointer {
 			typ = typ.Elem()
 		}
-		if typ.Kind() == reflect.Struct {
+		if typ.Kind() == reflect.Struct && !filledIn(here) {
 			writeReference(b, typ, here, written)
 		}
 	}
