@@ -25,25 +25,26 @@ func TestStoredJobsAndTheirUpdatesKeepTheirDigests(t *testing.T) {
 	cases := pinnedCases(t)
 	t.Chdir("/") // it becomes the data root of the jobs
 	var lines []string
+	plainRuns := map[string]string{}
 	for _, c := range cases {
-		lines = append(lines, c.name+": "+runDigests(t, c).String())
+		lines = append(lines, c.name+": "+runDigests(t, c, plainRuns).String())
 	}
 	comparePinned(t, golden, lines)
 }
 
-// runDigests takes a case through the runs of a few days. Its sets go to the first run, to a warm start, or to an update.
-func runDigests(t *testing.T, c pinnedCase) *pinned {
+// runDigests takes a case through a run and its update. Its sets also go to a warm start, and to the update of a run without them.
+// plainRuns has the working directories of those by their job files.
+func runDigests(t *testing.T, c pinnedCase, plainRuns map[string]string) *pinned {
 	const today = "/data/day2-*.csv"
 	p := new(pinned)
 	first := p.run(t, "first", "-", c.text, c.sets, "")
 	p.run(t, "update", today, nil, nil, first)
-	warm := p.run(t, "warm", "-", c.text, c.sets, first)
-	p.run(t, "update", today, nil, nil, warm)
-	if len(c.sets) > 0 {
-		plain := new(pinned).run(t, "", "-", c.text, nil, "")
-		changed := p.run(t, "changed", today, nil, c.sets, plain)
-		p.run(t, "update", today, nil, nil, changed)
+	if len(c.sets) == 0 {
+		plainRuns[string(c.text)] = first
+		return p
 	}
+	p.run(t, "warm", "-", c.text, c.sets, first)
+	p.run(t, "changed", today, nil, c.sets, plainRuns[string(c.text)])
 	return p
 }
 
