@@ -26,7 +26,7 @@ type openData struct {
 	// settings are those by which it was opened.
 	settings   job.Data
 	unregister func()
-	statistics trainer.StatisticsCache
+	records    trainer.RecordCache
 	// events is the folder of an event log, or nil.
 	events *events.Folder
 }

@@ -1,7 +1,8 @@
 // Package fsm is the deterministic state machine of one shard: it applies
 // committed commands to tables and dense tensors and answers reads at a named
-// version. It imports no raft, starts no goroutine and reads no clock; equal
-// commands in equal order give equal bits on every replica and machine.
+// version. Equal commands in equal order give equal bits on every replica and
+// machine. So it imports no raft and reads no clock. A call may divide its work
+// among goroutines, but only into parts that share no sum, and it waits for them.
 //
 // A push is keyed by (phase, step, lanes, chunk). The chunks of step version+1,
 // and with a pipeline of depth k those of the k steps behind it, are kept

@@ -1,7 +1,7 @@
 package trainer
 
 // KeptRecords counts the samples of all kept lanes.
-func (c *StatisticsCache) KeptRecords() (n int64) {
+func (c *RecordCache) KeptRecords() (n int64) {
 	for _, l := range c.last.lanes {
 		n += int64(l.extras.N)
 	}

@@ -9,6 +9,19 @@ import (
 	"github.com/fathom-train/fathom/compute/model"
 )
 
+// This example has two samples with the fields user and tags, and rows of a first-order weight and 20 dimensions.
+//
+//	samples   user=u1 tags=a,b | user=u2 tags=b
+//	numbers   u1=0  a=1  b=2  u2=3           each different value of the lane, as it is met (index.go)
+//	words     1  3  4 | 7  5                 twice the number, plus 1 where a field begins
+//	lines     u1=0  u2=1  a=2  b=3           the rows that these values read, field by field
+//	words     1  5  6 | 3  7                 the same with lines in place of numbers, for the kernels
+//	strips    weight and dimensions 0 to 15  what one pass of a kernel moves of every line
+//	          dimensions 16 to 19
+//	span      both samples, or one at a time consecutive samples that go through the model together
+//
+// A line is thus a copy of a row, and not a cache line of the processor, although one of its strips is as large as that.
+
 // lines has the rows of an indexed slot, from all tables, as the kernels take them.
 type lines struct {
 	slot    *slot

@@ -9,15 +9,18 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// StatisticsCache keeps what does not change from one epoch to the next: the indexed records with their transforms and
+// RecordCache keeps what does not change from one epoch to the next: the indexed records with their transforms and
 // statistics, and which values have no row. It serves the Trainers of one worker, and has the run of the last one. The
 // model does not depend on it. The zero value is ready to use.
-type StatisticsCache struct {
+type RecordCache struct {
 	mu   sync.Mutex
 	last *runCache
 }
 
-// runCache is what a StatisticsCache has of one run.
+// StatisticsCache is the earlier name of RecordCache.
+type StatisticsCache = RecordCache
+
+// runCache is what a RecordCache has of one run.
 type runCache struct {
 	run, start uint64
 	rowless    rowless
@@ -66,7 +69,7 @@ const placeBytes, valueBytes = 16, 64
 const slabBytes = 32 << 20
 
 // of returns the part of a Trainer's run, or nil without a cache.
-func (c *StatisticsCache) of(t *Trainer) *runCache {
+func (c *RecordCache) of(t *Trainer) *runCache {
 	if c == nil {
 		return nil
 	}

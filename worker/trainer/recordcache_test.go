@@ -12,7 +12,7 @@ import (
 const shopIDs = "spec.data.fields=[{name: shop}]"
 
 // epochsWith returns the validations and the hash of a training. It makes a Trainer for every epoch, as a worker does.
-func epochsWith(t *testing.T, cache *trainer.StatisticsCache, sets []string) (outcome string, c *cluster) {
+func epochsWith(t *testing.T, cache *trainer.RecordCache, sets []string) (outcome string, c *cluster) {
 	const epochs = 5
 	c = newCluster(t, parse(t, slices.Concat(sets, []string{"spec.train.epochs=5", "spec.data.valid=[test.csv]"})...), 2)
 	valid, _ := c.data.Split("valid")
@@ -46,7 +46,7 @@ func TestCachedRecordsGiveTheSameModel(t *testing.T) {
 		{shopStatistics, "spec.embedding.expire_steps=3"},
 		{shopIDs, "spec.embedding.min_count=9"},
 	} {
-		cache := new(trainer.StatisticsCache)
+		cache := new(trainer.RecordCache)
 		got, c := epochsWith(t, cache, slices.Concat(sets, more))
 		want, _ := epochsWith(t, nil, slices.Concat(sets, more))
 		if got != want {
@@ -72,7 +72,7 @@ func TestTheModelDoesNotDependOnWhatFitsIntoTheCache(t *testing.T) {
 	want, _ := epochsWith(t, nil, sets)
 	kept := map[int64]bool{}
 	for bytes := 1 << 20; bytes < 5<<20; bytes += bytes / 3 {
-		cache := new(trainer.StatisticsCache)
+		cache := new(trainer.RecordCache)
 		got, _ := epochsWith(t, cache, append(sets, fmt.Sprint("spec.data.cache_bytes=", bytes)))
 		if got != want {
 			t.Errorf("a cache of %d bytes gives %s, want %s", bytes, got, want)
