@@ -47,35 +47,53 @@ func (p period) weight(at int64, halfLife float64) float64 {
 // part is what one user has added to the counts of an item.
 type part struct {
 	// counted is when a choice was last added to the total.
-	counted        int64
-	recent, latest float64
-	trend          [len(HalfLives)]float64
-}
-
-// sums are the counts of an item, while they are added up.
-type sums struct {
+	counted               int64
 	total, recent, latest float64
 	trend                 [len(HalfLives)]float64
 }
 
-// add raises the sums of an item by a choice. A user counts once in a half-life, and for recency only with the heaviest choice.
-// It reports whether the choice counts.
-func (p period) add(to *sums, parts map[int32]part, c choice) bool {
-	was, again := parts[c.Item]
-	is := was
-	is.recent = max(was.recent, float64(c.weight)*p.weight(c.Time, recentLife))
-	is.latest = max(was.latest, float64(c.weight)*p.weight(c.Time, latestLife))
-	for k, life := range HalfLives {
-		is.trend[k] = max(was.trend[k], float64(min(1, c.weight))*Faded(p.To-c.Time, float64(life)))
-		to.trend[k] += is.trend[k] - was.trend[k]
+// fading is a count of an item, while the parts of its users are added up.
+type fading struct{ sum, largest, second float64 }
+
+func (f *fading) add(part float64) {
+	f.sum += part
+	f.second = max(f.second, min(f.largest, part))
+	f.largest = max(f.largest, part)
+}
+
+// count lets no user weigh more than the next one. In a quiet hour, a single click would otherwise be the whole trend.
+func (f *fading) count() float32 { return float32(max(0, f.sum-f.largest) + f.second) }
+
+// sums are all counts of an item.
+type sums struct {
+	total          float64
+	recent, latest fading
+	trend          [len(HalfLives)]fading
+}
+
+func (s *sums) add(of part) {
+	s.total += of.total
+	s.recent.add(of.recent)
+	s.latest.add(of.latest)
+	for k, users := range of.trend {
+		s.trend[k].add(users)
 	}
-	counts := !again || c.Time-was.counted >= p.HalfLife()
+}
+
+// add raises a user's part of an item by a choice. A user counts once in a half-life, and for recency only with the heaviest choice.
+// It reports whether the choice counts.
+func (p period) add(parts map[int32]part, c choice) bool {
+	is, again := parts[c.Item]
+	is.recent = max(is.recent, float64(c.weight)*p.weight(c.Time, recentLife))
+	is.latest = max(is.latest, float64(c.weight)*p.weight(c.Time, latestLife))
+	for k, life := range HalfLives {
+		is.trend[k] = max(is.trend[k], float64(min(1, c.weight))*Faded(p.To-c.Time, float64(life)))
+	}
+	counts := !again || c.Time-is.counted >= p.HalfLife()
 	if counts {
 		is.counted = c.Time
-		to.total++
+		is.total++
 	}
-	to.recent += is.recent - was.recent
-	to.latest += is.latest - was.latest
 	parts[c.Item] = is
 	return counts
 }
@@ -112,7 +130,7 @@ func (w *piece) count(ctx context.Context, step int) error {
 			if c.Newest && c.Time >= until {
 				continue
 			}
-			counts := p.add(&sums[c.Item], parts, c)
+			counts := p.add(parts, c)
 			if c.Time < p.NeighborsFrom || len(links) == 2*neighborEvents {
 				continue
 			}
@@ -128,6 +146,9 @@ func (w *piece) count(ctx context.Context, step int) error {
 			}
 			links = append(links, l)
 		}
+		for item, of := range parts { // each goes to other sums, so their order does not matter
+			sums[item].add(of)
+		}
 		return nil
 	})
 	if err != nil {
@@ -135,9 +156,10 @@ func (w *piece) count(ctx context.Context, step int) error {
 	}
 	for i, s := range sums {
 		item := &w.names.Items[i]
-		item.Total, item.Recent, item.Latest = float32(s.total), float32(s.recent), float32(s.latest)
+		item.Total = float32(s.total)
+		item.Recent, item.Latest = s.recent.count(), s.latest.count()
 		for k, users := range s.trend {
-			item.Trend[k] = float32(users)
+			item.Trend[k] = users.count()
 		}
 	}
 	w.names.Span = &p.Span

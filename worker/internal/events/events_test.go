@@ -132,7 +132,7 @@ func TestAnUpdateSkipsWhatTheModelHas(t *testing.T) {
 }
 
 func TestEarlyCountsLackTheNewestEvents(t *testing.T) {
-	_, f := records(t, nil, nil, []string{"u,a,0,", "u,b,4,", "u,c,4,", "v,d,4,", "u,d,9,"})
+	_, f := records(t, nil, nil, []string{"u,a,0,", "u,b,4,", "u,c,4,", "v,d,4,", "w,d,4,", "u,d,9,"})
 	queries := must(f.HeldOut(t.Context()))[0]
 	c := must(queries.Counts(t.Context(), false))
 	var got []string
@@ -142,9 +142,28 @@ func TestEarlyCountsLackTheNewestEvents(t *testing.T) {
 			got = append(got, fmt.Sprintf("%s>%s 1/%.1f", item.ID, c.Items[n.Item].ID, 1/n.Share))
 		}
 	}
-	want := []string{"a 1 0.00", "a>b 1/7.0", "a>c 1/7.0", "b 1 1.00", "b>a 1/11.0", "c 1 1.00", "c>a 1/11.0", "d 1 1.00"}
+	want := []string{"a 1 0.00", "a>b 1/7.0", "a>c 1/7.0", "b 1 0.00", "b>a 1/11.0", "c 1 0.00", "c>a 1/11.0", "d 2 2.00"}
 	if slices.Sort(got); !slices.Equal(got, want) || queries.Len() != 1 {
 		t.Errorf("got %q and %d queries, want %q and one", got, queries.Len(), want)
+	}
+}
+
+func TestOneUserMakesNoTrend(t *testing.T) {
+	log := []string{"u,lone,0,", "v,lone,86400,", "v,pair,86400,", "w,pair,86400,"}
+	for i := range 20 {
+		log = append(log, fmt.Sprintf("x%d,other,%d,", i, 4320*(i+1)))
+	}
+	_, f := records(t, nil, nil, log)
+	c := must(must(f.HeldOut(t.Context()))[0].Counts(t.Context(), true))
+	item := func(id string) Item {
+		return c.Items[slices.IndexFunc(c.Items, func(i Item) bool { return i.ID == id })]
+	}
+	lone, pair := item("lone"), item("pair")
+	if lone.Total != 2 || lone.Trend[0] > 0.01 || lone.Latest > 0.01 || lone.Trend[3] != 1 {
+		t.Errorf("a user of now and one of yesterday give %+v, want twice the older one", lone)
+	}
+	if pair.Trend[0] != 2 || pair.Latest != 2 {
+		t.Errorf("two users of now give %+v, want both", pair)
 	}
 }
 

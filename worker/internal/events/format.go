@@ -60,7 +60,7 @@ type Item struct {
 	// Total counts its choices. In Recent they fade with time, and in Latest faster.
 	Total, Recent, Latest float32
 	Neighbors             []Neighbor
-	// Trend counts its users, with each of the HalfLives.
+	// Trend counts its users, with each of the HalfLives. In all fading counts, no user weighs more than the next one.
 	Trend [len(HalfLives)]float32
 }
 
