@@ -13,6 +13,9 @@ func (s *search) keep() *Frontier {
 		return nil
 	}
 	sameBudget := earlier.Budget == s.budget.Serving
+	if sameBudget && earlier.Cuts != earlier.Trainable() && s.score(*earlier)[0].Refused != "" { // the model has become too large to fold
+		earlier = &Candidate{Cuts: earlier.Trainable(), Method: earlier.Method, Budget: earlier.Budget, TableLoss: earlier.TableLoss}
+	}
 	p := Point{Refused: "the budget has changed"}
 	if sameBudget {
 		p = s.encode(s.score(*earlier)[0])

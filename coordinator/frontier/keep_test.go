@@ -40,3 +40,22 @@ func TestAWarmStartKeepsTheEarlierChoiceUntilItIsRefuted(t *testing.T) {
 		}
 	}
 }
+
+func TestAChoiceThatCannotBeFoldedKeepsItsOtherCuts(t *testing.T) {
+	earlier := Candidate{Cuts: string([]byte{Inherited, Folded}), Method: Supernet, Budget: "auto", TableLoss: 0.002}
+	f, err := Search(job.Budget{Serving: "auto"}, func(all []Candidate) ([]Point, error) {
+		points, err := toy(all)
+		for i := range points {
+			switch p := &points[i]; p.Candidate {
+			case Candidate{}:
+				p.Earlier = &earlier
+			case earlier:
+				p.Refused = "the model cannot be cut in this way"
+			}
+		}
+		return points, err
+	})
+	if err != nil || len(f.Points) != 2 || f.Points[f.Chosen-1].Cuts != string(Inherited) {
+		t.Errorf("got %+v, %v", f, err)
+	}
+}

@@ -128,10 +128,14 @@ func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, er
 	if err := c.teach(ctx); err != nil {
 		return nil, err
 	}
+	earlier, err := c.earlier(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if last := len(cuts) - 1; last < 0 {
 		n, err = c.teacher.Supernet()
-	} else if cuts[last] == frontier.Inherited {
-		n, err = c.inheritedShape(ctx)
+	} else if inherited := earlier.shapeOf(cuts); inherited.Spec != nil {
+		n, err = c.inherit(ctx, inherited)
 	} else if n, err = c.shape(ctx, cuts[:last]); err == nil {
 		n, err = c.teacher.Cut(ctx, n, cuts[last], uint64(len(cuts)))
 	}
@@ -228,8 +232,24 @@ func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p front
 			return p, err
 		}
 	}
+	if err := c.storeTrainable(ctx, one); err != nil {
+		return p, err
+	}
 	err = c.compact(ctx, &p, tables, exported)
 	return p, err
+}
+
+// storeTrainable makes sure that a folded point has its shape without the folds too, which the next warm start reads.
+func (c *candidates) storeTrainable(ctx context.Context, one frontier.Candidate) error {
+	cuts := one.Trainable()
+	if cuts == "" || cuts == one.Cuts {
+		return nil
+	}
+	n, err := c.shape(ctx, cuts)
+	if err == nil && c.final != nil {
+		_, err = c.finalShape(ctx, cuts, n)
+	}
+	return err
 }
 
 // probe measures the tables of a shape. Those that do the full model no good get no rows here either.

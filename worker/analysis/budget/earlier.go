@@ -6,7 +6,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -20,7 +19,8 @@ import (
 type earlierChoice struct {
 	// Candidate repeats it for today's model. It is nil if there is nothing to repeat.
 	Candidate *frontier.Candidate
-	Shape     frontier.Shape
+	// Shape is that of its trainable cuts, and Folded the same with its statistics folded. Either is empty without such cuts.
+	Shape, Folded frontier.Shape
 }
 
 // earlierFile has an earlierChoice, which thus outlasts the earlier checkpoint.
@@ -79,16 +79,24 @@ func (c *candidates) readChoice(ctx context.Context, b checkpoint.Bucket) (none 
 	if same, err := sameLayout(before, c.full.Job); err != nil || !same {
 		return none, err
 	}
-	again.Cuts = strings.TrimPrefix(p.Cuts, p.Trainable()) // today's statistics are folded anew
-	if p.Trainable() == "" {
-		return earlierChoice{Candidate: again}, nil
+	choice := earlierChoice{Candidate: again}
+	if p.Trainable() != "" {
+		shape, err := searched.Shape(ctx, p.Trainable())
+		if shape == nil {
+			return none, err
+		}
+		choice.Shape = *shape
+		again.Cuts = string(frontier.Inherited)
 	}
-	shape, err := searched.Shape(ctx, p.Trainable())
-	if shape == nil {
-		return none, err
+	if p.Cuts != p.Trainable() {
+		shape, err := searched.Shape(ctx, p.Cuts)
+		if shape == nil {
+			return none, err
+		}
+		choice.Folded = *shape
+		again.Cuts += string(frontier.Folded)
 	}
-	again.Cuts = string(frontier.Inherited) + again.Cuts
-	return earlierChoice{again, *shape}, nil
+	return choice, nil
 }
 
 // sameLayout reports whether two jobs have the same tables and tensors, so that a shape of one can read the rows of the other.
@@ -107,20 +115,27 @@ func sameLayout(before, now *job.Job) (bool, error) {
 	return same, errors.Join(err1, err2, err3, err4, err5)
 }
 
-// inheritedShape teaches the earlier shape the outputs of today's model. It returns nil if there is none.
-func (c *candidates) inheritedShape(ctx context.Context) (*distill.Net, error) {
-	choice, err := c.earlier(ctx)
-	if err != nil || choice.Shape.Spec == nil {
-		return nil, err
+// shapeOf returns the earlier shape that some cuts stand for today. Its Spec is nil if they stand for none.
+func (e earlierChoice) shapeOf(cuts string) frontier.Shape {
+	switch {
+	case cuts == string(frontier.Inherited):
+		return e.Shape
+	case e.Candidate != nil && cuts == e.Candidate.Cuts:
+		return e.Folded
 	}
-	shaped, err := job.FromJSON(choice.Shape.Spec)
+	return frontier.Shape{}
+}
+
+// inherit teaches an earlier shape the outputs of today's model. Unlike a cut, that works with any number of records.
+func (c *candidates) inherit(ctx context.Context, shape frontier.Shape) (*distill.Net, error) {
+	shaped, err := job.FromJSON(shape.Spec)
 	if err != nil {
 		return nil, err
 	}
 	today := c.full.Job.InShape(shaped)
 	today.Spec.Budget = c.full.Job.Spec.Budget
-	choice.Shape.Spec = today.JSON()
-	n, err := distill.Open(choice.Shape)
+	shape.Spec = today.JSON()
+	n, err := distill.Open(shape)
 	if err != nil {
 		return nil, err
 	}

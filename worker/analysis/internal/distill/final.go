@@ -15,6 +15,7 @@ func (t *Teacher) Adopt(ctx context.Context, measured *Net) (*Net, error) {
 		return nil, err
 	}
 	j.Spec.Data.Events, j.Spec.Data.Learned = t.Job.Spec.Data.Events, t.Job.Spec.Data.Learned
+	j.Spec.Calibration, j.Spec.Data.Tasks = t.Job.Spec.Calibration, t.Job.Spec.Data.Tasks // the level may have been fitted again
 	n, err := newNet(j, measured.Shape)
 	if err != nil {
 		return nil, err
