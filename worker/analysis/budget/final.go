@@ -179,7 +179,7 @@ func (c *candidates) judgeFinal(ctx context.Context, p *frontier.Point, measured
 	if len(final.net.Folds) > 0 { // folding removes no noise, so the labels cannot excuse what it misses
 		p.Shortfall = max(p.Shortfall, before, after)
 	}
-	p.Refuted = p.Refuted || excess > refutingExcess
+	p.Refuted = p.Refuted || excess > refutingExcess && c.judge.valid.N >= fewChoices
 	if c.finalTest == nil {
 		return nil, nil
 	}

@@ -23,7 +23,7 @@ func (t *Teacher) Adopt(ctx context.Context, measured *Net) (*Net, error) {
 	n.Dense = cloned(n.Dense)
 	n.Folds = slices.Clone(n.Folds)
 	t.level(n)
-	if t.scant {
+	if !t.examsApart { // nothing would show whether it has only learned these records by heart
 		return n, nil
 	}
 	t.fitFolds(n)

@@ -37,6 +37,8 @@ type Teacher struct {
 	unseen []bool
 	// scant says that the records are too few to cut anything: a cut would fit them, and no others.
 	scant bool
+	// examsApart says that no exam is also a lesson.
+	examsApart bool
 }
 
 // batch is some records with the full model's rows and logits.
@@ -99,8 +101,10 @@ func NewTeacher(ctx context.Context, m *probe.Model, data *dataset.Set, how Less
 		if err := t.readExams(ctx, valid); err != nil {
 			return nil, err
 		}
+		t.examsApart = true
 	} else { // the model has seen these labels, so they get no trust
 		held := min(examsMax, len(t.lessons)/heldPart)
+		t.examsApart = held > 0
 		t.exams, t.lessons = t.lessons[:max(1, held)], t.lessons[held:]
 	}
 	for f := range t.Plan.Fields {
