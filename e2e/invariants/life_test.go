@@ -3,6 +3,7 @@
 package invariants
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/frontier"
 	"github.com/fathom-train/fathom/e2e/internal/tier"
 	"github.com/fathom-train/fathom/e2e/process"
 	"github.com/fathom-train/fathom/ps/export"
@@ -76,6 +78,12 @@ var jobKinds = map[string]jobKind{
 		p := 1 / (1 + math.Exp(-r.logit))
 		r.cells["outcome"] = []string{"away", "basket", "checkout"}[int(p+r.Float64())*(1+r.IntN(2))]
 		return []float64{1 - p, p / 2, p / 2}
+	}},
+	"statistics": {"", func(r *impression) []float64 { // so many values get a statistic, which a small model folds
+		user := fmt.Sprint("u", r.IntN(60))
+		r.cells["user"] = user
+		r.logit += effect(user) / 2
+		return r.click()
 	}},
 	"text": {"--type title=text", func(r *impression) []float64 {
 		r.list("title", "word", " ")
@@ -174,16 +182,39 @@ func judgeScores(t *testing.T, got, truth []float64, records int) {
 	}
 }
 
+// choiceOf returns the point that a budget has chosen, and the number of points.
+func choiceOf(t *testing.T, folder string) (frontier.Point, int) {
+	t.Helper()
+	var result struct{ Frontier frontier.Frontier }
+	text, err := os.ReadFile(folder + "/result.json")
+	if err == nil {
+		err = json.Unmarshal(text, &result)
+	}
+	if err != nil || result.Frontier.Chosen == 0 {
+		t.Fatalf("%s has no chosen point: %v", folder, err)
+	}
+	return result.Frontier.Points[result.Frontier.Chosen-1], len(result.Frontier.Points)
+}
+
+// keepsChoice wants an update to repeat the first choice. Its size alone would miss a search that begins again and is lucky.
+func keepsChoice(t *testing.T, folder string, first frontier.Point) {
+	t.Helper()
+	p, points := choiceOf(t, folder)
+	searchedAgain := points > 2 && first.Method != frontier.Full
+	if searchedAgain || p.FieldCount != first.FieldCount || !slices.Equal(p.Hidden, first.Hidden) {
+		t.Errorf("%s chooses %+v among %d points, after %+v", folder, p, points, first)
+	}
+}
+
 // The job of fathom init gets a budget, an update by --from, and a quiet day by a follower, whose model is served.
 func TestEveryKindOfJobLivesOn(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	for name, k := range jobKinds {
-		// These take most of their paths from "validation file", "tasks" and "event log", and are left to the long tier.
-		if !tier.IsLong() && slices.Contains([]string{"clicks", "regression", "classes", "histories"}, name) {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
+			if slices.Contains([]string{"clicks", "regression", "classes", "histories"}, name) {
+				tier.Long(t)
+			}
 			t.Parallel()
 			history, _, _ := k.days(t, 1, 4, 1500)
 			valid, _, _ := k.days(t, 4, 1, 1000)
@@ -191,24 +222,26 @@ func TestEveryKindOfJobLivesOn(t *testing.T) {
 			process.CLI(t, 0, append([]string{"init", history, "--out", job}, strings.Fields(strings.Replace(k.flags, "VALID", valid, 1))...)...)
 			first := process.StartRun(t, nil, "run", job, "--budget", "auto", "--set", "train.epochs=3", "--workers", "1", "--shards", "1")
 			first.Result(process.Limit)
+			chosen, _ := choiceOf(t, first.Workdir)
+			if name == "statistics" && chosen.Cuts == chosen.Trainable() {
+				t.Errorf("the first model has the cuts %q, so no kind of job tests a folded one", chosen.Cuts)
+			}
 			sizes := []int64{k.judge(t, first.Workdir+"/artifact", 4)}
 			if err := os.Remove(valid); err != nil { // an update needs no old file
 				t.Fatal(err)
 			}
 
-			today, _, _ := k.days(t, 5, 1, 1500)
+			today, _, _ := k.days(t, 5, 1, 2100) // enough records to cut a model, which the quiet day lacks
 			second := process.StartRun(t, nil, "run", today, "--from", first.Workdir, "--fail-on-gate")
 			second.Result(process.Limit)
 			sizes = append(sizes, k.judge(t, second.Workdir+"/artifact", 5))
+			keepsChoice(t, second.Workdir, chosen)
 
-			few := 600
-			if name == "event log" { // whose gate holds back a file of less than half the usual size
-				few = 900
-			}
-			quiet, records, truth := k.days(t, 6, 1, few)
+			quiet, records, truth := k.days(t, 6, 1, 1100) // the gate of an event log wants over half the usual size
 			follower := process.StartRun(t, nil, "run", filepath.Dir(quiet), "--follow", "--from", second.Workdir)
 			follower.Logged("model=000001 hash=", process.Limit)
 			sizes = append(sizes, k.judge(t, follower.Workdir+"/models/000001", 6))
+			keepsChoice(t, follower.Workdir+"/models/000001", chosen)
 			if float64(slices.Max(sizes)) > 1.3*float64(slices.Min(sizes)) {
 				t.Errorf("the models have %v bytes", sizes)
 			}
