@@ -14,11 +14,23 @@ import (
 // changes no weight, and a checkpoint of any validated step has its own. When training has ended, the validation split is
 // scored once more with the calibration, and then the test split.
 
-// awaitsLevel reports whether stageFittingLevel is still to be done. With a scoring value, the final stage cannot train through the calibration.
+// awaitsLevel reports whether stageFittingLevel is still to be done.
 func (r *run) awaitsLevel() bool {
 	stage := r.position.status.GetFinalStage()
 	calibrated := r.job.Spec.Calibration.Method == job.CalibrationPlatt && r.rows(splitValid) > 0
-	return stage != nil && stage.GetLevel() == nil && calibrated && len(r.job.Spec.Data.FixedColumns()) > 0
+	return stage != nil && stage.GetLevel() == nil && calibrated && r.levelSplit() != ""
+}
+
+// levelSplit names the records on which the level is fitted after the final stage, and is empty if the job needs no such fit.
+func (r *run) levelSplit() string {
+	switch d := &r.measured.Spec.Data; {
+	case len(d.FixedColumns()) > 0: // the final stage cannot train through the calibration
+		return splitValid
+	case r.measured.Spec.From != nil && d.Holdout.Random() && d.Holdout.Validates():
+		// The calibration and the final stage have seen only a sample of the day, whose chance would set the level.
+		return job.SplitLearned
+	}
+	return ""
 }
 
 // calibrates reports whether the validations of the stage under way fit a calibration.

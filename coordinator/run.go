@@ -173,8 +173,10 @@ func (r *run) beginPhase() {
 		r.evaluation = r.newScoring(splitTrain, 0)
 	case stageValidating:
 		r.evaluation = r.newScoring(splitValid, 0)
-	case stageRevalidating, stageFittingLevel: // a round of their own keeps out late blocks of a validation at the same step
+	case stageRevalidating: // a round of its own keeps out late blocks of a validation at the same step
 		r.evaluation = r.newScoring(splitValid, 1)
+	case stageFittingLevel:
+		r.evaluation = r.newScoring(r.levelSplit(), 1)
 	case stageTesting, stageFinalTesting:
 		r.evaluation = r.newScoring(splitTest, 0)
 	}
@@ -193,8 +195,11 @@ func blocks(rows int64) int {
 
 // scored returns the rows [lo, hi) of a split that are evaluated: of the training split those of the next file, and else all.
 func (r *run) scored(split string) (lo, hi int64) {
-	if split == splitTrain {
+	switch split {
+	case splitTrain:
 		return r.sequence().Part(int(r.position.status.GetPart()))
+	case job.SplitLearned:
+		return 0, r.rows(splitTrain)
 	}
 	return 0, r.rows(split)
 }

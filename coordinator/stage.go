@@ -48,8 +48,8 @@ const (
 
 	// stageFinalTraining trains on the held-out records.
 	stageFinalTraining stage = "finalTraining"
-	// stageFittingLevel fits the offset of the calibration again. The model has learned the validation records by then, so
-	// their score is not kept.
+	// stageFittingLevel fits the offset of the calibration again. The model has learned all records by then, so their score
+	// is not kept.
 	stageFittingLevel stage = "fittingLevel"
 	// stageFinalTesting scores the test files with the model that is published.
 	stageFinalTesting stage = "finalTesting"

@@ -12,6 +12,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -152,6 +153,9 @@ func (l *leader) does(r *run, now time.Time) string {
 	}
 	e := r.evaluation
 	what := "scores the " + e.split + " split"
+	if e.split == job.SplitLearned {
+		what = "scores the training records"
+	}
 	if r.position.stage() == stageScoringFile {
 		what = "scores it before it trains on it"
 	}

@@ -26,6 +26,9 @@ const (
 	CalibrationNone  = "none"
 )
 
+// SplitLearned names the training split in an order to score it after the final stage, for the level of an update.
+const SplitLearned = "learned"
+
 func (c *checker) calibration(j *Job) {
 	if of := j.Spec.Calibration; of.Slope == 0 && of.Offset != 0 || of.Slope != 0 && j.Spec.Search != nil {
 		c.fault("spec.calibration", "fathom fills in slope and offset: leave them out")

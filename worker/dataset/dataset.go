@@ -343,10 +343,13 @@ func (s *Set) Digest() string { return s.digest }
 func (s *Set) Fields() int { return len(s.fields) }
 
 // Split returns the split "train", "valid" or "test"; false when the job names
-// no data for it.
+// no data for it. job.SplitLearned is the training split also after TrainOnHeldOut.
 func (s *Set) Split(name string) (*Split, bool) {
 	if s.final != nil && name == "train" {
 		return s.final, true
+	}
+	if name == job.SplitLearned {
+		name = "train"
 	}
 	p, ok := s.splits[name]
 	return p, ok

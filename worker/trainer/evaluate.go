@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -21,6 +22,9 @@ const pullsAhead = 2
 // the model as it was at the version. The training split is scored as it is, with the share
 // of the negatives that it has.
 func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo, hi int64) (*eval.Accumulator, error) {
+	if split == job.SplitLearned {
+		return t.evaluateLearned(ctx, version, lo, hi)
+	}
 	acc := &eval.Accumulator{}
 	if t.head.Retrieval != nil {
 		if split == "train" { // in time order, where ranking for every record would take far longer than training
@@ -41,6 +45,33 @@ func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo
 		return nil
 	})
 	return acc, err
+}
+
+// evaluateLearned scores the positions [lo, hi) of the first epoch. As in training, the statistics of a record leave out its own
+// fold, or its label would raise the mean prediction.
+func (t *Trainer) evaluateLearned(ctx context.Context, version uint64, lo, hi int64) (*eval.Accumulator, error) {
+	data, _ := t.cfg.Data.Split(job.SplitLearned)
+	order := data.Order(t.cfg.Job)
+	seed := t.cfg.Job.Spec.Train.Seed
+	c := t.cfg.Job.Spec.Calibration
+	head := t.head.ForLabel(c.Slope, c.Offset, 1)
+	s := &slot{dense: &denseSet{values: t.takeDense()}}
+	defer t.giveDense(s.dense.values)
+	acc := &eval.Accumulator{}
+	tensors := s.dense.values
+	for from, to := range pieces(lo, hi) {
+		if err := order.ReadEpoch(ctx, &s.data, seed, 1, from, to); err != nil {
+			return nil, fmt.Errorf("read the training records again: %w", err)
+		}
+		s.statistics.folds = order.Folds(s.statistics.folds[:0], &s.data, seed, 1, from, to)
+		if err := t.pullToScore(ctx, s, version, tensors); err != nil {
+			return nil, err
+		}
+		tensors = nil // once is enough
+		t.gather(s, false)
+		t.head.MeasureWeighted(acc, t.score(s, head), s.data.Truth(0, s.data.N), s.data.Samples, s.data.Groups)
+	}
+	return acc, nil
 }
 
 // Predict calls f with the probabilities and the samples of rows [lo, hi) of a
