@@ -91,7 +91,7 @@ var timeOrderProfile = profile{
 	name: "Time order",
 	when: "The job has `data.order: time`.",
 	why:  "Each file is trained on once, and the newest weights count.",
-	off:  []string{autoPerEpoch, autoStopping, autoRestoreBest, autoAverage, autoPlateau},
+	off:  []string{autoDepth, autoPerEpoch, autoStopping, autoRestoreBest, autoAverage, autoPlateau},
 	rules: []override{
 		{autoEpochs, always("1"), func(resolver) any { return 1 }},
 	},
@@ -102,7 +102,7 @@ var asyncProfile = profile{
 	name: "Asynchronous",
 	when: "The job has `train.mode: async`.",
 	why:  "Its lanes do not wait for each other, so it cannot use settings that need whole steps.",
-	off:  []string{autoPerEpoch, autoRestoreBest, rowOptimizer + autoEveryRow, autoBiasRate},
+	off:  []string{autoDepth, autoPerEpoch, autoRestoreBest, rowOptimizer + autoEveryRow, autoBiasRate},
 }
 
 var searchProfile = profile{
@@ -110,7 +110,7 @@ var searchProfile = profile{
 	name: "Search",
 	when: "The job has `spec.search`.",
 	why:  "The search changes the tables between its stages.",
-	off:  []string{autoCalibration, autoMinCount, autoAverage},
+	off:  []string{autoDepth, autoCalibration, autoMinCount, autoAverage},
 }
 
 var warmProfile = profile{
@@ -119,7 +119,7 @@ var warmProfile = profile{
 	when: "The job continues from a model, as every update does.",
 	why: "It must learn from one day's records without forgetting the earlier ones. The rows *adapt* if the job adds no layers, " +
 		"uses LAMB or Adam, and has neither a retrieval task, `mode: async` nor a `scale_rule`.",
-	off: []string{autoPerEpoch, rowOptimizer + autoEveryRow, autoAverage, autoPlateau},
+	off: []string{autoDepth, autoPerEpoch, rowOptimizer + autoEveryRow, autoAverage, autoPlateau},
 	rules: []override{
 		{autoEpochs, cases{
 			{"There are no validation data.", "1"},
@@ -220,7 +220,7 @@ var retrievalProfile = profile{
 	when: "The job has a task of type `retrieval`, as every event log does.",
 	why: "The other records of a lane are a record's negatives. The optimizer is Adam with a constant rate of 0.005, to which no rule " +
 		"for \"LAMB or Adam\" applies. The embeddings have an initial scale of 0.05.",
-	off: []string{autoCalibration},
+	off: []string{autoDepth, autoCalibration},
 	rules: []override{
 		{autoBatchSize, always("2,048"), func(resolver) any { return 2 * retrievalLane }},
 		{autoLanes, always("One for every 1,024 records of a batch"),
@@ -291,7 +291,6 @@ var costlyProfile = profile{
 	when: "R is at least 500,000, and the job has 10 or more validated epochs and no retrieval task.",
 	why:  "The validations may save some of the epochs.",
 	rules: []override{
-		{autoDepth, cases{{"R is at most 2 million.", "0"}, {otherwise, "1"}}, func(r resolver) any { return only(r.Records <= 2_000_000, new(0)) }},
 		{autoStopping, cases{{"The log loss is monitored.", "As in the base, with a `min_gain` of 0.02"}, {otherwise, "As in the base"}}, func(r resolver) any {
 			e := &EarlyStopping{Patience: r.patience()}
 			if r.Train.Monitor.Metric == MetricLogLoss {
@@ -307,7 +306,7 @@ var singlePassProfile = profile{
 	name:  "Single pass",
 	when:  "The job has one epoch.",
 	why:   "The model sees each record once, so it cannot memorize it.",
-	off:   []string{autoDropout, autoAverage},
+	off:   []string{autoDepth, autoDropout, autoAverage},
 	rules: []override{rowLearning.singlePassRate(), denseLearning.singlePassRate()},
 }
 

@@ -24,6 +24,10 @@ var recipe = slices.Concat(versionRules, lengthRules, stoppingRules, networkRule
 const (
 	// leastSteps is how many steps a training needs in all, and epochSteps in each epoch.
 	leastSteps, epochSteps = 600, 40
+	// freshRecords is from how many records on a training has too few epochs to make up for stale gradients. Below it, anime,
+	// frappe and ratings gain nothing from a pipeline depth of 0. Above it, generated logs with 39 fields gain much. See "The
+	// length of a training and the pipeline depth" in e2e/measure/README.md.
+	freshRecords = 500_000
 	// packedIDs is above how many ids their rows are stored in fewer bits.
 	packedIDs = 5_000_000
 	// idValues is above how many values a field is an id. Counts this small are exact, however the data are read.
@@ -63,8 +67,9 @@ var lengthRules = []defaultRule{
 		{"R is at most 12.5 million.", "A power of two from 32 to 16,384 that gives 40 to 150 steps per epoch. It is halved, down to 256, until there are 600 steps in all."},
 		{otherwise, "The same, but at least 1,024 per lane"},
 	}, "Large batches are cheaper, but a model learns by the step.", func(r resolver) any { return r.fillingLanes(r.batch()) }},
-	{autoDepth, always("1"), "Workers go on while a step is committed, and many workers get further in that time. But fresh gradients save epochs.",
-		func(resolver) any { return nil }},
+	{autoDepth, cases{{"R is at least 500,000.", "0"}, {otherwise, "1"}},
+		"With a pipeline, workers go on while a step is committed. But few epochs at a high learning rate need fresh gradients.",
+		func(r resolver) any { return only(r.Records >= freshRecords, new(0)) }},
 	byProfile(autoTransfer, "The network's gradients are most of the traffic of many workers, and those of the rows most of the logs."),
 	{autoLanes, cases{{"R is at most 12.5 million.", "4"}, {otherwise, "[Up to 64](scaling.md#lanes)"}},
 		"Each lane can occupy a worker, and costs one gradient of the network.",

@@ -100,12 +100,18 @@ func writeProfile(b *strings.Builder, p profile) {
 		}
 		if i := slices.IndexFunc(p.rules, func(o override) bool { return o.path == base.path }); i >= 0 {
 			writeCases(b, base.path, p.rules[i].what, why)
-		} else if slices.Contains(p.off, base.path) && base.path == autoPerEpoch {
-			writeCases(b, base.path, always("1"), "")
 		} else if slices.Contains(p.off, base.path) {
-			writeCases(b, base.path, always("Off"), "")
+			writeCases(b, base.path, always(offValue(p, base.path)), "")
 		}
 	}
+}
+
+// offValue is what a setting comes to if a profile lists it as off.
+func offValue(p profile, path string) string {
+	if path == autoPerEpoch || path == autoDepth && p.kind != kindAsync {
+		return "1"
+	}
+	return "Off"
 }
 
 func TestAProfileHasOneRuleForASettingOfTheBase(t *testing.T) {

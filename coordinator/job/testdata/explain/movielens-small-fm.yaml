@@ -83,7 +83,7 @@ spec:
 # ~ train.batch_size: 8192
 #       Large batches are cheaper, but a model learns by the step.
 # ~ train.pipeline_depth: 0
-#       Workers go on while a step is committed, and many workers get further in that time. But fresh gradients save epochs.
+#       With a pipeline, workers go on while a step is committed. But few epochs at a high learning rate need fresh gradients.
 # ~ train.lanes: 4
 #       Each lane can occupy a worker, and costs one gradient of the network.
 # ~ train.monitor.metric: "log_loss"
