@@ -17,7 +17,6 @@ const (
 	kindRetrieval
 	kindUnvalidated
 	kindLarge
-	kindCostly
 	kindSinglePass
 )
 
@@ -57,7 +56,6 @@ func (j *Job) resolverFor(f Facts) resolver {
 	if slices.Contains(r.Auto, autoEpochs) {
 		epochs = r.value(autoEpochs).(int)
 	}
-	add(kindCostly, f.Records >= 500_000 && epochs >= 10 && !r.is(kindUnvalidated|kindRetrieval))
 	add(kindSinglePass, epochs == 1)
 	return r
 }
@@ -84,7 +82,7 @@ type override struct {
 
 // profiles has all of them. A job can have several, and a setting follows the first of those that has a rule for it.
 var profiles = []profile{timeOrderProfile, asyncProfile, searchProfile, warmProfile, eventsProfile, retrievalProfile, unvalidatedProfile,
-	largeProfile, costlyProfile, singlePassProfile}
+	largeProfile, singlePassProfile}
 
 var timeOrderProfile = profile{
 	kind: kindTimeOrder,
@@ -284,22 +282,6 @@ func (l learning) largeRules() []override {
 }
 
 const unaveraged = "`average_weights` is off."
-
-var costlyProfile = profile{
-	kind: kindCostly,
-	name: "Costly epochs",
-	when: "R is at least 500,000, and the job has 10 or more validated epochs and no retrieval task.",
-	why:  "The validations may save some of the epochs.",
-	rules: []override{
-		{autoStopping, cases{{"The log loss is monitored.", "As in the base, with a `min_gain` of 0.02"}, {otherwise, "As in the base"}}, func(r resolver) any {
-			e := &EarlyStopping{Patience: r.patience()}
-			if r.Train.Monitor.Metric == MetricLogLoss {
-				e.MinGain = 0.02
-			}
-			return e
-		}},
-	},
-}
 
 var singlePassProfile = profile{
 	kind:  kindSinglePass,

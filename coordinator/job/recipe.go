@@ -25,8 +25,8 @@ const (
 	// leastSteps is how many steps a training needs in all, and epochSteps in each epoch.
 	leastSteps, epochSteps = 600, 40
 	// freshRecords is from how many records on a training has too few epochs to make up for stale gradients. Below it, anime,
-	// frappe and ratings gain nothing from a pipeline depth of 0. Above it, generated logs with 39 fields gain much. See "The
-	// length of a training and the pipeline depth" in e2e/measure/README.md.
+	// frappe and ratings gain nothing from a pipeline depth of 0, and a generated log with 39 fields little. Above it, such logs
+	// gain much. See "The length of a training and the pipeline depth" in e2e/measure/README.md.
 	freshRecords = 500_000
 	// packedIDs is above how many ids their rows are stored in fewer bits.
 	packedIDs = 5_000_000
@@ -55,12 +55,9 @@ var versionRules = []defaultRule{
 }
 
 var lengthRules = []defaultRule{
-	{autoEpochs, cases{
-		{"R is at most 500,000.", "5 million / R, but at most 30"},
-		{"R is at most 2 million.", "10"},
-		{otherwise, "20 million / R, but at least 1"},
-	}, "A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.",
-		func(r resolver) any { return max(r.epochsIn(20_000_000, 10), r.epochsIn(5_000_000, 30)) }},
+	{autoEpochs, always("As many as fit into 7,200 × √R records, from 1 to 30. That budget is kept between 5 and 20 million records."),
+		"A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.",
+		func(r resolver) any { return r.epochsIn(recordsToTrain(r.Records), 30) }},
 	{autoSearchEpochs, always("As `train.epochs`"), "The supernet needs as much training as the final model.",
 		func(r resolver) any { return r.Train.Epochs }},
 	{autoBatchSize, cases{
@@ -105,8 +102,9 @@ var stoppingRules = []defaultRule{
 			return math.Ceil(300*eval.BaseLogLoss(r.Positives)) / 1e6
 		}},
 	{autoStopping, always("On, with a `patience` of 3 to 10 validations that spans an epoch and 150 steps"),
-		"A few steps without a gain may be chance. Costly epochs must pay, and smaller data give too noisy a curve to tell.",
-		func(r resolver) any { return &EarlyStopping{Patience: r.patience()} }},
+		"A few steps without a gain may be chance.", func(r resolver) any {
+			return &EarlyStopping{Patience: max(3, r.Train.Monitor.PerEpoch, int(min(10, 1+149/r.job.StepsPerEpoch(r.Records))))}
+		}},
 	{autoRestoreBest, cases{{"There is more than one validation.", "`true`"}}, "Early stopping ends after the best model.",
 		func(r resolver) any { return r.Train.Epochs*r.Train.Monitor.PerEpoch > 1 }},
 	{autoCalibration, cases{{"The job does not set `positive_weight`.", "`platt`"}}, "Regularization distorts the probabilities.",
@@ -307,6 +305,13 @@ func (r resolver) finalRate() any {
 	return 0.05
 }
 
+// recordsToTrain returns how many records a training may see in all its epochs together. More data need more steps, but fewer
+// passes. The factor lets the budget begin to grow at about 500,000 records. "The length of a training and the pipeline depth"
+// in e2e/measure/README.md has measurements on generated logs of several sizes, and says why the default has no min_gain.
+func recordsToTrain(records int64) int64 {
+	return min(max(5_000_000, int64(7200*math.Sqrt(float64(records)))), 20_000_000)
+}
+
 // epochsIn returns how many epochs fit into so many records, up to most.
 func (r resolver) epochsIn(records, most int64) int {
 	return max(int(min(records/r.Records, most)), 1, r.Train.Monitor.MinEpochs)
@@ -324,11 +329,6 @@ func (r resolver) fillingLanes(batch int) int {
 		return max(batch, lanes*laneRecords)
 	}
 	return max(batch, 8*r.Train.Lanes) // which matters only for more lanes than their rule gives
-}
-
-// patience returns after how many validations without a gain a training ends.
-func (r resolver) patience() int {
-	return max(3, r.Train.Monitor.PerEpoch, int(min(10, 1+149/r.job.StepsPerEpoch(r.Records))))
 }
 
 // smallBatchFactor is what a learning rate is multiplied by for the noise of a small batch.

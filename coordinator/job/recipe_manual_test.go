@@ -9,7 +9,7 @@ import (
 )
 
 // matrixSettings are the settings that the manual's matrices show.
-var matrixSettings = []string{autoEpochs, autoBatchSize, autoLanes, autoDepth, autoMetric, autoStopping + ".patience", autoStopping + ".min_gain",
+var matrixSettings = []string{autoEpochs, autoBatchSize, autoLanes, autoDepth, autoMetric, autoStopping + ".patience",
 	autoRestoreBest, autoCalibration, autoDropout, rowOptimizer + autoRate, denseOptimizer + autoRate, rowOptimizer + autoDecay, autoAverage}
 
 // matrixColumn is a job of the grid.

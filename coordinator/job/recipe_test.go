@@ -110,7 +110,7 @@ func TestOnePassHasEnoughSteps(t *testing.T) {
 }
 
 func TestTheAverageIsTheModelAtEveryValidation(t *testing.T) {
-	const records = 3_600_000
+	const records = 1_600_000
 	j := mustParse(t, "f", bare, newest).ForRows(records)
 	rows, _ := j.Spec.Train.Optimizers()
 	o, err := optim.New(optim.Config{Name: optim.SGD, LearningRate: 1, AverageSteps: rows.AverageSteps, AverageStops: rows.AverageStops})

@@ -164,7 +164,7 @@ spec:
 # ~ train.monitor.min_delta: 0.00001
 #       Smaller gains are not worth another epoch.
 #   train.early_stopping: {"patience":3}
-#       A few steps without a gain may be chance. Costly epochs must pay, and smaller data give too noisy a curve to tell.
+#       A few steps without a gain may be chance.
 #   calibration.method: "platt"
 #       Regularization distorts the probabilities.
 #   model.hidden: [128,64]
