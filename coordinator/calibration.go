@@ -26,11 +26,25 @@ func (r *run) levelSplit() string {
 	switch d := &r.measured.Spec.Data; {
 	case len(d.FixedColumns()) > 0: // the final stage cannot train through the calibration
 		return splitValid
-	case r.measured.Spec.From != nil && d.Holdout.Random() && d.Holdout.Validates():
+	case r.measured.Spec.From != nil && d.Holdout.Random() && d.Holdout.Validates() && len(d.Tasks) == 0 && r.rarerLabels() >= levelLabels:
 		// The calibration and the final stage have seen only a sample of the day, whose chance would set the level.
 		return job.SplitLearned
 	}
 	return ""
+}
+
+// levelLabels is how often the rarer label must occur for a day to set the level exactly. From there on, the output bias follows
+// the day's rate anyway. With fewer, the bound on its steps keeps some of the earlier level, which is the better estimate.
+const levelLabels = 40
+
+// rarerLabels counts the training records with the rarer of two labels.
+func (r *run) rarerLabels() float64 {
+	for _, s := range r.position.status.GetSplits() {
+		if p := s.GetPositives(); s.GetSplit() == splitTrain {
+			return min(p, 1-p) * float64(s.GetRows())
+		}
+	}
+	return 0
 }
 
 // calibrates reports whether the validations of the stage under way fit a calibration.
