@@ -85,6 +85,10 @@ func (o *openData) describeTimes(ctx context.Context, r *proto.DataReport, j *jo
 		}
 		r.Notices = append(r.Notices, &proto.Notice{Text: fmt.Sprintf("records from %s on wait for late labels: keep their files, with the labels up to date, for the next update",
 			time.Unix(delay.Window.Until, 0).UTC().Format(time.DateTime))})
+		if lost := delay.Window.Lost; len(lost) > 0 {
+			r.Notices = append(r.Notices, &proto.Notice{File: lost[0], Count: uint64(len(lost)),
+				Text: "the file is gone, so its records that waited for late labels are not trained on"})
+		}
 	}
 	if j.Calendar() == nil {
 		return nil

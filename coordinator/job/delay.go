@@ -2,6 +2,7 @@ package job
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -26,7 +27,36 @@ type DelayWindow struct {
 	Waiting []string `json:"waiting,omitempty"`
 	// Late are new files whose records are all older than From. They are taken whole.
 	Late []string `json:"late,omitempty"`
+
+	// Without are files that a follower has set aside, so that an update does not inherit them as Earlier.
+	Without []string `json:"-"`
+	// Lost are the files that were to be Earlier, and are gone.
+	Lost []string `json:"-"`
+	// Checked says which records the publishing gate reads of a training file, which it opens as a test file.
+	Checked CheckedRecords `json:"-"`
 }
+
+// CheckedRecords is a value of DelayWindow.Checked. Its zero value is for any other reader.
+type CheckedRecords int
+
+const (
+	// AllRecords includes those that wait, for which a missing label counts as negative.
+	AllRecords CheckedRecords = iota + 1
+	// MaturedRecords are those that the job trains on.
+	MaturedRecords
+)
+
+// Checking returns the data for the publishing gate. They stay as they are without a window.
+func (d Data) Checking(which CheckedRecords) Data {
+	if d.LabelDelay != nil && !d.LabelDelay.Open() {
+		d.LabelDelay = new(*d.LabelDelay)
+		d.LabelDelay.Window.Checked = which
+	}
+	return d
+}
+
+// NoneMatured is part of the error of a job whose label delay leaves it too few records.
+const NoneMatured = "data.label_delay leaves out the records"
 
 // Open reports whether the window has yet to be found. l may be nil.
 func (l *LabelDelay) Open() bool { return l != nil && l.Window.Until == 0 }
@@ -53,6 +83,9 @@ func (d *Data) keepDelay(was *Data, hash string) {
 	}
 	w := DelayWindow{Of: hash, From: before.Until}
 	for _, name := range before.Waiting {
+		if slices.Contains(d.LabelDelay.Window.Without, name) {
+			continue
+		}
 		if was.Root != "" && was.Root != d.Root && !filepath.IsAbs(name) && !strings.Contains(name, "://") {
 			root, settings, has := strings.Cut(was.Root, "?")
 			name = strings.TrimSuffix(root, "/") + "/" + name

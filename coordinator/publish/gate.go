@@ -35,7 +35,14 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 			r.Files[name] = why
 		}
 	}
-	if len(r.Files) == 0 && r.Model == "" { // the failures name a file in another way than the job
+	if delay := j.Spec.Data.LabelDelay; delay != nil {
+		for _, name := range delay.Window.Earlier {
+			if why := of(gate.Name(name)); why != "" {
+				r.Matured = append(r.Matured, coordinator.FollowedFile{Name: name, HeldBack: "its labels have matured, and " + why})
+			}
+		}
+	}
+	if len(r.Files)+len(r.Matured) == 0 && r.Model == "" { // the failures name a file in another way than the job
 		r.Model = show.Clip(v.Failures[0].String(), reasonMax)
 	}
 	return r, nil

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
@@ -100,9 +102,12 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 	if slices.ContainsFunc(files, func(f timedFile) bool { return f.oldest <= w.From && f.newest >= w.From+delay }) {
 		w.Earlier = nil
 	}
+	if w.Earlier, w.Lost, err = presentNames(ctx, d, w.Earlier); err != nil {
+		return w, err
+	}
 	earlier, err := timedFiles(ctx, d, w.Earlier)
 	if err != nil {
-		return w, fmt.Errorf("records of an earlier file wait for data.label_delay, so put it back, or export a file that includes its days: %w", err)
+		return w, fmt.Errorf("records of an earlier file wait for data.label_delay, so repair it, or export a file that includes its days: %w", err)
 	}
 	earlier = slices.DeleteFunc(earlier, func(old timedFile) bool {
 		return slices.ContainsFunc(files, func(f timedFile) bool { return f.location == old.location })
@@ -118,4 +123,48 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 		}
 	}
 	return w, nil
+}
+
+// presentNames returns the files that now have the records of some earlier ones, and the names of those whose records are lost.
+// Warehouses rewrite a partition under new names, so whatever its folder has now stands for a file that is gone.
+func presentNames(ctx context.Context, d job.Data, names []string) (present, lost []string, err error) {
+	listed := map[string][]Arrived{}
+	list := func(pattern string) (found []Arrived, err error) {
+		found, known := listed[pattern]
+		if !known {
+			found, err = Arrivals(ctx, job.Data{Root: d.Root, Rules: d.Rules, Train: []string{pattern}})
+			listed[pattern] = found
+		}
+		return found, err
+	}
+	taken := map[string]bool{}
+	for _, name := range names {
+		found, err := list(name)
+		if folder, ok := partitionOf(name); ok && err == nil && len(found) == 0 {
+			found, err = list(folder)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		if len(found) == 0 {
+			lost = append(lost, name)
+		}
+		for _, f := range found {
+			if !taken[f.Name] {
+				taken[f.Name] = true
+				present = append(present, f.Name)
+			}
+		}
+	}
+	return present, lost, nil
+}
+
+// partitionOf returns the folder of a file, and whether that is named like a partition, as in dt=2026-03-01.
+func partitionOf(name string) (folder string, ok bool) {
+	var settings string
+	if at := strings.Index(name, "?"); at >= 0 && strings.Contains(name, "://") {
+		name, settings = name[:at], name[at:]
+	}
+	folder, _ = path.Split(name)
+	return folder + settings, strings.Contains(path.Base(folder), "=")
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
@@ -118,7 +119,7 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 			}
 		}
 		if s.schema.Delayed != nil {
-			msg += "; data.label_delay leaves out the records from " + time.Unix(s.schema.Window.Until, 0).UTC().Format(time.DateTime) + " on, and those that an earlier model has learned"
+			msg += "; " + job.NoneMatured + " from " + time.Unix(s.schema.Window.Until, 0).UTC().Format(time.DateTime) + " on, and those that an earlier model has learned"
 		}
 		if g := s.schema.Identity.Group; g != nil {
 			msg += fmt.Sprintf("; column %q may have too few groups", g.Column)

@@ -27,6 +27,7 @@ type File struct {
 	// Released: somebody has overruled the gate. A file that is still HeldBack waits for its job.
 	Released bool `json:"released,omitempty"`
 	// Quiet: a server has written it, and the model that had it was given up. The next one stores its events without training on them.
+	// Any other file is quiet if it was Early. Quiet files begin no job by themselves.
 	Quiet bool `json:"quiet,omitempty"`
 	// Merged is job.ServedFile.Model if this follower has merged it, and otherwise 0.
 	Merged uint64 `json:"-"`
@@ -70,6 +71,8 @@ type Link struct {
 	Why string `json:"why,omitempty"`
 	// Once: a job of these files failed for a reason that need not be theirs.
 	Once bool `json:"failed_once,omitempty"`
+	// Early: its files are aside only until the next ones come. See TooEarly.
+	Early bool `json:"early,omitempty"`
 	// Failures is how often its file was set aside for reasons other than its content. If not 0, it is tried again.
 	Failures int `json:"failures,omitempty"`
 	// Job and JobNumber are those of its job, empty when it had none.
@@ -270,6 +273,8 @@ func (c Chain) waiting(seen []File) (all []waiting) {
 		case k.link.Hash != "" && isServed(f):
 			f.Quiet = continues
 		case !same(k.file, f) && (k.link.Job != "" || !isServed(f)): // a removal changes a server's file, which stays left out
+		case k.link.Early:
+			f.Quiet = true
 		case k.file.HeldBack == "":
 			continue
 		case k.file.Released:

@@ -31,11 +31,14 @@ func (c Chain) BackTo(number uint64) ([]Link, error) {
 	return changed, nil
 }
 
+// leftOut is the Why of a link that LeaveOut makes.
+const leftOut = "left out"
+
 // LeaveOut sets a file aside for good. If a model has it, the chain goes back to the one before, and
 // the other files since then are as new.
 func (c Chain) LeaveOut(f File) ([]Link, error) {
 	l, at := c.with(f.Name)
-	out := Link{Number: c.next(), State: Aside, Files: []File{f}, Why: "left out"}
+	out := Link{Number: c.next(), State: Aside, Files: []File{f}, Why: leftOut}
 	switch {
 	case l == nil && c.places([]File{f})[0].trained():
 		return nil, fmt.Errorf("%s is in an old model, and the one before it is not kept any more", f.Name)

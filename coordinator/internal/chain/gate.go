@@ -10,6 +10,8 @@ type Rejection struct {
 	// Files has the reasons of the files that have failed, by name. Model counts only if there are none.
 	Files map[string]string
 	Model string
+	// Matured are files of earlier jobs whose records have waited for late labels, and have failed now. Each is HeldBack.
+	Matured []File
 }
 
 // Overruled reports whether the link's files were released, so that the gate cannot stop its model.
@@ -27,6 +29,13 @@ func (c Chain) Rejected(r Rejection) []Link {
 			held = append(held, f)
 		}
 	}
+	var sources Chain // the links that give the matured files up
+	for _, f := range r.Matured {
+		if from, _ := c.Apply(sources).with(f.Name); from != nil {
+			sources = sources.Apply([]Link{from.without(f.Name)})
+		}
+		held = append(held, f)
+	}
 	if len(held) == 0 {
 		if len(l.Files) > 1 && !l.live() {
 			return c.Failed(r.Model, true)
@@ -38,12 +47,12 @@ func (c Chain) Rejected(r Rejection) []Link {
 		}
 	}
 	l.State, l.Why, l.Files, l.Once, l.Failures = Aside, heldBack, held, false, 0
-	return []Link{*l}
+	return append([]Link{*l}, sources...)
 }
 
 // HeldBack counts the link's files that wait for a person, because the gate has stopped them or their job has failed.
 func (l *Link) HeldBack() (files int) {
-	if l.State != Aside || l.Job == "" || l.Hash != "" {
+	if l.State != Aside || l.Job == "" || l.Hash != "" || l.Early {
 		return 0
 	}
 	for _, f := range l.Files {

@@ -157,10 +157,12 @@ func (f *follower) tell() *proto.Follower {
 	told.Name = f.job.Metadata.Name
 	told.Waiting = tellFiles(slices.Concat(f.backlog.queued, f.chain.Waiting(f.arrivals.settled)))
 	for _, link := range slices.Backward(f.chain) {
-		switch link.State {
-		case chain.Trained:
+		switch {
+		case link.Early: // nobody has to do anything about it
+			link.State = chain.Again
+		case link.State == chain.Trained:
 			told.Files += uint64(link.Count())
-		case chain.Aside, chain.Again:
+		case link.State != chain.Training:
 			told.Aside += uint64(len(link.Files))
 		}
 		if len(link.Files) == 0 && link.State != chain.Trained || len(told.Links) >= linksTold && link.HeldBack() == 0 || len(told.Links) == 2*linksTold {

@@ -108,5 +108,11 @@ func (m *Manager) rejectChanged(ctx context.Context, f *follower, link *chain.Li
 	if len(reasons) > 0 {
 		return &Rejection{Files: reasons}, nil
 	}
+	for i := 0; r != nil && i < len(r.Matured); i++ { // they are checked again once they differ from what they are now
+		held := &r.Matured[i]
+		if at := slices.IndexFunc(now, func(is chain.File) bool { return is.Name == held.Name }); at >= 0 {
+			held.Size, held.Version = now[at].Size, now[at].Version
+		}
+	}
 	return r, nil
 }

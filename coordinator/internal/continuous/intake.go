@@ -68,6 +68,9 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	if e := j.Spec.Data.Events; e != nil {
 		e.Trained = job.NewTrained(f.tag(), link.Number, all.Trained(f.arrivals.all, link))
 	}
+	if delay := j.Spec.Data.LabelDelay; delay != nil {
+		delay.Window.Without = all.Barred()
+	}
 	if link.Contest, err = m.contest(ctx, f, head, j); err != nil {
 		return err
 	}

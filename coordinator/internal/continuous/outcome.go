@@ -2,9 +2,11 @@ package continuous
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -38,6 +40,8 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 		changed = f.chain.Interrupted("its job is gone", false)
 	case e.GetPhase() == proto.Phase_PHASE_CANCELLED:
 		changed = f.chain.Cancelled()
+	case e.GetPhase() == proto.Phase_PHASE_FAILED && f.chain.Head() != nil && strings.Contains(e.GetError(), job.NoneMatured):
+		return m.setLinks(f, f.chain.TooEarly())
 	case e.GetPhase() == proto.Phase_PHASE_FAILED && faultsContent(e, link.Files):
 		changed = f.chain.Failed(e.GetError(), true)
 	case e.GetPhase() == proto.Phase_PHASE_FAILED:

@@ -47,7 +47,10 @@ func TestTraces(t *testing.T) {
 			"new-cluster": w.newCluster,
 			"wait":        w.wait,
 			// The gate and the referee.
-			"bad":     func(args []string) { w.held[args[0]] = true },
+			"bad": func(args []string) { w.held[args[0]] = true },
+			"matures-badly": func(args []string) {
+				w.matured = append(w.matured, FollowedFile{Name: args[0], HeldBack: "it has no clicks"})
+			},
 			"referee": func(args []string) { w.retrainedWins = args[0] == "prefers-retrained" },
 			// The model store.
 			"withdraw": func(args []string) { w.models[args[0]].withdrawn = true },

@@ -45,6 +45,7 @@ type tracedWorld struct {
 	files         []FollowedFile
 	models        map[string]*tracedModel
 	held          map[string]bool
+	matured       []FollowedFile // of earlier jobs, which fail in the next verdict
 	retrainedWins bool
 	away          bool
 
@@ -141,6 +142,9 @@ func (w *tracedWorld) Admit(_ context.Context, j *job.Job) (*Admission, error) {
 		if from.Replaces != "" {
 			line += " replaces=" + short(from.Replaces)
 		}
+	}
+	if delay := j.Spec.Data.LabelDelay; delay != nil && len(delay.Window.Without) > 0 {
+		line += fmt.Sprintf(" without=%v", delay.Window.Without)
 	}
 	e := &Job{Number: uint64(len(w.jobs) + 1), JobStatus: &proto.JobStatus{Job: j.Metadata.Name, Phase: proto.Phase_PHASE_TRAINING, Spec: j.JSON()}}
 	e.Runs = func() []string { return []string{e.Job + "-" + tracedRun} }
@@ -290,12 +294,14 @@ func (w *tracedWorld) Judge(_ context.Context, s *proto.JobStatus, _ string) (*R
 			reasons[name] = "it has no clicks"
 		}
 	}
-	if len(reasons) == 0 {
+	matured := w.matured
+	w.matured = nil
+	if len(reasons)+len(matured) == 0 {
 		w.say("gate: %s passes", s.GetJob())
 		return nil, nil
 	}
 	w.say("gate: %s fails", s.GetJob())
-	return &Rejection{Files: reasons}, nil
+	return &Rejection{Files: reasons, Matured: matured}, nil
 }
 
 func (w *tracedWorld) Compare(_ context.Context, _ string, update *job.Job, location string) (bool, string, error) {

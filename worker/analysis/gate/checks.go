@@ -73,7 +73,7 @@ type checks struct {
 	task string
 	// retrieval says that only positives are read.
 	retrieval bool
-	// delayed says that the labels of a new file are not complete yet.
+	// delayed says that the labels of a new file are not complete yet. checkMatured checks them later.
 	delayed bool
 	// live says that servers have written all files. An unusual day is no broken export, so only the lists can fail.
 	live bool

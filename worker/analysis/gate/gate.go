@@ -83,6 +83,8 @@ type examination struct {
 	// learned are the recent files from before this job.
 	learned   []report.FileStats
 	inventory dataset.Inventory
+	// matured is the reference for the labels of a job with a label delay. checkFiles brings it up to date.
+	matured []report.FileStats
 	// fit is the AUC of a model from scratch on its first training file.
 	fit float64
 	// With an event log, the Job has the records of its newest events instead, which count as one file.
@@ -114,6 +116,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 		}
 	}
 	e.history = history{files: slices.Clone(before.Files), modelAUC: before.AUC, heldOut: before.HeldOut}
+	e.matured = before.Matured
 	own := cmp.Or(c.Artifact, c.Checkpoint)
 	if c.Job.Spec.Budget.Serves() { // the earlier model is a checkpoint, and only full models tell which values are new
 		own = c.Checkpoint
@@ -161,6 +164,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	e.verdict.Passed = len(e.verdict.Failures) == 0
 	all := slices.Concat(before.Files, e.verdict.Files)
 	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
+	r.Matured = e.matured
 	if measureOnly && !c.retrains() && !slices.ContainsFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == job.CheckLists }) {
 		r.Verdict = nil
 	}
@@ -248,6 +252,9 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 			m.forgetAUC() // on training records it is too high a reference for later jobs
 		}
 		e.verdict.Files = append(e.verdict.Files, m.FileStats)
+	}
+	if e.matured, err = e.checkMatured(ctx, e.matured, measureOnly); err != nil {
+		return err
 	}
 	if err := e.checkValidation(ctx, measureOnly); err != nil {
 		return err

@@ -82,7 +82,7 @@ func (e *examination) measure(ctx context.Context, of job.Data, name string, sco
 	m := &measured{FileStats: report.FileStats{Name: Name(name)}}
 	d, by := asTest(of, name), cmp.Or(e.current, e.trained)
 	var known dataset.Inventory
-	if of.Weight == e.Job.Spec.Data.Weight { // the first pass has counted with the job's weights
+	if of.Weight == e.Job.Spec.Data.Weight && !onlyMatured(of) { // the first pass has counted all records, with the job's weights
 		known = e.inventory
 	}
 	data, err := count(ctx, known, d, e.history, &m.FileStats)
@@ -125,7 +125,10 @@ func (e *examination) measure(ctx context.Context, of job.Data, name string, sco
 func asTest(d job.Data, files ...string) job.Data {
 	d.Train, d.Valid, d.Test, d.Holdout, d.Order = nil, nil, files, nil, ""
 	d.Learned = nil
-	return d
+	if onlyMatured(d) {
+		return d
+	}
+	return d.Checking(job.AllRecords)
 }
 
 // unlogged is for reading data of which training has logged everything.

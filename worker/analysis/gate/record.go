@@ -26,6 +26,8 @@ type record struct {
 	Verdict *report.Verdict `json:"verdict,omitempty"`
 	// Files are the last files that the model and its ancestors were trained on, oldest first.
 	Files []report.FileStats `json:"files"`
+	// Matured is the same for the records whose labels have matured, in a job with a label delay.
+	Matured []report.FileStats `json:"matured,omitempty"`
 	// AUC is what the model is known to reach, for as long as no file has an AUC; 0: unknown.
 	AUC float64 `json:"auc,omitempty"`
 	// HeldOut is the same for the metrics of each task.

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
@@ -39,6 +40,11 @@ func (e *Encoder) count(c *Census) {
 	for r, label := range e.Labels {
 		if !s.Retrieval || label == block.LabelPositive {
 			weights[r] = 1
+		}
+	}
+	for r, m := range e.maturity {
+		if m != matured && s.Window.Checked == job.MaturedRecords {
+			weights[r] = 0
 		}
 	}
 	for _, f := range e.Faults {

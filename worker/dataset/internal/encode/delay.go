@@ -7,7 +7,9 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
@@ -35,19 +37,55 @@ func (e *Encoder) SetFile(name string) {
 	})
 }
 
-// keepWindow leaves out the rows whose labels are not complete, and those that an earlier job has trained on. A row without a time stays.
-func (e *Encoder) keepWindow(rec arrow.Record) {
+// maturity is where a record lies in the window of a label delay.
+type maturity uint8
+
+const (
+	// A record without a time is matured too.
+	matured maturity = iota
+	learnedBefore
+	waiting
+)
+
+// findMaturity sets that of each row, or of none without a label delay.
+func (e *Encoder) findMaturity(rec arrow.Record) {
+	e.maturity = e.maturity[:0]
 	f, w := e.Schema.Delayed, e.Schema.Window
 	if f == nil {
 		return
 	}
-	if heldOutFiles := e.portion.split != inTrain && e.portion.held == nil; e.late || heldOutFiles {
+	if heldOutFiles := e.portion.split != inTrain && e.portion.held == nil && w.Checked == 0; e.late || heldOutFiles {
 		w.From = 0
 	}
-	for r := range e.Bad {
+	for r := range int(rec.NumRows()) {
 		text := strings.TrimSpace(cells.Shown(rec.Column(1+f.Col), r))
-		if at, ok := RecordTime(cells.UnsafeBytes(text), e.Schema.DateOrder); ok && (at < w.From || at >= w.Until) {
-			e.Bad[r] = true
+		switch at, ok := RecordTime(cells.UnsafeBytes(text), e.Schema.DateOrder); {
+		case ok && at >= w.Until:
+			e.maturity = append(e.maturity, waiting)
+		case ok && at < w.From:
+			e.maturity = append(e.maturity, learnedBefore)
+		default:
+			e.maturity = append(e.maturity, matured)
 		}
+	}
+}
+
+// excusePending lets the rows that wait go without a label. Like any conversion that has yet to come, it counts as negative.
+func (e *Encoder) excusePending() {
+	if len(e.maturity) == 0 {
+		return
+	}
+	e.Faults = slices.DeleteFunc(e.Faults, func(f fault.Record) bool { return f.Msg == missingLabel && e.maturity[f.Row] == waiting })
+	for r, m := range e.maturity {
+		if m == waiting && e.Labels[r] == block.LabelNone {
+			e.Labels[r] = block.LabelNegative
+		}
+	}
+}
+
+// keepWindow leaves out the rows whose labels are not complete, and those that an earlier job has trained on.
+func (e *Encoder) keepWindow() {
+	for r, m := range e.maturity {
+		e.Bad[r] = e.Bad[r] || m != matured && e.Schema.Window.Checked != job.AllRecords
 	}
 }

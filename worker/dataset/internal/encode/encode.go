@@ -48,6 +48,8 @@ type Encoder struct {
 	identities  identities
 	// late says that the file is one of job.DelayWindow.Late.
 	late bool
+	// maturity is that of each row, and empty without a label delay.
+	maturity []maturity
 	// Surveys may be set after Begin. Sightings then has the good records of the record batch, of all splits.
 	Surveys   bool
 	Sightings []Sighting
@@ -99,6 +101,8 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 	if err := e.encodeLabels(r.Rec); err != nil {
 		return nil, err
 	}
+	e.findMaturity(r.Rec)
+	e.excusePending()
 	for i := range e.Schema.Fields {
 		f := &e.Schema.Fields[i]
 		if err := e.encodeColumn(i, f, r.Rec.Column(1+f.Col)); err != nil {
@@ -130,7 +134,7 @@ func (e *Encoder) Encode(r *cells.Records) ([]fault.Record, error) {
 	if err := e.identify(r.Rec); err != nil {
 		return nil, err
 	}
-	e.keepWindow(r.Rec)
+	e.keepWindow()
 	if err := e.portion.assign(e, r.Rec); err != nil {
 		return nil, err
 	}

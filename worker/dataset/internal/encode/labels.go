@@ -168,13 +168,15 @@ func AddOther(others []string, v string) []string {
 	return append(others, v)
 }
 
+const missingLabel = "the label is missing"
+
 // noLabel is for a row that has none: a fault, unless the data are only scored.
 func (e *Encoder) noLabel(row int) {
 	e.Labels[row] = block.LabelNone
 	if e.Schema.Scoring {
 		e.event(row, len(e.Cols)-1, fault.OddUnlabelled, 1)
 	} else {
-		e.Fault(row, 0, "the label is missing")
+		e.Fault(row, 0, missingLabel)
 	}
 }
 

@@ -181,7 +181,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 	if s.Held = d.Holdout; s.Held != nil && s.Held.Column != "" {
 		s.Order = &Field{Name: s.Held.Column, Column: s.Held.Column, Numeric: true, ValuesMax: 1, Col: read(s.Held.Column)}
 	}
-	if delay := d.LabelDelay; delay != nil && !delay.Open() && len(d.Train) > 0 {
+	if delay := d.LabelDelay; delay != nil && !delay.Open() && (len(d.Train) > 0 || delay.Window.Checked != 0) {
 		s.Delayed = &Field{Name: delay.Column, Column: delay.Column, Col: read(delay.Column)}
 		s.Window = delay.Window
 	}

@@ -1,0 +1,86 @@
+//go:build linux
+
+package invariants
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fathom-train/fathom/e2e/internal/tier"
+	"github.com/fathom-train/fathom/e2e/process"
+)
+
+// delayedTable is a table with a partition for each day, whose labels are complete after two days.
+type delayedTable struct {
+	t      *testing.T
+	folder string
+	// broken is the day whose join with the conversions has failed.
+	broken int
+}
+
+const delayedRecords = 600
+
+// export rewrites the partitions from a day up to today under new names. Labels that may still come are empty.
+func (d delayedTable) export(first, today int) (last string) {
+	for day := first; day <= today; day++ {
+		random := rand.New(rand.NewPCG(uint64(day), 0))
+		lines := []string{"time,item,bought"}
+		for i := range delayedRecords {
+			item := random.IntN(20)
+			label := fmt.Sprint(int(float64(item)/40 + random.Float64()))
+			if day == d.broken {
+				label = "0"
+			}
+			if day > today-2 {
+				label = ""
+			}
+			lines = append(lines, fmt.Sprintf("%s,i%d,%s", time.Date(2026, 3, day, 0, 2*i, 0, 0, time.UTC).Format(time.DateTime), item, label))
+		}
+		last = filepath.Join(d.folder, fmt.Sprintf("dt=2026-03-%02d", day))
+		d.must(os.RemoveAll(last))
+		d.must(os.MkdirAll(last, 0o755))
+		d.must(os.WriteFile(fmt.Sprintf("%s/part-of-night-%d.csv", last, today), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+	}
+	return last
+}
+
+func (d delayedTable) must(err error) {
+	d.t.Helper()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+func TestLateLabelsAreFoundInRewrittenPartitionsAndChecked(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	work := t.TempDir()
+	table := delayedTable{t, work + "/table", 8}
+	table.export(1, 8)
+	process.CLI(t, 0, "run", table.folder, "--label", "bought", "--label-delay", "2", "--set", "train.epochs=2", "--workdir", work+"/8")
+	update := func(status, from, today int) (said string, records int) {
+		dir := fmt.Sprint(work, "/", today)
+		_, said = process.CLI(t, status, "run", table.export(today-2, today), "--from", fmt.Sprint(work, "/", from), "--workdir", dir, "--fail-on-gate")
+		var result struct{ Splits struct{ Train, Valid int } }
+		text, err := os.ReadFile(dir + "/result.json")
+		table.must(err)
+		table.must(json.Unmarshal(text, &result))
+		return said, result.Splits.Train + result.Splits.Valid
+	}
+	if _, records := update(0, 8, 9); records != delayedRecords {
+		t.Errorf("the update has %d records, want those of the day that has matured", records)
+	}
+	if said, _ := update(65, 9, 10); !strings.Contains(said, "dt=2026-03-08/part-of-night-10.csv: its label rate is 0 %") {
+		t.Errorf("of the day without conversions it says: %s", said)
+	}
+	table.must(os.RemoveAll(table.folder + "/dt=2026-03-08"))
+	if said, records := update(0, 9, 11); records != delayedRecords || !strings.Contains(said, "the file is gone") {
+		t.Errorf("without that day, the update has %d records and says: %s", records, said)
+	}
+}

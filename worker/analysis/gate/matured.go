@@ -1,0 +1,80 @@
+package gate
+
+import (
+	"context"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// With a label delay, a job trains on records of earlier files, whose labels were not complete when those files were checked.
+// So the labels are checked when they have matured, and are compared with those that matured before them.
+
+func onlyMatured(d job.Data) bool {
+	return d.LabelDelay != nil && d.LabelDelay.Window.Checked == job.MaturedRecords
+}
+
+// checkMatured checks the labels of the records that the job has trained on, file by file. It returns the reference for the next job.
+func (e *examination) checkMatured(ctx context.Context, before []report.FileStats, measureOnly bool) ([]report.FileStats, error) {
+	if delay := e.Job.Spec.Data.LabelDelay; delay == nil || delay.Open() {
+		return nil, nil
+	}
+	all, err := e.measureMatured(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var most int64
+	for _, m := range all {
+		most = max(most, m.Records)
+	}
+	passed := history{files: slices.Clone(before), modelAUC: e.history.modelAUC, heldOut: e.history.heldOut}
+	next := history{files: slices.Clone(before)}
+	for _, m := range all {
+		failures := len(e.verdict.Failures)
+		if !measureOnly {
+			e.labels(m, passed)
+			e.quality(m, passed)
+		}
+		m.Failed = len(e.verdict.Failures) > failures
+		if 2*m.Records < most { // the window has only grazed the file, and the chance of so few labels would widen the usual range
+			continue
+		}
+		m.Missing, m.Unknown, m.Cardinality = nil, nil, nil
+		next.add(m.FileStats) // a model that has failed is continued only if somebody has released it
+		if !m.Failed {
+			passed.add(m.FileStats)
+		}
+	}
+	return next.files, nil
+}
+
+// measureMatured measures the files with matured records, oldest first. Of a history from scratch, it takes only the last ones.
+func (e *examination) measureMatured(ctx context.Context) (all []*measured, err error) {
+	d := e.Job.Spec.Data.Checking(job.MaturedRecords)
+	d.Train = slices.Concat(d.LabelDelay.Window.Earlier, d.Train)
+	files, err := dataset.Arrivals(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	var bytes int64
+	for _, file := range slices.Backward(files) {
+		bytes += file.Size
+		if e.current == nil && (len(all) == window || bytes > measuredBytes) {
+			break
+		}
+		m, err := e.measure(ctx, d, file.Name, e.current != nil)
+		if isInput(err) {
+			e.fail(report.GateFailure{Check: Unreadable, File: Name(file.Name)}, "it cannot be checked: %v", err)
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		if m.Records > 0 {
+			all = append(all, m)
+		}
+	}
+	slices.Reverse(all)
+	return all, nil
+}
