@@ -99,7 +99,7 @@ func TestFollowingABucketWhateverIsKilled(t *testing.T) {
 	r.Logged("model=000003 hash=", limit)
 
 	s.do(http.MethodPut, "/data/day1.csv", dayOf(7))
-	r.Logged("it is not trained on again", limit)
+	r.Logged("only a retraining reads it again", limit)
 	worker := r.Children("worker")[0]
 	r.Signal(syscall.SIGSTOP, worker)
 	arrive(4)

@@ -71,16 +71,15 @@ func bytesOf(files []File) (total int64) {
 	return total
 }
 
-// Locate returns files by the names that they have now, in the order of those seen. missing is one that is gone, or that has
-// changed unless files may.
-func Locate(files, seen []File, mayChange bool) (found []File, missing *File) {
+// Locate returns files by the names that they have now, in the order of those seen. missing is one that is gone. A file that
+// has changed counts as it is now.
+func Locate(files, seen []File) (found []File, missing *File) {
 	wanted := map[string]File{}
 	for _, f := range files {
 		wanted[bare(f.Name)] = f
 	}
 	for _, f := range seen {
-		// A copy of a file has another version, and is as good as the original.
-		if was, ok := wanted[bare(f.Name)]; ok && (was.Size == f.Size || mayChange) {
+		if _, ok := wanted[bare(f.Name)]; ok {
 			found = append(found, f)
 			delete(wanted, bare(f.Name))
 		}

@@ -35,7 +35,7 @@ func TestRecentFilesAcrossACalendarThatStartsOver(t *testing.T) {
 	if len(recent) != 4 || !older {
 		t.Errorf("the recent files are %v", recent)
 	}
-	if _, missing := Locate(recent, recent[1:], false); missing == nil || *missing != recent[0] {
+	if _, missing := Locate(recent, recent[1:]); missing == nil || *missing != recent[0] {
 		t.Errorf("%v is missing, want %v", missing, recent[0])
 	}
 }

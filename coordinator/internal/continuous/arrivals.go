@@ -65,7 +65,7 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	}
 	for _, file := range changed {
 		if len(f.arrivals.changed) < len(changed) {
-			m.Log.Warn("a file has changed since it was trained on; it is not trained on again", "file", file.Name)
+			m.Log.Warn("a file has changed since it was trained on; only a retraining reads it again", "file", file.Name)
 		}
 	}
 	f.arrivals.changed = changed

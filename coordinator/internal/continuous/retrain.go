@@ -155,9 +155,9 @@ func (f *follower) dueFiles(all chain.Chain) []chain.File {
 
 // admitFresh checks the job of a retraining. It needs all recent files, or its model would forget ids too early.
 func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link, recent []chain.File) (*Admission, error) {
-	files, missing := chain.Locate(recent, f.arrivals.all, f.job.Spec.Data.LabelDelay != nil)
+	files, missing := chain.Locate(recent, f.arrivals.all)
 	if missing != nil {
-		return nil, fmt.Errorf("%s is gone or has changed: keep the files for spec.updates.expire_days, or lower that", missing.Base())
+		return nil, fmt.Errorf("%s is gone: keep the files for spec.updates.expire_days, or lower that", missing.Base())
 	}
 	if !chain.FitOneJob(files) {
 		return nil, fmt.Errorf("%d recent files are too many for one job: write larger files, or lower spec.updates.expire_days", len(files))
