@@ -47,7 +47,7 @@ type Set struct {
 	digest       string
 	badRecords   int64
 	repeated     []Notice // see noteRepeated
-	members      []Notice // about those of JSON Lines
+	members      []Notice // about those of JSON Lines, and about absent columns
 	found        findings // of all units
 	chooses      bool     // see job.Data.ChoosesIdentity
 	weighing     weighing
@@ -97,9 +97,12 @@ func Open(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
 
 // openIdentified is Open with one way to identify the records.
 func openIdentified(ctx context.Context, d job.Data, log *slog.Logger, counted *censuses) (*Set, error) {
-	s, sources, err := prepare(ctx, d, false, true, log)
+	s, sources, err := prepare(ctx, d, false, true, trainingTolerance(ctx), log)
 	if err != nil {
 		return nil, err
+	}
+	if err := s.checkPresent(ctx, sources); err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
 	s.counted = counted
 	if err := s.readVectors(ctx, d); err != nil {
@@ -122,7 +125,7 @@ func openIdentified(ctx context.Context, d job.Data, log *slog.Logger, counted *
 
 // prepare makes a set without any rows, and the sources of each split. Data that are
 // only scored need no labels, and those that are not labelled have no column of theirs.
-func prepare(ctx context.Context, d job.Data, scoring, labelled bool, log *slog.Logger) (*Set, map[string][]source.Source, error) {
+func prepare(ctx context.Context, d job.Data, scoring, labelled bool, tolerance schema.Tolerance, log *slog.Logger) (*Set, map[string][]source.Source, error) {
 	d, err := WithHoldoutBound(ctx, d)
 	if err != nil {
 		return nil, nil, err
@@ -131,6 +134,7 @@ func prepare(ctx context.Context, d job.Data, scoring, labelled bool, log *slog.
 	if err != nil {
 		return nil, nil, err
 	}
+	s.schema.Tolerance = tolerance
 	sources := make(map[string][]source.Source)
 	if d.Format == "synthetic" {
 		err = s.addSynthetic(d, sources)

@@ -32,6 +32,7 @@ func (s *Set) indexAll(ctx context.Context, sources map[string][]source.Source, 
 		}
 	}
 	s.noteRepeated(sources)
+	s.noteLacks(lacksOf(sources["train"]))
 	return source.CheckSeen("train", sources["train"], s.schema)
 }
 

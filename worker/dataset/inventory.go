@@ -7,6 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
@@ -83,7 +84,7 @@ func (v Inventory) scan(ctx context.Context, src source.Source) (units []*source
 // Count is OpenScoring of a test split that is one of the job's training files, and returns its counts. If visit is not nil,
 // the file is read in any case, as by VisitTest.
 func (v Inventory) Count(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, *Counts, error) {
-	s, err := openScoring(ctx, d, "test", log, func(s *Set) {
+	s, err := openScoring(ctx, d, "test", schema.AnyFormat, log, func(s *Set) {
 		s.inventory, s.visit, s.glanced, s.counted = v, visit, true, newCensuses()
 		s.cache.capacity = countedCacheBytes
 	})
@@ -110,9 +111,9 @@ func (s *Set) recall(file source.Source, units []*unit) bool {
 // at random, the same every time.
 func (v Inventory) OpenSome(ctx context.Context, d job.Data, split string, rows int, log *slog.Logger) (*Set, error) {
 	if d.ChoosesIdentity() && d.Identity.Chosen == "" { // which takes all records
-		return OpenScoring(ctx, d, split, log)
+		return openChoosing(ctx, d, split, schema.AnyFormat, log)
 	}
-	return openScoring(ctx, d, split, log, func(s *Set) { s.inventory, s.glanced, s.enough = v, true, rows })
+	return openScoring(ctx, d, split, schema.AnyFormat, log, func(s *Set) { s.inventory, s.glanced, s.enough = v, true, rows })
 }
 
 // indexSome indexes sampleUnits at a time, until they have enough rows. The others keep none.

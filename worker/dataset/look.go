@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
+
+	"github.com/apache/arrow/go/v17/arrow"
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
+	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
@@ -20,6 +24,10 @@ type Table struct {
 	// Unusable are the columns that no field can read. They are not among Columns, and neither are structs: their
 	// fields are, by paths such as device.os.
 	Unusable []UnusableColumn
+	// Partial are those of Columns that only some of the files have.
+	Partial []PartialColumn
+	// TimeParts are the columns that make up PartitionTime, if the folders have a time.
+	TimeParts []string
 	// Rows are some of the records as text, evenly spread over the files; Total is how
 	// many the files have that were looked at.
 	Rows  [][]string
@@ -33,11 +41,22 @@ type Table struct {
 // UnusableColumn is a column that no field can read, and why.
 type UnusableColumn struct{ Name, Why string }
 
+// PartialColumn is a column that was added to a table, or dropped from it. It has missing values in the files that lack it.
+type PartialColumn struct {
+	Name string
+	// Since is the first file that has it, and Until the last. They are empty if those are the first and the last of all.
+	Since, Until string
+	// Required is the error of a job that cannot do without the column.
+	Required error
+}
+
+// PartitionTime is the column with the time that folders such as year=2026/month=9/day=22 stand for.
+const PartitionTime = source.PartitionTime
+
 // Bounds of a Table.
 const (
-	cellsMax    = 4_000_000
-	rowsWanted  = 40_000
-	filesLooked = 16
+	cellsMax   = 4_000_000
+	rowsWanted = 40_000
 )
 
 // Look reads some records of the training files, whose format is known.
@@ -54,70 +73,155 @@ func LookAt(ctx context.Context, d job.Data, split string, rows int) (*Table, er
 	if err != nil {
 		return nil, err
 	}
-	files, err := someFiles(ctx, in, d, split, patterns, filesLooked)
+	files, looked, err := filesToLookAt(ctx, in, d, all)
 	if err != nil {
 		return nil, err
 	}
-	if len(files) == 0 {
-		return nil, &InputError{Msg: "there are no files to look at"}
-	}
 	t := &Table{}
-	var unusable []source.Unusable
-	if t.Columns, unusable, err = source.UsableColumns(files[0], d); err != nil {
+	if err := t.findColumns(files, d); err != nil {
 		return nil, err
 	}
-	for _, c := range unusable {
-		t.Unusable = append(t.Unusable, UnusableColumn(c))
-	}
-	if len(t.Columns) == 0 && len(unusable) > 0 {
-		return nil, files[0].Bad("no column can be used; column %q: %s", unusable[0].Name, unusable[0].Why)
-	}
-	if err := checkWidth(files[0], len(t.Columns)); err != nil {
-		return nil, err
-	}
-	var twice []string
-	t.Columns, twice = nameable(t.Columns)
-	for _, name := range twice {
-		t.Unusable = append(t.Unusable, UnusableColumn{name, "several columns have this name"})
-	}
-	if len(t.Columns) == 0 {
-		return nil, files[0].Bad("it has no column with a name of its own")
-	}
-	s, sources, err := openTexts(ctx, d, t.Columns, files)
+	s, sources, err := openTolerantTexts(ctx, d, t.Columns, files, schema.AbsentColumns)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
-	var units []*source.Unit
-	for _, src := range sources {
-		u, err := src.Scan(ctx)
-		if err != nil {
-			return nil, err
-		}
-		units = append(units, u...)
+	for i, src := range sources {
+		looked[i].src = src
 	}
-	for _, u := range units {
-		t.Total += int64(u.Records)
+	if err := scanAll(ctx, looked); err != nil {
+		return nil, err
+	}
+	for _, f := range looked {
+		t.Total += int64(recordsOf(f.units))
+		t.Estimated += f.standsFor()
 	}
 	if t.Total == 0 {
 		return nil, &InputError{File: files[0].Path, Msg: "there are no records in it"}
 	}
-	t.Estimated = t.Total * int64(len(all)) / int64(len(files))
-	if err := t.read(ctx, s, units, min(rows, max(1, cellsMax/len(t.Columns)))); err != nil || len(t.Rows) == 0 {
+	t.findPartial(looked, d)
+	if err := t.read(ctx, s, looked, min(rows, max(1, cellsMax/len(t.Columns)))); err != nil || len(t.Rows) == 0 {
 		return nil, cmp.Or(err, t.Broken)
 	}
 	return t, nil
 }
 
-// read takes about want records of units that are evenly spread. It draws them, as every n-th could be in step with the data.
-func (t *Table) read(ctx context.Context, s *Set, units []*source.Unit, want int) error {
-	chosen := make([]*source.Unit, min(len(units), want, max(16, want/4096)))
-	left := 0
-	for i := range chosen {
-		chosen[i] = units[i*len(units)/len(chosen)]
-		left += chosen[i].Records
+// filesToLookAt makes a sample of some files readable, and returns them without and with their weights.
+func filesToLookAt(ctx context.Context, in *place.Files, d job.Data, all []place.File) (files []source.File, looked []lookedFile, err error) {
+	none := &InputError{Msg: "there are no files to look at"}
+	if len(all) == 0 {
+		return nil, nil, none
 	}
-	for _, u := range chosen {
+	var some []place.File
+	var weights []float64
+	for i, weight := range fileWeights(all, affordable(all)) {
+		if weight > 0 {
+			some = append(some, all[i])
+			weights = append(weights, weight)
+		}
+	}
+	prepared, err := prepareFiles(ctx, in, d, some)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i, f := range prepared {
+		if !isEmptyPart(f) {
+			files = append(files, f)
+			looked = append(looked, lookedFile{File: f, weight: weights[i]})
+		}
+	}
+	if len(files) == 0 {
+		return nil, nil, none
+	}
+	return files, looked, nil
+}
+
+// findColumns takes the columns that any of the files has.
+func (t *Table) findColumns(files []source.File, d job.Data) error {
+	all, unusable, err := source.UnionColumns(files, d)
+	if err != nil {
+		return err
+	}
+	for _, c := range unusable {
+		t.Unusable = append(t.Unusable, UnusableColumn(c))
+	}
+	if len(all) == 0 && len(unusable) > 0 {
+		return files[0].Bad("no column can be used; column %q: %s", unusable[0].Name, unusable[0].Why)
+	}
+	if err := checkWidth(files[0], len(all)); err != nil {
+		return err
+	}
+	var twice []string
+	t.Columns, twice = nameable(all)
+	for _, name := range twice {
+		t.Unusable = append(t.Unusable, UnusableColumn{name, "several columns have this name"})
+	}
+	if len(t.Columns) == 0 {
+		return files[0].Bad("it has no column with a name of its own")
+	}
+	for _, p := range source.TimeParts(files[0].Found) {
+		t.TimeParts = append(t.TimeParts, p.Column)
+	}
+	return nil
+}
+
+// findPartial lists the columns that some of the opened files lack.
+func (t *Table) findPartial(files []lookedFile, d job.Data) {
+	for _, name := range t.Columns {
+		lacks := func(f lookedFile) bool { return slices.Contains(source.Lacks(f.src), name) }
+		without := slices.IndexFunc(files, lacks)
+		if without < 0 {
+			continue
+		}
+		f := files[without].File
+		c := PartialColumn{Name: name, Required: f.Bad("no column %q, which other files have%s", name, source.FolderHint(f, d))}
+		with := slices.DeleteFunc(slices.Clone(files), lacks)
+		if lacks(files[0]) {
+			c.Since = with[0].Path
+		}
+		if lacks(files[len(files)-1]) {
+			c.Until = with[len(with)-1].Path
+		}
+		t.Partial = append(t.Partial, c)
+	}
+}
+
+// read takes about want records, of each file as many as it stands for.
+func (t *Table) read(ctx context.Context, s *Set, files []lookedFile, want int) error {
+	units, all := int64(min(want, max(16, want/4096))), max(1, t.Estimated)
+	upTo := func(records int64) int { return int(records * min(int64(want), all) / all) }
+	t.Stored = make([]string, len(t.Columns))
+	var before int64
+	for i, f := range files {
+		own := f.standsFor()
+		records := upTo(before+own) - upTo(before)
+		before += own
+		if records == 0 {
+			continue
+		}
+		// The records of a daily file are often in the order of their time, so the files must not all be read from their start.
+		offset := int(random.Below(1, uint64(i), uint64(len(f.units))))
+		switch i {
+		case 0:
+			offset = 0
+		case len(files) - 1:
+			offset = len(f.units) - 1
+		}
+		some := f.someUnits(int((units*own+all-1)/all), records, offset)
+		if err := t.draw(ctx, s, some, records, uint64(i)); err != nil {
+			return err
+		}
+	}
+	for c, stored := range t.Stored {
+		t.Stored[c] = cmp.Or(stored, arrow.Null.String())
+	}
+	return nil
+}
+
+// draw adds so many records of some units of one file. It draws them, as every n-th could be in step with the data.
+func (t *Table) draw(ctx context.Context, s *Set, units []*source.Unit, records int, seed uint64) error {
+	left, want, typed := recordsOf(units), len(t.Rows)+records, false
+	for _, u := range units {
 		err := eachRecordOf(ctx, u, func(r *cells.Records, n int, bad bool) bool {
 			if bad {
 				left--
@@ -126,12 +230,11 @@ func (t *Table) read(ctx context.Context, s *Set, units []*source.Unit, want int
 				}
 				return true
 			}
-			if t.Stored == nil {
-				for c := range t.Columns {
-					t.Stored = append(t.Stored, cells.StoredType(r.Rec.Column(1+s.schema.Fields[c].Col).DataType()).String())
-				}
+			if !typed {
+				t.noteTypes(s, r, source.Lacks(u.Src))
+				typed = true
 			}
-			if int(random.Below(0, uint64(left), uint64(max(left, 1)))) < want-len(t.Rows) {
+			if int(random.Below(seed, uint64(left), uint64(max(left, 1)))) < want-len(t.Rows) {
 				t.Rows = append(t.Rows, s.textsOf(r, n))
 			}
 			left--
@@ -142,6 +245,18 @@ func (t *Table) read(ctx context.Context, s *Set, units []*source.Unit, want int
 		}
 	}
 	return nil
+}
+
+// noteTypes takes the type of each column from the first file that gives it one.
+func (t *Table) noteTypes(s *Set, r *cells.Records, absent []string) {
+	for c, name := range t.Columns {
+		if t.Stored[c] != "" || slices.Contains(absent, name) {
+			continue
+		}
+		if stored := cells.StoredType(r.Rec.Column(1 + s.schema.Fields[c].Col).DataType()); stored.ID() != arrow.NULL {
+			t.Stored[c] = stored.String()
+		}
+	}
 }
 
 // NormalText returns the one spelling that training gives all those of a category, such as 1 for 1.0.

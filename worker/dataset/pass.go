@@ -58,6 +58,7 @@ func NewPass(ctx context.Context, d job.Data, build string, log *slog.Logger) (*
 	if err != nil {
 		return nil, err
 	}
+	s.schema.Tolerance = trainingTolerance(ctx)
 	s.parked = new(source.Parked)
 	s.files.ReadDirectly()
 	p := &Pass{set: s, data: d, firstBy: s.schema.Identity.By}
@@ -322,6 +323,7 @@ type result struct {
 	Numbers  numberFacts
 	Counted  map[string]*fileCensus
 	Seen     []bool // see source.Seen
+	Lacks    []lack
 	// Fault is in a file of FaultSplit.
 	Fault      *fault.InputError
 	FaultSplit int

@@ -50,7 +50,7 @@ const (
 func (p *Pass) Merge(ctx context.Context, state []byte, results [][]byte, workers int) (Round, error) {
 	defer context.AfterFunc(ctx, p.set.files.Stop)()
 	if len(state) == 0 {
-		return p.begin(max(workers, 1), p.firstBy)
+		return p.begin(ctx, max(workers, 1), p.firstBy)
 	}
 	var st passState
 	if err := decodeGob(state, &st); err != nil {
@@ -74,19 +74,26 @@ func (p *Pass) Merge(ctx context.Context, state []byte, results [][]byte, worker
 		training.take(&r.Findings[0])
 	}
 	if p.set.schema.Identity.By = st.By; p.set.mustRetry(&training) {
-		return p.begin(max(workers, 1), nextIdentity[st.By])
+		return p.begin(ctx, max(workers, 1), nextIdentity[st.By])
 	}
 	return p.finish(ctx, &st, found)
 }
 
 // begin divides the bytes of all files for scanning.
-func (p *Pass) begin(workers int, by string) (Round, error) {
+func (p *Pass) begin(ctx context.Context, workers int, by string) (Round, error) {
 	if stored := p.set.files.Note(p.key); stored != nil {
 		var x index
 		if err := decodeGob(stored, &x); err != nil {
 			return Round{}, err
 		}
 		return Round{Index: stored, Key: x.Key, Digest: x.Report.Digest}, nil
+	}
+	sources := map[string][]source.Source{}
+	for _, f := range p.files {
+		sources[schema.SplitNames[f.split]] = append(sources[schema.SplitNames[f.split]], f.Lazy)
+	}
+	if err := p.set.checkPresent(ctx, sources); err != nil {
+		return Round{}, err
 	}
 	total := p.bytes()
 	each := min(max(total/int64(workers)/pieceBytes, 1), piecesEach, int64(max(1, piecesMax/workers)))
@@ -187,8 +194,10 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 		}
 	}
 	seen := make([]bool, 1+len(s.schema.Columns))
+	var lacks []lack
 	for _, r := range found {
 		x.Units = append(x.Units, r.Units...)
+		lacks = append(lacks, r.Lacks...)
 		for file, c := range r.Counted {
 			counted.merge(file, c)
 		}
@@ -212,6 +221,7 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 		}
 	}
 	s.noteRepeated(sources)
+	s.noteLacks(lacks)
 	first, err := p.files[0].Opened(ctx)
 	if err != nil {
 		return Round{}, err

@@ -156,6 +156,7 @@ func (p *Pass) decodeRuns(ctx context.Context, runs []run, r *result) (tooBad bo
 		}
 	}
 	r.Counted = counted.files
+	r.Lacks = lacksOf(slices.Compact(slices.Clone(read)))
 	r.Values, r.Numbers, r.Seen = values.facts(), values.numbers.numberFacts, source.Seen(slices.Compact(read), p.set.schema)
 	return false, nil
 }

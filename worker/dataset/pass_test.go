@@ -142,7 +142,7 @@ func TestASharedPassFindsWhatOpenFinds(t *testing.T) {
 		"too many bad ones":   {files: csv(except(n, bad)), adjust: func(d *job.Data) { d.MaxBadRecords = 2 }, fails: true},
 		"a bad one":           {files: csv(except(n, bad)), fails: true},
 		"an endless line":     {files: csv(except(n, map[int]string{2 * unit: strings.Repeat("x", 2*source.RecordBytesMax)})), fails: true},
-		"a missing column":    {files: map[string]string{"train-1.csv": except(n, nil), "train-2.csv": "label,a\n1,2\n"}, fails: true},
+		"a missing label":     {files: map[string]string{"train-1.csv": except(n, nil), "train-2.csv": "a,b\n1,2\n"}, fails: true},
 		"no positive label":   {files: csv(except(n, nil)), adjust: func(d *job.Data) { d.PositiveLabel = "yes" }, fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
@@ -26,15 +27,19 @@ const peekRows = 200
 func Recognise(ctx context.Context, d job.Data) (job.Data, error) {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
-	files, err := someFiles(ctx, in, d, schema.SplitNames[0], d.Train, 1)
+	all, err := source.Find(ctx, in, d, schema.SplitNames[0], d.Train)
 	if err != nil {
 		return d, err
 	}
-	if len(files) == 0 {
+	if len(all) == 0 {
 		return d, &InputError{Msg: "there are no files to look at"}
 	}
+	files, err := prepareFiles(ctx, in, d, []place.File{telling(all)})
+	if err != nil {
+		return d, err
+	}
 	if d.Format == "" {
-		if d.Format, err = formatOf(files[0], d); err != nil {
+		if d.Format, err = source.FormatOf(files[0], d); err != nil {
 			return d, err
 		}
 	}
@@ -63,10 +68,18 @@ func Recognise(ctx context.Context, d job.Data) (job.Data, error) {
 	return recogniseColumns(ctx, files[0], d, text)
 }
 
+// tellingBytes is the size from which a file has enough records to tell how it is written.
+const tellingBytes = 64 << 10
+
+// telling returns the first file that is large enough for that, or else the largest. A part may have one record, or none.
+func telling(all []place.File) place.File {
+	return slices.MaxFunc(all, func(a, b place.File) int { return cmp.Compare(min(a.Size, tellingBytes), min(b.Size, tellingBytes)) })
+}
+
 // recogniseColumns takes the delimiter and the quotes that cut the records into most columns of which
 // all have the same number.
 func recogniseColumns(ctx context.Context, f source.File, d job.Data, line string) (job.Data, error) {
-	candidates, quotes := delimiters, []string{d.Quotes}
+	candidates, quotes := source.Delimiters, []string{d.Quotes}
 	if d.Delimiter != "" {
 		candidates = []string{d.Delimiter}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
@@ -20,6 +21,8 @@ const (
 	sampleValues = 8 << 20
 	// sampleUnits is from how many places of large data a Sample is taken at least.
 	sampleUnits = 32
+	// Data that have more than filesLooked times the records of a Sample are read only in part.
+	filesLooked = 16
 )
 
 // Sampler draws records from the splits of a job that has been trained. Unlike Open, it decodes only what it needs.
@@ -39,6 +42,7 @@ func NewSampler(d job.Data) (*Sampler, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.schema.Tolerance = schema.AnyFormat
 	if err := s.fit(nil); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

@@ -17,14 +17,24 @@ import (
 const scoringCacheBytes = 64 << 20
 
 // OpenScoring opens one split of a job's data to be scored, like Open. Files need
-// no label, weight or group; see Labelled. Records of weight 0 are kept.
+// no label, weight or group; see Labelled. Records of weight 0 are kept. The job's own files are read as an update reads them
+// (see Proven). Data without training files are somebody else's, and must have all columns.
 func OpenScoring(ctx context.Context, d job.Data, split string, log *slog.Logger) (*Set, error) {
+	tolerance := schema.Strict
+	if len(d.Train) > 0 {
+		tolerance = schema.AnyFormat
+	}
+	return openChoosing(ctx, d, split, tolerance, log)
+}
+
+// openChoosing is openScoring that chooses how records are identified, if that is still open.
+func openChoosing(ctx context.Context, d job.Data, split string, tolerance schema.Tolerance, log *slog.Logger) (*Set, error) {
 	if d.ChoosesIdentity() && d.Identity.Chosen == "" { // the job has not been trained
 		return choosingIdentity(d, func(d job.Data) (*Set, error) {
-			return openScoring(ctx, d, split, log, func(s *Set) { s.chooses = true })
+			return openScoring(ctx, d, split, tolerance, log, func(s *Set) { s.chooses = true })
 		})
 	}
-	return openScoring(ctx, d, split, log, func(*Set) {})
+	return openScoring(ctx, d, split, tolerance, log, func(*Set) {})
 }
 
 // visitRows is the most records that VisitTest shows at a time. They stay in the processor's cache.
@@ -34,7 +44,7 @@ const visitRows = 128
 // records to visit as they are checked, in any order and on several goroutines at once. visit must not keep the batch.
 func VisitTest(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, error) {
 	d.Learned = nil
-	return openScoring(ctx, d, "test", log, func(s *Set) { s.visit, s.glanced = visit, true })
+	return openScoring(ctx, d, "test", schema.AnyFormat, log, func(s *Set) { s.visit, s.glanced = visit, true })
 }
 
 // show hands the records of a block to the set's visitor.
@@ -57,7 +67,7 @@ func (s *Set) show(b *block.Block) error {
 	return nil
 }
 
-func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger, configure func(*Set)) (*Set, error) {
+func openScoring(ctx context.Context, d job.Data, split string, tolerance schema.Tolerance, log *slog.Logger, configure func(*Set)) (*Set, error) {
 	if d.Events != nil && len(d.Train) > 0 {
 		return nil, errEventLog
 	}
@@ -88,12 +98,17 @@ func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 		if len(files) == 0 {
 			return nil, noSplit(split)
 		}
-		if labelled, err = hasLabel(files[0], &d); err != nil {
+		first := d
+		if tolerance == schema.AnyFormat {
+			first = source.Refit(files[0], d, readColumns(d))
+		}
+		if labelled, err = hasLabel(files[0], &first); err != nil {
 			return nil, err
 		}
+		d.Group, d.Weight, d.Lacking = first.Group, first.Weight, first.Lacking
 		recognized := false
 		if labelled {
-			if recognized, err = recognizable(files[0], d); err != nil {
+			if recognized, err = recognizable(files[0], first); err != nil {
 				return nil, err
 			}
 		}
@@ -104,7 +119,7 @@ func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	if len(d.Train) == 0 { // a holdout needs the true values to tell the split of a record
 		d.Lacking = slices.Concat(d.Lacking, d.FixedColumns())
 	}
-	s, sources, err := prepare(ctx, d, true, labelled, log)
+	s, sources, err := prepare(ctx, d, true, labelled, tolerance, log)
 	if err != nil {
 		return nil, err
 	}
@@ -133,8 +148,9 @@ func openScoring(ctx context.Context, d job.Data, split string, log *slog.Logger
 	return s, nil
 }
 
-// noteAbsent warns of columns that no line of JSON has. Like requests, a few records may well lack one, but not all.
+// noteAbsent warns of columns that files lack, or that no line of JSON has. Like requests, a few records may well lack one, but not all.
 func (s *Set) noteAbsent(sources []source.Source) error {
+	s.noteLacks(lacksOf(sources))
 	absent := source.Absent(sources, s.schema)
 	read := len(s.schema.Columns)
 	if s.schema.Unlabelled {

@@ -125,6 +125,11 @@ func checkMembers(d job.Data, columns []string, files []source.File) (unknown er
 
 // openTexts opens files with the columns as fields.
 func openTexts(ctx context.Context, d job.Data, columns []string, files []source.File) (*Set, []source.Source, error) {
+	return openTolerantTexts(ctx, d, columns, files, schema.Strict)
+}
+
+// openTolerantTexts is openTexts for files that need not be alike. Each column must be in one of them.
+func openTolerantTexts(ctx context.Context, d job.Data, columns []string, files []source.File, tolerance schema.Tolerance) (*Set, []source.Source, error) {
 	if schema.Sparse(d.Format) {
 		return nil, nil, &InputError{Msg: "format " + d.Format + " has no named columns"}
 	}
@@ -135,12 +140,15 @@ func openTexts(ctx context.Context, d job.Data, columns []string, files []source
 	}
 	d.Shown = nil
 	d.Label, d.Tasks, d.Dense = "\x00", nil, nil // none: the label may be one of the columns
-	s, _, err := prepare(ctx, d, true, false, slog.New(slog.DiscardHandler))
+	s, _, err := prepare(ctx, d, true, false, tolerance, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, nil, err
 	}
 	s.schema.Verbatim = true
 	sources, err := source.OpenAll(files, d, s.schema)
+	if err == nil {
+		err = source.CheckPresent(ctx, sources)
+	}
 	if err != nil {
 		return nil, nil, errors.Join(err, s.Close())
 	}

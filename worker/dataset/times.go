@@ -13,6 +13,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
@@ -43,7 +44,7 @@ func (v Inventory) sampleColumn(ctx context.Context, d job.Data, column string) 
 	if err != nil {
 		return nil, err
 	}
-	s, sources, err := openTexts(ctx, d, []string{column}, files)
+	s, sources, err := openTolerantTexts(ctx, d, []string{column}, files, schema.AnyFormat)
 	if err != nil {
 		return nil, err
 	}

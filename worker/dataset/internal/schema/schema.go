@@ -106,6 +106,9 @@ type Schema struct {
 	Sparse bool
 	// Scoring says that records need no label.
 	Scoring bool
+	// Tolerance says how far a file may differ from the job. None may lack a column of Required.
+	Tolerance Tolerance
+	Required  []string
 	// Verbatim says that values are wanted as the file has them, and not for a model.
 	Verbatim bool
 	// DateOrder is job.Data.DateOrder, and Missing the texts of job.Data.Missing that are not there by default.
@@ -195,6 +198,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 	if s.Negatives = d.NegativeRate; s.Negatives == 0 {
 		s.Negatives = 1
 	}
+	s.Required = requiredColumns(d, s)
 	return s, nil
 }
 

@@ -56,8 +56,7 @@ const linesListed, linesMatched = 10_000, 100
 
 // openJSON opens a file of JSON Lines.
 func openJSON(f File, d job.Data, s *schema.Schema) (Source, error) {
-	j := &jsonDialect{syn: syntax{delim: ' ', normal: true, encoding: d.Encoding}, members: &member{}}
-	t := &textFile{File: f, dialect: j, line: 1}
+	t, j := newJSONFile(f, d, &member{})
 	if s == nil {
 		return t, j.list(t, linesListed)
 	}
@@ -89,6 +88,12 @@ func openJSON(f File, d job.Data, s *schema.Schema) (Source, error) {
 	}
 	j.members, j.names = nil, slices.Clone(names[:min(len(names), mapMembers)])
 	return t, nil
+}
+
+// newJSONFile returns a file whose members are added to those that are known when it is listed.
+func newJSONFile(f File, d job.Data, known *member) (*textFile, *jsonDialect) {
+	j := &jsonDialect{syn: syntax{delim: ' ', normal: true, encoding: d.Encoding}, members: known}
+	return &textFile{File: f, dialect: j, line: 1}, j
 }
 
 // list finds where the records begin, and the members of the first ones.

@@ -21,16 +21,34 @@ import (
 // Open opens one file with the columns that its folders stand for. A column of the
 // same name in the file itself comes first.
 func Open(f File, d job.Data, s *schema.Schema) (Source, error) {
-	src, err := openParts(f, d, s)
-	var bad *fault.InputError
-	if errors.As(err, &bad) && f.Found.Folder != "" {
-		bad.Msg += fmt.Sprintf(" (found in the folder %s: if it does not belong to the data, name the files, as in %s/*.%s)", f.Found.Folder, f.Found.Folder, d.Format)
+	src, err := openParts(f, d, s, nil)
+	if s != nil && s.Tolerance > schema.Strict && !s.Sparse && errors.As(err, new(*fault.InputError)) {
+		src, err = openTolerant(f, d, s)
 	}
-	return src, err
+	return src, withFolderHint(f, d, err)
 }
 
-func openParts(f File, d job.Data, s *schema.Schema) (Source, error) {
-	if s == nil || len(f.Found.Partitions) == 0 && f.Found.Table == nil {
+// withFolderHint adds to a fault of a file that it was only found in a folder, if it was.
+func withFolderHint(f File, d job.Data, err error) error {
+	var bad *fault.InputError
+	if errors.As(err, &bad) {
+		bad.Msg += FolderHint(f, d)
+	}
+	return err
+}
+
+// FolderHint says how to leave out a file that was found in a folder. It is empty for one that was named.
+func FolderHint(f File, d job.Data) string {
+	if f.Found.Folder == "" {
+		return ""
+	}
+	return fmt.Sprintf(" (found in the folder %s: if it does not belong to the data, name the files, as in %s/*.%s)", f.Found.Folder, f.Found.Folder, d.Format)
+}
+
+// openParts is Open with missing values for some absent columns.
+func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, error) {
+	partitions := PartitionsOf(f.Found)
+	if s == nil || len(partitions)+len(absent) == 0 && f.Found.Table == nil {
 		return openFormat(f, d, s)
 	}
 	own, err := StoredColumns(f, d)
@@ -41,13 +59,16 @@ func openParts(f File, d job.Data, s *schema.Schema) (Source, error) {
 	inner := *s
 	inner.Columns = nil
 	for i, column := range append([]string{s.Label}, s.Columns...) {
-		for k := range f.Found.Partitions {
-			if one := &f.Found.Partitions[k]; one.Column == column && !slices.Contains(own, column) && !(i == 0 && schema.Sparse(d.Format)) {
+		for k := range partitions {
+			if one := &partitions[k]; one.Column == column && !slices.Contains(own, column) && !(i == 0 && schema.Sparse(d.Format)) {
 				p.columns[i] = one
 			}
 		}
 		if p.columns[i] == nil && f.Found.Table != nil {
 			p.columns[i] = tableColumn(&f.Found, own, column)
+		}
+		if slices.Contains(absent, column) {
+			p.columns[i] = &place.Partition{Column: column, Missing: true}
 		}
 		if p.columns[i] == nil {
 			inner.Columns = append(inner.Columns, column)
@@ -90,7 +111,12 @@ func tableColumn(f *place.File, own []string, column string) *place.Partition {
 // where the format has none.
 func ColumnNames(f File, d job.Data) ([]string, error) {
 	names, err := StoredColumns(f, d)
-	for _, p := range f.Found.Partitions {
+	return withOuterColumns(f, names), err
+}
+
+// withOuterColumns appends the columns of a file's folders and its table to those that it stores.
+func withOuterColumns(f File, names []string) []string {
+	for _, p := range PartitionsOf(f.Found) {
 		if !slices.Contains(names, p.Column) {
 			names = append(names, p.Column)
 		}
@@ -103,7 +129,7 @@ func ColumnNames(f File, d job.Data) ([]string, error) {
 			}
 		}
 	}
-	return names, err
+	return names
 }
 
 // StoredColumns returns the names of the columns in a file; none where the format has none.
@@ -125,11 +151,14 @@ func StoredColumns(f File, d job.Data) ([]string, error) {
 	return names, nil
 }
 
-// partitioned is a file some of whose columns are those of its folders.
+// partitioned is a file some of whose columns are those of its folders, or absent.
 type partitioned struct {
 	Source
 	// columns has an element per column of the record batch: nil for those in the file.
 	columns []*place.Partition
+	// absent are the columns that it lacks. refuse returns the error of a reader that needs one of them.
+	absent []string
+	refuse func(column string) error
 }
 
 // stored returns the source without the columns of its folders.

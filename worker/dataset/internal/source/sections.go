@@ -90,7 +90,13 @@ func (l *Lazy) ScanSection(ctx context.Context, lo, hi int64) (*Section, error) 
 	if err != nil {
 		return nil, err
 	}
-	t := stored(src).(*textFile)
+	t, text := stored(src).(*textFile)
+	if !text { // the job is for text, but this file has another format
+		if lo > 0 {
+			return nil, nil
+		}
+		return l.ScanWhole(ctx)
+	}
 	in, err := t.Open()
 	if err != nil {
 		return nil, err

@@ -369,13 +369,14 @@ func Seen(sources []Source, s *schema.Schema) []bool {
 
 // CheckColumns is CheckSeen for what Seen has returned. first is the first file.
 func CheckColumns(split string, seen []bool, first Source, s *schema.Schema) error {
-	c := slices.Index(seen, false)
-	if c < 0 {
-		return nil
+	for c, name := range append([]string{s.Label}, s.Columns...) {
+		if seen[c] || s.Tolerance == schema.AnyFormat && s.MayLack(name) {
+			continue
+		}
+		if j := jsonOf(first); j != nil {
+			return &fault.InputError{Msg: "data." + split + ": " + j.lacks(name)}
+		}
+		return &fault.InputError{Msg: fmt.Sprintf("no line of data.%s has a feature for column %q", split, name)}
 	}
-	name := append([]string{s.Label}, s.Columns...)[c]
-	if j := jsonOf(first); j != nil {
-		return &fault.InputError{Msg: "data." + split + ": " + j.lacks(name)}
-	}
-	return &fault.InputError{Msg: fmt.Sprintf("no line of data.%s has a feature for column %q", split, name)}
+	return nil
 }
