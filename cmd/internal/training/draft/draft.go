@@ -102,6 +102,9 @@ func New(tables Tables, o Options) (*Draft, error) {
 	if err := d.findLabel(columns, tables, o); err != nil {
 		return nil, fmt.Errorf("%w%s", err, cause(t, o))
 	}
+	if err := d.checkPartial(t); err != nil {
+		return nil, err
+	}
 	d.suggestWeight(columns, o.Types)
 	d.skipDuplicates(columns, o.Types)
 	d.findLeaks(columns, o.Types)
@@ -138,6 +141,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.findSequences()
 	d.proposeListwise(columnNamed(columns, d.data.Group))
 	d.findMissing(later)
+	d.describeTable(t, columns)
 	return d, nil
 }
 
@@ -196,7 +200,11 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 		if c == group && o.Types[c.name] == "" {
 			d.fields = append(d.fields, d.groupField(c, s))
 		}
-		if d.isLabel(c) || d.hasRole(c) && o.Types[c.name] == "" {
+		if d.isLabel(c) || (d.hasRole(c) || d.isSpareTime(c)) && o.Types[c.name] == "" {
+			continue
+		}
+		if d.clock == dataset.PartitionTime && slices.Contains(t.TimeParts, c.name) && o.Types[c.name] == "" {
+			d.fields = append(d.fields, field{Field: job.Field{Name: c.name}, of: c}.leave("it is a part of %s", d.clock))
 			continue
 		}
 		fields, err := d.fieldsOf(c, o.Types[c.name], s)
