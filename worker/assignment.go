@@ -134,6 +134,7 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 		if err := s.data.describeTimes(ctx, r, spec); err != nil {
 			return err
 		}
+		s.agent.describeColumns(ctx, r, spec, s.data.settings)
 		s.agent.reportData(r)
 		return nil
 	}

@@ -34,6 +34,9 @@ type openData struct {
 // open opens the data of the job that the coordinator calls id. only are the files that the job began with, if it was interrupted.
 func (a *Agent) open(ctx context.Context, id string, j *job.Job, only []uint32) (*openData, error) {
 	ctx, listed := dataset.WithListing(ctx, only)
+	if trainedBefore(j) {
+		ctx = dataset.Proven(ctx)
+	}
 	d := j.Spec.Data
 	d.Root = cmp.Or(a.cfg.DataRoot, d.Root)
 	if limit := a.cfg.CacheBytesMax; limit > 0 {

@@ -165,6 +165,9 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	all := slices.Concat(before.Files, e.verdict.Files)
 	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
 	r.Matured = e.matured
+	if r.Columns, err = c.knownColumns(ctx, before); err != nil {
+		return nil, fmt.Errorf("publishing gate: %w", err)
+	}
 	if measureOnly && !c.retrains() && !slices.ContainsFunc(e.verdict.Failures, func(f report.GateFailure) bool { return f.Check == job.CheckLists }) {
 		r.Verdict = nil
 	}

@@ -154,6 +154,7 @@ func (e *examination) readFor(ctx context.Context, m *model, d job.Data, split s
 	if reflect.DeepEqual(was.Fields, d.Fields) && slices.Equal(was.Dense, d.Dense) && reflect.DeepEqual(was.WithoutFits().Retrieval(), d.WithoutFits().Retrieval()) {
 		return sample, nil
 	}
+	d.Shown = unread(featureColumns(was), d) // these must be there: a column that the job has given up is not an empty one
 	if d.Holdout.Random() {
 		d.Identity.Columns = d.IdentityColumns() // today's columns draw the holdout
 	}

@@ -32,6 +32,8 @@ type record struct {
 	AUC float64 `json:"auc,omitempty"`
 	// HeldOut is the same for the metrics of each task.
 	HeldOut byTask `json:"held_out,omitempty"`
+	// Columns are those that the files of the model and its ancestors have had, whether the job reads them or not.
+	Columns []string `json:"columns,omitempty"`
 }
 
 // load reads the record of the model at a location; nil: it has none that this version can use.

@@ -1,0 +1,41 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/analysis/gate"
+)
+
+// retrainingName matches the names that a follower gives its retrainings. Nothing else in such a job tells it from a first training.
+var retrainingName = regexp.MustCompile(`-r\d{5,}$`)
+
+// trainedBefore reports whether a job is an update or a retraining.
+func trainedBefore(j *job.Job) bool {
+	return j.Spec.From != nil || retrainingName.MatchString(j.Metadata.Name)
+}
+
+// newColumnsNamed bounds the notices of one update about new columns.
+const newColumnsNamed = 5
+
+// describeColumns adds to the report of an update the columns that its files are the first to have.
+func (a *Agent) describeColumns(ctx context.Context, r *proto.DataReport, j *job.Job, d job.Data) {
+	if j.Spec.From == nil || j.Spec.Data.Events != nil {
+		return
+	}
+	added, err := gate.NewColumns(ctx, j.Spec.From, d)
+	if err != nil { // a worker need not be able to read the earlier model
+		a.log.Warn("the columns of the files are not compared with those of earlier files", "error", err)
+		return
+	}
+	for _, name := range added[:min(len(added), newColumnsNamed)] {
+		text := fmt.Sprintf("the column %q is new, and the model does not use it: to learn from it, add it to data.fields", name)
+		r.Notices = append(r.Notices, &proto.Notice{Text: text})
+	}
+	if more := len(added) - newColumnsNamed; more > 0 {
+		r.Notices = append(r.Notices, &proto.Notice{Text: fmt.Sprintf("%d more columns are new", more)})
+	}
+}
