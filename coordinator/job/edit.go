@@ -3,12 +3,13 @@ package job
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 
 	"go.yaml.in/yaml/v3"
 )
 
-// Edit returns the text of a job file with sets of the form path=value written into it. Comments are kept. It does not
-// check the job; Parse does.
+// Edit returns the text of a job file with sets of the form path=value written into it. Comments are kept, and texts that
+// a file would take for numbers or dates are quoted. It does not check the job; Parse does.
 func Edit(file string, text []byte, sets []string) ([]byte, error) {
 	root, err := parseTree(file, text)
 	if err != nil {
@@ -19,7 +20,14 @@ func Edit(file string, text []byte, sets []string) ([]byte, error) {
 			return nil, fault("%v", err)
 		}
 	}
-	return writeTree(root)
+	decoded := cloneTree(root)
+	d := decoderOf(file, decoded, nil)
+	d.decode(decoded, reflect.ValueOf(new(Job)).Elem(), "")
+	quoted, err := (&Source{file: file, root: root}).with(d.unquoted...)
+	if err != nil {
+		return nil, err
+	}
+	return writeTree(quoted.root)
 }
 
 func writeTree(root *yaml.Node) (_ []byte, err error) {

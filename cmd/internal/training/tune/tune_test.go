@@ -237,3 +237,18 @@ func TestTableFitsATerminal(t *testing.T) {
 		}
 	}
 }
+
+// A file must quote these texts, and --set need not.
+func TestTheTunedJobKeepsTheTextsOfSets(t *testing.T) {
+	s, err := begin(t, []string{"data.valid=null", "data.holdout.column=day", "data.holdout.valid_from=2026-03-03", "data.fields.item.column=7"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j, _, err := s.JobWith(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d := j.Spec.Data; d.Holdout.ValidFrom != "2026-03-03" || d.Fields[1].Column != "7" {
+		t.Errorf("the tuned job is\n%s", s.Job)
+	}
+}
