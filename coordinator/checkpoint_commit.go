@@ -151,6 +151,7 @@ func (c *checkpoints) manifest(a *attempt) (*checkpoint.Manifest, error) {
 		Spec: json.RawMessage(r.spec), SpecDigest: r.position.status.GetSpecDigest(), DataDigest: r.position.digest, TrainedSpec: r.trainedSpec(a.step),
 		Position: position, Epoch: at.status.GetEpoch(), Scores: r.storedScoresAt(a.step), Fields: checkpoint.FieldsOf(at.status), Schema: r.layout.checkpointSchema(),
 	}
+	m.Snapshot = r.snapshot
 	m.Measured, m.MeasuredScores = at.status.GetFinalStage().GetMeasured(), checkpoint.MeasuredScoresOf(at.status)
 	var parts [][hashBytes]byte
 	for i, s := range r.place.Shards {

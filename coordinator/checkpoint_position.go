@@ -110,6 +110,7 @@ type manifestSource struct {
 	origin   origin
 	position *position
 	search   *searchRecord
+	snapshot []byte
 	// restoresBest: the stage that the checkpoint is of ends with the model of its best validation.
 	restoresBest bool
 }
@@ -176,7 +177,7 @@ func readSource(ctx context.Context, j *job.Job, location string) (*manifestSour
 	if d := checkpoint.Differences(m.Schema, r.layout.checkpointSchema()); len(d) > 0 {
 		return nil, fmt.Errorf("the job cannot continue from this checkpoint:\n  %s", strings.Join(d, "\n  "))
 	}
-	s := &manifestSource{job: j, position: p, search: search, restoresBest: r.restoresBest() && !p.inFinalStage(),
+	s := &manifestSource{job: j, position: p, search: search, snapshot: m.Snapshot, restoresBest: r.restoresBest() && !p.inFinalStage(),
 		origin: origin{Location: location, Step: m.Step, Hash: m.StateHash, DataDigest: m.DataDigest}}
 	return s, s.pinBest(ctx, m)
 }

@@ -212,6 +212,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 		CreatedUnixNano: now.UnixNano(), SpecDigest: j.Digest()}}
 	if a.source != nil {
 		e.position, e.record = positionFrom(a.source, j, now), a.source.search
+		e.snapshot = a.source.snapshot
 	}
 	if a.before != nil {
 		a.before.goOn(e.position)
@@ -229,6 +230,9 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 	ops = append(append(ops, store.Put(l.keys.spec(e.number), specBytes)), positionOps...)
 	if e.record != nil {
 		ops = append(ops, store.Put(l.keys.search(e.number), e.record.encode()))
+	}
+	if e.snapshot != nil {
+		ops = append(ops, store.Put(l.keys.files(e.number), e.snapshot))
 	}
 	return &write{of: e, ops: ops, apply: func() {
 		stored()

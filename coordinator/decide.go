@@ -25,7 +25,7 @@ func (l *leader) decide(now time.Time) *write {
 		return l.moveReplicas(l.run, now)
 	}
 	l.judgeFailures(r, now)
-	l.checkResumed(r, now)
+	l.checkFollowedData(r, now)
 	if r.fault != nil {
 		return l.end(r, now, proto.Phase_PHASE_FAILED, func(p *position) {
 			p.status.Error, p.status.ErrorIsInput, p.status.Outage = r.fault.message, r.fault.input, r.fault.outage

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -58,6 +59,13 @@ func (l *leader) tendOutage(now time.Time) {
 	waited := l.outage.note(l.ownOutage(), headway{}, now)
 	if r := l.active(); r != nil {
 		stood := r.outage.note(l.outageOf(r, now), r.headway(), now)
+		fed := slices.ContainsFunc(l.live(roleWorker, now), func(n *node) bool { return l.ready(r, n) && n.worker(r.id()).GetOutage() == "" })
+		r.starving = r.outage.why != "" && !fed
+		if fed {
+			r.starved = 0
+		} else if r.starving {
+			stood += r.starved
+		}
 		if limit := r.job.Spec.Cluster.OutageLimit(); stood > limit && r.fault == nil {
 			r.fault = &fault{outage: r.outage.why, message: fmt.Sprintf(
 				"it has waited %s for its storage (spec.cluster.outage_minutes): %s; once that is back, launch or submit the job again, or use fathom run --resume", limit, r.outage.why)}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 )
 
@@ -91,7 +90,6 @@ func (l *leader) startNext(now time.Time) *write {
 				l.held = l.run
 			}
 			l.run = r
-			r.requeued = r.position.digest != ""
 			for _, n := range l.nodes {
 				if n.role == roleWorker || n.tooSmall { // this job has other data and another model
 					n.avoidance = avoidance{}
@@ -116,26 +114,13 @@ func (l *leader) passOver(r *run, now time.Time) *write {
 
 // requeue completes the write that makes the active job pending.
 func (l *leader) requeue(r *run, w *write, now time.Time) *write {
-	submitted := r.submitted
-	if files := l.filesOf(r, now); len(files) > 0 {
-		submitted.Files = files
-	}
-	record := store.Put(l.keys.spec(r.number), encode(specRecord{Run: r.entry.run, Spec: r.spec, submission: submitted}))
-	return w.and(&write{ops: []store.Op{record}, apply: func() {
-		r.submitted = submitted
+	return w.and(&write{apply: func() {
 		r.checkpoints.refuseRequests()
+		if r.starving {
+			r.starved += now.Sub(r.outage.since)
+		}
 		l.run = nil
 	}})
-}
-
-// filesOf lists the files that a job has begun with, as a worker reports them. Their folder may grow while the job waits.
-func (l *leader) filesOf(r *run, now time.Time) []uint32 {
-	for _, n := range l.live(roleWorker, now) {
-		if l.ready(r, n) {
-			return n.worker(r.id()).GetData().GetFiles()
-		}
-	}
-	return nil
 }
 
 // mustYield reports whether a job that trains is to stop for a follower's.
@@ -160,20 +145,11 @@ func (l *leader) yield(r *run, now time.Time) *write {
 		return nil
 	}
 	from := r.cut()
-	if from == nil || r.checkpoints.busy() || len(l.eligible(r, now)) == 0 {
+	if from == nil || r.checkpoints.busy() || l.upgrading(now) {
 		return nil
 	}
 	then := stageTraining.at(r.position.lastStep)
 	return l.requeue(r, l.reform(r, now, originOf(from), then, stagePending.enter), now)
-}
-
-// checkResumed fails a job whose files were changed or deleted while it waited.
-func (l *leader) checkResumed(r *run, now time.Time) {
-	workers := l.live(roleWorker, now)
-	same := func(n *node) bool { return n.worker(r.id()).GetData().GetDigest() == "" || l.ready(r, n) }
-	if r.requeued && len(workers) > 0 && !slices.ContainsFunc(workers, same) {
-		r.fail(true, "its data have changed while it let another job pass: bring them back and restore its checkpoint, or submit it again")
-	}
 }
 
 // pendingDetail says what a job in the queue waits for.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	pb "google.golang.org/protobuf/proto"
@@ -24,6 +25,7 @@ import (
 //	jobs/<number>/spec    the resolved job and its run; written by Submit, and again
 //	                      when settings follow from the rows that were counted
 //	jobs/<number>/plan    where the job stands; one write per phase change
+//	jobs/<number>/files   the snapshot of its files; written once, before any worker reads them
 //	jobs/<number>/parts   the training files, in the order of time
 //	jobs/<number>/scores/ what its validations found, which grows: see scores.go
 //	jobs/<number>/search  of a dimension search, its space and trials: written when a
@@ -62,7 +64,7 @@ type submission struct {
 	Written string `json:"written,omitempty"`
 	// Follows marks the job of a follower, which goes before the others.
 	Follows bool `json:"follows,omitempty"`
-	// Files are those of an interrupted job: see proto.DataReport.
+	// Files are those of a job that 0.6 has interrupted: see proto.DataReport.
 	Files []uint32 `json:"files,omitempty"`
 }
 
@@ -190,6 +192,10 @@ type entry struct {
 	record   *searchRecord // nil until the supernet is surveyed
 	scores   storedScores
 	parts    []*proto.Part // as read; they belong to the position then
+	// snapshot lists the job's files, and is nil until a worker has taken it. See snapshot.go.
+	snapshot []byte
+	// starved is how long the job had waited for its data when it last let another one pass.
+	starved time.Duration
 	// aside is why the job cannot be gone on with here; nil: it can. See set_aside.go.
 	aside     error
 	submitted submission
@@ -207,7 +213,7 @@ func (e *entry) ended() bool        { return client.Ended(e.phase()) }
 
 // bytes is about what the job takes in the store.
 func (e *entry) bytes() int {
-	n := len(e.spec) + partBytes*len(e.position.status.GetParts())
+	n := len(e.spec) + len(e.snapshot) + partBytes*len(e.position.status.GetParts())
 	if scores := e.position.status.GetScores(); len(scores) > 0 {
 		n += scoreBytes * len(scores) * (1 + len(scores[0].GetTasks()))
 	}
@@ -294,6 +300,7 @@ func (k keys) spec(number uint64) string   { return k.job(number) + "spec" }
 func (k keys) plan(number uint64) string   { return k.job(number) + "plan" }
 func (k keys) search(number uint64) string { return k.job(number) + "search" }
 func (k keys) parts(number uint64) string  { return k.job(number) + "parts" }
+func (k keys) files(number uint64) string  { return k.job(number) + "files" }
 func (k keys) place(number uint64) string  { return k.job(number) + "place" }
 
 // decodeEntries reads all jobs, in the order of submission. One with a record that
@@ -337,6 +344,8 @@ func (e *entry) decode(kind string, value []byte) (err error) {
 		e.position, e.name = p, p.status.GetJob()
 	case "search":
 		e.record, err = decodeSearch(value)
+	case "files":
+		e.snapshot = value
 	case "parts":
 		e.parts, err = decodeParts(value)
 	case "place":

@@ -58,7 +58,11 @@ func (r *run) cutStep(tries int) (step uint64, ok bool) {
 		return 0, false
 	}
 	at := max(r.reached(), r.position.status.GetStep()) // servers that replay their logs report old steps
-	step = min(at+uint64(2+r.job.Depth())<<tries, r.position.lastStep-1)
+	ahead := uint64(2+r.job.Depth()) << tries
+	if r.starving { // no worker could take the shards any further
+		ahead = 0
+	}
+	step = min(at+ahead, r.position.lastStep-1)
 	return step, step >= at && step > r.position.start
 }
 

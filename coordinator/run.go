@@ -51,8 +51,10 @@ type run struct {
 	failures failures
 	// taken is when this leader has taken the job up, and trains when it first saw it train.
 	taken, trains time.Time
-	// yields says that it is to stop at a checkpoint, and let a follower's job pass. requeued says that it has let one pass.
-	yields, requeued bool
+	// yields says that it is to stop at a checkpoint, and let a follower's job pass.
+	yields bool
+	// starving says that it is in an outage, and that no worker can read its data.
+	starving bool
 	// firstInspected is when a worker had first read the data.
 	firstInspected time.Time
 	// finalSince is when all shards were first seen at the last step of the job.

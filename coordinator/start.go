@@ -26,6 +26,9 @@ func (l *leader) start(r *run, now time.Time) *write {
 	if w := l.passOver(r, now); w != nil {
 		return w
 	}
+	if w := l.storeSnapshot(r, now); w != nil {
+		return w
+	}
 	// A model that only the servers have gives way once the data have proved sound.
 	if r.place == nil && !r.open() && !r.position.resumes && (l.held == nil || r.position.digest != "") {
 		return l.placeShards(r, now)
@@ -147,13 +150,14 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 			agreed = data
 		}
 		if data.GetDigest() != agreed.GetDigest() {
-			r.fail(true, "the workers see different data: %s has digest %s, %s has %s; data.root must name the same files on every machine",
-				workers[0].name, agreed.GetDigest(), n.name, data.GetDigest())
+			r.fail(true, "the workers see different data: %s has digest %s, %s has %s%s; data.root must name the same files on every machine",
+				workers[0].name, agreed.GetDigest(), n.name, data.GetDigest(), r.difference(n, workers[0]))
 			return nil
 		}
 	}
 	if from := r.position.origin; from != nil && from.DataDigest != "" && from.DataDigest != agreed.GetDigest() {
-		r.fail(true, "the data are not those of the checkpoint %s: they have digest %s, it was made with %s", from.Location, agreed.GetDigest(), from.DataDigest)
+		r.fail(true, "the data are not those of the checkpoint %s: they have digest %s, it was made with %s%s",
+			from.Location, agreed.GetDigest(), from.DataDigest, r.difference(workers[0]))
 		return nil
 	}
 	var train *proto.SplitInfo

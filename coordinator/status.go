@@ -49,6 +49,9 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 	if r := l.active(); r != nil && r.entry == e {
 		s.CheckpointError, s.Outage = r.checkpoints.failure, r.outage.why
 	}
+	if withSpec && e.phase() == proto.Phase_PHASE_DONE {
+		s.Snapshot = e.snapshot
+	}
 	s.Detail = l.detail(e, now)
 	s.Publication = l.publicationOf(e)
 	if e == l.outdated {

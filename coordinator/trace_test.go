@@ -38,7 +38,11 @@ func TestTraces(t *testing.T) {
 		script.Play(tracetest.Commands{
 			"set":        c.set,
 			"submit":     c.submit,
+			"list":       c.list,
 			"read":       c.read,
+			"new-worker": c.newWorker,
+			"lack":       c.lack,
+			"wait":       c.wait,
 			"form":       c.form,
 			"reach":      c.reach,
 			"evaluate":   c.evaluate,
@@ -68,6 +72,8 @@ type tracedCluster struct {
 	sets []string
 	// data is what the worker has read, by the id of the job.
 	data map[string]*proto.DataReport
+	// worker has what else the worker reports of its present job.
+	worker proto.WorkerReport
 	// group is the server's only replica, and nil before the first one is formed.
 	group *proto.GroupReport
 	// stages are the last that were printed, by the number of the job.
@@ -142,6 +148,31 @@ func (c *tracedCluster) read(args []string) {
 		}
 	}
 	c.data[c.workerOrder().GetJob()] = data
+	c.worker.Outage, c.worker.OtherData = "", false
+}
+
+// list is "list FILE ...": the worker has listed the files.
+func (c *tracedCluster) list(files []string) {
+	c.worker.Snapshot = encode(map[string]any{"names": files})
+}
+
+// newWorker is "new-worker": the worker is restarted, and has no data open.
+func (c *tracedCluster) newWorker([]string) { clear(c.data) }
+
+// lack is "lack DIFFERENCE": the worker has read the data, and found others than the job's.
+func (c *tracedCluster) lack(words []string) {
+	c.worker.Outage = strings.Join(words, " ")
+	c.worker.OtherData = true
+}
+
+// wait is "wait DURATION", in which both nodes keep reporting.
+func (c *tracedCluster) wait(args []string) {
+	d, err := time.ParseDuration(args[0])
+	c.must(err)
+	for range d / time.Second {
+		time.Sleep(time.Second)
+		c.react()
+	}
 }
 
 // form is "form": the server has formed the group that it is ordered to host.
@@ -257,6 +288,13 @@ func (c *tracedCluster) report() {
 	}
 	id := c.workerOrder().GetJob()
 	worker := &proto.NodeReport{Node: roleWorker, Role: roleWorker, Build: client.Build(), Worker: &proto.WorkerReport{Job: id, Data: c.data[id]}}
+	if c.worker.Job != id {
+		c.worker = proto.WorkerReport{Job: id}
+	}
+	worker.Worker.Outage, worker.Worker.OtherData = c.worker.Outage, c.worker.OtherData
+	if c.workerOrder().GetTakeSnapshot() {
+		worker.Worker.Snapshot = c.worker.Snapshot
+	}
 	for _, report := range []*proto.NodeReport{server, worker} {
 		_, err := c.leader.join(report)
 		c.must(err)
@@ -271,6 +309,7 @@ func describeWork(o *proto.WorkerOrder) string {
 			line += " " + name + "=" + text
 		}
 	}
+	add("snapshot", string(o.GetSnapshot()))
 	add("split", o.GetSplit())
 	add("start", o.GetStart())
 	add("last_step", o.GetLastStep())

@@ -257,7 +257,7 @@ func (x Resharding_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Resharding_State.Descriptor instead.
 func (Resharding_State) EnumDescriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{13, 0}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{14, 0}
 }
 
 type SubmitRequest struct {
@@ -576,6 +576,7 @@ type FollowRequest struct {
 	LeaveOut      []string               `protobuf:"bytes,3,rep,name=leave_out,json=leaveOut,proto3" json:"leave_out,omitempty"` // files that no model is to have
 	Retry         []string               `protobuf:"bytes,4,rep,name=retry,proto3" json:"retry,omitempty"`                       // files to be taken from those aside; "*": all
 	Stop          bool                   `protobuf:"varint,5,opt,name=stop,proto3" json:"stop,omitempty"`                        // follows nothing any more
+	CatchUp       bool                   `protobuf:"varint,20,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"`  // the caller waits for Follower.caught_up; a file whose job was interrupted is tried again at once
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -641,6 +642,13 @@ func (x *FollowRequest) GetRetry() []string {
 func (x *FollowRequest) GetStop() bool {
 	if x != nil {
 		return x.Stop
+	}
+	return false
+}
+
+func (x *FollowRequest) GetCatchUp() bool {
+	if x != nil {
+		return x.CatchUp
 	}
 	return false
 }
@@ -774,9 +782,10 @@ type Follower struct {
 	Files         uint64                 `protobuf:"varint,3,opt,name=files,proto3" json:"files,omitempty"` // trained on
 	Aside         uint64                 `protobuf:"varint,4,opt,name=aside,proto3" json:"aside,omitempty"` // set aside
 	Waiting       []*FollowedFile        `protobuf:"bytes,5,rep,name=waiting,proto3" json:"waiting,omitempty"`
-	Links         []*FollowLink          `protobuf:"bytes,6,rep,name=links,proto3" json:"links,omitempty"`     // the newest, ascending, and all that have files aside
-	Trouble       string                 `protobuf:"bytes,7,opt,name=trouble,proto3" json:"trouble,omitempty"` // why it does not go on, or what people should know
-	Newest        string                 `protobuf:"bytes,8,opt,name=newest,proto3" json:"newest,omitempty"`   // name of the model published last
+	Links         []*FollowLink          `protobuf:"bytes,6,rep,name=links,proto3" json:"links,omitempty"`                        // the newest, ascending, and all that have files aside
+	Trouble       string                 `protobuf:"bytes,7,opt,name=trouble,proto3" json:"trouble,omitempty"`                    // why it does not go on, or what people should know
+	Newest        string                 `protobuf:"bytes,8,opt,name=newest,proto3" json:"newest,omitempty"`                      // name of the model published last
+	CaughtUp      *CaughtUp              `protobuf:"bytes,20,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"` // absent while the follower has something to do
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -867,6 +876,75 @@ func (x *Follower) GetNewest() string {
 	return ""
 }
 
+func (x *Follower) GetCaughtUp() *CaughtUp {
+	if x != nil {
+		return x.CaughtUp
+	}
+	return nil
+}
+
+// CaughtUp says that a follower is idle, and has published its newest model.
+type CaughtUp struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The first of the files that wait for a person, each with the reason, and how many there are.
+	Stuck         []string `protobuf:"bytes,1,rep,name=stuck,proto3" json:"stuck,omitempty"`
+	StuckCount    uint64   `protobuf:"varint,2,opt,name=stuck_count,json=stuckCount,proto3" json:"stuck_count,omitempty"`
+	Growing       []string `protobuf:"bytes,3,rep,name=growing,proto3" json:"growing,omitempty"` // the first of the files that it has stopped waiting for, because they keep changing
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CaughtUp) Reset() {
+	*x = CaughtUp{}
+	mi := &file_proto_coordinator_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CaughtUp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CaughtUp) ProtoMessage() {}
+
+func (x *CaughtUp) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_coordinator_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CaughtUp.ProtoReflect.Descriptor instead.
+func (*CaughtUp) Descriptor() ([]byte, []int) {
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *CaughtUp) GetStuck() []string {
+	if x != nil {
+		return x.Stuck
+	}
+	return nil
+}
+
+func (x *CaughtUp) GetStuckCount() uint64 {
+	if x != nil {
+		return x.StuckCount
+	}
+	return 0
+}
+
+func (x *CaughtUp) GetGrowing() []string {
+	if x != nil {
+		return x.Growing
+	}
+	return nil
+}
+
 type FollowedFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -879,7 +957,7 @@ type FollowedFile struct {
 
 func (x *FollowedFile) Reset() {
 	*x = FollowedFile{}
-	mi := &file_proto_coordinator_proto_msgTypes[10]
+	mi := &file_proto_coordinator_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -891,7 +969,7 @@ func (x *FollowedFile) String() string {
 func (*FollowedFile) ProtoMessage() {}
 
 func (x *FollowedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[10]
+	mi := &file_proto_coordinator_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -904,7 +982,7 @@ func (x *FollowedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowedFile.ProtoReflect.Descriptor instead.
 func (*FollowedFile) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{10}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FollowedFile) GetName() string {
@@ -956,7 +1034,7 @@ type FollowLink struct {
 
 func (x *FollowLink) Reset() {
 	*x = FollowLink{}
-	mi := &file_proto_coordinator_proto_msgTypes[11]
+	mi := &file_proto_coordinator_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1046,7 @@ func (x *FollowLink) String() string {
 func (*FollowLink) ProtoMessage() {}
 
 func (x *FollowLink) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[11]
+	mi := &file_proto_coordinator_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1059,7 @@ func (x *FollowLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowLink.ProtoReflect.Descriptor instead.
 func (*FollowLink) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{11}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FollowLink) GetNumber() uint64 {
@@ -1071,7 +1149,7 @@ type ReshardRequest struct {
 
 func (x *ReshardRequest) Reset() {
 	*x = ReshardRequest{}
-	mi := &file_proto_coordinator_proto_msgTypes[12]
+	mi := &file_proto_coordinator_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1083,7 +1161,7 @@ func (x *ReshardRequest) String() string {
 func (*ReshardRequest) ProtoMessage() {}
 
 func (x *ReshardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[12]
+	mi := &file_proto_coordinator_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1096,7 +1174,7 @@ func (x *ReshardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReshardRequest.ProtoReflect.Descriptor instead.
 func (*ReshardRequest) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{12}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ReshardRequest) GetJob() string {
@@ -1129,7 +1207,7 @@ type Resharding struct {
 
 func (x *Resharding) Reset() {
 	*x = Resharding{}
-	mi := &file_proto_coordinator_proto_msgTypes[13]
+	mi := &file_proto_coordinator_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1141,7 +1219,7 @@ func (x *Resharding) String() string {
 func (*Resharding) ProtoMessage() {}
 
 func (x *Resharding) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[13]
+	mi := &file_proto_coordinator_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1154,7 +1232,7 @@ func (x *Resharding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resharding.ProtoReflect.Descriptor instead.
 func (*Resharding) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{13}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Resharding) GetState() Resharding_State {
@@ -1215,7 +1293,7 @@ type CheckpointRequest struct {
 
 func (x *CheckpointRequest) Reset() {
 	*x = CheckpointRequest{}
-	mi := &file_proto_coordinator_proto_msgTypes[14]
+	mi := &file_proto_coordinator_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1227,7 +1305,7 @@ func (x *CheckpointRequest) String() string {
 func (*CheckpointRequest) ProtoMessage() {}
 
 func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[14]
+	mi := &file_proto_coordinator_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1240,7 +1318,7 @@ func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{14}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CheckpointRequest) GetJob() string {
@@ -1265,7 +1343,7 @@ type CheckpointInfo struct {
 
 func (x *CheckpointInfo) Reset() {
 	*x = CheckpointInfo{}
-	mi := &file_proto_coordinator_proto_msgTypes[15]
+	mi := &file_proto_coordinator_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1277,7 +1355,7 @@ func (x *CheckpointInfo) String() string {
 func (*CheckpointInfo) ProtoMessage() {}
 
 func (x *CheckpointInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[15]
+	mi := &file_proto_coordinator_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1290,7 +1368,7 @@ func (x *CheckpointInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointInfo.ProtoReflect.Descriptor instead.
 func (*CheckpointInfo) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{15}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CheckpointInfo) GetLocation() string {
@@ -1349,7 +1427,7 @@ type GroupsReply struct {
 
 func (x *GroupsReply) Reset() {
 	*x = GroupsReply{}
-	mi := &file_proto_coordinator_proto_msgTypes[16]
+	mi := &file_proto_coordinator_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1361,7 +1439,7 @@ func (x *GroupsReply) String() string {
 func (*GroupsReply) ProtoMessage() {}
 
 func (x *GroupsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[16]
+	mi := &file_proto_coordinator_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1374,7 +1452,7 @@ func (x *GroupsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupsReply.ProtoReflect.Descriptor instead.
 func (*GroupsReply) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{16}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GroupsReply) GetJob() string {
@@ -1432,7 +1510,7 @@ type ReplicaStatus struct {
 
 func (x *ReplicaStatus) Reset() {
 	*x = ReplicaStatus{}
-	mi := &file_proto_coordinator_proto_msgTypes[17]
+	mi := &file_proto_coordinator_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1444,7 +1522,7 @@ func (x *ReplicaStatus) String() string {
 func (*ReplicaStatus) ProtoMessage() {}
 
 func (x *ReplicaStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[17]
+	mi := &file_proto_coordinator_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1457,7 +1535,7 @@ func (x *ReplicaStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaStatus.ProtoReflect.Descriptor instead.
 func (*ReplicaStatus) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{17}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ReplicaStatus) GetShard() uint32 {
@@ -1496,7 +1574,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_proto_coordinator_proto_msgTypes[18]
+	mi := &file_proto_coordinator_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1508,7 +1586,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[18]
+	mi := &file_proto_coordinator_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1521,7 +1599,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{18}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{19}
 }
 
 type DrainRequest struct {
@@ -1534,7 +1612,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_proto_coordinator_proto_msgTypes[19]
+	mi := &file_proto_coordinator_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1546,7 +1624,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[19]
+	mi := &file_proto_coordinator_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1559,7 +1637,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{19}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DrainRequest) GetNode() string {
@@ -1585,7 +1663,7 @@ type NodesReply struct {
 
 func (x *NodesReply) Reset() {
 	*x = NodesReply{}
-	mi := &file_proto_coordinator_proto_msgTypes[20]
+	mi := &file_proto_coordinator_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1597,7 +1675,7 @@ func (x *NodesReply) String() string {
 func (*NodesReply) ProtoMessage() {}
 
 func (x *NodesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[20]
+	mi := &file_proto_coordinator_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1610,7 +1688,7 @@ func (x *NodesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesReply.ProtoReflect.Descriptor instead.
 func (*NodesReply) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{20}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *NodesReply) GetNodes() []*NodeStatus {
@@ -1649,7 +1727,7 @@ type NodeStatus struct {
 
 func (x *NodeStatus) Reset() {
 	*x = NodeStatus{}
-	mi := &file_proto_coordinator_proto_msgTypes[21]
+	mi := &file_proto_coordinator_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1661,7 +1739,7 @@ func (x *NodeStatus) String() string {
 func (*NodeStatus) ProtoMessage() {}
 
 func (x *NodeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[21]
+	mi := &file_proto_coordinator_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1674,7 +1752,7 @@ func (x *NodeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatus.ProtoReflect.Descriptor instead.
 func (*NodeStatus) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{21}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *NodeStatus) GetNode() string {
@@ -1873,13 +1951,14 @@ type JobStatus struct {
 	// JSON: the blend of a job with an event log, and its scores. From then on the job trains on the newest events.
 	Recommender   []byte      `protobuf:"bytes,110,opt,name=recommender,proto3" json:"recommender,omitempty"`
 	FinalStage    *FinalStage `protobuf:"bytes,120,opt,name=final_stage,json=finalStage,proto3" json:"final_stage,omitempty"` // absent until that stage begins
+	Snapshot      []byte      `protobuf:"bytes,130,opt,name=snapshot,proto3" json:"snapshot,omitempty"`                       // of a job that is done, for the steps after training: see WorkerReport
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobStatus) Reset() {
 	*x = JobStatus{}
-	mi := &file_proto_coordinator_proto_msgTypes[22]
+	mi := &file_proto_coordinator_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1891,7 +1970,7 @@ func (x *JobStatus) String() string {
 func (*JobStatus) ProtoMessage() {}
 
 func (x *JobStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[22]
+	mi := &file_proto_coordinator_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1904,7 +1983,7 @@ func (x *JobStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobStatus.ProtoReflect.Descriptor instead.
 func (*JobStatus) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{22}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *JobStatus) GetJob() string {
@@ -2222,6 +2301,13 @@ func (x *JobStatus) GetFinalStage() *FinalStage {
 	return nil
 }
 
+func (x *JobStatus) GetSnapshot() []byte {
+	if x != nil {
+		return x.Snapshot
+	}
+	return nil
+}
+
 // FinalStage is the training on the held-out records, which follows their scoring.
 type FinalStage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2238,7 +2324,7 @@ type FinalStage struct {
 
 func (x *FinalStage) Reset() {
 	*x = FinalStage{}
-	mi := &file_proto_coordinator_proto_msgTypes[23]
+	mi := &file_proto_coordinator_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2250,7 +2336,7 @@ func (x *FinalStage) String() string {
 func (*FinalStage) ProtoMessage() {}
 
 func (x *FinalStage) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[23]
+	mi := &file_proto_coordinator_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2263,7 +2349,7 @@ func (x *FinalStage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalStage.ProtoReflect.Descriptor instead.
 func (*FinalStage) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{23}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FinalStage) GetMeasured() string {
@@ -2325,7 +2411,7 @@ type Publication struct {
 
 func (x *Publication) Reset() {
 	*x = Publication{}
-	mi := &file_proto_coordinator_proto_msgTypes[24]
+	mi := &file_proto_coordinator_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2337,7 +2423,7 @@ func (x *Publication) String() string {
 func (*Publication) ProtoMessage() {}
 
 func (x *Publication) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[24]
+	mi := &file_proto_coordinator_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2350,7 +2436,7 @@ func (x *Publication) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Publication.ProtoReflect.Descriptor instead.
 func (*Publication) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{24}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Publication) GetModels() string {
@@ -2422,7 +2508,7 @@ type FieldStatus struct {
 
 func (x *FieldStatus) Reset() {
 	*x = FieldStatus{}
-	mi := &file_proto_coordinator_proto_msgTypes[25]
+	mi := &file_proto_coordinator_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2434,7 +2520,7 @@ func (x *FieldStatus) String() string {
 func (*FieldStatus) ProtoMessage() {}
 
 func (x *FieldStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[25]
+	mi := &file_proto_coordinator_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2447,7 +2533,7 @@ func (x *FieldStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldStatus.ProtoReflect.Descriptor instead.
 func (*FieldStatus) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{25}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *FieldStatus) GetName() string {
@@ -2538,7 +2624,7 @@ type Part struct {
 
 func (x *Part) Reset() {
 	*x = Part{}
-	mi := &file_proto_coordinator_proto_msgTypes[26]
+	mi := &file_proto_coordinator_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2550,7 +2636,7 @@ func (x *Part) String() string {
 func (*Part) ProtoMessage() {}
 
 func (x *Part) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[26]
+	mi := &file_proto_coordinator_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2563,7 +2649,7 @@ func (x *Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Part.ProtoReflect.Descriptor instead.
 func (*Part) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{26}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Part) GetName() string {
@@ -2591,7 +2677,7 @@ type Inherited struct {
 
 func (x *Inherited) Reset() {
 	*x = Inherited{}
-	mi := &file_proto_coordinator_proto_msgTypes[27]
+	mi := &file_proto_coordinator_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2603,7 +2689,7 @@ func (x *Inherited) String() string {
 func (*Inherited) ProtoMessage() {}
 
 func (x *Inherited) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[27]
+	mi := &file_proto_coordinator_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2616,7 +2702,7 @@ func (x *Inherited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Inherited.ProtoReflect.Descriptor instead.
 func (*Inherited) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{27}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Inherited) GetName() string {
@@ -2648,7 +2734,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_proto_coordinator_proto_msgTypes[28]
+	mi := &file_proto_coordinator_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2660,7 +2746,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[28]
+	mi := &file_proto_coordinator_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2673,7 +2759,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{28}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Notice) GetField() string {
@@ -2755,7 +2841,7 @@ type Score struct {
 
 func (x *Score) Reset() {
 	*x = Score{}
-	mi := &file_proto_coordinator_proto_msgTypes[29]
+	mi := &file_proto_coordinator_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2767,7 +2853,7 @@ func (x *Score) String() string {
 func (*Score) ProtoMessage() {}
 
 func (x *Score) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[29]
+	mi := &file_proto_coordinator_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2780,7 +2866,7 @@ func (x *Score) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Score.ProtoReflect.Descriptor instead.
 func (*Score) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{29}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Score) GetEpoch() uint64 {
@@ -2970,7 +3056,7 @@ type ScoreBin struct {
 
 func (x *ScoreBin) Reset() {
 	*x = ScoreBin{}
-	mi := &file_proto_coordinator_proto_msgTypes[30]
+	mi := &file_proto_coordinator_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2982,7 +3068,7 @@ func (x *ScoreBin) String() string {
 func (*ScoreBin) ProtoMessage() {}
 
 func (x *ScoreBin) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[30]
+	mi := &file_proto_coordinator_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2995,7 +3081,7 @@ func (x *ScoreBin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScoreBin.ProtoReflect.Descriptor instead.
 func (*ScoreBin) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{30}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ScoreBin) GetSamples() uint64 {
@@ -3031,7 +3117,7 @@ type Calibration struct {
 
 func (x *Calibration) Reset() {
 	*x = Calibration{}
-	mi := &file_proto_coordinator_proto_msgTypes[31]
+	mi := &file_proto_coordinator_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3043,7 +3129,7 @@ func (x *Calibration) String() string {
 func (*Calibration) ProtoMessage() {}
 
 func (x *Calibration) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[31]
+	mi := &file_proto_coordinator_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3056,7 +3142,7 @@ func (x *Calibration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Calibration.ProtoReflect.Descriptor instead.
 func (*Calibration) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{31}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Calibration) GetSlope() float32 {
@@ -3095,7 +3181,7 @@ type TableStatus struct {
 
 func (x *TableStatus) Reset() {
 	*x = TableStatus{}
-	mi := &file_proto_coordinator_proto_msgTypes[32]
+	mi := &file_proto_coordinator_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3107,7 +3193,7 @@ func (x *TableStatus) String() string {
 func (*TableStatus) ProtoMessage() {}
 
 func (x *TableStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[32]
+	mi := &file_proto_coordinator_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3120,7 +3206,7 @@ func (x *TableStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableStatus.ProtoReflect.Descriptor instead.
 func (*TableStatus) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{32}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *TableStatus) GetName() string {
@@ -3185,7 +3271,7 @@ type IdCount struct {
 
 func (x *IdCount) Reset() {
 	*x = IdCount{}
-	mi := &file_proto_coordinator_proto_msgTypes[33]
+	mi := &file_proto_coordinator_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3197,7 +3283,7 @@ func (x *IdCount) String() string {
 func (*IdCount) ProtoMessage() {}
 
 func (x *IdCount) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[33]
+	mi := &file_proto_coordinator_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3210,7 +3296,7 @@ func (x *IdCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdCount.ProtoReflect.Descriptor instead.
 func (*IdCount) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{33}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *IdCount) GetTable() string {
@@ -3252,7 +3338,7 @@ type RoleUsage struct {
 
 func (x *RoleUsage) Reset() {
 	*x = RoleUsage{}
-	mi := &file_proto_coordinator_proto_msgTypes[34]
+	mi := &file_proto_coordinator_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3264,7 +3350,7 @@ func (x *RoleUsage) String() string {
 func (*RoleUsage) ProtoMessage() {}
 
 func (x *RoleUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[34]
+	mi := &file_proto_coordinator_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3277,7 +3363,7 @@ func (x *RoleUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleUsage.ProtoReflect.Descriptor instead.
 func (*RoleUsage) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{34}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RoleUsage) GetRole() string {
@@ -3314,7 +3400,7 @@ type SplitInfo struct {
 
 func (x *SplitInfo) Reset() {
 	*x = SplitInfo{}
-	mi := &file_proto_coordinator_proto_msgTypes[35]
+	mi := &file_proto_coordinator_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3326,7 +3412,7 @@ func (x *SplitInfo) String() string {
 func (*SplitInfo) ProtoMessage() {}
 
 func (x *SplitInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[35]
+	mi := &file_proto_coordinator_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3339,7 +3425,7 @@ func (x *SplitInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitInfo.ProtoReflect.Descriptor instead.
 func (*SplitInfo) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{35}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SplitInfo) GetSplit() string {
@@ -3409,7 +3495,7 @@ type NodeReport struct {
 
 func (x *NodeReport) Reset() {
 	*x = NodeReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[36]
+	mi := &file_proto_coordinator_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3421,7 +3507,7 @@ func (x *NodeReport) String() string {
 func (*NodeReport) ProtoMessage() {}
 
 func (x *NodeReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[36]
+	mi := &file_proto_coordinator_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3434,7 +3520,7 @@ func (x *NodeReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeReport.ProtoReflect.Descriptor instead.
 func (*NodeReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{36}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *NodeReport) GetNode() string {
@@ -3603,7 +3689,7 @@ type Errand struct {
 
 func (x *Errand) Reset() {
 	*x = Errand{}
-	mi := &file_proto_coordinator_proto_msgTypes[37]
+	mi := &file_proto_coordinator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3701,7 @@ func (x *Errand) String() string {
 func (*Errand) ProtoMessage() {}
 
 func (x *Errand) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[37]
+	mi := &file_proto_coordinator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3714,7 @@ func (x *Errand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Errand.ProtoReflect.Descriptor instead.
 func (*Errand) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{37}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Errand) GetId() string {
@@ -3719,7 +3805,7 @@ type StoredFile struct {
 
 func (x *StoredFile) Reset() {
 	*x = StoredFile{}
-	mi := &file_proto_coordinator_proto_msgTypes[38]
+	mi := &file_proto_coordinator_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3731,7 +3817,7 @@ func (x *StoredFile) String() string {
 func (*StoredFile) ProtoMessage() {}
 
 func (x *StoredFile) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[38]
+	mi := &file_proto_coordinator_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3744,7 +3830,7 @@ func (x *StoredFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredFile.ProtoReflect.Descriptor instead.
 func (*StoredFile) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{38}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *StoredFile) GetName() string {
@@ -3778,7 +3864,7 @@ type ErrandReport struct {
 
 func (x *ErrandReport) Reset() {
 	*x = ErrandReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[39]
+	mi := &file_proto_coordinator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3790,7 +3876,7 @@ func (x *ErrandReport) String() string {
 func (*ErrandReport) ProtoMessage() {}
 
 func (x *ErrandReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[39]
+	mi := &file_proto_coordinator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3803,7 +3889,7 @@ func (x *ErrandReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrandReport.ProtoReflect.Descriptor instead.
 func (*ErrandReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{39}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ErrandReport) GetId() string {
@@ -3862,7 +3948,7 @@ type GroupReport struct {
 
 func (x *GroupReport) Reset() {
 	*x = GroupReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[40]
+	mi := &file_proto_coordinator_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3874,7 +3960,7 @@ func (x *GroupReport) String() string {
 func (*GroupReport) ProtoMessage() {}
 
 func (x *GroupReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[40]
+	mi := &file_proto_coordinator_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3887,7 +3973,7 @@ func (x *GroupReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupReport.ProtoReflect.Descriptor instead.
 func (*GroupReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{40}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GroupReport) GetJob() string {
@@ -4079,7 +4165,7 @@ type CheckpointReport struct {
 
 func (x *CheckpointReport) Reset() {
 	*x = CheckpointReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[41]
+	mi := &file_proto_coordinator_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4091,7 +4177,7 @@ func (x *CheckpointReport) String() string {
 func (*CheckpointReport) ProtoMessage() {}
 
 func (x *CheckpointReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[41]
+	mi := &file_proto_coordinator_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4104,7 +4190,7 @@ func (x *CheckpointReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointReport.ProtoReflect.Descriptor instead.
 func (*CheckpointReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{41}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CheckpointReport) GetId() string {
@@ -4164,7 +4250,7 @@ type CheckpointFile struct {
 
 func (x *CheckpointFile) Reset() {
 	*x = CheckpointFile{}
-	mi := &file_proto_coordinator_proto_msgTypes[42]
+	mi := &file_proto_coordinator_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4176,7 +4262,7 @@ func (x *CheckpointFile) String() string {
 func (*CheckpointFile) ProtoMessage() {}
 
 func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[42]
+	mi := &file_proto_coordinator_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4189,7 +4275,7 @@ func (x *CheckpointFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointFile.ProtoReflect.Descriptor instead.
 func (*CheckpointFile) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{42}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CheckpointFile) GetName() string {
@@ -4244,7 +4330,7 @@ type HashMark struct {
 
 func (x *HashMark) Reset() {
 	*x = HashMark{}
-	mi := &file_proto_coordinator_proto_msgTypes[43]
+	mi := &file_proto_coordinator_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4256,7 +4342,7 @@ func (x *HashMark) String() string {
 func (*HashMark) ProtoMessage() {}
 
 func (x *HashMark) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[43]
+	mi := &file_proto_coordinator_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4269,7 +4355,7 @@ func (x *HashMark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashMark.ProtoReflect.Descriptor instead.
 func (*HashMark) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{43}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *HashMark) GetVersion() uint64 {
@@ -4300,14 +4386,16 @@ type WorkerReport struct {
 	// Since the process started, it has spent busy_seconds by the clock on loading and computing so many lanes.
 	BusySeconds   float64  `protobuf:"fixed64,21,opt,name=busy_seconds,json=busySeconds,proto3" json:"busy_seconds,omitempty"`
 	ComputedLanes uint64   `protobuf:"varint,22,opt,name=computed_lanes,json=computedLanes,proto3" json:"computed_lanes,omitempty"`
-	Unreachable   []string `protobuf:"bytes,23,rep,name=unreachable,proto3" json:"unreachable,omitempty"` // the servers that it cannot connect to
+	Unreachable   []string `protobuf:"bytes,23,rep,name=unreachable,proto3" json:"unreachable,omitempty"`               // the servers that it cannot connect to
+	Snapshot      []byte   `protobuf:"bytes,24,opt,name=snapshot,proto3" json:"snapshot,omitempty"`                     // the list of the job's files, while the order asks for it; only package dataset looks into it
+	OtherData     bool     `protobuf:"varint,25,opt,name=other_data,json=otherData,proto3" json:"other_data,omitempty"` // the outage is that the data can be read, but are not those that the job began with
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[44]
+	mi := &file_proto_coordinator_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4319,7 +4407,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[44]
+	mi := &file_proto_coordinator_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4332,7 +4420,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{44}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *WorkerReport) GetJob() string {
@@ -4419,6 +4507,20 @@ func (x *WorkerReport) GetUnreachable() []string {
 	return nil
 }
 
+func (x *WorkerReport) GetSnapshot() []byte {
+	if x != nil {
+		return x.Snapshot
+	}
+	return nil
+}
+
+func (x *WorkerReport) GetOtherData() bool {
+	if x != nil {
+		return x.OtherData
+	}
+	return false
+}
+
 // FieldMeasures are the norms and gradients of all fields at a step: see FieldStatus.
 type FieldMeasures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4431,7 +4533,7 @@ type FieldMeasures struct {
 
 func (x *FieldMeasures) Reset() {
 	*x = FieldMeasures{}
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4443,7 +4545,7 @@ func (x *FieldMeasures) String() string {
 func (*FieldMeasures) ProtoMessage() {}
 
 func (x *FieldMeasures) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[45]
+	mi := &file_proto_coordinator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4456,7 +4558,7 @@ func (x *FieldMeasures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldMeasures.ProtoReflect.Descriptor instead.
 func (*FieldMeasures) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{45}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *FieldMeasures) GetStep() uint64 {
@@ -4496,15 +4598,16 @@ type DataReport struct {
 	OldestUnix    int64    `protobuf:"varint,10,opt,name=oldest_unix,json=oldestUnix,proto3" json:"oldest_unix,omitempty"`
 	NewestUnix    int64    `protobuf:"varint,11,opt,name=newest_unix,json=newestUnix,proto3" json:"newest_unix,omitempty"`
 	ValidFrom     string   `protobuf:"bytes,12,opt,name=valid_from,json=validFrom,proto3" json:"valid_from,omitempty"`       // where the newest records begin, if the holdout gives only their share
-	Files         []uint32 `protobuf:"fixed32,13,rep,packed,name=files,proto3" json:"files,omitempty"`                       // checksums of the names of the files; empty if they are very many
+	Files         []uint32 `protobuf:"fixed32,13,rep,packed,name=files,proto3" json:"files,omitempty"`                       // from 0.6 and earlier: checksums of the names of the files
 	DelayWindow   []byte   `protobuf:"bytes,14,opt,name=delay_window,json=delayWindow,proto3" json:"delay_window,omitempty"` // job.DelayWindow as JSON, if the job has a delay of its labels
+	Difference    string   `protobuf:"bytes,30,opt,name=difference,proto3" json:"difference,omitempty"`                      // how the files differ from the job's snapshot; empty: they do not
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DataReport) Reset() {
 	*x = DataReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4516,7 +4619,7 @@ func (x *DataReport) String() string {
 func (*DataReport) ProtoMessage() {}
 
 func (x *DataReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[46]
+	mi := &file_proto_coordinator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4529,7 +4632,7 @@ func (x *DataReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataReport.ProtoReflect.Descriptor instead.
 func (*DataReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{46}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DataReport) GetDigest() string {
@@ -4630,6 +4733,13 @@ func (x *DataReport) GetDelayWindow() []byte {
 	return nil
 }
 
+func (x *DataReport) GetDifference() string {
+	if x != nil {
+		return x.Difference
+	}
+	return ""
+}
+
 // FieldFit is what the training split gives a field's transform: edges, or a mean and a deviation.
 type FieldFit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4646,7 +4756,7 @@ type FieldFit struct {
 
 func (x *FieldFit) Reset() {
 	*x = FieldFit{}
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4658,7 +4768,7 @@ func (x *FieldFit) String() string {
 func (*FieldFit) ProtoMessage() {}
 
 func (x *FieldFit) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[47]
+	mi := &file_proto_coordinator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4671,7 +4781,7 @@ func (x *FieldFit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldFit.ProtoReflect.Descriptor instead.
 func (*FieldFit) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{47}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FieldFit) GetField() string {
@@ -4735,7 +4845,7 @@ type FieldVectors struct {
 
 func (x *FieldVectors) Reset() {
 	*x = FieldVectors{}
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4747,7 +4857,7 @@ func (x *FieldVectors) String() string {
 func (*FieldVectors) ProtoMessage() {}
 
 func (x *FieldVectors) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[48]
+	mi := &file_proto_coordinator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4760,7 +4870,7 @@ func (x *FieldVectors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldVectors.ProtoReflect.Descriptor instead.
 func (*FieldVectors) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{48}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *FieldVectors) GetField() string {
@@ -4796,7 +4906,7 @@ type LaneReport struct {
 
 func (x *LaneReport) Reset() {
 	*x = LaneReport{}
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4808,7 +4918,7 @@ func (x *LaneReport) String() string {
 func (*LaneReport) ProtoMessage() {}
 
 func (x *LaneReport) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[49]
+	mi := &file_proto_coordinator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4821,7 +4931,7 @@ func (x *LaneReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LaneReport.ProtoReflect.Descriptor instead.
 func (*LaneReport) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{49}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *LaneReport) GetLane() uint32 {
@@ -4863,7 +4973,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4875,7 +4985,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[50]
+	mi := &file_proto_coordinator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4888,7 +4998,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{50}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Failure) GetMessage() string {
@@ -4932,7 +5042,7 @@ type NodeOrder struct {
 
 func (x *NodeOrder) Reset() {
 	*x = NodeOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4944,7 +5054,7 @@ func (x *NodeOrder) String() string {
 func (*NodeOrder) ProtoMessage() {}
 
 func (x *NodeOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[51]
+	mi := &file_proto_coordinator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4957,7 +5067,7 @@ func (x *NodeOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeOrder.ProtoReflect.Descriptor instead.
 func (*NodeOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{51}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *NodeOrder) GetRevision() uint64 {
@@ -5021,7 +5131,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5033,7 +5143,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[52]
+	mi := &file_proto_coordinator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5046,7 +5156,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{52}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Member) GetNode() string {
@@ -5105,7 +5215,7 @@ type GroupOrder struct {
 
 func (x *GroupOrder) Reset() {
 	*x = GroupOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5117,7 +5227,7 @@ func (x *GroupOrder) String() string {
 func (*GroupOrder) ProtoMessage() {}
 
 func (x *GroupOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[53]
+	mi := &file_proto_coordinator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5130,7 +5240,7 @@ func (x *GroupOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupOrder.ProtoReflect.Descriptor instead.
 func (*GroupOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{53}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *GroupOrder) GetJob() string {
@@ -5258,7 +5368,7 @@ type RestoreSource struct {
 
 func (x *RestoreSource) Reset() {
 	*x = RestoreSource{}
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5270,7 +5380,7 @@ func (x *RestoreSource) String() string {
 func (*RestoreSource) ProtoMessage() {}
 
 func (x *RestoreSource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[54]
+	mi := &file_proto_coordinator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5283,7 +5393,7 @@ func (x *RestoreSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreSource.ProtoReflect.Descriptor instead.
 func (*RestoreSource) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{54}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RestoreSource) GetLocation() string {
@@ -5369,7 +5479,7 @@ type CheckpointOrder struct {
 
 func (x *CheckpointOrder) Reset() {
 	*x = CheckpointOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5381,7 +5491,7 @@ func (x *CheckpointOrder) String() string {
 func (*CheckpointOrder) ProtoMessage() {}
 
 func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[55]
+	mi := &file_proto_coordinator_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5394,7 +5504,7 @@ func (x *CheckpointOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointOrder.ProtoReflect.Descriptor instead.
 func (*CheckpointOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{55}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CheckpointOrder) GetId() string {
@@ -5467,7 +5577,7 @@ type Schema struct {
 
 func (x *Schema) Reset() {
 	*x = Schema{}
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5479,7 +5589,7 @@ func (x *Schema) String() string {
 func (*Schema) ProtoMessage() {}
 
 func (x *Schema) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[56]
+	mi := &file_proto_coordinator_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5492,7 +5602,7 @@ func (x *Schema) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schema.ProtoReflect.Descriptor instead.
 func (*Schema) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{56}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Schema) GetRun() uint64 {
@@ -5642,7 +5752,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5654,7 +5764,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[57]
+	mi := &file_proto_coordinator_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5667,7 +5777,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{57}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Freeze) GetLayers() uint32 {
@@ -5705,7 +5815,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_proto_coordinator_proto_msgTypes[58]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5717,7 +5827,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[58]
+	mi := &file_proto_coordinator_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5730,7 +5840,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{58}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Table) GetId() uint32 {
@@ -5793,7 +5903,7 @@ type Carry struct {
 
 func (x *Carry) Reset() {
 	*x = Carry{}
-	mi := &file_proto_coordinator_proto_msgTypes[59]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5805,7 +5915,7 @@ func (x *Carry) String() string {
 func (*Carry) ProtoMessage() {}
 
 func (x *Carry) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[59]
+	mi := &file_proto_coordinator_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5818,7 +5928,7 @@ func (x *Carry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carry.ProtoReflect.Descriptor instead.
 func (*Carry) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{59}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Carry) GetColumn() string {
@@ -5918,7 +6028,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_proto_coordinator_proto_msgTypes[60]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5930,7 +6040,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[60]
+	mi := &file_proto_coordinator_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5943,7 +6053,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{60}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Column) GetName() string {
@@ -5985,7 +6095,7 @@ type Init struct {
 
 func (x *Init) Reset() {
 	*x = Init{}
-	mi := &file_proto_coordinator_proto_msgTypes[61]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5997,7 +6107,7 @@ func (x *Init) String() string {
 func (*Init) ProtoMessage() {}
 
 func (x *Init) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[61]
+	mi := &file_proto_coordinator_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6010,7 +6120,7 @@ func (x *Init) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Init.ProtoReflect.Descriptor instead.
 func (*Init) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{61}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Init) GetKind() string {
@@ -6044,7 +6154,7 @@ type DenseTensor struct {
 
 func (x *DenseTensor) Reset() {
 	*x = DenseTensor{}
-	mi := &file_proto_coordinator_proto_msgTypes[62]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6056,7 +6166,7 @@ func (x *DenseTensor) String() string {
 func (*DenseTensor) ProtoMessage() {}
 
 func (x *DenseTensor) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[62]
+	mi := &file_proto_coordinator_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6069,7 +6179,7 @@ func (x *DenseTensor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DenseTensor.ProtoReflect.Descriptor instead.
 func (*DenseTensor) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{62}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DenseTensor) GetId() uint32 {
@@ -6142,7 +6252,7 @@ type ShardRoute struct {
 
 func (x *ShardRoute) Reset() {
 	*x = ShardRoute{}
-	mi := &file_proto_coordinator_proto_msgTypes[63]
+	mi := &file_proto_coordinator_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6154,7 +6264,7 @@ func (x *ShardRoute) String() string {
 func (*ShardRoute) ProtoMessage() {}
 
 func (x *ShardRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[63]
+	mi := &file_proto_coordinator_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6167,7 +6277,7 @@ func (x *ShardRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardRoute.ProtoReflect.Descriptor instead.
 func (*ShardRoute) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{63}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ShardRoute) GetShard() uint32 {
@@ -6235,21 +6345,24 @@ type WorkerOrder struct {
 	// TASK_TRAIN: scales the learning rates; it goes into every push.
 	LearningRateFactor float32 `protobuf:"fixed32,14,opt,name=learning_rate_factor,json=learningRateFactor,proto3" json:"learning_rate_factor,omitempty"`
 	// TASK_IDLE: the job that ended last, for workers that live for one job.
-	Ended         *EndedJob    `protobuf:"bytes,30,opt,name=ended,proto3" json:"ended,omitempty"`
-	Start         uint64       `protobuf:"varint,40,opt,name=start,proto3" json:"start,omitempty"`            // version that the stage's first epoch begins with
-	Candidates    []byte       `protobuf:"bytes,41,opt,name=candidates,proto3" json:"candidates,omitempty"`   // TASK_SCORE: JSON, the width of every table for each
-	Round         uint64       `protobuf:"varint,42,opt,name=round,proto3" json:"round,omitempty"`            // TASK_SCORE: names the candidates
-	Calibration   *Calibration `protobuf:"bytes,50,opt,name=calibration,proto3" json:"calibration,omitempty"` // TASK_EVALUATE: in the place of the job's
-	Relayed       bool         `protobuf:"varint,70,opt,name=relayed,proto3" json:"relayed,omitempty"`        // TASK_TRAIN: the dense tensors go through the relays (relay.proto)
-	Opening       uint64       `protobuf:"varint,80,opt,name=opening,proto3" json:"opening,omitempty"`        // TASK_TRAIN: it changes when the shards may have lost steps (GroupOrder.recomputes)
-	Files         []uint32     `protobuf:"fixed32,81,rep,packed,name=files,proto3" json:"files,omitempty"`    // unless empty, patterns and folders stand only for these: see DataReport
+	Ended       *EndedJob    `protobuf:"bytes,30,opt,name=ended,proto3" json:"ended,omitempty"`
+	Start       uint64       `protobuf:"varint,40,opt,name=start,proto3" json:"start,omitempty"`            // version that the stage's first epoch begins with
+	Candidates  []byte       `protobuf:"bytes,41,opt,name=candidates,proto3" json:"candidates,omitempty"`   // TASK_SCORE: JSON, the width of every table for each
+	Round       uint64       `protobuf:"varint,42,opt,name=round,proto3" json:"round,omitempty"`            // TASK_SCORE: names the candidates
+	Calibration *Calibration `protobuf:"bytes,50,opt,name=calibration,proto3" json:"calibration,omitempty"` // TASK_EVALUATE: in the place of the job's
+	Relayed     bool         `protobuf:"varint,70,opt,name=relayed,proto3" json:"relayed,omitempty"`        // TASK_TRAIN: the dense tensors go through the relays (relay.proto)
+	Opening     uint64       `protobuf:"varint,80,opt,name=opening,proto3" json:"opening,omitempty"`        // TASK_TRAIN: it changes when the shards may have lost steps (GroupOrder.recomputes)
+	Files       []uint32     `protobuf:"fixed32,81,rep,packed,name=files,proto3" json:"files,omitempty"`    // unless empty, patterns and folders stand only for these: see DataReport
+	// TASK_INSPECT: with take_snapshot, the worker only lists the files. snapshot is the list that all workers then go by.
+	TakeSnapshot  bool   `protobuf:"varint,82,opt,name=take_snapshot,json=takeSnapshot,proto3" json:"take_snapshot,omitempty"`
+	Snapshot      []byte `protobuf:"bytes,83,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkerOrder) Reset() {
 	*x = WorkerOrder{}
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6261,7 +6374,7 @@ func (x *WorkerOrder) String() string {
 func (*WorkerOrder) ProtoMessage() {}
 
 func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[64]
+	mi := &file_proto_coordinator_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6274,7 +6387,7 @@ func (x *WorkerOrder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerOrder.ProtoReflect.Descriptor instead.
 func (*WorkerOrder) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{64}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WorkerOrder) GetJob() string {
@@ -6445,6 +6558,20 @@ func (x *WorkerOrder) GetFiles() []uint32 {
 	return nil
 }
 
+func (x *WorkerOrder) GetTakeSnapshot() bool {
+	if x != nil {
+		return x.TakeSnapshot
+	}
+	return false
+}
+
+func (x *WorkerOrder) GetSnapshot() []byte {
+	if x != nil {
+		return x.Snapshot
+	}
+	return nil
+}
+
 type EndedJob struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"` // its name
@@ -6457,7 +6584,7 @@ type EndedJob struct {
 
 func (x *EndedJob) Reset() {
 	*x = EndedJob{}
-	mi := &file_proto_coordinator_proto_msgTypes[65]
+	mi := &file_proto_coordinator_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6469,7 +6596,7 @@ func (x *EndedJob) String() string {
 func (*EndedJob) ProtoMessage() {}
 
 func (x *EndedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[65]
+	mi := &file_proto_coordinator_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6482,7 +6609,7 @@ func (x *EndedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedJob.ProtoReflect.Descriptor instead.
 func (*EndedJob) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{65}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *EndedJob) GetJob() string {
@@ -6534,7 +6661,7 @@ type EvaluationBlock struct {
 
 func (x *EvaluationBlock) Reset() {
 	*x = EvaluationBlock{}
-	mi := &file_proto_coordinator_proto_msgTypes[66]
+	mi := &file_proto_coordinator_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6546,7 +6673,7 @@ func (x *EvaluationBlock) String() string {
 func (*EvaluationBlock) ProtoMessage() {}
 
 func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[66]
+	mi := &file_proto_coordinator_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6559,7 +6686,7 @@ func (x *EvaluationBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationBlock.ProtoReflect.Descriptor instead.
 func (*EvaluationBlock) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{66}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *EvaluationBlock) GetJob() string {
@@ -6647,7 +6774,7 @@ type EvaluationAck struct {
 
 func (x *EvaluationAck) Reset() {
 	*x = EvaluationAck{}
-	mi := &file_proto_coordinator_proto_msgTypes[67]
+	mi := &file_proto_coordinator_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6659,7 +6786,7 @@ func (x *EvaluationAck) String() string {
 func (*EvaluationAck) ProtoMessage() {}
 
 func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_coordinator_proto_msgTypes[67]
+	mi := &file_proto_coordinator_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6672,7 +6799,7 @@ func (x *EvaluationAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EvaluationAck.ProtoReflect.Descriptor instead.
 func (*EvaluationAck) Descriptor() ([]byte, []int) {
-	return file_proto_coordinator_proto_rawDescGZIP(), []int{67}
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{68}
 }
 
 var File_proto_coordinator_proto protoreflect.FileDescriptor
@@ -6696,13 +6823,14 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\rStatusRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"!\n" +
 	"\rCancelRequest\x12\x10\n" +
-	"\x03job\x18\x01 \x01(\tR\x03job\"\x9b\x01\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\"\xb6\x01\n" +
 	"\rFollowRequest\x12*\n" +
 	"\x05begin\x18\x01 \x01(\v2\x14.fathom.v1.FollowJobR\x05begin\x12\x17\n" +
 	"\aback_to\x18\x02 \x01(\x04R\x06backTo\x12\x1b\n" +
 	"\tleave_out\x18\x03 \x03(\tR\bleaveOut\x12\x14\n" +
 	"\x05retry\x18\x04 \x03(\tR\x05retry\x12\x12\n" +
-	"\x04stop\x18\x05 \x01(\bR\x04stop\"\x96\x01\n" +
+	"\x04stop\x18\x05 \x01(\bR\x04stop\x12\x19\n" +
+	"\bcatch_up\x18\x14 \x01(\bR\acatchUp\"\x96\x01\n" +
 	"\tFollowJob\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\fR\x04text\x12\x12\n" +
@@ -6710,7 +6838,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06models\x18\x04 \x01(\tR\x06models\x12\x12\n" +
 	"\x04keep\x18\x05 \x01(\rR\x04keep\x12!\n" +
 	"\fskip_present\x18\x06 \x01(\bR\vskipPresent\"\x12\n" +
-	"\x10FollowingRequest\"\xf4\x01\n" +
+	"\x10FollowingRequest\"\xa6\x02\n" +
 	"\bFollower\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06models\x18\x02 \x01(\tR\x06models\x12\x14\n" +
@@ -6719,7 +6847,13 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\awaiting\x18\x05 \x03(\v2\x17.fathom.v1.FollowedFileR\awaiting\x12+\n" +
 	"\x05links\x18\x06 \x03(\v2\x15.fathom.v1.FollowLinkR\x05links\x12\x18\n" +
 	"\atrouble\x18\a \x01(\tR\atrouble\x12\x16\n" +
-	"\x06newest\x18\b \x01(\tR\x06newest\"i\n" +
+	"\x06newest\x18\b \x01(\tR\x06newest\x120\n" +
+	"\tcaught_up\x18\x14 \x01(\v2\x13.fathom.v1.CaughtUpR\bcaughtUp\"[\n" +
+	"\bCaughtUp\x12\x14\n" +
+	"\x05stuck\x18\x01 \x03(\tR\x05stuck\x12\x1f\n" +
+	"\vstuck_count\x18\x02 \x01(\x04R\n" +
+	"stuckCount\x12\x18\n" +
+	"\agrowing\x18\x03 \x03(\tR\agrowing\"i\n" +
 	"\fFollowedFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x12\n" +
@@ -6812,7 +6946,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04zone\x18\x1d \x01(\tR\x04zone\x12\x18\n" +
 	"\aavoided\x18\x1e \x01(\tR\aavoided\x12\x14\n" +
 	"\x05lanes\x18\x1f \x01(\rR\x05lanes\x12\x14\n" +
-	"\x05speed\x18  \x01(\x01R\x05speed\"\xd9\f\n" +
+	"\x05speed\x18  \x01(\x01R\x05speed\"\xf6\f\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x16\n" +
@@ -6867,7 +7001,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\bfrontier\x18e \x01(\fR\bfrontier\x12 \n" +
 	"\vrecommender\x18n \x01(\fR\vrecommender\x126\n" +
 	"\vfinal_stage\x18x \x01(\v2\x15.fathom.v1.FinalStageR\n" +
-	"finalStage\"\xd2\x01\n" +
+	"finalStage\x12\x1b\n" +
+	"\bsnapshot\x18\x82\x01 \x01(\fR\bsnapshot\"\xd2\x01\n" +
 	"\n" +
 	"FinalStage\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\tR\bmeasured\x12\x18\n" +
@@ -7079,7 +7214,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05since\x18\x14 \x01(\tR\x05since\"8\n" +
 	"\bHashMark\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x12\n" +
-	"\x04hash\x18\x02 \x01(\fR\x04hash\"\xc8\x03\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\"\x83\x04\n" +
 	"\fWorkerReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x04data\x18\x02 \x01(\v2\x15.fathom.v1.DataReportR\x04data\x12+\n" +
@@ -7092,11 +7227,14 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06outage\x18\x14 \x01(\tR\x06outage\x12!\n" +
 	"\fbusy_seconds\x18\x15 \x01(\x01R\vbusySeconds\x12%\n" +
 	"\x0ecomputed_lanes\x18\x16 \x01(\x04R\rcomputedLanes\x12 \n" +
-	"\vunreachable\x18\x17 \x03(\tR\vunreachable\"W\n" +
+	"\vunreachable\x18\x17 \x03(\tR\vunreachable\x12\x1a\n" +
+	"\bsnapshot\x18\x18 \x01(\fR\bsnapshot\x12\x1d\n" +
+	"\n" +
+	"other_data\x18\x19 \x01(\bR\totherData\"W\n" +
 	"\rFieldMeasures\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\x04R\x04step\x12\x14\n" +
 	"\x05norms\x18\x02 \x03(\x02R\x05norms\x12\x1c\n" +
-	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\x83\x04\n" +
+	"\tgradients\x18\x03 \x03(\x02R\tgradients\"\xa3\x04\n" +
 	"\n" +
 	"DataReport\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12,\n" +
@@ -7117,7 +7255,10 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
 	"valid_from\x18\f \x01(\tR\tvalidFrom\x12\x14\n" +
 	"\x05files\x18\r \x03(\aR\x05files\x12!\n" +
-	"\fdelay_window\x18\x0e \x01(\fR\vdelayWindow\"\xb4\x01\n" +
+	"\fdelay_window\x18\x0e \x01(\fR\vdelayWindow\x12\x1e\n" +
+	"\n" +
+	"difference\x18\x1e \x01(\tR\n" +
+	"difference\"\xb4\x01\n" +
 	"\bFieldFit\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x14\n" +
 	"\x05edges\x18\x02 \x03(\x02R\x05edges\x12\x12\n" +
@@ -7262,7 +7403,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06key_hi\x18\x03 \x01(\x04R\x05keyHi\x12+\n" +
 	"\amembers\x18\x04 \x03(\v2\x11.fathom.v1.MemberR\amembers\x12\x16\n" +
 	"\x06leader\x18\x05 \x01(\tR\x06leader\x12\x14\n" +
-	"\x05dense\x18\x06 \x03(\rR\x05dense\"\xcf\x05\n" +
+	"\x05dense\x18\x06 \x03(\rR\x05dense\"\x90\x06\n" +
 	"\vWorkerOrder\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x12\n" +
@@ -7292,7 +7433,9 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\vcalibration\x182 \x01(\v2\x16.fathom.v1.CalibrationR\vcalibration\x12\x18\n" +
 	"\arelayed\x18F \x01(\bR\arelayed\x12\x18\n" +
 	"\aopening\x18P \x01(\x04R\aopening\x12\x14\n" +
-	"\x05files\x18Q \x03(\aR\x05files\"x\n" +
+	"\x05files\x18Q \x03(\aR\x05files\x12#\n" +
+	"\rtake_snapshot\x18R \x01(\bR\ftakeSnapshot\x12\x1a\n" +
+	"\bsnapshot\x18S \x01(\fR\bsnapshot\"x\n" +
 	"\bEndedJob\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x14\n" +
@@ -7375,7 +7518,7 @@ func file_proto_coordinator_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_proto_coordinator_proto_goTypes = []any{
 	(Phase)(0),                // 0: fathom.v1.Phase
 	(Role)(0),                 // 1: fathom.v1.Role
@@ -7391,170 +7534,172 @@ var file_proto_coordinator_proto_goTypes = []any{
 	(*FollowJob)(nil),         // 11: fathom.v1.FollowJob
 	(*FollowingRequest)(nil),  // 12: fathom.v1.FollowingRequest
 	(*Follower)(nil),          // 13: fathom.v1.Follower
-	(*FollowedFile)(nil),      // 14: fathom.v1.FollowedFile
-	(*FollowLink)(nil),        // 15: fathom.v1.FollowLink
-	(*ReshardRequest)(nil),    // 16: fathom.v1.ReshardRequest
-	(*Resharding)(nil),        // 17: fathom.v1.Resharding
-	(*CheckpointRequest)(nil), // 18: fathom.v1.CheckpointRequest
-	(*CheckpointInfo)(nil),    // 19: fathom.v1.CheckpointInfo
-	(*GroupsReply)(nil),       // 20: fathom.v1.GroupsReply
-	(*ReplicaStatus)(nil),     // 21: fathom.v1.ReplicaStatus
-	(*NodesRequest)(nil),      // 22: fathom.v1.NodesRequest
-	(*DrainRequest)(nil),      // 23: fathom.v1.DrainRequest
-	(*NodesReply)(nil),        // 24: fathom.v1.NodesReply
-	(*NodeStatus)(nil),        // 25: fathom.v1.NodeStatus
-	(*JobStatus)(nil),         // 26: fathom.v1.JobStatus
-	(*FinalStage)(nil),        // 27: fathom.v1.FinalStage
-	(*Publication)(nil),       // 28: fathom.v1.Publication
-	(*FieldStatus)(nil),       // 29: fathom.v1.FieldStatus
-	(*Part)(nil),              // 30: fathom.v1.Part
-	(*Inherited)(nil),         // 31: fathom.v1.Inherited
-	(*Notice)(nil),            // 32: fathom.v1.Notice
-	(*Score)(nil),             // 33: fathom.v1.Score
-	(*ScoreBin)(nil),          // 34: fathom.v1.ScoreBin
-	(*Calibration)(nil),       // 35: fathom.v1.Calibration
-	(*TableStatus)(nil),       // 36: fathom.v1.TableStatus
-	(*IdCount)(nil),           // 37: fathom.v1.IdCount
-	(*RoleUsage)(nil),         // 38: fathom.v1.RoleUsage
-	(*SplitInfo)(nil),         // 39: fathom.v1.SplitInfo
-	(*NodeReport)(nil),        // 40: fathom.v1.NodeReport
-	(*Errand)(nil),            // 41: fathom.v1.Errand
-	(*StoredFile)(nil),        // 42: fathom.v1.StoredFile
-	(*ErrandReport)(nil),      // 43: fathom.v1.ErrandReport
-	(*GroupReport)(nil),       // 44: fathom.v1.GroupReport
-	(*CheckpointReport)(nil),  // 45: fathom.v1.CheckpointReport
-	(*CheckpointFile)(nil),    // 46: fathom.v1.CheckpointFile
-	(*HashMark)(nil),          // 47: fathom.v1.HashMark
-	(*WorkerReport)(nil),      // 48: fathom.v1.WorkerReport
-	(*FieldMeasures)(nil),     // 49: fathom.v1.FieldMeasures
-	(*DataReport)(nil),        // 50: fathom.v1.DataReport
-	(*FieldFit)(nil),          // 51: fathom.v1.FieldFit
-	(*FieldVectors)(nil),      // 52: fathom.v1.FieldVectors
-	(*LaneReport)(nil),        // 53: fathom.v1.LaneReport
-	(*Failure)(nil),           // 54: fathom.v1.Failure
-	(*NodeOrder)(nil),         // 55: fathom.v1.NodeOrder
-	(*Member)(nil),            // 56: fathom.v1.Member
-	(*GroupOrder)(nil),        // 57: fathom.v1.GroupOrder
-	(*RestoreSource)(nil),     // 58: fathom.v1.RestoreSource
-	(*CheckpointOrder)(nil),   // 59: fathom.v1.CheckpointOrder
-	(*Schema)(nil),            // 60: fathom.v1.Schema
-	(*Freeze)(nil),            // 61: fathom.v1.Freeze
-	(*Table)(nil),             // 62: fathom.v1.Table
-	(*Carry)(nil),             // 63: fathom.v1.Carry
-	(*Column)(nil),            // 64: fathom.v1.Column
-	(*Init)(nil),              // 65: fathom.v1.Init
-	(*DenseTensor)(nil),       // 66: fathom.v1.DenseTensor
-	(*ShardRoute)(nil),        // 67: fathom.v1.ShardRoute
-	(*WorkerOrder)(nil),       // 68: fathom.v1.WorkerOrder
-	(*EndedJob)(nil),          // 69: fathom.v1.EndedJob
-	(*EvaluationBlock)(nil),   // 70: fathom.v1.EvaluationBlock
-	(*EvaluationAck)(nil),     // 71: fathom.v1.EvaluationAck
-	nil,                       // 72: fathom.v1.Score.ValuesEntry
+	(*CaughtUp)(nil),          // 14: fathom.v1.CaughtUp
+	(*FollowedFile)(nil),      // 15: fathom.v1.FollowedFile
+	(*FollowLink)(nil),        // 16: fathom.v1.FollowLink
+	(*ReshardRequest)(nil),    // 17: fathom.v1.ReshardRequest
+	(*Resharding)(nil),        // 18: fathom.v1.Resharding
+	(*CheckpointRequest)(nil), // 19: fathom.v1.CheckpointRequest
+	(*CheckpointInfo)(nil),    // 20: fathom.v1.CheckpointInfo
+	(*GroupsReply)(nil),       // 21: fathom.v1.GroupsReply
+	(*ReplicaStatus)(nil),     // 22: fathom.v1.ReplicaStatus
+	(*NodesRequest)(nil),      // 23: fathom.v1.NodesRequest
+	(*DrainRequest)(nil),      // 24: fathom.v1.DrainRequest
+	(*NodesReply)(nil),        // 25: fathom.v1.NodesReply
+	(*NodeStatus)(nil),        // 26: fathom.v1.NodeStatus
+	(*JobStatus)(nil),         // 27: fathom.v1.JobStatus
+	(*FinalStage)(nil),        // 28: fathom.v1.FinalStage
+	(*Publication)(nil),       // 29: fathom.v1.Publication
+	(*FieldStatus)(nil),       // 30: fathom.v1.FieldStatus
+	(*Part)(nil),              // 31: fathom.v1.Part
+	(*Inherited)(nil),         // 32: fathom.v1.Inherited
+	(*Notice)(nil),            // 33: fathom.v1.Notice
+	(*Score)(nil),             // 34: fathom.v1.Score
+	(*ScoreBin)(nil),          // 35: fathom.v1.ScoreBin
+	(*Calibration)(nil),       // 36: fathom.v1.Calibration
+	(*TableStatus)(nil),       // 37: fathom.v1.TableStatus
+	(*IdCount)(nil),           // 38: fathom.v1.IdCount
+	(*RoleUsage)(nil),         // 39: fathom.v1.RoleUsage
+	(*SplitInfo)(nil),         // 40: fathom.v1.SplitInfo
+	(*NodeReport)(nil),        // 41: fathom.v1.NodeReport
+	(*Errand)(nil),            // 42: fathom.v1.Errand
+	(*StoredFile)(nil),        // 43: fathom.v1.StoredFile
+	(*ErrandReport)(nil),      // 44: fathom.v1.ErrandReport
+	(*GroupReport)(nil),       // 45: fathom.v1.GroupReport
+	(*CheckpointReport)(nil),  // 46: fathom.v1.CheckpointReport
+	(*CheckpointFile)(nil),    // 47: fathom.v1.CheckpointFile
+	(*HashMark)(nil),          // 48: fathom.v1.HashMark
+	(*WorkerReport)(nil),      // 49: fathom.v1.WorkerReport
+	(*FieldMeasures)(nil),     // 50: fathom.v1.FieldMeasures
+	(*DataReport)(nil),        // 51: fathom.v1.DataReport
+	(*FieldFit)(nil),          // 52: fathom.v1.FieldFit
+	(*FieldVectors)(nil),      // 53: fathom.v1.FieldVectors
+	(*LaneReport)(nil),        // 54: fathom.v1.LaneReport
+	(*Failure)(nil),           // 55: fathom.v1.Failure
+	(*NodeOrder)(nil),         // 56: fathom.v1.NodeOrder
+	(*Member)(nil),            // 57: fathom.v1.Member
+	(*GroupOrder)(nil),        // 58: fathom.v1.GroupOrder
+	(*RestoreSource)(nil),     // 59: fathom.v1.RestoreSource
+	(*CheckpointOrder)(nil),   // 60: fathom.v1.CheckpointOrder
+	(*Schema)(nil),            // 61: fathom.v1.Schema
+	(*Freeze)(nil),            // 62: fathom.v1.Freeze
+	(*Table)(nil),             // 63: fathom.v1.Table
+	(*Carry)(nil),             // 64: fathom.v1.Carry
+	(*Column)(nil),            // 65: fathom.v1.Column
+	(*Init)(nil),              // 66: fathom.v1.Init
+	(*DenseTensor)(nil),       // 67: fathom.v1.DenseTensor
+	(*ShardRoute)(nil),        // 68: fathom.v1.ShardRoute
+	(*WorkerOrder)(nil),       // 69: fathom.v1.WorkerOrder
+	(*EndedJob)(nil),          // 70: fathom.v1.EndedJob
+	(*EvaluationBlock)(nil),   // 71: fathom.v1.EvaluationBlock
+	(*EvaluationAck)(nil),     // 72: fathom.v1.EvaluationAck
+	nil,                       // 73: fathom.v1.Score.ValuesEntry
 }
 var file_proto_coordinator_proto_depIdxs = []int32{
-	26, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
+	27, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
 	11, // 1: fathom.v1.FollowRequest.begin:type_name -> fathom.v1.FollowJob
-	14, // 2: fathom.v1.Follower.waiting:type_name -> fathom.v1.FollowedFile
-	15, // 3: fathom.v1.Follower.links:type_name -> fathom.v1.FollowLink
-	14, // 4: fathom.v1.FollowLink.files:type_name -> fathom.v1.FollowedFile
-	3,  // 5: fathom.v1.Resharding.state:type_name -> fathom.v1.Resharding.State
-	67, // 6: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
-	21, // 7: fathom.v1.GroupsReply.replicas:type_name -> fathom.v1.ReplicaStatus
-	25, // 8: fathom.v1.NodesReply.nodes:type_name -> fathom.v1.NodeStatus
-	0,  // 9: fathom.v1.JobStatus.phase:type_name -> fathom.v1.Phase
-	33, // 10: fathom.v1.JobStatus.scores:type_name -> fathom.v1.Score
-	36, // 11: fathom.v1.JobStatus.tables:type_name -> fathom.v1.TableStatus
-	38, // 12: fathom.v1.JobStatus.usage:type_name -> fathom.v1.RoleUsage
-	39, // 13: fathom.v1.JobStatus.splits:type_name -> fathom.v1.SplitInfo
-	19, // 14: fathom.v1.JobStatus.checkpoints:type_name -> fathom.v1.CheckpointInfo
-	32, // 15: fathom.v1.JobStatus.notices:type_name -> fathom.v1.Notice
-	31, // 16: fathom.v1.JobStatus.inherited:type_name -> fathom.v1.Inherited
-	30, // 17: fathom.v1.JobStatus.parts:type_name -> fathom.v1.Part
-	29, // 18: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
-	28, // 19: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
-	17, // 20: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
-	27, // 21: fathom.v1.JobStatus.final_stage:type_name -> fathom.v1.FinalStage
-	35, // 22: fathom.v1.FinalStage.level:type_name -> fathom.v1.Calibration
-	72, // 23: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
-	35, // 24: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
-	34, // 25: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
-	33, // 26: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
-	35, // 27: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
-	37, // 28: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
-	44, // 29: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
-	48, // 30: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
-	43, // 31: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
-	26, // 32: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
-	42, // 33: fathom.v1.Errand.verify_files:type_name -> fathom.v1.StoredFile
-	36, // 34: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
-	45, // 35: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
-	47, // 36: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
-	46, // 37: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
-	50, // 38: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	53, // 39: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	54, // 40: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
-	49, // 41: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
-	32, // 42: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
-	39, // 43: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
-	32, // 44: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
-	30, // 45: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	52, // 46: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
-	29, // 47: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	51, // 48: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
-	57, // 49: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	68, // 50: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	41, // 51: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
-	1,  // 52: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	56, // 53: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	60, // 54: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	58, // 55: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	59, // 56: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	62, // 57: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
-	66, // 58: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
-	61, // 59: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
-	64, // 60: fathom.v1.Table.columns:type_name -> fathom.v1.Column
-	63, // 61: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
-	65, // 62: fathom.v1.Column.init:type_name -> fathom.v1.Init
-	65, // 63: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
-	56, // 64: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 65: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	67, // 66: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	69, // 67: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	35, // 68: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	0,  // 69: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	4,  // 70: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	6,  // 71: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	8,  // 72: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	8,  // 73: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	9,  // 74: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	22, // 75: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	23, // 76: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	18, // 77: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	8,  // 78: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	10, // 79: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	12, // 80: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	16, // 81: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	40, // 82: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	70, // 83: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	5,  // 84: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	7,  // 85: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	26, // 86: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	26, // 87: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	26, // 88: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	24, // 89: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	25, // 90: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	19, // 91: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	20, // 92: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	13, // 93: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	13, // 94: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	26, // 95: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	55, // 96: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	71, // 97: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	84, // [84:98] is the sub-list for method output_type
-	70, // [70:84] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	15, // 2: fathom.v1.Follower.waiting:type_name -> fathom.v1.FollowedFile
+	16, // 3: fathom.v1.Follower.links:type_name -> fathom.v1.FollowLink
+	14, // 4: fathom.v1.Follower.caught_up:type_name -> fathom.v1.CaughtUp
+	15, // 5: fathom.v1.FollowLink.files:type_name -> fathom.v1.FollowedFile
+	3,  // 6: fathom.v1.Resharding.state:type_name -> fathom.v1.Resharding.State
+	68, // 7: fathom.v1.GroupsReply.shards:type_name -> fathom.v1.ShardRoute
+	22, // 8: fathom.v1.GroupsReply.replicas:type_name -> fathom.v1.ReplicaStatus
+	26, // 9: fathom.v1.NodesReply.nodes:type_name -> fathom.v1.NodeStatus
+	0,  // 10: fathom.v1.JobStatus.phase:type_name -> fathom.v1.Phase
+	34, // 11: fathom.v1.JobStatus.scores:type_name -> fathom.v1.Score
+	37, // 12: fathom.v1.JobStatus.tables:type_name -> fathom.v1.TableStatus
+	39, // 13: fathom.v1.JobStatus.usage:type_name -> fathom.v1.RoleUsage
+	40, // 14: fathom.v1.JobStatus.splits:type_name -> fathom.v1.SplitInfo
+	20, // 15: fathom.v1.JobStatus.checkpoints:type_name -> fathom.v1.CheckpointInfo
+	33, // 16: fathom.v1.JobStatus.notices:type_name -> fathom.v1.Notice
+	32, // 17: fathom.v1.JobStatus.inherited:type_name -> fathom.v1.Inherited
+	31, // 18: fathom.v1.JobStatus.parts:type_name -> fathom.v1.Part
+	30, // 19: fathom.v1.JobStatus.fields:type_name -> fathom.v1.FieldStatus
+	29, // 20: fathom.v1.JobStatus.publication:type_name -> fathom.v1.Publication
+	18, // 21: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
+	28, // 22: fathom.v1.JobStatus.final_stage:type_name -> fathom.v1.FinalStage
+	36, // 23: fathom.v1.FinalStage.level:type_name -> fathom.v1.Calibration
+	73, // 24: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	36, // 25: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
+	35, // 26: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
+	34, // 27: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
+	36, // 28: fathom.v1.Calibration.tasks:type_name -> fathom.v1.Calibration
+	38, // 29: fathom.v1.TableStatus.ids:type_name -> fathom.v1.IdCount
+	45, // 30: fathom.v1.NodeReport.groups:type_name -> fathom.v1.GroupReport
+	49, // 31: fathom.v1.NodeReport.worker:type_name -> fathom.v1.WorkerReport
+	44, // 32: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
+	27, // 33: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
+	43, // 34: fathom.v1.Errand.verify_files:type_name -> fathom.v1.StoredFile
+	37, // 35: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
+	46, // 36: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
+	48, // 37: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
+	47, // 38: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
+	51, // 39: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
+	54, // 40: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	55, // 41: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	50, // 42: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
+	33, // 43: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
+	40, // 44: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
+	33, // 45: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
+	31, // 46: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
+	53, // 47: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	30, // 48: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
+	52, // 49: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
+	58, // 50: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	69, // 51: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	42, // 52: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
+	1,  // 53: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	57, // 54: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	61, // 55: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	59, // 56: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	60, // 57: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	63, // 58: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
+	67, // 59: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
+	62, // 60: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
+	65, // 61: fathom.v1.Table.columns:type_name -> fathom.v1.Column
+	64, // 62: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
+	66, // 63: fathom.v1.Column.init:type_name -> fathom.v1.Init
+	66, // 64: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
+	57, // 65: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 66: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	68, // 67: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	70, // 68: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	36, // 69: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	0,  // 70: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	4,  // 71: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	6,  // 72: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	8,  // 73: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	8,  // 74: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	9,  // 75: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	23, // 76: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	24, // 77: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	19, // 78: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	8,  // 79: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	10, // 80: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	12, // 81: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	17, // 82: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	41, // 83: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	71, // 84: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	5,  // 85: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	7,  // 86: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	27, // 87: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	27, // 88: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	27, // 89: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	25, // 90: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	26, // 91: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	20, // 92: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	21, // 93: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	13, // 94: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	13, // 95: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	27, // 96: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	56, // 97: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	72, // 98: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	85, // [85:99] is the sub-list for method output_type
+	71, // [71:85] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }
@@ -7562,15 +7707,15 @@ func file_proto_coordinator_proto_init() {
 	if File_proto_coordinator_proto != nil {
 		return
 	}
-	file_proto_coordinator_proto_msgTypes[25].OneofWrappers = []any{}
-	file_proto_coordinator_proto_msgTypes[37].OneofWrappers = []any{}
+	file_proto_coordinator_proto_msgTypes[26].OneofWrappers = []any{}
+	file_proto_coordinator_proto_msgTypes[38].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_coordinator_proto_rawDesc), len(file_proto_coordinator_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   69,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

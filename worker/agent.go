@@ -69,6 +69,8 @@ type Agent struct {
 	orders      chan *proto.NodeOrder // newest order only
 	// folders had the data that were opened last. They belong to the task under way.
 	folders []string
+	// snapshot is that of the job in the report, or nil. Only the first orders have it. It changes between tasks.
+	snapshot dataset.Snapshot
 
 	// mu guards the report.
 	mu     sync.Mutex
@@ -218,7 +220,12 @@ func (a *Agent) beginReport(w *proto.WorkerOrder) {
 	if a.report.GetJob() != w.GetJob() {
 		a.report = proto.WorkerReport{Job: w.GetJob()}
 		clear(a.lanes)
+		a.snapshot = nil
 	}
+	if len(w.GetSnapshot()) > 0 {
+		a.snapshot = w.GetSnapshot()
+	}
+	a.report.Snapshot = nil
 }
 
 // nodeReport is the actual state, as the session asks for it.
@@ -226,6 +233,7 @@ func (a *Agent) nodeReport() *proto.NodeReport {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	w := &proto.WorkerReport{Job: a.report.Job, Data: a.report.Data, Failure: a.report.Failure, Outage: a.report.Outage, Fields: a.report.Fields, Notices: a.report.Notices, StageSeconds: a.metrics.Spent()}
+	w.Snapshot, w.OtherData = a.report.Snapshot, a.report.OtherData
 	for _, l := range a.lanes {
 		w.Lanes = append(w.Lanes, &proto.LaneReport{Lane: l.Lane, Step: l.Step, LossSum: l.LossSum, Samples: l.Samples})
 	}

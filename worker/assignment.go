@@ -29,6 +29,8 @@ type assignment struct {
 	done chan struct{}
 	data *openData
 	ps   *client.Client
+	// refused is the task's, too. It is the last finding that the data are not the job's, or nil.
+	refused *otherData
 
 	// mu guards what follows.
 	mu sync.Mutex
@@ -124,7 +126,7 @@ func (s *assignment) stop() {
 func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 	if s.order.GetTask() == proto.Task_TASK_INSPECT {
 		r := describe(s.data.Set, spec)
-		r.Files = s.data.files
+		r.Difference = s.data.difference
 		if s.data.events != nil {
 			s.data.describeEvents(r, spec.Spec.Data)
 		}
@@ -137,9 +139,6 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 		s.agent.describeColumns(ctx, r, spec, s.data.settings)
 		s.agent.reportData(r)
 		return nil
-	}
-	if want, got := s.order.GetDataDigest(), s.data.Digest(); want != "" && want != got {
-		return fmt.Errorf("the data here differ from what the job began with (digest %.12s, want %.12s): every worker must see the same files", got, want)
 	}
 	if c := s.order.GetCalibration(); c != nil {
 		spec = spec.WithCalibration(c.Of)

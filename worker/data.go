@@ -21,7 +21,6 @@ import (
 
 // openData is the data of one run, shown in the metrics while it is open.
 type openData struct {
-	files []uint32 // see dataset.WithListing
 	*dataset.Set
 	// settings are those by which it was opened.
 	settings   job.Data
@@ -29,16 +28,23 @@ type openData struct {
 	records    trainer.RecordCache
 	// events is the folder of an event log, or nil.
 	events *events.Folder
+	// difference says how the files differed from the job's snapshot when they were opened.
+	difference string
 }
 
-// open opens the data of the job that the coordinator calls id. only are the files that the job began with, if it was interrupted.
-func (a *Agent) open(ctx context.Context, id string, j *job.Job, only []uint32) (*openData, error) {
-	ctx, listed := dataset.WithListing(ctx, only)
+// dataOf returns a job's data where this machine has them.
+func (a *Agent) dataOf(j *job.Job) job.Data {
+	d := j.Spec.Data
+	d.Root = cmp.Or(a.cfg.DataRoot, d.Root)
+	return d
+}
+
+// open opens the data of the job that the coordinator calls id.
+func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, error) {
 	if trainedBefore(j) {
 		ctx = dataset.Proven(ctx)
 	}
-	d := j.Spec.Data
-	d.Root = cmp.Or(a.cfg.DataRoot, d.Root)
+	d := a.dataOf(j)
 	if limit := a.cfg.CacheBytesMax; limit > 0 {
 		d.CacheBytes = min(d.CacheBytes, limit)
 	}
@@ -66,7 +72,7 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job, only []uint32) 
 	if err != nil {
 		return nil, err
 	}
-	o := &openData{Set: set, settings: d, events: folder, files: listed(), unregister: func() {}}
+	o := &openData{Set: set, settings: d, events: folder, unregister: func() {}}
 	if a.cfg.Registerer != nil {
 		if o.unregister, err = set.Register(a.cfg.Registerer); err != nil {
 			return nil, errors.Join(err, set.Close())

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // reopenPause is between two attempts to open the data.
@@ -28,15 +28,18 @@ func (s *assignment) persist(ctx context.Context) error {
 		return fmt.Errorf("read the ordered job: %w", err)
 	}
 	a, begun := s.agent, s.order.GetDataDigest() != ""
-	folders := foldersOf(cmp.Or(a.cfg.DataRoot, spec.Spec.Data.Root), spec.Spec.Data.Train)
+	ctx = a.snapshot.Pin(ctx)
+	if files := s.order.GetFiles(); len(files) > 0 {
+		ctx, _ = dataset.WithListing(ctx, files)
+	}
+	folders := foldersOf(a.dataOf(spec).Root, spec.Spec.Data.Train)
 	for {
-		if s.data == nil {
-			if s.data, err = a.open(ctx, s.order.GetJob(), spec, s.order.GetFiles()); err == nil {
-				a.folders = slices.DeleteFunc(slices.Clone(folders), vacant)
+		if s.data == nil && s.order.GetTakeSnapshot() {
+			if err = a.reportSnapshot(ctx, spec); err == nil {
+				return nil
 			}
-		}
-		if s.data != nil {
-			a.reportOutage("")
+		} else if err = s.openOwn(ctx, spec); err == nil {
+			a.reportOutage("", false)
 			err = s.run(ctx, spec)
 		}
 		// Data that other workers have opened are sound, whatever this one finds in their place.
@@ -49,7 +52,7 @@ func (s *assignment) persist(ctx context.Context) error {
 		}
 		why := fmt.Sprintf("cannot open the data, which is tried again every %s: %v", reopenPause, err)
 		a.log.Warn(why)
-		a.reportOutage(why)
+		a.reportOutage(why, errors.As(err, new(*otherData)))
 		select {
 		case <-time.After(reopenPause):
 		case <-ctx.Done():
@@ -83,8 +86,8 @@ func vacant(folder string) bool {
 	return err != nil
 }
 
-func (a *Agent) reportOutage(why string) {
+func (a *Agent) reportOutage(why string, otherData bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.report.Outage = why
+	a.report.Outage, a.report.OtherData = why, otherData
 }

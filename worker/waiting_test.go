@@ -27,9 +27,9 @@ func TestDataOfAJobThatHasBegunAreWaitedFor(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "train.csv"), []byte("label,c1\n1,a\n0,b\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := c.until(t, "the data", func(r *proto.NodeReport) bool { return r.GetWorker().GetData().GetDigest() != "" })
-	if w := r.GetWorker().GetWaiting(); w != "" {
-		t.Errorf("still waits: %s", w)
+	r := c.until(t, "the data", func(r *proto.NodeReport) bool { return r.GetWorker().GetOtherData() })
+	if w := r.GetWorker().GetWaiting(); !strings.Contains(w, "differ from those that the job began with") {
+		t.Errorf("with other data than the job's, it waits for: %s", w)
 	}
 }
 

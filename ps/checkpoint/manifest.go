@@ -54,6 +54,8 @@ type Manifest struct {
 	// phase, epoch, the scores so far.
 	Position json.RawMessage `json:"position"`
 	Epoch    uint64          `json:"epoch"`
+	// Snapshot lists the files that the job began with, in the workers' form. It is empty for generated data and up to 0.6.
+	Snapshot []byte `json:"snapshot,omitempty"`
 	// Scores are those of exactly this model that were known when it was complete.
 	Scores []Score `json:"scores,omitempty"`
 	// Measured is, in the final stage, the location of the checkpoint that the stage has begun with.

@@ -62,7 +62,7 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 	return all, nil
 }
 
-// WithListing lets a job open its data again after their folder has grown. listed returns checksums of the names of the files
+// WithListing is what 0.6 had in place of a Snapshot, and serves the jobs that it has interrupted. listed returns checksums of the names of the files
 // that were found under the context, or nil if those are over 16,384. Given these as only, patterns and folders stand for no other files.
 func WithListing(ctx context.Context, only []uint32) (_ context.Context, listed func() []uint32) {
 	return place.WithListing(ctx, only)

@@ -13,22 +13,29 @@ import (
 func Present(ctx context.Context, d job.Data) error {
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
-	for i, patterns := range [][]string{d.Train, d.Valid, d.Test} {
-		if _, err := source.Find(ctx, in, d, schema.SplitNames[i], patterns); err != nil {
+	for _, s := range namedFiles(d) {
+		if _, err := source.Find(ctx, in, d, s.setting, s.patterns); err != nil {
 			return err
 		}
 	}
-	if _, err := source.Find(ctx, in, d, "catalog", d.Catalog); err != nil {
-		return err
-	}
+	return nil
+}
+
+// fileSetting is a setting below spec.data that names files.
+type fileSetting struct {
+	setting  string
+	patterns []string
+}
+
+// namedFiles returns all such settings, the training split first.
+func namedFiles(d job.Data) []fileSetting {
+	all := []fileSetting{{schema.SplitNames[0], d.Train}, {schema.SplitNames[1], d.Valid}, {schema.SplitNames[2], d.Test}, {"catalog", d.Catalog}}
 	for i, f := range d.Fields {
 		if f.Vectors != nil {
-			if _, err := source.Find(ctx, in, d, vectorsAt(i), []string{f.Vectors.File}); err != nil {
-				return err
-			}
+			all = append(all, fileSetting{vectorsAt(i), []string{f.Vectors.File}})
 		}
 	}
-	return nil
+	return all
 }
 
 // CountTestFiles returns how many test files the data name. Nothing of them is read.

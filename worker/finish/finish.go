@@ -19,12 +19,15 @@ import (
 	"github.com/fathom-train/fathom/worker/analysis/explain"
 	"github.com/fathom-train/fathom/worker/analysis/gate"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // Model is the model of a job that is done. The steps add to its result.
 type Model struct {
 	Result *report.Result
 	gate.Candidate
+	// snapshot keeps files that have arrived since the job began out of all steps.
+	snapshot dataset.Snapshot
 }
 
 // New returns the model of a job's final status. dataRoot is where this machine has the data; empty: where the job says.
@@ -46,7 +49,7 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 	if err == nil {
 		c.Recommender = r.Recommender
 	}
-	return &Model{r, c}, err
+	return &Model{r, c, s.GetSnapshot()}, err
 }
 
 // Export writes the model to dir. One with a serving budget comes from its checkpoint, which tells how often values occur,
@@ -63,7 +66,7 @@ func (m *Model) Export(ctx context.Context, dir string, o budget.Options, full f
 		if o.Root = m.Job.Spec.Data.Root; o.Found == nil {
 			o.Found = func(f *frontier.Frontier) { m.Result.Frontier = f }
 		}
-		written, err = budget.Export(ctx, m.Checkpoint, dir, o)
+		written, err = budget.Export(m.snapshot.Pin(ctx), m.Checkpoint, dir, o)
 	}
 	if err != nil {
 		return nil, err
@@ -74,7 +77,7 @@ func (m *Model) Export(ctx context.Context, dir string, o budget.Options, full f
 
 // Judge adds the verdict of the publishing gate. A warm start that cannot be checked has not passed.
 func (m *Model) Judge(ctx context.Context) (err error) {
-	if m.Result.Gate, err = gate.Judge(ctx, m.Candidate); err != nil && m.Job.Spec.From != nil {
+	if m.Result.Gate, err = gate.Judge(m.snapshot.Pin(ctx), m.Candidate); err != nil && m.Job.Spec.From != nil {
 		m.Result.Gate = &report.Verdict{Failures: []report.GateFailure{{Check: gate.Unreadable, Reason: err.Error()}}}
 	}
 	return err
@@ -127,6 +130,7 @@ func (m *Model) explainBy(ctx context.Context, a *export.Artifact) error {
 	trained.Spec.Data.Root, trained.Spec.Data.CacheBytes = m.Job.Spec.Data.Root, m.Job.Spec.Data.CacheBytes
 	trained.Spec.Data.Test, trained.Spec.Data.Synthetic = m.Job.Spec.Data.Test, m.Job.Spec.Data.Synthetic // the job of a trial lacks its test records
 	r := m.Result
+	ctx = m.snapshot.Pin(ctx)
 	return cmp.Or(r.CountKept(ctx, m.Job, a, trained), explain.Add(ctx, r, m.Job, a, trained))
 }
 

@@ -215,7 +215,7 @@ func (h *Shelf) Judge(ctx context.Context, e *proto.Errand, elsewhere bool) (v *
 		}
 		return h.open(ctx, s)
 	}
-	if v, err = gate.Judge(ctx, c); err != nil || v != nil && !v.Passed {
+	if v, err = gate.Judge(m.snapshot.Pin(ctx), c); err != nil || v != nil && !v.Passed {
 		err = errors.Join(err, h.unstage())
 	}
 	return v, err
@@ -267,7 +267,7 @@ func (h *Shelf) Add(ctx context.Context, e *proto.Errand, repair bool) (err erro
 		return err
 	} else if j.Spec.Budget.Serves() {
 		return artifact.InScratch(func(dir string) error {
-			if _, err := budget.Export(ctx, from, dir, budget.Options{Root: h.DataRoot, Keep: true}); err != nil {
+			if _, err := budget.Export(dataset.Snapshot(m.Snapshot).Pin(ctx), from, dir, budget.Options{Root: h.DataRoot, Keep: true}); err != nil {
 				return err
 			}
 			return errors.Join((&staged{models: models, dir: dir}).store(ctx, to, once), h.shelve(nil))

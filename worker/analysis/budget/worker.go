@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // Worker scores the candidates that a coordinator proposes. It keeps the model and its records in memory from one to the next.
@@ -43,6 +44,7 @@ func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error 
 		})
 	}()
 	return artifact.WithCheckpoint(ctx, e.GetCheckpoint(), func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
+		ctx := dataset.Snapshot(from.Snapshot).Pin(ctx)
 		if w.open == nil || w.location != location || w.open.store.Hash != from.StateHash {
 			w.free()
 			w.open, w.location = newCandidates(location, root), location

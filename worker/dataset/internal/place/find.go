@@ -110,7 +110,7 @@ func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, 
 		}
 	}
 	slices.SortFunc(files, compareFiles)
-	return listed(ctx, files, root, name), nil
+	return pinned(ctx, listed(ctx, files, root, name), root, name)
 }
 
 // locate joins a name to the root, and returns the path below which folders may stand

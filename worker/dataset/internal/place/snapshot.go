@@ -1,0 +1,158 @@
+package place
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Snapshot has the files that each name of a job stood for when the job began.
+type Snapshot map[string][]Entry
+
+// Entry is a file of a Snapshot. Its name is relative to the root, which may differ between machines.
+type Entry struct {
+	Name string `json:"name"`
+	Size int64  `json:"size"`
+	// Version is a checksum of its version and its deletion vector.
+	Version uint32 `json:"version"`
+}
+
+// Entries returns the files that Find has returned for a name.
+func Entries(files []File, root, name string) []Entry {
+	entries := make([]Entry, len(files))
+	for i, f := range files {
+		vector, _ := f.Vector()
+		// JSON would replace the bytes of a name that are no UTF-8.
+		entries[i] = Entry{string([]rune(f.NameIn(root, name))), f.Size, crc32.ChecksumIEEE(fmt.Append(nil, f.Version, vector))}
+	}
+	return entries
+}
+
+// Encode returns the snapshot as gzipped JSON.
+func (s Snapshot) Encode() ([]byte, error) {
+	var encoded bytes.Buffer
+	w := gzip.NewWriter(&encoded)
+	if err := json.NewEncoder(w).Encode(s); err != nil {
+		return nil, err
+	}
+	err := w.Close()
+	return encoded.Bytes(), err
+}
+
+// decodedBytesMax bounds the JSON of a snapshot, which may come from any checkpoint.
+const decodedBytesMax = 256 << 20
+
+func decodeSnapshot(encoded []byte) (s Snapshot, err error) {
+	r, err := gzip.NewReader(bytes.NewReader(encoded))
+	if err == nil {
+		err = json.NewDecoder(io.LimitReader(r, decodedBytesMax)).Decode(&s)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the list of the job's files: %w", err)
+	}
+	return s, nil
+}
+
+type pinKey struct{}
+
+// pin is the snapshot of a context.
+type pin struct {
+	snapshot func() (Snapshot, error)
+
+	mu sync.Mutex
+	// differences has what the last Find of each name has seen.
+	differences map[string]difference
+}
+
+// difference has the names of the files that are not as in a snapshot. The versions of copies differ, so those say the least.
+type difference struct{ gone, resized, touched []string }
+
+// Pin is dataset.Snapshot.Pin.
+func Pin(ctx context.Context, encoded []byte) context.Context {
+	snapshot := sync.OnceValues(func() (Snapshot, error) { return decodeSnapshot(encoded) })
+	return context.WithValue(ctx, pinKey{}, &pin{snapshot: snapshot, differences: map[string]difference{}})
+}
+
+// pinned leaves out the files that have arrived since the context's snapshot. If one of the snapshot is gone, its records may
+// have got another name, so all files count.
+func pinned(ctx context.Context, files []File, root, name string) ([]File, error) {
+	p, ok := ctx.Value(pinKey{}).(*pin)
+	if !ok {
+		return files, nil
+	}
+	snapshot, err := p.snapshot()
+	if err != nil || snapshot[name] == nil {
+		return files, err
+	}
+	unseen := map[string]Entry{}
+	for _, was := range snapshot[name] {
+		unseen[was.Name] = was
+	}
+	var kept []File
+	var d difference
+	for i, is := range Entries(files, root, name) {
+		was, ok := unseen[is.Name]
+		if !ok {
+			continue
+		}
+		delete(unseen, is.Name)
+		kept = append(kept, files[i])
+		if is.Size != was.Size {
+			d.resized = append(d.resized, is.Name)
+		} else if is.Version != was.Version {
+			d.touched = append(d.touched, is.Name)
+		}
+	}
+	d.gone = slices.Sorted(maps.Keys(unseen))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.differences[name] = d
+	if len(d.gone) > 0 {
+		return files, nil
+	}
+	return kept, nil
+}
+
+// Difference is dataset.Difference.
+func Difference(ctx context.Context) string {
+	p, ok := ctx.Value(pinKey{}).(*pin)
+	if !ok {
+		return ""
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var all difference
+	for _, name := range slices.Sorted(maps.Keys(p.differences)) {
+		d := p.differences[name]
+		all.gone = append(all.gone, d.gone...)
+		all.resized = append(all.resized, d.resized...)
+		all.touched = append(all.touched, d.touched...)
+	}
+	clauses := slices.Concat(clause(all.gone, "is gone", "are gone"), clause(all.resized, "has another size", "have other sizes"))
+	if len(clauses) == 0 {
+		clauses = clause(all.touched, "was written again", "were written again")
+	}
+	return strings.Join(clauses, ", and ")
+}
+
+// clause says something of some files, and is empty without any.
+func clause(names []string, ofOne, ofSeveral string) []string {
+	const named = 3
+	switch {
+	case len(names) == 0:
+		return nil
+	case len(names) == 1:
+		return []string{names[0] + " " + ofOne}
+	case len(names) <= named:
+		return []string{strings.Join(names, ", ") + " " + ofSeveral}
+	}
+	return []string{fmt.Sprintf("%s and %d more %s", strings.Join(names[:named], ", "), len(names)-named, ofSeveral)}
+}

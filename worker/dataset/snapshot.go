@@ -1,0 +1,67 @@
+package dataset
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/place"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+)
+
+// Snapshot lists the files that a job began with, so that it can open its data again after their folder has grown. It is
+// described in docs/formats/checkpoint.md. An empty one excludes nothing.
+type Snapshot []byte
+
+// snapshotBytesMax lets a snapshot fit into one write of the coordinator, together with its job.
+const snapshotBytesMax = 768 << 10
+
+// TakeSnapshot lists the files that the data name now. Nothing of them is read.
+func TakeSnapshot(ctx context.Context, d job.Data, log *slog.Logger) (Snapshot, error) {
+	encoded, err := listFiles(ctx, d)
+	if len(encoded) > snapshotBytesMax {
+		log.Warn("the job has too many files for a list of them, so no file must arrive among them until it is done")
+		return place.Snapshot{}.Encode()
+	}
+	return encoded, err
+}
+
+// StateOfFiles changes whenever a file that the data name arrives, changes or goes.
+func StateOfFiles(ctx context.Context, d job.Data) (string, error) {
+	encoded, err := listFiles(ctx, d)
+	return fmt.Sprintf("%x", sha256.Sum256(encoded)), err
+}
+
+// listFiles returns a snapshot of any size. Only the training files must be there: whoever needs the others reports them.
+func listFiles(ctx context.Context, d job.Data) ([]byte, error) {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	snapshot := place.Snapshot{}
+	for _, s := range namedFiles(d) {
+		for _, pattern := range s.patterns {
+			found, err := source.Find(ctx, in, d, s.setting, []string{pattern})
+			if err == nil {
+				snapshot[pattern] = place.Entries(found, d.Root, pattern)
+			} else if s.setting == schema.SplitNames[0] || !errors.As(err, new(*InputError)) {
+				return nil, err
+			}
+		}
+	}
+	return snapshot.Encode()
+}
+
+// Pin returns a context under which the job's folders and patterns stand only for the files of the snapshot.
+func (s Snapshot) Pin(ctx context.Context) context.Context {
+	if len(s) == 0 {
+		return ctx
+	}
+	return place.Pin(ctx, s)
+}
+
+// Difference names the files that were not as in the snapshot when they were last looked for under a context of Pin.
+// It is empty if there are none.
+func Difference(ctx context.Context) string { return place.Difference(ctx) }
