@@ -25,7 +25,7 @@ const (
 	exitDone        = 0
 	exitFailed      = 1
 	exitInput       = 64
-	exitGate        = 65 // EX_DATAERR: the model has failed the publishing gate
+	exitGate        = 65 // EX_DATAERR: the model has failed the publishing gate, or files wait for a person
 	exitInterrupted = 130
 )
 

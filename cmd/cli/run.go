@@ -47,6 +47,8 @@ type runFlags struct {
 	dataRoot string
 	// failOnGate turns the verdict of the publishing gate into the exit status.
 	failOnGate bool
+	// once ends a follower when it has caught up.
+	once bool
 	// compare trains what a small model is compared with.
 	compare bool
 	// noExport leaves the trained model on the servers.
@@ -84,6 +86,9 @@ stops the cluster cleanly, and a second one kills it.
 With --budget auto, the exported model is the smallest that is as good as the full one.
 With --budget 5% or --budget 200MB, it is fitted into that size (docs/budgets.md).
 
+With --follow, it trains on every new file and publishes a model after each. With --once
+as well, it exits when it has caught up, so that cron can repeat the same command.
+
 To continue an interrupted or killed run, use --resume --workdir DIR without a job
 file. It ends with the same model as without the interruption. Add --set data.root=DIR
 if the data have moved. With --from-checkpoint, or if the parameter servers' data are
@@ -91,7 +96,8 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 		Example: `  fathom run clicks.csv --workdir run
   fathom run job.yaml --set train.epochs=2 --budget auto
   fathom run today.csv --from run --workdir next
-  fathom run clicks/ --follow`,
+  fathom run clicks/ --follow
+  fathom run clicks/ --follow --once`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.job.check(cmd); err != nil {
@@ -106,6 +112,9 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 				return err
 			}
 			f.job.follow = f.job.follow || f.serve != ""
+			if f.once && !f.job.follow && !f.resume {
+				return errOnce
+			}
 			if f.resume && f.job.guess.given() {
 				return errGuessed
 			}
@@ -198,6 +207,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.Flags().BoolVar(&f.fromCheckpoint, "from-checkpoint", false, "resume from the newest checkpoint instead of the servers' logs")
 	cmd.Flags().StringVar(&f.restore, "restore", "", "checkpoint of a job with the same data and tables to start from, such as the kept supernet of another search; given a folder of checkpoints, the newest is used")
 	cmd.Flags().BoolVar(&f.failOnGate, "fail-on-gate", false, "with --from: exit with status 65 if the new files or the new model fail the publishing gate")
+	cmd.Flags().BoolVar(&f.once, "once", false, "with --follow: exit when the newest model has all files, with status 65 if some wait for a person")
 	cmd.MarkFlagsMutuallyExclusive("follow", "fail-on-gate")
 	cmd.MarkFlagsMutuallyExclusive("follow", "no-export")
 	cmd.MarkFlagsMutuallyExclusive("follow", "compare")
@@ -205,6 +215,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.Flags().Var(&f.page, "page", "address of the training page, or off (default a free port on 127.0.0.1; off with -o json)")
 	cmd.Flags().StringVar(&f.serve, "serve", "", "for an event log: --follow, serve the models at this address, such as localhost:8080, and train on the events that are sent there")
 	cmd.Flags().StringVar(&f.tensorboard, "tensorboard", "", "write TensorBoard event files to this directory, with one TensorBoard run per job")
+	cmd.MarkFlagsMutuallyExclusive("once", "serve")
 	f.log.add(cmd)
 	f.job.guess = new(guessFlags)
 	f.job.guess.add(cmd)

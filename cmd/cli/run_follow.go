@@ -34,7 +34,7 @@ func (f *jobFlags) followJob(path string, s shortjob.Whole, here bool) (*proto.F
 	return what, j, err
 }
 
-// runFollowing trains on every new file until it is interrupted. It resumes in a working directory that it
+// runFollowing trains on every new file until it is interrupted, or has caught up. It resumes in a working directory that it
 // has used before; with an empty path it uses the job that is stored there.
 func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *runFlags) error {
 	f.workdir = cmp.Or(f.workdir, train.WorkdirBeside(path))
@@ -57,7 +57,7 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	var what *proto.FollowJob // nil: as before
 	var j *job.Job
 	if path == "" {
-		j, err = train.Followed(dir)
+		what, j, err = a.resumeFollowing(dir, f)
 	} else {
 		what, j, err = a.prepareFollowing(ctx, path, sets, dir, f)
 	}
@@ -66,6 +66,11 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	}
 	if err != nil {
 		return err
+	}
+	if f.once {
+		if err := train.CheckEndpoint(ctx, j.Spec.Data); err != nil {
+			return err
+		}
 	}
 	tell := func(format string, args ...any) { a.tellRun(f, format, args...) }
 	tell("%s: working in %s", j.Metadata.Name, text.Line(dir))
@@ -76,12 +81,18 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	defer p.Close()
 	_, err = a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
 		tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
-		if err := a.beginFollowing(ctx, control, what, f.output); err != nil {
+		if err := a.beginFollowing(ctx, control, &proto.FollowRequest{Begin: what, CatchUp: f.once}, f.output); err != nil {
 			return err
+		}
+		if f.once {
+			return a.catchUp(ctx, control, j, dir, f.output)
 		}
 		return a.whileServing(ctx, control, j, dir, f, func(ctx context.Context) error { return a.tellEvents(ctx, control, new(follow.Events), f.output) })
 	})
 	err = a.explainFailure(err, dir)
+	if exitCode(err) == exitInterrupted && f.once {
+		return fmt.Errorf("%w --once", err)
+	}
 	if exitCode(err) == exitInterrupted && f.serve != "" { // the error ends with the command that continues
 		return fmt.Errorf("%w --serve %s", err, text.Shell(f.serve))
 	}
@@ -98,8 +109,52 @@ func (a *app) prepareFollowing(ctx context.Context, path string, sets []string, 
 	for _, guess := range s.Guesses {
 		a.tellRun(f, "%s", text.Line(guess))
 	}
+	stored, err := shortjob.ReadFollowed(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	chosen, whole, err := stored.Choose(path, s)
+	if err != nil {
+		return nil, nil, err
+	}
+	if chosen != path {
+		if err := a.tellEdited(f, stored.Path, "was edited, so it is the job in place of the one for "+text.Line(path)+"; delete it to undo that"); err != nil {
+			return nil, nil, err
+		}
+	}
+	what, j, err := a.storeFollowed(stored, chosen, whole, f.serve != "", f)
+	if err != nil {
+		return nil, nil, err
+	}
+	return what, j, s.KeepGuesses(ctx, what.GetModels())
+}
+
+// resumeFollowing is prepareFollowing without a command line. The request is nil unless the job file was edited.
+func (a *app) resumeFollowing(dir string, f *runFlags) (*proto.FollowJob, *job.Job, error) {
+	j, err := train.Followed(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	stored, err := shortjob.ReadFollowed(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	whole, edited := stored.Resumed()
+	if !edited {
+		return nil, j, nil
+	}
+	if err := a.tellEdited(f, stored.Path, "is the job, with your edits"); err != nil {
+		return nil, nil, err
+	}
+	f.job.publish, f.job.keep = stored.Publish, stored.Keep
+	return a.storeFollowed(stored, stored.Path, whole, slices.Contains(j.Spec.Data.Train, filepath.Join(dir, servedEventsDir)), f)
+}
+
+// storeFollowed returns the request for a job, and makes it that of the working directory. serves adds the server's events to it.
+func (a *app) storeFollowed(stored *shortjob.Followed, path string, s shortjob.Whole, serves bool, f *runFlags) (*proto.FollowJob, *job.Job, error) {
+	dir := filepath.Dir(stored.Path)
 	what, j, err := f.job.followJob(path, s, true)
-	if err == nil && f.serve != "" {
+	if err == nil && serves {
 		var more []string
 		if more, err = setsForServing(j, dir); err == nil {
 			what, j, err = f.job.followJob(path, shortjob.Whole{Text: s.Text, Sets: slices.Concat(s.Sets, more)}, true)
@@ -111,15 +166,29 @@ func (a *app) prepareFollowing(ctx context.Context, path string, sets []string, 
 	if err := train.PrepareFollowing(j, dir); err != nil {
 		return nil, nil, err
 	}
-	return what, j, errors.Join(s.KeepGuesses(ctx, what.GetModels()), s.Store(path, dir))
+	stored.Publish, stored.Keep = what.GetModels(), f.job.keep
+	moved, err := stored.Store(path, s)
+	if moved != "" && err == nil {
+		err = a.tellEdited(f, moved, "has the earlier job, which differs from this command's; if you have edited it, copy it over "+text.Line(stored.Path))
+	}
+	return what, j, err
+}
+
+// tellEdited tells people and programs something about a job file in the working directory.
+func (a *app) tellEdited(f *runFlags, file, what string) error {
+	if f.output == outputJSON {
+		return writeLine(a.out, follow.Event{Kind: "edited", File: file, Why: what})
+	}
+	a.tellRun(f, "%s %s", text.Line(shownPath(file)), what)
+	return nil
 }
 
 // followPause is the interval at which a follower's state is polled.
 const followPause = time.Second
 
 // beginFollowing starts or resumes a follower.
-func (a *app) beginFollowing(ctx context.Context, c client.API, what *proto.FollowJob, o output) error {
-	f, err := c.Follow(ctx, &proto.FollowRequest{Begin: what}) // without one it is as before
+func (a *app) beginFollowing(ctx context.Context, c client.API, r *proto.FollowRequest, o output) error {
+	f, err := c.Follow(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -131,6 +200,11 @@ func (a *app) beginFollowing(ctx context.Context, c client.API, what *proto.Foll
 
 // tellEvents prints the follower's events that have not been printed yet, and then each new one.
 func (a *app) tellEvents(ctx context.Context, c client.API, events *follow.Events, o output) error {
+	return a.tellEventsUntil(ctx, c, events, o, func(*proto.Follower) (bool, error) { return false, nil })
+}
+
+// tellEventsUntil is tellEvents, and ends when a function of the follower's state says so or fails.
+func (a *app) tellEventsUntil(ctx context.Context, c client.API, events *follow.Events, o output, ends func(*proto.Follower) (bool, error)) error {
 	for {
 		f, err := c.Following(ctx)
 		if isNotFound(err) {
@@ -154,6 +228,9 @@ func (a *app) tellEvents(ctx context.Context, c client.API, events *follow.Event
 				continue
 			}
 			fmt.Fprintln(a.out, e)
+		}
+		if done, err := ends(f); done || err != nil {
+			return err
 		}
 		if err := pause(ctx, followPause); err != nil {
 			return err

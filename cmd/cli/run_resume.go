@@ -27,6 +27,9 @@ func (a *app) resumeOrFollow(ctx context.Context, args, sets []string, f *runFla
 		}
 		return a.runFollowing(ctx, "", nil, f)
 	}
+	if f.once {
+		return errOnce
+	}
 	if f.serve != "" {
 		return fault.Input(errors.New("--serve is for a run that follows files, and this one does not: name its job file instead of --resume"))
 	}

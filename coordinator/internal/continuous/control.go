@@ -28,10 +28,13 @@ func (m *Manager) Following() (*proto.Follower, error) {
 
 // Follow begins to follow files, corrects what became of some, or stops.
 func (m *Manager) Follow(ctx context.Context, r *proto.FollowRequest) (told *proto.Follower, err error) {
-	if r.GetBegin() != nil {
-		if err := m.beginFollowing(ctx, r.GetBegin()); err != nil {
-			return nil, err
-		}
+	if r.GetCatchUp() {
+		err = m.beginCatchingUp(ctx, r.GetBegin())
+	} else if r.GetBegin() != nil {
+		err = m.beginFollowing(ctx, r.GetBegin())
+	}
+	if err != nil {
+		return nil, err
 	}
 	if r.GetStop() {
 		return m.stopFollowing(ctx)
@@ -149,7 +152,7 @@ const linksTold, filesTold = 100, 100
 
 // tell is the follower for people.
 func (f *follower) tell() *proto.Follower {
-	told := &proto.Follower{Models: f.record.Models, Trouble: f.trouble}
+	told := &proto.Follower{Models: f.record.Models, Trouble: f.trouble, CaughtUp: f.caughtUp()}
 	if f.aside != nil {
 		told.Trouble = f.aside.Error()
 		return told

@@ -86,6 +86,7 @@ type follower struct {
 	oldModels  oldModels
 	spares     spareCheckpoints
 	oldLinks   oldLinks
+	catchingUp catchingUp
 }
 
 // keepDefault is how many models stay.

@@ -26,7 +26,7 @@ func (m *Manager) Run(ctx context.Context) {
 		m.mu.Unlock()
 		outage := false
 		if f != nil && f.aside == nil {
-			err := m.tendFollower(ctx, f)
+			err := m.tendAndNoteIdle(ctx, f)
 			if errors.Is(err, ErrDeposed) || ctx.Err() != nil {
 				return // the leadership ends
 			}

@@ -37,7 +37,11 @@ func TestTraces(t *testing.T) {
 			"leave-out": func(args []string) { w.ask(&proto.FollowRequest{LeaveOut: args}) },
 			"retry":     func(args []string) { w.ask(&proto.FollowRequest{Retry: args}) },
 			"stop":      func([]string) { w.ask(&proto.FollowRequest{Stop: true}) },
+			"catch-up":  w.catchUp,
+			"idle?":     w.tellIdle,
 			// The data.
+			"grow":   w.grow,
+			"delete": w.remove,
 			"arrive": w.arrive,
 			"days":   w.days,
 			// The cluster.
@@ -109,9 +113,16 @@ func (w *tracedWorld) set(args []string)     { w.sets = append(w.sets, strings.J
 func (w *tracedWorld) setKeep(args []string) { w.keep = w.number(args[0]) }
 
 // follow is "follow": the user starts the follower, or gives it a changed job.
-func (w *tracedWorld) follow([]string) {
+func (w *tracedWorld) follow([]string) { w.ask(&proto.FollowRequest{Begin: w.followed()}) }
+
+// catchUp is "catch-up": the same with --once.
+func (w *tracedWorld) catchUp([]string) {
+	w.ask(&proto.FollowRequest{Begin: w.followed(), CatchUp: true})
+}
+
+func (w *tracedWorld) followed() *proto.FollowJob {
 	sets := append(slices.Clone(w.sets), "spec.checkpoint.dir="+w.checkpoints())
-	w.ask(&proto.FollowRequest{Begin: &proto.FollowJob{File: "/job.yaml", Text: []byte(tracedJob), Sets: sets, Models: w.script.Dir, Keep: uint32(w.keep)}})
+	return &proto.FollowJob{File: "/job.yaml", Text: []byte(tracedJob), Sets: sets, Models: w.script.Dir, Keep: uint32(w.keep)}
 }
 
 func (w *tracedWorld) ask(r *proto.FollowRequest) {
@@ -130,6 +141,34 @@ func (w *tracedWorld) arrive(names []string) {
 		}
 	}
 	slices.SortFunc(w.files, func(a, b FollowedFile) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// grow is "grow FILE SECONDS": a file on a disk is written for so long. It ends with "idle?".
+func (w *tracedWorld) grow(args []string) {
+	w.arrive(args[:1])
+	at := slices.IndexFunc(w.files, func(f FollowedFile) bool { return f.Name == args[0] })
+	w.files[at].Whole = false
+	for range w.number(args[1]) {
+		w.pass(time.Second)
+		w.files[at].Size++
+	}
+	w.tellIdle(nil)
+}
+
+// remove is "delete FILE ...".
+func (w *tracedWorld) remove(names []string) {
+	w.files = slices.DeleteFunc(w.files, func(f FollowedFile) bool { return slices.Contains(names, f.Name) })
+}
+
+// tellIdle is "idle?", which shows what fathom run --follow --once goes by.
+func (w *tracedWorld) tellIdle([]string) {
+	told, err := w.manager.Following()
+	w.must(err)
+	if up := told.GetCaughtUp(); up != nil {
+		w.say("caught up: stuck=%q growing=%q", up.GetStuck(), up.GetGrowing())
+	} else {
+		w.say("not caught up")
+	}
 }
 
 // days is "days N": so many ordinary days pass without output, each with a file such as 001.csv whose job finishes.

@@ -44,7 +44,7 @@ func TestTheLaterExamplesOfTheGuidesRun(t *testing.T) {
 		"await test -e clicks-run/models/000001/result.json", "cp next.csv clicks/2026-12-18.csv",
 		"await test -e clicks-run/models/000002/result.json", "cp -R clicks-run/models models",
 		g.example("leave-out"), "stop")
-	run(t, dir, `awk 'NR % 4 == 1' later.csv > "clicks/$(date -d yesterday +%F).csv"`, g.example("runs/first"), g.example("readlink"))
+	run(t, dir, g.example("--from day1"))
 
 	g.page = "serving.md"
 	const ready = "curl localhost:8080/v2/health/ready"

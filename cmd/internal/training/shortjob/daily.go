@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/cmd/internal/training/tune"
@@ -19,7 +19,6 @@ import (
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/ps/newfile"
 	"github.com/fathom-train/fathom/worker/artifact"
 )
 
@@ -31,28 +30,24 @@ const wholeJobFile = "job.yaml"
 
 // Store writes the job into a working directory, with its sets and with locations that hold from there.
 func (w Whole) Store(path, dir string) error {
-	target := filepath.Join(dir, wholeJobFile)
-	named, _ := os.Stat(path) // a missing file is the same as no other
-	stored, _ := os.Stat(target)
-	if os.SameFile(named, stored) { // a follower is restarted with its stored job
-		return nil
-	}
-	j, _, err := train.ResolveJob(path, w.Text, w.Sets)
+	whole, err := w.standalone(path)
 	if err != nil {
 		return err
+	}
+	return writeFile(filepath.Join(dir, wholeJobFile), whole)
+}
+
+// standalone returns the text that Store writes.
+func (w Whole) standalone(path string) ([]byte, error) {
+	j, _, err := train.ResolveJob(path, w.Text, w.Sets)
+	if err != nil {
+		return nil, err
 	}
 	source, err := job.NewSource(path, w.Text, w.Sets)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	whole, err := source.Standalone(j.Spec.Data.Root, j.Spec.Checkpoint.Dir)
-	if err != nil {
-		return err
-	}
-	return newfile.Write(target, func(to io.Writer) error {
-		_, err := to.Write(whole)
-		return err
-	})
+	return source.Standalone(j.Spec.Data.Root, j.Spec.Checkpoint.Dir)
 }
 
 // earlierJob returns the job of the run in a working directory, for the files of a short job.
@@ -63,7 +58,7 @@ func earlierJob(ctx context.Context, dir string, given job.Data) ([]byte, error)
 	}
 	for _, files := range [][]string{given.Train, given.Valid, given.Test, given.Catalog} {
 		for i, file := range files {
-			if !filepath.IsAbs(file) && !bucket.IsURL(file) { // the earlier job has a root of its own
+			if isRelative(file) { // the earlier job has a root of its own
 				files[i] = checkpoint.Join(root, file)
 			}
 		}
@@ -86,46 +81,60 @@ const guessesFile = "guesses.yaml"
 
 // proposeOnce takes the proposal from a follower's model store, and makes one only if there is none.
 func (w *Whole) proposeOnce(ctx context.Context, given *job.Job, o Options) error {
-	header, err := guessesHeader(given.Spec.Data, o.Flags)
+	headers, err := guessesHeaders(given.Spec.Data, o.Flags)
 	if err != nil {
 		return err
 	}
-	if w.Proposal, err = storedGuesses(ctx, o.Publish, header); w.Proposal != nil || err != nil {
+	if w.Proposal, err = storedGuesses(ctx, o.Publish, headers); w.Proposal != nil || err != nil {
 		return err
 	}
 	err = w.propose(ctx, given, o)
-	w.unstored = append(header, w.Proposal...)
+	w.unstored = append(headers[0], w.Proposal...)
 	return err
 }
 
-// guessesHeader is the first line of guessesFile. It tells which short job the proposal was made for.
-func guessesHeader(given job.Data, flags *Flags) ([]byte, error) {
+// guessesHeaders are the first lines of guessesFile that tell that its proposal was made for a short job. The first is the one to
+// write. It leaves out a root that no file is relative to, because cron starts a command in another directory than its user does.
+func guessesHeaders(given job.Data, flags *Flags) (headers [][]byte, err error) {
 	root, err := bucket.Absolute(given.Root)
 	if err != nil {
 		return nil, err
 	}
-	all := []any{root, given.Train, given.Valid, given.Test, given.Catalog, given.Label, given.PositiveLabel}
-	if flags != nil && flags.Given {
-		all = append(all, flags.Options)
+	roots := []string{root}
+	if !slices.ContainsFunc(slices.Concat(given.Train, given.Valid, given.Test, given.Catalog), isRelative) {
+		roots = []string{"", root}
 	}
-	settings, err := json.Marshal(all)
-	return fmt.Appendf(nil, "# fathom has guessed this job for the files and the label with the digest %.8x.\n", sha256.Sum256(settings)), err
+	for _, root := range roots {
+		all := []any{root, given.Train, given.Valid, given.Test, given.Catalog, given.Label, given.PositiveLabel}
+		if flags != nil && flags.Given {
+			all = append(all, flags.Options)
+		}
+		settings, err := json.Marshal(all)
+		if err != nil {
+			return nil, err
+		}
+		headers = append(headers, fmt.Appendf(nil, "# fathom has guessed this job for the files and the label with the digest %.8x.\n", sha256.Sum256(settings)))
+	}
+	return headers, nil
 }
 
-// storedGuesses returns the proposal that a model store has behind a header, or nil if it has none yet.
-func storedGuesses(ctx context.Context, store string, header []byte) ([]byte, error) {
+func isRelative(file string) bool { return !filepath.IsAbs(file) && !bucket.IsURL(file) }
+
+// storedGuesses returns the proposal that a model store has behind one of some headers, or nil if it has none yet.
+func storedGuesses(ctx context.Context, store string, headers [][]byte) ([]byte, error) {
 	stored, err := checkpoint.ReadFile(ctx, store, guessesFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	proposal, same := bytes.CutPrefix(stored, header)
-	if !same {
-		return nil, fault.Input(fmt.Errorf("the follower began with other files or another label, or in another directory: repeat its first command, "+
-			"start over with an empty model store, or edit a copy of %s and name that", text.Line(checkpoint.Join(store, guessesFile))))
+	for _, header := range headers {
+		if proposal, same := bytes.CutPrefix(stored, header); same {
+			return proposal, nil
+		}
 	}
-	return proposal, nil
+	return nil, fault.Input(fmt.Errorf("the follower began with other files or another label, or in another directory: repeat its first command, "+
+		"start over with an empty model store, or edit a copy of %s and name that", text.Line(checkpoint.Join(store, guessesFile))))
 }
 
 // KeepGuesses writes the proposal of a new follower into its model store.

@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
+	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text"
+	"github.com/fathom-train/fathom/proto/text/show"
+)
+
+// troublePatience is how long --once lets a follower try to get past its trouble. The next run goes on from there.
+const troublePatience = time.Minute
+
+var errOnce = fault.Input(errors.New("--once is for --follow"))
+
+// caughtUpEvent is the last line of fathom run --follow --once -o json.
+type caughtUpEvent struct {
+	Kind    string   `json:"event"`
+	Workdir string   `json:"workdir"`
+	Models  string   `json:"models"`
+	Newest  string   `json:"newest,omitempty"`
+	Stuck   []string `json:"stuck,omitempty"`
+	Growing []string `json:"growing,omitempty"`
+}
+
+// catchUp prints the events of a follower until it has caught up, or until its trouble has lasted too long.
+func (a *app) catchUp(ctx context.Context, c client.API, j *job.Job, dir string, o output) error {
+	patience := min(troublePatience, j.Spec.Cluster.OutageLimit())
+	untroubled := a.now()
+	return a.tellEventsUntil(ctx, c, new(follow.Events), o, func(f *proto.Follower) (bool, error) {
+		if f.GetCaughtUp() != nil {
+			return true, a.tellCaughtUp(f, j, dir, o)
+		}
+		if f.GetTrouble() == "" {
+			untroubled = a.now()
+			return false, nil
+		}
+		newest, err := c.Status(ctx, "")
+		if err != nil && !isNotFound(err) {
+			return false, err
+		}
+		if err == nil && !client.Ended(newest.GetPhase()) { // it has a deadline of its own
+			untroubled = a.now()
+		}
+		if a.now().Sub(untroubled) > patience {
+			return true, fmt.Errorf("the follower has tried in vain for %s: %s\nnothing is lost: the next run goes on from here", patience, f.GetTrouble())
+		}
+		return false, nil
+	})
+}
+
+// tellCaughtUp prints where an idle follower stands. It fails if a person is needed.
+func (a *app) tellCaughtUp(f *proto.Follower, j *job.Job, dir string, o output) error {
+	up := f.GetCaughtUp()
+	if f.GetNewest() == "" && f.GetAside() == 0 && len(up.GetGrowing()) == 0 {
+		return fault.Input(fmt.Errorf("there is no model yet, and no file to train on in %s", strings.Join(j.Spec.Data.Train, ", ")))
+	}
+	if o == outputJSON {
+		if err := writeLine(a.out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing()}); err != nil {
+			return err
+		}
+	} else {
+		for _, file := range up.GetGrowing() {
+			fmt.Fprintf(a.out, "%s: %s is still being written, and is left to the next run\n", f.GetName(), text.Line(file))
+		}
+		fmt.Fprintln(a.out, followLine(f))
+	}
+	if up.GetStuckCount() == 0 {
+		return nil
+	}
+	lines := []string{"these files are not trained on:"}
+	for _, stuck := range up.GetStuck() {
+		lines = append(lines, text.Line(stuck))
+	}
+	if more := up.GetStuckCount() - uint64(len(up.GetStuck())); more > 0 {
+		lines = append(lines, fmt.Sprintf("and %s more", show.Grouped(more)))
+	}
+	lines = append(lines, "repair or delete them; or run this command without --once, and then fathom follow retry FILE or fathom follow leave-out FILE")
+	return codedError{errors.New(strings.Join(lines, "\n")), exitGate}
+}

@@ -1,0 +1,163 @@
+package continuous
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/proto"
+)
+
+// A follower has caught up when a whole round has looked for files, changed nothing, and left no job under way. A round begins
+// whatever is due, so this holds whichever rules make a job or a retraining due.
+
+const (
+	// growingPatience is how long an idle follower waits for a file that keeps changing, such as the log of the present day.
+	growingPatience = time.Minute
+	// namedMax bounds the files that are named of each kind.
+	namedMax = 20
+)
+
+// catchingUp is what noteIdle remembers.
+type catchingUp struct {
+	// idleSince is when the first of the present run of idle rounds has ended, or zero.
+	idleSince time.Time
+	// told is nil unless the follower had caught up at this version.
+	told    *proto.CaughtUp
+	version int
+}
+
+// tendAndNoteIdle is tendFollower, and notes whether the follower has caught up.
+func (m *Manager) tendAndNoteIdle(ctx context.Context, f *follower) error {
+	m.mu.Lock()
+	version, nextLook := f.version, f.arrivals.next
+	m.mu.Unlock()
+	err := m.tendFollower(ctx, f)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case err != nil || f.version != version || m.AwaitsFile:
+		f.catchingUp = catchingUp{}
+	case !f.arrivals.next.Equal(nextLook):
+		f.noteIdle(time.Now())
+	}
+	return err
+}
+
+// noteIdle follows a round that has looked for files and has changed nothing. The caller holds mu.
+func (f *follower) noteIdle(now time.Time) {
+	if f.busy() {
+		f.catchingUp = catchingUp{}
+		return
+	}
+	f.catchingUp = catchingUp{idleSince: cmp.Or(f.catchingUp.idleSince, now), version: f.version}
+	growing := len(f.arrivals.settled) < len(f.arrivals.all)
+	if growing && now.Sub(f.catchingUp.idleSince) < growingPatience {
+		return
+	}
+	told := f.stuckFiles()
+	if growing {
+		settled := namesOf(f.arrivals.settled)
+		for _, file := range f.arrivals.all {
+			if !settled[withoutSettings(file)] && len(told.Growing) < namedMax {
+				told.Growing = append(told.Growing, file.Name)
+			}
+		}
+	}
+	f.catchingUp.told = told
+}
+
+// busy reports whether a job is under way or about to begin, or a model is still to be published. The files of servers that
+// wait for their interval do not count, because there are always more of them.
+func (f *follower) busy() bool {
+	head := f.chain.Head()
+	if !f.listed || f.chain.Active() != nil || head != nil && head.Number != f.published {
+		return true
+	}
+	if slices.ContainsFunc(f.chain, func(l chain.Link) bool { return l.Fresh.Pending() && l.Fresh.JobNumber > 0 }) {
+		return true
+	}
+	next := f.chain.Take(f.arrivals.settled)
+	return next != nil && !f.waitsForInterval(next)
+}
+
+// stuckFiles returns the files that wait for a person. One that was deleted waits for nobody.
+func (f *follower) stuckFiles() *proto.CaughtUp {
+	told := new(proto.CaughtUp)
+	var present map[string]bool
+	for _, link := range f.chain {
+		if link.HeldBack() == 0 {
+			continue
+		}
+		if present == nil {
+			present = namesOf(f.arrivals.all)
+		}
+		for _, file := range link.Files {
+			if !present[withoutSettings(file)] {
+				continue
+			}
+			told.StuckCount++
+			if len(told.Stuck) < namedMax {
+				told.Stuck = append(told.Stuck, file.Name+": "+cmp.Or(file.HeldBack, link.Why))
+			}
+		}
+	}
+	return told
+}
+
+func namesOf(files []chain.File) map[string]bool {
+	names := map[string]bool{}
+	for _, file := range files {
+		names[withoutSettings(file)] = true
+	}
+	return names
+}
+
+// withoutSettings is a file's name without the query of its URL, which may have changed since the file was taken.
+func withoutSettings(file chain.File) string {
+	name, _, _ := strings.Cut(file.Name, "?")
+	return name
+}
+
+// caughtUp is what people are told, or nil. The caller holds mu.
+func (f *follower) caughtUp() *proto.CaughtUp {
+	if f.catchingUp.version != f.version {
+		return nil
+	}
+	return f.catchingUp.told
+}
+
+// beginCatchingUp is for a caller that has just started the cluster, and will stop it once the follower has caught up. begin is
+// as for beginFollowing, or nil.
+func (m *Manager) beginCatchingUp(ctx context.Context, begin *proto.FollowJob) error {
+	m.mu.Lock()
+	old := m.follower
+	m.mu.Unlock()
+	if begin != nil {
+		if err := m.beginFollowing(ctx, begin); err != nil {
+			return err
+		}
+	}
+	return m.commit(ctx, func(jobs Jobs) (*Write, error) {
+		f := m.follower
+		if f == nil {
+			return nil, ErrNoFollower
+		}
+		f.catchingUp = catchingUp{}
+		f.retries.lastFailure = time.Time{} // the cluster will not run for as long as a file waits after an interrupted job
+		link := f.chain.Active()
+		if old == nil || link == nil || link.Orphan() || old.job.Digest() == f.job.Digest() {
+			return nil, nil
+		}
+		// The new files were there at the start, so the coordinator may have taken them before it heard of the changed job.
+		e := jobs.Numbered(link.JobNumber)
+		if e == nil || e.ended() {
+			return nil, nil
+		}
+		link.JobNumber = 0
+		return jobs.Cancel(e.Number).and(m.setLinks(f, []chain.Link{*link})), nil
+	})
+}
