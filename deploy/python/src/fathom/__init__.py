@@ -13,7 +13,7 @@ from ._client import Client
 from ._cluster import RemoteJob, launch, submit
 from ._command import FathomError, FathomWarning, InputError, version
 from ._model import Model, load
-from ._training import resume, train, tune
+from ._training import catch_up, resume, train, tune
 
 __all__ = [
     "Client",
@@ -22,6 +22,7 @@ __all__ = [
     "InputError",
     "Model",
     "RemoteJob",
+    "catch_up",
     "launch",
     "load",
     "resume",

@@ -42,6 +42,12 @@ class Recipe:
         stored = read_json(directory / RECIPE_FILE)
         return Recipe(**stored) if stored else None
 
+    @staticmethod
+    def of_run(directory: Path) -> "Recipe | None":
+        """Return the job that `fathom tune` or `fathom run` has left in its working directory."""
+        file = next((directory / name for name in ("best.yaml", "job.yaml") if (directory / name).is_file()), None)
+        return Recipe(file.read_text(encoding="utf-8"), arguments=[str(file)]) if file else None
+
 
 def read_json(path: Path) -> Json:
     """Read a file that need not exist."""
@@ -72,6 +78,11 @@ def merged(*settings: Mapping[str, Any] | None) -> Json:
     for later in map(by_path, settings):
         joined = {path: value for path, value in joined.items() if path not in later} | later
     return joined
+
+
+def spelled(settings: Json) -> dict[str, str]:
+    """Return merged settings as the values of --set."""
+    return {path: json.dumps(value, default=plain, ensure_ascii=False) for path, value in settings.items()}
 
 
 def network(**arguments: Any) -> Json:
@@ -189,10 +200,9 @@ def prepare(
     elif not (file := Path(_data.location(job))).is_file():
         raise InputError(f"there is no job file {file}")
     sets = merged(_format(splits.get("train", [])), settings, {f"data.{name}": paths for name, paths in splits.items()})
-    values = {path: json.dumps(value, default=plain, ensure_ascii=False) for path, value in sets.items()}
     return Recipe(
         file.read_text(encoding="utf-8"),
         settings,
-        arguments=[str(file), *flags(set=values, budget=budget, **options)],
+        arguments=[str(file), *flags(set=spelled(sets), budget=budget, **options)],
         dtypes={} if table is None else _data.dtypes(table),
     )

@@ -26,6 +26,7 @@ from ._running import REPORT, RESULT, RUN, begin, execute
 
 MANIFEST = "manifest.json"
 ATTEMPTS = 3
+SHORT_JOB = "data: {}\n"  # with --from, it stands for the job of that run
 
 
 class Model:
@@ -55,7 +56,8 @@ class Model:
             Watched(records / "checkpoints") if (records / "checkpoints").exists() and (records / "job.json").exists() else None
         )
         self._has_workdir = any((records / name).exists() for name in ("job.json", "tuning.json"))
-        self._recipe = recipe
+        self._of_shell = recipe is None and self._has_workdir
+        self._recipe = Recipe.of_run(records) if self._of_shell else recipe
         self._resident = Resident()
         self._catalog: Folder | None = None
         if not self._source.intact():
@@ -67,6 +69,8 @@ class Model:
         if recipe and recipe.command == "tune":
             best = records / "best.yaml"
             recipe = Recipe(best.read_text(encoding="utf-8"), arguments=[str(best)], dtypes=recipe.dtypes)
+        elif recipe and recipe.text == SHORT_JOB:  # the run has the whole job
+            recipe = None
         elif recipe and (root := read_json(records / "job.json").get("spec", {}).get("data", {}).get("root")):
             recipe.settings["spec.data.root"] = root  # a copy of the job lies elsewhere
         if not (path := _artifact(records)):
@@ -289,12 +293,17 @@ class Model:
         """Continue training on new data, like `fathom run --from`, and return the new model.
 
         It takes the arguments of `fathom.train`. Without `valid`, a tenth of the data is held out if the model had a validation split.
+        If the data or the new model fail the publishing gate, it warns. With fail_on_gate=True, it raises a FathomError instead.
         """
-        job = self.spec["data"]
-        validated = job.get("valid") or any(job.get("holdout", {}).get(key) for key in ("valid", "valid_from"))
-        splits: Json = {"data.valid": None, "data.test": None}
-        splits |= {"data.holdout.updates": 0.1} if validated and valid is None else {"data.holdout": None}
-        options.update(valid=valid, job=self._known_recipe(), settings=merged(splits, settings), from_=self._origin())
+        recipe = self._known_recipe()
+        if self._of_shell and self._run.intact():
+            options.update(valid=valid, job=Recipe(SHORT_JOB), settings=settings, from_=self._run.path.parent)
+        else:
+            job = self.spec["data"]
+            validated = job.get("valid") or any(job.get("holdout", {}).get(key) for key in ("valid", "valid_from"))
+            splits: Json = {"data.valid": None, "data.test": None}
+            splits |= {"data.holdout.updates": 0.1} if validated and valid is None else {"data.holdout": None}
+            options.update(valid=valid, job=recipe, settings=merged(splits, settings), from_=self._origin())
         workdir, progress, label = options.pop("workdir", None), options.pop("progress", True), options.pop("label", None)
         return Model._trained(begin("run", workdir, progress, data, label, **options))
 
@@ -489,4 +498,4 @@ def load(path: StrPath) -> Model:
         tables = read_json(found / MANIFEST).get("manifest", {}).get("tables", [])
         if not any("layers" in table for table in tables):  # else it shares files with other models of its store
             return Model(found, directory, Recipe.read(directory))
-    return fetch(flags(model=_data.location(path)))
+    return fetch(flags(model=_data.location(path)), Recipe.of_run(directory))

@@ -17,7 +17,7 @@ def begin(command: str, workdir: StrPath | None, progress: bool, data: Data, lab
     """Prepare a job in a new working directory, and run it."""
     for name in ("follow", "no_export"):
         if options.get(name):
-            raise InputError(f"{name} leaves no model to return: use the command line, or fathom.launch for continuous training")
+            raise InputError(f"{name} leaves no model to return: use the command line, or fathom.catch_up or fathom.launch to follow files")
     folder = new_folder(workdir)
     try:
         recipe = prepare(folder.path, data, label, **options)
@@ -45,6 +45,10 @@ def execute(folder: Folder, recipe: Recipe, progress: bool, **options: Any) -> F
         folder.keep()
         error.add_note(f"To continue, call fathom.resume({str(folder.path)!r}). Otherwise delete that directory.")
         raise
-    for text in read_json(directory / RESULT).get("warnings", []):
+    result = read_json(directory / RESULT)
+    for text in result.get("warnings", []):
         warn(text)
+    if failures := result.get("gate", {}).get("failures"):
+        reasons = [": ".join(filter(None, (failure.get("file"), failure["reason"]))) for failure in failures]
+        warn("\n".join(["the model has failed the publishing gate, so check the data before you use it:", *reasons]))
     return folder

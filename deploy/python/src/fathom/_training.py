@@ -1,15 +1,17 @@
 """Trains on this machine."""
 
+import json
+import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from . import _data
-from ._command import InputError, StrPath
+from ._command import InputError, StrPath, flags, run, warn
 from ._data import Data
 from ._folders import Folder
-from ._job import Label, Recipe
-from ._model import Model
+from ._job import Label, Recipe, merged, spelled
+from ._model import Model, fetch
 from ._running import RESULT, RUN, begin, execute
 
 
@@ -86,3 +88,40 @@ def resume(workdir: StrPath, *, progress: bool = True, **options: Any) -> Model:
     if (folder.path / RUN / RESULT).exists() and not options:
         return Model._trained(folder)
     return Model._trained(execute(folder, recipe, progress, **options))
+
+
+def catch_up(
+    data: StrPath,
+    label: str | None = None,
+    *,
+    workdir: StrPath | None = None,
+    types: Mapping[str, str] | None = None,
+    settings: Mapping[str, Any] | None = None,
+    **options: Any,
+) -> Model:
+    """Train on the files that are new since the last call, like `fathom run DATA --follow --once`, and return the newest model.
+
+    If files are held back or set aside, it trains on the others, and then raises a FathomError with the code 65 and the reasons.
+
+    Args:
+        data: The folder or URL into which the files arrive, or a job file.
+        label: The column to predict. By default fathom looks for it.
+        workdir: The directory that keeps the job and the models from call to call. The default for a folder is FOLDER-run.
+        types: Overrides the types of columns, as in {"zip": "categorical"}.
+        settings: Any settings of the job file, as for `train`.
+        **options: Flags of the command, such as publish="s3://models/clicks" or keep_models=14.
+    """
+    if not isinstance(data, str | os.PathLike):
+        raise InputError("catch_up follows files: name their folder or a job file, or give a table to Model.update")
+    arguments = flags(label=label, type=types, set=spelled(merged(settings)), workdir=workdir and Path(workdir).expanduser(), **options)
+    printed = run(["run", "--follow", "--once", "--output=json", *arguments, "--", os.path.expanduser(data)])
+    events = [json.loads(line) for line in printed.splitlines()]
+    for event in events:
+        if event["event"] == "edited":
+            warn(f"{event['file']} {event['why']}")
+        for file in event.get("growing", []):
+            warn(f"{file} is still being written, and is left to the next call")
+    last = events[-1] if events else {}
+    if "newest" not in last:
+        raise InputError("the follower has no model yet: call catch_up again when a new file is complete")
+    return fetch(flags(model=last["models"]), Recipe.of_run(Path(last["workdir"])))
