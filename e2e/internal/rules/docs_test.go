@@ -23,7 +23,7 @@ var faults = map[string]struct {
 	"M": {"messages", 9},
 	"T": {"clocks", 5},
 	"R": {"memory, files and processors", 12},
-	"P": {"data", 21},
+	"P": {"data", 22},
 	"E": {"the coordinators' store", 12},
 	"U": {"Kubernetes", 5},
 	"H": {"hostile peers", 16},
