@@ -40,8 +40,8 @@ const levelLabels = 40
 // rarerLabels counts the training records with the rarer of two labels.
 func (r *run) rarerLabels() float64 {
 	for _, s := range r.position.status.GetSplits() {
-		if p := s.GetPositives(); s.GetSplit() == splitTrain {
-			return min(p, 1-p) * float64(s.GetRows())
+		if s.GetSplit() == splitTrain {
+			return min(s.GetPositives(), 1-s.GetPositives()) * float64(s.GetRows())
 		}
 	}
 	return 0

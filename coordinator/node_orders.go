@@ -155,7 +155,8 @@ func (l *leader) lastEnded() *proto.EndedJob {
 func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto.WorkerOrder {
 	w := &proto.WorkerOrder{Job: r.id(), Run: r.groupRun(), Spec: r.stageSpec, DataDigest: r.position.digest, Task: proto.Task_TASK_INSPECT, Files: r.submitted.Files}
 	if !l.ready(r, n) {
-		w.TakeSnapshot, w.Snapshot = r.awaitsSnapshot(), r.snapshot
+		w.TakeSnapshot = r.awaitsSnapshot()
+		w.Snapshot = r.snapshot
 		return w
 	}
 	switch r.phase() {

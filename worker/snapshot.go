@@ -37,7 +37,8 @@ func (o *otherData) Error() string {
 // openOwn opens the data unless they are open, and makes sure that they are the job's. The digest of the records decides that,
 // since a copy of the data may have other names. Files that were refused are read again only after they have changed.
 func (s *assignment) openOwn(ctx context.Context, spec *job.Job) error {
-	a, want := s.agent, s.order.GetDataDigest()
+	a := s.agent
+	want := s.order.GetDataDigest()
 	state := ""
 	if s.data == nil {
 		d := a.dataOf(spec)

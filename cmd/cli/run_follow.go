@@ -166,7 +166,8 @@ func (a *app) storeFollowed(stored *shortjob.Followed, path string, s shortjob.W
 	if err := train.PrepareFollowing(j, dir); err != nil {
 		return nil, nil, err
 	}
-	stored.Publish, stored.Keep = what.GetModels(), f.job.keep
+	stored.Publish = what.GetModels()
+	stored.Keep = f.job.keep
 	moved, err := stored.Store(path, s)
 	if moved != "" && err == nil {
 		err = a.tellEdited(f, moved, "has the earlier job, which differs from this command's; if you have edited it, copy it over "+text.Line(stored.Path))

@@ -188,7 +188,8 @@ func (t *Table) findPartial(files []lookedFile, d job.Data) {
 
 // read takes about want records, of each file as many as it stands for.
 func (t *Table) read(ctx context.Context, s *Set, files []lookedFile, want int) error {
-	units, all := int64(min(want, max(16, want/4096))), max(1, t.Estimated)
+	units := int64(min(want, max(16, want/4096)))
+	all := max(1, t.Estimated)
 	upTo := func(records int64) int { return int(records * min(int64(want), all) / all) }
 	t.Stored = make([]string, len(t.Columns))
 	var before int64
@@ -220,7 +221,8 @@ func (t *Table) read(ctx context.Context, s *Set, files []lookedFile, want int) 
 
 // draw adds so many records of some units of one file. It draws them, as every n-th could be in step with the data.
 func (t *Table) draw(ctx context.Context, s *Set, units []*source.Unit, records int, seed uint64) error {
-	left, want, typed := recordsOf(units), len(t.Rows)+records, false
+	left := recordsOf(units)
+	want, typed := len(t.Rows)+records, false
 	for _, u := range units {
 		err := eachRecordOf(ctx, u, func(r *cells.Records, n int, bad bool) bool {
 			if bad {

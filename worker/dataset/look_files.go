@@ -57,7 +57,8 @@ func fileWeights(all []place.File, n int) []float64 {
 		return slices.Repeat([]float64{1}, len(all))
 	}
 	// One byte is drawn from each stretch. A fixed stride could be in step with the partitions.
-	weights, stretch := make([]float64, len(all)), float64(bytesOf(all))/float64(n)
+	weights := make([]float64, len(all))
+	stretch := float64(bytesOf(all)) / float64(n)
 	at, end := 0, all[0].Size
 	for k := range n {
 		drawn := int64((float64(k) + random.Unit64(random.Word(0, uint64(k)))) * stretch)

@@ -23,7 +23,8 @@ func (d *Draft) catalogColumns(ctx context.Context) ([]*column, error) {
 	if err != nil {
 		return nil, err
 	}
-	columns, shared := withoutAdded(columnsOf(t, data.Format), t), job.FormatNamed(d.data.Format).Delimiter != ""
+	columns := withoutAdded(columnsOf(t, data.Format), t)
+	shared := job.FormatNamed(d.data.Format).Delimiter != ""
 	if data.Decimal = d.data.Decimal; !shared { // only a job that reads text has the setting
 		data.Decimal = "."
 	}

@@ -150,7 +150,8 @@ func proposeEvents(ctx context.Context, t *dataset.Table, o Options) (_ *Draft, 
 	if labelled || !o.Events && (idOf(named, userWords) == nil || idOf(named, itemWords) == nil) {
 		return nil, false, nil
 	}
-	columns, d := withoutAdded(columnsOf(t, o.Data.Format), t), &Draft{data: o.Data, taken: map[string]bool{}}
+	columns := withoutAdded(columnsOf(t, o.Data.Format), t)
+	d := &Draft{data: o.Data, taken: map[string]bool{}}
 	findDecimal(columns, &d.data)
 	if remark := findDates(columns, &d.data); remark != "" {
 		d.warn("%s", remark)

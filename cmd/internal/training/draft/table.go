@@ -94,7 +94,8 @@ func spanOf(c, clock *column) (since, until string) {
 	if len(with) == 0 {
 		return "", ""
 	}
-	oldest, newest := slices.MinFunc(with, clock.order), slices.MaxFunc(with, clock.order)
+	oldest := slices.MinFunc(with, clock.order)
+	newest := slices.MaxFunc(with, clock.order)
 	var before, after int
 	for _, at := range without {
 		if clock.order(at, oldest) < 0 {

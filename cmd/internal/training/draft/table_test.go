@@ -23,7 +23,8 @@ func clickLog(seed uint64) (records []map[string]string) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for i := range days * daily {
 		at := time.Date(2026, 9, 10, 0, 0, 0, 0, time.UTC).Add(time.Duration(i) * 24 * time.Hour / daily)
-		country, item := i%4, rng.IntN(30)
+		country := i % 4
+		item := rng.IntN(30)
 		r := map[string]string{"time": at.Format(time.DateTime), "country": []string{"DE", "FR", "UK", "US"}[country], "item": fmt.Sprint("i", item),
 			"price": fmt.Sprintf("%.2f", 100*rng.Float64()), "clicked": "0", "dt": at.Format(time.DateOnly),
 			"ymd": fmt.Sprintf("year=%d/month=%d/day=%d", at.Year(), at.Month(), at.Day()), "part": fmt.Sprintf("%03d", i/20)}
@@ -41,7 +42,8 @@ func clickLog(seed uint64) (records []map[string]string) {
 // writeTable writes records into the files that a layout such as "dt=$dt/0.csv" names, and returns their folder. A file has
 // neither the columns of its folders nor those in which it has no value.
 func writeTable(t *testing.T, records []map[string]string, columns []string, layout string) string {
-	dir, files := t.TempDir(), map[string][]map[string]string{}
+	dir := t.TempDir()
+	files := map[string][]map[string]string{}
 	for _, r := range records {
 		name := os.Expand(layout, func(column string) string { return r[column] })
 		files[name] = append(files[name], r)

@@ -117,7 +117,8 @@ func (f *Followed) Store(path string, w Whole) (moved string, err error) {
 		if err := writeFile(f.Path, whole); err != nil {
 			return "", err
 		}
-		f.Digest, f.Written = digestOf(whole), w.Sets
+		f.Digest = digestOf(whole)
+		f.Written = w.Sets
 	}
 	start, err := json.Marshal(f.Start)
 	if err != nil {

@@ -33,7 +33,8 @@ func Fit(f File, d job.Data, columns []string) (job.Data, error) {
 			}
 		}
 		if names, err := ColumnNames(f, try); err == nil && countFound(names, columns) > most {
-			best, most = try, countFound(names, columns)
+			best = try
+			most = countFound(names, columns)
 		}
 	}
 	return best, nil
