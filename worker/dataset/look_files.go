@@ -61,7 +61,7 @@ func fileWeights(all []place.File, n int) []float64 {
 	stretch := float64(bytesOf(all)) / float64(n)
 	at, end := 0, all[0].Size
 	for k := range n {
-		drawn := int64((float64(k) + random.Unit64(random.Word(0, uint64(k)))) * stretch)
+		drawn := int64((float64(k) + float64(random.Unit64(random.Word(0, uint64(k))))) * stretch)
 		for drawn >= end && at+1 < len(all) {
 			at++
 			end += all[at].Size
