@@ -231,13 +231,17 @@ func TestEveryKindOfJobLivesOn(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			today, _, _ := k.days(t, 5, 1, 2100) // enough records to cut a model, which the quiet day lacks
+			many, few := 2100, 1100  // enough records to cut a model, and too few
+			if name == "event log" { // its model stores every event, so larger days would outgrow the bound on the sizes
+				many, few = 1500, 900
+			}
+			today, _, _ := k.days(t, 5, 1, many)
 			second := process.StartRun(t, nil, "run", today, "--from", first.Workdir, "--fail-on-gate")
 			second.Result(process.Limit)
 			sizes = append(sizes, k.judge(t, second.Workdir+"/artifact", 5))
 			keepsChoice(t, second.Workdir, chosen)
 
-			quiet, records, truth := k.days(t, 6, 1, 1100) // the gate of an event log wants over half the usual size
+			quiet, records, truth := k.days(t, 6, 1, few)
 			follower := process.StartRun(t, nil, "run", filepath.Dir(quiet), "--follow", "--from", second.Workdir)
 			follower.Logged("model=000001 hash=", process.Limit)
 			sizes = append(sizes, k.judge(t, follower.Workdir+"/models/000001", 6))
