@@ -40,6 +40,9 @@ type FileStats struct {
 	Name      string  `json:"name"`
 	Records   int64   `json:"records"`
 	LabelRate float64 `json:"label_rate"`
+	// Files counts the files of a period that has several. Time is the Unix time of its newest records, or 0 if that is unknown.
+	Files int   `json:"files,omitempty"`
+	Time  int64 `json:"time,omitempty"`
 	// Weight is the sum of the sample weights, Size the effective sample size, and LabelRateSize that of the label rate. All shares
 	// but Duplicates are weighted. Older records lack the three, and are not weighted.
 	Weight        float64 `json:"weight,omitempty"`
@@ -59,6 +62,8 @@ type FileStats struct {
 	Cardinality map[string]float64 `json:"cardinality,omitempty"`
 	// AUC is that of the model before it was trained on the file.
 	AUC *float64 `json:"auc,omitempty"`
+	// Scores has all metrics of that model, such as its mean prediction, also if the labels are all equal. Older records lack it.
+	Scores *Quality `json:"scores,omitempty"`
 	// First marks the first file of a model that was trained from scratch. It often holds a long history.
 	First bool `json:"first,omitempty"`
 	// Failed marks a file that failed a check. If a later model continues from it, somebody has accepted that.

@@ -3,6 +3,7 @@ package gate
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"maps"
@@ -51,6 +52,9 @@ func (m *measured) setAUC(auc float64, records int64) {
 // setQuality notes how a model has done on so many records of the file.
 func (m *measured) setQuality(q report.Quality, records int64) {
 	m.setAUC(float64(q.AUC), records)
+	if _, err := json.Marshal(q); err == nil { // absurd labels can make a loss infinite, and the verdict must still be stored
+		m.Scores = &q
+	}
 	for k := range m.Tasks {
 		if t, of := &m.Tasks[k], q.Of(m.Tasks[k].Task); of.Task != "" && of.AUC.Defined() {
 			t.AUC, t.Scored = new(float64(of.AUC)), int64(of.Samples)
@@ -72,6 +76,7 @@ func (m *measured) setScores(s *scored) {
 
 func (m *measured) forgetAUC() {
 	m.AUC, m.Tasks = nil, slices.Clone(m.Tasks)
+	m.Scores = nil
 	for k := range m.Tasks {
 		m.Tasks[k].AUC, m.Tasks[k].Metrics = nil, nil
 	}

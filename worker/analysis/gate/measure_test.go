@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -38,6 +39,22 @@ func TestCountsAndDigestOfAFile(t *testing.T) {
 		if err := matchOldDigest(t.Context(), d, []report.FileStats{{Records: m.Records, Digest: recent}}, &got); err != nil || got.Digest != want {
 			t.Errorf("beside the old digest %s, the file has %s: %v", recent, got.Digest, err)
 		}
+	}
+}
+
+// A day without positives has no AUC, but the mean prediction still tells the level of the model.
+func TestScoresOfADayWithOneLabel(t *testing.T) {
+	m := measured{FileStats: report.FileStats{Records: 2}}
+	m.setScores(newScored(new(job.Job).Head(), []float32{0.25, 0.75}, []float32{0, 0}, nil))
+	if _, err := json.Marshal(m.FileStats); err != nil {
+		t.Fatal(err)
+	}
+	if m.AUC != nil || m.Scores.AUC.Defined() || *m.Scores.MeanPrediction != 0.5 {
+		t.Errorf("the AUC is %v, and the scores are %+v", m.AUC, m.Scores)
+	}
+	m.forgetAUC()
+	if m.Scores != nil {
+		t.Error("the scores on training records are kept")
 	}
 }
 
