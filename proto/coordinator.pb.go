@@ -786,6 +786,7 @@ type Follower struct {
 	Trouble       string                 `protobuf:"bytes,7,opt,name=trouble,proto3" json:"trouble,omitempty"`                    // why it does not go on, or what people should know
 	Newest        string                 `protobuf:"bytes,8,opt,name=newest,proto3" json:"newest,omitempty"`                      // name of the model published last
 	CaughtUp      *CaughtUp              `protobuf:"bytes,20,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"` // absent while the follower has something to do
+	History       []byte                 `protobuf:"bytes,30,opt,name=history,proto3" json:"history,omitempty"`                   // the newest days of history.json, as a JSON list
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -879,6 +880,13 @@ func (x *Follower) GetNewest() string {
 func (x *Follower) GetCaughtUp() *CaughtUp {
 	if x != nil {
 		return x.CaughtUp
+	}
+	return nil
+}
+
+func (x *Follower) GetHistory() []byte {
+	if x != nil {
+		return x.History
 	}
 	return nil
 }
@@ -1028,6 +1036,7 @@ type FollowLink struct {
 	// The job that trains from scratch after this link, while that is under way, or why there is none.
 	Retraining    string `protobuf:"bytes,10,opt,name=retraining,proto3" json:"retraining,omitempty"`
 	NotRetrained  string `protobuf:"bytes,11,opt,name=not_retrained,json=notRetrained,proto3" json:"not_retrained,omitempty"`
+	Note          string `protobuf:"bytes,30,opt,name=note,proto3" json:"note,omitempty"` // what the follower has decided by itself about these files
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1135,6 +1144,13 @@ func (x *FollowLink) GetRetraining() string {
 func (x *FollowLink) GetNotRetrained() string {
 	if x != nil {
 		return x.NotRetrained
+	}
+	return ""
+}
+
+func (x *FollowLink) GetNote() string {
+	if x != nil {
+		return x.Note
 	}
 	return ""
 }
@@ -6838,7 +6854,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06models\x18\x04 \x01(\tR\x06models\x12\x12\n" +
 	"\x04keep\x18\x05 \x01(\rR\x04keep\x12!\n" +
 	"\fskip_present\x18\x06 \x01(\bR\vskipPresent\"\x12\n" +
-	"\x10FollowingRequest\"\xa6\x02\n" +
+	"\x10FollowingRequest\"\xc0\x02\n" +
 	"\bFollower\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06models\x18\x02 \x01(\tR\x06models\x12\x14\n" +
@@ -6848,7 +6864,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05links\x18\x06 \x03(\v2\x15.fathom.v1.FollowLinkR\x05links\x12\x18\n" +
 	"\atrouble\x18\a \x01(\tR\atrouble\x12\x16\n" +
 	"\x06newest\x18\b \x01(\tR\x06newest\x120\n" +
-	"\tcaught_up\x18\x14 \x01(\v2\x13.fathom.v1.CaughtUpR\bcaughtUp\"[\n" +
+	"\tcaught_up\x18\x14 \x01(\v2\x13.fathom.v1.CaughtUpR\bcaughtUp\x12\x18\n" +
+	"\ahistory\x18\x1e \x01(\fR\ahistory\"[\n" +
 	"\bCaughtUp\x12\x14\n" +
 	"\x05stuck\x18\x01 \x03(\tR\x05stuck\x12\x1f\n" +
 	"\vstuck_count\x18\x02 \x01(\x04R\n" +
@@ -6858,7 +6875,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x12\n" +
 	"\x04late\x18\x03 \x01(\bR\x04late\x12\x1b\n" +
-	"\theld_back\x18\x04 \x01(\tR\bheldBack\"\xb7\x02\n" +
+	"\theld_back\x18\x04 \x01(\tR\bheldBack\"\xcb\x02\n" +
 	"\n" +
 	"FollowLink\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
@@ -6875,7 +6892,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"retraining\x18\n" +
 	" \x01(\tR\n" +
 	"retraining\x12#\n" +
-	"\rnot_retrained\x18\v \x01(\tR\fnotRetrained\":\n" +
+	"\rnot_retrained\x18\v \x01(\tR\fnotRetrained\x12\x12\n" +
+	"\x04note\x18\x1e \x01(\tR\x04note\":\n" +
 	"\x0eReshardRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06shards\x18\x02 \x01(\rR\x06shards\"\x89\x02\n" +

@@ -69,6 +69,8 @@ type Link struct {
 	Day int64 `json:"day,omitempty"`
 	// Why its files are aside, or its job failed.
 	Why string `json:"why,omitempty"`
+	// Note tells people what the follower has decided by itself about the files of a trained link.
+	Note string `json:"note,omitempty"`
 	// Once: a job of these files failed for a reason that need not be theirs.
 	Once bool `json:"failed_once,omitempty"`
 	// Early: its files are aside only until the next ones come. See TooEarly.
