@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -92,12 +93,12 @@ func TestNothingIsPublishedWithoutAVerdict(t *testing.T) {
 		c.worker("worker-0", simWorker{digest: "d"}, "c0")
 		ctl := c.control("c0")
 		registry := prometheus.NewRegistry()
-		registry.MustRegister(s.metrics.filesHeldBack, s.metrics.filesWaiting)
+		registry.MustRegister(s.metrics.filesHeldBack, s.metrics.filesWaiting, s.metrics.days[continuous.GaugeRefused])
 		alerts, err := os.ReadFile("../deploy/monitoring/alerts.yaml")
 		if err != nil {
 			t.Fatal(err)
 		}
-		gauges := func(want ...float64) { // held back, waiting
+		gauges := func(want ...float64) { // held back, waiting, retraining refused
 			t.Helper()
 			eventually(t, "the gauges are as wanted", func() bool {
 				families, err := registry.Gather()
@@ -115,14 +116,14 @@ func TestNothingIsPublishedWithoutAVerdict(t *testing.T) {
 		f.arrive("01.csv")
 		awaitFollower(t, ctl, func(f *proto.Follower) bool { return strings.Contains(f.GetTrouble(), "the disk is full") })
 		f.arrive("02-bad.csv")
-		gauges(0, 2)
+		gauges(0, 2, 0)
 		if told := ask(t, ctl, &proto.FollowRequest{}); told.GetNewest() != "" {
 			t.Errorf("published without a verdict: %v", told)
 		}
 		close(working)
-		gauges(1, 0)
+		gauges(1, 0, 0)
 		ask(t, ctl, &proto.FollowRequest{LeaveOut: []string{"02-bad.csv"}})
-		gauges(0, 0)
+		gauges(0, 0, 0)
 		ask(t, ctl, &proto.FollowRequest{Stop: true})
 		gauges()
 	})

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -30,6 +31,8 @@ type metrics struct {
 	scores           *prometheus.GaugeVec
 	filesWaiting     *prometheus.GaugeVec
 	filesHeldBack    *prometheus.GaugeVec
+	// days has the gauges of the follower's history, by their names in continuous.DayGauges.
+	days map[string]*prometheus.GaugeVec
 
 	checkpoints       *prometheus.CounterVec
 	checkpointSeconds prometheus.Histogram
@@ -67,6 +70,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		checkpointSeconds: promauto.With(reg).NewHistogram(prometheus.HistogramOpts{Name: "fathom_coordinator_checkpoint_seconds",
 			Help: "Time from the order to the manifest.", Buckets: prometheus.ExponentialBuckets(0.1, 2, 15)}),
 	}
+	m.days = map[string]*prometheus.GaugeVec{}
+	for name, help := range continuous.DayGauges {
+		m.days[name] = promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: "fathom_follow_" + name, Help: help}, nil)
+	}
 	for _, outcome := range []string{"done", "failed"} { // a rate begins with a 0
 		m.checkpoints.WithLabelValues(outcome)
 	}
@@ -78,7 +85,19 @@ func (m *metrics) stepDown() {
 	for _, g := range []*prometheus.GaugeVec{m.nodes, m.step, m.samplesPerSecond, m.loss, m.outage, m.scores, m.concentrated, m.short, m.culprits.GaugeVec, m.unstarted.GaugeVec, m.filesWaiting, m.filesHeldBack} {
 		g.Reset()
 	}
+	m.setDays(nil)
 	m.leads.Set(0)
+}
+
+// setDays sets the gauges that have a value, and takes the others away.
+func (m *metrics) setDays(values map[string]float64) {
+	for name, gauge := range m.days {
+		if value, ok := values[name]; ok {
+			gauge.WithLabelValues().Set(value)
+		} else {
+			gauge.Reset()
+		}
+	}
 }
 
 // observe brings the gauges and the run's progress up to date.
@@ -93,6 +112,7 @@ func (l *leader) observe(now time.Time) {
 		l.metrics.filesWaiting.Reset()
 		l.metrics.filesHeldBack.Reset()
 	}
+	l.metrics.setDays(l.follower.Gauges())
 	r := l.active()
 	if r == nil || len(r.position.status.GetScores()) == 0 {
 		l.metrics.scores.Reset()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -36,6 +37,13 @@ func TestNightlyRunsGiveTheModelsOfARunningFollower(t *testing.T) {
 	if said := night(65); !strings.Contains(said, "fathom: day3.csv: its label rate is 0 %") {
 		t.Errorf("the run does not say why a person is needed:\n%s", said)
 	}
+	days := func(want string) {
+		t.Helper()
+		if out, _ := cli(t, 0, "follow", workdir); !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("the history does not match %s:\n%s", want, out)
+		}
+	}
+	days(`day2.csv +3,000 .* model 000002.*\nday3.csv +3,000 +0.0000 .* held back +its label rate is 0 %.*\nday4.csv +3,000 .* model 0`)
 	store := filepath.Join(workdir, "models")
 	running.until("the running follower has the same model", func() bool {
 		return strings.Contains(running.LogOf("coordinator"), "hash="+newestHash(t, store)+" at=")
@@ -54,6 +62,7 @@ func TestNightlyRunsGiveTheModelsOfARunningFollower(t *testing.T) {
 	if said := night(0); !strings.Contains(said, "job.yaml was edited") {
 		t.Errorf("the run does not tell of the edit:\n%s", said)
 	}
+	days(`day2.csv .*\nday3.csv +3,000 +0\.\d+ +0\.\d+ .* model 0.*\nday4.csv`)
 	manifest, err := os.ReadFile(filepath.Join(store, "newest", "manifest.json"))
 	if err != nil || !strings.Contains(strings.ReplaceAll(string(manifest), " ", ""), `"batch_size":96`) {
 		t.Errorf("the newest model was not trained with the edit (error: %v):\n%s", err, manifest)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -59,6 +60,9 @@ func TestAFollowerContinuesInANewWorkingDirectory(t *testing.T) {
 		t.Errorf("the newest model is %s, that of the uninterrupted follower %s", got, want)
 	}
 	r.KillAll()
+	if out, _ := cli(t, 0, "follow", s.location("models")); !regexp.MustCompile(`day2.csv +[\d,]+ +0\.\d+ .* left out.*\n.*day3.csv .* model 000004`).MatchString(out) {
+		t.Errorf("the store does not have the days of all three clusters:\n%s", out)
+	}
 
 	s.do(http.MethodDelete, "/models/files.json", "") // as earlier versions left a place
 	if code := follow("models").Wait(limit); code != 64 {

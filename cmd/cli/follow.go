@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
@@ -26,13 +25,37 @@ import (
 
 // newFollow returns the commands that inspect and correct a follower (fathom run --follow).
 func (a *app) newFollow() *cobra.Command {
-	cmd := a.followCommand("follow", "Show and correct the files of continuous training",
-		cobra.NoArgs, func(*proto.Follower, []string) (*proto.FollowRequest, error) { return nil, nil })
+	var f controlFlags
+	var page string
+	cmd := &cobra.Command{
+		Use: "follow [WORKDIR|STORE]", Short: "Show and correct the files of continuous training", Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			var told *proto.Follower
+			if len(args) > 0 {
+				told, err = storedFollower(cmd.Context(), args[0])
+			} else {
+				err = a.withControl(&f, func(c client.API) (err error) {
+					told, err = c.Following(cmd.Context())
+					return err
+				})
+			}
+			if err == nil && page != "" {
+				err = writeFollowerPage(page, told)
+			}
+			if err != nil {
+				return err
+			}
+			return a.printFollower(f.output, told)
+		},
+	}
+	f.add(cmd)
+	cmd.Flags().StringVar(&page, "report", "", "also write the history with its charts to this HTML file")
 	cmd.Long = `Show and correct the files of continuous training.
 
 A follower (fathom run JOB --follow) trains once on every new file and publishes a
-model after each. This command lists the recent files with their metrics, and the
-files that are waiting or were set aside.
+model after each. This command lists the recent days with the served model's scores
+and their outcomes, and the files that are waiting or were set aside. With a working
+directory or a model store, it reads them from there and needs no running cluster.
 
 If a bad file was trained on, "leave-out" removes it and retrains the later files
 without it. "back" rolls back to an earlier model, and sets aside all files that
@@ -64,7 +87,7 @@ or that makes the model worse. "retry FILE" releases it.`
 	return cmd
 }
 
-// followCommand returns a command that sends a request, if there is one, and then prints the follower's state.
+// followCommand returns a command that sends a request, and then prints the follower's state.
 func (a *app) followCommand(use, short string, args cobra.PositionalArgs, request func(*proto.Follower, []string) (*proto.FollowRequest, error)) *cobra.Command {
 	var f controlFlags
 	cmd := &cobra.Command{
@@ -76,7 +99,7 @@ func (a *app) followCommand(use, short string, args cobra.PositionalArgs, reques
 					return err
 				}
 				r, err := request(told, args)
-				if err == nil && r != nil {
+				if err == nil {
 					told, err = a.changeFollower(cmd.Context(), c, told, r)
 				}
 				if err != nil {
@@ -86,7 +109,7 @@ func (a *app) followCommand(use, short string, args cobra.PositionalArgs, reques
 					_, err := fmt.Fprintf(a.err, "the files of %s are no longer followed\n", told.GetName())
 					return err
 				}
-				return a.printFollower(cmd.Context(), c, f.output, told)
+				return a.printFollower(f.output, told)
 			})
 		},
 	}
@@ -151,30 +174,43 @@ func (a *app) tellFollowed(ctx context.Context, c client.API) {
 	}
 }
 
-// printFollower prints the recent files and the state of each.
-func (a *app) printFollower(ctx context.Context, c client.API, o output, f *proto.Follower) error {
-	days, err := follow.Days(ctx, c, f)
+// writeFollowerPage writes the history of a follower as a page.
+func writeFollowerPage(path string, f *proto.Follower) error {
+	days, err := report.DaysOf(f)
+	if err != nil {
+		return err
+	}
+	page := report.Page{Title: f.GetName(), Days: days}
+	return page.WriteFile(path)
+}
+
+// printFollower prints the recent days and the state of the files.
+func (a *app) printFollower(o output, f *proto.Follower) error {
+	days, err := report.DaysOf(f)
 	if err != nil {
 		return err
 	}
 	if o == outputJSON {
 		return writeJSON(a.out, struct {
 			report.Follower
-			Days []follow.Day `json:"days"`
+			Days []report.Day `json:"days"`
 		}{report.FollowerOf(f), days})
 	}
 	fmt.Fprintln(a.out, followLine(f))
 	if f.GetTrouble() != "" {
 		fmt.Fprintln(a.out, "trouble: "+text.Line(f.GetTrouble()))
 	}
-	a.printLines(dayLines(days))
+	a.printLines(report.DayLines(days))
 	if e := follow.LastRetraining(f); e.Why != "" {
 		fmt.Fprintln(a.out, e)
 	}
 	for _, l := range f.GetLinks() {
 		switch l.GetState() {
 		case "trained":
-			if l.GetWhy() != "" {
+			if l.GetNote() != "" {
+				fmt.Fprintf(a.out, "NOTE on %s: %s\n", filesOf(l), text.Line(l.GetNote()))
+			}
+			if l.GetWhy() != "" && l.GetWhy() != l.GetNote() {
 				fmt.Fprintln(a.out, "damage: "+text.Line(l.GetWhy()))
 			}
 		case "training":
@@ -204,36 +240,6 @@ func filesOf(l *proto.FollowLink) string {
 		files += fmt.Sprintf(" and %d more", n-1)
 	}
 	return files
-}
-
-// dayLines is a table of the files that were trained on, empty without any.
-func dayLines(days []follow.Day) []string {
-	if len(days) == 0 {
-		return nil
-	}
-	rows := [][]string{{"model", "trained", "file", "scored records", "auc", "log loss", "calibration", ""}}
-	for _, d := range days {
-		row := []string{d.Model, "-", text.Line(d.Name), "-", "-", "-", "-", ""}
-		if !d.Trained.IsZero() {
-			row[1] = d.Trained.Format("Jan _2 15:04")
-		}
-		if d.Files > 1 {
-			row[2] += fmt.Sprintf(" and %d more", d.Files-1)
-		}
-		if d.Quality != nil {
-			row[3], row[4], row[5] = show.Grouped(d.Records), d.AUC.String(), fmt.Sprintf("%.4f", d.LogLoss)
-		}
-		if d.Calibration > 0 {
-			row[6] = fmt.Sprintf("%.3f", d.Calibration)
-		}
-		notes := d.Unusual
-		if d.Late {
-			notes = append([]string{"came late"}, notes...)
-		}
-		row[7] = strings.Join(notes, ", ")
-		rows = append(rows, row)
-	}
-	return show.Columns("lllrrrrl", rows)
 }
 
 func isNotFound(err error) bool { return rpcStatus(err).Code() == codes.NotFound }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -34,6 +35,33 @@ func TestFollowCommands(t *testing.T) {
 	}
 }
 
+func TestFollowReadsAStoreWithoutACluster(t *testing.T) {
+	workdir := t.TempDir()
+	store := t.TempDir()
+	for path, content := range map[string]string{
+		filepath.Join(workdir, "started.json"): fmt.Sprintf(`{"publish": %q}`, store),
+		filepath.Join(store, "newest"):         "000001",
+		filepath.Join(store, "files.json"):     `{"format": 1, "job": "clicks", "links": [{"number": 1, "state": "trained", "state_hash": "ab", "note": "a lasting change", "files": [{"name": "monday.csv"}]}]}`,
+		filepath.Join(store, "history.json"):   `{"format": 1, "entered": 1, "days": [{"name": "monday.csv", "file": "monday.csv", "link": 1, "auc": 0.75, "split": "train"}]}`,
+	} {
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	page := filepath.Join(workdir, "days.html")
+	code, out, errs := command(t, nil, "follow", workdir, "--report", page)
+	want(t, code, exitDone, out+errs, "newest model 000001", "0.7500", "NOTE on monday.csv: a lasting change")
+	if html, err := os.ReadFile(page); err != nil || !strings.Contains(string(html), "<td>0.7500</td>") {
+		t.Errorf("the page lacks the day: %v", err)
+	}
+	code, out, errs = command(t, nil, "follow", store, "-o", "json")
+	want(t, code, exitDone, out+errs, `"days"`, `"model": "000001"`, `"outcome": "published"`)
+	code, _, errs = command(t, nil, "follow", t.TempDir())
+	want(t, code, exitInput, errs, "has no files of a follower")
+	code, _, errs = command(t, nil, "follow", "leaveout")
+	want(t, code, exitInput, errs, "nor one of the commands")
+}
+
 func TestFlagsThatMeanNothingWithoutFollow(t *testing.T) {
 	for _, args := range []string{"run job.yaml --publish models", "run --resume --workdir run --new-only", "submit job.yaml --keep-models 3"} {
 		if code, _, errs := command(t, nil, strings.Fields(args)...); code != 64 || !strings.Contains(errs, "is for --follow") {
@@ -43,10 +71,8 @@ func TestFlagsThatMeanNothingWithoutFollow(t *testing.T) {
 }
 
 func TestFlagsThatMeanNothingWithFollow(t *testing.T) {
-	for _, flag := range []string{"--page 127.0.0.1:0", "--tensorboard events"} {
-		if code, _, errs := command(t, nil, strings.Fields("run job.yaml --follow --workdir run "+flag)...); code != 64 || !strings.Contains(errs, "fathom page shows the cluster") {
-			t.Errorf("%s: code %d, %s", flag, code, errs)
-		}
+	if code, _, errs := command(t, nil, strings.Fields("run job.yaml --follow --workdir run --tensorboard events")...); code != 64 || !strings.Contains(errs, "fathom page shows the cluster") {
+		t.Errorf("code %d, %s", code, errs)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/cmd/internal/reporting/live"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/proto/text"
 )
 
 // noPage is the value of --page for none.
@@ -91,6 +93,29 @@ func (a *app) watcher(p *process.Process, coordinator string) func(context.Conte
 		go board.WatchCluster(ctx, c)
 		board.WatchAlways(ctx, c, failed)
 	}
+}
+
+// showFollower is servePage for a local follower. One that exits once it has caught up has a page only on request.
+func (a *app) showFollower(ctx context.Context, c client.API, dir string, f *runFlags) (stop func() error, err error) {
+	if f.page == noPage || f.page == "" && (f.once || f.output == outputJSON) {
+		return func() error { return nil }, nil
+	}
+	board := live.NewBoard(a.now)
+	stopPage, err := a.servePage(f, &live.Page{Board: board, Ask: c, After: "fathom follow " + text.Shell(dir) + " shows its history."})
+	if err != nil {
+		return nil, errors.Join(err, stopPage())
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var watchers sync.WaitGroup
+	watchers.Go(func() { board.WatchCluster(ctx, c) })
+	watchers.Go(func() {
+		board.WatchAlways(ctx, c, func(err error) { a.tellRun(f, "the page is not kept up to date: %v", err) })
+	})
+	return func() error {
+		cancel()
+		watchers.Wait()
+		return stopPage()
+	}, nil
 }
 
 // servePage shows a run in the browser, unless its flags say otherwise. stop ends that.

@@ -212,7 +212,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.MarkFlagsMutuallyExclusive("follow", "no-export")
 	cmd.MarkFlagsMutuallyExclusive("follow", "compare")
 	cmd.MarkFlagsMutuallyExclusive("follow", "profile")
-	cmd.Flags().Var(&f.page, "page", "address of the training page, or off (default a free port on 127.0.0.1; off with -o json)")
+	cmd.Flags().Var(&f.page, "page", "address of the training page, or off (default a free port on 127.0.0.1; off with -o json or --once)")
 	cmd.Flags().StringVar(&f.serve, "serve", "", "for an event log: --follow, serve the models at this address, such as localhost:8080, and train on the events that are sent there")
 	cmd.Flags().StringVar(&f.tensorboard, "tensorboard", "", "write TensorBoard event files to this directory, with one TensorBoard run per job")
 	cmd.MarkFlagsMutuallyExclusive("once", "serve")

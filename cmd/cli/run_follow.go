@@ -44,8 +44,8 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	if f.restore != "" {
 		return fault.Input(errors.New("--restore continues with the same data: to follow files from a model, name it with --from"))
 	}
-	if f.tensorboard != "" || f.page != "" && f.page != noPage {
-		return fault.Input(errors.New("--page and --tensorboard are for a run that ends: with --follow, fathom page shows the cluster"))
+	if f.tensorboard != "" {
+		return fault.Input(errors.New("--tensorboard is for a run that ends: with --follow, fathom page shows the cluster"))
 	}
 	if f.serve != "" && !loopback(f.serve) {
 		return fault.Input(fmt.Errorf("--serve %s: want an address of this machine, such as localhost:8080; for others, run fathom serve --events", f.serve))
@@ -79,11 +79,16 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	}
 	p := progress.New(a.err, true, a.now) // the lines of the events are enough
 	defer p.Close()
-	_, err = a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) error {
+	_, err = a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
 		tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
 		if err := a.beginFollowing(ctx, control, &proto.FollowRequest{Begin: what, CatchUp: f.once}, f.output); err != nil {
 			return err
 		}
+		stopPage, err := a.showFollower(ctx, control, dir, f)
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, stopPage()) }()
 		if f.once {
 			return a.catchUp(ctx, control, j, dir, f.output)
 		}
@@ -228,7 +233,9 @@ func (a *app) tellEventsUntil(ctx context.Context, c client.API, events *follow.
 				}
 				continue
 			}
-			fmt.Fprintln(a.out, e)
+			if lines := e.String(); lines != "" {
+				fmt.Fprintln(a.out, lines)
+			}
 		}
 		if done, err := ends(f); done || err != nil {
 			return err

@@ -89,6 +89,9 @@ func (r *Result) addCalibration(s *proto.JobStatus, j *job.Job) {
 		}
 	}
 	valid, validated := r.Metrics["valid"]
+	if s.GetPhase() != proto.Phase_PHASE_DONE { // the calibration is fitted at the end
+		return
+	}
 	if slices.Contains(j.Spec.Data.Seen, "valid") { // a notice has said so
 		return
 	}

@@ -27,6 +27,8 @@ type FollowLink struct {
 	StateHash string         `json:"state_hash,omitempty"`
 	Count     uint64         `json:"file_count"`
 	Files     []FollowedFile `json:"files"`
+	// Note is what the follower has decided by itself about the files.
+	Note string `json:"note,omitempty"`
 	// Contest says whether the link continues from a retrained model, and why.
 	Contest string `json:"contest,omitempty"`
 	// Retraining is the job that is training from scratch after it, and NotRetrained why that was given up.
@@ -50,7 +52,7 @@ func FollowerOf(f *proto.Follower) Follower {
 	for _, l := range f.GetLinks() {
 		r.Links = append(r.Links, FollowLink{Number: l.GetNumber(), State: l.GetState(), Why: l.GetWhy(), Job: l.GetJob(), Model: l.GetModel(),
 			StateHash: l.GetStateHash(), Count: l.GetCount(), Files: followedFiles(l.GetFiles()),
-			Contest: l.GetContest(), Retraining: l.GetRetraining(), NotRetrained: l.GetNotRetrained()})
+			Note: l.GetNote(), Contest: l.GetContest(), Retraining: l.GetRetraining(), NotRetrained: l.GetNotRetrained()})
 	}
 	return r
 }

@@ -32,6 +32,8 @@ type Run struct {
 	Spec    json.RawMessage `json:"spec"` // of the job, resolved
 	// ID names a run that is kept: the beginning of its file's name.
 	ID string `json:"-"`
+	// Outcome replaces "done" on the page, for a job of a follower whose model is not used.
+	Outcome string `json:"-"`
 	// state is how a job is that goes on; nil: it is done.
 	state *state
 }
@@ -42,6 +44,8 @@ type Page struct {
 	Runs  []*Run
 	// Live is there while the page goes on.
 	Live *Live
+	// Days is the history of a follower.
+	Days []Day
 }
 
 // Write writes the page.
@@ -50,8 +54,9 @@ func (p *Page) Write(w io.Writer) error {
 		Title    string
 		Live     *Live
 		Compared *comparison
+		Days     *daysSection
 		Sections []section
-	}{Title: p.Title, Live: p.Live}
+	}{Title: p.Title, Live: p.Live, Days: newDaysSection(p.Days)}
 	if len(p.Runs) > 1 {
 		page.Compared = compare(p.Runs)
 	}
@@ -134,7 +139,7 @@ type tile struct{ Value, Label string }
 
 func newSection(run *Run) section {
 	r := run.Result
-	s := section{ID: cmp.Or(run.ID, r.Job), Name: r.Job, Phase: "done", Tiles: run.tiles(), State: run.state, Scores: r.measured().scoreRows(), Tables: r.tableRows(), IDs: r.idRows(), Costs: r.costRows(), Curves: curves(run.Scores, run.Moments)}
+	s := section{ID: cmp.Or(run.ID, r.Job), Name: r.Job, Phase: cmp.Or(run.Outcome, "done"), Tiles: run.tiles(), State: run.state, Scores: r.measured().scoreRows(), Tables: r.tableRows(), IDs: r.idRows(), Costs: r.costRows(), Curves: curves(run.Scores, run.Moments)}
 	if s.Tasks, s.Network = r.measured().taskTables(), networkOf(run.Spec); len(s.Tasks) > 0 {
 		s.Scores = nil
 	}

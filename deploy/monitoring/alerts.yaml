@@ -140,6 +140,23 @@ groups:
         annotations:
           summary: "Data files that failed a check or could not be trained on: {{ $value }}."
           action: fathom follow shows the reason. Release each file or leave it out (docs/publishing-gate.md).
+      - alert: FathomAUCDropped
+        # The floor follows from the 28 days before, their variation, and the size of the day.
+        expr: >-
+          max by (cluster, namespace, fathom_cluster) (fathom_follow_day_auc)
+          < max by (cluster, namespace, fathom_cluster) (fathom_follow_day_auc_floor)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The served model has reached an AUC of only {{ $value | printf "%.3f" }} on the newest day, far less than on the days before.
+          action: fathom follow shows the days. Check that day's labels and features, and leave it out if it is broken.
+      - alert: FathomRetrainingRefused
+        expr: max by (cluster, namespace, fathom_cluster) (fathom_follow_retraining_refused) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The follower could not retrain its model from scratch, so it only updates it.
+          action: fathom follow shows the reason (docs/incremental-training.md). The alert ends with the next retraining.
       # The drift rules need 5,000 records in their window. They add up all versions of a model, each compared with its own
       # training, so that frequent new versions do not reset them.
       - alert: FathomMissingValuesDrift

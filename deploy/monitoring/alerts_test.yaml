@@ -223,6 +223,33 @@ tests:
               action: fathom follow shows the reason. Release each file or leave it out (docs/publishing-gate.md).
       - {eval_time: 90m, alertname: FathomFilesHeldBack, exp_alerts: []}
 
+  - name: the served model gets worse, and a retraining is refused; a young follower has no floor yet
+    interval: 5m
+    input_series:
+      - {series: 'fathom_follow_day_auc{fathom_cluster="worse"}', values: '0.79x10 0.7x10 0.78x10'}
+      - {series: 'fathom_follow_day_auc_floor{fathom_cluster="worse"}', values: '0.77x32'}
+      - {series: 'fathom_follow_retraining_refused{fathom_cluster="worse"}', values: '0x10 1x10 0x10'}
+      - {series: 'fathom_follow_day_auc{fathom_cluster="young"}', values: '0.6x32'}
+      - {series: 'fathom_follow_retraining_refused{fathom_cluster="young"}', values: '0x32'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: FathomAUCDropped, exp_alerts: []}
+      - eval_time: 80m
+        alertname: FathomAUCDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, fathom_cluster: worse}
+            exp_annotations:
+              summary: The served model has reached an AUC of only 0.700 on the newest day, far less than on the days before.
+              action: fathom follow shows the days. Check that day's labels and features, and leave it out if it is broken.
+      - eval_time: 80m
+        alertname: FathomRetrainingRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, fathom_cluster: worse}
+            exp_annotations:
+              summary: The follower could not retrain its model from scratch, so it only updates it.
+              action: fathom follow shows the reason (docs/incremental-training.md). The alert ends with the next retraining.
+      - {eval_time: 130m, alertname: FathomAUCDropped, exp_alerts: []}
+      - {eval_time: 130m, alertname: FathomRetrainingRefused, exp_alerts: []}
+
   - name: a client drops the city; the age is often missing in training too; a quiet model proves nothing
     interval: 1m
     input_series:

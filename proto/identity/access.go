@@ -44,7 +44,7 @@ var Rules = map[string]Rule{
 	proto.Control_Checkpoint_FullMethodName:  {Roles: admins, Audited: true},
 	proto.Shards_Reshard_FullMethodName:      {Roles: admins, Audited: true},
 	proto.Followers_Follow_FullMethodName:    {Roles: admins, Audited: true},
-	proto.Followers_Following_FullMethodName: {Roles: people},
+	proto.Followers_Following_FullMethodName: {Roles: readers},
 	proto.Control_Groups_FullMethodName:      {Roles: readers},
 	proto.Control_List_FullMethodName:        {Roles: readers},
 	proto.Control_Status_FullMethodName:      {Roles: readers},

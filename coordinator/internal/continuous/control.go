@@ -48,6 +48,7 @@ func (m *Manager) Follow(ctx context.Context, r *proto.FollowRequest) (told *pro
 		if err := m.saveList(ctx); err != nil {
 			return nil, status.Errorf(codes.FailedPrecondition, "the cluster has noted the correction, and no model is published until it is also stored beside the models: %v", err)
 		}
+		m.retellHistory(ctx, told)
 	}
 	return told, nil
 }
@@ -152,7 +153,7 @@ const linksTold, filesTold = 100, 100
 
 // tell is the follower for people.
 func (f *follower) tell() *proto.Follower {
-	told := &proto.Follower{Models: f.record.Models, Trouble: f.trouble, CaughtUp: f.caughtUp()}
+	told := &proto.Follower{Models: f.record.Models, Trouble: f.trouble, CaughtUp: f.caughtUp(), History: f.history.Days}
 	if f.aside != nil {
 		told.Trouble = f.aside.Error()
 		return told

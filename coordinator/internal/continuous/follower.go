@@ -75,6 +75,7 @@ type follower struct {
 
 	// What each step remembers. None of it is stored: a new leader begins without it, and at most repeats some work.
 	judgement  judgement
+	history    historyKept
 	integrity  integrity
 	arrivals   arrivals
 	backlog    backlog

@@ -6,6 +6,7 @@ type Complete interface {
 	Surroundings
 	Publisher
 	Gate
+	Historian
 	Ledger
 	Merger
 	Referee
@@ -17,6 +18,7 @@ type Complete interface {
 // optional has the interfaces that Surroundings or a Publisher may implement besides. Each is nil if they do not.
 type optional struct {
 	gate        Gate
+	historian   Historian
 	ledger      Ledger
 	merger      Merger
 	referee     Referee
@@ -27,6 +29,7 @@ type optional struct {
 
 func optionalOf(implementation any) (o optional) {
 	o.gate, _ = implementation.(Gate)
+	o.historian, _ = implementation.(Historian)
 	o.ledger, _ = implementation.(Ledger)
 	o.merger, _ = implementation.(Merger)
 	o.referee, _ = implementation.(Referee)

@@ -58,6 +58,7 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 	steps := []func(context.Context, *follower) error{
 		// A job that has ended becomes a model, or its files are set aside. The gate's verdict is stored in that same write, so it comes first.
 		m.judge,
+		m.keepHistory,
 		m.recordOutcome,
 		// Both may give the newest model up. It must not be published if it descends from a withdrawn one, or if its checkpoint is lost.
 		m.leaveWithdrawn,
@@ -66,6 +67,7 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 		func(ctx context.Context, _ *follower) error { return m.saveList(ctx) },
 		// A model reaches the servers even if the data cannot be listed. While it cannot be published, no job builds on it.
 		m.publish,
+		m.keepHistory,
 		// The remaining steps go by the files that this one finds.
 		m.lookForFiles,
 		// Files can be rewritten only while no job reads them, which on a busy follower is just before the next one begins.

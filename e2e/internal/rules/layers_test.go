@@ -230,9 +230,12 @@ var layers = map[string][]string{
 	// follow is what a coordinator that follows files cannot do itself, and what people are told of it.
 	"worker/finish": {"coordinator/frontier", "compute/gemm", "coordinator/job", "coordinator/report", "proto", "proto/fault", "proto/text",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/budget", "worker/analysis/explain", "worker/analysis/gate", "worker/artifact", "worker/dataset"},
-	"coordinator/publish": {"coordinator/internal/chain", "ps/bucket", "coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
+	// history is a follower's history of quality, in its model store.
+	"coordinator/internal/history": {"compute/eval", "coordinator/internal/chain", "coordinator/internal/continuous", "coordinator/report", "proto", "proto/text/show",
+		"ps/checkpoint", "ps/export", "worker/analysis/gate"},
+	"coordinator/publish": {"coordinator/internal/history", "coordinator/internal/chain", "ps/bucket", "coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/gate", "worker/artifact", "worker/dataset", "worker/finish"},
-	"cmd/internal/reporting/follow": {"coordinator/client", "coordinator/job", "coordinator/report", "proto", "proto/text", "proto/text/show",
+	"cmd/internal/reporting/follow": {"worker/dataset", "coordinator/job", "coordinator/report", "proto", "proto/text", "proto/text/show",
 		"ps/checkpoint", "ps/export", "worker/analysis/gate"},
 	// logs are those of one process, embedded is an etcd server within a coordinator's.
 	"cmd/internal/reporting/logs":    {"proto/fault", "coordinator/client", "deploy/local", "proto", "proto/identity"},
@@ -304,7 +307,7 @@ var owners = map[string][]string{
 	"golang.org/x/text":                      {"worker/dataset/internal/tokens", "worker/dataset", "worker/dataset/internal/normal", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/place"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/fathom"},
 	"golang.org/x/net":                       {"cmd/internal/analysis/bench"}, // frames of HTTP/2
-	"google.golang.org/protobuf":             {"coordinator/internal/continuous", "cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
+	"google.golang.org/protobuf":             {"coordinator/internal/continuous", "cmd/internal/analysis/bench", "proto", "ps", "ps/client", "ps/frame", "coordinator", "coordinator/client", "coordinator/store", "worker", "cmd/internal/inference/serve", "cmd/internal/inference/serve/triton", "cmd/internal/reporting/live", "cmd/internal/reporting/tensorboard", "cmd/internal/training/train", "cmd/internal/training/tune", "compute/graph", "compute/graph/graphtest"},
 	"github.com/google/go-containerregistry": {"deploy/image"},
 	"sigs.k8s.io/yaml":                       {"cmd/internal/platform/operator", "deploy/manifest", "deploy/launch"},
 	"k8s.io/apimachinery":                    {"cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "deploy/scale", "deploy/manifest", "deploy/launch", "deploy/launch/launchtest"},

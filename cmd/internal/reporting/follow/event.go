@@ -1,3 +1,4 @@
+// Package follow tells users what continuous training has done, in events and in one line for each day.
 package follow
 
 import (
@@ -23,6 +24,7 @@ const (
 	Aside   = "aside"   // a file is not trained on
 	Again   = "again"   // a job failed, and its files are tried again
 	Damage  = "damage"  // a checkpoint was damaged, and the chain continues
+	Note    = "note"    // the follower has decided something by itself
 	Retrain = "retrain" // a training from scratch has begun, or has an outcome
 	Trouble = "trouble" // the chain waits
 )
@@ -40,6 +42,8 @@ type Event struct {
 	StateHash string `json:"state_hash,omitempty"`
 	// Parts have, in the order of time, the scores of the files before the model was trained on them.
 	Parts []report.Part `json:"parts,omitempty"`
+	// Days are the entries of the history that it is about.
+	Days []report.Day `json:"days,omitempty"`
 	// Recommender has those of an event log.
 	Recommender *report.Recommender `json:"recommender,omitempty"`
 	// Budget compares the model with the full one, if it has a serving budget.
@@ -52,15 +56,34 @@ type Event struct {
 	// HeldBack: the publishing gate has set the file aside.
 	HeldBack bool `json:"held_back,omitempty"`
 	bytes    uint64
+	// For people, the event of a file also stands for so many more of its link, whose own events are joined to it.
+	more   uint64
+	joined bool
 }
 
-// String is the event for people.
+// String is the event for people. It is empty if an earlier event has said it all.
 func (e Event) String() string {
-	var lines strings.Builder
+	var lines []string
 	for _, n := range e.Notices {
-		lines.WriteString(e.Job + ": " + n + "\n")
+		if !routine(n) {
+			lines = append(lines, e.Job+": "+n)
+		}
 	}
-	return lines.String() + e.what()
+	if e.Kind != Model {
+		lines = append(lines, e.dailyLines()...)
+	}
+	if !e.joined {
+		lines = append(lines, e.what())
+	}
+	return strings.Join(lines, "\n")
+}
+
+// files names the file of an event, and counts those that are joined to it.
+func (e Event) files() string {
+	if e.more > 0 {
+		return fmt.Sprintf("%s (and %s more)", text.Line(e.File), show.Grouped(e.more))
+	}
+	return text.Line(e.File)
 }
 
 func (e Event) what() string {
@@ -70,30 +93,33 @@ func (e Event) what() string {
 		if e.Late {
 			late = "; it comes late"
 		}
-		return fmt.Sprintf("%s: trains on %s, %s%s", e.Job, text.Line(e.File), show.Bytes(int64(e.bytes)), late)
-	case Model:
-		before := ""
-		for _, p := range e.Parts {
-			if p.Quality != nil {
-				before += fmt.Sprintf("%s: %s before it was trained on: AUC %s, log loss %.4f\n", e.Job, text.Line(p.Name), p.Quality.AUC, p.Quality.LogLoss)
-			}
+		if e.more > 0 {
+			return fmt.Sprintf("%s: trains on %s%s", e.Job, e.files(), late)
 		}
+		return fmt.Sprintf("%s: trains on %s, %s%s", e.Job, e.files(), show.Bytes(int64(e.bytes)), late)
+	case Model:
+		var lines []string
 		if r := e.Recommender; r != nil && r.Events > 0 {
-			before += fmt.Sprintf("%s: the newest events before they were trained on: recall@%d %.4f\n", e.Job, r.K, r.Methods[0].Recall)
+			lines = append(lines, fmt.Sprintf("%s: the newest events before they were trained on: recall@%d %.4f", e.Job, r.K, r.Methods[0].Recall))
 		}
 		if e.Budget != nil {
-			before += fmt.Sprintf("%s: %s\n", e.Job, e.Budget)
+			lines = append(lines, fmt.Sprintf("%s: %s", e.Job, e.Budget))
 		}
-		return fmt.Sprintf("%s%s: model %s in %s", before, e.Job, e.StateHash, text.Line(e.Model))
+		if len(e.Days) == 0 { // it is the current one again
+			lines = append(lines, fmt.Sprintf("%s: model %s in %s", e.Job, e.StateHash, text.Line(e.Model)))
+		}
+		return strings.Join(append(lines, e.dailyLines()...), "\n")
+	case Note:
+		return e.Job + ": NOTE: " + text.Line(e.Why)
 	case Damage, Retrain:
 		return e.Job + ": " + text.Line(e.Why)
 	case Again:
 		return fmt.Sprintf("%s failed, and its files are tried again: %s", e.Job, text.Line(e.Why))
 	case Aside:
 		if e.HeldBack {
-			return fmt.Sprintf("%s is set aside: held back by the publishing gate, because %s\n  to train on it and publish anyway: fathom follow retry %s", text.Line(e.File), text.Line(e.Why), text.Shell(e.File))
+			return fmt.Sprintf("%s is set aside: held back by the publishing gate, because %s\n  to train on it and publish anyway: fathom follow retry %s", e.files(), text.Line(e.Why), text.Shell(e.File))
 		}
-		return fmt.Sprintf("%s is set aside: %s\n  a changed file is tried again by itself, this one by: fathom follow retry %s", text.Line(e.File), text.Line(e.Why), text.Shell(e.File))
+		return fmt.Sprintf("%s is set aside: %s\n  a changed file is tried again by itself, this one by: fathom follow retry %s", e.files(), text.Line(e.Why), text.Shell(e.File))
 	}
 	return "waits: " + text.Line(e.Why)
 }
@@ -103,8 +129,12 @@ type Events struct {
 	known   map[uint64]string // states of the links
 	earlier map[uint64]bool   // links that were trained at the first look
 	newest  string
-	trouble string
-	damage  string
+	// daysTold is the number of the last link whose days need no line any more.
+	daysTold uint64
+	trouble  string
+	damage   string
+	// notes has those that were told, by link.
+	notes map[uint64]string
 	// retrain has the news of retrainings that were told, by job.
 	retrain map[string]string
 	// noticed is how many notices of the job noticing have been told.
@@ -151,30 +181,37 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 	first := s.known == nil
 	if first {
 		s.retrain = map[string]string{}
+		s.notes = map[uint64]string{}
 		s.known, s.earlier, s.newest = map[uint64]string{}, map[uint64]bool{}, f.GetNewest()
+	}
+	history, err := report.DaysOf(f)
+	if err != nil {
+		all = append(all, Event{Kind: Trouble, Why: err.Error()})
 	}
 	for _, l := range f.GetLinks() {
 		before := s.known[l.GetNumber()]
 		s.known[l.GetNumber()] = l.GetState()
-		if why := l.GetWhy(); l.GetState() == "trained" && why != "" && why != s.damage {
+		if why := l.GetWhy(); l.GetState() == "trained" && why != "" && why != s.damage && why != l.GetNote() {
 			s.damage, all = why, append(all, Event{Kind: Damage, Job: l.GetJob(), Why: why})
+		}
+		if note := l.GetNote(); note != "" && note != s.notes[l.GetNumber()] {
+			s.notes[l.GetNumber()] = note
+			if !first {
+				all = append(all, Event{Kind: Note, Job: l.GetJob(), Why: note})
+			}
 		}
 		if first && l.GetState() == "trained" {
 			s.earlier[l.GetNumber()] = true
+			s.daysTold = l.GetNumber()
 		}
 		if first && l.GetState() != "training" || before == l.GetState() {
 			continue
 		}
-		for _, file := range l.GetFiles() {
-			e := Event{File: file.GetName(), Job: l.GetJob(), Late: file.GetLate(), bytes: file.GetBytes()}
-			if before == "" && l.GetJob() != "" {
-				e.Kind = Taken
-				all = append(all, e)
-			}
-			if l.GetState() == Aside {
-				e.Kind, e.Why, e.HeldBack = Aside, cmp.Or(file.GetHeldBack(), l.GetWhy()), file.GetHeldBack() != ""
-				all = append(all, e)
-			}
+		if before == "" && l.GetJob() != "" {
+			all = append(all, fileEvents(Taken, l, nil)...)
+		}
+		if l.GetState() == Aside {
+			all = append(all, fileEvents(Aside, l, history)...)
 		}
 		if l.GetState() == Again {
 			all = append(all, Event{Kind: Again, Job: l.GetJob(), Files: l.GetCount(), Why: l.GetWhy()})
@@ -184,7 +221,10 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 		s.newest = f.GetNewest()
 		for _, l := range f.GetLinks() {
 			if l.GetModel() == s.newest && s.newest != "" {
-				all = append(all, Event{Kind: Model, Job: l.GetJob(), Model: checkpoint.Join(f.GetModels(), s.newest), StateHash: l.GetStateHash(), Files: l.GetCount(), Earlier: s.earlier[l.GetNumber()]})
+				e := Event{Kind: Model, Job: l.GetJob(), Model: checkpoint.Join(f.GetModels(), s.newest), StateHash: l.GetStateHash(), Files: l.GetCount(), Earlier: s.earlier[l.GetNumber()]}
+				e.Days = publishedDays(f, history, s.daysTold, l.GetNumber())
+				s.daysTold = max(s.daysTold, l.GetNumber())
+				all = append(all, e)
 			}
 		}
 	}
@@ -198,6 +238,29 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 		if s.trouble = f.GetTrouble(); s.trouble != "" {
 			all = append(all, Event{Kind: Trouble, Why: s.trouble})
 		}
+	}
+	return all
+}
+
+// fileEvents has an event of the kind Taken or Aside for each file of a link. Neighbors with the same reason are joined.
+func fileEvents(kind string, l *proto.FollowLink, history []report.Day) (all []Event) {
+	lead := 0
+	for i, file := range l.GetFiles() {
+		e := Event{Kind: kind, File: file.GetName(), Job: l.GetJob(), Late: file.GetLate(), bytes: file.GetBytes()}
+		if kind == Aside {
+			e.Why = cmp.Or(file.GetHeldBack(), l.GetWhy())
+			e.HeldBack = file.GetHeldBack() != ""
+			e.Days = asideDays(history, e)
+		}
+		if e.joined = i > 0 && e.Why == all[lead].Why && len(e.Days) == 0; e.joined {
+			all[lead].more++
+		} else {
+			lead = i
+		}
+		all = append(all, e)
+	}
+	if kind == Taken && len(all) > 0 && l.GetCount() > uint64(len(all)) { // only the first files are told
+		all[0].more = l.GetCount() - 1
 	}
 	return all
 }

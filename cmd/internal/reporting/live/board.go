@@ -29,6 +29,7 @@ type Board struct {
 	told     int // events so far
 	cluster  cluster
 	trials   *report.Trials
+	follower *proto.Follower // nil: the cluster has none
 }
 
 // followed is a job, and how its training went.

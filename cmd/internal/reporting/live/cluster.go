@@ -40,6 +40,7 @@ func (b *Board) WatchCluster(ctx context.Context, c Coordinator) {
 		if nodes, err := c.Nodes(ctx); err == nil {
 			groups, _ := c.Groups(ctx, "") // between jobs there are none
 			b.found(nodes, groups)
+			b.lookAtFollower(ctx, c)
 		}
 		select {
 		case <-look:

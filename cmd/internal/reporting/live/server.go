@@ -80,13 +80,15 @@ func (p *Page) page(ctx context.Context, wanted, earlier []string) (*report.Page
 	live := new(b.cluster.shown())
 	live.Revision, live.Script, live.After, live.Events = b.revision, rand.Text(), p.After, slices.Clone(b.happened)
 	slices.Reverse(live.Events)
+	follower := b.follower
+	overview := follower != nil && len(wanted)+len(earlier) == 0
 	if n := len(b.jobs); len(wanted) == 0 && n > 0 {
 		wanted = []string{b.jobs[n-1].name}
 	}
 	var shown []followed
 	for _, f := range b.jobs {
 		here := slices.Contains(wanted, f.name)
-		live.Jobs = append(live.Jobs, report.JobLink{Name: f.name, Phase: report.Phase(f.status.GetPhase()), Link: jobLink(f.name), Shown: here})
+		live.Jobs = append(live.Jobs, report.JobLink{Name: f.name, Phase: phaseOf(f.status, b.follower), Link: jobLink(f.name), Shown: here})
 		if here {
 			shown = append(shown, *f)
 		}
@@ -109,10 +111,18 @@ func (p *Page) page(ctx context.Context, wanted, earlier []string) (*report.Page
 			return nil, err
 		}
 		run.Fields = f.fields
+		run.Outcome = phaseOf(f.status, follower)
 		page.Runs = append(page.Runs, run)
 	}
 	if live.Trials != nil {
 		page.Title = "Trials"
+	} else if overview {
+		days, err := report.DaysOf(follower)
+		if err != nil {
+			return nil, err
+		}
+		page.Title = follower.GetName()
+		page.Days = days
 	} else if len(shown) == 1 {
 		page.Title = shown[0].name
 	}

@@ -1,0 +1,112 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/fathom-train/fathom/proto/text/show"
+)
+
+// daysSection is a follower's history on a page.
+type daysSection struct {
+	Plots []*plot
+	Heads []string
+	// Rows begin with the newest day.
+	Rows   []dayRow
+	Legend string
+}
+
+type dayRow struct {
+	Name, Outcome, Remarks string
+	Figures                []string
+	// Odd marks a day that is in no model, or that has a note.
+	Odd bool
+}
+
+// newDaysSection returns nil without days.
+func newDaysSection(days []Day) *daysSection {
+	if len(days) == 0 {
+		return nil
+	}
+	rows := dayRows(days)
+	s := &daysSection{Plots: dayPlots(days), Heads: rows[0], Legend: dayLegend}
+	shown := days[len(days)-len(rows[1:]):]
+	for i, row := range slices.Backward(rows[1:]) {
+		last := len(row) - 1
+		odd := shown[i].Outcome != DayPublished || shown[i].Note != ""
+		s.Rows = append(s.Rows, dayRow{Name: row[0], Figures: row[1 : last-1], Outcome: row[last-1], Remarks: row[last], Odd: odd})
+	}
+	return s
+}
+
+// dayPlots has a diagram for each figure that varies between the days. A figure is NaN where a day lacks it.
+func dayPlots(days []Day) (plots []*plot) {
+	metric := mainMetric(days)
+	figures := []struct {
+		id, title string
+		of        func(Day) float64
+	}{
+		{"score", MetricTitle(metric) + " of the served model", func(d Day) float64 {
+			if !d.Served() {
+				return math.NaN()
+			}
+			if own, value := d.Headline(); own == metric {
+				return float64(value)
+			}
+			return math.NaN()
+		}},
+		{"level", "Level: mean prediction / label rate", func(d Day) float64 { return ifPositive(d.Calibration) }},
+		{"rate", "Label rate", func(d Day) float64 {
+			if d.LabelRate != nil {
+				return *d.LabelRate
+			}
+			return math.NaN()
+		}},
+		{"records", "Records", func(d Day) float64 { return ifPositive(float64(d.Records)) }},
+	}
+	for _, figure := range figures {
+		published := series{Name: "published", Class: "front", Line: true}
+		others := series{Name: "in no model", Class: "winner"}
+		for i, d := range days {
+			at := point{X: float64(i), Y: figure.of(d), Title: fmt.Sprintf("%s: %s; %s", d.Label(), d.Figures(), d.outcome())}
+			switch {
+			case math.IsNaN(at.Y):
+			case d.Outcome == DayPublished:
+				published.Points = append(published.Points, at)
+			default:
+				at.Mark = true
+				others.Points = append(others.Points, at)
+			}
+		}
+		all := slices.Concat(published.Points, others.Points)
+		if slices.ContainsFunc(all, func(p point) bool { return p.Y != all[0].Y }) {
+			p := newPlot(dayAxis(days), plotHeight, figure.title, published, others)
+			p.ID = "days/" + figure.id
+			plots = append(plots, p)
+		}
+	}
+	return plots
+}
+
+func ifPositive(v float64) float64 {
+	if v > 0 {
+		return v
+	}
+	return math.NaN()
+}
+
+// dayAxis has the days at equal distances, because not all of them have a time.
+func dayAxis(days []Day) xAxis {
+	return xAxis{label: "day", unit: 1, text: func(v float64) string {
+		i := int(v)
+		switch {
+		case float64(i) != v || i >= len(days):
+			return ""
+		case days[i].Time.IsZero():
+			return show.Grouped(i + 1)
+		}
+		return days[i].Time.Format(time.DateOnly)[len("2006-"):]
+	}}
+}

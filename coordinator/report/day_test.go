@@ -1,0 +1,50 @@
+package report
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report/jobtest"
+	"github.com/fathom-train/fathom/proto"
+)
+
+func TestDaysInATableAndOnAPage(t *testing.T) {
+	day := func(name string, auc Measure, outcome DayOutcome) Day {
+		part := Part{Name: name, Records: 1000, Quality: &Quality{AUC: auc, LogLoss: 0.4, Samples: 1000}, Calibration: 1.02}
+		return Day{Part: part, LabelRate: new(0.2), Split: "train", Outcome: outcome, Model: "000002"}
+	}
+	days := []Day{{Part: Part{Name: "history.csv"}, Outcome: DayPublished, Model: "000001"}, day("monday.csv", 0.8, DayPublished), day("<tuesday>.csv", 0.5, DayHeldBack)}
+	days[1].Note = "accepted as a lasting change"
+	days[2].Why = "its labels are scrambled"
+	table := strings.Join(strings.Fields(strings.Join(DayLines(days), " ")), " ")
+	for _, want := range []string{"history.csv - - - - - model 000001", "monday.csv 1,000 0.2000 0.8000 0.4000 1.02 model 000002 NOTE: accepted", "held back its labels are scrambled"} {
+		if !strings.Contains(table, want) {
+			t.Errorf("the table lacks %q:\n%s", want, table)
+		}
+	}
+	var page strings.Builder
+	if err := (&Page{Days: days}).Write(&page); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"AUC of the served model", `<circle class="winner"`, `<tr class="odd"><td>&lt;tuesday&gt;.csv`} {
+		if !strings.Contains(page.String(), want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+}
+
+func TestAMissingCalibrationIsToldOnlyAtTheEnd(t *testing.T) {
+	for phase, want := range map[proto.Phase]bool{proto.Phase_PHASE_TRAINING: false, proto.Phase_PHASE_DONE: true} {
+		s := jobtest.Done()
+		s.Phase = phase
+		s.Scores = nil
+		j := new(job.Job)
+		j.Spec.Calibration.Method = job.CalibrationPlatt
+		r := new(Result)
+		r.addCalibration(s, j)
+		if (len(r.Warnings) > 0) != want {
+			t.Errorf("in %s the warnings are %q", phase, r.Warnings)
+		}
+	}
+}
