@@ -162,7 +162,7 @@ func dayRows(days []Day) [][]string {
 		if d.Quality != nil {
 			row[3] = d.Cell(metric)
 		}
-		if d.Quality != nil && d.Samples > 0 { // earlier releases have kept only the AUC
+		if d.Quality != nil && d.LogLoss != 0 { // an event log has none, and earlier releases have kept none
 			row[4] = fmt.Sprintf("%.4f", d.LogLoss)
 		}
 		if d.Calibration > 0 {

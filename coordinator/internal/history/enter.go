@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/report"
@@ -62,8 +63,14 @@ func (f *file) enter(ctx context.Context, j *continuous.Judged) error {
 	if err != nil {
 		return err
 	}
+	lists, err := report.RecommenderOf(j.Status)
+	if err != nil {
+		return err
+	}
 	days := measuredDays(verdict, matured)
-	if len(days) == 0 {
+	if lists != nil {
+		days = []report.Day{eventsDay(j.Link, lists)}
+	} else if len(days) == 0 {
 		days = unmeasuredDays(j)
 	}
 	days = days[max(0, len(days)-daysMax):]
@@ -81,7 +88,7 @@ func (f *file) enter(ctx context.Context, j *continuous.Judged) error {
 			d.Trained = time.Unix(0, ended).UTC()
 		}
 		at := slices.IndexFunc(names, func(name string) bool { return covers(d.Name, name) })
-		if at < 0 && len(days) == 1 && len(names) > 0 { // an event log has one name for all its files
+		if at < 0 && len(days) == 1 && len(names) > 0 { // the gate may have one name for all files
 			at = 0
 		}
 		if at >= 0 {
@@ -179,10 +186,7 @@ func unmeasuredDays(j *continuous.Judged) (days []report.Day) {
 		}
 		return days
 	}
-	d := report.Day{Part: report.Part{Name: j.Link.Job}, Files: uint64(j.Link.Count())}
-	if len(j.Link.Files) > 0 {
-		d.Name = gate.Name(j.Link.Files[0].Name)
-	}
+	d := wholeLink(j.Link)
 	for _, score := range j.Status.GetScores() {
 		if score.GetPart() > 0 || score.GetFinal() || d.Split == "test" && score.GetSplit() != "test" {
 			continue
@@ -197,6 +201,27 @@ func unmeasuredDays(j *continuous.Judged) (days []report.Day) {
 		}
 	}
 	return []report.Day{d}
+}
+
+// wholeLink is one day for all files of a link.
+func wholeLink(l chain.Link) report.Day {
+	d := report.Day{Part: report.Part{Name: l.Job}, Files: uint64(l.Count())}
+	if len(l.Files) > 0 {
+		d.Name = gate.Name(l.Files[0].Name)
+	}
+	return d
+}
+
+// eventsDay has the recall of a recommender's lists on the newest events. The gate scores only its towers, which say little about that.
+func eventsDay(l chain.Link, lists *report.Recommender) report.Day {
+	d := wholeLink(l)
+	if lists.Events > 0 && len(lists.Methods) > 0 {
+		values := map[string]float64{"k": float64(lists.K), eval.Recall: lists.Methods[0].Recall, eval.NDCG: lists.Methods[0].NDCG}
+		d.Records = uint64(lists.Events)
+		d.Quality = &report.Quality{AUC: report.Undefined, Samples: d.Records, Values: values}
+		d.Split = "valid"
+	}
+	return d
 }
 
 // replace puts the days of a job in place of earlier states of them, and appends the others.

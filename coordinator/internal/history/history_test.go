@@ -276,6 +276,16 @@ func TestWithoutTheGateADayHasTheScoresOfItsJob(t *testing.T) {
 	}
 }
 
+func TestADayOfAnEventLogHasTheRecallOfItsLists(t *testing.T) {
+	w := newWorld(t)
+	w.arrive("a.csv", "b.csv")
+	status := &proto.JobStatus{Recommender: []byte(`{"k": 10, "events": 2400, "methods": [{"recall": 0.81}, {"recall": 0.07}]}`)}
+	w.keep(&continuous.Judged{Link: w.take(), Status: status})
+	if d := w.days()[0]; d.Label()+": "+d.Figures() != "a.csv (2 files): 2,400 records, held-out recall 0.8100" {
+		t.Errorf("the day is %s: %s", d.Label(), d.Figures())
+	}
+}
+
 func TestTheHistoryIsBoundedAndOutlivesItsLinks(t *testing.T) {
 	w := newWorld(t)
 	var periods []report.FileStats

@@ -99,7 +99,7 @@ func (e Event) what() string {
 		return fmt.Sprintf("%s: trains on %s, %s%s", e.Job, e.files(), show.Bytes(int64(e.bytes)), late)
 	case Model:
 		var lines []string
-		if r := e.Recommender; r != nil && r.Events > 0 {
+		if r := e.Recommender; r != nil && r.Events > 0 && len(e.Days) == 0 {
 			lines = append(lines, fmt.Sprintf("%s: the newest events before they were trained on: recall@%d %.4f", e.Job, r.K, r.Methods[0].Recall))
 		}
 		if e.Budget != nil {
