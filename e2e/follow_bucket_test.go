@@ -137,6 +137,25 @@ func TestFollowingABucketWhateverIsKilled(t *testing.T) {
 	if !slices.Equal(got, want) || told.Newest != "000005" {
 		t.Errorf("newest %s, files %q, want %q", told.Newest, got, want)
 	}
+	var history struct {
+		Days []struct {
+			Name, Outcome string
+			Records       int
+		}
+	}
+	out, _ := cli(t, 0, "follow", s.location("models"), "-o", "json")
+	if err := json.Unmarshal([]byte(out), &history); err != nil {
+		t.Fatal(err)
+	}
+	got = nil
+	for _, d := range history.Days {
+		got = append(got, fmt.Sprint(d.Name, " ", d.Outcome, " ", d.Records > 0))
+	}
+	slices.Sort(got)
+	want = []string{"day1.csv published true", "day2.csv published true", "day3.csv published true", "day4.csv set_aside false", "day5.csv published true"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the history has the days %q, want %q", got, want)
+	}
 	r.Logged("an old model is deleted\" node=coordinator name=000003", limit)
 	if left, _ := s.do(http.MethodGet, "/models", ""); strings.Contains(string(left), "<Key>000003") || strings.Contains(string(left), "clicks-000003") || !strings.Contains(string(left), "<Key>000005/manifest.json") {
 		t.Errorf("left is %s", left)
