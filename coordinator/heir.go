@@ -77,7 +77,7 @@ func (l *leader) readPredecessor(ctx context.Context, j *job.Job) (*predecessor,
 	if next, err = l.withReplaced(ctx, next, version); err != nil {
 		return nil, err
 	}
-	next = next.WithRowsBefore(int64(of.Rows))
+	next = next.WithRowsBefore(int64(of.Rows)).WithEarlierRecords(before, cmp.Or(version, of.Step), of.Artifact)
 	next.Spec.From.Cuts, next.Spec.From.Sifted = shape.cuts, shape.sifted
 	layout, err := newLayout(next)
 	if err != nil {

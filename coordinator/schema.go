@@ -45,6 +45,7 @@ func newLayout(j *job.Job) (*layout, error) {
 		}
 		if !w.Sums() {
 			w.Boost, w.Frequent, w.Growth = j.Spec.Train.NewRowBoost, j.FrequentCount(), j.Growth()
+			w.Settling = settlingOf(j)
 		}
 		l.tables, l.precisions[t.Name] = append(l.tables, w), t.Precision
 	}
@@ -63,6 +64,15 @@ func newLayout(j *job.Job) (*layout, error) {
 		l.freeze = &fsm.Freeze{Layers: layers, Active: f.Active, Every: f.Every}
 	}
 	return l, nil
+}
+
+func settlingOf(j *job.Job) table.Settling {
+	if !j.Settles() {
+		return table.Settling{}
+	}
+	h, t := j.Spec.From.Records, &j.Spec.Train
+	return table.Settling{After: j.UpdatesToSettle(), Least: t.SettledRateFactor,
+		Uncounted: h.Uncounted, Counted: h.Counted, Step: h.Step, Batch: int64(t.BatchSize)}
 }
 
 // denseOf lists the tensors a shard holds, by their place in the layout, which

@@ -133,9 +133,12 @@ func (j *Job) Like(of *Job) *Job {
 			to.Set(from)
 		}
 	}
-	if s.Spec.From != nil && of.Spec.From != nil && slices.Contains(j.Spec.Auto, autoLanes) {
+	if s.Spec.From != nil && of.Spec.From != nil {
 		s.Spec.From = new(*s.Spec.From)
-		s.Spec.From.Lanes = of.Spec.From.Lanes
+		setDefault(&s.Spec.From.Records, of.Spec.From.Records)
+		if slices.Contains(j.Spec.Auto, autoLanes) {
+			s.Spec.From.Lanes = of.Spec.From.Lanes
+		}
 	}
 	// Parsing the file of a job that an earlier release has begun must not make it another job.
 	if d, was := &s.Spec.Data, of.Spec.Data; d.Rules == d.defaultRules() && was.Rules >= RulesNormal && was.Rules < d.Rules {
@@ -190,7 +193,7 @@ func aligned(a, b *Job) (_, _ *Job) {
 // release did, and its file is the same job as before.
 func (j *Job) predates(path string) bool {
 	value := valueAt(reflect.ValueOf(&j.Spec), path)
-	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate || path == autoState
+	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate || path == autoState || path == autoSettled
 	return added && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()
 }
 

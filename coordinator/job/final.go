@@ -100,7 +100,7 @@ func (j *Job) InFinalStage(step uint64, records int64, positives float64) *Job {
 	if s.Spec.Data.Events != nil { // its learning rates are constant, so it simply goes on
 		return s.OnNewest()
 	}
-	s.Spec.From = &From{Schedule: ScheduleRestart, ZeroRows: s.Spec.Data.Retrieval() == nil}
+	s.Spec.From = &From{Schedule: ScheduleRestart, ZeroRows: s.Spec.Data.Retrieval() == nil, Records: j.recordsAt(step)}
 	s.Spec.Model.FixedBatchNorm = s.Spec.Model.HasStatistics()
 	t.Epochs, t.Monitor.PerEpoch = t.FinalStage.Epochs, 1
 	if s.Spec.Data.InTime() {

@@ -34,6 +34,8 @@ type From struct {
 	Cuts string `json:"cuts,omitempty"`
 	// Sifted says that only the rows which fit the training budget are taken over. Filled in like the hash.
 	Sifted bool `json:"sifted,omitempty"`
+	// Records is there if the rows settle: see Train.SettledRateFactor. Filled in like the hash.
+	Records *EarlierRecords `json:"records,omitempty"`
 	// Schedule says where the schedule of the learning rates begins.
 	Schedule string `json:"schedule,omitempty"`
 	// Replaces and ReplacesHash are the checkpoint and the hash of a follower's last model, if Model was retrained to take its place.

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"encoding/base64"
 	"slices"
 	"strings"
 )
@@ -30,3 +31,15 @@ func (j *Job) HavingLearned(own []string) *Job {
 
 // isSample tells the samples in Data.Learned from the marks. A sample begins with its part of the data, as in "train:".
 func isSample(entry string) bool { return strings.Contains(entry, ":") }
+
+// sampledRecords estimates how many different records the samples were drawn from. A sample has two bytes and then six for each
+// record. Its first byte says how often the records were halved.
+func (d Data) sampledRecords() (records int64) {
+	for _, entry := range d.Learned {
+		_, text, _ := strings.Cut(entry, ":")
+		if b, err := base64.RawURLEncoding.DecodeString(text); err == nil && len(b) > 2 && b[0] <= 40 {
+			records += int64(len(b)-2) / 6 << b[0]
+		}
+	}
+	return records
+}

@@ -111,7 +111,7 @@ func (j *Job) rowBytes(t Table) (int64, error) {
 	if t.ExpireSteps > 0 {
 		row += 4 // the last step with its value
 	}
-	if j.Spec.Train.NewRowBoost > 0 {
+	if j.Spec.Train.NewRowBoost > 0 || j.Settles() {
 		row += 4 // the number of its updates
 	}
 	if j.Spec.Budget.Any() {

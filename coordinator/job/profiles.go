@@ -17,6 +17,7 @@ const (
 	kindRetrieval
 	kindUnvalidated
 	kindLarge
+	kindLargeFromScratch
 	kindSinglePass
 )
 
@@ -27,6 +28,8 @@ const (
 	largeSteps, largestBatch = 1500, 1 << 18
 	// warmLinearRate is how much faster first-order weights learn in a warm start.
 	warmLinearRate = 3
+	// warmRowShare is the share of the full learning rate for rows that adapt.
+	warmRowShare = 0.4
 )
 
 // resolverFor decides the kind of a job, and returns what its rules see. They also see later changes to the job.
@@ -46,12 +49,16 @@ func (j *Job) resolverFor(f Facts) resolver {
 	add(kindRetrieval, r.Data.Retrieval() != nil)
 	add(kindUnvalidated, !r.Data.validates() || slices.Contains(r.Data.Seen, "valid"))
 
+	t := &r.Train
+	if f.Records > largeRecords && !r.is(kindRetrieval|kindAsync|kindSearch) && (r.is(kindWarm) || !r.is(kindTimeOrder)) {
+		add(kindLarge, t.ScaleRule == ScaleNone && r.tunes(&t.Optimizer) && r.tunes(t.DenseOptimizer))
+	}
+
 	// The other profiles were measured only on trainings from scratch, whose learning rates fall to 0.
 	if r.is(kindTimeOrder | kindAsync | kindSearch | kindWarm) {
 		return r
 	}
-	t := &r.Train
-	add(kindLarge, f.Records > largeRecords && !r.is(kindRetrieval) && t.ScaleRule == ScaleNone && r.tunes(&t.Optimizer) && r.tunes(t.DenseOptimizer))
+	add(kindLargeFromScratch, r.is(kindLarge))
 	epochs := t.Epochs
 	if slices.Contains(r.Auto, autoEpochs) {
 		epochs = r.value(autoEpochs).(int)
@@ -81,8 +88,8 @@ type override struct {
 }
 
 // profiles has all of them. A job can have several, and a setting follows the first of those that has a rule for it.
-var profiles = []profile{timeOrderProfile, asyncProfile, searchProfile, warmProfile, eventsProfile, retrievalProfile, unvalidatedProfile,
-	largeProfile, singlePassProfile}
+var profiles = []profile{largeProfile, timeOrderProfile, asyncProfile, searchProfile, warmProfile, eventsProfile, retrievalProfile,
+	unvalidatedProfile, largeFromScratchProfile, singlePassProfile}
 
 var timeOrderProfile = profile{
 	kind: kindTimeOrder,
@@ -136,16 +143,21 @@ var warmProfile = profile{
 		{rowOptimizer + autoRate, cases{{"The rows adapt, or the job adds layers.", "0.4 of the full rate"}, {otherwise, "0.2 of the full rate"}},
 			func(r resolver) any {
 				if r.adapts() {
-					return rowLearning.rate(r, 0.4)
+					return rowLearning.rate(r, warmRowShare)
 				}
 				return rowLearning.rate(r, r.warmShare())
 			}},
 		{rowOptimizer + autoEpsilon, cases{{"The rows adapt.", "The gradient of one record, times an eighth of the number of fields but at least 0.5"}},
 			func(r resolver) any { return only(r.adapts(), r.job.warmEpsilon(r.Positives)) }},
-		{denseOptimizer + autoRate, cases{{"The job adds layers.", "0.4 of the full rate"}, {otherwise, "0.2 of the full rate"}},
-			func(r resolver) any { return denseLearning.rate(r, r.warmShare()) }},
+		{denseOptimizer + autoRate, cases{
+			{"The job adds layers.", "0.4 of the full rate"},
+			{"The rows adapt.", "0.2 of the full rate, but at most 0.4 × `settled_rate_factor` of that for large batches"},
+			{otherwise, "0.2 of the full rate"},
+		}, func(r resolver) any { return denseLearning.rate(r, r.warmDenseShare()) }},
 		{autoLinearRate, cases{{"The rows adapt.", "3, divided by √(`batch_size` / 512) for smaller batches"}},
 			func(r resolver) any { return only(r.adapts(), round(warmLinearRate/r.smallBatchFactor())) }},
+		{autoSettled, cases{{"The rows adapt.", "The square root of the update's share of all records that the model has trained on, but at least 0.1"}},
+			resolver.settledRate},
 		{rowOptimizer + autoBeta1, cases{{"The optimizer is LAMB or Adam.", "0.1"}},
 			func(r resolver) any { return only(r.tunes(&r.Train.Optimizer), autoWarmBeta1) }},
 		{autoBiasRate, cases{{"The job has no `tasks`.", "High enough to [follow the click rate](calibration.md#when-the-click-rate-drifts)"}},
@@ -244,15 +256,25 @@ var unvalidatedProfile = profile{
 var largeProfile = profile{
 	kind: kindLarge,
 	name: "Large",
-	when: "R is above 20 million, and the job uses LAMB or Adam without a `scale_rule` or a retrieval task.",
-	why:  "It gets the settings for [large batches](optimizers.md#large-batches) on many workers.",
-	off:  []string{autoAverage},
-	rules: slices.Concat([]override{
+	when: "R is above 20 million, and the job uses LAMB or Adam without a `scale_rule`, a retrieval task, `mode: async` or a search. " +
+		"In time order, it must be a warm start.",
+	why: "It gets the settings that keep many workers busy.",
+	rules: []override{
 		{autoBatchSize, always("That of the base, doubled up to 262,144 as long as an epoch keeps 1,500 steps"),
 			func(r resolver) any { return r.fillingLanes(halved(largestBatch, r.batch(), r.Records, largeSteps)) }},
 		{autoDepth, always("2"), func(resolver) any { return new(2) }},
 		{autoTransfer, cases{{"The job does not set `noise_scale`.", "`bf16-rows`"}},
 			func(r resolver) any { return only(r.Train.NoiseScale == 0, transferRows) }},
+	},
+}
+
+var largeFromScratchProfile = profile{
+	kind: kindLargeFromScratch,
+	name: "Large from scratch",
+	when: "The job is large, and is no warm start.",
+	why:  "Its optimizers get the settings for [large batches](optimizers.md#large-batches).",
+	off:  []string{autoAverage},
+	rules: slices.Concat([]override{
 		{autoDoublings, cases{{"`average_weights` is off.", "Up to 4, so that a lane starts with at least 256 records"}}, func(r resolver) any {
 			doublings := 4
 			for doublings > 0 && r.Train.BatchSize>>doublings < r.Train.Lanes*laneRecordsMin {

@@ -34,6 +34,8 @@ const (
 	idValues = 50
 	// startSteps is how long learning rates warm up, and how long a growing batch keeps one size.
 	startSteps = 64
+	// fullRateBatch is the least batch size that gets the full learning rate.
+	fullRateBatch = 512
 )
 
 // More settings for Spec.Auto, which only the defaults of version 2 leave open.
@@ -199,6 +201,7 @@ var regularizationRules = []defaultRule{
 		"Without an average, a lower learning rate removes the noise.", func(r resolver) any {
 			return only(r.Train.Epochs > 1 && !r.job.averages(), &Plateau{Patience: r.Train.Monitor.PerEpoch})
 		}},
+	byProfile(autoSettled, "A row that is the mean of thousands of records must not move as far as a new one, but must still follow a drift."),
 }
 
 var growthRules = []defaultRule{
@@ -332,7 +335,9 @@ func (r resolver) fillingLanes(batch int) int {
 }
 
 // smallBatchFactor is what a learning rate is multiplied by for the noise of a small batch.
-func (r resolver) smallBatchFactor() float64 { return math.Sqrt(min(1, float64(r.baseBatch())/512)) }
+func (r resolver) smallBatchFactor() float64 {
+	return math.Sqrt(min(1, float64(r.baseBatch())/fullRateBatch))
+}
 
 // unlessAveraged returns a share of the full learning rate, or all of it if the weights are averaged.
 func (r resolver) unlessAveraged(share float64) float64 {

@@ -37,6 +37,8 @@ var gridKinds = []struct{ name, sets string }{
 	{"warm start with a holdout by time", gridWarm + "; " + gridTimed},
 	{"warm start without validation", gridWarm + "; data.valid=null"},
 	{"warm start with new layers", "from={model: m, new_layers: true}"},
+	{"warm start after ten million records", "from={model: m, records: {uncounted: 10000000}}"},
+	{"warm start in time order", gridWarm + "; data.order=time"},
 	{"retrieval", gridRetrieval},
 	{"warm start of retrieval", gridWarm + "; " + gridRetrieval},
 	{"event log", gridEvents},

@@ -53,7 +53,7 @@ func TestTheManualHasTheRecipe(t *testing.T) {
 const rulesIntroduction = `## The rules
 
 The defaults are one *base* and some *profiles*, which replace a few of its rules for one kind of job. A job can have several profiles. A setting
-then follows the first of them that has a rule for it. A job with one of the first four has none of those from *Large* on.
+then follows the first of them that has a rule for it. A job with *Time order*, *Asynchronous*, *Search* or *Warm start* has neither of the last two.
 
 In all tables, R is the number of training records, and an *id* is a categorical column with more than 50 values. The first row of a setting whose
 condition holds gives its default. If none holds, the setting is off, or has the optimizer's own default. Counts are rounded down.

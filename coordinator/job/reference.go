@@ -58,7 +58,7 @@ const (
 // rules has one entry for every field of the job, by pattern; a test compares
 // it with the types. Ranges of the model, the optimizers and the initial
 // distribution are checked by their own packages.
-var rules = merge(jobRules, dataRules, identityRules, transformRules, rankingRules, taskRules, denseRules, historyRules, retrievalRules, eventRules, finalRules, updatesRules, delayRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules, resourceRules,
+var rules = merge(jobRules, dataRules, identityRules, transformRules, rankingRules, taskRules, denseRules, historyRules, retrievalRules, eventRules, finalRules, updatesRules, settlingRules, delayRules, blockRules(), embeddingRules, trainRules, searchRules, gateRules, budgetRules, resourceRules,
 	optimizerRules("spec.train.optimizer"), optimizerRules("spec.train.dense_optimizer"))
 
 func merge(parts ...map[string]rule) map[string]rule {
@@ -136,7 +136,7 @@ var jobRules = map[string]rule{
 	"spec.from":            means("Warm start: initializes the training from an earlier model. The flag `--from` sets it. See [incremental training](incremental-training.md)."),
 	"spec.from.model":      means("The location of the earlier model: a checkpoint, an artifact (which has the weights but no optimizer state), or a model store. It is a URL, or a directory that all processes reach by the same path.").mustBeGiven(),
 	"spec.from.state_hash": means("The hash of the earlier model. If you set it, a model with any other hash is refused. Otherwise fathom fills it in, so that the stored job identifies everything that the result depends on."),
-	"spec.from.lanes":      means("Filled in by fathom. It is the largest number of lanes that the earlier models were trained with, if that is above 4. The default of `spec.train.lanes` does not exceed it.").in(0, 256),
+	"spec.from.lanes":      means("Filled in by fathom. It is the largest number of lanes that the earlier models were trained with, if that is above 4. With version 1 of the defaults, that of `spec.train.lanes` does not exceed it.").in(0, 256),
 	"spec.from.new_layers": means("Filled in by fathom. It is true if the network has layers that the earlier model lacks; the network then trains with the full default learning rate instead of the reduced one of a warm start."),
 	"spec.from.zero_rows":  means("Filled in by fathom. It is true if new embedding rows start at zero instead of `embedding_init`, which is the case unless the job has embedding dimensions that the earlier model lacks."),
 	"spec.from.schedule":   means("Whether the warm-up and the learning rate schedule start over (`restart`) or resume at the step count of the earlier model (`continue`). `continue` needs a checkpoint, and a schedule that has not yet fallen to 0.").of(ScheduleRestart, ScheduleContinue).byDefault("`restart`"),

@@ -107,7 +107,7 @@ func (o opener) openRecipe() {
 	}
 	setDefault(&s.Train.DenseOptimizer, &optim.Config{}) // so that it takes only the name of the other optimizer
 	for _, rule := range recipe {
-		if valueAt(reflect.ValueOf(s), rule.path).IsValid() {
+		if valueAt(reflect.ValueOf(s), rule.path).IsValid() && (rule.path != autoSettled || s.From != nil) { // only warm starts have it
 			o.open(rule.path)
 		}
 	}

@@ -43,7 +43,7 @@ func (j *Job) lanesOfData(rows int64) int {
 	if rows <= j.Spec.Data.ShuffleWindowRows {
 		return leastLanes
 	}
-	if from := j.Spec.From; from != nil {
+	if from := j.Spec.From; from != nil && !j.hasRecipe() {
 		lanes = min(lanes, max(leastLanes, from.Lanes))
 	}
 	return lanes
@@ -108,11 +108,11 @@ func (j *Job) ForIDs(ids int64) (*Job, error) {
 	return s, nil
 }
 
-// keepSizes bounds the default lanes of a warm start by the most that its ancestors have had, so that a chain that
-// began with few keeps its models. The default shards stay at least as many, except on fewer servers: they hold all
-// rows of the earlier model, of which the new data tell nothing.
+// keepSizes bounds the default lanes of a warm start with version 1 of the defaults by the most that its ancestors have had,
+// so that a chain that began with few keeps its models. The default shards stay at least as many, except on fewer servers:
+// they hold all rows of the earlier model, of which the new data tell nothing.
 func (j *Job) keepSizes(before *Job) {
-	if slices.Contains(j.Spec.Auto, autoLanes) {
+	if slices.Contains(j.Spec.Auto, autoLanes) && !j.hasRecipe() {
 		most := before.Spec.Train.Lanes
 		if from := before.Spec.From; from != nil {
 			most = max(most, from.Lanes)

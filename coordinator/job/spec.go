@@ -343,6 +343,8 @@ type Train struct {
 	EmbeddingInit random.Init `json:"embedding_init"`
 	// NewRowBoost multiplies the first updates of a new embedding row; 0: no boost.
 	NewRowBoost float32 `json:"new_row_boost,omitempty"`
+	// SettledRateFactor is the least share of the learning rate that a row of a warm start falls to; 0: rows do not settle.
+	SettledRateFactor float32 `json:"settled_rate_factor,omitempty"`
 	// FrequentShare is the share of a batch above which the update of a row is scaled down; 0: none is.
 	FrequentShare float32 `json:"frequent_share,omitempty"`
 	// BiasInit is the first value of the output bias; nil or 0: as for any other bias.

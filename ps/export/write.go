@@ -48,6 +48,7 @@ func trained(h Head) Head {
 	for i := range h.Schema.Tables {
 		t := &h.Schema.Tables[i]
 		t.Uses, t.State, t.Growth = false, "", optim.Growth{}
+		t.Settling = table.Settling{}
 		if t.Boost, t.Frequent = 0, 0; len(t.Common) == 0 {
 			t.Closed, t.MinCount, t.ExpireSteps = true, 0, 0
 		}

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -93,6 +94,10 @@ func TestIncrementsMakeTheModel(t *testing.T) {
 			if rapid.Bool().Draw(t, "boost") {
 				schema.Tables = slices.Clone(schema.Tables)
 				schema.Tables[rapid.IntRange(0, 1).Draw(t, "table")].Boost = 2
+			}
+			if rapid.Bool().Draw(t, "settle") {
+				schema.Tables = slices.Clone(schema.Tables)
+				schema.Tables[rapid.IntRange(0, 1).Draw(t, "table")].Settling = table.Settling{After: 1, Least: 0.1, Uncounted: 100, Step: version, Batch: 8}
 			}
 			steps := rapid.Uint64Range(0, 3).Draw(t, "steps")
 			want := inherit(t, schema, version, c.files(t), 1)

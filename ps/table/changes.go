@@ -96,7 +96,8 @@ func (s Schema) Continues(before Schema) bool {
 			!a.Frozen && !b.Frozen && !a.Optimizer.EveryRow && !(b.Optimizer.EveryRow && before.State != "")
 	}
 	return s.ID == before.ID && s.Uses == before.Uses && s.State == before.State && s.Name == before.Name && slices.EqualFunc(s.Columns, before.Columns, same) &&
-		(s.ExpireSteps > 0) == (before.ExpireSteps > 0) && (s.MinCount > 1) == (before.MinCount > 1) && (s.Boost > 0 || before.Boost == 0)
+		(s.ExpireSteps > 0) == (before.ExpireSteps > 0) && (s.MinCount > 1) == (before.MinCount > 1) &&
+		(s.countsUpdates() || !before.countsUpdates()) && (s.settles() || !before.settles())
 }
 
 // Continue writes a stored row of a table that this one Continues as a row of this one: it has had the steps that it
@@ -112,7 +113,9 @@ func (t *Table) Continue(dst []float32, from *Table, old []float32) {
 }
 
 // Like reports whether Continue would leave the rows of a table as they are.
-func (t *Table) Like(from *Table) bool { return !from.lazy && t.age == from.age }
+func (t *Table) Like(from *Table) bool {
+	return !from.lazy && t.age == from.age && t.schema.settles() == from.schema.settles()
+}
 
 // TakeOver moves all rows of a table whose schema this one Continues into this one, which is empty. The other is
 // left empty.

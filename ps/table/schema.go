@@ -40,6 +40,8 @@ type Schema struct {
 	// step above which an update is scaled down in proportion: see pace.go. 0 turns either off.
 	Boost    float32 `json:"boost,omitempty"`
 	Frequent uint32  `json:"frequent,omitempty"`
+	// Settling lowers the rate of a row as it gets more updates: see pace.go.
+	Settling Settling `json:"settling,omitzero"`
 	// Growth is that of the batch. Frequent is for the full batch, and is halved with it.
 	Growth optim.Growth `json:"growth,omitzero"`
 	// Common are the keys of rows that neither wait nor leave: what values without a

@@ -126,7 +126,7 @@ func New(s Schema, seed uint64) (*Table, error) {
 		t.uses, t.regions = t.rowFloats, make([]uint32, shard.Regions)
 		t.rowFloats += usesWords
 	}
-	if s.Boost > 0 {
+	if s.countsUpdates() {
 		t.age = t.rowFloats
 		t.rowFloats++
 	}

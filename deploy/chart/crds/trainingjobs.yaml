@@ -1359,7 +1359,8 @@ spec:
                   lanes:
                     description: Filled in by fathom. It is the largest number of
                       lanes that the earlier models were trained with, if that is
-                      above 4. The default of `spec.train.lanes` does not exceed it.
+                      above 4. With version 1 of the defaults, that of `spec.train.lanes`
+                      does not exceed it.
                     maximum: 256
                     minimum: 0
                     type: integer
@@ -1375,6 +1376,25 @@ spec:
                       with the full default learning rate instead of the reduced one
                       of a warm start.
                     type: boolean
+                  records:
+                    description: How many records the earlier models have trained
+                      on. fathom fills it in.
+                    properties:
+                      counted:
+                        description: How many records were trained on since then,
+                          once for each epoch.
+                        minimum: 0
+                        type: integer
+                      step:
+                        description: The step at which this job begins.
+                        minimum: 0
+                        type: integer
+                      uncounted:
+                        description: About how many records were learned before the
+                          rows began to count their updates.
+                        minimum: 0
+                        type: integer
+                    type: object
                   replaces:
                     description: The checkpoint of a follower's last model, if this
                       job continues from a retrained one instead. fathom fills it
@@ -3298,6 +3318,14 @@ spec:
                       minimum: 0
                       type: integer
                     type: array
+                  settled_rate_factor:
+                    description: In a warm start, the learning rate of an embedding
+                      row falls as the row gets more updates, down to this share of
+                      the job's rate. With 1, all rows have the full rate. It has
+                      no effect on a training from scratch.
+                    maximum: 1
+                    minimum: 0
+                    type: number
                   staleness:
                     description: The number of steps by which a lane may run ahead
                       of the slowest lane (`async` mode).
