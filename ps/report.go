@@ -150,6 +150,7 @@ func tablesOf(stats fsm.Stats) []*proto.TableStatus {
 			}
 			if t.ComeAndGo && i == 0 {
 				status.Ids = []*proto.IdCount{{Table: t.Name, Rows: t.Rows, Waiting: t.Waiting, Expired: t.Expired}}
+				status.StateBytes += t.WaitingBytes
 			}
 			all = append(all, status)
 		}

@@ -65,10 +65,13 @@ const regionBits = 8
 func Region(k Key) int { return int(k >> (64 - regionBits)) }
 
 // EvenRegions is Even for up to Regions shards, none of which ends within a region.
-func EvenRegions(n int) Map {
+func EvenRegions(n int) Map { return evenAt(n, regionBits) }
+
+// evenAt is Even with shards that begin where all but so many top bits of a key are zero.
+func evenAt(n, topBits int) Map {
 	m := Even(n)
 	for i := 1; i < n; i++ {
-		lo := Key(Region(m.Shards[i].Range.Lo)) << (64 - regionBits)
+		lo := m.Shards[i].Range.Lo >> (64 - topBits) << (64 - topBits)
 		m.Shards[i].Range.Lo, m.Shards[i-1].Range.Hi = lo, lo-1
 	}
 	return m

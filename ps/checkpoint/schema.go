@@ -18,6 +18,8 @@ type Table struct {
 	ID      uint32   `json:"id"`
 	Name    string   `json:"name"`
 	Columns []Column `json:"columns"`
+	// Sketch is that of table.Schema.
+	Sketch int `json:"sketch,omitempty"`
 }
 
 func (t Table) named() embedding.Named {
@@ -62,6 +64,9 @@ func Differences(checkpoint, job Schema) []string {
 		delete(have, want.Name)
 		if t.ID != want.ID {
 			differ("table %s has number %d in the checkpoint, %d in the job", t.Name, t.ID, want.ID)
+		}
+		if t.Sketch != want.Sketch {
+			differ("table %s counts its rare values in a sketch of size %d in the checkpoint, %d in the job (0 stands for exact counts)", t.Name, t.Sketch, want.Sketch)
 		}
 		columns(t, want, differ)
 	}

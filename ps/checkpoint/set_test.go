@@ -233,3 +233,24 @@ func TestMissingFilesAreNamed(t *testing.T) {
 		t.Errorf("error %v, want one that names %s", err, gone)
 	}
 }
+
+// Earlier versions must refuse a checkpoint with a sketch, and go on reading the others.
+func TestOnlySketchesRaiseTheFormat(t *testing.T) {
+	b := directory(t.TempDir())
+	m := commit(t, b, 1)
+	if m.Format != Format {
+		t.Errorf("a checkpoint with exact counts has format %d", m.Format)
+	}
+	exact := Schema{Tables: []Table{{Name: "user"}}}
+	m.Step, m.Schema = 2, Schema{Tables: []Table{{Name: "user", Sketch: 4}}}
+	if err := Commit(t.Context(), b, m); err != nil {
+		t.Fatal(err)
+	}
+	read, err := ReadManifest(t.Context(), b, m.Name())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if read.Format != formatSketches || len(Differences(read.Schema, exact)) != 1 {
+		t.Errorf("a checkpoint with a sketch has format %d, and these differences: %v", read.Format, Differences(read.Schema, exact))
+	}
+}

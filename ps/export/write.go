@@ -52,6 +52,7 @@ func trained(h Head) Head {
 		if t.Boost, t.Frequent = 0, 0; len(t.Common) == 0 {
 			t.Closed, t.MinCount, t.ExpireSteps = true, 0, 0
 		}
+		t.Sketch = 0
 	}
 	return h
 }

@@ -65,7 +65,7 @@ func (h *CheckpointHeader) row(which int) (id uint16, floats int) {
 	case which >= 2*n || h.Schema.Tables[which-n].MinCount <= 1:
 		return 0, 0
 	default:
-		floats = h.table(which).WaitingFloats()
+		floats = h.Schema.Tables[which-n].WaitingFloats()
 	}
 	return h.table(which).ID, floats
 }

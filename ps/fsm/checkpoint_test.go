@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,7 +50,11 @@ func newCut(schema Schema, shards int) *cutModel {
 	for i, d := range schema.Dense {
 		sizes[i] = d.Size
 	}
-	return &cutModel{schema: schema, m: shard.Even(shards), placed: shard.PlaceDense(sizes, shards)}
+	m := shard.Even(shards)
+	if slices.ContainsFunc(schema.Tables, table.Schema.Sketched) {
+		m = shard.EvenParts(shards)
+	}
+	return &cutModel{schema: schema, m: m, placed: shard.PlaceDense(sizes, shards)}
 }
 
 func (c *cutModel) close() {
@@ -396,6 +402,9 @@ func TestHashHistoryIsARing(t *testing.T) {
 // checksums of their blocks made right: no panic, only the declared error.
 func FuzzCheckpoint(f *testing.F) {
 	f.Add(oneFile(f))
+	c := newTrained(f, sketched(1), 1, 3)
+	f.Add(c.files(f)[0])
+	c.close()
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) > fuzzMax {
 			return
@@ -404,20 +413,57 @@ func FuzzCheckpoint(f *testing.F) {
 			if _, err := VerifyCheckpoint(bytes.NewReader(b)); err != nil && !errors.Is(err, ErrSnapshot) {
 				t.Fatal(err)
 			}
-			l, err := NewLoader(example(2, 1), 3, shard.Even(2).Shards[1].Range)
-			if err != nil {
-				t.Fatal(err)
+			for _, schema := range []Schema{example(2, 1), sketched(1)} {
+				if err := loadHalf(t, schema, b); err != nil && !errors.Is(err, ErrSnapshot) && !errors.Is(err, ErrSchema) {
+					t.Fatal(err)
+				}
 			}
-			r, err := NewCheckpointReader(bytes.NewReader(b))
-			if err == nil {
-				err = l.Add(r)
-			}
-			if err != nil && !errors.Is(err, ErrSnapshot) && !errors.Is(err, ErrSchema) {
-				t.Fatal(err)
-			}
-			l.Close()
 		}
 	})
+}
+
+// loadHalf reads the upper half of the keys from a file of version 3.
+func loadHalf(t *testing.T, schema Schema, file []byte) error {
+	l, err := NewLoader(schema, 3, shard.Even(2).Shards[1].Range)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	r, err := NewCheckpointReader(bytes.NewReader(file))
+	if err != nil {
+		return err
+	}
+	return l.Add(r)
+}
+
+// sketched is an example whose first table counts in a sketch of a size, or exactly.
+func sketched(size int) Schema {
+	s := example(2, 1)
+	s.Tables[0].MinCount, s.Tables[0].Sketch = 3, size
+	return s
+}
+
+// A job resumes only with the counts that it has had, while a warm start converts them.
+func TestOnlyAWarmStartChangesTheWayOfCounting(t *testing.T) {
+	exact := newTrained(t, sketched(0), 1, 3)
+	defer exact.close()
+	if err := loadHalf(t, sketched(1), exact.files(t)[0]); !errors.Is(err, ErrSchema) {
+		t.Errorf("exact counts are restored as a sketch: %v", err)
+	}
+	one, three := inherit(t, sketched(1), 3, exact.files(t), 1), inherit(t, sketched(1), 3, exact.files(t), 3)
+	defer one.close()
+	defer three.close()
+	grown := inherit(t, sketched(2), 3, three.files(t), 2)
+	defer grown.close()
+	for _, c := range []*cutModel{exact, one, three, grown} {
+		c.train(t, 4, 6)
+		if got, want := exactly(c.read(t, 6)), exactly(exact.read(t, 6)); !maps.Equal(got, want) {
+			t.Errorf("in %d shards the rows differ from those of exact counts", len(c.states))
+		}
+	}
+	if one.hash() != three.hash() {
+		t.Error("the sketch depends on the shards")
+	}
 }
 
 // mended makes the checksums of all blocks right.

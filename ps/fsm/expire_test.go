@@ -25,6 +25,9 @@ func comeAndGo(t *rapid.T, lanes int) Schema {
 		of.Uses, of.State = s.Budget > 0, rapid.SampledFrom([]string{"", table.BF16, table.Int8}).Draw(t, "state")
 		of.MinCount = rapid.SampledFrom([]uint32{0, 2, 5}).Draw(t, "min count")
 		of.ExpireSteps = rapid.SampledFrom([]uint64{0, 1, 4}).Draw(t, "expire steps")
+		if of.MinCount > 0 && s.Budget == 0 { // such a budget has no room for a sketch
+			of.Sketch = rapid.IntRange(0, 2).Draw(t, "sketch")
+		}
 		of.Common = []shard.Key{0, 3 * (math.MaxUint64 / 39)}
 	}
 	if rapid.Bool().Draw(t, "lazy") {
@@ -34,13 +37,13 @@ func comeAndGo(t *rapid.T, lanes int) Schema {
 	return s
 }
 
-// counts sums the rows, the waiting values and those that have left, by table.
+// counts sums the rows, the bytes of the waiting values and the rows that have left, by table.
 func (c *cutModel) counts() (all [][3]uint64) {
 	all = make([][3]uint64, len(c.schema.Tables))
 	for _, s := range c.states {
 		for i, t := range s.Stats().Tables {
 			all[i][0] += t.Rows
-			all[i][1] += t.Waiting
+			all[i][1] += t.WaitingBytes
 			all[i][2] += t.Expired
 		}
 	}

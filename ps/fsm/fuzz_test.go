@@ -85,7 +85,7 @@ func FuzzApply(f *testing.F) {
 func FuzzRestore(f *testing.F) {
 	drifting := example(2, 1)
 	drifting.Tables[0].MinCount, drifting.Tables[0].ExpireSteps = 3, 1
-	for _, st := range []*State{New(), halfway(f, example(2, 1)), halfway(f, drifting)} {
+	for _, st := range []*State{New(), halfway(f, example(2, 1)), halfway(f, drifting), halfway(f, sketched(1))} {
 		var b bytes.Buffer
 		v := st.View()
 		if _, err := v.WriteTo(&b); err != nil {

@@ -96,11 +96,11 @@ func (h *Heir) Add(c *CheckpointReader, factors []table.Factor) error {
 			p = h.Reshape(which % len(tables))
 		}
 		to := h.heirOf(p.Schema)
-		if to != nil && which >= len(tables) {
-			to, p = to.Waiting(), Projection{}
-		}
 		if to == nil {
 			return nil
+		}
+		if which >= len(tables) {
+			return h.counts(to, tables[which-len(tables)], from, block, c.step())
 		}
 		return h.rows(to, from, p, block, c.step())
 	}
@@ -109,6 +109,20 @@ func (h *Heir) Add(c *CheckpointReader, factors []table.Factor) error {
 			h.AddTensor(t, data)
 			return nil
 		})
+}
+
+// counts takes over a block of the values that wait for a row in a table with the schema of. waiting knows how they are stored.
+func (h *Heir) counts(to *table.Table, of table.Schema, waiting *table.Table, block []byte, step uint64) error {
+	switch {
+	case to.Schema().Sketched():
+		if err := to.InheritCounts(of, block, h.keys); err != nil {
+			return damaged("%w", err)
+		}
+		return nil
+	case to.Waiting() == nil || of.Sketched(): // a sketch has no keys to count exactly by
+		return nil
+	}
+	return h.rows(to.Waiting(), waiting, Projection{}, block, step)
 }
 
 // rows takes over a block of whole rows.

@@ -79,6 +79,7 @@ func TestIncrementsMakeTheModel(t *testing.T) {
 		for i := range schema.Tables {
 			schema.Tables[i].MinCount = rapid.SampledFrom([]uint32{0, 3}).Draw(t, "min count")
 			schema.Tables[i].ExpireSteps = rapid.SampledFrom([]uint64{0, 2, 8}).Draw(t, "expire steps")
+			schema.Tables[i].Sketch = rapid.IntRange(0, int(schema.Tables[i].MinCount)).Draw(t, "sketch")
 		}
 		first := schema
 		if rapid.Bool().Draw(t, "the first model is lazy") {

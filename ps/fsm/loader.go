@@ -146,6 +146,9 @@ func (l *Loader) compare(h CheckpointHeader) error {
 					c.Name, c.Width, c.Optimizer.Name, w.Name, w.Width, w.Optimizer.Name)
 			}
 		}
+		if (t.Sketched() || have.Sketched()) && !have.SameCounts(t) {
+			return fmt.Errorf("%w: table %q counts its rare values in another way than the job: keep its min_count, exact_counts and training budget, or continue with spec.from", ErrSchema, t.Name)
+		}
 		if n := m.tables[i].table.RowFloats(); n != h.RowFloats[i] {
 			return fmt.Errorf("%w: rows of table %q have %d numbers, the job's have %d", ErrSchema, t.Name, h.RowFloats[i], n)
 		}

@@ -141,7 +141,8 @@ func (m *model) stats() Stats {
 		s := t.table.Schema()
 		ts.ComeAndGo = s.MinCount > 1 || s.ExpireSteps > 0 || m.schema.Budget > 0
 		if w := t.table.Waiting(); w != nil {
-			ts.Waiting = uint64(w.Rows())
+			ts.Waiting = uint64(t.table.WaitingValues())
+			ts.WaitingBytes = uint64(w.Rows()) * uint64(w.RowBytes())
 		}
 		for j, c := range m.schema.Tables[i].Columns {
 			n := rows * uint64(c.Width)

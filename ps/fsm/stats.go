@@ -20,9 +20,11 @@ type TableStats struct {
 	Rows uint64
 	// ComeAndGo says that values wait for rows, or rows leave.
 	ComeAndGo bool
-	// Waiting is the number of values that have no row yet, Expired that of rows that
+	// Waiting is the number of values that have no row yet, which a sketch can only estimate. Expired is that of rows that
 	// have left since the job began, or was restored from a checkpoint.
 	Waiting, Expired uint64
+	// WaitingBytes are the counts of the values that wait, as a checkpoint has them.
+	WaitingBytes uint64
 	// MemoryBytes are held for rows and index, spare room included.
 	MemoryBytes uint64
 	Columns     []ColumnStats

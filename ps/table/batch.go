@@ -71,7 +71,7 @@ func (w *walk) next() {
 			w.at[n], others[m] = w.table.at(row), unsafe.Pointer(w.table.key(row))
 			n++
 			m++
-		} else if w.table.waiting != nil {
+		} else if w.table.waiting != nil && !w.table.sketched() {
 			others[m] = w.table.waiting.index.first(w.hashes[1][i])
 			m++
 		}

@@ -96,7 +96,7 @@ func (s Schema) Continues(before Schema) bool {
 			!a.Frozen && !b.Frozen && !a.Optimizer.EveryRow && !(b.Optimizer.EveryRow && before.State != "")
 	}
 	return s.ID == before.ID && s.Uses == before.Uses && s.State == before.State && s.Name == before.Name && slices.EqualFunc(s.Columns, before.Columns, same) &&
-		(s.ExpireSteps > 0) == (before.ExpireSteps > 0) && (s.MinCount > 1) == (before.MinCount > 1) &&
+		(s.ExpireSteps > 0) == (before.ExpireSteps > 0) && s.SameCounts(before) &&
 		(s.countsUpdates() || !before.countsUpdates()) && (s.settles() || !before.settles())
 }
 

@@ -36,15 +36,20 @@ func Evict(tables []*Table, budget int64, step uint64, gone func(table int, k sh
 	evict(withWaiting(tables), share, share-share/reliefPart, step, func(t tenant, row uint32) {
 		if at := int(t.table); at%2 == 0 {
 			gone(at/2, t.key, tables[at/2].before(row))
+			tables[at/2].uncount(t.key)
 		}
 	})
 }
 
-// withWaiting lists each table, and then that of its waiting values, which may be nil.
+// withWaiting lists each table, and then that of its waiting values, which is nil unless they have exact counts.
 func withWaiting(tables []*Table) []*Table {
 	all := make([]*Table, 0, 2*len(tables))
 	for _, t := range tables {
-		all = append(all, t, t.waiting)
+		if t.sketched() {
+			all = append(all, t, nil)
+		} else {
+			all = append(all, t, t.waiting)
+		}
 	}
 	return all
 }
@@ -56,9 +61,9 @@ func evict(all []*Table, above, to int64, step uint64, leaving func(t tenant, ro
 		if t == nil {
 			continue
 		}
-		cost := t.cost()
+		cost, sketch := t.cost(), t.sketchCost()
 		for region, rows := range t.regions {
-			used[region] += int64(rows) * cost
+			used[region] += int64(rows)*cost + sketch
 		}
 	}
 	var full []int

@@ -14,6 +14,9 @@ import (
 // frozen rows stay.
 const rounds = 8
 
+// evictionsPerLife is how often a chain of updates calls EvictUnseen in the time after which rows leave (job.Calendar).
+const evictionsPerLife = 16
+
 // see notes the last step that has the value of a row.
 func (t *Table) see(row []float32, step uint64) {
 	// In mode async steps overlap.
@@ -46,6 +49,9 @@ func (t *Table) Expire(step uint64, gone func(k shard.Key, before []float32)) {
 	if t.schema.ExpireSteps == 0 || step <= t.schema.ExpireSteps {
 		return
 	}
+	if round := t.round(); t.sketched() && step%round == 0 {
+		t.fadeLines(step, t.schema.ExpireSteps/round)
+	}
 	due := t.due(step)
 	// From the last one on: the row that takes the place of another one stays.
 	slices.SortFunc(due, func(a, b uint32) int { return int(b) - int(a) })
@@ -53,6 +59,7 @@ func (t *Table) Expire(step uint64, gone func(k shard.Key, before []float32)) {
 		if gone != nil {
 			gone(*t.key(row), t.before(row))
 		}
+		t.uncount(*t.key(row))
 		t.remove(row)
 	}
 	t.expired += uint64(len(due))
@@ -69,11 +76,15 @@ func (t *Table) EvictUnseen(step uint64, lasting []shard.Key) {
 	if t.seen == 0 || step == 0 {
 		return
 	}
+	if t.sketched() {
+		t.fadeLines(step, evictionsPerLife)
+	}
 	for n := uint32(t.rows); n > 0; n-- { // backwards, because the last row takes the place of one that leaves
 		if !t.unseen(n-1, step) {
 			continue
 		}
 		if _, lasts := slices.BinarySearch(lasting, *t.key(n - 1)); !lasts {
+			t.uncount(*t.key(n - 1))
 			t.remove(n - 1)
 			t.expired++
 		}
@@ -113,10 +124,13 @@ func (t *Table) Scale(factor float32) {
 // before returns as much of a row as UpdateRows would write, valid until the next call.
 func (t *Table) before(row uint32) []float32 { return t.open(t.at(row))[:t.RowBefore()] }
 
+// round returns the steps of one round.
+func (t *Table) round() uint64 { return max(1, t.schema.ExpireSteps/rounds) }
+
 // due lists the rows that leave at a step.
 func (t *Table) due(step uint64) (rows []uint32) {
 	last := step - t.schema.ExpireSteps
-	round := max(1, t.schema.ExpireSteps/rounds)
+	round := t.round()
 	for i := range t.index.segments {
 		if step%round != uint64(i)*round>>segmentBits {
 			continue

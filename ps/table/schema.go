@@ -36,6 +36,9 @@ type Schema struct {
 	// the first one makes it, and it stays.
 	MinCount    uint32 `json:"min_count,omitempty"`
 	ExpireSteps uint64 `json:"expire_steps,omitempty"`
+	// Sketch is the number of lines in each shard.Parts of the sketch that counts the values without a row: see sketch.go.
+	// With 0, each has an exact count. No shard of a table with a sketch may end within a part.
+	Sketch int `json:"sketch,omitempty"`
 	// Boost multiplies the first updates of a new row, and Frequent is the number of occurrences in a
 	// step above which an update is scaled down in proportion: see pace.go. 0 turns either off.
 	Boost    float32 `json:"boost,omitempty"`
@@ -96,6 +99,9 @@ func (s Schema) Validate() error {
 	}
 	if s.ExpireSteps > ExpireMax {
 		fault("rows leave after %d steps, at most %d are possible", s.ExpireSteps, ExpireMax)
+	}
+	if s.Sketch < 0 || s.Sketch > shard.PartLinesMax || s.Sketched() && (s.MinCount <= 1 || s.MinCount > 1<<31) {
+		fault("a sketch of %d lines in each part for a min_count of %d", s.Sketch, s.MinCount)
 	}
 	if len(s.Common) > MaxCommon {
 		fault("%d common rows, at most %d are allowed", len(s.Common), MaxCommon)

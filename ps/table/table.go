@@ -64,6 +64,8 @@ type Table struct {
 
 	// waiting counts the values that have no row yet; nil where none has to wait.
 	waiting *Table
+	// line is the shape of its rows if they are the lines of a sketch.
+	line shard.Line
 	// seen is where a row has the last step with its value; 0: nowhere.
 	seen    int
 	expired uint64
@@ -153,6 +155,7 @@ func New(s Schema, seed uint64) (*Table, error) {
 			return nil, err
 		}
 		t.waiting = waiting
+		t.line = s.line()
 	}
 	return t, nil
 }
@@ -281,7 +284,7 @@ func (t *Table) Insert(k shard.Key, set func(weights []float32)) {
 // InsertRow creates the row of a key that has none, as it is after the steps so far (SetNow)
 // without an update. set may change all of it, weights and slots.
 func (t *Table) InsertRow(k shard.Key, set func(row []float32)) {
-	if t.waiting != nil {
+	if t.waiting != nil && !t.sketched() {
 		t.waiting.drop(k)
 	}
 	t.take(k)

@@ -37,7 +37,7 @@ func (t *Table) claim(before []float32, k shard.Key, h uint64, guess uint32, g [
 		if before != nil {
 			t.absent(before)
 		}
-		if t.waiting != nil && t.waiting.wait(k, h, *step, t.schema.MinCount) {
+		if t.waiting != nil && t.occurs(k, h, step) {
 			t.admit(k, h, *step)
 		}
 		return claimed{}

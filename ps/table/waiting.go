@@ -11,8 +11,8 @@ import (
 
 // With MinCount above 1 a value has no row until it has occurred so often. Meanwhile it is
 // counted in a table of its own, whose rows are a number: some 23 bytes for each value, its place
-// in the index included. Gradients of values without a row are dropped: whoever computes them
-// reads a common row instead, and pushes them there.
+// in the index included. Large tables count in a sketch instead (sketch.go). Gradients of values
+// without a row are dropped: whoever computes them reads a common row instead, and pushes them there.
 
 // WaitingSuffix ends the name of such a table.
 const WaitingSuffix = "\x00waiting"
@@ -20,14 +20,20 @@ const WaitingSuffix = "\x00waiting"
 // Waiting describes the table that counts the values without a row. Ids of tables are small: its
 // own keeps the hashes of both apart.
 func (s Schema) Waiting() Schema {
-	return Schema{
-		ID: ^s.ID, Name: s.Name + WaitingSuffix, ExpireSteps: s.ExpireSteps, Uses: s.Uses,
-		Columns: []Column{{Name: "count", Width: 1, Optimizer: optim.Config{Name: optim.SGD}}},
+	w := Schema{ID: ^s.ID, Name: s.Name + WaitingSuffix, Columns: []Column{{Name: "count", Width: 1, Optimizer: optim.Config{Name: optim.SGD}}}}
+	if s.Sketched() {
+		w.Columns[0].Width = s.WaitingFloats()
+	} else {
+		w.ExpireSteps, w.Uses = s.ExpireSteps, s.Uses
 	}
+	return w
 }
 
 // WaitingFloats is RowFloats of such a table.
 func (s Schema) WaitingFloats() int {
+	if s.Sketched() {
+		return s.line().Bytes() / 4
+	}
 	n := 1
 	if s.ExpireSteps > 0 {
 		n++
@@ -41,6 +47,17 @@ func (s Schema) WaitingFloats() int {
 // Waiting returns the table of the values that have no row yet, to be stored and loaded; nil
 // where none has to wait.
 func (t *Table) Waiting() *Table { return t.waiting }
+
+// WaitingValues returns how many values wait for a row. With a sketch it is an estimate.
+func (t *Table) WaitingValues() int {
+	switch {
+	case t.waiting == nil:
+		return 0
+	case t.sketched():
+		return max(0, t.sketchedValues()-t.rows) // most rows have waited, and are still in the sketch
+	}
+	return t.waiting.rows
+}
 
 // opens reports whether an update of a key makes its row.
 func (t *Table) opens(k shard.Key) bool {
@@ -62,7 +79,15 @@ func (t *Table) absent(dst []float32) {
 	}
 }
 
-// wait counts the occurrences of a key that has no row, and reports whether they are enough to admit it.
+// occurs counts the occurrences of a key that has no row, and reports whether they are enough to admit it.
+func (t *Table) occurs(k shard.Key, h uint64, step *optim.Step) bool {
+	if t.sketched() {
+		return t.tally(k, step.Count)
+	}
+	return t.waiting.wait(k, h, *step, t.schema.MinCount)
+}
+
+// wait is occurs for the table of exact counts.
 func (t *Table) wait(k shard.Key, h uint64, step optim.Step, enough uint32) bool {
 	row, n := t.find(k, h), step.Count
 	if row != none {
@@ -102,7 +127,7 @@ func (t *Table) admit(k shard.Key, h uint64, step optim.Step) {
 	mem := t.create(k, h)
 	row := t.open(mem)
 	t.Init(row, k)
-	if waited := t.waiting.find(k, h); waited != none {
+	if waited := t.waiting.find(k, h); waited != none && !t.sketched() {
 		t.InheritUses(row, t.waiting, t.waiting.floats(t.waiting.at(waited)))
 		t.waiting.remove(waited)
 	}
@@ -114,6 +139,18 @@ func (t *Table) admit(k shard.Key, h uint64, step optim.Step) {
 	t.store(k, mem, step.T)
 }
 
+// counted returns the count of a value that waits, and whether the table of waiting values has a row for it.
+func (t *Table) counted(k shard.Key) (count uint32, hasPlace bool) {
+	if t.sketched() {
+		return t.tallied(k)
+	}
+	waits, ok := t.waiting.Row(k)
+	if !ok {
+		return 0, false
+	}
+	return math.Float32bits(waits[0]), true
+}
+
 // Growth returns how many bytes an update with so many occurrences of a key adds to rows, waiting
 // values and index, whose places take indexBytes each.
 func (t *Table) Growth(k shard.Key, count uint32, indexBytes int) int {
@@ -121,12 +158,8 @@ func (t *Table) Growth(k shard.Key, count uint32, indexBytes int) int {
 		return 0
 	}
 	if !t.opens(k) {
-		waits, ok := t.waiting.Row(k)
-		if ok {
-			count += math.Float32bits(waits[0])
-		}
-		if count < t.schema.MinCount {
-			if ok {
+		if before, hasPlace := t.counted(k); before+count < t.schema.MinCount {
+			if hasPlace {
 				return 0
 			}
 			return t.waiting.RowBytes() + indexBytes

@@ -1,0 +1,112 @@
+package table
+
+import (
+	"math/bits"
+	"unsafe"
+
+	"github.com/fathom-train/fathom/shard"
+)
+
+// line is the counters of one line of a sketch. They are stored in groups of 64, with one word for each of their bits,
+// the lowest first. So a few operations test or lower a whole group.
+type line struct {
+	shard.Line
+	words []uint64
+}
+
+// probes is how many counters of its line a value has.
+const probes = 3
+
+// lineAt returns the line in memory that is aligned to eight bytes.
+func lineAt(shape shard.Line, mem unsafe.Pointer) line {
+	return line{shape, unsafe.Slice((*uint64)(mem), shape.Bytes()/8)}
+}
+
+// places returns the counters of a value. They do not depend on the number of lines, so a sketch can be resized.
+func (l line) places(k shard.Key) [probes]int {
+	h, mask := uint64(k)*0x9e3779b97f4a7c15, l.Counters-1
+	return [probes]int{int(h>>55) & mask, int(h>>46) & mask, int(h>>37) & mask}
+}
+
+func (l line) group(counter int) []uint64 { return l.words[counter>>6*l.Bits:][:l.Bits] }
+
+func (l line) get(counter int) (n uint32) {
+	for bit, word := range l.group(counter) {
+		n |= uint32(word>>(counter&63)&1) << bit
+	}
+	return n
+}
+
+func (l line) set(counter int, n uint32) {
+	group, at := l.group(counter), counter&63
+	for bit := range group {
+		group[bit] = group[bit]&^(1<<at) | uint64(n>>bit&1)<<at
+	}
+}
+
+// raise sets a counter to n, or as near to that as its bits allow, unless it is higher.
+func (l line) raise(counter int, n uint32) {
+	if n = min(n, 1<<l.Bits-1); n > l.get(counter) {
+		l.set(counter, n)
+	}
+}
+
+// count returns the least counter of a value.
+func (l line) count(k shard.Key) uint32 {
+	at := l.places(k)
+	return min(l.get(at[0]), l.get(at[1]), l.get(at[2]))
+}
+
+// setCount raises the counters of a value that are below n. Leaving the others alone is called a conservative update.
+func (l line) setCount(k shard.Key, n uint32) {
+	for _, counter := range l.places(k) {
+		l.raise(counter, n)
+	}
+}
+
+// reaching returns how many counters are at least 2 to the power of bit.
+func (l line) reaching(bit int) (n int) {
+	for first := 0; first < len(l.words); first += l.Bits {
+		var some uint64
+		for _, word := range l.words[first+bit : first+l.Bits] {
+			some |= word
+		}
+		n += bits.OnesCount64(some)
+	}
+	return n
+}
+
+// crowded reports whether the line has so many values that it overcounts a new one too much. The fewer occurrences make
+// a row, the emptier it must stay. From a min_count of 17 on, an error of a sixteenth to an eighth of that is accepted.
+func (l line) crowded() bool {
+	sixteenths := 14
+	switch l.Bits {
+	case 1:
+		sixteenths = 5
+	case 2:
+		sixteenths = 9
+	}
+	return l.reaching(max(0, l.Bits-4)) > l.Counters*sixteenths/16
+}
+
+// fade takes one from every counter that is not zero.
+func (l line) fade() {
+	for first := 0; first < l.Counters; first += 64 {
+		group := l.group(first)
+		var borrow uint64
+		for _, word := range group {
+			borrow |= word
+		}
+		for bit := range group {
+			group[bit] ^= borrow
+			borrow &= group[bit]
+		}
+	}
+}
+
+// merge raises the counters to those of another line, which may have another shape.
+func (l line) merge(from line) {
+	for counter := range max(l.Counters, from.Counters) {
+		l.raise(counter%l.Counters, from.get(counter%from.Counters))
+	}
+}
