@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fathom-train/fathom/ps/wire"
+	"github.com/fathom-train/fathom/shard"
 )
 
 // The sum of two pushes has the bytes of the push of a worker that had all the lanes.
@@ -81,4 +82,30 @@ func FuzzAdd(f *testing.F) {
 			t.Fatal(err)
 		}
 	})
+}
+
+// A shard takes other bytes for the same lanes as proof of a fault, so the sum of sparse pushes must be cut and packed like a worker's.
+func TestAddedSparsePushesAreThoseOfOneWorker(t *testing.T) {
+	t.Parallel()
+	const rows, width = 9000, 9
+	push := func(id wire.PushID, gradient func(row int) float32) [][]byte {
+		keys, counts, grads := make([]shard.Key, rows), make([]uint32, rows), make([]float32, rows*width)
+		for i := range keys {
+			keys[i], counts[i], grads[i*width] = shard.Key(i), 1+uint32(id.More), gradient(i)
+		}
+		id.Factor, id.Sparse = 1, true
+		b := wire.NewPush(id)
+		b.Rows(0, width, keys, counts, grads)
+		return b.Chunks()
+	}
+	lower := func(row int) float32 { return float32(row % 5 / 4) }
+	upper := func(row int) float32 { return float32(row % 7 / 6) }
+	sum, err := Add(push(wire.PushID{}, lower), push(wire.PushID{Lane: 1}, upper))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := push(wire.PushID{More: 1}, func(row int) float32 { return lower(row) + upper(row) })
+	if len(want) < 2 || !slices.EqualFunc(sum, want, bytes.Equal) {
+		t.Errorf("the sum of %d chunks is not what a worker would push", len(sum))
+	}
 }

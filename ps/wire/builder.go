@@ -19,6 +19,10 @@ type PushBuilder struct {
 	starts []int  // of the chunks in buf
 	inTop  uint32
 	chunks [][]byte
+	// Of a sparse push: the bytes that were left out of the open chunk, and room for the marks and gradients of a section.
+	saved int
+	marks []uint64
+	kept  []float32
 }
 
 // NewPush returns a builder for one push.
@@ -159,7 +163,10 @@ func (b *PushBuilder) begin() {
 
 // header writes the header of a chunk, but for what is known at its end.
 func (b *PushBuilder) header(chunk int) {
-	b.inTop = 0
+	b.inTop, b.saved = 0, 0
+	if b.id.Sparse {
+		b.inTop = sparseFlag
+	}
 	var header [envelopeSize + pushHeaderSize]byte
 	h := header[envelopeSize:]
 	le.PutUint64(h, b.id.Run)
@@ -197,7 +204,7 @@ func (b *PushBuilder) room(size int) int {
 
 // fit is room for the open chunk alone.
 func (b *PushBuilder) fit(size int) int {
-	used := len(b.buf) - b.starts[len(b.starts)-1]
+	used := b.saved + len(b.buf) - b.starts[len(b.starts)-1]
 	return (MaxChunk - used - sectionSize - 8) / size
 }
 
@@ -224,6 +231,9 @@ func (b *PushBuilder) addRows(s RowSection) {
 
 // appendRows writes rows that there is room for.
 func (b *PushBuilder) appendRows(s RowSection) {
+	if b.appendSparse(s, false) {
+		return
+	}
 	b.section(sectionRows, s.Table, s.Width, len(s.Keys), 0)
 	b.buf = appendNumbers(b.buf, s.Keys)
 	b.buf = appendNumbers(b.buf, s.Counts)

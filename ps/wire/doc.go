@@ -17,9 +17,13 @@
 //	push body:   run u64 | step u64 | phase u32 | lane u16 | chunk u16 |
 //	             chunks u16 | more lanes u16 | sections u32 |
 //	             learning-rate factor f32 | attempt u32 | section ...
-//	section:     kind u16 (1 rows, 2 dense, 3 dense in bfloat16, 4 rows in bfloat16) |
+//	section:     kind u16 (1 rows, 2 dense, 3 dense in bfloat16, 4 rows in bfloat16,
+//	             5 sparse rows, 6 sparse rows in bfloat16) |
 //	             table or tensor u16 | width u32 | count u32 | offset u32 | data
 //	rows data:   count keys u64 | count counts u32, padded | count*width f32, padded
+//	sparse data: count keys u64 | count counts u32, padded | a bit for each key, padded |
+//	             the gradients of the keys whose bit is set, padded; offset is their number,
+//	             and the top bit of sections is set in all chunks of such a push
 //	dense data:  count f32 (elements offset..offset+count), padded; in bfloat16
 //	             these and the gradients of rows are the words of kernel.PackBF16
 //
@@ -36,7 +40,7 @@
 // tensors by id), and so are the keys and offsets in them, over all its chunks.
 //
 // Parsers accept any bytes: they return ErrCorrupt or ErrMalformed, never
-// panic, and allocate no more than a few times the size of their input. Slices they return
+// panic, and allocate no more than a few times the size of their input, or of a chunk. Slices they return
 // alias the input where its alignment allows it. The package keeps no state
 // and is safe for concurrent use; builders and parsed values are not.
 package wire

@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/compute/embedding"
@@ -14,13 +15,14 @@ import (
 
 // Packing is how an answer may have the rows of a table; the zero value stands for float32.
 type Packing struct {
-	// Precision is that of the weights but for the first Exact, which stay float32.
+	// Precision is that of the weights but for the first Exact, which stay float32. With embedding.F32 nothing is rounded, but
+	// of a key without a row, which reads as NaNs, only the first is sent. Servers up to 7562e1b0 refuse that.
 	Precision    string
 	Exact, Width int
 }
 
 // packings are the precisions by their number in a request.
-var packings = []string{"", embedding.F16, embedding.F8}
+var packings = []string{"", embedding.F16, embedding.F8, embedding.F32}
 
 // code is the packing in a request: the precision, one bit for Exact, and the width. What does not
 // fit in is not packed.
@@ -39,39 +41,73 @@ func packingOf(code uint16) (p Packing, err error) {
 	}
 	p = Packing{Exact: int(code >> 2 & 1), Width: int(code >> 3)}
 	n := int(code & 3)
-	if n == 0 || n >= len(packings) || p.Width == 0 {
+	if n == 0 || p.Width == 0 {
 		return p, fmt.Errorf("%w: packing %#x of rows", ErrMalformed, code)
 	}
 	p.Precision = packings[n]
 	return p, nil
 }
 
-// packs reports whether the request has tables and wants all of them packed.
-func (r *PullRequest) packs() bool {
-	for _, t := range r.Tables {
-		if t.Packing == (Packing{}) {
-			return false
-		}
+// packed returns the first tables, which an answer has packed. Earlier versions pack all tables or none.
+func (r *PullRequest) packed() []TableKeys {
+	n := slices.IndexFunc(r.Tables, func(t TableKeys) bool { return t.Packing.code() == 0 })
+	switch {
+	case n < 0:
+		return r.Tables
+	case slices.ContainsFunc(r.Tables[:n], func(t TableKeys) bool { return t.Packing.Precision == embedding.F32 }):
+		return r.Tables[:n]
 	}
-	return len(r.Tables) > 0
+	return nil
+}
+
+// append appends a row in its packed form, and may change it.
+func (p Packing) append(dst []byte, row []float32) []byte {
+	switch {
+	case p.Precision != embedding.F32:
+		dst = appendFloats(dst, row[:p.Exact])
+		embedding.Round(p.Precision, row[p.Exact:])
+		return embedding.Encode(p.Precision, dst, row[p.Exact:])
+	case embedding.Absent(row):
+		return appendFloats(dst, row[:1])
+	}
+	return appendFloats(dst, row)
+}
+
+// read is the inverse of append. It returns the bytes behind the row, and false if they are too few for one.
+func (p Packing) read(row []float32, b []byte) (rest []byte, ok bool) {
+	if p.Precision != embedding.F32 {
+		size := 4*p.Exact + int(embedding.WeightBytes(p.Precision))*(p.Width-p.Exact)
+		if len(b) < size {
+			return nil, false
+		}
+		copy(bytesOf(row[:p.Exact]), b)
+		embedding.Decode(p.Precision, row[p.Exact:], b[4*p.Exact:])
+		return b[size:], true
+	}
+	n := copy(bytesOf(row), b)
+	if n < 4 || !embedding.Absent(row) {
+		return b[n:], n == 4*len(row)
+	}
+	for i := range row {
+		row[i] = row[0]
+	}
+	return b[4:], true
 }
 
 // FinishPullReply makes an answer of the values that NewPullReply gave room for: packed, if the request
 // wants that, else as SealPullReply does. It needs no other memory.
 func FinishPullReply(buf []byte, r *PullRequest) []byte {
-	if !r.packs() {
+	tables := r.packed()
+	if len(tables) == 0 {
 		SealPullReply(buf)
 		return buf
 	}
 	values := viewFloats(buf[replyHeaderSize:], (len(buf)-replyHeaderSize)/4)
 	buf = buf[:replyHeaderSize] // what is written never overtakes what is read
-	for _, t := range r.Tables {
+	for _, t := range tables {
 		for range t.Keys {
-			row := values[:t.Packing.Width]
+			buf = t.Packing.append(buf, values[:t.Packing.Width])
 			values = values[t.Packing.Width:]
-			buf = appendFloats(buf, row[:t.Packing.Exact])
-			embedding.Round(t.Packing.Precision, row[t.Packing.Exact:])
-			buf = embedding.Encode(t.Packing.Precision, buf, row[t.Packing.Exact:])
 		}
 	}
 	buf = appendFloats(buf, values)
@@ -111,32 +147,30 @@ func ReadPullReply(b []byte, r *PullRequest, to [][]float32) (version uint64, er
 }
 
 func (r *PullRequest) unpack(b []byte, size, sum uint32, to [][]float32) error {
-	want := 0
-	for i, v := range to {
-		want += 4 * len(v)
-		if i < len(r.Tables) {
-			t := &r.Tables[i]
-			narrow := t.Packing.Width - t.Packing.Exact
-			want -= len(t.Keys) * narrow * (4 - int(embedding.WeightBytes(t.Packing.Precision)))
-		}
-	}
-	if !r.packs() || int(size) != len(b) || len(b) != want {
-		return fmt.Errorf("%w: packed answer of %d bytes, want %d", ErrCorrupt, len(b), want)
+	tables := r.packed()
+	if len(tables) == 0 || int(size) != len(b) {
+		return fmt.Errorf("%w: packed answer of %d bytes for %d packed tables, it says %d", ErrCorrupt, len(b), len(tables), size)
 	}
 	if got := crc32.Checksum(b, castagnoli); got != sum {
 		return fmt.Errorf("%w: packed answer: checksum %#08x, want %#08x", ErrCorrupt, got, sum)
 	}
-	for i, v := range to {
-		if i >= len(r.Tables) {
-			b = b[copy(bytesOf(v), b):]
-			continue
+	for i, t := range tables {
+		for row := range slices.Chunk(to[i], t.Packing.Width) {
+			var ok bool
+			if b, ok = t.Packing.read(row, b); !ok {
+				return fmt.Errorf("%w: packed answer ends within table %d", ErrCorrupt, t.Table)
+			}
 		}
-		p := r.Tables[i].Packing
-		for narrow := int(embedding.WeightBytes(p.Precision)) * (p.Width - p.Exact); len(v) > 0; v = v[p.Width:] {
-			b = b[copy(bytesOf(v[:p.Exact]), b):]
-			embedding.Decode(p.Precision, v[p.Exact:p.Width], b)
-			b = b[narrow:]
-		}
+	}
+	want := 0
+	for _, v := range to[len(tables):] {
+		want += 4 * len(v)
+	}
+	if len(b) != want {
+		return fmt.Errorf("%w: packed answer has %d bytes behind its rows, want %d", ErrCorrupt, len(b), want)
+	}
+	for _, v := range to[len(tables):] {
+		b = b[copy(bytesOf(v), b):]
 	}
 	return nil
 }

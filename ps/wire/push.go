@@ -26,6 +26,8 @@ type PushID struct {
 	// Attempt tells apart computations of one lane that give different gradients:
 	// in mode async, where it is not 0.
 	Attempt uint32
+	// Sparse leaves out the gradients of rows that are zero (sparse.go). Servers up to 7562e1b0 refuse such a push.
+	Sparse bool
 }
 
 // PhaseRelayed is the phase of pushes of which only one has the dense gradients, as the sum of all lanes. A shard refuses
@@ -47,6 +49,9 @@ const (
 	sectionDense    = 2
 	sectionBF16     = 3
 	sectionRowsBF16 = 4
+	// These two are rows without the gradients that are zero.
+	sectionSparse     = 5
+	sectionSparseBF16 = 6
 )
 
 // RowSection holds gradients of rows of one table.
@@ -91,7 +96,7 @@ type Push struct {
 	Dense         []DenseSection // ascending by ID, at most one of each
 
 	scratch  []uint64
-	unpacked []float32 // the gradients of rows that came in bfloat16
+	unpacked []float32 // the gradients of rows that came in bfloat16, or sparse
 }
 
 // ParsePush parses a push command into p, whose slices are reused. They alias
@@ -113,6 +118,7 @@ func ParsePush(cmd []byte, p *Push) error {
 		Phase: le.Uint32(body[16:]), Lane: le.Uint16(body[20:]), More: le.Uint16(body[26:]),
 		Factor: math.Float32frombits(le.Uint32(body[32:])), Attempt: le.Uint32(body[36:]),
 	}
+	p.ID.Sparse = le.Uint32(body[28:])&sparseFlag != 0
 	if !(p.ID.Factor > 0 && p.ID.Factor <= 1) {
 		return fmt.Errorf("%w: learning-rate factor %v of a push, not in (0, 1]", ErrMalformed, p.ID.Factor)
 	}
@@ -125,7 +131,7 @@ func ParsePush(cmd []byte, p *Push) error {
 	}
 	p.Rows, p.Dense = p.Rows[:0], p.Dense[:0]
 	p.unpacked = p.unpacked[:0]
-	sections, rest := le.Uint32(body[28:]), body[pushHeaderSize:]
+	sections, rest := le.Uint32(body[28:])&^sparseFlag, body[pushHeaderSize:]
 	for i := range sections {
 		if rest, err = p.section(rest); err != nil {
 			return fmt.Errorf("%w: section %d of %d: %w", ErrMalformed, i, sections, err)
@@ -164,7 +170,12 @@ func (p *Push) section(b []byte) ([]byte, error) {
 		if width == 0 || offset != 0 {
 			return nil, fmt.Errorf("rows of width %d at offset %d", width, offset)
 		}
-		return p.rows(b, id, int(width), n, kind == sectionRowsBF16)
+		return p.rows(b, id, int(width), n, n, kind == sectionRowsBF16)
+	case sectionSparse, sectionSparseBF16:
+		if width == 0 || offset >= count || !p.ID.Sparse || len(p.unpacked)+n*int(width) > MaxChunk/4 {
+			return nil, fmt.Errorf("%d sparse rows of width %d with %d gradients", n, width, offset)
+		}
+		return p.rows(b, id, int(width), n, int(offset), kind == sectionSparseBF16)
 	case sectionDense, sectionBF16:
 		if size := pad8(4 * n); width != 0 || size > len(b) {
 			return nil, fmt.Errorf("%d elements of width %d in %d bytes", n, width, len(b))
@@ -178,13 +189,18 @@ func (p *Push) section(b []byte) ([]byte, error) {
 	return nil, fmt.Errorf("kind %d is unknown", kind)
 }
 
-// rows parses the data of n rows and returns what is behind them.
-func (p *Push) rows(b []byte, table uint16, width, n int, bf16 bool) ([]byte, error) {
-	floats := n * width
+// rows parses the data of n rows, of which so many are marked as having a gradient, and returns what is behind them.
+func (p *Push) rows(b []byte, table uint16, width, n, marked int, bf16 bool) ([]byte, error) {
+	floats := marked * width
 	if bf16 {
 		floats = kernel.BF16Words(floats)
 	}
-	size := 8*n + pad8(4*n) + pad8(4*floats)
+	marks := 8*n + pad8(4*n)
+	grads := marks
+	if marked < n {
+		grads += pad8((n + 7) / 8)
+	}
+	size := grads + pad8(4*floats)
 	if size > len(b) {
 		return nil, fmt.Errorf("%d rows of width %d in %d bytes", n, width, len(b))
 	}
@@ -201,13 +217,20 @@ func (p *Push) rows(b []byte, table uint16, width, n int, bf16 bool) ([]byte, er
 		}
 	}
 	s.Counts = viewCounts(b[8*n:], n)
-	s.Grads = viewFloats(b[8*n+pad8(4*n):], floats)
-	if bf16 {
+	s.Grads = viewFloats(b[grads:], floats)
+	if bf16 || marked < n {
 		from := len(p.unpacked)
 		p.unpacked = slices.Grow(p.unpacked, n*width)[:from+n*width]
 		copy(p.unpacked[from:], s.Grads)
 		s.Grads = p.unpacked[from:]
-		kernel.UnpackBF16(s.Grads)
+	}
+	if bf16 {
+		kernel.UnpackBF16(s.Grads[:marked*width])
+	}
+	if marked < n {
+		if err := spreadRows(s.Grads, width, marked, b[marks:grads]); err != nil {
+			return nil, err
+		}
 	}
 	p.Rows = append(p.Rows, s)
 	return b[size:], nil

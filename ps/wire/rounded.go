@@ -11,13 +11,20 @@ func (p *Push) Rounded(rounds func(table uint16) bool) []byte {
 	b := PushBuilder{id: p.ID, rows: p.Rows, dense: p.Dense}
 	b.buf = make([]byte, 0, b.bound())
 	b.header(int(p.Chunk))
-	var words []float32
+	var words, rounded []float32
 	for _, s := range p.Rows {
 		if !rounds(s.Table) {
 			b.appendRows(s)
 			continue
 		}
-		words = kernel.PackBF16(slices.Grow(words[:0], kernel.BF16Words(len(s.Grads))), s.Grads)
+		words = kernel.PackBF16(slices.Grow(words[:0], len(s.Grads)), s.Grads)
+		if p.ID.Sparse { // a tiny gradient may have become zero, and rounding twice must give the same bytes
+			s.Grads = append(rounded[:0], words[:len(s.Grads)]...)
+			rounded = s.Grads
+			if kernel.UnpackBF16(s.Grads); b.appendSparse(s, true) {
+				continue
+			}
+		}
 		b.section(sectionRowsBF16, s.Table, s.Width, len(s.Keys), 0)
 		b.buf = appendNumbers(b.buf, s.Keys)
 		b.buf = appendNumbers(b.buf, s.Counts)

@@ -359,7 +359,7 @@ func TestMalformedPushesAreRefused(t *testing.T) {
 	f("learning-rate factor 2 of", func(b []byte) { le.PutUint32(b[body+32:], 0x40000000) })
 	f("shorter than its header", func(b []byte) { b[body+28] = 4 })
 	f("behind the last section", func(b []byte) { b[body+28] = 2 })
-	f("kind 5 is unknown", func(b []byte) { b[first] = 5 })
+	f("kind 7 is unknown", func(b []byte) { b[first] = 7 })
 	f("0 elements", func(b []byte) { b[first+8] = 0 })
 	f("elements of width", func(b []byte) { le.PutUint32(b[first+8:], 1<<31) })
 	f("elements of width", func(b []byte) { le.PutUint32(b[first+4:], MaxRowWidth+1) })
