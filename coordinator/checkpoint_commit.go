@@ -191,7 +191,7 @@ func (c *checkpoints) manifest(a *attempt) (*checkpoint.Manifest, error) {
 func (l *layout) checkpointSchema() checkpoint.Schema {
 	var s checkpoint.Schema
 	for _, t := range l.tables {
-		w := checkpoint.Table{ID: uint32(t.ID), Name: t.Name}
+		w := checkpoint.Table{ID: uint32(t.ID), Name: t.Name, Sketch: t.Sketch}
 		for _, c := range t.Columns {
 			w.Columns = append(w.Columns, checkpoint.Column{Name: c.Name, Width: uint32(c.Width), Optimizer: encode(c.Optimizer)})
 		}

@@ -45,7 +45,7 @@ func (a *app) newDataInspect() *cobra.Command {
 			if len(j.Spec.Data.Fields) == 0 && j.Spec.Data.Format != job.FormatSynthetic {
 				return a.proposeFields(cmd.Context(), j.Spec.Data, o)
 			}
-			found, err := inspect(cmd.Context(), j.Spec.Data, process.NewLogger(a.err, log.level))
+			found, err := inspect(cmd.Context(), j, process.NewLogger(a.err, log.level))
 			if err != nil {
 				return fmt.Errorf("inspect the data of %s: %w", args[0], err)
 			}
@@ -53,6 +53,7 @@ func (a *app) newDataInspect() *cobra.Command {
 				return writeJSON(a.out, found)
 			}
 			report.WriteData(a.out, found.Report)
+			found.Tables.write(a.out)
 			if found.Information != nil {
 				fmt.Fprintln(a.out)
 				found.Information.Write(a.out)
@@ -72,6 +73,8 @@ func (a *app) newDataInspect() *cobra.Command {
 // inspected is what data inspect finds.
 type inspected struct {
 	*dataset.Report
+	// Tables is nil for generated data, whose job tells its size.
+	Tables *tableSize `json:"tables,omitempty"`
 	// Information is nil where all records have the same label, and with many fields.
 	Information *diagnose.Information `json:"information,omitempty"`
 }
@@ -91,8 +94,43 @@ func asTrained(d job.Data) job.Data {
 	return d
 }
 
-func inspect(ctx context.Context, d job.Data, log *slog.Logger) (*inspected, error) {
-	d = asTrained(d)
+// tableSize is what the embedding tables of a job get from its training split.
+type tableSize struct {
+	Records int64 `json:"records"`
+	Rows    int64 `json:"rows"`
+	Waiting int64 `json:"waiting"`
+}
+
+func tableSizeOf(j *job.Job, data *dataset.Set) (*tableSize, error) {
+	train, ok := data.Split("train")
+	if !ok || j.Spec.Data.Format == job.FormatSynthetic {
+		return nil, nil
+	}
+	facts := job.Facts{Records: train.Rows(), Positives: -1, Values: map[string]int64{}, Rare: map[string][]int64{}}
+	for _, f := range data.FieldValues() {
+		facts.Values[f.Field] = f.Distinct
+		facts.Rare[f.Field] = f.Rare
+	}
+	size, err := j.SizeOf(facts)
+	return &tableSize{size.Records, size.IDs, size.Waiting}, err
+}
+
+// write does nothing if s is nil.
+func (s *tableSize) write(w io.Writer) {
+	if s == nil || s.Rows == 0 {
+		return
+	}
+	flags := fmt.Sprintf("--train-rows %d --rows %d", s.Records, s.Rows)
+	fmt.Fprintf(w, "\nthe embedding tables get about %s rows", show.Grouped(s.Rows))
+	if s.Waiting > 0 {
+		flags += fmt.Sprintf(" --waiting %d", s.Waiting)
+		fmt.Fprintf(w, ", and min_count leaves about %s values without one", show.Grouped(s.Waiting))
+	}
+	fmt.Fprintf(w, "\nfor fathom job explain and fathom launch: %s\n", flags)
+}
+
+func inspect(ctx context.Context, j *job.Job, log *slog.Logger) (*inspected, error) {
+	d := asTrained(j.Spec.Data)
 	data, err := dataset.Open(ctx, d, log)
 	if err != nil {
 		return nil, err
@@ -103,6 +141,9 @@ func inspect(ctx context.Context, d job.Data, log *slog.Logger) (*inspected, err
 		return nil, err
 	}
 	found.Format = d.Format
+	if found.Tables, err = tableSizeOf(j, data); err != nil {
+		return nil, err
+	}
 	if len(found.Fields) > informingFields {
 		return found, nil
 	}

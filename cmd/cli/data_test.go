@@ -30,6 +30,10 @@ func TestDataInspect(t *testing.T) {
 			t.Errorf("%q is missing in:\n%s", want, out)
 		}
 	}
+	_, out, _ = command(t, nil, "data", "inspect", path, "--set", "embedding.min_count=2")
+	if want := "and min_count leaves about 2 values without one"; !strings.Contains(out, want) || !strings.Contains(out, "--waiting 2\n") {
+		t.Errorf("%q is missing in:\n%s", want, out)
+	}
 	var r dataset.Report
 	_, out, _ = command(t, nil, "data", "inspect", path, "-o", "json")
 	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Fields) != 2 {

@@ -18,7 +18,7 @@ var flagGroups = []struct{ title, names string }{
 	{"Update", "from follow once new-only keep-shape keep-models fail-on-gate force-publish serve"},
 	{"Recommender", "catalog events events-flush events-max events-rate events-redis"},
 	{"Cluster", "workers ps replicas shards training-budget layout coordinators etcd pool standing on queue scheduler"},
-	{"Resource", `rows train-rows worker-cpu worker-memory worker-scratch server-cpu server-memory server-scratch server-storage
+	{"Resource", `rows waiting train-rows worker-cpu worker-memory worker-scratch server-cpu server-memory server-scratch server-storage
 		coordinator-memory coordinator-scratch etcd-storage storage-class data-claim table-cache realtime`},
 	{"Recovery", "resume from-checkpoint restore replace-lost-nodes"},
 	{"Security", "credentials env-secret secret secrets ca-secret etcd-secret issuer audit-file plain insecure"},

@@ -61,7 +61,7 @@ func (a *app) newJobExplain() *cobra.Command {
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if o == outputJSON && (network || size != job.Size{}) {
-				return fault.Input(errors.New("-o json prints only the job: leave out --network, --rows and --train-rows"))
+				return fault.Input(errors.New("-o json prints only the job: leave out --network, --rows, --waiting and --train-rows"))
 			}
 			if err := launcher.CheckSize(size); err != nil {
 				return err
@@ -83,6 +83,7 @@ func (a *app) newJobExplain() *cobra.Command {
 	cmd.Flags().BoolVar(&network, "network", false, "print only the model, as a list of blocks that you can edit")
 	cmd.Flags().Int64Var(&size.Records, "train-rows", 0, "number of training records, if known (not needed for synthetic data)")
 	cmd.Flags().Int64Var(&size.IDs, "rows", 0, "number of embedding rows, if known (fathom data inspect counts them)")
+	cmd.Flags().Int64Var(&size.Waiting, "waiting", 0, "number of values that min_count leaves without a row, if known (fathom data inspect counts them)")
 	o.add(cmd)
 	return cmd
 }

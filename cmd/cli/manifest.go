@@ -42,6 +42,7 @@ func (f *manifestFlags) add(cmd *cobra.Command) {
 	flags.StringToStringVar(&l.PageAnnotation, "page-annotation", nil, "annotation for the Ingress of --page-host, KEY=VALUE (repeatable)")
 	flags.StringVar(&l.Scheduler, "scheduler", "", "scheduler of the workers' pods, such as volcano (default the cluster's)")
 	flags.Int64Var(&l.Rows, "rows", 0, "expected number of embedding rows, to plan shards, memory and volumes")
+	flags.Int64Var(&l.Waiting, "waiting", 0, "expected number of values that min_count leaves without a row, to plan memory and volumes")
 	flags.Int64Var(&l.TrainRows, "train-rows", 0, "expected number of training records, with --follow of one file, to plan the coordinators (default five times --rows)")
 	flags.IntVar(&l.ServerMemory, "server-memory", 0, "memory of a server in GiB (default what --rows or the generated data need, and a fifth more)")
 	flags.StringArrayVar(&l.Pool, "pool", nil, "pool of servers with settings of their own, counted in spec.cluster.ps (repeatable): "+launcher.PoolUsage)

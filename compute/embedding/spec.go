@@ -94,10 +94,23 @@ type Spec struct {
 	MinCount int64 `json:"min_count,omitempty"`
 	// ExpireSteps is after how many steps without its value a row leaves; 0: it stays.
 	ExpireSteps int64 `json:"expire_steps,omitempty"`
+	// ExactCounts keeps the tables from counting their rare values in Sketches, which the first pass sizes.
+	ExactCounts bool     `json:"exact_counts,omitempty"`
+	Sketches    []Sketch `json:"sketches,omitempty"`
 	// Fields lists the fields that differ.
 	Fields []Field `json:"fields,omitempty"`
 	// Selector lets every sample see only the dimensions of its cluster; nil: all do.
 	Selector *Selector `json:"selector,omitempty"`
+}
+
+// Sketch counts the values of a table that wait for a row.
+type Sketch struct {
+	// Table is the name WithoutWidth.
+	Table string `json:"table"`
+	// Size is the number of its lines in each of the shard.Parts.
+	Size int `json:"size"`
+	// Wanted is how many lines in all the values that it has counted call for.
+	Wanted int64 `json:"wanted,omitempty"`
 }
 
 // Selector describes a network that tells the cluster of a sample, and the clusters.

@@ -140,6 +140,9 @@ func (j *Job) Like(of *Job) *Job {
 			s.Spec.From.Lanes = of.Spec.From.Lanes
 		}
 	}
+	if e := &s.Spec.Embedding; len(j.Spec.Auto) > 0 && (len(of.Spec.Auto) == 0 || e.Sketches == nil) {
+		e.Sketches = of.Spec.Embedding.Sketches
+	}
 	// Parsing the file of a job that an earlier release has begun must not make it another job.
 	if d, was := &s.Spec.Data, of.Spec.Data; d.Rules == d.defaultRules() && was.Rules >= RulesNormal && was.Rules < d.Rules {
 		if d.Rules = was.Rules; d.Quotes == QuotesAuto {

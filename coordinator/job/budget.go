@@ -100,6 +100,9 @@ func (j *Job) ShardMap() shard.Map {
 	if j.Spec.Budget.TrainingBytes() > 0 {
 		return shard.EvenRegions(j.Spec.Cluster.Shards)
 	}
+	if j.Sketches() {
+		return shard.EvenParts(j.Spec.Cluster.Shards)
+	}
 	return shard.Even(j.Spec.Cluster.Shards)
 }
 

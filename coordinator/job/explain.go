@@ -32,7 +32,7 @@ func (j *Job) ExplainFor(w io.Writer, given Given, size Size) error {
 		return fmt.Errorf("explain job: %w", err)
 	}
 	idle := j.Idle(size.Records)
-	j, m := j.withStateFor(size.IDs).marked(given, size.Records)
+	j, m := j.withStateFor(size.IDs+size.Waiting).marked(given, size.Records)
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "# job %s, resolved; values marked \"default\" were not given\n", j.Metadata.Name)
 	encoder := yaml.NewEncoder(&b)
@@ -140,7 +140,9 @@ func (j *Job) summary(w io.Writer, size Size, idle []string) error {
 	}
 	fmt.Fprintf(w, "# parameters: %s of the network, and %s\n", group(network), perRow(tables))
 
-	rows, known, err := j.RowsMax(cmp.Or(size.IDs, 1_000_000))
+	assumed := size
+	assumed.IDs = cmp.Or(size.IDs, 1_000_000)
+	rows, known, err := j.rowsFor(assumed)
 	if err != nil {
 		return err
 	}
@@ -155,14 +157,18 @@ func (j *Job) summary(w io.Writer, size Size, idle []string) error {
 	if !known && size.IDs > 0 {
 		of = group(all)
 	}
-	m, err := j.MemoryPerServer(rows)
+	m, err := j.MemoryFor(assumed, j.Spec.Cluster.Shards, j.Spec.Cluster.PS)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "# memory of one server, predicted: %s for %s rows of %d bytes, %s for the network, %s for the process; give it %s\n",
-		mebibytes(m.Rows), of, m.Row, mebibytes(m.Dense), mebibytes(m.Process), mebibytes(m.Wanted))
-	j.explainIDs(w, tables)
-	if err := j.explainCluster(w, size, rows, known || size.IDs > 0); err != nil {
+	counts := ""
+	if m.Counts > 0 {
+		counts = mebibytes(m.Counts) + " for the values that wait for a row, "
+	}
+	fmt.Fprintf(w, "# memory of one server, predicted: %s for %s rows of %d bytes, %s%s for the network, %s for the process; give it %s\n",
+		mebibytes(m.Rows), of, m.Row, counts, mebibytes(m.Dense), mebibytes(m.Process), mebibytes(m.Wanted))
+	j.explainIDs(w, tables, m)
+	if err := j.explainCluster(w, size, known || size.IDs > 0); err != nil {
 		return err
 	}
 	for _, warning := range idle {

@@ -113,7 +113,10 @@ func TestMemoryPerServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Memory{Row: 4*15 + 24, Rows: 1000 * 84, Dense: 24, Process: 256 << 20}
+	want := Memory{Row: 4*15 + 24, Rows: 1000 * 84, Dense: 24, Process: m.Process}
+	if m.Process < 128<<20 || m.Process > 140<<20 {
+		t.Errorf("a replica with small steps needs %d bytes for its process", m.Process)
+	}
 	want.Total = want.Rows + want.Dense + want.Process
 	want.Wanted = want.Total
 	if diff := cmp.Diff(want, m); diff != "" {

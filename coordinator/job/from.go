@@ -96,6 +96,7 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	if next.inherits(autoMinCount) && j.Spec.Embedding.Method == before.Spec.Embedding.Method {
 		next.Spec.Embedding.MinCount = before.Spec.Embedding.MinCount
 	}
+	next.Spec.Embedding.Sketches = before.Spec.Embedding.Sketches
 	if next.inherits(autoTables) {
 		next.Spec.Embedding.Tables = before.Spec.Embedding.Tables
 	}

@@ -14,15 +14,16 @@ import (
 //	share   = ceil(shards * replicas / servers) / shards
 //	row     = sum over columns of their weights and slots as they are stored + indexBytesPerRow
 //	rows    = sum over tables of rows * row
+//	counts  = the sketches, or waitingBytes for each value that waits for a row
 //	network = 4 * sum over tensors of size * (1 + slots + pre-images)
-//	total   = share * (rows + network) + processBytes
+//	total   = share * (rows + counts + network) + process
 type Memory struct {
 	// Row is one row with its optimizer state and its place in the index, of the
 	// table where it is largest.
 	Row int64
-	// Rows, Dense and Process are the parts of Total: the server's share of the
-	// rows, its share of the tensors, and the process itself.
-	Rows, Dense, Process, Total int64
+	// Rows, Counts, Dense and Process are the parts of Total: the server's share of the
+	// rows, of the values that wait for one and of the tensors, and the process itself.
+	Rows, Counts, Dense, Process, Total int64
 	// Wanted is what the server should have: it takes new rows only while they, and as many as a
 	// snapshot and a checkpoint may copy, fit into four fifths of its memory.
 	Wanted int64
@@ -34,11 +35,15 @@ const (
 	indexBytesPerRow = 24
 	// copiedPart is the part of the rows that a snapshot and a checkpoint together may copy (table.AsidePart).
 	copiedPart = 16
-	// waitingBytes is a value that waits for its row: its key, its count, the last step with it, and
+	// waitingBytes is a value that waits for its row with an exact count: its key, its count, the last step with it, and
 	// its place in the index.
 	waitingBytes = 29
-	// processBytes is the program, and steps on their way: with 80,000 new rows of 17 weights in each.
-	processBytes = 256 << 20
+	// idleBytes is the program with the spare room of its tables, and logBytes what replicas keep of their logs besides.
+	idleBytes, logBytes = 96 << 20, 32 << 20
+	// stepCopies is how many times the bytes of a step a server holds in pulls, pushes and garbage. Replicas hold twice as many.
+	stepCopies = 8
+	// processBytesMax was measured with 80,000 new rows of 17 weights in each step. Larger steps are spread over more servers.
+	processBytesMax = 256 << 20
 )
 
 // MemoryPerServer predicts the memory of the parameter server with the most
@@ -50,11 +55,38 @@ func (j *Job) MemoryPerServer(rows []int64) (Memory, error) {
 // MemoryOfServers is MemoryPerServer of some servers that have some of the shards
 // among them, such as a pool.
 func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error) {
+	return j.memory(rows, 0, shards, servers)
+}
+
+// MemoryFor is MemoryOfServers for data of a size.
+func (j *Job) MemoryFor(size Size, shards, servers int) (Memory, error) {
+	rows, _, err := j.rowsFor(size)
+	if err != nil {
+		return Memory{}, err
+	}
+	return j.memory(rows, size.Waiting, shards, servers)
+}
+
+// rowsFor is RowsMax for data of a size. The counters of statistics have a row for the values that wait, too.
+func (j *Job) rowsFor(size Size) (rows []int64, known bool, err error) {
+	if rows, known, err = j.RowsMax(size.IDs + size.Waiting); err != nil || size.Waiting == 0 {
+		return rows, known, err
+	}
+	tables, err := j.Tables()
+	if err != nil {
+		return nil, false, err
+	}
+	admitted, _, err := j.RowsMax(size.IDs)
+	copy(rows[:len(tables)], admitted)
+	return rows, known, err
+}
+
+func (j *Job) memory(rows []int64, waiting int64, shards, servers int) (Memory, error) {
 	var ids int64
 	for _, n := range rows {
 		ids += n
 	}
-	j = j.withStateFor(ids)
+	j = j.withStateFor(ids + waiting)
 	tables, err := j.StoredTables()
 	if err != nil {
 		return Memory{}, err
@@ -73,8 +105,10 @@ func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error)
 		m.Row = max(m.Row, row)
 		tableBytes += rows[i] * row
 	}
+	countBytes := j.countBytes(tables, ids, waiting)
 	if budget := j.Spec.Budget.TrainingBytes(); budget > 0 {
-		tableBytes = min(tableBytes, budget)
+		countBytes = min(countBytes, budget/sketchPart)
+		tableBytes = min(tableBytes, budget-countBytes)
 	}
 	for _, d := range dense {
 		n, err := floatsOf(d.Size, d.Optimizer)
@@ -84,12 +118,34 @@ func (j *Job) MemoryOfServers(rows []int64, shards, servers int) (Memory, error)
 		// Its values before the last steps are kept too, for workers behind.
 		denseFloats += n + int64(d.Size)*int64(j.PreImages())
 	}
-	m.Process = processBytes
+	m.Process = j.processBytes(tables, dense, shards, servers)
 	m.Rows = j.ofServer(tableBytes, shards, servers)
 	m.Dense = j.ofServer(4*denseFloats, shards, servers)
-	m.Total = m.Rows + m.Dense + m.Process
-	m.Wanted = max(m.Total, (m.Rows+m.Dense+m.Rows/copiedPart)/4*5)
+	m.Counts = j.ofServer(countBytes, shards, servers)
+	held := m.Rows + m.Counts
+	m.Total = held + m.Dense + m.Process
+	m.Wanted = max(m.Total, (held+m.Dense+held/copiedPart)/4*5)
 	return m, nil
+}
+
+// processBytes is what the fullest of some servers needs beside the model. The constants were fitted to the peak resident memory.
+func (j *Job) processBytes(tables []Table, dense []Dense, shards, servers int) int64 {
+	var step int64
+	for _, t := range tables {
+		pushed := int64(12) // a key and its count
+		for _, c := range t.Columns {
+			pushed += 4 * int64(c.Width)
+		}
+		step += int64(j.Spec.Train.BatchSize) * int64(len(t.Fields)) / 2 * pushed // about every second key of a batch is new in it
+	}
+	for _, d := range dense {
+		step += 4 * int64(d.Size)
+	}
+	bytes := stepCopies * j.ofServer(step, shards, servers)
+	if j.Spec.Cluster.Replicas > 1 {
+		bytes = 2*bytes + logBytes
+	}
+	return min(idleBytes+bytes, processBytesMax)
 }
 
 // rowBytes is what a row of a table takes on a server.

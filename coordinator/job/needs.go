@@ -10,6 +10,7 @@ import (
 type Size struct {
 	Records int64 // of the training split
 	IDs     int64 // rows of all embedding tables
+	Waiting int64 // values that min_count leaves without a row
 }
 
 // Needs is what the processes of a job are predicted to need beside the servers' memory, in bytes. Like Memory it is
@@ -37,11 +38,11 @@ const (
 // Needs predicts them for some servers that have some of the shards among them. With everyFile, as when files are
 // followed, the training records are scored too. The job must be valid.
 func (j *Job) Needs(size Size, shards, servers int, everyFile bool) (Needs, error) {
-	rows, _, err := j.RowsMax(size.IDs)
+	rows, _, err := j.rowsFor(size)
 	if err != nil {
 		return Needs{}, err
 	}
-	m, err := j.MemoryOfServers(rows, shards, servers)
+	m, err := j.MemoryFor(size, shards, servers)
 	if err != nil {
 		return Needs{}, err
 	}
@@ -50,7 +51,7 @@ func (j *Job) Needs(size Size, shards, servers int, everyFile bool) (Needs, erro
 		return Needs{}, err
 	}
 	replicas := int64((shards*j.Spec.Cluster.Replicas-1)/servers + 1)
-	n := Needs{ServerDisk: diskShares*(m.Rows+m.Dense) + replicas*smallLog}
+	n := Needs{ServerDisk: diskShares*(m.Rows+m.Counts+m.Dense) + replicas*smallLog}
 	for i, t := range tables {
 		row := int64(8) // its key
 		for _, c := range t.Columns {
@@ -60,7 +61,7 @@ func (j *Job) Needs(size Size, shards, servers int, everyFile bool) (Needs, erro
 	}
 	scored := size.Records
 	if scored == 0 {
-		scored = recordsPerID * size.IDs
+		scored = recordsPerID * (size.IDs + size.Waiting)
 	}
 	if s := j.Spec.Data.Synthetic; s != nil {
 		scored = max(s.ValidRows, s.TestRows)
@@ -131,8 +132,8 @@ func lanesText(lanes int, known bool) string {
 // usualServer is the memory of the machines that explainCluster counts.
 const usualServer = 64 << 30
 
-// explainCluster reports what cluster the job needs for tables of so many rows, and what would bound its speed.
-func (j *Job) explainCluster(w io.Writer, size Size, rows []int64, sized bool) error {
+// explainCluster reports what cluster the job needs for data of a size, and what would bound its speed.
+func (j *Job) explainCluster(w io.Writer, size Size, sized bool) error {
 	k := j.Spec.Cluster
 	fmt.Fprintf(w, "# cluster: workers %d, servers %d, shards %d, replicas %d; it can use one worker for each of its %d lanes\n",
 		k.Workers, k.PS, k.Shards, k.Replicas, j.Spec.Train.Lanes)
@@ -162,7 +163,7 @@ func (j *Job) explainCluster(w io.Writer, size Size, rows []int64, sized bool) e
 		mebibytes(n.ServerDisk), mebibytes(n.Scores), mebibytes(n.Export))
 	for servers := k.Replicas; servers <= ShardsMax; servers++ {
 		shards := min(shardsPerServer*servers, ShardsMax)
-		m, err := j.WithShards(shards).MemoryOfServers(rows, shards, servers)
+		m, err := j.WithShards(shards).MemoryFor(size, shards, servers)
 		if err != nil {
 			return err
 		}

@@ -24,13 +24,16 @@ type Facts struct {
 	Parts int
 	// Values has the number of different values by field, as far as they were counted.
 	Values map[string]int64
-	// Rare has, by field, about how many values occur exactly once, twice and so on, up to RareCounts times. It is empty for
-	// a field whose occurrences were not counted.
+	// Rare has, by field, about how many values occur exactly once, twice and so on, up to RareCounts times, and then 5 to 8
+	// times, 9 to 16 times and so on: see CountClass. It is empty for a field whose occurrences were not counted.
 	Rare map[string][]int64
 }
 
 // RareCounts is the most occurrences of a rare value.
 const RareCounts = 4
+
+// CountClasses is the length of Facts.Rare. The last class has the values that occur more than 128 times.
+const CountClasses = 10
 
 // defaultRule works out one setting that a job leaves out.
 type defaultRule struct {
@@ -142,6 +145,9 @@ func (j *Job) Resolve(f Facts) *Job {
 			s.Spec.Embedding.Tables = "" // its default follows from min_count
 		}
 		*s = s.WithDefaults()
+	}
+	if len(j.Spec.Auto) > 0 && len(f.Rare) > 0 { // a job that has begun keeps its way of counting
+		s.Spec.Embedding.Sketches = s.sketchesFor(f)
 	}
 	return s
 }

@@ -20,6 +20,9 @@ type Resource struct {
 	} `json:"spec"`
 }
 
+// Size returns what the launch is told of the data.
+func (l *Launch) Size() Size { return Size{Records: l.TrainRows, IDs: l.Rows, Waiting: l.Waiting} }
+
 // Launch says how a job runs on Kubernetes. A zero value is left out.
 type Launch struct {
 	// These stand for the flags of fathom launch that have their names.
@@ -33,6 +36,7 @@ type Launch struct {
 	CASecret           string            `json:"ca_secret,omitempty"`
 	DataClaim          string            `json:"data_claim,omitempty"`
 	Rows               int64             `json:"rows,omitempty"`
+	Waiting            int64             `json:"waiting,omitempty"`
 	TrainRows          int64             `json:"train_rows,omitempty"`
 	ServerCPU          int               `json:"server_cpu,omitempty"`
 	ServerMemory       int               `json:"server_memory,omitempty"`
@@ -109,6 +113,7 @@ var resourceRules = map[string]rule{
 	"spec.launch.ca_secret":                  means("A secret with the certificates of a private authority to trust, such as that of your object store."),
 	"spec.launch.data_claim":                 means("A volume claim with the data, which is mounted at `spec.data.root`."),
 	"spec.launch.rows":                       means("The expected number of embedding rows, from which shards, memory and volumes are planned. `fathom data inspect` counts them.").in(0, rowsMax),
+	"spec.launch.waiting":                    means("The expected number of values that `min_count` leaves without a row. `fathom data inspect` counts them too.").in(0, rowsMax),
 	"spec.launch.train_rows":                 means("The expected number of training records, or with `follow` those of one file.").in(0, rowsMax).byDefault("five times `rows`"),
 	"spec.launch.server_cpu":                 means("The CPU request of a parameter server, in thousandths of a processor.").in(0, amountMax).byDefault(bySize),
 	"spec.launch.server_memory":              means("The memory of a parameter server, in GiB.").in(0, amountMax).byDefault(bySize),

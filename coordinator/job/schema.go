@@ -36,6 +36,8 @@ type Table struct {
 	// MinCount, ExpireSteps and Common are those of embedding.Table.
 	MinCount, ExpireSteps int64
 	Common                []shard.Key
+	// Sketch is the Size of its embedding.Sketch, or 0 for exact counts. Only StoredTables sets it.
+	Sketch int
 	// Precision is the format that its embeddings are stored in.
 	Precision string
 	// State is the format of its rows on the servers; empty: float32.

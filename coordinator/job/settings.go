@@ -173,6 +173,7 @@ var settings = map[string]setting{
 	"spec.embedding.buckets":             {effect: compared},
 	"spec.embedding.chunk_width":         {effect: compared},
 	"spec.embedding.combine":             {effect: compared},
+	"spec.embedding.exact_counts":        {},
 	"spec.embedding.expire_steps":        {effect: compared},
 	"spec.embedding.fields":              {effect: compared},
 	"spec.embedding.fields[].dims":       {writer: byFathom, effect: compared},
@@ -186,6 +187,7 @@ var settings = map[string]setting{
 	"spec.embedding.scales":              {writer: byFathom, effect: compared},
 	"spec.embedding.selector":            {writer: byEither, effect: otherNetwork},
 	"spec.embedding.shared_tables":       {effect: compared},
+	"spec.embedding.sketches":            {writer: byFathom},
 	"spec.embedding.tables":              {effect: compared},
 	"spec.embedding.width":               {effect: compared},
 

@@ -74,6 +74,7 @@ func (j *Job) StoredTables() ([]Table, error) {
 			Columns: []Column{{Name: embedding.CounterColumn, Width: embedding.CounterWidth, Optimizer: optim.Config{Name: optim.Sum}}}})
 	}
 	j.notingAges(tables, plan)
+	j.giveSketches(tables)
 	return tables, nil
 }
 

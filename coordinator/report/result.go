@@ -111,7 +111,7 @@ type Table struct {
 	Rows       uint64 `json:"rows,omitempty"`
 	Parameters uint64 `json:"parameters"`
 	Bytes      uint64 `json:"bytes"`
-	StateBytes uint64 `json:"state_bytes"` // with the optimizer's slots
+	StateBytes uint64 `json:"state_bytes"` // with the optimizer's slots, and the counts of values without a row
 }
 
 // Cluster is the size of the cluster that the job asked for.

@@ -79,3 +79,51 @@ func TestMinCountCountsRecordsNotEpochs(t *testing.T) {
 		t.Errorf("these users have rows:\n%s", rows)
 	}
 }
+
+// rareIDs returns a job for 28,000 records with ten fields, in which a few values come often and all others once.
+func rareIDs(t *testing.T, day int) string {
+	r := rand.New(rand.NewPCG(uint64(day), 0))
+	var b strings.Builder
+	b.WriteString("a,b,c,d,e,f,g,h,i,j,label\n")
+	for n := range 28_000 {
+		for range 10 {
+			switch {
+			case n < 3: // only both days together give this value a row
+				b.WriteString("slow,")
+			case r.IntN(100) == 0:
+				fmt.Fprintf(&b, "often%d,", r.IntN(10))
+			default:
+				fmt.Fprintf(&b, "%d-%d,", day, n)
+			}
+		}
+		fmt.Fprintln(&b, r.IntN(2))
+	}
+	return process.WriteFile(t, "job.yaml", `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: rare}, spec: {defaults: 2,
+data: {format: csv, train: [`+process.WriteFile(t, "day.csv", b.String())+`], fields: [{name: a}, {name: b}, {name: c}, {name: d}, {name: e}, {name: f}, {name: g}, {name: h}, {name: i}, {name: j}]},
+model: {name: fm, embedding_dim: 2}, embedding: {min_count: 5}, train: {epochs: 1, batch_size: 4096}, cluster: {workers: 1, ps: 1}, checkpoint: {at_end: true}}}`)
+}
+
+func TestSketchedCountsGoOnInOtherShards(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	first := process.StartRun(t, nil, "run", rareIDs(t, 1), "--shards", "3", "--no-export")
+	var state uint64
+	for _, table := range first.Result(process.Limit).Tables {
+		state += table.StateBytes
+	}
+	if state < 280_000 || state > 5*280_000 {
+		t.Errorf("the servers hold %d bytes for 280,000 values that wait", state)
+	}
+	next := rareIDs(t, 2)
+	var hashes []string
+	for _, shards := range []string{"1", "5"} {
+		result := process.StartRun(t, nil, "run", next, "--shards", shards, "--from", first.Workdir, "--no-export").Result(process.Limit)
+		if ids := result.IDs[0]; ids.Rows != 12 || ids.Waiting < 50_000 || ids.Waiting > 60_000 {
+			t.Errorf("after the second day there are %+v, want rows for the common value, the ten frequent ones and the slow one", ids)
+		}
+		hashes = append(hashes, result.ModelHash)
+	}
+	if hashes[0] != hashes[1] {
+		t.Errorf("the update gives the models %v", hashes)
+	}
+}

@@ -85,7 +85,8 @@ func servedJob(j *job.Job, trained []byte, tables []table.Schema, phase uint32) 
 	}
 	served := *j
 	served.Spec.Data.Root, served.Spec.Data.CacheBytes = "", 0
-	served.Spec.Model.FixedBatchNorm = false // only training differs
+	served.Spec.Model.FixedBatchNorm = false                                       // only training differs
+	served.Spec.Embedding.Sketches, served.Spec.Embedding.ExactCounts = nil, false // it has no counts
 	served.Spec.Cluster, served.Spec.Checkpoint, served.Spec.Gate = job.Cluster{}, job.Checkpoint{}, nil
 	served.Spec.Updates = nil                              // its rows have no ages
 	if from := served.Spec.From.Published(); from != nil { // which model it was, not where it lay

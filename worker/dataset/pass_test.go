@@ -248,6 +248,9 @@ func TestEstimatesDoNotDependOnTheWorkers(t *testing.T) {
 	if once := first[0].Rare[0]; once < distinct*0.85 || once > distinct*1.15 || !slices.Equal(first[0].Rare, alone.FieldValues()[0].Rare) {
 		t.Errorf("the rare values are %v in a shared pass and %v alone; want about %d that occur once", first[0].Rare, alone.FieldValues()[0].Rare, distinct)
 	}
+	if n := len(first[0].Rare); n != job.CountClasses {
+		t.Errorf("the values are counted in %d classes, so the frequent ones are missing", n)
+	}
 }
 
 func TestAnIndexServesUntilAFileChanges(t *testing.T) {

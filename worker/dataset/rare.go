@@ -5,7 +5,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 )
 
-// rareSample is of how many values of a field the occurrences are counted. The default of min_count follows from them, so
+// rareSample is of how many values of a field the occurrences are counted. The default of min_count and the sizes of sketches follow from them, so
 // the sample is the same whether or not workers share the first pass.
 const rareSample = 1 << 10
 
@@ -37,10 +37,10 @@ func timesOf(b *block.Block, at int) []int64 {
 
 // rare estimates FieldValues.Rare.
 func (w *words) rare() []int64 {
-	values := make([]int64, job.RareCounts)
+	values := make([]int64, job.CountClasses)
 	for _, times := range w.occurrences.times {
-		if times > 0 && times <= job.RareCounts {
-			values[times-1] += 1 << w.occurrences.level
+		if times > 0 {
+			values[job.CountClass(times)] += 1 << w.occurrences.level
 		}
 	}
 	return values

@@ -247,7 +247,7 @@ type FieldValues struct {
 	// Distinct counts the different ones in training, with those of fields that share rows.
 	// Above 65,536 it is an estimate, and from a few thousand on after a shared first pass.
 	Distinct int64
-	// Rare estimates how many of them occur exactly once, twice and so on, up to job.RareCounts times. Unlike Distinct, it
+	// Rare estimates how many of them occur exactly once, twice and so on, by job.CountClass. Unlike Distinct, it
 	// does not depend on how the data were read.
 	Rare []int64
 	// Unknown is the share of the values of the first other split that training does not have,

@@ -158,8 +158,11 @@ func (t *Trainer) round(s *slot) {
 }
 
 // packingOf is how the rows of a table may be sent: rounded, as round leaves them. Those of whole numbers
-// are not.
-func packingOf(t *embedding.Table) (p wire.Packing) {
+// are not. In a sparse job, most keys have no row, and the answer for these is short.
+func packingOf(t *embedding.Table, sparse bool) (p wire.Packing) {
+	if sparse {
+		p = wire.Packing{Precision: embedding.F32, Width: t.Width}
+	}
 	if t.Precision != embedding.F16 && t.Precision != embedding.F8 {
 		return p
 	}

@@ -1101,6 +1101,11 @@ spec:
                     - add
                     - concat
                     type: string
+                  exact_counts:
+                    description: Counts the values that wait for a row exactly, with
+                      about 29 bytes each, also where there are so many that a sketch
+                      would be used.
+                    type: boolean
                   expire_steps:
                     description: Evicts a row once its value has not occurred for
                       this many steps; the eviction can be late by up to an eighth
@@ -1332,6 +1337,29 @@ spec:
                     maximum: 512
                     minimum: 0
                     type: integer
+                  sketches:
+                    description: The tables whose rare values are counted in a sketch.
+                      fathom fills them in from the data and the earlier model.
+                    items:
+                      description: The sketch of one table.
+                      properties:
+                        size:
+                          description: The number of its lines of counters, in units
+                            of 1,024.
+                          maximum: 2097152
+                          minimum: 1
+                          type: integer
+                        table:
+                          description: The name of the table, without its width.
+                          type: string
+                        wanted:
+                          description: The number of lines that the values of this
+                            job and of the earlier ones call for.
+                          maximum: 2147483648
+                          minimum: 0
+                          type: integer
+                      type: object
+                    type: array
                   tables:
                     description: With `shared`, fields that have the same dimension
                       and method are stored in one table. With `per_field`, every
@@ -1758,6 +1786,12 @@ spec:
                   train_rows:
                     description: The expected number of training records, or with
                       `follow` those of one file.
+                    maximum: 1099511627776
+                    minimum: 0
+                    type: integer
+                  waiting:
+                    description: The expected number of values that `min_count` leaves
+                      without a row. `fathom data inspect` counts them too.
                     maximum: 1099511627776
                     minimum: 0
                     type: integer

@@ -86,7 +86,7 @@ func (f *planner) planPools(j *job.Job) error {
 		if given > 0 {
 			shards = max(1, shares[pool])
 		}
-		return serverMemory(j, shards, n, f.Rows, given, flag)
+		return serverMemory(j, shards, n, f.Size(), given, flag)
 	}
 	var err error
 	if f.o.ServerMemory, err = plan("", int64(f.ServerMemory)*gib, "--server-memory"); err != nil {

@@ -33,7 +33,7 @@ const (
 // of servers, so that adding one restarts no others.
 func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 	o := f.o
-	rows, known, err := j.RowsMax(f.Rows)
+	_, known, err := j.RowsMax(f.Rows)
 	if err != nil {
 		return o, err
 	}
@@ -43,11 +43,11 @@ func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 		if j.ShardsOpen() {
 			few = j.WithShards(job.ShardsFor(1, 0))
 		}
-		whole, err := few.MemoryOfServers(rows, few.Spec.Cluster.Shards, j.Spec.Cluster.Replicas)
+		whole, err := few.MemoryFor(f.Size(), few.Spec.Cluster.Shards, j.Spec.Cluster.Replicas)
 		if err != nil {
 			return o, err
 		}
-		size = roundUp(max(whole.Wanted, whole.Total*6/5), 64*mib)
+		size = roundUp(max(whole.Wanted, whole.Total*6/5), 16*mib)
 	}
 	if f.ServerMemory == 0 {
 		o.Requests.ServerMemory = size
@@ -69,7 +69,7 @@ func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 
 // planSpace gives the options the volumes, the temporary space and the coordinators' memory that no flag gave.
 func (f *planner) planSpace(j *job.Job, o *manifest.Options) error {
-	k, size := j.Spec.Cluster, job.Size{Records: f.TrainRows, IDs: f.Rows}
+	k, size := j.Spec.Cluster, f.Size()
 	servers := o.ServersByPool(j)
 	var needs job.Needs
 	// Like the memory, a pool's volumes are planned for all shards, which it may have to take over.
@@ -115,12 +115,12 @@ func scratch(given int, estimated int64) manifest.Scratch {
 	return manifest.Scratch{Bytes: cmp.Or(int64(given)*gib, roundUp(estimated, gib)), Enforced: given > 0}
 }
 
-// CheckSize refuses values of --rows and --train-rows that cannot be meant.
+// CheckSize refuses values of --rows, --waiting and --train-rows that cannot be meant.
 func CheckSize(s job.Size) error {
 	for _, f := range []struct {
 		flag string
 		n    int64
-	}{{"--train-rows", s.Records}, {"--rows", s.IDs}} {
+	}{{"--train-rows", s.Records}, {"--rows", s.IDs}, {"--waiting", s.Waiting}} {
 		switch {
 		case f.n < 0:
 			return fault.Input(fmt.Errorf("%s %d: must not be negative", f.flag, f.n))
@@ -134,7 +134,7 @@ func CheckSize(s job.Size) error {
 // planShards returns the job with the default number of shards for its rows. Coordinators read a job file that is
 // followed by themselves, and so what they follow is told the number.
 func (f *planner) planShards(j *job.Job, followed *proto.FollowJob) (*job.Job, error) {
-	if err := CheckSize(job.Size{Records: f.TrainRows, IDs: f.Rows}); err != nil {
+	if err := CheckSize(f.Size()); err != nil {
 		return nil, err
 	}
 	for _, n := range []int{f.CoordinatorMemory, f.CoordinatorScratch, f.ServerScratch, f.WorkerScratch} {
@@ -166,18 +166,18 @@ func (f *planner) keepLaunched(ctx context.Context, c *launch.Cluster, j *job.Jo
 // serverMemory plans the memory of each of some servers that have some of the
 // shards: what they want, or need and a fifth more, in whole GiB; or what is given by
 // a flag, if the rows that are known fit in.
-func serverMemory(j *job.Job, shards, servers int, rows, given int64, flag string) (int64, error) {
-	count, known, err := j.RowsMax(rows)
+func serverMemory(j *job.Job, shards, servers int, size job.Size, given int64, flag string) (int64, error) {
+	_, known, err := j.RowsMax(size.IDs)
 	if err != nil {
 		return 0, err
 	}
-	if !known && rows <= 0 {
+	if !known && size.IDs <= 0 {
 		if given > 0 {
 			return given, nil
 		}
 		return 0, fault.Input(errors.New("how much memory do the servers need? Give --rows (fathom data inspect counts them) or --server-memory"))
 	}
-	m, err := j.MemoryOfServers(count, shards, servers)
+	m, err := j.MemoryFor(size, shards, servers)
 	if err != nil {
 		return 0, err
 	}

@@ -25,10 +25,10 @@ func TestMemoryThatIsGivenMustFitThePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := serverMemory(j, 4, 3, 0, 64<<20, "--server-memory"); err == nil || !strings.Contains(err.Error(), "--server-memory gives it 64.0 MiB") {
+	if _, err := serverMemory(j, 4, 3, job.Size{}, 64<<20, "--server-memory"); err == nil || !strings.Contains(err.Error(), "--server-memory gives it 64.0 MiB") {
 		t.Errorf("too little: %v", err)
 	}
-	if got, err := serverMemory(j, 4, 3, 0, gib, "--server-memory"); got != gib || err != nil {
+	if got, err := serverMemory(j, 4, 3, job.Size{}, gib, "--server-memory"); got != gib || err != nil {
 		t.Errorf("enough: %d, %v", got, err)
 	}
 }
@@ -60,11 +60,11 @@ func TestPoolsAreReadAndTheirMemoryIsPlanned(t *testing.T) {
 		err := f.planPools(j)
 		return f.o, err
 	}
-	alone, err := serverMemory(j, 4, 3, 0, 0, "")
+	alone, err := serverMemory(j, 4, 3, job.Size{}, 0, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	half, err := serverMemory(j, 2, 3, 0, 0, "")
+	half, err := serverMemory(j, 2, 3, job.Size{}, 0, "")
 	if err != nil || half >= alone {
 		t.Fatalf("half %d, all %d: %v", half, alone, err)
 	}

@@ -108,7 +108,7 @@ spec:
 #       - {name: logit, type: add, inputs: [first_order, fm, mlp]}  # [1], 2 FLOPs
 # steps: 50 per epoch, 5,000 in all; 202,027 rows in batches of 4,096, each in 2 lanes
 # parameters: 364,001 of the network, and 11 per row of the table
-# memory of one server, predicted: 149 MiB for every 1,000,000 rows of 156 bytes, 6 MiB for the network, 256 MiB for the process; give it 410 MiB
+# memory of one server, predicted: 149 MiB for every 1,000,000 rows of 156 bytes, 6 MiB for the network, 168 MiB for the process; give it 322 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 2 lanes
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 230,000 records a second, bound by the time from pull to update; with twice the servers 260,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %

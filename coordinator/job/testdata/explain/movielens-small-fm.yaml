@@ -146,7 +146,7 @@ spec:
 #       The rows that most records read would all correct the same error, and overshoot together.
 # steps: known once the rows are counted, as are the settings above that depend on them; --train-rows N shows what they will be
 # parameters: 1 of the network, and 11 per row of the table
-# memory of one server, predicted: 195 MiB for every 1,000,000 rows of 204 bytes, less than 1 MiB for the network, 256 MiB for the process; give it 451 MiB
+# memory of one server, predicted: 195 MiB for every 1,000,000 rows of 204 bytes, less than 1 MiB for the network, 142 MiB for the process; give it 337 MiB
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 2,300,000 records a second, bound by the time from pull to update; with twice the servers 2,800,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %

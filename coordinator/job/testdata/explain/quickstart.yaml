@@ -219,7 +219,7 @@ spec:
 #       The rows that most records read would all correct the same error, and overshoot together.
 # steps: 733 per epoch, 733 in all; 1,500,000 rows in batches of 2,048, each in 4 lanes
 # parameters: 48,385 of the network, and 9 per row of the 39 tables
-# memory of one server, predicted: 68 MiB for at most 526,682 rows of 136 bytes, 1 MiB for the network, 256 MiB for the process; give it 325 MiB
+# memory of one server, predicted: 68 MiB for at most 526,682 rows of 136 bytes, 1 MiB for the network, 160 MiB for the process; give it 230 MiB
 # a value that min_count keeps waiting takes 29 bytes instead of a row: 28 MiB on one server for every 1,000,000
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 380,000 records a second, bound by the time from pull to update; with twice the servers 550,000
