@@ -14,8 +14,10 @@ import (
 // A sketch of the size that a job plans gives every value its row in time, and few others one. It takes what the job says.
 func TestSketchAdmitsLikeExactCounts(t *testing.T) {
 	t.Parallel()
-	zipf, hash := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.05, 1, 1e8), shard.NewHasher("id")
-	keys, counts := make([]shard.Key, 1_000_000), map[shard.Key]int64{}
+	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.05, 1, 1e8)
+	hash := shard.NewHasher("id")
+	keys := make([]shard.Key, 1_000_000)
+	counts := map[shard.Key]int64{}
 	for i := range keys {
 		keys[i] = hash.Int(int64(zipf.Uint64()))
 		counts[keys[i]]++

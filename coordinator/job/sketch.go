@@ -126,7 +126,8 @@ func (j *Job) sketchesFor(f Facts) (all []embedding.Sketch) {
 		if t.MinCount <= 1 {
 			continue
 		}
-		name, values := embedding.WithoutWidth(t.Name), j.tallyOf(t, f)
+		name := embedding.WithoutWidth(t.Name)
+		values := j.tallyOf(t, f)
 		if _, known := lines[name]; !known {
 			names = append(names, name)
 		}
@@ -247,7 +248,8 @@ func (j *Job) countBytes(tables []Table, rows, waiting int64) (bytes int64) {
 	case waiting < sketchedValues || !j.maySketch():
 		return waiting * waitingBytes
 	case minCount == 0: // the data have yet to decide it
-		minCount, counting = RareCounts+1, int64(len(j.Spec.Data.Fields))
+		minCount = RareCounts + 1
+		counting = int64(len(j.Spec.Data.Fields))
 	}
 	rare := waiting
 	if minCount > RareCounts+1 {

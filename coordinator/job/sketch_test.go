@@ -67,7 +67,8 @@ func TestOnlyLargeTablesGetSketches(t *testing.T) {
 }
 
 func TestBegunJobKeepsItsWayOfCounting(t *testing.T) {
-	open, facts := mustParse(t, "f", counting), once(10_000_000)
+	open := mustParse(t, "f", counting)
+	facts := once(10_000_000)
 	sketched, earlier := open.Resolve(facts), open.Resolve(facts)
 	earlier.Spec.Embedding.Sketches = nil // as an earlier version has begun it
 	for _, stored := range []*Job{sketched, earlier} {

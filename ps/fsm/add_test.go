@@ -91,7 +91,9 @@ func TestAddedSparsePushesAreThoseOfOneWorker(t *testing.T) {
 	push := func(id wire.PushID, gradient func(row int) float32) [][]byte {
 		keys, counts, grads := make([]shard.Key, rows), make([]uint32, rows), make([]float32, rows*width)
 		for i := range keys {
-			keys[i], counts[i], grads[i*width] = shard.Key(i), 1+uint32(id.More), gradient(i)
+			keys[i] = shard.Key(i)
+			counts[i] = 1 + uint32(id.More)
+			grads[i*width] = gradient(i)
 		}
 		id.Factor, id.Sparse = 1, true
 		b := wire.NewPush(id)

@@ -61,7 +61,8 @@ func evict(all []*Table, above, to int64, step uint64, leaving func(t tenant, ro
 		if t == nil {
 			continue
 		}
-		cost, sketch := t.cost(), t.sketchCost()
+		cost := t.cost()
+		sketch := t.sketchCost()
 		for region, rows := range t.regions {
 			used[region] += int64(rows)*cost + sketch
 		}

@@ -24,7 +24,8 @@ func lineAt(shape shard.Line, mem unsafe.Pointer) line {
 
 // places returns the counters of a value. They do not depend on the number of lines, so a sketch can be resized.
 func (l line) places(k shard.Key) [probes]int {
-	h, mask := uint64(k)*0x9e3779b97f4a7c15, l.Counters-1
+	h := uint64(k) * 0x9e3779b97f4a7c15
+	mask := l.Counters - 1
 	return [probes]int{int(h>>55) & mask, int(h>>46) & mask, int(h>>37) & mask}
 }
 
@@ -38,7 +39,8 @@ func (l line) get(counter int) (n uint32) {
 }
 
 func (l line) set(counter int, n uint32) {
-	group, at := l.group(counter), counter&63
+	group := l.group(counter)
+	at := counter & 63
 	for bit := range group {
 		group[bit] = group[bit]&^(1<<at) | uint64(n>>bit&1)<<at
 	}

@@ -37,7 +37,8 @@ func (t *Table) sketched() bool { return t.schema.Sketch > 0 }
 
 // changeLine lets change work on the line with a key, which is empty if it has no row.
 func (t *Table) changeLine(key shard.Key, change func(line)) {
-	lines, h := t.waiting, spread(key)
+	lines := t.waiting
+	h := spread(key)
 	var mem unsafe.Pointer
 	row := lines.find(key, h)
 	if row == none {
@@ -127,7 +128,9 @@ func (t *Table) InheritCounts(from Schema, block []byte, keys shard.Range) error
 
 // inheritLine merges a line of a sketch with so many in each part into all lines that have some of its keys.
 func (t *Table) inheritLine(key shard.Key, partLines int, old line) {
-	number, was, now := shard.LineNumber(key), uint64(partLines), uint64(t.schema.Sketch)
+	number := shard.LineNumber(key)
+	was := uint64(partLines)
+	now := uint64(t.schema.Sketch)
 	for n := number * now / was; n*was < (number+1)*now; n++ {
 		t.changeLine(key-shard.Key(number)+shard.Key(n), func(l line) {
 			if l.Line == old.Line && l.reaching(0) == 0 {

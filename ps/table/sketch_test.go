@@ -123,7 +123,8 @@ func TestCountsOfASketchExpire(t *testing.T) {
 	t.Parallel()
 	s := sketchSchema(3, 1)
 	s.ExpireSteps = 40
-	tab, once := open(t, s, 1), map[shard.Key]uint32{}
+	tab := open(t, s, 1)
+	once := map[shard.Key]uint32{}
 	for n := range 20_000 {
 		once[value(n, shard.Parts)] = 1
 	}
@@ -148,7 +149,9 @@ func TestSketchKeepsWorkingForYears(t *testing.T) {
 	t.Parallel()
 	const parts, days = 4, 400
 	for minCount, perLine := range map[uint32]int{2: 32, 5: 100, 33: 340} {
-		tab, regular, perDay := open(t, sketchSchema(minCount, 1), 1), value(-1, parts), parts*perLine/4
+		tab := open(t, sketchSchema(minCount, 1), 1)
+		regular := value(-1, parts)
+		perDay := parts * perLine / 4
 		for day := range days {
 			counts := map[shard.Key]uint32{}
 			for n := range perDay {
@@ -172,7 +175,8 @@ func TestSketchDoesNotDependOnTheShards(t *testing.T) {
 		s := sketchSchema(minCount, 1)
 		s.ExpireSteps, s.Uses = 10, true
 		for _, part := range shard.EvenRegions(shards).Shards {
-			tab, r := open(t, s, 1), rand.New(rand.NewPCG(1, 2))
+			tab := open(t, s, 1)
+			r := rand.New(rand.NewPCG(1, 2))
 			for step := uint64(1); step <= 20; step++ {
 				counts := map[shard.Key]uint32{}
 				for range 2000 {

@@ -131,7 +131,8 @@ func ParsePush(cmd []byte, p *Push) error {
 	}
 	p.Rows, p.Dense = p.Rows[:0], p.Dense[:0]
 	p.unpacked = p.unpacked[:0]
-	sections, rest := le.Uint32(body[28:])&^sparseFlag, body[pushHeaderSize:]
+	sections := le.Uint32(body[28:]) &^ sparseFlag
+	rest := body[pushHeaderSize:]
 	for i := range sections {
 		if rest, err = p.section(rest); err != nil {
 			return fmt.Errorf("%w: section %d of %d: %w", ErrMalformed, i, sections, err)

@@ -21,7 +21,8 @@ func (p *Push) Rounded(rounds func(table uint16) bool) []byte {
 		if p.ID.Sparse { // a tiny gradient may have become zero, and rounding twice must give the same bytes
 			s.Grads = append(rounded[:0], words[:len(s.Grads)]...)
 			rounded = s.Grads
-			if kernel.UnpackBF16(s.Grads); b.appendSparse(s, true) {
+			kernel.UnpackBF16(s.Grads)
+			if b.appendSparse(s, true) {
 				continue
 			}
 		}

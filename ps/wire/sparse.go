@@ -49,9 +49,11 @@ func (b *PushBuilder) appendSparse(s RowSection, bf16 bool) bool {
 			b.kept = append(b.kept, s.Grads[i*s.Width:][:s.Width]...)
 		}
 	}
-	kind, grads := uint16(sectionSparse), b.kept
+	kind := uint16(sectionSparse)
+	grads := b.kept
 	if bf16 {
-		kind, grads = sectionSparseBF16, kernel.PackBF16(grads, grads)
+		kind = sectionSparseBF16
+		grads = kernel.PackBF16(grads, grads)
 	}
 	b.section(kind, s.Table, s.Width, len(s.Keys), marked)
 	b.buf = appendNumbers(b.buf, s.Keys)
@@ -70,7 +72,8 @@ func spreadRows(grads []float32, width, marked int, marks []byte) error {
 			clear(row)
 			continue
 		}
-		if marked--; marked < 0 || marked > i {
+		marked--
+		if marked < 0 || marked > i {
 			break
 		}
 		copy(row, grads[marked*width:])

@@ -17,7 +17,8 @@ import (
 func mostlyZero(sparse bool, rows, width, every int) *PushBuilder {
 	keys, counts, grads := make([]shard.Key, rows), make([]uint32, rows), make([]float32, rows*width)
 	for i := range keys {
-		keys[i], counts[i] = shard.Key(i), uint32(i%3)
+		keys[i] = shard.Key(i)
+		counts[i] = uint32(i % 3)
 		if i%every == every-1 {
 			grads[i*width+i%width] = []float32{float32(i), float32(math.Copysign(0, -1)), 1e-45}[i/every%3]
 		}

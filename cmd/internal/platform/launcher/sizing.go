@@ -69,7 +69,8 @@ func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 
 // planSpace gives the options the volumes, the temporary space and the coordinators' memory that no flag gave.
 func (f *planner) planSpace(j *job.Job, o *manifest.Options) error {
-	k, size := j.Spec.Cluster, f.Size()
+	k := j.Spec.Cluster
+	size := f.Size()
 	servers := o.ServersByPool(j)
 	var needs job.Needs
 	// Like the memory, a pool's volumes are planned for all shards, which it may have to take over.
