@@ -80,10 +80,12 @@ func TestAnOlderRowSettlesByHowFrequentItIs(t *testing.T) {
 
 func TestAnOlderRowThatABatchReadsOftenIsSettledAtOnce(t *testing.T) {
 	table := settlingTable(t, Settling{After: 4, Least: 0.1, Uncounted: 630, Batch: 10})
-	keys, got := []shard.Key{1}, make([]float32, 1)
+	keys := []shard.Key{1}
 	table.InsertRow(keys[0], func(row []float32) { table.InheritAge(row, nil, nil) })
 	table.UpdateRows(nil, keys, []uint32{5}, []float32{-1}, optim.At(1))
-	if table.Gather(got, keys); got[0] != 0.25 {
+	got := make([]float32, 1)
+	table.Gather(got, keys)
+	if got[0] != 0.25 {
 		t.Errorf("the first update moves the row by %v", got[0])
 	}
 }
