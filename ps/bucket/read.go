@@ -46,6 +46,11 @@ func (s *Store) Copy(ctx context.Context, w io.Writer, o Object, offset, n int64
 	return err
 }
 
+// ReadRange opens the n bytes at an offset of an object, as they are stored.
+func (s *Store) ReadRange(ctx context.Context, key string, offset, n int64) io.ReadCloser {
+	return &reader{call: s.begin(ctx, "read", key, true), object: Object{Key: key}, offset: offset, left: n}
+}
+
 // progress is how many bytes a response must bring to end a row of failures, so that a store which breaks off every
 // response after a few bytes is given up.
 const progress = 64 << 10

@@ -94,6 +94,13 @@ func TestBuckets(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			some := make([]byte, 3)
+			if err := ReadRange(ctx, b, "a/b/y", 3, some); err != nil || string(some) != "a/b" {
+				t.Errorf("a range is %q: %v", some, err)
+			}
+			if err := ReadRange(ctx, b, "a/b/y", 6, some); err == nil {
+				t.Error("a range beyond the end gives no error")
+			}
 			full := errors.New("full")
 			if err := put("a/half", "half", full); !errors.Is(err, full) {
 				t.Errorf("a write that fails: %v", err)

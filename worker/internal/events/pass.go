@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -41,7 +40,9 @@ type plan struct {
 	Shares, Ranges int
 	// Sums tell whether a share has changed since its survey.
 	Sums []uint64
-	Span Span
+	// Chunks is how many files each share was scattered to.
+	Chunks []int
+	Span   Span
 	// The newest choices begin at Cut. Those whose hash is at most Sampled are measured on, which are about Queries.
 	Cut, Queries int64
 	Sampled      uint64
@@ -58,6 +59,7 @@ type result struct {
 	Survey survey
 	Sorted sorted
 	Files  []export.File
+	Chunks int
 }
 
 // sorted is what the sorting of some ranges has found.
@@ -96,6 +98,9 @@ func (p *Pass) Merge(ctx context.Context, state []byte, encoded [][]byte, _ int)
 		err = decode(encoded[i], &r)
 		surveys[i], at.Folder.Files = r.Survey, append(at.Folder.Files, r.Files...)
 		all.add(r.Sorted)
+		if at.Round == scattering {
+			at.Chunks = append(at.Chunks, r.Chunks)
+		}
 	}
 	if err == nil && at.Round == surveying {
 		err = p.settle(ctx, &at, surveys)
@@ -135,9 +140,7 @@ func (at plan) round() dataset.Round {
 	r := dataset.Round{State: encode(at)}
 	for n := range [...]int{at.Shares + 1, at.Shares + 1, at.Ranges, len(at.Periods) + 1}[at.Round] {
 		piece := at
-		piece.Number, piece.Folder.Files = n, slices.DeleteFunc(slices.Clone(at.Folder.Files), func(f export.File) bool {
-			return strings.HasPrefix(f.Name, chunks) && (at.Round != sorting || !strings.HasPrefix(f.Name, chunksOf(n)))
-		})
+		piece.Number = n
 		r.Pieces = append(r.Pieces, encode(piece))
 	}
 	return r
@@ -152,6 +155,8 @@ type piece struct {
 	keys    []uint64
 	weights []float32
 	sorted  sorted
+	// chunks counts those that it has written.
+	chunks int
 }
 
 const namesFile = scratch + "names"
@@ -184,7 +189,7 @@ func (p *Pass) Piece(ctx context.Context, work []byte) (found []byte, _ bool, er
 	if err != nil && w.Folder.complete(ctx) { // others were faster, and have deleted its input
 		err = nil
 	}
-	return encode(result{Sorted: w.sorted, Files: w.Folder.Files[before:]}), false, err
+	return encode(result{Sorted: w.sorted, Files: w.Folder.Files[before:], Chunks: w.chunks}), false, err
 }
 
 func encode(v any) []byte {

@@ -21,16 +21,9 @@ import (
 // rangeEvents is about how many events a range of users has. Tests lower it.
 var rangeEvents int64 = 1 << 20
 
-const (
-	// rangeEventsMax bounds the memory of sorting. Only a user with millions of events makes a range that large.
-	rangeEventsMax = 8 << 20
-	// scatterBytes is how much a worker collects before it writes a chunk for each range.
-	scatterBytes = 64 << 20
+// rangeEventsMax bounds the memory of sorting. Only a user with millions of events makes a range that large.
+const rangeEventsMax = 8 << 20
 
-	chunks = scratch + "chunk-"
-)
-
-func chunksOf(userRange int) string { return fmt.Sprintf("%s%d-", chunks, userRange) }
 func sortedOf(userRange int) string { return fmt.Sprint(scratch, "sorted-", userRange) }
 
 func (w *piece) createWith(ctx context.Context, name string, content []byte) error {
@@ -39,19 +32,17 @@ func (w *piece) createWith(ctx context.Context, name string, content []byte) err
 
 // scatter writes the events of a share to the ranges of their users.
 func (w *piece) scatter(ctx context.Context) error {
-	numbers, buffers, size, chunk := w.names.Numbers(dataset.IDsOf(w.Job.Spec.Data)), make([][]byte, w.Ranges), 0, 0
+	numbers := w.names.Numbers(dataset.IDsOf(w.Job.Spec.Data))
+	buffers := make([][]byte, w.Ranges)
+	size := 0
 	flush := func() error {
-		for r, b := range buffers {
-			if len(b) == 0 {
-				continue
-			}
-			if err := w.createWith(ctx, fmt.Sprint(chunksOf(r), w.Number, "-", chunk), b); err != nil {
-				return err
-			}
+		if size == 0 {
+			return nil
 		}
+		err := w.writeChunk(ctx, buffers)
 		clear(buffers)
-		size, chunk = 0, chunk+1
-		return nil
+		size = 0
+		return err
 	}
 	t, err := w.each(ctx, map[uint64]bool{}, func(e dataset.Event, earlier bool) error {
 		r, _ := bits.Mul64(e.User, uint64(w.Ranges))
@@ -75,11 +66,11 @@ func (w *piece) scatter(ctx context.Context) error {
 // users is a sequence of histories.
 type users func(f func(user uint64, history []Event) error) error
 
-// usersIn reads the files whose names have a prefix.
-func (w *piece) usersIn(ctx context.Context, prefix string) users {
+// allUsers reads the sorted ranges in their order.
+func (w *piece) allUsers(ctx context.Context) users {
 	return func(f func(uint64, []Event) error) error {
 		for _, file := range w.Folder.Files {
-			if !strings.HasPrefix(file.Name, prefix) {
+			if !strings.HasPrefix(file.Name, scratch+"sorted-") {
 				continue
 			}
 			if err := file.Read(ctx, w.Folder.Location, func(r io.Reader) error { return w.names.eachUser(r, f) }); err != nil {
@@ -90,13 +81,10 @@ func (w *piece) usersIn(ctx context.Context, prefix string) users {
 	}
 }
 
-// allUsers reads the sorted ranges in their order.
-func (w *piece) allUsers(ctx context.Context) users { return w.usersIn(ctx, scratch+"sorted-") }
-
 // sort writes the histories and the records of a range.
 func (w *piece) sort(ctx context.Context) error {
 	byUser, n := map[uint64][]Event{}, 0
-	err := w.usersIn(ctx, chunksOf(w.Number))(func(user uint64, e []Event) error {
+	err := w.readChunks(ctx, func(user uint64, e []Event) error {
 		if byUser[user], n = append(byUser[user], e...), n+1; n > rangeEventsMax {
 			return inputError("one user has millions of events, which is probably a bot or the id of all guests: list it in spec.data.events.forget")
 		}
