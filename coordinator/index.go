@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/internal/firstpass"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/ps/newfile"
 )
 
 // indexing serves workers that share the first pass over the data of the active job.
@@ -38,11 +39,26 @@ type firstPass struct {
 	index  []byte
 }
 
-// indexStep is a step for a worker, and what takes in its answer.
+// indexStep is a step for a worker, and what receives its answer.
 type indexStep struct {
 	message *proto.IndexMessage
-	blobs   [][]byte
-	take    func(ctx context.Context, answer *proto.IndexMessage, blobs [][]byte) error
+	blobs   []*firstpass.Blob
+	take    func(ctx context.Context, stream client.IndexStream) error
+}
+
+// resultsMemory is how many bytes of results a round holds. The others wait in a temporary file, which the garbage collector
+// closes after the round.
+const resultsMemory = 16 << 20
+
+// newRound returns a round of the first pass in which nothing is done.
+func (l *leader) newRound(state []byte, pieces [][]byte) *firstpass.Round {
+	round := firstpass.NewRound(state, pieces)
+	round.Results.Memory = resultsMemory
+	round.Results.Create = newfile.Scratch
+	round.Results.Warn = func(err error) {
+		l.log.Warn("the results of the first pass are kept in memory, which may run out, because their temporary file cannot be written; point TMPDIR to a disk with room", "error", err)
+	}
+	return round
 }
 
 // Share gives a worker the index of the data: one that is stored, or the one that it then helps to make.
@@ -76,7 +92,10 @@ func (x *indexing) Share(stream grpc.BidiStreamingServer[proto.IndexMessage, pro
 	for stored == nil {
 		var step *indexStep
 		if step, stored = l.nextIndexStep(r, pass, join, x.service); step != nil {
-			if err := step.ask(ctx, stream); err != nil {
+			if err := l.sendIndexStep(r, stream, step); err != nil {
+				return err
+			}
+			if err := step.take(ctx, stream); err != nil {
 				return err
 			}
 		} else if stored == nil {
@@ -92,18 +111,47 @@ func (x *indexing) Share(stream grpc.BidiStreamingServer[proto.IndexMessage, pro
 	return client.SendIndexStep(stream, &proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_INDEX}, stored)
 }
 
-func (s *indexStep) ask(ctx context.Context, stream client.IndexStream) error {
-	if err := client.SendIndexStep(stream, s.message, s.blobs...); err != nil {
+// sendIndexStep is client.SendIndexStep for blobs that need not be in memory.
+func (l *leader) sendIndexStep(r *run, stream client.IndexStream, step *indexStep) error {
+	for _, b := range step.blobs {
+		step.message.Sizes = append(step.message.Sizes, b.Size())
+	}
+	if err := stream.Send(step.message); err != nil {
 		return err
 	}
-	answer, blobs, err := client.ReceiveIndexStep(stream)
+	for _, b := range step.blobs {
+		for part, err := range b.Parts() {
+			if err != nil {
+				l.mu.Lock()
+				r.fail(false, "%v; check the disk of the coordinator's temporary directory", err)
+				l.mu.Unlock()
+				return status.Error(codes.Unavailable, err.Error())
+			}
+			if err := stream.Send(&proto.IndexMessage{Part: part}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// receiveResult takes in the answer to a piece. Many workers answer at once, so none of the results is held whole.
+func (l *leader) receiveResult(stream client.IndexStream, round *firstpass.Round, number int) error {
+	answer, err := stream.Recv()
 	if err != nil {
 		return err
 	}
-	if len(blobs) == 0 {
-		return status.Errorf(codes.InvalidArgument, "the answer to %s is empty", s.message.GetStep())
+	if n := len(answer.GetSizes()); n != 1 {
+		return status.Errorf(codes.InvalidArgument, "the answer to a piece of the first pass has %d results", n)
 	}
-	return s.take(ctx, answer, blobs)
+	result := round.Results.New()
+	if err := client.ReceiveIndexBlob(stream, answer.GetSizes()[0], result.Add); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	round.Done(number, result, answer.GetFailed(), time.Now())
+	return nil
 }
 
 // joinPass returns the run and the pass that a worker asks for, and the digest that the job's data had when it began. The
@@ -143,19 +191,24 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 		}
 	}
 	if number, work, ok := round.Next(worker, workers, now); ok {
-		return &indexStep{&proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_PIECE}, [][]byte{work}, func(_ context.Context, answer *proto.IndexMessage, blobs [][]byte) error {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			round.Done(number, blobs[0], answer.GetFailed(), time.Now())
-			return nil
-		}}, nil
+		take := func(_ context.Context, stream client.IndexStream) error {
+			return l.receiveResult(stream, round, number)
+		}
+		return &indexStep{&proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_PIECE}, []*firstpass.Blob{firstpass.Held(work)}, take}, nil
 	}
 	results, ok := round.Merge(worker, workers, now)
 	if !ok {
 		return nil, nil
 	}
 	merge := &proto.IndexMessage{Step: proto.IndexStep_INDEX_STEP_MERGE, Workers: uint32(max(len(workers), r.job.Spec.Cluster.Workers))}
-	return &indexStep{merge, append([][]byte{round.State}, results...), func(ctx context.Context, answer *proto.IndexMessage, blobs [][]byte) error {
+	return &indexStep{merge, append([]*firstpass.Blob{firstpass.Held(round.State)}, results...), func(ctx context.Context, stream client.IndexStream) error {
+		answer, blobs, err := client.ReceiveIndexStep(stream)
+		if err != nil {
+			return err
+		}
+		if len(blobs) == 0 {
+			return status.Errorf(codes.InvalidArgument, "the answer to %s is empty", merge.GetStep())
+		}
 		over := answer.GetStep() == proto.IndexStep_INDEX_STEP_INDEX
 		if over && answer.GetDigest() != "" { // before any worker has it, so that none that comes later lacks it
 			if err := l.indexes.add(ctx, l, storedIndex{Key: answer.GetKey(), Shape: join.GetShape(), Digest: answer.GetDigest()}, blobs[0]); err != nil {
@@ -169,7 +222,7 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 		case over:
 			pass.round, pass.index = firstpass.NewRound(nil, nil), blobs[0]
 		default:
-			pass.round, pass.rounds = firstpass.NewRound(blobs[0], blobs[1:]), pass.rounds+1
+			pass.round, pass.rounds = l.newRound(blobs[0], blobs[1:]), pass.rounds+1
 		}
 		return nil
 	}}, nil

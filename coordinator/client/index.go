@@ -5,15 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/proto"
 )
 
 const (
-	// indexPartBytes is how much of a blob one message has.
-	indexPartBytes = 1 << 20
-	// indexBytesMax bounds the blobs of one step together.
+	// indexPartBytes is how much of a blob one message has. The coordinator holds a few of them for each worker.
+	indexPartBytes = 64 << 10
+	// indexBytesMax bounds a blob, and all that a worker sends in one step together.
 	indexBytesMax = 1 << 30
 )
 
@@ -44,28 +45,48 @@ func SendIndexStep(stream IndexStream, step *proto.IndexMessage, blobs ...[]byte
 
 // ReceiveIndexStep receives a step with its blobs.
 func ReceiveIndexStep(stream IndexStream) (step *proto.IndexMessage, blobs [][]byte, err error) {
+	return receiveIndexStep(stream, indexBytesMax)
+}
+
+// receiveIndexStep accepts blobs of so many bytes together.
+func receiveIndexStep(stream IndexStream, room uint64) (step *proto.IndexMessage, blobs [][]byte, err error) {
 	if step, err = stream.Recv(); err != nil {
 		return nil, nil, err
 	}
-	room := uint64(indexBytesMax)
 	for _, size := range step.GetSizes() {
 		if size > room {
-			return nil, nil, fmt.Errorf("a step of the first pass has more than %d bytes", indexBytesMax)
+			return nil, nil, errIndexTooLarge
 		}
 		room -= size
-		b := make([]byte, 0, min(size, indexPartBytes))
-		for uint64(len(b)) < size {
-			m, err := stream.Recv()
-			if err != nil {
-				return nil, nil, err
-			}
-			if b = append(b, m.GetPart()...); len(m.GetPart()) == 0 || uint64(len(b)) > size {
-				return nil, nil, errors.New("the parts of a step of the first pass do not have its sizes")
-			}
+		var parts [][]byte
+		if err := ReceiveIndexBlob(stream, size, func(part []byte) { parts = append(parts, part) }); err != nil {
+			return nil, nil, err
 		}
-		blobs = append(blobs, b)
+		blobs = append(blobs, slices.Concat(parts...))
 	}
 	return step, blobs, nil
+}
+
+var errIndexTooLarge = fmt.Errorf("a step of the first pass has more than %d bytes", indexBytesMax)
+
+// ReceiveIndexBlob receives the next blob of a step, and hands it to take part by part.
+func ReceiveIndexBlob(stream IndexStream, size uint64, take func(part []byte)) error {
+	if size > indexBytesMax {
+		return errIndexTooLarge
+	}
+	for size > 0 {
+		m, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		n := uint64(len(m.GetPart()))
+		if n == 0 || n > size {
+			return errors.New("the parts of a step of the first pass do not have its sizes")
+		}
+		take(m.GetPart())
+		size -= n
+	}
+	return nil
 }
 
 // IndexWork does a step of the first pass, and returns the answer.
@@ -104,7 +125,7 @@ func (s *Session) shareIndex(ctx context.Context, join *proto.IndexMessage, work
 			break
 		}
 		var step *proto.IndexMessage
-		if step, blobs, err = ReceiveIndexStep(stream); err != nil {
+		if step, blobs, err = receiveIndexStep(stream, math.MaxUint64); err != nil { // a merge has the results of all workers
 			break
 		}
 		if step.GetStep() == proto.IndexStep_INDEX_STEP_INDEX && len(blobs) == 1 {

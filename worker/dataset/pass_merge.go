@@ -38,7 +38,7 @@ func (st *passState) habits() (all []source.Habits) {
 
 const (
 	// A worker gets a piece for every pieceBytes of its share, up to piecesEach: its death loses the one under way. More than
-	// piecesMax are made only for more workers, because the coordinator holds all results.
+	// piecesMax are made only for more workers, because one worker merges all results.
 	pieceBytes, piecesEach, piecesMax = 128 << 20, 4, 128
 	// runUnits bounds a run.
 	runUnits = 32
@@ -56,6 +56,7 @@ func (p *Pass) Merge(ctx context.Context, state []byte, results [][]byte, worker
 	if err := decodeGob(state, &st); err != nil {
 		return Round{}, err
 	}
+	values := newSampledVocabulary(p.set)
 	found := make([]*result, len(results))
 	for i, encoded := range results {
 		found[i] = new(result)
@@ -65,6 +66,8 @@ func (p *Pass) Merge(ctx context.Context, state []byte, results [][]byte, worker
 		if found[i].Key != st.Key || p.key != st.Key {
 			st.Key = ""
 		}
+		values.merge(found[i].Values)
+		found[i].Values = nil // they are most of a result
 	}
 	if !st.Decoding {
 		return p.scanned(&st, found)
@@ -76,7 +79,7 @@ func (p *Pass) Merge(ctx context.Context, state []byte, results [][]byte, worker
 	if p.set.schema.Identity.By = st.By; p.set.mustRetry(&training) {
 		return p.begin(ctx, max(workers, 1), nextIdentity[st.By])
 	}
-	return p.finish(ctx, &st, found)
+	return p.finish(ctx, &st, found, values)
 }
 
 // begin divides the bytes of all files for scanning.
@@ -175,10 +178,10 @@ func (p *Pass) scanned(st *passState, found []*result) (Round, error) {
 	return round(st, tasks), nil
 }
 
-// finish takes in what was decoded, in the order in which Open does, and makes the index.
-func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Round, error) {
+// finish takes in what was decoded, in the order in which Open does, and makes the index. values has the samples of all results.
+func (p *Pass) finish(ctx context.Context, st *passState, found []*result, values *vocabulary) (Round, error) {
 	s := p.set.blank()
-	s.vocabulary = newSampledVocabulary(p.set)
+	s.vocabulary = values
 	if err := s.readVectors(ctx, p.data); err != nil {
 		return Round{}, err
 	}
@@ -201,7 +204,6 @@ func (p *Pass) finish(ctx context.Context, st *passState, found []*result) (Roun
 		for file, c := range r.Counted {
 			counted.merge(file, c)
 		}
-		s.vocabulary.merge(r.Values)
 		s.vocabulary.numbers.merge(&r.Numbers)
 		for c, is := range r.Seen {
 			seen[c] = seen[c] || is

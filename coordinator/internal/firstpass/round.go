@@ -1,4 +1,4 @@
-// Package firstpass decides which worker does which piece of the first pass over a job's data. It is pure: no clock, no
+// Package firstpass decides which worker does which piece of the first pass over a job's data. It has no clock and no
 // network, and it does not know what pieces and results mean (worker/dataset does).
 //
 // Pieces are dealt evenly and in consecutive runs, and are not taken from a worker merely because another one is a little
@@ -16,8 +16,10 @@ const patienceMin = 10 * time.Second
 // Round is some pieces, and then the merging of their results.
 type Round struct {
 	// State is handed to the merge.
-	State  []byte
-	pieces []piece
+	State []byte
+	// Results keeps what the workers send.
+	Results Spool
+	pieces  []piece
 	// workers are those among whom the pieces were dealt last.
 	workers []string
 	// longest is what a piece has taken at most.
@@ -30,11 +32,12 @@ type Round struct {
 }
 
 type piece struct {
-	work, result []byte
-	done         bool
-	owner        string
-	doubted      bool      // one worker has failed at it
-	began        time.Time // zero unless its owner works on it
+	work    []byte
+	result  *Blob
+	done    bool
+	owner   string
+	doubted bool      // one worker has failed at it
+	began   time.Time // zero unless its owner works on it
 }
 
 // NewRound returns a round in which nothing is done. Without pieces it is only a merge.
@@ -113,7 +116,7 @@ func (r *Round) deal(workers []string) {
 
 // Done takes the result of a piece. A failure may be the machine's, so another worker tries the piece too. If that fails as
 // well, the pieces behind it are not needed.
-func (r *Round) Done(number int, result []byte, failed bool, now time.Time) {
+func (r *Round) Done(number int, result *Blob, failed bool, now time.Time) {
 	if number >= len(r.pieces) || r.pieces[number].done {
 		return
 	}
@@ -135,7 +138,7 @@ func (r *Round) Done(number int, result []byte, failed bool, now time.Time) {
 
 // Merge returns the results if all are there and the worker is the one to merge them: the first to ask, or the first after
 // that one has left or is late.
-func (r *Round) Merge(worker string, workers []string, now time.Time) (results [][]byte, ok bool) {
+func (r *Round) Merge(worker string, workers []string, now time.Time) (results []*Blob, ok bool) {
 	if done, all := r.Progress(); done < all || r.merger != worker && slices.Contains(workers, r.merger) && now.Before(r.mergeLate) {
 		return nil, false
 	}

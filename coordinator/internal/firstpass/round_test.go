@@ -15,7 +15,7 @@ func work(r *Round, worker string, workers []string, now time.Time) (done []int)
 		if !ok {
 			return done
 		}
-		r.Done(number, []byte(worker), false, now)
+		r.Done(number, Held([]byte(worker)), false, now)
 		done = append(done, number)
 	}
 }
@@ -36,8 +36,8 @@ func TestAFastWorkerDoesOnlyItsShare(t *testing.T) {
 		t.Error("a round is merged before its end")
 	}
 	want(t, work(r, "b", all, start), 0, 3)
-	if results, ok := r.Merge("c", all, time.Time{}); !ok || string(slices.Concat(results...)) != "baabcc" {
-		t.Errorf("results %q", results)
+	if results, ok := r.Merge("c", all, time.Time{}); !ok || joined(t, results...) != "baabcc" {
+		t.Errorf("results %q", joined(t, results...))
 	}
 }
 
