@@ -52,9 +52,11 @@ func addBases(ctx context.Context, m *checkpoint.Manifest, a *attempt, location 
 	return nil
 }
 
-// stayPut puts the replicas of a chained job on the servers that held those of the job before, where these can take them.
+// stayPut puts the replicas of a chained job or a final stage on the servers that held those before, where these can take them.
 func (l *leader) stayPut(r *run, placed [][]string, takers []string) [][]string {
-	if r.before == nil || l.chainedTo() == "" || len(r.before.Shards) != len(placed) {
+	from := r.position.origin
+	takesOver := from != nil && (from.Chained || from.Heir && r.position.inFinalStage())
+	if r.before == nil || !takesOver || len(r.before.Shards) != len(placed) {
 		return placed
 	}
 	held := make([][]string, len(placed))

@@ -103,6 +103,7 @@ func (l *leader) reform(r *run, now time.Time, from *origin, then target, change
 	w.ops = append(w.ops, store.Delete(l.keys.place(r.number)))
 	install := w.apply
 	w.apply = func() {
+		r.before = r.entry.place
 		r.entry.place = nil
 		r.forgetShards()
 		install()

@@ -76,6 +76,10 @@ func TestTheExportedModelKnowsTheNewestRecords(t *testing.T) {
 	if before > 0.65 || after < 0.75 || r.FinalStage.Records != 2000 {
 		t.Fatalf("on later records the AUC goes from %v to %v, in the stage %+v", before, after, r.FinalStage)
 	}
+	log, err := os.ReadFile(filepath.Join(first.Workdir, "logs", "ps-0.log"))
+	if err != nil || !strings.Contains(string(log), "takes over the rows that the server holds") {
+		t.Errorf("the final stage has read the checkpoint again: %v\n%s", err, log)
+	}
 	if got := r.Compared["test"].Model.AUC; got != float64(before) {
 		t.Errorf("the baselines are compared with a model of AUC %v, and the measured one has %v", got, before)
 	}

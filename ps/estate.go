@@ -12,7 +12,7 @@ import (
 // estateTime is how long a state waits for the next job's groups. That job first reads its data.
 const estateTime = time.Hour
 
-// estate has the states of the groups that were closed last. The next job of a follower takes them over instead of
+// estate has the states of the groups that were closed last. A final stage or a warm start takes them over instead of
 // reading the checkpoint that was written from them. Nothing depends on that: a state may be dropped at any time.
 type estate struct {
 	mu     sync.Mutex
@@ -50,7 +50,7 @@ func (e *estate) take(keys shard.Range) *fsm.State {
 func (e *estate) settle(ordered []*proto.GroupOrder, now time.Time) {
 	wanted := map[shard.Range]bool{}
 	for _, o := range ordered {
-		wanted[keysOf(o)] = o.GetRestore().GetChained()
+		wanted[keysOf(o)] = o.GetRestore().GetHeir() && o.GetRestore().GetLocation() != "" && !o.GetRestore().GetArtifact()
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -71,13 +71,20 @@ func (s *Server) inheritCheckpoint(ctx context.Context, from *proto.RestoreSourc
 	same := len(files) == 1 && files[0].Lo == uint64(keys.Lo) && files[0].Hi == uint64(keys.Hi)
 	taken := false
 	if held := s.estate.take(keys); held != nil {
-		taken = same && h.Reshape == nil && fmt.Sprintf("%x", held.Hash()) == files[0].Hash && h.TakeOver(held)
+		taken = same && fmt.Sprintf("%x", held.Hash()) == files[0].Hash
+		if taken && (h.Reshape != nil || !h.TakeOver(held)) {
+			err = h.Drain(ctx, held)
+		}
 		held.Close()
 	}
 	if !taken {
-		if err := inheritFiles(ctx, b, files, h); err != nil {
-			return err
-		}
+		err = inheritFiles(ctx, b, files, h)
+	}
+	if err != nil {
+		return err
+	}
+	if taken && !from.GetChained() {
+		s.cfg.Logger.Info("a shard takes over the rows that the server holds", "job", schema.Job, "step", m.Step)
 	}
 	if from.GetChained() {
 		s.cfg.Logger.Info("a shard continues from the last model", "job", schema.Job, "step", m.Step, "in_memory", taken)

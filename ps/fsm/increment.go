@@ -247,6 +247,8 @@ func (c *CheckpointReader) Changes(rows func(table int, keys []shard.Key, weight
 // next returns the next part, or io.EOF once the end was reached and everything is there.
 func (c *CheckpointReader) next() (checkpointPart, error) {
 	switch {
+	case c.held != nil:
+		return c.held()
 	case c.chain != nil:
 		return c.chain.next()
 	case c.Header.Increment != nil && c.gone == nil:
