@@ -59,7 +59,13 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 		return nil, nil, err
 	}
 	rows := int64(train.GetRows())
-	full = full.Resolve(job.Facts{Records: rows, Merged: int64(train.GetMerged()), Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values, Rare: rare,
+	var valid int64
+	for _, s := range data.GetSplits() {
+		if s.GetSplit() == splitValid {
+			valid = int64(s.GetRows())
+		}
+	}
+	full = full.Resolve(job.Facts{Records: rows, Valid: valid, Merged: int64(train.GetMerged()), Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values, Rare: rare,
 		Resampled: monitor.Resampled(full, data.GetSplits())})
 	if err := full.Validate(); err != nil {
 		return nil, nil, fmt.Errorf("with what follows from %d training rows: %w", rows, err)

@@ -157,7 +157,7 @@ func (r *run) trainedSpec(step uint64) []byte {
 // storedScoresAt are the scores that an export of the model of a step will have.
 func (r *run) storedScoresAt(step uint64) (all []checkpoint.Score) {
 	for _, s := range r.scoresAt(step) {
-		if s.GetCalibration() == nil {
+		if s.GetCalibration() == nil && !s.GetSampled() {
 			all = append(all, checkpoint.ScoreOf(s))
 		}
 	}

@@ -115,8 +115,9 @@ func (l *leader) validated(r *run, now time.Time, score *proto.Score, more bool)
 	return l.close(r, now, score, keep)
 }
 
-// close does what follows the loop of training: it goes back to the best model, validates that with its calibration, tests it, and
-// begins the final stage or ends the job. It is called again after each of these evaluations. A supernet is surveyed instead.
+// close does what follows the loop of training: it goes back to the best model, validates that with its calibration and on all
+// records, tests it, and begins the final stage or ends the job. It is called again after each of these evaluations.
+// A supernet is surveyed instead.
 func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *position)) *write {
 	if r.position.searchModel == modelSupernet {
 		return r.search.survey(now, keep)
@@ -136,7 +137,7 @@ func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *p
 	switch {
 	case r.job.Spec.Data.Events != nil:
 		then = stageFittingBlend
-	case leavesLoop && r.calibrationAt(step) != nil:
+	case leavesLoop && (r.calibrationAt(step) != nil || r.sampleOf(splitValid) != nil):
 		then = stageRevalidating
 	case current != stageTesting && r.rows(splitTest) > 0:
 		then = stageTesting

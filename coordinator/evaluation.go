@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/compute/eval"
@@ -20,11 +21,33 @@ type evaluation struct {
 	// round tells apart what is computed one after the other of the same version.
 	round  uint64
 	blocks int
+	// sample has the numbers of the blocks in their split, and is nil unless some are left out. share counts them from 0.
+	sample []uint64
 	share  *task.Evaluation
 	found  findings
 	head   *model.Head
-	// merged is set once all blocks are there and found is put together.
-	merged bool
+	// merging is set once all blocks are there, and merged once found is put together.
+	merging, merged bool
+}
+
+// blocksOf returns the numbers of the blocks that a worker is asked for.
+func (e *evaluation) blocksOf(worker string) (numbers []uint64) {
+	for _, i := range e.share.Of(worker) {
+		number := uint64(i)
+		if e.sample != nil {
+			number = e.sample[i]
+		}
+		numbers = append(numbers, number)
+	}
+	return numbers
+}
+
+// placeOf returns what share calls the block of a number, and false if that is not asked for.
+func (e *evaluation) placeOf(number uint64) (int, bool) {
+	if e.sample != nil {
+		return slices.BinarySearch(e.sample, number)
+	}
+	return int(number), number < uint64(e.blocks)
 }
 
 // findings are what the blocks of an evaluation have: splitScores, rowCounts or
@@ -109,8 +132,9 @@ func (l *leader) noteBlock(b *proto.EvaluationBlock) error {
 	if e == nil {
 		return nil
 	}
-	if b.GetBlock() >= uint64(e.blocks) {
-		return fmt.Errorf("block %d of split %s, which has %d", b.GetBlock(), e.split, e.blocks)
+	place, ok := e.placeOf(b.GetBlock())
+	if !ok {
+		return fmt.Errorf("block %d of split %s is none of the %d that are asked for", b.GetBlock(), e.split, e.blocks)
 	}
 	// Parsing takes long, so it does not hold mu.
 	note, err := e.found.parse(b)
@@ -119,32 +143,31 @@ func (l *leader) noteBlock(b *proto.EvaluationBlock) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.evaluationOf(b) == e && !e.share.Has(int(b.GetBlock())) && note() {
-		e.share.Done(int(b.GetBlock()))
+	if l.evaluationOf(b) == e && !e.share.Has(place) && note() {
+		e.share.Done(place)
 		l.poke()
 	}
 	return nil
 }
 
-// mergeEvaluation makes the result of an evaluation whose blocks are all there. It
-// sorts all scores, so it does not hold mu; it is called by one goroutine.
-func (l *leader) mergeEvaluation() {
-	l.mu.Lock()
-	var e *evaluation
-	r := l.active()
-	if r != nil && r.fault == nil && r.evaluation != nil && r.evaluation.share.Left() == 0 && !r.evaluation.merged {
-		e = r.evaluation
-	}
-	l.mu.Unlock()
-	if e == nil {
+// mergeEvaluation begins to make the result of an evaluation whose blocks are all there. That sorts all scores, so it is done
+// on the side, while the leader goes on deciding. The caller holds mu.
+func (l *leader) mergeEvaluation(r *run) {
+	e := r.evaluation
+	if e == nil || e.merging || e.share.Left() > 0 || r.fault != nil {
 		return
 	}
-	err := e.found.merge(e.head)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if e.merged = err == nil; !e.merged {
-		r.fail(false, "evaluate split %s: %v; check the disk of the coordinator's temporary directory", e.split, err)
-	}
+	e.merging = true
+	l.side.Go(func() {
+		err := e.found.merge(e.head)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		e.merged = err == nil
+		if err != nil && r.evaluation == e {
+			r.fail(false, "evaluate split %s: %v; check the disk of the coordinator's temporary directory", e.split, err)
+		}
+		l.poke()
+	})
 }
 
 // evaluated leaves an evaluation that has its result.
@@ -185,6 +208,7 @@ func (r *run) score() *proto.Score {
 	s.Calibrated = r.position.stage() == stageRevalidating
 	s.LearningRateFactor, s.Stage = r.position.factor, r.position.searchModel
 	s.Final = r.position.inFinalStage()
+	s.Sampled = r.evaluation.sample != nil
 	if s.Split == splitTrain {
 		s.Part = r.position.status.GetPart()
 	}

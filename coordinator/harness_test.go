@@ -452,6 +452,7 @@ type simWorker struct {
 	loss    float64        // of every sample of a lane and step; default 0.5
 	// Splits of the data: none has rows, only train has, test has none; default: all have.
 	empty, trainOnly, noTest bool
+	validRows                int64    // default simValidRows
 	parts                    []uint64 // rows of the training files, in the order of time
 }
 
@@ -464,6 +465,9 @@ const (
 func (c *cluster) worker(name string, w simWorker, coordinators ...string) *simNode {
 	if w.stepMs == 0 {
 		w.stepMs = 20
+	}
+	if w.validRows == 0 {
+		w.validRows = simValidRows
 	}
 	if w.loss == 0 {
 		w.loss = 0.5
@@ -483,7 +487,7 @@ func (c *cluster) worker(name string, w simWorker, coordinators ...string) *simN
 			return
 		}
 		r.Worker.Data = &proto.DataReport{Digest: w.digest, TeacherAuc: 0.75, Splits: []*proto.SplitInfo{
-			{Split: "train", Rows: simTrainRows, Positives: 0.25}, {Split: "valid", Rows: simValidRows}, {Split: "test", Rows: simTestRows}}}
+			{Split: "train", Rows: simTrainRows, Positives: 0.25}, {Split: "valid", Rows: uint64(w.validRows)}, {Split: "test", Rows: simTestRows}}}
 		for i, rows := range w.parts {
 			r.Worker.Data.Parts = append(r.Worker.Data.Parts, &proto.Part{Name: fmt.Sprintf("day-%d", i+1), Rows: rows})
 		}
@@ -578,7 +582,7 @@ func (w simWorker) train(ctx context.Context, c *cluster, o *proto.WorkerOrder, 
 }
 
 func (w simWorker) evaluate(ctx context.Context, n *simNode, o *proto.WorkerOrder, changed <-chan struct{}) {
-	rows := map[string]int64{"valid": simValidRows, "test": simTestRows, "train": int64(o.GetEndRow() - o.GetFirstRow())}[o.GetSplit()]
+	rows := map[string]int64{"valid": w.validRows, "test": simTestRows, "train": int64(o.GetEndRow() - o.GetFirstRow())}[o.GetSplit()]
 	for _, block := range o.GetBlocks() {
 		select {
 		case <-changed:

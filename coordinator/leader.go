@@ -69,7 +69,7 @@ type leader struct {
 	writing sync.Mutex
 	// indexes has a lock of its own.
 	indexes indexes
-	// side are the goroutines that talk to the store of checkpoints.
+	// side are the goroutines that talk to the store of checkpoints, or sort scores.
 	side sync.WaitGroup
 
 	// mu guards everything below and all nodes, entries and runs.
@@ -191,7 +191,6 @@ func (l *leader) lead(ctx context.Context) error {
 // reconcile makes all phase changes that are due, then tells the nodes.
 func (l *leader) reconcile(ctx context.Context) error {
 	for {
-		l.mergeEvaluation()
 		var w *write
 		err := l.commit(ctx, func(now time.Time) (*write, error) {
 			w = l.decide(now)
@@ -213,6 +212,7 @@ func (l *leader) reconcile(ctx context.Context) error {
 	now := time.Now()
 	l.shareOut(now)
 	if r := l.active(); r != nil {
+		l.mergeEvaluation(r)
 		r.checkpoints.tend(ctx, now)
 	} else if r := l.run; r != nil && r.checkpoints.late && r.checkpoints.attempt != nil {
 		r.checkpoints.tendAttempt(ctx, r.checkpoints.attempt, now)

@@ -181,9 +181,7 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 			lo, hi := r.scored(splitTrain)
 			w.FirstRow, w.EndRow = uint64(lo), uint64(hi)
 		}
-		for _, block := range r.evaluation.share.Of(n.name) {
-			w.Blocks = append(w.Blocks, uint64(block))
-		}
+		w.Blocks = r.evaluation.blocksOf(n.name)
 	case proto.Phase_PHASE_SURVEYING, proto.Phase_PHASE_SEARCHING:
 		e := r.evaluation
 		if e == nil {
@@ -197,9 +195,7 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 		case *candidateScores:
 			w.Candidates = found.request
 		}
-		for _, block := range e.share.Of(n.name) {
-			w.Blocks = append(w.Blocks, uint64(block))
-		}
+		w.Blocks = e.blocksOf(n.name)
 	default:
 		return w
 	}

@@ -39,7 +39,7 @@ type run struct {
 	passes firstPasses
 	lanes  *task.Lanes
 	shards []shardState
-	// before is where the shards of the job before it were, if this leader knows.
+	// before is where the shards of the job or the generation before it were, if this leader knows.
 	before *place
 	// evaluation is under way in the phases EVALUATING, SURVEYING and SEARCHING; nil in
 	// every other.
@@ -174,11 +174,11 @@ func (r *run) beginPhase() {
 	case stageScoringFile:
 		r.evaluation = r.newScoring(splitTrain, 0)
 	case stageValidating:
-		r.evaluation = r.newScoring(splitValid, 0)
+		r.evaluation = r.newSampledScoring(splitValid, 0)
 	case stageRevalidating: // a round of its own keeps out late blocks of a validation at the same step
 		r.evaluation = r.newScoring(splitValid, 1)
 	case stageFittingLevel:
-		r.evaluation = r.newScoring(r.levelSplit(), 1)
+		r.evaluation = r.newSampledScoring(r.levelSplit(), 1)
 	case stageTesting, stageFinalTesting:
 		r.evaluation = r.newScoring(splitTest, 0)
 	}
@@ -188,6 +188,22 @@ func (r *run) beginPhase() {
 func (r *run) newScoring(split string, round uint64) *evaluation {
 	lo, hi := r.scored(split)
 	return r.newEvaluation(split, round, blocks(hi-lo), &splitScores{blocks: r.newCollector(1), fit: r.fitter()})
+}
+
+// newSampledScoring is newScoring for the sample of a split, if it has one.
+func (r *run) newSampledScoring(split string, round uint64) *evaluation {
+	e := r.newScoring(split, round)
+	if e.sample = r.sampleOf(split); e.sample != nil {
+		e.blocks = len(e.sample)
+		e.share = task.NewEvaluation(e.blocks)
+	}
+	return e
+}
+
+// sampleOf returns the blocks that stand for a split where its scores only steer the training, or nil if all are scored.
+func (r *run) sampleOf(split string) []uint64 {
+	_, rows := r.scored(split)
+	return r.job.Spec.Train.Monitor.SampledBlocks(rows)
 }
 
 // blocks is the number of evaluation blocks of a split.

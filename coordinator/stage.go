@@ -37,7 +37,7 @@ const (
 
 	// The trained model is measured.
 
-	// stageRevalidating scores the validation split once more, with the calibration that was fitted.
+	// stageRevalidating scores all of the validation split, with the calibration if one was fitted.
 	stageRevalidating stage = "revalidating"
 	// stageTesting scores the test split.
 	stageTesting stage = "testing"

@@ -2851,6 +2851,7 @@ type Score struct {
 	BaseLoss         float64  `protobuf:"fixed64,29,opt,name=base_loss,json=baseLoss,proto3" json:"base_loss,omitempty"`                         // with tasks: the loss of predicting the mean label
 	EffectiveSamples float64  `protobuf:"fixed64,30,opt,name=effective_samples,json=effectiveSamples,proto3" json:"effective_samples,omitempty"` // so many samples without weights would give as precise a score; 0 if they have none
 	Final            bool     `protobuf:"varint,31,opt,name=final,proto3" json:"final,omitempty"`                                                // of the model after the final stage
+	Sampled          bool     `protobuf:"varint,32,opt,name=sampled,proto3" json:"sampled,omitempty"`                                            // of a sample of the split; the model that is kept is then scored on all of it, as with calibrated
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -3056,6 +3057,13 @@ func (x *Score) GetEffectiveSamples() float64 {
 func (x *Score) GetFinal() bool {
 	if x != nil {
 		return x.Final
+	}
+	return false
+}
+
+func (x *Score) GetSampled() bool {
+	if x != nil {
+		return x.Sampled
 	}
 	return false
 }
@@ -7063,7 +7071,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04file\x18\x03 \x01(\tR\x04file\x12\x12\n" +
 	"\x04line\x18\x04 \x01(\x04R\x04line\x12\x14\n" +
 	"\x05count\x18\x05 \x01(\x04R\x05count\x12\x12\n" +
-	"\x04text\x18\x06 \x01(\tR\x04text\"\xdb\x06\n" +
+	"\x04text\x18\x06 \x01(\tR\x04text\"\xf5\x06\n" +
 	"\x05Score\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05split\x18\x02 \x01(\tR\x05split\x12\x18\n" +
@@ -7093,7 +7101,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\ttask_type\x18\x1c \x01(\tR\btaskType\x12\x1b\n" +
 	"\tbase_loss\x18\x1d \x01(\x01R\bbaseLoss\x12+\n" +
 	"\x11effective_samples\x18\x1e \x01(\x01R\x10effectiveSamples\x12\x14\n" +
-	"\x05final\x18\x1f \x01(\bR\x05final\x1a9\n" +
+	"\x05final\x18\x1f \x01(\bR\x05final\x12\x18\n" +
+	"\asampled\x18  \x01(\bR\asampled\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"l\n" +

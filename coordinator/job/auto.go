@@ -196,7 +196,7 @@ func aligned(a, b *Job) (_, _ *Job) {
 // release did, and its file is the same job as before.
 func (j *Job) predates(path string) bool {
 	value := valueAt(reflect.ValueOf(&j.Spec), path)
-	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate || path == autoState || path == autoSettled
+	added := strings.HasSuffix(path, autoVersion) || path == autoLinearRate || path == autoState || path == autoSettled || path == autoSample
 	return added && !slices.Contains(j.Spec.Auto, path) && value.IsValid() && value.IsZero()
 }
 

@@ -56,7 +56,7 @@ func (j *Job) Digest() string {
 			spec.Data.Fields[i].Vectors = &Vectors{Frozen: f.Vectors.Frozen, Width: f.Vectors.Width, Digest: f.Vectors.Digest}
 		}
 	}
-	spec.Auto = j.without(autoShards).Spec.Auto
+	spec.Auto = j.without(autoShards).without(autoSample).Spec.Auto // a sample counts once it has a size
 	if spec.From == nil || spec.Updates.ExpireSeconds() == 0 {
 		spec.Updates = nil
 	}

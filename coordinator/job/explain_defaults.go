@@ -13,7 +13,7 @@ import (
 // it trains the same model as the original.
 func (j *Job) markedByRecipe(m marks, records int64) (*Job, marks) {
 	m.ruled, m.byRows = j.Spec.Auto, j.Spec.Auto
-	uncertain := []string{autoMinDelta, autoFMFields, autoFMScale, rowOptimizer + autoDecay, autoBiasRate, autoBiasInit}
+	uncertain := []string{autoSample, autoMinDelta, autoFMFields, autoFMScale, rowOptimizer + autoDecay, autoBiasRate, autoBiasInit}
 	unknown := records <= 0 || j.Spec.From != nil || j.Spec.Data.InTime() || j.Spec.Data.VectorsOpen()
 	if records > 0 {
 		j = j.ForRows(records)

@@ -11,6 +11,8 @@ type Size struct {
 	Records int64 // of the training split
 	IDs     int64 // rows of all embedding tables
 	Waiting int64 // values that min_count leaves without a row
+	// Cores is the number of a worker's cores, for the estimate of time.
+	Cores int
 }
 
 // Needs is what the processes of a job are predicted to need beside the servers' memory, in bytes. Like Memory it is
@@ -137,18 +139,10 @@ func (j *Job) explainCluster(w io.Writer, size Size, sized bool) error {
 	k := j.Spec.Cluster
 	fmt.Fprintf(w, "# cluster: workers %d, servers %d, shards %d, replicas %d; it can use one worker for each of its %d lanes\n",
 		k.Workers, k.PS, k.Shards, k.Replicas, j.Spec.Train.Lanes)
-	speed, err := j.Cost(k.Workers, k.PS, k.Shards)
-	if err != nil {
-		return err
+	if !sized {
+		rows = nil
 	}
-	doubled, err := j.Cost(k.Workers, 2*k.PS, max(k.Shards, 2*k.PS))
-	if err != nil {
-		return err
-	}
-	perSecond := func(s StepCost) string { return group(int64(round(s.RecordsPerSecond))) }
-	fmt.Fprintf(w, "# speed, estimated for machines of 16 cores and 10 Gbit/s: at most %s records a second, bound by %s; with twice the servers %s\n",
-		perSecond(speed), speed.Bound, perSecond(doubled))
-	if err := j.explainWorkers(w, size.Records); err != nil {
+	if err := j.explainTime(w, size, rows); err != nil {
 		return err
 	}
 	if !sized {

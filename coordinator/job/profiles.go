@@ -115,7 +115,7 @@ var searchProfile = profile{
 	name: "Search",
 	when: "The job has `spec.search`.",
 	why:  "The search changes the tables between its stages.",
-	off:  []string{autoDepth, autoCalibration, autoMinCount, autoAverage},
+	off:  []string{autoDepth, autoSample, autoCalibration, autoMinCount, autoAverage},
 }
 
 var warmProfile = profile{

@@ -96,6 +96,7 @@ var stoppingRules = []defaultRule{
 	{autoPerEpoch, always("R / 500,000, from 1 to 8, but at most 16 in all epochs together"),
 		"A long epoch shows its progress, and can return to an earlier model.",
 		func(r resolver) any { return min(int(r.Records/500_000), 8, 16/r.Train.Epochs) }},
+	sampleRule,
 	{autoMinDelta, cases{{"The job has `tasks`.", "0.00001"}, {otherwise, "0.03 % of the log loss of a constant prediction"}},
 		"Smaller gains are not worth another epoch.", func(r resolver) any {
 			if r.Positives < 0 || len(r.Data.Tasks) > 0 {

@@ -275,6 +275,7 @@ var trainRules = map[string]rule{
 	"spec.train.monitor":                 means("How often the model is validated, and what counts as an improvement for `early_stopping`, `plateau` and `restore_best`. Requires validation data."),
 	"spec.train.monitor.metric":          means("The validation metric: " + metricsDoc() + ".").of(Metrics()...).byDefault("`auc`; `ndcg` for retrieval; `log_loss` with the [plain defaults](older-settings.md#plain-defaults)"),
 	"spec.train.monitor.per_epoch":       means("The number of evenly spaced validations per epoch. The last one is at the end of the epoch.").in(1, 1000),
+	"spec.train.monitor.records":         means("The most records that a validation during training scores. A larger split is [sampled](scaling.md#evaluation) in blocks of 16,384 records, and scored as a whole once training has ended. 0 scores all of it every time.").in(0, 1<<40),
 	"spec.train.monitor.min_delta":       means("The margin by which a validation must beat the best one so far to count as an improvement.").in(0, 1),
 	"spec.train.monitor.min_epochs":      means("Validations without improvement are ignored until this many epochs are complete. Use it for models that start slowly.").in(0, 10000),
 	"spec.train.plateau":                 means("Reduces all learning rates when the validation metric stops improving. Write `{}` to turn it on with its defaults.").byDefault("on if `epochs` is left out and there is validation data; otherwise off"),

@@ -14,7 +14,9 @@ const DefaultsNewest = 2
 // Facts are what defaults may know of the training split.
 type Facts struct {
 	Records int64
-	// Merged is how many records they stand for if equal ones were merged, and otherwise 0.
+	// Valid is the number of validation records, and 0 if it is not known.
+	Valid int64
+	// Merged is how many records the training records stand for if equal ones were merged, and otherwise 0.
 	Merged int64
 	// Positives is the share of the positive labels, and negative if it is not known.
 	Positives float64

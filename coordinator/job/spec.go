@@ -369,6 +369,8 @@ type Monitor struct {
 	// PerEpoch is how many validations an epoch has (default 1), evenly spread;
 	// the last one is at its end.
 	PerEpoch int `json:"per_epoch"`
+	// Records is the most that a validation during the training scores; 0: all.
+	Records int64 `json:"records,omitempty"`
 	// MinDelta is how much better than the best so far a validation must be
 	// (default 1e-6).
 	MinDelta float64 `json:"min_delta"`

@@ -96,7 +96,7 @@ func MeasuredScoresOf(s *proto.JobStatus) (all []Score) {
 		return nil
 	}
 	for _, score := range s.GetScores() {
-		if score.GetVersion() == s.GetFirstStep() && score.GetCalibration() == nil && !score.GetFinal() && score.GetPart() == 0 {
+		if score.GetVersion() == s.GetFirstStep() && score.GetCalibration() == nil && !score.GetSampled() && !score.GetFinal() && score.GetPart() == 0 {
 			all = append(all, ScoreOf(score))
 		}
 	}

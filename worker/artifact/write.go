@@ -78,7 +78,7 @@ func FromServers(ctx context.Context, c client.API, self *identity.Source, s *pr
 	about.MeasuredScores = checkpoint.MeasuredScoresOf(s)
 	final := s.GetFinalStage() != nil || len(s.GetRecommender()) > 0
 	for _, score := range s.GetScores() {
-		if score.GetStage() == s.GetStage() && score.GetVersion() == version && score.GetCalibration() == nil && score.GetFinal() == final { // else the model has changed since
+		if score.GetStage() == s.GetStage() && score.GetVersion() == version && score.GetCalibration() == nil && !score.GetSampled() && score.GetFinal() == final { // else the model has changed since
 			about.Scores = append(about.Scores, checkpoint.ScoreOf(score))
 		}
 	}

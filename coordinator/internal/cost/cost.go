@@ -29,6 +29,8 @@ type Machines struct {
 	Link      float64 // bytes a second, in each direction
 	Disk      float64 // bytes a second
 	RoundTrip float64 // seconds
+	// Slowdown is how many times as long a core takes as those of the profiles below. 0 stands for 1.
+	Slowdown float64
 }
 
 // Typical is a cloud's machine with 16 cores, 10 Gbit/s and a local SSD.
@@ -84,13 +86,14 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 	batch, shards, copies := float64(j.Batch), float64(j.Shards), float64(j.Replicas)
 	records := batch * float64(lanes) / float64(j.Lanes)
 	dense, largest := float64(j.DenseBytes), float64(j.ShardBytes)
-	cores := max(1, coreShare*float64(m.Cores))
+	cores := m.usable()
+	slow := m.slowdown()
 
 	// One worker. Most of its work can use more cores than it has lanes.
 	rest := records * float64(j.Fields*j.Width) * perValue
 	shared := records*(float64(j.Weights)*perWeight+float64(j.Fields)*perField) + (1-serialShare)*rest
 	byLane := serialShare*rest + float64(lanes-pushes)*dense*perAdded
-	compute := shared/cores + byLane/min(cores, float64(lanes))
+	compute := slow * (shared/cores + byLane/min(cores, float64(lanes)))
 	calls := shards * float64(1+pushes)
 	pulls := math.Ceil(records / pullRecords)
 	read := pulls * j.rows(records/pulls)
@@ -133,7 +136,7 @@ func Estimate(j Job, m Machines, workers, servers int) Step {
 	pull := hops + (keys+max(pullOut, values+dense))/m.Link
 	push := hops + max(pushIn, gradients+float64(pushes)*dense)/m.Link
 	commit := math.Log2(all)*(max(added, logged)/shards+largest)*perAdded + (copies-1)*logLed/m.Link + min(copies, 2)*perSync + (min(copies-1, 1)*logLed+logHeld)/m.Disk // the leader writes, and then the others
-	update := j.rows(batch)/shards*float64(j.Width)*perUpdate + float64(j.Weights)*largest/max(1, dense)*perDense
+	update := slow * (j.rows(batch)/shards*float64(j.Width)*perUpdate + float64(j.Weights)*largest/max(1, dense)*perDense)
 	working := compute + (calls*perCall+(workerIn+workerOut)*perByte)/cores
 	slowest := working * (1 + jitter*math.Log(all))
 	chain := pull + slowest + push + commit + update + 3.5*m.RoundTrip

@@ -31,3 +31,16 @@ func TestAModelWithoutDenseTensorsOnOneMachine(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestMoreMachinesDivideTheWorkBesideTheStepsButNotTheSort(t *testing.T) {
+	m := Typical()
+	if one, two := FirstPass(criteo, m, 1e9, 1), FirstPass(criteo, m, 1e9, 2); one != 2*two {
+		t.Errorf("the first pass takes %v s with one worker, and %v s with two", one, two)
+	}
+	if one, many := Evaluation(criteo, m, 1e8, 1e8, 1), Evaluation(criteo, m, 1e8, 1e8, 1e6); many > one/10 || many < 1e8*perSorted {
+		t.Errorf("an evaluation takes %v s with one worker, and %v s with a million", one, many)
+	}
+	if most, beyond := Checkpoint(criteo, m, 1e9, criteo.Shards), Checkpoint(criteo, m, 1e9, 2*criteo.Shards); most != beyond {
+		t.Errorf("a checkpoint takes %v s with a server for each shard, and %v s with more", most, beyond)
+	}
+}

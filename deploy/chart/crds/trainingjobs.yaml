@@ -3056,6 +3056,14 @@ spec:
                         maximum: 1000
                         minimum: 1
                         type: integer
+                      records:
+                        description: The most records that a validation during training
+                          scores. A larger split is sampled in blocks of 16,384 records,
+                          and scored as a whole once training has ended. 0 scores
+                          all of it every time.
+                        maximum: 1099511627776
+                        minimum: 0
+                        type: integer
                       task:
                         description: The task whose metric is monitored.
                         type: string

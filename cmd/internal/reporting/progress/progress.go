@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -145,6 +146,12 @@ func scoreText(s *proto.JobStatus, c *proto.Score) string {
 	}
 	if c.GetCalibrated() {
 		of = "calibrated: " + c.GetSplit()
+		if !slices.ContainsFunc(s.GetScores(), func(c *proto.Score) bool { return c.GetCalibration() != nil }) {
+			of = "all records: " + c.GetSplit()
+		}
+	}
+	if c.GetSampled() {
+		of += " sample"
 	}
 	if i := int(c.GetPart()); i > 0 && i <= len(s.GetParts()) {
 		of = fmt.Sprintf("part %d, %s:", i, s.GetParts()[i-1].GetName())

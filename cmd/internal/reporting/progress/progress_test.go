@@ -155,3 +155,14 @@ func TestEarlyStoppingLeavesTheEndOpen(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
+
+func TestScoresSayWhetherTheyAreOfASample(t *testing.T) {
+	t.Parallel()
+	s := jobtest.Training(51)
+	s.Scores = []*proto.Score{{Epoch: 1, Split: "valid", Sampled: true}, {Epoch: 1, Split: "valid", Calibrated: true}}
+	for i, want := range []string{"epoch 1: valid sample auc", "all records: valid auc"} {
+		if got := scoreText(s, s.Scores[i]); !strings.HasPrefix(got, want) {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}

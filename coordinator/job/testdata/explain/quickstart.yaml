@@ -224,6 +224,7 @@ spec:
 # cluster: workers 2, servers 3, shards 4, replicas 3; it can use one worker for each of its 4 lanes
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 380,000 records a second, bound by the time from pull to update; with twice the servers 550,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
-# time of all steps with so many, estimated: 5s
+# time of all steps with so many, estimated: 7s
+# time of the job on its own cluster, estimated: 7s (first pass 1s, steps 6s, validations and tests 1s, checkpoints 1s)
 # disk, predicted: 2,907 MiB on each server, less than 1 MiB of temporary space for the coordinator, 44 MiB for an export
 # digest: fcfad87fb278271c192e8b3891defd9a5e61b4a1968c944c57db39ae602a336b until the rows are counted, then that of the job with all values
