@@ -165,7 +165,7 @@ func (c *clock) mostlyLater(other *clock) bool {
 
 // precedes reports whether nearly all of some later records are newer than most of these. later may be nil.
 func (c *column) precedes(later *column) bool {
-	from, _, ok := c.newest(false)
+	from, _, ok := c.newest(0.1, false)
 	if !ok || later == nil || later.present == 0 {
 		return false
 	}

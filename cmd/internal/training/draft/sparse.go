@@ -32,10 +32,10 @@ func lookSparse(ctx context.Context, o Options) (*Draft, error) {
 		return nil, fault.Input(fmt.Errorf("--group %s: no line that was looked at has one behind its label", job.QueryColumn))
 	}
 	if queries.present == 0 {
-		return NewSparse(fields, o), nil
+		return newSparse(fields, o, labels.records), nil
 	}
 	o.Data.Group = job.QueryColumn
-	d := newSparse(fields, o, queries)
+	d := newSparse(fields, o, labels.records, queries)
 	const why = "in front of each line"
 	if o.Positive == "" && labels.graded() {
 		d.label = labels.asGrades(why)
@@ -67,17 +67,19 @@ func lineHeads(ctx context.Context, d job.Data) (labels, queries *column, err er
 		}
 		first, second = append(first, words[0]), append(second, query)
 	}
-	return newColumn("label", "", first), newColumn(job.QueryColumn, "", second), nil
+	labels = newColumn("label", "", first)
+	labels.records = t.Estimated
+	return labels, newColumn(job.QueryColumn, "", second), nil
 }
 
 // NewSparse proposes a job for libsvm or libffm files, whose features have no names.
-func NewSparse(fields []job.Field, o Options) *Draft { return newSparse(fields, o) }
+func NewSparse(fields []job.Field, o Options) *Draft { return newSparse(fields, o, 0) }
 
-func newSparse(fields []job.Field, o Options, group ...*column) *Draft {
+func newSparse(fields []job.Field, o Options, records int64, group ...*column) *Draft {
 	d := &Draft{data: o.Data}
 	for _, f := range fields {
 		d.fields = append(d.fields, field{Field: f, why: "the features of the file"})
 	}
-	d.holdOut(group, nil)
+	d.holdOut(group, nil, records)
 	return d
 }

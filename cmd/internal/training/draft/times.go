@@ -163,16 +163,17 @@ func periods(times []float64) coded {
 }
 
 // holdOut takes the splits that have no files out of the training files: the newest records if there is a clock, which may be
-// nil, and else some at random. It reports whether they are the newest.
-func (d *Draft) holdOut(columns []*column, clock *column) (byTime bool) {
+// nil, and else some at random. The files have about so many records. It reports whether the held-out ones are the newest.
+func (d *Draft) holdOut(columns []*column, clock *column, records int64) (byTime bool) {
 	if len(d.data.Valid) > 0 {
 		return false
 	}
 	test := len(d.data.Test) == 0
+	share := heldOutShare(records)
 	h := &job.Holdout{}
 	d.data.Holdout = h
 	if clock != nil {
-		if valid, last, ok := clock.newest(test); ok {
+		if valid, last, ok := clock.newest(share, test); ok {
 			h.Column, h.ValidFrom, h.TestFrom = clock.name, valid, last
 			h.Updates = 0.1
 			d.holdout = "by time: the newest records validate, as the model will meet newer ones"
@@ -183,8 +184,8 @@ func (d *Draft) holdOut(columns []*column, clock *column) (byTime bool) {
 	if clock != nil {
 		d.holdout = "at random, as " + quote(clock.name) + " has too few different times"
 	}
-	if h.Valid = 0.1; test {
-		h.Test = 0.1
+	if h.Valid = share; test {
+		h.Test = share
 	}
 	if h.Group = d.data.Group; h.Group != "" {
 		d.holdout = "at random, in whole groups of " + quote(h.Group)
@@ -195,17 +196,32 @@ func (d *Draft) holdOut(columns []*column, clock *column) (byTime bool) {
 	return false
 }
 
-// newest returns the values of a time from which on a tenth of the records validate and,
-// with test, the last tenth is the test split.
-func (c *column) newest(test bool) (valid, last string, ok bool) {
+// perMillion is the unit in which a share is held out.
+const perMillion = 1_000_000
+
+// heldOutShare returns the share of so many records that a split gets: a tenth, but no more than about job.HeldOutMax of
+// them. More would make no score more telling.
+func heldOutShare(records int64) float64 {
+	parts := min(max(1, perMillion*job.HeldOutMax/max(1, records)), perMillion/10)
+	unit := int64(1)
+	for parts/unit >= 100 { // two digits
+		unit *= 10
+	}
+	return float64(parts/unit*unit) / perMillion
+}
+
+// newest returns the values of a time from which on a share of the records validate and,
+// with test, the last such share is the test split.
+func (c *column) newest(share float64, test bool) (valid, last string, ok bool) {
 	if c.present == 0 {
 		return "", "", false
 	}
 	times := slices.DeleteFunc(slices.Clone(c.texts), func(t string) bool { return t == "" })
 	slices.SortFunc(times, c.order)
-	valid = times[len(times)*9/10]
+	parts := int(math.Round(share * perMillion))
+	valid = times[len(times)*(perMillion-parts)/perMillion]
 	if test {
-		valid, last = times[len(times)*8/10], valid
+		valid, last = times[len(times)*(perMillion-2*parts)/perMillion], valid
 	}
 	if last == valid { // a log of few days
 		if at := slices.Index(times, last); at > 0 {
