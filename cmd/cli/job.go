@@ -52,6 +52,7 @@ func (a *app) newJobExplain() *cobra.Command {
 	var (
 		sets    []string
 		size    job.Size
+		cpu     int
 		network bool
 		o       output
 	)
@@ -60,8 +61,11 @@ func (a *app) newJobExplain() *cobra.Command {
 		Short: "Print a job with all defaults, and estimate its steps, its parameters and the cluster it needs",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if o == outputJSON && (network || size != job.Size{}) {
-				return fault.Input(errors.New("-o json prints only the job: leave out --network, --rows, --waiting and --train-rows"))
+			if o == outputJSON && (network || size != job.Size{} || cpu != 0) {
+				return fault.Input(errors.New("-o json prints only the job: leave out --network, --rows, --waiting, --train-rows and --worker-cpu"))
+			}
+			if cpu < 0 {
+				return fault.Input(fmt.Errorf("--worker-cpu %d: must not be negative", cpu))
 			}
 			if err := launcher.CheckSize(size); err != nil {
 				return err
@@ -76,6 +80,9 @@ func (a *app) newJobExplain() *cobra.Command {
 			if network {
 				return j.ExplainNetwork(a.out, size.Records)
 			}
+			if size.Cores, err = launcher.WorkerCores(j, size, cpu); err != nil {
+				return err
+			}
 			return j.ExplainFor(a.out, given, size)
 		},
 	}
@@ -84,6 +91,7 @@ func (a *app) newJobExplain() *cobra.Command {
 	cmd.Flags().Int64Var(&size.Records, "train-rows", 0, "number of training records, if known (not needed for synthetic data)")
 	cmd.Flags().Int64Var(&size.IDs, "rows", 0, "number of embedding rows, if known (fathom data inspect counts them)")
 	cmd.Flags().Int64Var(&size.Waiting, "waiting", 0, "number of values that min_count leaves without a row, if known (fathom data inspect counts them)")
+	cmd.Flags().IntVar(&cpu, "worker-cpu", 0, "CPU of a worker for the estimates of time, in thousandths of a processor (default what fathom launch requests)")
 	o.add(cmd)
 	return cmd
 }

@@ -169,3 +169,18 @@ func TestLaunchingAgainKeepsVolumesAndShards(t *testing.T) {
 	code, out, errs := launch("--wait", "false")
 	want(t, code, exitDone, out+errs, "statefulset.apps/criteo-terabyte-ps unchanged\n", "20 of the 32 servers would idle")
 }
+
+func TestWorkersRequestTheCoresThatTheEstimateAssumes(t *testing.T) {
+	for records, want := range map[string]int64{"1000000": 2, "60000000": 7, "4200000000": 15} {
+		size := []string{"--rows", "800000000", "--train-rows", records}
+		sets, _, _ := pods(t, size...)
+		got := sets["worker"].Template.Spec.Containers[0].Resources.Requests.Cpu().Value()
+		_, explained, _ := command(t, nil, append([]string{"job", "explain", terabyte}, size...)...)
+		if got != want || !strings.Contains(explained, fmt.Sprintf("machines of %d cores", want)) {
+			t.Errorf("%s records: a worker requests %d cores, want %d as in\n%s", records, got, want, explained)
+		}
+	}
+	if _, explained, _ := command(t, nil, "job", "explain", terabyte, "--worker-cpu", "4000"); !strings.Contains(explained, "machines of 4 cores") {
+		t.Errorf("--worker-cpu does not count in\n%s", explained)
+	}
+}

@@ -11,9 +11,9 @@ import (
 // usefulGain is how many times as fast a training must become for twice the workers to be of use.
 const usefulGain = 1.25
 
-// explainTime reports how fast the job would train, how many workers are of use, and how long it all takes. rows are those of
-// each table, and nil if they are not known.
-func (j *Job) explainTime(w io.Writer, size Size, rows []int64) error {
+// explainTime reports how fast the job would train, how many workers are of use, and how long it all takes. sized says
+// that the rows of the tables are known.
+func (j *Job) explainTime(w io.Writer, size Size, sized bool) error {
 	k := j.Spec.Cluster
 	m := cost.Typical()
 	if size.Cores > 0 {
@@ -38,12 +38,12 @@ func (j *Job) explainTime(w io.Writer, size Size, rows []int64) error {
 	if err := j.explainWorkers(w, m, size.Records); err != nil || size.Records <= 0 {
 		return err
 	}
-	t, err := j.times(m, size.Records, rows)
+	t, err := j.times(m, size, sized)
 	if err != nil {
 		return err
 	}
 	checkpoints := "checkpoints " + roughly(t.checkpoints)
-	if rows == nil {
+	if !sized {
 		checkpoints = "checkpoints not counted without --rows"
 	}
 	fmt.Fprintf(w, "# time of the job on its own cluster, estimated: %s (first pass %s, steps %s, validations and tests %s, %s)\n",
@@ -104,8 +104,9 @@ func (j *Job) explainWorkers(w io.Writer, m Machines, records int64) error {
 // jobTimes are the seconds of the parts of a job that trains all its epochs.
 type jobTimes struct{ firstPass, steps, evaluations, checkpoints float64 }
 
-// times estimates them on the job's own cluster. rows may be nil.
-func (j *Job) times(m Machines, records int64, rows []int64) (t jobTimes, err error) {
+// times estimates them on the job's own cluster. Checkpoints count only if it is sized.
+func (j *Job) times(m Machines, size Size, sized bool) (t jobTimes, err error) {
+	records := size.Records
 	d := &j.Spec.Data
 	k := j.Spec.Cluster
 	c, err := j.costs(k.Workers, k.PS, k.Shards)
@@ -156,14 +157,14 @@ func (j *Job) times(m Machines, records int64, rows []int64) (t jobTimes, err er
 		score(1, records, records, false)
 	}
 
-	if rows == nil {
+	if !sized {
 		return t, nil
 	}
-	whole, err := j.MemoryOfServers(rows, k.Shards, k.Replicas) // each of so many servers has all shards
+	whole, err := j.MemoryFor(size, k.Shards, k.Replicas) // each of so many servers has all shards
 	if err != nil {
 		return t, err
 	}
-	t.checkpoints = float64(j.awaitedCheckpoints() * cost.Checkpoint(c, m, whole.Rows+whole.Dense, k.PS))
+	t.checkpoints = float64(j.awaitedCheckpoints() * cost.Checkpoint(c, m, whole.Rows+whole.Counts+whole.Dense, k.PS))
 	return t, nil
 }
 

@@ -139,10 +139,7 @@ func (j *Job) explainCluster(w io.Writer, size Size, sized bool) error {
 	k := j.Spec.Cluster
 	fmt.Fprintf(w, "# cluster: workers %d, servers %d, shards %d, replicas %d; it can use one worker for each of its %d lanes\n",
 		k.Workers, k.PS, k.Shards, k.Replicas, j.Spec.Train.Lanes)
-	if !sized {
-		rows = nil
-	}
-	if err := j.explainTime(w, size, rows); err != nil {
+	if err := j.explainTime(w, size, sized); err != nil {
 		return err
 	}
 	if !sized {

@@ -64,7 +64,7 @@ func TestTheEstimatedTimeOfValidationsHasTheirCeiling(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		times, err := j.ForRows(1e9).times(cost.Typical(), 1e9, nil)
+		times, err := j.ForRows(1e9).times(cost.Typical(), Size{Records: 1e9}, false)
 		if err != nil {
 			t.Fatal(err)
 		}

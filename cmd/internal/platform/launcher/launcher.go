@@ -183,13 +183,13 @@ func (j *Job) Prepare(ctx context.Context, c *launch.Cluster, how launch.Request
 	return c.Prepare(ctx, how)
 }
 
-// Serving returns the inference servers of spec.launch.serve, or nil. Their default sizes grow with the model, as those of a worker do.
+// Serving returns the inference servers of spec.launch.serve, or nil. Their default sizes grow with the model, as those of a parameter server do.
 func (j *Job) Serving(namespace string) (*manifest.Serving, error) {
 	l, s, p := j.Launch, j.Launch.Serve, j.planner
 	if s == nil {
 		return nil, nil
 	}
-	p.ServerMemory, p.o.WorkerCPU = 0, 0 // the model's size counts, not what its training is given
+	p.ServerMemory, p.o.ServerCPU = 0, 0 // the model's size counts, not what its training is given
 	if l.Rows == 0 {
 		p.ServerMemory = l.ServerMemory
 	}
@@ -204,7 +204,7 @@ func (j *Job) Serving(namespace string) (*manifest.Serving, error) {
 		EnvSecret: l.EnvSecret, CASecret: l.CASecret, Issuer: l.Issuer, Labels: o.Labels, Patches: o.Patches,
 		Catalog: s.Catalog, Events: s.Events, EventsRedis: s.EventsRedis, Plain: s.Plain, Clients: s.AllowNamespace,
 		EventsFlush: time.Duration(s.EventsFlush) * time.Second, Split: s.Split, LogRequests: s.LogRequests, LogSample: s.LogSample,
-		Least: least, Most: cmp.Or(s.Most, max(10, least)), CPU: cmp.Or(s.CPU, o.WorkerCPU),
+		Least: least, Most: cmp.Or(s.Most, max(10, least)), CPU: cmp.Or(s.CPU, o.ServerCPU),
 		Memory: cmp.Or(int64(s.Memory)*gib, memory), TableCache: int64(s.TableCacheSize) * gib,
 	}, nil
 }

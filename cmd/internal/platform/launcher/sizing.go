@@ -29,42 +29,79 @@ const (
 )
 
 // sized returns the options with the resources that no flag gave. They grow with the model,
-// up to 8 GiB of tables or two million weights in the network. They do not depend on the number
-// of servers, so that adding one restarts no others.
+// up to 8 GiB of tables or two million weights in the network, and a worker's cores also with the records. They do not
+// depend on the number of servers, so that adding one restarts no others.
 func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 	o := f.o
-	_, known, err := j.RowsMax(f.Rows)
+	size, err := modelMemory(j, f.Size(), o.ServerMemory)
 	if err != nil {
 		return o, err
-	}
-	size := o.ServerMemory
-	if known || f.Rows > 0 {
-		few := j
-		if j.ShardsOpen() {
-			few = j.WithShards(job.ShardsFor(1, 0))
-		}
-		whole, err := few.MemoryFor(f.Size(), few.Spec.Cluster.Shards, j.Spec.Cluster.Replicas)
-		if err != nil {
-			return o, err
-		}
-		size = roundUp(max(whole.Wanted, whole.Total*6/5), 16*mib)
 	}
 	if f.ServerMemory == 0 {
 		o.Requests.ServerMemory = size
 	}
-	weights, err := j.DenseParameters()
+	cpu, err := cpuForModel(j, size)
 	if err != nil {
 		return o, err
 	}
-	cpu := int(min(largeCPU, max(smallCPU*(size/gib), weights/1000, smallCPU)))
-	o.ServerCPU, o.WorkerCPU = cmp.Or(o.ServerCPU, cpu), cmp.Or(o.WorkerCPU, cpu)
+	workerCPU := max(cpu, cpuForRecords(j, f.TrainRows))
+	o.ServerCPU = cmp.Or(o.ServerCPU, cpu)
+	o.WorkerCPU = cmp.Or(o.WorkerCPU, workerCPU)
 	o.Requests.ControlCPU = max(100, cpu/4)
 	o.Requests.ControlMemory = max(256*mib, 512*mib*int64(cpu)/largeCPU)
 	o.WorkerMemory = int64(f.WorkerMemory) * gib
 	if f.WorkerMemory == 0 {
-		o.WorkerMemory, o.Requests.WorkerMemory = defaultWorkerMemory, defaultWorkerMemory*int64(cpu)/largeCPU
+		o.WorkerMemory, o.Requests.WorkerMemory = defaultWorkerMemory, defaultWorkerMemory*int64(min(workerCPU, largeCPU))/largeCPU
 	}
 	return o, f.planSpace(j, &o)
+}
+
+// modelMemory is what a server with all shards would need, or else unknown if neither the job nor size tells its rows.
+func modelMemory(j *job.Job, size job.Size, unknown int64) (int64, error) {
+	_, known, err := j.RowsMax(size.IDs)
+	if err != nil || !known && size.IDs <= 0 {
+		return unknown, err
+	}
+	few := j
+	if j.ShardsOpen() {
+		few = j.WithShards(job.ShardsFor(1, 0))
+	}
+	whole, err := few.MemoryFor(size, few.Spec.Cluster.Shards, j.Spec.Cluster.Replicas)
+	return roundUp(max(whole.Wanted, whole.Total*6/5), 16*mib), err
+}
+
+// cpuForModel is the request of a pod for a model that takes so much memory.
+func cpuForModel(j *job.Job, memory int64) (int, error) {
+	weights, err := j.DenseParameters()
+	return int(min(largeCPU, max(smallCPU*(memory/gib), weights/1000, smallCPU))), err
+}
+
+// cpuForRecords is the least request of a worker that trains on so many records. The larger ones fill a machine of 4, 8 or 16
+// cores, but for one core that the node keeps for itself.
+func cpuForRecords(j *job.Job, records int64) int {
+	if made := j.Spec.Data.Synthetic; made != nil {
+		records = made.TrainRows
+	}
+	switch {
+	case records > 100_000_000:
+		return 15_000
+	case records > 50_000_000:
+		return 7000
+	case records > 25_000_000:
+		return 3000
+	}
+	return 0
+}
+
+// WorkerCores is with how many threads a worker computes whose pod requests so many thousandths of a processor, or with 0
+// the default for data of a size.
+func WorkerCores(j *job.Job, size job.Size, request int) (int, error) {
+	memory, err := modelMemory(j, size, 0)
+	if err != nil {
+		return 0, err
+	}
+	cpu, err := cpuForModel(j, memory)
+	return max(1, cmp.Or(request, max(cpu, cpuForRecords(j, size.Records)))/1000), err
 }
 
 // planSpace gives the options the volumes, the temporary space and the coordinators' memory that no flag gave.
