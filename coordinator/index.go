@@ -222,7 +222,8 @@ func (l *leader) nextIndexStep(r *run, pass *firstPass, join *proto.IndexMessage
 		case over:
 			pass.round, pass.index = firstpass.NewRound(nil, nil), blobs[0]
 		default:
-			pass.round, pass.rounds = l.newRound(blobs[0], blobs[1:]), pass.rounds+1
+			pass.round = l.newRound(blobs[0], blobs[1:])
+			pass.rounds++
 		}
 		return nil
 	}}, nil

@@ -51,7 +51,8 @@ func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 	o.Requests.ControlMemory = max(256*mib, 512*mib*int64(cpu)/largeCPU)
 	o.WorkerMemory = int64(f.WorkerMemory) * gib
 	if f.WorkerMemory == 0 {
-		o.WorkerMemory, o.Requests.WorkerMemory = defaultWorkerMemory, defaultWorkerMemory*int64(min(workerCPU, largeCPU))/largeCPU
+		o.WorkerMemory = defaultWorkerMemory
+		o.Requests.WorkerMemory = defaultWorkerMemory * int64(min(workerCPU, largeCPU)) / largeCPU
 	}
 	return o, f.planSpace(j, &o)
 }

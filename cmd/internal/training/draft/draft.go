@@ -239,7 +239,8 @@ func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, 
 		return nil, nil, err
 	}
 	s.records = d.label.records
-	cut, h := d.holdOut(columns, clock, s.records), d.data.Holdout
+	cut := d.holdOut(columns, clock, s.records)
+	h := d.data.Holdout
 	var valid []int
 	for r := range d.label.texts {
 		switch {

@@ -184,7 +184,8 @@ func (d *Draft) holdOut(columns []*column, clock *column, records int64) (byTime
 	if clock != nil {
 		d.holdout = "at random, as " + quote(clock.name) + " has too few different times"
 	}
-	if h.Valid = share; test {
+	h.Valid = share
+	if test {
 		h.Test = share
 	}
 	if h.Group = d.data.Group; h.Group != "" {
