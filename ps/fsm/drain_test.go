@@ -11,11 +11,12 @@ import (
 )
 
 func TestADrainedStateIsThatOfItsCheckpoint(t *testing.T) {
-	for _, state := range []string{"", embedding.Int8} {
+	for sketch, state := range []string{"", embedding.Int8} {
 		stage := func(since int64) Schema {
 			s := example(2, 0)
 			s.Tables = slices.Clone(s.Tables)
 			s.Tables[0].MinCount = 3
+			s.Tables[0].Sketch = sketch
 			s.Tables[1].State = state
 			s.Tables[1].Columns = []table.Column{{Name: "w", Width: 4, Init: random.Init{Kind: random.Normal, Scale: .1},
 				Optimizer: optim.Config{Name: optim.Adam, Version: 2, LearningRate: .1, WeightDecay: .1, EveryRow: true, Since: since}}}
