@@ -69,7 +69,12 @@ type Result struct {
 	Tables     []struct {
 		Name       string `json:"name"`
 		Parameters int64  `json:"parameters"`
+		StateBytes uint64 `json:"state_bytes"`
 	} `json:"tables"`
+	IDs []struct {
+		Rows    uint64 `json:"rows"`
+		Waiting uint64 `json:"waiting"`
+	} `json:"ids"`
 	Search struct {
 		Checkpoint      string `json:"checkpoint"`
 		LimitParameters int64  `json:"limit_parameters"`
