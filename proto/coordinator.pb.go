@@ -3706,7 +3706,9 @@ type Errand struct {
 	// The number of a range of the checkpoint, whose sorted weights are to be added to it. It needs no other field either.
 	SortRange *uint32 `protobuf:"varint,10,opt,name=sort_range,json=sortRange,proto3,oneof" json:"sort_range,omitempty"`
 	// JSON: an update, on whose files the checkpoint is to be compared with the model that the update continues.
-	Contest       []byte `protobuf:"bytes,11,opt,name=contest,proto3" json:"contest,omitempty"`
+	Contest []byte `protobuf:"bytes,11,opt,name=contest,proto3" json:"contest,omitempty"`
+	// JSON: files of earlier days, which the publishing gate is to check against the checkpoint before a retraining reads them.
+	Review        []byte `protobuf:"bytes,12,opt,name=review,proto3" json:"review,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3814,6 +3816,13 @@ func (x *Errand) GetSortRange() uint32 {
 func (x *Errand) GetContest() []byte {
 	if x != nil {
 		return x.Contest
+	}
+	return nil
+}
+
+func (x *Errand) GetReview() []byte {
+	if x != nil {
+		return x.Review
 	}
 	return nil
 }
@@ -7165,7 +7174,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\vmemory_full\x18\x1c \x01(\bR\n" +
 	"memoryFull\x12\x18\n" +
 	"\aleaving\x18\x1d \x01(\bR\aleaving\x12/\n" +
-	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\xee\x02\n" +
+	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\x86\x03\n" +
 	"\x06Errand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -7181,7 +7190,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\n" +
 	"sort_range\x18\n" +
 	" \x01(\rH\x00R\tsortRange\x88\x01\x01\x12\x18\n" +
-	"\acontest\x18\v \x01(\fR\acontestB\r\n" +
+	"\acontest\x18\v \x01(\fR\acontest\x12\x16\n" +
+	"\x06review\x18\f \x01(\fR\x06reviewB\r\n" +
 	"\v_sort_range\"N\n" +
 	"\n" +
 	"StoredFile\x12\x12\n" +

@@ -88,7 +88,7 @@ func (o *openData) describeTimes(ctx context.Context, r *proto.DataReport, j *jo
 	if j.Spec.Data.Holdout.AwaitsBound() {
 		r.ValidFrom = d.Holdout.ValidFrom
 	}
-	if delay := d.LabelDelay; delay != nil {
+	if delay := d.LabelDelay; delay.Waits() {
 		if r.DelayWindow, err = json.Marshal(delay.Window); err != nil {
 			return err
 		}

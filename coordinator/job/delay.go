@@ -30,6 +30,8 @@ type DelayWindow struct {
 
 	// Without are files that a follower has set aside, so that an update does not inherit them as Earlier.
 	Without []string `json:"-"`
+	// With are files that a follower has found in place of waiting ones.
+	With []string `json:"-"`
 	// Lost are the files that were to be Earlier, and are gone.
 	Lost []string `json:"-"`
 	// Checked says which records the publishing gate reads of a training file, which it opens as a test file.
@@ -51,12 +53,24 @@ func (d Data) Checking(which CheckedRecords) Data {
 	if d.LabelDelay != nil && !d.LabelDelay.Open() {
 		d.LabelDelay = new(*d.LabelDelay)
 		d.LabelDelay.Window.Checked = which
+		if !d.LabelDelay.Waits() {
+			d.LabelDelay.Window.Checked = MaturedRecords
+		}
 	}
 	return d
 }
 
 // NoneMatured is part of the error of a job whose label delay leaves it too few records.
 const NoneMatured = "data.label_delay leaves out the records"
+
+// Since returns the window of an update whose files repeat the records before a time. No record waits in it. The late files are
+// taken whole.
+func Since(column string, from int64, late []string) *LabelDelay {
+	return &LabelDelay{Column: column, Window: DelayWindow{From: from, Until: 1 << 40, Late: late}}
+}
+
+// Waits reports whether records wait for their labels. l may be nil.
+func (l *LabelDelay) Waits() bool { return l != nil && l.Days > 0 }
 
 // Open reports whether the window has yet to be found. l may be nil.
 func (l *LabelDelay) Open() bool { return l != nil && l.Window.Until == 0 }
@@ -72,7 +86,7 @@ func (d Data) WithDelayWindow(w DelayWindow) Data {
 
 // keepDelay hands the waiting files of the model with a hash to a warm start.
 func (d *Data) keepDelay(was *Data, hash string) {
-	if was.LabelDelay == nil || d.LabelDelay == nil {
+	if !was.LabelDelay.Waits() || !d.LabelDelay.Waits() {
 		return
 	}
 	d.LabelDelay = new(*d.LabelDelay)
@@ -95,6 +109,7 @@ func (d *Data) keepDelay(was *Data, hash string) {
 		}
 		w.Earlier = append(w.Earlier, name)
 	}
+	w.Earlier = append(w.Earlier, d.LabelDelay.Window.With...)
 	d.LabelDelay.Window = w
 }
 
@@ -104,7 +119,7 @@ func (c *checker) labelDelay(d *Data) {
 	case d.LabelDelay == nil:
 	case d.Events != nil || !d.format().Columns:
 		c.fault(path, "is for tables with a time column: remove it")
-	case d.LabelDelay.Days == 0:
+	case d.LabelDelay.Days == 0 && d.LabelDelay.Window.From == 0:
 		c.fault(path+".days", "is required: say how long after its record a label may still change")
 	case d.LabelDelay.Column == "":
 		c.fault(path+".column", "is required: name the column with the time of a record")
@@ -115,7 +130,7 @@ var delayRules = map[string]rule{
 	"spec.data.label_delay":                means("Leaves the newest records out of all splits, because their labels are not complete yet. Updates train on them later. See [late labels](splits.md#late-labels)."),
 	"spec.data.label_delay.days":           means("How many days after its record a label may still change.").in(0, 3650),
 	"spec.data.label_delay.column":         means("The column with the time of a record, as a date or a Unix time.").byDefault("that of the `clock` field, or of the holdout"),
-	"spec.data.label_delay.window":         means("The records that this job takes. fathom fills it in."),
+	"spec.data.label_delay.window":         means("The records that this job takes. fathom fills it in. A follower also uses it, with 0 days, for a file that repeats earlier days."),
 	"spec.data.label_delay.window.of":      means("The hash of the model that this update continues."),
 	"spec.data.label_delay.window.from":    means("The Unix time up to which earlier jobs have trained.").in(0, 1<<40),
 	"spec.data.label_delay.window.until":   means("The Unix time from which on records wait.").in(0, 1<<40),

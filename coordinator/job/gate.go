@@ -19,6 +19,8 @@ type Gate struct {
 	FileAUCDrop      float64  `json:"file_auc_drop,omitempty"`
 	ModelAUCDrop     float64  `json:"model_auc_drop,omitempty"`
 	ModelLogLossRise float64  `json:"model_log_loss_rise,omitempty"`
+	// AcceptLasting lets LastingPeriods in a row pass that fail in the same way, unless they look broken.
+	AcceptLasting *bool `json:"accept_lasting,omitempty"`
 }
 
 // The checks of the publishing gate.
@@ -60,6 +62,9 @@ func (given *Gate) Filled() Gate {
 	return g
 }
 
+// Accepts reports whether a lasting change passes.
+func (g Gate) Accepts() bool { return g.AcceptLasting != nil && *g.AcceptLasting }
+
 // Skips reports whether a check is turned off.
 func (g Gate) Skips(check string) bool { return slices.Contains(g.Skip, check) }
 
@@ -89,13 +94,15 @@ var gateRules = func() map[string]rule {
 		"spec.gate.enabled": means("Set it to `false` to turn the gate off.").byDefault("`true`"),
 		"spec.gate.skip":    means("Checks to turn off: any of `records`, `label_rate`, `duplicates`, `missing`, `unknown`, `cardinality`, `file_auc`, `model_auc`, `model_log_loss`, `times` and `lists`.").byDefault("none"),
 
-		"spec.gate.records_ratio":       threshold("The factor by which a file's number of records may lie outside the range of the recent files.", 1e6, usual.RecordsRatio),
-		"spec.gate.label_rate_ratio":    threshold("The factor by which a file's share of positive labels, or of negative ones, the share of a class, or the mean of numeric labels may lie outside the range of the recent files.", 1e6, usual.LabelRateRatio),
-		"spec.gate.duplicates_rise":     threshold("By how much the share of records that repeat another record of the same file may exceed the highest share of the recent files.", 1, usual.DuplicatesRise),
-		"spec.gate.present_drop":        threshold("The fraction by which the share of records that have a value in a field may fall below the lowest share of the recent files.", 1, usual.PresentDrop),
-		"spec.gate.known_drop":          threshold("The fraction by which the share of a field's values that the model knows may fall below the lowest share of the recent files.", 1, usual.KnownDrop),
-		"spec.gate.cardinality_ratio":   threshold("The factor by which the effective number of different values of a field may lie outside the range of the recent files.", 1e6, usual.CardinalityRatio),
-		"spec.gate.file_auc_drop":       threshold("The fraction of its usual advantage over guessing (the AUC minus 0.5) that the current model may lose on a new file.", 1, usual.FileAUCDrop),
+		"spec.gate.accept_lasting": means("Accepts a [lasting change](publishing-gate.md#a-lasting-change): three periods in a row that differ from the recent ones, but resemble each other.").byDefault("`true` for a new follower, and otherwise `false`"),
+
+		"spec.gate.records_ratio":       threshold("The factor by which a period's number of records may lie outside the range of the recent periods.", 1e6, usual.RecordsRatio),
+		"spec.gate.label_rate_ratio":    threshold("The factor by which a period's share of positive labels, or of negative ones, the share of a class, or the mean of numeric labels may lie outside the range of the recent periods.", 1e6, usual.LabelRateRatio),
+		"spec.gate.duplicates_rise":     threshold("By how much the share of records that repeat another record of the same period may exceed the highest share of the recent periods.", 1, usual.DuplicatesRise),
+		"spec.gate.present_drop":        threshold("The fraction by which the share of records that have a value in a field may fall below the lowest share of the recent periods.", 1, usual.PresentDrop),
+		"spec.gate.known_drop":          threshold("The fraction by which the share of a field's values that the model knows may fall below the lowest share of the recent periods.", 1, usual.KnownDrop),
+		"spec.gate.cardinality_ratio":   threshold("The factor by which the effective number of different values of a field may lie outside the range of the recent periods.", 1e6, usual.CardinalityRatio),
+		"spec.gate.file_auc_drop":       threshold("The fraction of its usual advantage over guessing (the AUC minus 0.5) that the current model may lose on a new period.", 1, usual.FileAUCDrop),
 		"spec.gate.model_auc_drop":      threshold("By how much the AUC of a new model may be below that of the current model on the same records. It also applies to the accuracy of classes and the concordance of numbers.", 1, usual.ModelAUCDrop),
 		"spec.gate.model_log_loss_rise": threshold("The fraction by which the log loss of a new model may exceed that of the current model on the same records.", 1e6, usual.ModelLogLossRise),
 	}

@@ -31,6 +31,12 @@ type Input struct {
 	Model string
 	// Steady turns on spec.updates for an update.
 	Steady bool
+	// Accepts turns on spec.gate.accept_lasting for an update, unless the job decides that itself.
+	Accepts bool
+	// Shuffled gives up the order of time.
+	Shuffled bool
+	// Window is the label delay of an update whose job has none: see Since.
+	Window *LabelDelay
 }
 
 // Next derives the job that follows an earlier one. That job keeps a checkpoint of its model, for the one after it.
@@ -118,6 +124,15 @@ func (in Input) warmStartEdits(was *Job) (edits []edit) {
 	}
 	if in.Steady && was.Spec.Updates == nil {
 		edits = append(edits, edit{"spec.updates", struct{}{}})
+	}
+	if in.Accepts && was.Spec.Gate.Filled().AcceptLasting == nil {
+		edits = append(edits, edit{"spec.gate.accept_lasting", true})
+	}
+	if in.Shuffled {
+		edits = append(edits, edit{"spec.data.order", nil})
+	}
+	if in.Window != nil && was.Spec.Data.LabelDelay == nil {
+		edits = append(edits, edit{"spec.data.label_delay", in.Window})
 	}
 	if in.Model != "" {
 		edits = append(edits, edit{"spec.from.model", in.Model})

@@ -21,6 +21,17 @@ func (d *Data) timeColumn() string {
 	return ""
 }
 
+// TimeColumn returns the column with the time of a record, or "". Its values need not be dates.
+func (j *Job) TimeColumn() string {
+	if u := j.Spec.Updates; u != nil && u.TimeColumn != "" {
+		return u.TimeColumn
+	}
+	if delay := j.Spec.Data.LabelDelay; delay != nil {
+		return delay.Column
+	}
+	return j.Spec.Data.timeColumn()
+}
+
 // timeSetting is a setting whose default is the time column.
 type timeSetting struct {
 	path   string

@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -12,7 +13,7 @@ import (
 // Tally has the number of some records, and the sums of their weights and of the squares of these.
 type Tally = encode.Tally
 
-// Counts are what the publishing gate measures on all records of a file.
+// Counts are what the publishing gate measures on all records of some files.
 type Counts struct {
 	// Digest identifies the records as they were read, in any order.
 	Digest uint64
@@ -23,6 +24,8 @@ type Counts struct {
 	// Missing is by the names of the fields that read a column, and of the dense inputs.
 	Missing map[string]Tally
 	Tasks   []TaskCounts
+	// Smallest and Largest are the numbers of records of single files.
+	Smallest, Largest int64
 }
 
 // TaskCounts has the records with a label for a task, and those whose label is 1.
@@ -41,7 +44,11 @@ type fileCensus struct {
 	// Sampled are the smallest hashes, so that all copies of a record are in or out. Duplicates replaces them in the end.
 	Sampled    []uint64
 	Duplicates float64
+	// Least keeps the leastKept smallest of them, ascending, to find the duplicates among several files.
+	Least []uint64
 }
+
+const leastKept = 256
 
 // censuses has those of some files, by their names.
 type censuses struct {
@@ -74,23 +81,62 @@ func (all *censuses) merge(file string, part *fileCensus) {
 	c := all.files[file]
 	c.Seen, c.Digest, c.Strict, c.Duplicates = c.Seen+part.Seen, c.Digest+part.Digest, c.Strict || part.Strict, max(c.Duplicates, part.Duplicates)
 	c.Sums.Merge(part.Sums)
+	c.Least = append(c.Least, part.Least...)
 	small := math.MaxUint64 / (1 + uint64(c.Sums.At(0))/duplicatesSample)
 	c.Sampled = slices.DeleteFunc(append(c.Sampled, part.Sampled...), func(hash uint64) bool { return hash > small })
 	if n := len(c.Sampled); c.Seen == c.Total && n > 0 {
 		slices.Sort(c.Sampled)
-		c.Duplicates = float64(n-len(slices.Compact(c.Sampled))) / float64(n)
+		c.Least = slices.Clone(c.Sampled[:min(n, leastKept)])
+		c.Duplicates = repeatedShare(c.Sampled)
 		c.Sampled = nil
 	}
 }
 
-// counts names the sums of a file.
-func (s *Set) counts(of *fileCensus) *Counts {
+// repeatedShare destroys its sorted argument.
+func repeatedShare(hashes []uint64) float64 {
+	n := len(hashes)
+	return float64(n-len(slices.Compact(hashes))) / float64(max(n, 1))
+}
+
+// together adds up the complete censuses of some files.
+func together(files []*fileCensus) *fileCensus {
+	if len(files) == 1 {
+		return files[0]
+	}
+	all := new(fileCensus)
+	bound := uint64(math.MaxUint64) // below which every file has kept all its hashes
+	var within float64
+	for _, f := range files {
+		all.Digest += f.Digest
+		all.Sums.Merge(f.Sums)
+		all.Least = append(all.Least, f.Least...)
+		within += float64(f.Duplicates * f.Sums.At(0))
+		if len(f.Least) == leastKept {
+			bound = min(bound, f.Least[leastKept-1])
+		}
+	}
+	all.Least = slices.DeleteFunc(all.Least, func(hash uint64) bool { return hash >= bound })
+	slices.Sort(all.Least)
+	all.Duplicates = max(repeatedShare(all.Least), within/max(all.Sums.At(0), 1))
+	return all
+}
+
+// counts names the sums of the files that were counted.
+func (s *Set) counts() *Counts {
+	var files []*fileCensus
+	var sizes []int64
+	for _, name := range slices.Sorted(maps.Keys(s.counted.files)) {
+		files = append(files, s.counted.files[name])
+		sizes = append(sizes, int64(s.counted.files[name].Sums.At(0)))
+	}
+	of := together(files)
 	at := -3
 	next := func() Tally {
 		at += 3
 		return Tally{Records: of.Sums.At(at), Weight: of.Sums.At(at + 1), Squares: of.Sums.At(at + 2)}
 	}
 	c := &Counts{Digest: of.Digest, Duplicates: of.Duplicates, All: next(), Positives: next(), Missing: map[string]Tally{}}
+	c.Smallest, c.Largest = slices.Min(sizes), slices.Max(sizes)
 	for _, f := range s.schema.Fields {
 		c.Missing[f.Name] = next()
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
 )
 
-// delayedFilesMax is how many of the last files of a split are searched for young records.
-const delayedFilesMax = 1000
+// delayedFilesMax is how many of the last files of a split are searched for young records, besides those with dates for folders.
+const delayedFilesMax = 10_000
 
 // timedFile is a file with the Unix times that its records span.
 type timedFile struct {
@@ -37,7 +37,22 @@ func timedFiles(ctx context.Context, d job.Data, patterns []string) (all []timed
 			named = append(named, timedFile{name: f.NameIn(d.Root, pattern), location: f.Name})
 		}
 	}
-	for _, f := range named[max(0, len(named)-delayedFilesMax):] {
+	var newest int64
+	for _, f := range named {
+		newest = max(newest, job.FolderSpan(f.name).Newest)
+	}
+	const margin = 2 // days, for time zones and for folders that go by the day of delivery
+	young := newest - int64((d.LabelDelay.Days+margin)*24*60*60)
+	for i, f := range named {
+		folder := job.FolderSpan(f.name)
+		if folder.Dated() && folder.Newest < young {
+			f.oldest, f.newest = folder.Oldest, folder.Newest
+			all = append(all, f)
+			continue
+		}
+		if !folder.Dated() && i < len(named)-delayedFilesMax {
+			continue
+		}
 		d.Train = []string{f.name}
 		texts, err := Inventory{}.sampleColumn(ctx, d, d.LabelDelay.Column)
 		if err != nil {
@@ -166,5 +181,5 @@ func partitionOf(name string) (folder string, ok bool) {
 		name, settings = name[:at], name[at:]
 	}
 	folder, _ = path.Split(name)
-	return folder + settings, strings.Contains(path.Base(folder), "=")
+	return folder + settings, job.InPartition(name)
 }

@@ -3,6 +3,7 @@ package dataset
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"path"
 	"slices"
@@ -53,6 +54,9 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 			}
 			taken[f.Name] = true
 			a := Arrived{Name: f.NameIn(d.Root, p), Size: f.Size, Version: f.Version, Whole: f.AppearsWhole()}
+			if vector, ok := f.Vector(); ok { // deleting rows leaves the file as it is
+				a.Version += fmt.Sprintf(" without %d rows", vector.Cardinality)
+			}
 			if f.Table != nil && len(f.Table.Removed) > 0 {
 				a.Rewritten = f.Table.Name
 			}

@@ -58,7 +58,7 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 		}
 	}
 	s.noteStructs(sources)
-	if len(sources) > 1 || !s.recall(sources[0], units) {
+	if !s.recall(sources, units) {
 		if err := s.indexUnits(ctx, units, &faultLog{set: s, max: badMax}); err != nil {
 			return err
 		}

@@ -29,7 +29,7 @@ const countedRecordsMin = 16 * source.BlockRows
 // countedCacheBytes holds the units of the gate's sample, which it reads twice, also if their records have long histories.
 const countedCacheBytes = 256 << 20
 
-const inventoryNote = "inventory 1 "
+const inventoryNote = "inventory 2 "
 
 // keepInventory stores that of an opened set. units are by the names of the files.
 func (p *Pass) keepInventory(ctx context.Context, s *Set, habits []source.Habits, units map[string][]unitEntry, counted map[string]*fileCensus) {
@@ -81,8 +81,8 @@ func (v Inventory) scan(ctx context.Context, src source.Source) (units []*source
 	return units, nil
 }
 
-// Count is OpenScoring of a test split that is one of the job's training files, and returns its counts. If visit is not nil,
-// the file is read in any case, as by VisitTest.
+// Count is OpenScoring of a test split that is some of the job's training files, and returns their counts. If visit is not nil,
+// they are read in any case, as by VisitTest.
 func (v Inventory) Count(ctx context.Context, d job.Data, log *slog.Logger, visit func(*Batch)) (*Set, *Counts, error) {
 	s, err := openScoring(ctx, d, "test", schema.AnyFormat, log, func(s *Set) {
 		s.inventory, s.visit, s.glanced, s.counted = v, visit, true, newCensuses()
@@ -91,19 +91,27 @@ func (v Inventory) Count(ctx context.Context, d job.Data, log *slog.Logger, visi
 	if err != nil {
 		return nil, nil, err
 	}
-	return s, s.counts(s.counted.files[s.splits["test"].units[0].Src.Name()]), nil
+	return s, s.counts(), nil
 }
 
-// recall takes the rows and the counts of a file's units from the inventory, and reports whether it could.
-func (s *Set) recall(file source.Source, units []*unit) bool {
-	known := s.inventory.files[file.Name()]
-	if s.counted == nil || s.visit != nil || known == nil || known.Census == nil {
+// recall takes the rows and the counts of the files' units from the inventory, and reports whether it has them all.
+func (s *Set) recall(files []source.Source, units []*unit) bool {
+	unknown := func(file source.Source) bool {
+		known := s.inventory.files[file.Name()]
+		return known == nil || known.Census == nil
+	}
+	if s.counted == nil || s.visit != nil || slices.ContainsFunc(files, unknown) {
 		return false
 	}
-	for i, u := range units {
-		u.rows = known.Units[i].Counted
+	for _, file := range files {
+		known := s.inventory.files[file.Name()]
+		for i, e := range known.Units {
+			units[i].rows = e.Counted
+		}
+		units = units[len(known.Units):]
+		s.counted.files[file.Name()] = known.Census
 	}
-	s.counted.files[file.Name()], s.found.Labelled, s.recalled = known.Census, true, true
+	s.found.Labelled, s.recalled = true, true
 	return true
 }
 

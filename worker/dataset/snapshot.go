@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
@@ -28,6 +29,47 @@ func TakeSnapshot(ctx context.Context, d job.Data, log *slog.Logger) (Snapshot, 
 		return place.Snapshot{}.Encode()
 	}
 	return encoded, err
+}
+
+// Select lists some of the files that the training split names, for a job that cannot name each. The job's training files are
+// then the returned patterns.
+func Select(ctx context.Context, d job.Data, names []string) (patterns []string, _ Snapshot, err error) {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	wanted := map[string]bool{}
+	for _, name := range names {
+		wanted[job.BareName(name)] = true
+	}
+	snapshot := place.Snapshot{place.Selection: {}}
+	for _, pattern := range d.Train {
+		found, err := in.Find(ctx, d.Root, pattern, d.Rules < job.RulesNormal)
+		if err != nil && !errors.As(err, new(place.None)) {
+			return nil, nil, err
+		}
+		found = slices.DeleteFunc(found, func(f place.File) bool {
+			name := job.BareName(f.NameIn(d.Root, pattern))
+			defer delete(wanted, name)
+			return !wanted[name]
+		})
+		if len(found) > 0 {
+			patterns = append(patterns, pattern)
+			snapshot[pattern] = place.Entries(found, d.Root, pattern)
+		}
+	}
+	// A file that is gone fails the job, which is then tried again like any other.
+	for _, name := range names {
+		if wanted[job.BareName(name)] {
+			if len(patterns) == 0 {
+				patterns = d.Train[:1]
+			}
+			snapshot[patterns[0]] = append(snapshot[patterns[0]], place.Entry{Name: name})
+		}
+	}
+	encoded, err := snapshot.Encode()
+	if len(encoded) > snapshotBytesMax {
+		return nil, nil, &InputError{Msg: fmt.Sprintf("%d files are too many for one job: compact them, or lower spec.updates.expire_days", len(names))}
+	}
+	return patterns, encoded, err
 }
 
 // StateOfFiles changes whenever a file that the data name arrives, changes or goes.

@@ -725,7 +725,8 @@ spec:
                         type: number
                       window:
                         description: The records that this job takes. fathom fills
-                          it in.
+                          it in. A follower also uses it, with 0 days, for a file
+                          that repeats earlier days.
                         properties:
                           earlier:
                             description: The files of earlier jobs that are read again.
@@ -1475,16 +1476,20 @@ spec:
                   files and models in incremental training. These settings do not
                   affect the trained model. A threshold of 0 stands for its default.
                 properties:
+                  accept_lasting:
+                    description: 'Accepts a lasting change: three periods in a row
+                      that differ from the recent ones, but resemble each other.'
+                    type: boolean
                   cardinality_ratio:
                     description: The factor by which the effective number of different
-                      values of a field may lie outside the range of the recent files.
+                      values of a field may lie outside the range of the recent periods.
                     maximum: 1000000
                     minimum: 0
                     type: number
                   duplicates_rise:
                     description: By how much the share of records that repeat another
-                      record of the same file may exceed the highest share of the
-                      recent files.
+                      record of the same period may exceed the highest share of the
+                      recent periods.
                     maximum: 1
                     minimum: 0
                     type: number
@@ -1494,21 +1499,21 @@ spec:
                   file_auc_drop:
                     description: The fraction of its usual advantage over guessing
                       (the AUC minus 0.5) that the current model may lose on a new
-                      file.
+                      period.
                     maximum: 1
                     minimum: 0
                     type: number
                   known_drop:
                     description: The fraction by which the share of a field's values
                       that the model knows may fall below the lowest share of the
-                      recent files.
+                      recent periods.
                     maximum: 1
                     minimum: 0
                     type: number
                   label_rate_ratio:
-                    description: The factor by which a file's share of positive labels,
-                      or of negative ones, the share of a class, or the mean of numeric
-                      labels may lie outside the range of the recent files.
+                    description: The factor by which a period's share of positive
+                      labels, or of negative ones, the share of a class, or the mean
+                      of numeric labels may lie outside the range of the recent periods.
                     maximum: 1000000
                     minimum: 0
                     type: number
@@ -1528,13 +1533,13 @@ spec:
                   present_drop:
                     description: The fraction by which the share of records that have
                       a value in a field may fall below the lowest share of the recent
-                      files.
+                      periods.
                     maximum: 1
                     minimum: 0
                     type: number
                   records_ratio:
-                    description: The factor by which a file's number of records may
-                      lie outside the range of the recent files.
+                    description: The factor by which a period's number of records
+                      may lie outside the range of the recent periods.
                     maximum: 1000000
                     minimum: 0
                     type: number

@@ -17,6 +17,9 @@ import (
 // Snapshot has the files that each name of a job stood for when the job began.
 type Snapshot map[string][]Entry
 
+// Selection is a key of a Snapshot that has only some of the files that were there. No other file ever stands in for one of them.
+const Selection = ""
+
 // Entry is a file of a Snapshot. Its name is relative to the root, which may differ between machines.
 type Entry struct {
 	Name string `json:"name"`
@@ -115,6 +118,9 @@ func pinned(ctx context.Context, files []File, root, name string) ([]File, error
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.differences[name] = d
+	if _, selected := snapshot[Selection]; selected && len(d.gone) > 0 {
+		return nil, &Fault{File: d.gone[0], Msg: "no such file"}
+	}
 	if len(d.gone) > 0 {
 		return files, nil
 	}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 
@@ -135,6 +134,7 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 	if split == schema.SplitNames[2] {
 		name = cmp.Or(d.TestName, name)
 	}
+	named := map[string]bool{}
 	for _, p := range patterns {
 		// The first rules left nothing out.
 		found, err := in.Find(ctx, d.Root, p, d.Rules < job.RulesNormal)
@@ -156,9 +156,10 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 			return nil, &fault.InputError{Msg: fmt.Sprintf("%s: %s: %q%s", name, what, p, where)}
 		}
 		for _, f := range found {
-			if slices.ContainsFunc(all, func(g place.File) bool { return f.Name == g.Name }) {
+			if named[f.Name] {
 				return nil, &fault.InputError{File: f.Name, Msg: fmt.Sprintf("%s names this file twice (again by %q)", name, p)}
 			}
+			named[f.Name] = true
 			all = append(all, f)
 		}
 	}
