@@ -134,6 +134,8 @@ type admission struct {
 	run    uint64          // drawn by the client; 0: not
 	// resumes: it may have been trained in part, before an outage or by a cluster whose store is lost.
 	resumes bool
+	// snapshot has the files that a follower has chosen; nil: a worker lists them.
+	snapshot []byte
 }
 
 // storedAs reports whether the entry was made of this very submission.
@@ -210,6 +212,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 	e.position = &position{enteredNano: now.UnixNano(), status: &proto.JobStatus{
 		Job: e.name, Phase: proto.Phase_PHASE_PENDING, Epochs: uint64(j.Spec.Train.Epochs),
 		CreatedUnixNano: now.UnixNano(), SpecDigest: j.Digest()}}
+	e.snapshot = a.snapshot
 	if a.source != nil {
 		e.position, e.record = positionFrom(a.source, j, now), a.source.search
 		e.snapshot = a.source.snapshot

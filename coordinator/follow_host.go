@@ -42,7 +42,7 @@ func (h host) Commit(ctx context.Context, decide func(continuous.Jobs) (*continu
 	})
 }
 
-func (h host) Admit(ctx context.Context, j *job.Job) (*continuous.Admission, error) {
+func (h host) Admit(ctx context.Context, j *job.Job, snapshot []byte) (*continuous.Admission, error) {
 	a, err := h.l.admit(ctx, j, "")
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (h host) Admit(ctx context.Context, j *job.Job) (*continuous.Admission, err
 		if a.resumes = resumes; chained {
 			a.before.origin.Chained = true
 		}
-		a.Follows = true
+		a.Follows, a.snapshot = true, snapshot
 		w, err := h.l.submit(a, time.Now())
 		if err != nil {
 			return 0, nil, err

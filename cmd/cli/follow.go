@@ -52,8 +52,9 @@ func (a *app) newFollow() *cobra.Command {
 	cmd.Flags().StringVar(&page, "report", "", "also write the history with its charts to this HTML file")
 	cmd.Long = `Show and correct the files of continuous training.
 
-A follower (fathom run JOB --follow) trains once on every new file and publishes a
-model after each. This command lists the recent days with the served model's scores
+A follower (fathom run JOB --follow) trains on every new day and publishes a model
+after each. Corrections and backfills go into its next retraining.
+This command lists the recent days with the served model's scores
 and their outcomes, and the files that are waiting or were set aside. With a working
 directory or a model store, it reads them from there and needs no running cluster.
 
@@ -61,8 +62,9 @@ If a bad file was trained on, "leave-out" removes it and retrains the later file
 without it. "back" rolls back to an earlier model, and sets aside all files that
 came after it.
 
-The publishing gate holds back a file that differs too much from the earlier ones,
-or that makes the model worse. "retry FILE" releases it.`
+The publishing gate holds back a day that differs too much from the earlier ones,
+or that makes the model worse. "retry FILE" releases it. The name of a day's folder
+stands for all its files.`
 	cmd.AddCommand(
 		a.followCommand("leave-out FILE...", "Exclude a file: roll back to the model before it, and retrain the later files", cobra.MinimumNArgs(1),
 			func(_ *proto.Follower, args []string) (*proto.FollowRequest, error) {

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator"
@@ -29,16 +30,32 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 		reasons[f.File] = append(reasons[f.File], f.Reason)
 	}
 	of := func(file string) string { return show.Clip(strings.Join(reasons[file], "; "), reasonMax) }
-	r := &coordinator.Rejection{Files: map[string]string{}, Model: of("")}
-	for _, name := range j.Spec.Data.Train {
-		if why := of(gate.Name(name)); why != "" {
-			r.Files[name] = why
+	periods, err := gate.Periods(ctx, checkpoint)
+	if err != nil {
+		return nil, err
+	}
+	var earlier []string
+	if delay := j.Spec.Data.LabelDelay; delay != nil {
+		earlier = delay.Window.Earlier
+	}
+	if periods == nil || j.Spec.Data.Events != nil { // an earlier release, or an event log, has judged by file
+		periods = nil
+		for _, name := range slices.Concat(earlier, j.Spec.Data.Train) {
+			periods = append(periods, gate.Finding{Name: gate.Name(name), Files: []string{name}})
 		}
 	}
-	if delay := j.Spec.Data.LabelDelay; delay != nil {
-		for _, name := range delay.Window.Earlier {
-			if why := of(gate.Name(name)); why != "" {
+	r := &coordinator.Rejection{Files: map[string]string{}, Model: of(""), Short: map[string]bool{}, Plausible: map[string]bool{}}
+	for _, period := range periods {
+		why := of(period.Name)
+		for _, name := range period.Files {
+			if why == "" {
+				continue
+			}
+			r.Short[name], r.Plausible[name] = period.Short, period.Plausible
+			if slices.Contains(earlier, name) {
 				r.Matured = append(r.Matured, coordinator.FollowedFile{Name: name, HeldBack: "its labels have matured, and " + why})
+			} else {
+				r.Files[name] = why
 			}
 		}
 	}
@@ -50,8 +67,20 @@ func (p *Publisher) Judge(ctx context.Context, s *proto.JobStatus, checkpoint st
 
 // Compare implements continuous.Referee.
 func (p *Publisher) Compare(ctx context.Context, models string, update *job.Job, checkpoint string) (wins bool, scores string, err error) {
+	c, err := p.contest(ctx, models, update, checkpoint)
+	return c.Wins, c.Scores, err
+}
+
+// CompareCorrected implements continuous.Tables.
+func (p *Publisher) CompareCorrected(ctx context.Context, models string, update *job.Job, checkpoint string) (wins bool, scores string, err error) {
+	c, err := p.contest(ctx, models, update, checkpoint)
+	return c.Wins || c.Close, c.Scores, err
+}
+
+func (p *Publisher) contest(ctx context.Context, models string, update *job.Job, checkpoint string) (gate.Contest, error) {
 	e := &proto.Errand{Checkpoint: checkpoint, Models: models, Contest: update.JSON()}
 	coordinator.Delegate(ctx, e)
 	c, err := p.shelf.Compare(ctx, e, false)
-	return c.Wins, show.Clip(c.Scores, reasonMax), err
+	c.Scores = show.Clip(c.Scores, reasonMax)
+	return c, err
 }

@@ -25,11 +25,7 @@ import (
 func (*Publisher) Arrivals(ctx context.Context, d job.Data) (files []coordinator.FollowedFile, err error) {
 	found, err := dataset.Arrivals(ctx, d)
 	for _, f := range found {
-		if f.Rewritten != "" {
-			return nil, &dataset.InputError{File: f.Rewritten, Msg: "this Delta Lake table cannot be followed, because it was updated, deleted from or compacted, " +
-				"and rows in its new files would be trained on twice: follow a table that is only appended to, or train on this one without --follow"}
-		}
-		files = append(files, coordinator.FollowedFile{Name: f.Name, Size: f.Size, Version: f.Version, Whole: f.Whole})
+		files = append(files, coordinator.FollowedFile{Name: f.Name, Size: f.Size, Version: f.Version, Whole: f.Whole, Rewritten: f.Rewritten != ""})
 	}
 	if err == nil && len(files) == 0 {
 		err = missing(d)

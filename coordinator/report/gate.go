@@ -35,7 +35,7 @@ func (f GateFailure) String() string {
 	return text.Line(f.File + ": " + f.Reason)
 }
 
-// FileStats are the measurements of one training file.
+// FileStats are the measurements of one period: a training file, or the files of one day.
 type FileStats struct {
 	Name      string  `json:"name"`
 	Records   int64   `json:"records"`
@@ -43,6 +43,11 @@ type FileStats struct {
 	// Files counts the files of a period that has several. Time is the Unix time of its newest records, or 0 if that is unknown.
 	Files int   `json:"files,omitempty"`
 	Time  int64 `json:"time,omitempty"`
+	// Oldest is the Unix time of its oldest records. FileRecords has the records of the smallest and the largest of several files.
+	Oldest      int64    `json:"oldest,omitempty"`
+	FileRecords [2]int64 `json:"file_records,omitzero"`
+	// Rest marks the rest of a day whose other files came earlier.
+	Rest bool `json:"rest,omitempty"`
 	// Weight is the sum of the sample weights, Size the effective sample size, and LabelRateSize that of the label rate. All shares
 	// but Duplicates are weighted. Older records lack the three, and are not weighted.
 	Weight        float64 `json:"weight,omitempty"`

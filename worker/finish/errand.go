@@ -28,6 +28,7 @@ const (
 	sortWeights
 	searchBudget
 	compareModels
+	reviewFiles
 	judgeModel
 	addModel
 	explainModel
@@ -43,6 +44,8 @@ func kindOf(e *proto.Errand) errandKind {
 		return searchBudget
 	case len(e.GetContest()) > 0:
 		return compareModels
+	case len(e.GetReview()) > 0:
+		return reviewFiles
 	case e.GetName() == "":
 		return judgeModel
 	case e.GetJob() == nil:
@@ -71,6 +74,10 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 	}
 	if kind == compareModels {
 		_, err := h.Compare(ctx, e, true)
+		return err
+	}
+	if kind == reviewFiles {
+		_, err := gate.Review(ctx, e.GetReview(), e.GetCheckpoint(), h.DataRoot, true)
 		return err
 	}
 	if kind == judgeModel {

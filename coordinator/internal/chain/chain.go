@@ -6,7 +6,6 @@ package chain
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -31,18 +30,28 @@ type File struct {
 	Quiet bool `json:"quiet,omitempty"`
 	// Merged is job.ServedFile.Model if this follower has merged it, and otherwise 0.
 	Merged uint64 `json:"-"`
+
+	// Span has the times of its records, if it belongs to a table that has times.
+	job.Span
+	// Records and Digest identify the records of the period that it is the first file of, whatever files they are in.
+	Records int64  `json:"records,omitempty"`
+	Digest  string `json:"digest,omitempty"`
+	// Short: the gate holds it back only because its period has too few records. Plausible: it may begin a lasting change.
+	Short     bool `json:"short,omitempty"`
+	Plausible bool `json:"plausible,omitempty"`
+	// Rechecked: it has had its second check, against the periods after it.
+	Rechecked bool `json:"rechecked,omitempty"`
+	// Replaces counts the learned files of its period that were gone when it was taken or held back.
+	Replaces int `json:"replaces,omitempty"`
+	// Waits: it has replaced files whose records waited for late labels, so the next update has to be told of it.
+	Waits bool `json:"waits,omitempty"`
+	// Deleted: it is gone, and nothing sound has replaced it.
+	Deleted bool `json:"deleted,omitempty"`
+	// Rewritten: its table says that files have been removed, so it may have their records.
+	Rewritten bool `json:"-"`
 }
 
-// settings matches the query of a URL, as package bucket finds it.
-var settings = regexp.MustCompile(`\?[A-Za-z][A-Za-z0-9_]*=`)
-
-// bare is a file's name without the settings of its store. They say how it is reached, not which file it is.
-func bare(name string) string {
-	if at := settings.FindStringIndex(name); at != nil && strings.Contains(name, "://") {
-		return name[:at[0]]
-	}
-	return name
-}
+func bare(name string) string { return job.BareName(name) }
 
 // The states of a link.
 const (
@@ -88,6 +97,19 @@ type Link struct {
 	Anew bool `json:"anew,omitempty"`
 	// Steady: spec.updates is on by default. A chain that an earlier release has begun goes on without it.
 	Steady bool `json:"steady,omitempty"`
+	// Accepts is the same for spec.gate.accept_lasting.
+	Accepts bool `json:"accepts,omitempty"`
+	// Table: its files go by periods. Since is the time from which on its job takes their records, or 0 for all.
+	Table bool  `json:"table,omitempty"`
+	Since int64 `json:"since,omitempty"`
+	// Bytes is how much it has added to the model, if its files no longer tell that.
+	Bytes int64 `json:"bytes,omitempty"`
+	// Retook names the newest of the held-back periods that its job has tried together, as a lasting change.
+	Retook string `json:"retook,omitempty"`
+	// Reviewed: it had no job, and holds files of earlier days that have failed the gate.
+	Reviewed bool `json:"reviewed,omitempty"`
+	// Revision is set once the table has other records for its periods than its model has learned.
+	Revision *Revision `json:"revision,omitempty"`
 	// Age is that of its job's calendar, in seconds.
 	Age int64 `json:"age,omitempty"`
 	// Contest says whether it continues from a retrained model, and why. Fresh is the retraining that follows it, if any.
@@ -153,9 +175,9 @@ func (c Chain) next() uint64 {
 	return c[len(c)-1].Number + 1
 }
 
-// with returns the link that has a file, and the file's place in it.
+// with returns the last link that has a file, and the file's place in it.
 func (c Chain) with(name string) (l *Link, at int) {
-	for i := range c {
+	for i := range slices.Backward(c) {
 		if at := slices.IndexFunc(c[i].Files, func(f File) bool { return bare(f.Name) == bare(name) }); at >= 0 {
 			l := c[i]
 			return &l, at
@@ -164,149 +186,30 @@ func (c Chain) with(name string) (l *Link, at int) {
 	return nil, -1
 }
 
-// without returns the link after it let a file go.
-func (l Link) without(name string) Link {
-	l.Files = slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return bare(f.Name) == bare(name) })
-	key := keyOf(name)
-	l.keepDigests(func(d digest) bool { return d.key() != key })
+// without returns the link after it let some files go.
+func (l Link) without(names ...string) Link {
+	gone := map[string]bool{}
+	keys := map[[keyBytes]byte]bool{}
+	for _, name := range names {
+		if gone[bare(name)] = true; len(l.Digests) > 0 {
+			keys[keyOf(name)] = true
+		}
+	}
+	l.Files = slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return gone[bare(f.Name)] })
+	l.keepDigests(func(d digest) bool { return !keys[d.key()] })
 	return l
-}
-
-// Limits of the files of one job, so that its spec and the link fit into one write.
-const (
-	FilesMax     = 1000
-	filesBytes   = 200 << 10 // of their names
-	fileOverhead = 8
-	// sourcesMax bounds the links that they are taken out of.
-	sourcesMax = 50
-)
-
-// Take is the next link, with the files that its job trains on, and the links that it changes; nil
-// when nothing is to be done. seen are the files that are there, whole and in their order.
-func (c Chain) Take(seen []File) []Link {
-	if active := c.Active(); active != nil {
-		if active.Orphan() {
-			return []Link{*active}
-		}
-		return nil
-	}
-	next := Link{Number: c.next(), State: Training}
-	if again := c.last(Again); again != nil {
-		part := (len(again.Files) + 1) / 2
-		if again.Once {
-			part, next.Once, next.Failures = len(again.Files), true, again.Failures
-		}
-		next.Files, again.Files = again.Files[:part], again.Files[part:]
-		if len(again.Files) == 0 {
-			again.State = Aside // of nothing
-		}
-		return []Link{*again, next}
-	}
-	changed := Chain{}
-	size := 0
-	for _, w := range withQuiet(c.waiting(seen)) {
-		if size += len(w.Name) + fileOverhead; len(next.Files) == FilesMax || size > filesBytes && len(next.Files) > 0 {
-			break
-		}
-		// Released files are not checked, so they share no job with others.
-		if len(changed) == sourcesMax || len(next.Files) > 0 && next.Files[0].Released != w.Released {
-			break
-		}
-		next.Files = append(next.Files, w.File)
-		if served, ok := job.ParseServed(w.Name); ok {
-			next.Day = max(next.Day, served.Day())
-		}
-		if w.aside == nil {
-			continue
-		}
-		from := *w.aside
-		if i, ok := changed.find(from.Number); ok {
-			from = changed[i]
-		}
-		changed = changed.Apply([]Link{from.without(w.Name)})
-	}
-	if len(next.Files) == 0 {
-		return nil
-	}
-	return append(changed, next)
-}
-
-// waiting is a file to be trained on, and the link that it was aside in.
-type waiting struct {
-	File
-	aside *Link
-}
-
-// Waiting are the files that no link has, those that have changed since they were set aside, and those that the
-// gate has held back and that are now released or due for another check.
-func (c Chain) Waiting(seen []File) []File {
-	var files []File
-	for _, w := range c.waiting(seen) {
-		if !w.Quiet {
-			files = append(files, w.File)
-		}
-	}
-	return files
-}
-
-func (c Chain) waiting(seen []File) (all []waiting) {
-	var accepted []place // released files that the newest model has
-	for i := range c {
-		for _, f := range c[i].Files {
-			if f.Released && c[i].State == Trained {
-				accepted = append(accepted, place{&c[i], f})
-			}
-		}
-	}
-	places := c.places(seen)
-	last := -1 // of the files seen that a model has
-	for i, k := range places {
-		if k.trained() {
-			last = i
-		}
-	}
-	continues := c.Head() != nil
-	for i, f := range seen {
-		switch k := places[i]; {
-		case k.link == nil:
-			f.Quiet = continues && f.Merged > 0
-		case k.link.State != Aside:
-			continue
-		case k.link.Hash != "" && isServed(f):
-			f.Quiet = continues
-		case !same(k.file, f) && (k.link.Job != "" || !isServed(f)): // a removal changes a server's file, which stays left out
-		case k.link.Early:
-			f.Quiet = true
-		case k.file.HeldBack == "":
-			continue
-		case k.file.Released:
-			f.Released = true
-		// A released file may be the first of a lasting change, so the files after it are checked again.
-		case !slices.ContainsFunc(accepted, func(a place) bool { return a.link.Number > k.link.Number && bare(a.file.Name) < bare(f.Name) }):
-			continue
-		}
-		f.Late = i < last && !f.Quiet
-		all = append(all, waiting{f, places[i].link})
-	}
-	return all
-}
-
-// Changed are the files that are others than those that were trained on.
-func (c Chain) Changed(seen []File) (changed []File) {
-	for i, k := range c.places(seen) {
-		if k.trained() && !same(k.file, seen[i]) && !isServed(seen[i]) {
-			changed = append(changed, seen[i])
-		}
-	}
-	return changed
 }
 
 func same(a, b File) bool { return a.Size == b.Size && a.Version == b.Version }
 
-// Done is the link under way with its model.
-func (c Chain) Done(hash, checkpoint string) []Link {
+// Done is the link under way with its model, and with what the gate has found about its periods.
+func (c Chain) Done(hash, checkpoint string, found ...Finding) []Link {
 	l := c.Active()
 	l.State, l.Hash, l.Checkpoint, l.Failures = Trained, hash, checkpoint, 0
+	l.Files = identified(l.Files, found)
+	if at := slices.IndexFunc(found, func(f Finding) bool { return f.Accepted != "" }); at >= 0 {
+		l.Note = fmt.Sprintf("a lasting change is accepted from %s on: %s", found[at].Name, found[at].Accepted)
+	}
 	return []Link{*l}
 }
 
@@ -323,6 +226,27 @@ func (c Chain) Failed(why string, files bool) []Link {
 	return []Link{*l}
 }
 
+// Blamed is Failed if the error names one of the files of a period. Halves would tear the period apart.
+func (c Chain) Blamed(why string) []Link {
+	l := c.Active()
+	named := slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return !strings.Contains(why, bare(f.Name)) })
+	if len(named) != 1 || len(l.Periods()) == len(l.Files) {
+		return c.Failed(why, true)
+	}
+	l.State, l.Why, l.Files, l.Once, l.Failures = Aside, why, named, false, 0
+	return []Link{*l}
+}
+
+// Overtaken is the link under way after its job has failed, if some of its files have been replaced meanwhile. Those that are
+// there are as new. It returns nil for any other link.
+func (c Chain) Overtaken(present []File) []Link {
+	l := c.Active()
+	if !l.Table || len(l.Files) == 1 || len(present) == 0 || len(Among(l.Files, present)) == len(l.Files) {
+		return nil
+	}
+	return []Link{l.released()}
+}
+
 // Orphan reports whether the link's job was under way in another cluster, and has to be submitted again.
 func (l *Link) Orphan() bool { return l.State == Training && l.Job != "" && l.JobNumber == 0 }
 
@@ -334,7 +258,7 @@ func name(number uint64) string { return fmt.Sprintf("%06d", number) }
 // released lets all files go.
 func (l Link) released() Link {
 	l.State, l.Files, l.Why = Aside, nil, ""
-	l.Digests, l.Forgotten = nil, 0
+	l.Digests, l.Forgotten, l.Revision = nil, 0, nil
 	return l
 }
 

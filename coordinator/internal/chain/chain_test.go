@@ -91,7 +91,7 @@ func TestCorrections(t *testing.T) {
 		return func(c Chain) ([]Link, error) { return c.BackTo(to) }
 	}
 	leave := func(name string) func(Chain) ([]Link, error) {
-		return func(c Chain) ([]Link, error) { return c.LeaveOut(files(name)[0]) }
+		return func(c Chain) ([]Link, error) { return c.LeaveOut(false, files(name)[0]) }
 	}
 	retry := func(name string) func(Chain) ([]Link, error) {
 		return func(c Chain) ([]Link, error) { return c.Retry(name) }
@@ -167,7 +167,7 @@ func TestEveryFileOnce(t *testing.T) {
 			case people && r.IntN(12) == 0 && len(seen) > 0:
 				f := seen[r.IntN(len(seen))]
 				damaged[f.Name] = true // it does not come back
-				changed, _ = c.LeaveOut(f)
+				changed, _ = c.LeaveOut(false, f)
 			case l == nil:
 				changed = c.Take(seen)
 			case slices.ContainsFunc(l.Files, func(f File) bool { return damaged[f.Name] }):

@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,45 +35,65 @@ func (c Chain) BackTo(number uint64) ([]Link, error) {
 // leftOut is the Why of a link that LeaveOut makes.
 const leftOut = "left out"
 
-// LeaveOut sets a file aside for good. If a model has it, the chain goes back to the one before, and
-// the other files since then are as new.
-func (c Chain) LeaveOut(f File) ([]Link, error) {
-	l, at := c.with(f.Name)
-	out := Link{Number: c.next(), State: Aside, Files: []File{f}, Why: leftOut}
-	switch {
-	case l == nil && c.places([]File{f})[0].trained():
-		return nil, fmt.Errorf("%s is in an old model, and the one before it is not kept any more", f.Name)
-	case l == nil:
-		return []Link{out}, nil
-	case l.State == Aside || l.State == Again:
-		out.Files = slices.Clone(l.Files[at : at+1])
-		out.Files[0].HeldBack = ""
-		return []Link{l.without(f.Name), out}, nil
+// LeaveOut sets some files aside for good. If a model has one, the chain goes back to the model before, and the other files since
+// then are as new. If that model is not kept, the next retraining goes without them. retrains says that there are retrainings.
+func (c Chain) LeaveOut(retrains bool, files ...File) ([]Link, error) {
+	out := Link{Number: c.next(), State: Aside, Why: leftOut}
+	var names []string
+	for _, f := range files {
+		names = append(names, f.Name)
 	}
-	out.Files = l.Files[at : at+1]
-	var changed []Link
-	if active := c.Active(); active != nil {
-		changed = append(changed, active.released())
-	}
-	if l.State == Training {
-		return append(changed, out), nil
-	}
-	for i := range slices.Backward(c) {
-		switch {
-		case c[i].State != Trained:
-		case c[i].Number >= l.Number:
-			changed = append(changed, c[i].released())
-		case c[i].Checkpoint == "":
-			return nil, fmt.Errorf("%s is in model %s, and the one before it is not kept any more", f.Name, l.Name())
+	var changed Chain
+	var trained []*Link // that have some of them
+	folded := false
+	for i, k := range c.places(files) {
+		f := files[i]
+		if same(k.file, f) {
+			f.Late = k.file.Late
+		}
+		f.HeldBack, f.Short, f.Plausible = "", false, false
+		out.Files = append(out.Files, f)
+		folded = folded || k.trained() && !slices.ContainsFunc(k.link.Files, func(has File) bool { return has.Name == k.file.Name })
+		switch l := k.link; {
+		case l == nil || slices.Contains(trained, l):
+		case l.State == Training:
+			changed = changed.Apply([]Link{l.released()})
+		case l.State == Trained:
+			trained = append(trained, l)
 		default:
-			return append(changed, out), nil
+			changed = changed.Apply([]Link{l.without(names...)})
 		}
 	}
-	out.Anew = true
-	return []Link{out}, nil
+	if len(trained) == 0 {
+		return append(changed, out), nil
+	}
+	first := slices.MinFunc(trained, func(a, b *Link) int { return cmp.Compare(a.Number, b.Number) })
+	at, _ := c.find(first.Number)
+	before := c[:at].Head()
+	kept := !folded && (before == nil || before.Checkpoint != "")
+	switch {
+	case folded && !retrains:
+		return nil, fmt.Errorf("%s is in an old model, and the one before it is not kept any more", files[0].Name)
+	case !kept && !retrains:
+		return nil, fmt.Errorf("%s is in model %s, and the one before it is not kept any more", files[0].Name, first.Name())
+	case !kept:
+		for _, l := range trained {
+			changed = changed.Apply([]Link{c.revised(l.withBytes().without(names...), files[0].Name+" was left out")})
+		}
+		return append(changed, out), nil
+	case before == nil:
+		out.Anew = true
+		return append(changed, out), nil
+	}
+	for _, l := range slices.Backward(c[at:]) {
+		if l.State == Trained || l.State == Training {
+			changed = changed.Apply([]Link{l.released()})
+		}
+	}
+	return append(changed, out), nil
 }
 
-// Retry lets a file that is aside be trained. If the publishing gate holds it back, this overrules the gate.
+// Retry lets a file that is aside be trained. If the publishing gate holds it back, this overrules the gate for its period.
 func (c Chain) Retry(name string) ([]Link, error) {
 	l, at := c.with(name)
 	switch {
@@ -83,8 +104,10 @@ func (c Chain) Retry(name string) ([]Link, error) {
 	case l.Files[at].HeldBack != "":
 		l.Files = slices.Clone(l.Files)
 		together := l.live() // as they were held back
-		for i := range l.Files {
-			l.Files[i].Released = l.Files[i].Released || i == at || together
+		periods := l.Periods()
+		own := byName(periods[slices.IndexFunc(periods, func(p []File) bool { return slices.Contains(p, l.Files[at]) })])
+		for i, f := range l.Files {
+			l.Files[i].Released = f.Released || together || f.HeldBack != "" && own[bare(f.Name)].Name != ""
 		}
 		return []Link{*l}, nil
 	}
@@ -95,11 +118,32 @@ func (c Chain) Retry(name string) ([]Link, error) {
 // before files were followed. The gate checks them again.
 func (c Chain) RetryAll() (changed []Link) {
 	for _, l := range c {
-		if l.State == Aside && len(l.Files)+len(l.Digests) > 0 && l.Job != "" {
+		if l.State == Aside && len(l.Files)+len(l.Digests) > 0 && l.tried() {
 			changed = append(changed, l.released())
 		}
 	}
 	return changed
+}
+
+// FindAll is Find, and also takes the name of a folder for its files.
+func (c Chain) FindAll(name string, seen []File) ([]File, error) {
+	f, err := c.Find(name, seen)
+	if err == nil {
+		return []File{f}, nil
+	}
+	folder := "/" + strings.Trim(bare(name), "/") + "/"
+	var found []File
+	known := map[string]bool{}
+	for _, f := range slices.Concat(seen, slices.Concat(c.files()...)) {
+		if has := bare(f.Name); !known[has] && strings.Contains("/"+has, folder) {
+			known[has] = true
+			found = append(found, f)
+		}
+	}
+	if len(periods(found)) != 1 { // a slip must not take out the whole table
+		return nil, err
+	}
+	return found, nil
 }
 
 // Find is the file that somebody means: by its whole name, or by the end of it where that is enough.

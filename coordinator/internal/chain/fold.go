@@ -106,7 +106,7 @@ const (
 )
 
 // Fold bounds the chain. It returns the next links to change and to remove, or none when it is done. present are all files that
-// are there. Behind the newest keep models, it forgets the files of servers that are gone. Behind the newest whole links, it
+// are there. Behind the newest keep models, it forgets the files of servers and those aside that are gone. Behind the newest whole links, it
 // replaces names by digests, and folds each link without a model into the next one.
 func (c Chain) Fold(present []File, keep, whole int) (changed, removed []Link) {
 	there := map[[keyBytes]byte]bool{}
@@ -122,7 +122,8 @@ func (c Chain) Fold(present []File, keep, whole int) (changed, removed []Link) {
 		if l.Number > settled || l.State != Trained && l.State != Aside || len(changed) == changeMax {
 			continue
 		}
-		l.Files = slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return isServed(f) && !there[keyOf(f.Name)] && l.Hash != "" })
+		replaced := l.Table && l.State == Aside && l.Hash == "" && reachable
+		l.Files = slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return (replaced || isServed(f) && l.Hash != "") && !there[keyOf(f.Name)] })
 		dropped := len(c[i].Files) - len(l.Files)
 		dropped += l.keepDigests(func(d digest) bool {
 			if there[d.key()] || !reachable {

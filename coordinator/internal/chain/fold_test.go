@@ -143,10 +143,14 @@ func TestFoldedFilesOfATableAreStillKnown(t *testing.T) {
 	l.update()
 	l.folder = slices.Concat(away, l.folder)
 	l.folder[5].Size++
-	if size := l.check(); size > 12_000 || l.Take(l.folder) != nil || !slices.Equal(l.Changed(l.folder), l.folder[5:6]) {
-		t.Errorf("with %d bytes, %v is taken and %v has changed", size, l.Take(l.folder), l.Changed(l.folder))
+	var changed []File
+	for _, d := range l.Differences(l.folder, l.folder) {
+		changed = append(changed, d.Added()...)
 	}
-	if _, err := l.LeaveOut(l.folder[7]); err == nil {
+	if size := l.check(); size > 12_000 || l.Take(l.folder) != nil || !slices.Equal(changed, l.folder[5:6]) {
+		t.Errorf("with %d bytes, %v is taken and %v has changed", size, l.Take(l.folder), changed)
+	}
+	if _, err := l.LeaveOut(false, l.folder[7]); err == nil {
 		t.Error("a file of a deleted model is said to be left out")
 	}
 }

@@ -14,21 +14,23 @@ type Fresh struct {
 	// Failures counts the attempts that came to no model, and Why is set once it is given up.
 	Failures int    `json:"failures,omitempty"`
 	Why      string `json:"why,omitempty"`
+	// Corrects says that it is the first to read a Revision.
+	Corrects bool `json:"corrects,omitempty"`
 }
 
 // Pending reports whether the training is still to be done. f may be nil.
 func (f *Fresh) Pending() bool { return f != nil && f.Checkpoint == "" && f.Why == "" }
 
-// Recent returns the files of the newest model whose records are less than so many seconds older than its newest ones, or
-// all with 0. older says that the model has others, too.
-func (c Chain) Recent(seconds int64) (files []File, older bool) {
-	first := len(c) - c.RecentLinks(seconds)
-	for _, l := range slices.Backward(c[first:]) {
-		if l.State == Trained {
-			files = append(files, l.Files...)
+// Recent returns those of the files that are there whose records the newest model stands for, and that are less than so many
+// seconds older than its newest ones, or all with 0. A file that has changed since is not among them.
+func (c Chain) Recent(present []File, seconds int64) (files []File) {
+	first := c[len(c)-c.RecentLinks(seconds)].Number
+	for i, k := range c.places(present) {
+		if k.trained() && k.link.Number >= first && same(k.file, present[i]) {
+			files = append(files, present[i])
 		}
 	}
-	return files, first > 0
+	return files
 }
 
 // RecentLinks is how many of the newest links have the Recent files.
@@ -47,54 +49,34 @@ func (c Chain) RecentLinks(seconds int64) int {
 	return len(c)
 }
 
-// Outdated reports whether updates have added a share of the bytes of the recent files, since the last training from scratch.
-func (c Chain) Outdated(recent []File, share float64) bool {
-	var added int64
+// Outdated reports whether updates have added a share of the bytes of the recent links, since the last training from scratch.
+func (c Chain) Outdated(seconds int64, share float64) bool {
+	var added, recent int64
 	first := true
-	for _, l := range c {
+	old := len(c) - c.RecentLinks(seconds)
+	for i, l := range c {
 		if l.State != Trained {
 			continue
 		}
-		added += bytesOf(l.Files)
+		bytes := l.withBytes().Bytes
+		added += bytes
+		if i >= old {
+			recent += bytes
+		}
 		if first || l.Fresh != nil {
 			added = 0
 		}
 		first = false
 	}
-	return added > 0 && float64(added) >= share*float64(bytesOf(recent))
+	return added > 0 && float64(added) >= share*float64(recent)
 }
 
-func bytesOf(files []File) (total int64) {
-	for _, f := range files {
-		total += f.Size
-	}
-	return total
-}
-
-// Locate returns files by the names that they have now, in the order of those seen. missing is one that is gone. A file that
-// has changed counts as it is now.
-func Locate(files, seen []File) (found []File, missing *File) {
-	wanted := map[string]File{}
-	for _, f := range files {
-		wanted[bare(f.Name)] = f
-	}
-	for _, f := range seen {
-		if _, ok := wanted[bare(f.Name)]; ok {
-			found = append(found, f)
-			delete(wanted, bare(f.Name))
+// withBytes returns the link with its Bytes, which then stay when its files are replaced.
+func (l Link) withBytes() Link {
+	if l.Bytes == 0 {
+		for _, f := range l.Files {
+			l.Bytes += f.Size
 		}
 	}
-	if at := slices.IndexFunc(files, func(f File) bool { return wanted[bare(f.Name)].Name != "" }); at >= 0 {
-		return nil, &files[at]
-	}
-	return found, nil
-}
-
-// FitOneJob reports whether one job can name all of some files.
-func FitOneJob(files []File) bool {
-	size := 0
-	for _, f := range files {
-		size += len(f.Name) + fileOverhead
-	}
-	return size <= filesBytes
+	return l
 }

@@ -16,7 +16,7 @@ func TestRetrainingsBecomeRarerUntilTheWindowIsFull(t *testing.T) {
 	var due []int64
 	for day := int64(1); day <= 40; day++ {
 		c = withDay(c, day)
-		if recent, _ := c.Recent(16); c.Outdated(recent, 0.5) {
+		if c.Outdated(16, 0.5) {
 			c[len(c)-1].Fresh = &Fresh{}
 			due = append(due, day)
 		}
@@ -31,11 +31,12 @@ func TestRecentFilesAcrossACalendarThatStartsOver(t *testing.T) {
 	for _, age := range []int64{100, 101, 102, 103, 1, 2} {
 		c = withDay(c, age)
 	}
-	recent, older := c.Recent(3)
-	if len(recent) != 4 || !older {
+	present := slices.Concat(c.files()...)
+	if recent := c.Recent(present, 3); !slices.Equal(recent, present[2:]) {
 		t.Errorf("the recent files are %v", recent)
 	}
-	if _, missing := Locate(recent, recent[1:]); missing == nil || *missing != recent[0] {
-		t.Errorf("%v is missing, want %v", missing, recent[0])
+	present[3].Size++
+	if recent := c.Recent(present[:5], 3); !slices.Equal(recent, []File{present[2], present[4]}) {
+		t.Errorf("with one file changed and one gone, the recent files are %v", recent)
 	}
 }

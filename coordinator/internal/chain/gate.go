@@ -12,13 +12,42 @@ type Rejection struct {
 	Model string
 	// Matured are files of earlier jobs whose records have waited for late labels, and have failed now. Each is HeldBack.
 	Matured []File
+	// Short and Plausible have the names of the files for which those members of File are set.
+	Short, Plausible map[string]bool
+}
+
+// Finding is what the gate has found about a period.
+type Finding struct {
+	// Name is the period's, and File that of its first file.
+	Name, File string
+	// Records and Digest are as in File.
+	Records int64
+	Digest  string
+	// Accepted is what a lasting change is about, if the period is part of one.
+	Accepted string
+	// Why is set if a period of earlier days looks broken. Waits says that its records still wait for late labels.
+	Why   string
+	Waits bool
+}
+
+// identified returns files with the digests of the periods that they are the first of.
+func identified(files []File, found []Finding) []File {
+	first := map[string]Finding{}
+	for _, f := range found {
+		first[bare(f.File)] = f
+	}
+	files = slices.Clone(files)
+	for i, f := range files {
+		files[i].Records, files[i].Digest = first[bare(f.Name)].Records, first[bare(f.Name)].Digest
+	}
+	return files
 }
 
 // Overruled reports whether the link's files were released, so that the gate cannot stop its model.
 func (l *Link) Overruled() bool { return len(l.Files) > 0 && l.Files[0].Released }
 
 // Rejected is the link under way after the gate has stopped its model. Files that have failed are held back, and the
-// others are as new. If only the model has failed, halves of the files are tried until one file is to blame. Those of
+// others are as new. If only the model has failed, halves of the files are tried until one period is to blame. Those of
 // servers are not halved, because small parts of anything would pass.
 func (c Chain) Rejected(r Rejection) []Link {
 	l := c.Active()
@@ -29,15 +58,23 @@ func (c Chain) Rejected(r Rejection) []Link {
 			held = append(held, f)
 		}
 	}
-	var sources Chain // the links that give the matured files up
+	var matured []string
 	for _, f := range r.Matured {
-		if from, _ := c.Apply(sources).with(f.Name); from != nil {
-			sources = sources.Apply([]Link{from.without(f.Name)})
+		matured = append(matured, f.Name)
+	}
+	var sources Chain // the links that give the matured files up
+	for i, k := range c.places(r.Matured) {
+		if k.link != nil && k.link.Number != l.Number {
+			sources = sources.Apply([]Link{k.link.without(matured...)})
 		}
-		held = append(held, f)
+		r.Matured[i].Span, r.Matured[i].Rechecked = k.file.Span, k.file.Rechecked
+		held = append(held, r.Matured[i])
+	}
+	for i, f := range held {
+		held[i].Short, held[i].Plausible = r.Short[f.Name], r.Plausible[f.Name]
 	}
 	if len(held) == 0 {
-		if len(l.Files) > 1 && !l.live() {
+		if len(l.Periods()) > 1 && !l.live() {
 			return c.Failed(r.Model, true)
 		}
 		held = slices.Clone(l.Files)
@@ -52,7 +89,7 @@ func (c Chain) Rejected(r Rejection) []Link {
 
 // HeldBack counts the link's files that wait for a person, because the gate has stopped them or their job has failed.
 func (l *Link) HeldBack() (files int) {
-	if l.State != Aside || l.Job == "" || l.Hash != "" || l.Early {
+	if l.State != Aside || !l.tried() || l.Hash != "" || l.Why == tooEarly {
 		return 0
 	}
 	for _, f := range l.Files {
@@ -62,3 +99,6 @@ func (l *Link) HeldBack() (files int) {
 	}
 	return files
 }
+
+// tried reports whether a job or the gate has looked at the link's files.
+func (l *Link) tried() bool { return l.Job != "" || l.Reviewed }

@@ -57,3 +57,21 @@ func (c Chain) Retrain(number uint64, why string) []Link {
 	l.State, l.Once, l.Why = Again, true, why
 	return []Link{*l}
 }
+
+// Unsplit is the first link after its job has found a split without records. That is no fault of any file, so none is sought. They
+// are tried again with the next ones, or with a changed job.
+func (c Chain) Unsplit(why string) []Link {
+	changed := c.TooEarly()
+	changed[0].Why = why
+	return changed
+}
+
+// RetryUnsplit lets those files be trained.
+func (c Chain) RetryUnsplit() (changed []Link) {
+	for _, l := range c {
+		if l.State == Aside && l.Early && l.Why != tooEarly && len(l.Files) > 0 {
+			changed = append(changed, l.released())
+		}
+	}
+	return changed
+}

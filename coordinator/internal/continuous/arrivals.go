@@ -1,6 +1,7 @@
 package continuous
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -25,8 +26,10 @@ type arrivals struct {
 	next time.Time
 	// all has the files that are there, and settled those of them that no longer grow. Only Run uses all.
 	all, settled []chain.File
-	// changed are those that differ from what was trained on.
-	changed []chain.File
+	// dated has the settled files of a table by name, with the times of their records.
+	dated map[string]chain.File
+	// growingSince is the first of the looks in a row at which some file was still growing, or zero.
+	growingSince time.Time
 	// unhandled says that a job may be due, because there has been a look or a change of the chain since takeFiles last found none.
 	unhandled bool
 }
@@ -45,30 +48,27 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	if begin.Before(f.arrivals.next) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, arrivalsTimeout)
+	listing, cancel := context.WithTimeout(ctx, arrivalsTimeout)
 	defer cancel()
-	found, err := m.Surroundings.Arrivals(ctx, f.job.Spec.Data)
+	found, err := m.Surroundings.Arrivals(listing, f.job.Spec.Data)
 	if err != nil {
 		return fmt.Errorf("look for new files: %w", err)
 	}
 	f.markMerged(found)
 	now := time.Now()
+	settled := f.arrivals.settling.Still(found, now)
+	if err := m.date(ctx, f, settled); err != nil {
+		return fmt.Errorf("read the times of new files: %w", err)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f.arrivals.next = now.Add(max(lookPause, min(lookShare*now.Sub(begin), lookPauseMax)))
 	f.arrivals.all = found
-	f.arrivals.settled = f.arrivals.settling.Still(found, now)
+	f.arrivals.settled = settled
 	f.arrivals.unhandled = true
-	var changed []chain.File
-	if f.job.Spec.Data.LabelDelay == nil { // otherwise files are meant to get their late labels
-		changed = f.chain.Changed(f.arrivals.settled)
+	if f.arrivals.growingSince = cmp.Or(f.arrivals.growingSince, now); len(settled) == len(found) {
+		f.arrivals.growingSince = time.Time{}
 	}
-	for _, file := range changed {
-		if len(f.arrivals.changed) < len(changed) {
-			m.Log.Warn("a file has changed since it was trained on; only a retraining reads it again", "file", file.Name)
-		}
-	}
-	f.arrivals.changed = changed
 	f.countBacklog()
 	return nil
 }
@@ -80,6 +80,9 @@ func (f *follower) countBacklog() {
 	f.backlog.heldBack = 0
 	head := f.chain.Head()
 	for _, link := range f.chain {
+		if link.HeldBack() > 0 && link.Table { // a repaired day may have come back under other names
+			link.Files = chain.Among(link.Files, f.arrivals.all)
+		}
 		f.backlog.heldBack += link.HeldBack()
 		unpublished := link.State == chain.Training || head != nil && link.Number == head.Number && link.Number != f.published
 		if link.State == chain.Again || unpublished && (f.trouble != "" || f.backlog.queued != nil) {

@@ -71,9 +71,16 @@ func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error 
 			f.record.Shards = old.record.Shards // the file says nothing new about them
 		}
 		ops := []store.Op{store.Put(m.keys.followJob(), encode(f.record)), store.Put(m.keys.followed(), nil)}
+		var unsplit []chain.Link // the job may have another holdout now
+		if old != nil {
+			unsplit = old.chain.RetryUnsplit()
+		}
+		for _, link := range unsplit {
+			ops = append(ops, m.keys.link(link))
+		}
 		return &Write{Ops: ops, Apply: func() {
 			if old != nil {
-				f.chain = old.chain
+				f.chain = old.chain.Apply(unsplit)
 			}
 			m.setFollower(f)
 			m.begun.Store(true)
@@ -104,11 +111,11 @@ func newFollower(r *proto.FollowJob) (*follower, error) {
 		return nil, err
 	}
 	first := chain.Link{Number: 1, Files: []chain.File{{Name: f.job.Spec.Data.Train[0]}}}
-	if _, err := f.jobOf(&first, nil, ""); err != nil { // its name is longer
+	if _, err := f.jobOf(&first, nil, "", named{}); err != nil { // its name is longer
 		return nil, err
 	}
 	second := chain.Link{Number: 2, Files: first.Files, Steady: true}
-	if _, err := f.jobOf(&second, &first, f.record.Models); err != nil {
+	if _, err := f.jobOf(&second, &first, f.record.Models, named{}); err != nil {
 		return nil, fmt.Errorf("the job is valid for the first files, but not as an update with later ones: %w", err)
 	}
 	return f, nil

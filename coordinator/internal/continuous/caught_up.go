@@ -80,11 +80,11 @@ func (f *follower) busy() bool {
 	if slices.ContainsFunc(f.chain, func(l chain.Link) bool { return l.Fresh.Pending() && l.Fresh.JobNumber > 0 }) {
 		return true
 	}
-	next := f.chain.Take(f.arrivals.settled)
+	next := f.take(f.chain)
 	return next != nil && !f.waitsForInterval(next)
 }
 
-// stuckFiles returns the files that wait for a person. One that was deleted waits for nobody.
+// stuckFiles returns the periods that wait for a person. A file that was deleted waits for nobody.
 func (f *follower) stuckFiles() *proto.CaughtUp {
 	told := new(proto.CaughtUp)
 	var present map[string]bool
@@ -95,13 +95,11 @@ func (f *follower) stuckFiles() *proto.CaughtUp {
 		if present == nil {
 			present = namesOf(f.arrivals.all)
 		}
-		for _, file := range link.Files {
-			if !present[withoutSettings(file)] {
-				continue
-			}
+		link.Files = slices.DeleteFunc(slices.Clone(link.Files), func(file chain.File) bool { return !present[withoutSettings(file)] })
+		for _, period := range link.Periods() {
 			told.StuckCount++
 			if len(told.Stuck) < namedMax {
-				told.Stuck = append(told.Stuck, file.Name+": "+cmp.Or(file.HeldBack, link.Why))
+				told.Stuck = append(told.Stuck, chain.Called(period)+": "+cmp.Or(period[0].HeldBack, link.Why))
 			}
 		}
 	}

@@ -34,8 +34,8 @@ type Cluster interface {
 	// Commit calls decide under the cluster's lock, stores its write in one transaction, and then applies it.
 	// A nil write changes nothing.
 	Commit(ctx context.Context, decide func(Jobs) (*Write, error)) error
-	// Admit checks a job and reads the model that it continues from.
-	Admit(ctx context.Context, j *job.Job) (*Admission, error)
+	// Admit checks a job and reads the model that it continues from. Without a snapshot, the job lists its files itself.
+	Admit(ctx context.Context, j *job.Job, snapshot []byte) (*Admission, error)
 	// ReadModel describes the model at a location. A model store stands for its current model.
 	ReadModel(ctx context.Context, location string) (*checkpoint.Source, error)
 	// Checkpoint writes a full checkpoint of a finished job from the servers' memory, and returns its location.

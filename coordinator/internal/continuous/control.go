@@ -120,9 +120,9 @@ func (f *follower) correct(r *proto.FollowRequest) ([]chain.Link, error) {
 		}
 	}
 	for _, name := range r.GetLeaveOut() {
-		file, err := all.Find(name, f.arrivals.settled)
+		files, err := all.FindAll(name, f.arrivals.settled)
 		if err == nil {
-			err = change(all.LeaveOut(file))
+			err = change(all.LeaveOut(f.retrains(all), files...))
 		}
 		if err != nil {
 			return nil, err
@@ -133,9 +133,9 @@ func (f *follower) correct(r *proto.FollowRequest) ([]chain.Link, error) {
 			change(all.RetryAll(), nil)
 			continue
 		}
-		file, err := all.Find(name, nil)
-		if err == nil {
-			err = change(all.Retry(file.Name))
+		files, err := all.FindAll(name, nil)
+		for i := 0; i < len(files) && err == nil; i++ {
+			err = change(all.Retry(files[i].Name))
 		}
 		if err != nil {
 			return nil, err
@@ -162,7 +162,7 @@ func (f *follower) tell() *proto.Follower {
 	told.Waiting = tellFiles(slices.Concat(f.backlog.queued, f.chain.Waiting(f.arrivals.settled)))
 	for _, link := range slices.Backward(f.chain) {
 		switch {
-		case link.Early: // nobody has to do anything about it
+		case link.Early && link.HeldBack() == 0: // nobody has to do anything about it
 			link.State = chain.Again
 		case link.State == chain.Trained:
 			told.Files += uint64(link.Count())
@@ -173,7 +173,7 @@ func (f *follower) tell() *proto.Follower {
 			continue
 		}
 		one := &proto.FollowLink{Number: link.Number, State: link.State, Why: link.Why, Job: link.Job, StateHash: link.Hash,
-			Count: uint64(link.Count()), Files: tellFiles(link.Files), Contest: link.Contest, Note: link.Note}
+			Count: uint64(link.Count()), Files: tellFiles(link.Files), Contest: link.Contest, Note: f.noteOf(link)}
 		if len(one.Files) == 0 { // clients call a link by its first file
 			one.Files = []*proto.FollowedFile{{Name: "(an old file)"}}
 		}

@@ -78,6 +78,7 @@ type follower struct {
 	history    historyKept
 	integrity  integrity
 	arrivals   arrivals
+	comparison comparison
 	backlog    backlog
 	served     servedFiles
 	retries    retries
@@ -104,7 +105,7 @@ func (k keys) followLink() string { return k.follow() + "links/" }
 
 func (k keys) linkKey(l chain.Link) string { return fmt.Sprintf("%s%016d", k.followLink(), l.Number) }
 
-func (k keys) link(l chain.Link) store.Op { return store.Put(k.linkKey(l), encode(l)) }
+func (k keys) link(l chain.Link) store.Op { return store.Put(k.linkKey(l), l.Encode()) }
 
 // loadFollower reads what is followed; nil: nothing is.
 func (m *Manager) loadFollower(ctx context.Context, s store.Store) (*follower, error) {
@@ -123,11 +124,7 @@ func (m *Manager) loadFollower(ctx context.Context, s store.Store) (*follower, e
 		if !strings.HasPrefix(e.Key, m.keys.followLink()) {
 			continue
 		}
-		var link chain.Link
-		err := json.Unmarshal(e.Value, &link)
-		if err == nil {
-			err = link.Check()
-		}
+		link, err := chain.Decode(e.Value)
 		if err != nil && f.aside == nil {
 			f.aside = fmt.Errorf("record %s: %w", e.Key, err)
 		}

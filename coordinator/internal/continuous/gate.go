@@ -3,7 +3,6 @@ package continuous
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -30,6 +29,8 @@ type judgement struct {
 	damage error
 	// age is that of the job's calendar.
 	age int64
+	// found is what the gate has measured of a table's periods.
+	found []chain.Finding
 }
 
 // judge asks the gate about the job of the link under way, once that is done.
@@ -76,6 +77,12 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 			return err
 		}
 	}
+	var found []chain.Finding
+	if link.Table && m.tables != nil && f.job.Gated() && damage == nil && rejection == nil {
+		if found, err = m.tables.Periods(ctx, location); err != nil {
+			return err
+		}
+	}
 	var age int64
 	if f.updates(link) != nil {
 		trained, err := job.FromJSON(s.GetSpec())
@@ -86,7 +93,7 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	f.judgement = judgement{link.JobNumber, rejection, damage, age}
+	f.judgement = judgement{link.JobNumber, rejection, damage, age, found}
 	return nil
 }
 
@@ -97,11 +104,13 @@ func (m *Manager) rejectChanged(ctx context.Context, f *follower, link *chain.Li
 	if err != nil {
 		return nil, err
 	}
+	present := map[string]chain.File{}
+	for _, is := range now {
+		present[is.Name] = is
+	}
 	reasons := map[string]string{}
 	for _, was := range link.Files {
-		if slices.ContainsFunc(now, func(is chain.File) bool {
-			return is.Name == was.Name && (is.Size != was.Size || is.Version != was.Version)
-		}) {
+		if is, there := present[was.Name]; there && (is.Size != was.Size || is.Version != was.Version) {
 			reasons[was.Name] = "it changed while it was trained on"
 		}
 	}
@@ -110,8 +119,8 @@ func (m *Manager) rejectChanged(ctx context.Context, f *follower, link *chain.Li
 	}
 	for i := 0; r != nil && i < len(r.Matured); i++ { // they are checked again once they differ from what they are now
 		held := &r.Matured[i]
-		if at := slices.IndexFunc(now, func(is chain.File) bool { return is.Name == held.Name }); at >= 0 {
-			held.Size, held.Version = now[at].Size, now[at].Version
+		if is, there := present[held.Name]; there {
+			held.Size, held.Version = is.Size, is.Version
 		}
 	}
 	return r, nil

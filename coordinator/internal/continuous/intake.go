@@ -35,6 +35,14 @@ func (f *follower) waitsForInterval(changed []chain.Link) bool {
 	return time.Since(f.intake.last) < time.Duration(e.Interval)*time.Second
 }
 
+// take is the next link of a chain, and the links that it changes. The caller holds mu.
+func (f *follower) take(all chain.Chain) []chain.Link {
+	if f.arrivals.dated != nil {
+		return all.TakePeriods(f.arrivals.settled)
+	}
+	return all.Take(f.arrivals.settled)
+}
+
 // takeFiles begins the next job: its record and which files it has are one write.
 func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	m.mu.Lock()
@@ -43,9 +51,9 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		return nil
 	}
 	all, before := f.chain, f.version
-	changed := all.Take(f.arrivals.settled)
+	changed := f.take(all)
 	head := all.Head()
-	if f.waitsForInterval(changed) || head != nil && f.retraining.notDue != before+1 {
+	if f.waitsForInterval(changed) || head != nil && f.retraining.notDue != before+1 || f.comparison.doneAt != before+1 {
 		changed = nil // until the next look
 	}
 	f.arrivals.unhandled = changed != nil
@@ -56,25 +64,31 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	link := &changed[len(changed)-1]
 	if link.Job == "" {
 		link.Steady = head == nil || head.Steady
+		link.Accepts = link.Table && (head == nil || head.Accepts)
 	}
 	from, err := m.origin(ctx, f, head)
 	if err != nil {
 		return err
 	}
-	j, err := f.jobOf(link, head, from)
+	files, err := m.nameFiles(ctx, f, link.Files)
+	if err != nil {
+		return fmt.Errorf("the job for new files: %w", err)
+	}
+	j, err := f.jobOf(link, head, from, files)
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)
 	}
 	if e := j.Spec.Data.Events; e != nil {
 		e.Trained = job.NewTrained(f.tag(), link.Number, all.Trained(f.arrivals.all, link))
 	}
-	if delay := j.Spec.Data.LabelDelay; delay != nil {
+	if delay := j.Spec.Data.LabelDelay; delay.Waits() {
 		delay.Window.Without = all.Barred()
+		delay.Window.With = all.Replacements(time.Duration(delay.Days * float64(24*time.Hour)))
 	}
-	if link.Contest, err = m.contest(ctx, f, head, j); err != nil {
+	if link.Contest, err = m.contest(ctx, f, head, j, files); err != nil {
 		return err
 	}
-	a, err := m.admit(ctx, f, j)
+	a, err := m.admit(ctx, f, j, files.snapshot)
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)
 	}
@@ -93,7 +107,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		}
 		f.intake.last = time.Now()
 		link.Job, link.JobNumber = j.Metadata.Name, number
-		for _, file := range link.Files {
+		for _, file := range link.Files[:min(len(link.Files), filesTold)] {
 			m.Log.Info("a file is taken", "file", file.Name, "job", link.Job, "late", file.Late)
 		}
 		return w.and(m.setLinks(f, changed)), nil
@@ -101,12 +115,12 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 }
 
 // admit checks a job of the follower, with as many shards as its model was last given.
-func (m *Manager) admit(ctx context.Context, f *follower, j *job.Job) (*Admission, error) {
+func (m *Manager) admit(ctx context.Context, f *follower, j *job.Job, snapshot []byte) (*Admission, error) {
 	m.mu.Lock()
 	shards := f.record.Shards
 	m.mu.Unlock()
 	if shards > 0 {
 		j = j.WithShards(shards)
 	}
-	return m.Cluster.Admit(ctx, j)
+	return m.Cluster.Admit(ctx, j, snapshot)
 }

@@ -107,7 +107,7 @@ func (w *world) Commit(ctx context.Context, decide func(Jobs) (*Write, error)) e
 	return err
 }
 
-func (w *world) Admit(ctx context.Context, j *job.Job) (*Admission, error) {
+func (w *world) Admit(ctx context.Context, j *job.Job, _ []byte) (*Admission, error) {
 	e := &Job{Number: uint64(len(w.jobs) + 1), Runs: func() []string { return nil },
 		JobStatus: &proto.JobStatus{Job: j.Metadata.Name, Phase: proto.Phase_PHASE_FAILED, Error: w.failure, ErrorIsInput: true}}
 	run := func() {

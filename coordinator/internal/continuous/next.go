@@ -1,6 +1,8 @@
 package continuous
 
 import (
+	"slices"
+
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/coordinator/job"
 )
@@ -20,9 +22,18 @@ func (f *follower) readJob() (err error) {
 }
 
 // jobOf is the job of a link: the one that is followed, on its files, from the model before, which lies at from.
-func (f *follower) jobOf(l, head *chain.Link, from string) (*job.Job, error) {
+func (f *follower) jobOf(l, head *chain.Link, from string, files named) (*job.Job, error) {
 	learned, quiet := splitQuiet(l.Files, head != nil && f.job.Spec.Data.Events != nil)
-	in := job.Input{Name: f.jobName(l), Data: trainingOn(learned), Unlearned: quiet, Steady: f.updates(l) != nil}
+	in := job.Input{Name: f.jobName(l), Data: trainingOn(learned), Unlearned: quiet, Steady: f.updates(l) != nil, Accepts: l.Accepts}
+	if files.snapshot != nil {
+		in.Data.Train = files.patterns
+		// Among the parts of a period, the order of files is no order of time.
+		in.Shuffled = len(l.Periods()) < len(l.Files) || len(l.Files) > job.PartsMax
+	}
+	if l.Since > 0 {
+		late := slices.DeleteFunc(slices.Clone(learned), func(file chain.File) bool { return file.Newest >= l.Since })
+		in.Window = job.Since(f.job.TimeColumn(), l.Since, trainingOn(late).Train)
+	}
 	if head != nil {
 		in.Model = from
 	}
@@ -34,8 +45,8 @@ func (f *follower) jobOf(l, head *chain.Link, from string) (*job.Job, error) {
 }
 
 // freshJob is the job that retrains the model of a link from scratch on some files.
-func (f *follower) freshJob(head *chain.Link, files []chain.File) (*job.Job, error) {
-	return f.nextJob(job.ForRetraining, job.Input{Name: f.freshName(head), Data: trainingOn(files)})
+func (f *follower) freshJob(head *chain.Link, files named) (*job.Job, error) {
+	return f.nextJob(job.ForRetraining, job.Input{Name: f.freshName(head), Data: job.Data{Train: files.patterns}})
 }
 
 func (f *follower) nextJob(purpose job.Purpose, in job.Input) (*job.Job, error) {

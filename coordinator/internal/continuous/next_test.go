@@ -35,13 +35,13 @@ func followedDigests(c pinnedCase) *pinned {
 	}
 	files := []chain.File{{Name: "day2.csv"}, {Name: "day3.csv", Quiet: true}}
 	head := &chain.Link{Number: 1, Files: files, Steady: true, Hash: strings.Repeat("ab", 16)}
-	j, err := f.jobOf(head, nil, "")
+	j, err := f.jobOf(head, nil, "", named{})
 	p.add("first", j, err)
-	j, err = f.jobOf(&chain.Link{Number: 2, Files: files, Steady: true}, head, "/models/checkpoints/1")
+	j, err = f.jobOf(&chain.Link{Number: 2, Files: files, Steady: true}, head, "/models/checkpoints/1", named{})
 	p.add("update", j, err)
-	j, err = f.jobOf(&chain.Link{Number: 2, Files: files}, head, "/models/checkpoints/1")
+	j, err = f.jobOf(&chain.Link{Number: 2, Files: files}, head, "/models/checkpoints/1", named{})
 	p.add("unsteady", j, err)
-	j, err = f.freshJob(head, files)
+	j, err = f.freshJob(head, named{patterns: trainingOn(files).Train})
 	p.add("retraining", j, err)
 	return p
 }

@@ -12,6 +12,7 @@ type Complete interface {
 	Referee
 	Repairs
 	Reporter
+	Tables
 	Withdrawals
 }
 
@@ -24,6 +25,7 @@ type optional struct {
 	referee     Referee
 	repairer    Repairs
 	reporter    Reporter
+	tables      Tables
 	withdrawals Withdrawals
 }
 
@@ -35,6 +37,7 @@ func optionalOf(implementation any) (o optional) {
 	o.referee, _ = implementation.(Referee)
 	o.repairer, _ = implementation.(Repairs)
 	o.reporter, _ = implementation.(Reporter)
+	o.tables, _ = implementation.(Tables)
 	o.withdrawals, _ = implementation.(Withdrawals)
 	return o
 }

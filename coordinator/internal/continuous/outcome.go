@@ -10,6 +10,9 @@ import (
 	"github.com/fathom-train/fathom/proto"
 )
 
+// emptySplit is part of the error of a job whose holdout leaves a split without records.
+const emptySplit = "by data.holdout, which divides them into the splits"
+
 // recordOutcome stores what has become of the link under way, once its job has ended.
 func (m *Manager) recordOutcome(ctx context.Context, f *follower) error {
 	return m.commit(ctx, func(jobs Jobs) (*Write, error) {
@@ -42,8 +45,12 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 		changed = f.chain.Cancelled()
 	case e.GetPhase() == proto.Phase_PHASE_FAILED && f.chain.Head() != nil && strings.Contains(e.GetError(), job.NoneMatured):
 		return m.setLinks(f, f.chain.TooEarly())
+	case e.GetErrorIsInput() && f.chain.Head() == nil && link.Table && e.says(emptySplit):
+		changed = f.chain.Unsplit(e.GetError())
+	case e.GetPhase() == proto.Phase_PHASE_FAILED && f.chain.Overtaken(f.arrivals.all) != nil:
+		return m.setLinks(f, f.chain.Overtaken(f.arrivals.all))
 	case e.GetPhase() == proto.Phase_PHASE_FAILED && faultsContent(e, link.Files):
-		changed = f.chain.Failed(e.GetError(), true)
+		changed = f.chain.Blamed(e.GetError())
 	case e.GetPhase() == proto.Phase_PHASE_FAILED:
 		changed = f.chain.Interrupted(e.GetError(), e.GetErrorIsInput())
 	case e.Checkpoint == "":
@@ -54,14 +61,17 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 		changed = f.chain.Interrupted(f.judgement.damage.Error(), false)
 	case f.judgement.rejection != nil:
 		changed = f.chain.Rejected(*f.judgement.rejection)
-		for _, file := range changed[0].Files {
+		for _, file := range changed[0].Files[:min(len(changed[0].Files), filesTold)] {
 			if file.HeldBack != "" {
 				m.Log.Error("the publishing gate holds a file back", "file", file.Name, "job", link.Job, "reason", file.HeldBack)
 			}
 		}
 	default:
-		changed = f.chain.Done(e.GetModelHash(), e.Checkpoint)
+		changed = f.chain.Done(e.GetModelHash(), e.Checkpoint, f.judgement.found...)
 		changed[0].Age = f.judgement.age
+		if note := changed[0].Note; note != "" {
+			m.Log.Warn(note, "job", link.Job)
+		}
 	}
 	if to := changed[0]; to.State != chain.Trained {
 		f.retries.lastFailure = time.Now()

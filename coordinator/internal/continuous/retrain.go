@@ -3,8 +3,10 @@ package continuous
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -45,12 +47,17 @@ func (m *Manager) retrain(ctx context.Context, f *follower) (wait bool, err erro
 	if err != nil || wait || head == nil || f.retraining.notDue == version+1 {
 		return wait, err
 	}
-	recent := f.dueFiles(all)
-	if recent == nil {
+	if !f.due(all) {
 		f.retraining.notDue = version + 1
 		return false, nil
 	}
-	fresh := *cmp.Or(head.Fresh, &chain.Fresh{Job: f.freshName(head)})
+	// A file that still grows may replace a learned one. After a start, that goes for all files.
+	if since := f.arrivals.growingSince; f.comparison.doneAt != version+1 || !since.IsZero() && time.Since(since) < growingPatience/2 {
+		return true, nil
+	}
+	window := f.updates(head).ExpireSeconds()
+	recent := all.Recent(f.arrivals.all, window)
+	fresh := *cmp.Or(head.Fresh, &chain.Fresh{Job: f.freshName(head), Corrects: all.Revised(window)})
 	a, err := m.admitFresh(ctx, f, head, recent)
 	if bucket.Passing(err, false) || ctx.Err() != nil {
 		return true, cmp.Or(err, ctx.Err())
@@ -102,7 +109,7 @@ func (m *Manager) tendFresh(f *follower, jobs Jobs) (_ *Write, busy bool) {
 		return nil, true
 	case e.GetPhase() == proto.Phase_PHASE_CANCELLED:
 		fresh.Why = "its job was cancelled"
-	case e.GetErrorIsInput():
+	case e.GetErrorIsInput() && !lostFiles(e):
 		fresh.Why = e.GetError()
 	case e.GetPhase() == proto.Phase_PHASE_FAILED || e.Checkpoint == "":
 		fresh = failedOnce(fresh, cmp.Or(e.GetError(), "its job has made no checkpoint"))
@@ -133,40 +140,40 @@ func (f *follower) retrainShare(l *chain.Link) float64 {
 	return 0
 }
 
-// dueFiles returns the files to retrain on, or nil if no retraining is due.
-func (f *follower) dueFiles(all chain.Chain) []chain.File {
+// retrains reports whether the follower of a chain can train from scratch.
+func (f *follower) retrains(all chain.Chain) bool {
 	head := all.Head()
-	share := f.retrainShare(head)
-	if active := all.Active(); share == 0 || active != nil && !active.Orphan() {
-		return nil
+	if head == nil || f.retrainShare(head) == 0 {
+		return false
 	}
-	recent, older := all.Recent(f.updates(head).ExpireSeconds())
-	if f.job.Spec.From != nil && !older { // the model that the follower began with knows ids that are in none of these files
-		return nil
-	}
-	if all[len(all)-all.RecentLinks(f.updates(head).ExpireSeconds()):].Folded() { // after expire_days was raised
-		return nil
-	}
-	if head.Fresh.Pending() || all.Outdated(recent, share) {
-		return recent
-	}
-	return nil
+	// The model that the follower began with knows ids that are in none of its files.
+	return f.job.Spec.From == nil || all.RecentLinks(f.updates(head).ExpireSeconds()) < len(all)
 }
 
-// admitFresh checks the job of a retraining. It needs all recent files, or its model would forget ids too early.
-func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link, recent []chain.File) (*Admission, error) {
-	files, missing := chain.Locate(recent, f.arrivals.all)
-	if missing != nil {
-		return nil, fmt.Errorf("%s is gone: keep the files for spec.updates.expire_days, or lower that", missing.Base())
+// due reports whether a retraining is to begin: because much is new since the last one, or because learned records have changed.
+func (f *follower) due(all chain.Chain) bool {
+	if active := all.Active(); !f.retrains(all) || active != nil && !active.Orphan() {
+		return false
 	}
-	if !chain.FitOneJob(files) {
-		return nil, fmt.Errorf("%d recent files are too many for one job: write larger files, or lower spec.updates.expire_days", len(files))
+	head := all.Head()
+	window := f.updates(head).ExpireSeconds()
+	return head.Fresh.Pending() || all.Outdated(window, f.retrainShare(head)) || head.Fresh == nil && all.Revised(window) && all.MayCorrect()
+}
+
+// admitFresh checks the job of a retraining. If some recent files are gone, the contest shows whether the others are enough.
+func (m *Manager) admitFresh(ctx context.Context, f *follower, head *chain.Link, recent []chain.File) (*Admission, error) {
+	if len(recent) == 0 {
+		return nil, errors.New("the recent files are gone: keep them for spec.updates.expire_days")
+	}
+	files, err := m.nameFiles(ctx, f, recent)
+	if err != nil {
+		return nil, err
 	}
 	j, err := f.freshJob(head, files)
 	if err != nil {
 		return nil, err
 	}
-	return m.admit(ctx, f, j)
+	return m.admit(ctx, f, j, files.snapshot)
 }
 
 // Referee is implemented by Surroundings that can compare two models.
@@ -177,7 +184,7 @@ type Referee interface {
 }
 
 // contest lets an update continue from the head's retrained model, if that is the better one. It returns the outcome in words.
-func (m *Manager) contest(ctx context.Context, f *follower, head *chain.Link, update *job.Job) (string, error) {
+func (m *Manager) contest(ctx context.Context, f *follower, head *chain.Link, update *job.Job, files named) (string, error) {
 	if m.referee == nil || head == nil || head.Fresh == nil || head.Fresh.Checkpoint == "" || f.retrainShare(head) == 0 || update.Spec.From.Model != head.Checkpoint {
 		return "", nil
 	}
@@ -199,10 +206,18 @@ func (m *Manager) contest(ctx context.Context, f *follower, head *chain.Link, up
 	if why, err := outgrows(ctx, update.Spec.Budget, head); why != "" || err != nil {
 		return dropped + why, err
 	}
-	wins, scores, err := m.referee.Compare(ctx, f.record.Models, update, fresh.Checkpoint)
+	scored := *update
+	if files.snapshot != nil {
+		scored.Spec.Data.Train = files.some
+	}
+	compare, continues := m.referee.Compare, "continues from the retrained model: "
+	if fresh.Corrects && m.tables != nil {
+		compare, continues = m.tables.CompareCorrected, "continues from the retrained model, which has the changes of the table: "
+	}
+	wins, scores, err := compare(ctx, f.record.Models, &scored, fresh.Checkpoint)
 	if !wins || err != nil {
 		return dropped + scores, err
 	}
 	update.Spec.From = &job.From{Model: fresh.Checkpoint, StateHash: fresh.Hash, Schedule: update.Spec.From.Schedule, Replaces: head.Checkpoint, ReplacesHash: head.Hash}
-	return "continues from the retrained model: " + scores, nil
+	return continues + scores, nil
 }

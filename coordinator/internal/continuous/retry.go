@@ -16,11 +16,14 @@ var unreachable = []string{"no such file", "no such bucket", "the store refuses"
 // setting, a validation file or the earlier model, and a worker without its volume finds no file at all.
 // Only the text of the error is stored.
 func faultsContent(e *Job, files []chain.File) bool {
-	says := func(words string) bool {
-		return strings.Contains(strings.ToLower(e.GetError()), strings.ToLower(words))
-	}
-	return e.GetErrorIsInput() && !slices.ContainsFunc(unreachable, says) &&
-		slices.ContainsFunc(files, func(f chain.File) bool { return says(f.Base()) })
+	return e.GetErrorIsInput() && !lostFiles(e) && slices.ContainsFunc(files, func(f chain.File) bool { return e.says(f.Base()) })
+}
+
+// lostFiles reports whether a job has failed because it could not get at a file.
+func lostFiles(e *Job) bool { return slices.ContainsFunc(unreachable, e.says) }
+
+func (j *Job) says(words string) bool {
+	return strings.Contains(strings.ToLower(j.GetError()), strings.ToLower(words))
 }
 
 // retries is what paces the further tries of files.

@@ -72,6 +72,8 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 		m.lookForFiles,
 		// Files can be rewritten only while no job reads them, which on a busy follower is just before the next one begins.
 		m.mergeServedFiles,
+		// Files of days that have been learned give no update. They take the place of the earlier ones, for the next retraining.
+		m.compare,
 		// A file that is due for another try gets a job of its own, ahead of the new files.
 		m.retry,
 		m.beginJob,

@@ -135,7 +135,7 @@ func (w *tracedWorld) Commit(ctx context.Context, decide func(Jobs) (*Write, err
 	return err
 }
 
-func (w *tracedWorld) Admit(_ context.Context, j *job.Job) (*Admission, error) {
+func (w *tracedWorld) Admit(_ context.Context, j *job.Job, _ []byte) (*Admission, error) {
 	line := fmt.Sprintf("job %s: train=%v", j.Metadata.Name, j.Spec.Data.Train)
 	if from := j.Spec.From; from != nil {
 		line += " from=" + short(from.Model)

@@ -196,7 +196,7 @@ func TestOutcomesFollowCorrections(t *testing.T) {
 	for day := 1; day <= 3; day++ {
 		w.day(day, 0.8)
 	}
-	w.change(w.links.LeaveOut(w.present[1]))
+	w.change(w.links.LeaveOut(false, w.present[1]))
 	w.want("01.csv 0.80 published 000001", "02.csv 0.80 left_out", "03.csv 0.80 waiting")
 	w.train([]report.FileStats{period("03.csv", 3, 0.78)})
 	w.want("01.csv 0.80 published 000001", "02.csv 0.80 left_out", "03.csv 0.78 published 000005")
@@ -316,7 +316,7 @@ func TestADropOfTheAUCStandsOut(t *testing.T) {
 			t.Errorf("at %v the gauges are %v, and unusual is %q", auc, w.last.Gauges, unusual)
 		}
 	}
-	w.change(w.links.LeaveOut(w.present[5]))
+	w.change(w.links.LeaveOut(false, w.present[5]))
 	if below() {
 		t.Error("a day that is left out still raises the alert")
 	}

@@ -17,7 +17,7 @@ import (
 // halved, is therefore accepted again, and so are the ordinary days after a holiday.
 
 const (
-	// window is how many recent files are the reference: two weeks of daily files.
+	// window is how many recent periods are the reference: two weeks of days.
 	window = 14
 	// sigmas is how many standard errors a difference must exceed. Chance does that once in 30,000 checks.
 	sigmas = 4
@@ -137,20 +137,6 @@ func weight(f report.FileStats) float64   { return cmp.Or(f.Weight, float64(f.Re
 // rows may differ in nothing else.
 func sameRecords(a, b report.FileStats) bool {
 	return a.Digest == b.Digest && (a.Size == 0 || b.Size == 0 || math.Abs(a.Size/b.Size-1)+math.Abs(a.LabelRate-b.LabelRate) < 1e-6)
-}
-
-func (c checks) records(m *measured, h history) {
-	// Sampling and merging change the number of records and keep their weight. Scaling the weights does the opposite.
-	least, most, _ := h.extremes(func(f report.FileStats) (float64, bool) { return weight(f), !f.First })
-	if w := weight(m.FileStats); w*c.RecordsRatio >= weight(least) && w <= weight(most)*c.RecordsRatio {
-		return
-	}
-	least, most, ok := h.extremes(func(f report.FileStats) (float64, bool) { return float64(f.Records), !f.First })
-	n, lo, hi := float64(m.Records), float64(least.Records), float64(most.Records)
-	if ok && (n*c.RecordsRatio < lo && lo-n > sigmas*math.Sqrt(lo+n) || n > hi*c.RecordsRatio && n-hi > sigmas*math.Sqrt(hi+n)) {
-		c.fail(report.GateFailure{Check: job.CheckRecords, File: m.Name}, "it has %s %s, and recent files had %s",
-			show.Grouped(m.Records), c.unit(), span(show.Grouped(least.Records), show.Grouped(most.Records)))
-	}
 }
 
 func (c checks) labelRate(m *measured, h history) {

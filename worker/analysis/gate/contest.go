@@ -2,44 +2,35 @@ package gate
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"math"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/ps/checkpoint"
-	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // Contest is the comparison of a retrained model with a follower's current one, on files that neither has seen.
 type Contest struct {
 	Wins   bool   `json:"wins"`
 	Scores string `json:"scores"`
+	// Close says that it is not clearly worse. That is enough for one that has learned a correction, which an AUC hardly shows.
+	Close bool `json:"close,omitempty"`
 }
 
 // contestRecords is how many records it takes to replace a model.
 const contestRecords = 200
 
+// A model is clearly worse if it loses more than closeAUC, or if its loss is higher by the fraction closeLoss, beyond chance.
+const closeAUC, closeLoss = 0.01, 0.02
+
 // Compare scores the training files of an update with the model that it continues, and with the retrained one in a checkpoint.
 // The outcome is stored there, so another node can compute it. elsewhere is as in Candidate.
 func Compare(ctx context.Context, update *job.Job, retrained string, elsewhere bool) (c Contest, err error) {
-	name := "contest-" + update.Metadata.Name + ".json"
-	text, err := checkpoint.ReadFile(ctx, retrained, name)
-	if err == nil && json.Unmarshal(text, &c) == nil || err != nil && !errors.Is(err, fs.ErrNotExist) {
+	return once(ctx, retrained, "contest-"+update.Metadata.Name+".json", func() (Contest, error) {
+		c, err := compare(ctx, update, retrained)
+		if isInput(err) && !elsewhere { // the update will report what is wrong with its files
+			return Contest{Scores: "the new files cannot be scored: " + err.Error()}, nil
+		}
 		return c, err
-	}
-	c, err = compare(ctx, update, retrained)
-	if isInput(err) && !elsewhere { // the update will report what is wrong with its files
-		return Contest{Scores: "the new files cannot be scored: " + err.Error()}, nil
-	}
-	if err != nil {
-		return c, err
-	}
-	return c, artifact.WithBucket(ctx, retrained, func(b checkpoint.Bucket) error {
-		return b.Create(ctx, name, func(w io.Writer) error { return json.NewEncoder(w).Encode(c) })
 	})
 }
 
@@ -51,6 +42,9 @@ func compare(ctx context.Context, update *job.Job, retrained string) (c Contest,
 			e.setCurrent(current)
 			d := asTest(fresh.Job.Spec.Data, update.Spec.Data.Train...)
 			d.Root = update.Spec.Data.Root
+			if window := update.Spec.Data.LabelDelay; window != nil && !window.Waits() { // the files repeat what both have learned
+				d.LabelDelay = update.Spec.Data.Checking(job.MaturedRecords).LabelDelay
+			}
 			c.Scores = "it has other tasks or fields than the current one"
 			if len(e.shared) == 0 {
 				return nil
@@ -68,11 +62,13 @@ func compare(ctx context.Context, update *job.Job, retrained string) (c Contest,
 // outcome prefers the AUC to the loss, because the update sets the level of the predictions anew.
 func outcome(was, now *scored) Contest {
 	if n := len(now.Losses); n < contestRecords {
-		return Contest{Scores: fmt.Sprintf("%d new records are too few to compare it on", n)}
+		return Contest{Close: true, Scores: fmt.Sprintf("%d new records are too few to compare it on", n)}
 	}
 	const scores = "its %s on the new records is %.4f, and that of the current model %.4f"
 	if now.head.Plain && !math.IsNaN(now.AUC) {
-		return Contest{now.AUC > was.AUC, fmt.Sprintf(scores, "AUC", now.AUC, was.AUC)}
+		worse := was.AUC-now.AUC > max(closeAUC, sigmas*was.AUCError(now.Score))
+		return Contest{now.AUC > was.AUC, fmt.Sprintf(scores, "AUC", now.AUC, was.AUC), !worse}
 	}
-	return Contest{now.LogLoss < was.LogLoss, fmt.Sprintf(scores, "loss", now.LogLoss, was.LogLoss)}
+	worse := now.LogLoss-was.LogLoss > max(closeLoss*was.LogLoss, sigmas*was.LogLossError(now.Score))
+	return Contest{now.LogLoss < was.LogLoss, fmt.Sprintf(scores, "loss", now.LogLoss, was.LogLoss), !worse}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// count opens the test file of d, and fills in what is measured on all of its records. The first pass has counted everything
+// count opens the test files of d, and fills in what is measured on all of their records. The first pass has counted everything
 // but classes and numeric labels, whose statistics depend on what is fitted and on the recent files.
 func count(ctx context.Context, known dataset.Inventory, d job.Data, h history, to *report.FileStats) (*dataset.Set, error) {
 	var tasks []labelCounts
@@ -54,6 +54,9 @@ func setCounts(to *report.FileStats, d job.Data, c *dataset.Counts, tasks []labe
 	}
 	to.Records, to.Weight, to.Size, to.Duplicates = int64(c.All.Records), all.weight(), all.size(), c.Duplicates
 	to.Digest, to.DigestVersion = fmt.Sprintf("%016x", c.Digest), digestVersion
+	if to.Files > 1 {
+		to.FileRecords = [2]int64{c.Smallest, c.Largest}
+	}
 	rate := positives.shareOf(all)
 	to.LabelRate, to.LabelRateSize, to.Missing = rate.Mean, rate.Size, map[string]float64{}
 	for _, f := range d.ResolvedFields() {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -50,10 +49,14 @@ func (e *examination) checkValidation(ctx context.Context, measureOnly bool) err
 	skipped := e.Skip
 	defer func() { e.Skip = skipped }()
 	e.Skip = append(slices.Clip(skipped), job.CheckRecords, job.CheckDuplicates)
-	for _, file := range files {
-		m, err := e.measure(ctx, d, file.Name, true)
+	periods, err := e.periodsOf(ctx, files)
+	if err != nil {
+		return err
+	}
+	for _, p := range periods {
+		m, err := e.measure(ctx, d, p, true)
 		if isInput(err) {
-			e.fail(report.GateFailure{Check: Unreadable, File: Name(file.Name)}, "it cannot be checked: %v", err)
+			e.failUnreadable(p, err)
 			continue
 		} else if err != nil {
 			return err

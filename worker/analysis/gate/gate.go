@@ -1,5 +1,5 @@
 // Package gate is the publishing gate: it decides whether the model of a finished job may go live. It compares each
-// training file with the files before it, and the new model with the one that it continues from.
+// period of the training files with those before it, and the new model with the one that it continues from.
 //
 // A verdict is a function of the job, the files and the two models. It is stored beside the model together with the
 // statistics of the recent files, so the reference for the next job follows the model through rollbacks and restores.
@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -85,6 +84,8 @@ type examination struct {
 	inventory dataset.Inventory
 	// matured is the reference for the labels of a job with a label delay. checkFiles brings it up to date.
 	matured []report.FileStats
+	// findings are for a follower.
+	findings []Finding
 	// fit is the AUC of a model from scratch on its first training file.
 	fit float64
 	// With an event log, the Job has the records of its newest events instead, which count as one file.
@@ -93,7 +94,7 @@ type examination struct {
 
 func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, error) {
 	e := &examination{Candidate: c, checks: checks{Gate: c.Job.Spec.Gate.Filled(), verdict: &report.Verdict{}, retrieval: c.Job.Spec.Data.Retrieval() != nil}}
-	e.delayed = c.Job.Spec.Data.LabelDelay != nil
+	e.delayed = c.Job.Spec.Data.LabelDelay.Waits()
 	if c.Job.Spec.Data.Events != nil {
 		if err := e.openLog(ctx); err != nil {
 			return nil, err
@@ -165,6 +166,9 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 	all := slices.Concat(before.Files, e.verdict.Files)
 	r := &record{Format: recordFormat, Verdict: e.verdict, Files: all[max(0, len(all)-window):], AUC: e.history.modelAUC, HeldOut: e.history.heldOut}
 	r.Matured = e.matured
+	if c.Followed {
+		r.Periods = e.findings
+	}
 	if r.Columns, err = c.knownColumns(ctx, before); err != nil {
 		return nil, fmt.Errorf("publishing gate: %w", err)
 	}
@@ -182,113 +186,6 @@ func (e *examination) setCurrent(m *model) {
 			e.otherClasses = append(e.otherClasses, t.Name)
 		}
 	}
-}
-
-// measuredBytes bounds the files of a job from scratch that are read once more, only to be measured.
-const measuredBytes = 1 << 30
-
-// checkFiles compares each training file with those before it.
-func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
-	files, err := dataset.Arrivals(ctx, e.Job.Spec.Data)
-	if err != nil {
-		return err
-	}
-	if len(files) == 0 {
-		return fault.Input(errors.New("its training files are gone"))
-	}
-	ranges := int64(len(files))
-	if len(e.log.files) > 0 {
-		files = files[:1] // a random share of the users
-	}
-	inOrder, begin := len(e.Parts) == len(files), 0
-	e.learned, e.inventory = slices.Clone(e.history.files), dataset.FindInventory(ctx, e.Job.Spec.Data, client.Build())
-	repeated := 0
-	if measureOnly {
-		var bytes int64
-		for begin = len(files); begin > max(0, len(files)-window); begin-- {
-			if bytes += files[begin-1].Size; bytes > measuredBytes {
-				break
-			}
-		}
-	}
-	for i := begin; i < len(files); i++ {
-		// In time order, a later file has been scored by a model that knew the files before it, as if they had come
-		// one by one. That score means nothing once the model has learned from a bad file.
-		progressive := inOrder && i > 0
-		m, err := e.measure(ctx, e.Job.Spec.Data, files[i].Name, !progressive)
-		if isInput(err) {
-			e.fail(report.GateFailure{Check: Unreadable, File: Name(files[i].Name)}, "it cannot be checked: %v", err)
-			continue
-		} else if err != nil {
-			return err
-		}
-		if len(e.log.files) > 0 {
-			m.Name, m.Records = e.log.name(), m.Records*ranges
-		}
-		// A job may train on the last days again. Those have been checked, but something must be new.
-		if slices.ContainsFunc(e.learned, func(f report.FileStats) bool { return f.Name == m.Name && sameRecords(f, m.FileStats) }) {
-			if repeated++; repeated == len(files) {
-				e.fail(report.GateFailure{Check: job.CheckDuplicates, File: m.Name}, "the model was trained on it before, and the job has no new file")
-			}
-			continue
-		}
-		m.First = e.current == nil && i == 0 || e.log.irregular()
-		switch {
-		case progressive && e.Parts[i].Quality != nil && (measureOnly || len(e.verdict.Failures) == 0):
-			m.setQuality(*e.Parts[i].Quality, int64(e.Parts[i].Records))
-		case e.current == nil && i == begin && m.AUC != nil: // the model's AUC on its own training records
-			e.fit = *m.AUC
-			if inOrder {
-				m.forgetAUC()
-			}
-		}
-		if !measureOnly {
-			if err := e.check(ctx, m, files[i].Name, !progressive); err != nil {
-				return err
-			}
-		}
-		if !m.Failed {
-			e.history.add(m.FileStats)
-			e.recent.add(m.values)
-		}
-		if e.current == nil && !inOrder {
-			m.forgetAUC() // on training records it is too high a reference for later jobs
-		}
-		e.verdict.Files = append(e.verdict.Files, m.FileStats)
-	}
-	if e.matured, err = e.checkMatured(ctx, e.matured, measureOnly); err != nil {
-		return err
-	}
-	if err := e.checkValidation(ctx, measureOnly); err != nil {
-		return err
-	}
-	if e.current == nil {
-		if e.history.modelAUC = e.fit; begin == 0 { // without an inventory, a holdout takes a scan of all files
-			return e.measureHeldOut(ctx)
-		}
-	}
-	return nil
-}
-
-// check sets m.Failed. Older records were measured without sample weights, so while the reference has such, a file also passes
-// if it resembles them without its weights, and the newer ones with them.
-func (e *examination) check(ctx context.Context, m *measured, file string, score bool) error {
-	before, old, d := len(e.verdict.Failures), e.history, e.Job.Spec.Data
-	old.files = slices.DeleteFunc(slices.Clone(old.files), func(f report.FileStats) bool { return f.Weight > 0 || f.Records == 0 })
-	if m.Failed = !e.file(m, e.history); !m.Failed || d.Weight == "" || len(old.files) == 0 {
-		return nil
-	}
-	d.Weight = ""
-	plain, err := e.measure(ctx, d, file, score)
-	if err != nil {
-		return err
-	}
-	apart, newer := e.checks, e.history
-	apart.verdict, newer.files = &report.Verdict{}, slices.DeleteFunc(slices.Clone(newer.files), func(f report.FileStats) bool { return f.Weight == 0 })
-	if apart.file(plain, old) && apart.file(m, newer) {
-		m.Failed, e.verdict.Failures = false, e.verdict.Failures[:before]
-	}
-	return nil
 }
 
 // Name is how verdicts name a file: without the settings of its store.

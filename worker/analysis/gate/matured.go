@@ -16,9 +16,15 @@ func onlyMatured(d job.Data) bool {
 	return d.LabelDelay != nil && d.LabelDelay.Window.Checked == job.MaturedRecords
 }
 
-// checkMatured checks the labels of the records that the job has trained on, file by file. It returns the reference for the next job.
+// maturedPeriod is a period with the statistics of its matured records.
+type maturedPeriod struct {
+	period
+	*measured
+}
+
+// checkMatured checks the labels of the records that the job has trained on, period by period. It returns the reference for the next job.
 func (e *examination) checkMatured(ctx context.Context, before []report.FileStats, measureOnly bool) ([]report.FileStats, error) {
-	if delay := e.Job.Spec.Data.LabelDelay; delay == nil || delay.Open() {
+	if delay := e.Job.Spec.Data.LabelDelay; !delay.Waits() || delay.Open() {
 		return nil, nil
 	}
 	all, err := e.measureMatured(ctx)
@@ -30,49 +36,56 @@ func (e *examination) checkMatured(ctx context.Context, before []report.FileStat
 		most = max(most, m.Records)
 	}
 	passed := history{files: slices.Clone(before), modelAUC: e.history.modelAUC, heldOut: e.history.heldOut}
-	next := history{files: slices.Clone(before)}
+	change := lastingChange{check: checks.outcomes}
 	for _, m := range all {
 		failures := len(e.verdict.Failures)
 		if !measureOnly {
-			e.labels(m, passed)
-			e.quality(m, passed)
+			e.outcomes(m.measured, passed)
 		}
 		m.Failed = len(e.verdict.Failures) > failures
-		if 2*m.Records < most { // the window has only grazed the file, and the chance of so few labels would widen the usual range
-			continue
-		}
 		m.Missing, m.Unknown, m.Cardinality = nil, nil, nil
-		next.add(m.FileStats) // a model that has failed is continued only if somebody has released it
-		if !m.Failed {
-			passed.add(m.FileStats)
+		for _, p := range e.follow(&change, m.period, m.measured, passed) {
+			if 2*p.Records >= most {
+				passed.add(p.FileStats)
+			}
+		}
+	}
+	next := history{files: slices.Clone(before)}
+	for _, m := range all {
+		if 2*m.Records >= most { // else the window has only grazed the period, and the chance of so few labels would widen the usual range
+			next.add(m.FileStats) // a model that has failed is continued only if somebody has released it
 		}
 	}
 	return next.files, nil
 }
 
-// measureMatured measures the files with matured records, oldest first. Of a history from scratch, it takes only the last ones.
-func (e *examination) measureMatured(ctx context.Context) (all []*measured, err error) {
+// measureMatured measures the periods with matured records, oldest first. Of a history from scratch, it takes only the last ones.
+func (e *examination) measureMatured(ctx context.Context) (all []maturedPeriod, err error) {
 	d := e.Job.Spec.Data.Checking(job.MaturedRecords)
 	d.Train = slices.Concat(d.LabelDelay.Window.Earlier, d.Train)
 	files, err := dataset.Arrivals(ctx, d)
 	if err != nil {
 		return nil, err
 	}
+	periods, err := e.periodsOf(ctx, files)
+	if err != nil {
+		return nil, err
+	}
 	var bytes int64
-	for _, file := range slices.Backward(files) {
-		bytes += file.Size
+	for _, p := range slices.Backward(periods) {
+		bytes += p.bytes
 		if e.current == nil && (len(all) == window || bytes > measuredBytes) {
 			break
 		}
-		m, err := e.measure(ctx, d, file.Name, e.current != nil)
+		m, err := e.measure(ctx, d, p, e.current != nil)
 		if isInput(err) {
-			e.fail(report.GateFailure{Check: Unreadable, File: Name(file.Name)}, "it cannot be checked: %v", err)
+			e.failUnreadable(p, err)
 			continue
 		} else if err != nil {
 			return nil, err
 		}
 		if m.Records > 0 {
-			all = append(all, m)
+			all = append(all, maturedPeriod{p, m})
 		}
 	}
 	slices.Reverse(all)

@@ -37,6 +37,10 @@ type measured struct {
 	independent map[string]float64
 	// values are the keys of the sample, ascending.
 	values []shard.Key
+	// short reports whether the records span only a part of a day. It may read the files. It is nil if nothing is known.
+	short func() bool
+	// few says that it has failed for too few records.
+	few bool
 }
 
 // setAUC notes the AUC on so many of the file's records, with its standard error for a model that guesses.
@@ -82,12 +86,12 @@ func (m *measured) forgetAUC() {
 	}
 }
 
-// measure reads a training file of some data, and if score is set, scores a sample of it.
-func (e *examination) measure(ctx context.Context, of job.Data, name string, score bool) (*measured, error) {
-	m := &measured{FileStats: report.FileStats{Name: Name(name)}}
-	d, by := asTest(of, name), cmp.Or(e.current, e.trained)
+// measure reads a period of some data, and if score is set, scores a sample of it.
+func (e *examination) measure(ctx context.Context, of job.Data, p period, score bool) (*measured, error) {
+	m := &measured{FileStats: p.stats()}
+	d, by := asTest(of, p.files...), cmp.Or(e.current, e.trained)
 	var known dataset.Inventory
-	if of.Weight == e.Job.Spec.Data.Weight && !onlyMatured(of) { // the first pass has counted all records, with the job's weights
+	if of.Weight == e.Job.Spec.Data.Weight && !onlyMatured(d) { // the first pass has counted all records, with the job's weights
 		known = e.inventory
 	}
 	data, err := count(ctx, known, d, e.history, &m.FileStats)

@@ -34,6 +34,8 @@ type record struct {
 	HeldOut byTask `json:"held_out,omitempty"`
 	// Columns are those that the files of the model and its ancestors have had, whether the job reads them or not.
 	Columns []string `json:"columns,omitempty"`
+	// Periods are those of the model's own job.
+	Periods []Finding `json:"periods,omitempty"`
 }
 
 // load reads the record of the model at a location; nil: it has none that this version can use.
@@ -88,4 +90,25 @@ func Copy(ctx context.Context, from, to string) error {
 func Stored(ctx context.Context, model string) (*report.Verdict, error) {
 	r, err := load(ctx, model)
 	return cmp.Or(r, &record{}).Verdict, err
+}
+
+// Periods returns what was found about the periods of the job whose model lies at a location.
+func Periods(ctx context.Context, model string) ([]Finding, error) {
+	r, err := load(ctx, model)
+	return cmp.Or(r, &record{}).Periods, err
+}
+
+// once returns the result that is stored under a name beside a model, and first computes and stores it if there is none. So another
+// node can do the work.
+func once[T any](ctx context.Context, model, name string, compute func() (T, error)) (result T, err error) {
+	text, err := checkpoint.ReadFile(ctx, model, name)
+	if err == nil && json.Unmarshal(text, &result) == nil || err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return result, err
+	}
+	if result, err = compute(); err != nil {
+		return result, err
+	}
+	return result, artifact.WithBucket(ctx, model, func(b checkpoint.Bucket) error {
+		return b.Create(ctx, name, func(w io.Writer) error { return json.NewEncoder(w).Encode(result) })
+	})
 }
