@@ -13,6 +13,7 @@ from statistics import median
 import generated
 import headline
 import large
+import life
 import logs
 import loop
 import race
@@ -151,4 +152,4 @@ def require_idle_cores() -> None:
 RACES = (headline.million, headline.tail, headline.movielens)
 TIMED = (*RACES, processes, threads.threads, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
 UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
-FIGURES = {measure.__name__: measure for measure in (*UNTIMED, loop.news, loop.age, *TIMED)}
+FIGURES = {measure.__name__: measure for measure in (*UNTIMED, life.life, loop.news, loop.age, *TIMED)}

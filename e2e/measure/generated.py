@@ -75,12 +75,12 @@ def ads(rng: Random, n: int) -> pd.DataFrame:
     return _labelled(rng, {"user": user, "signup": signup, "time": time, "ad": ad, "topic": topic, "site": site}, logit)
 
 
-def feed(rng: Random, n: int) -> pd.DataFrame:
-    """A log of 31 days, oldest first. Items tire within ten days, a third of the users only pass by, and weekends have more clicks.
+def feed(rng: Random, n: int, days: int = 31) -> pd.DataFrame:
+    """A log of some days, oldest first. Items tire within ten days, a third of the users only pass by, and weekends have more clicks.
 
     The users' tastes for topics are too weak to show in the first days.
     """
-    days, regulars, topics, sites = 31, 1500, 12, 8
+    regulars, topics, sites = 1500, 12, 8
     day = np.sort(rng.uniform(0, days, n))
     passing = regulars + 300 * (day + rng.uniform(0, 3, n))
     user = np.where(rng.random(n) < 1 / 3, passing, regulars * rng.power(0.5, n)).astype(int)
