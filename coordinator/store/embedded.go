@@ -121,11 +121,16 @@ func start(ctx context.Context, c *embed.Config, log *slog.Logger) (*embed.Etcd,
 	if err := join(ctx, c, log); err != nil {
 		return nil, fmt.Errorf("start etcd in %s: %w", c.Dir, err)
 	}
+	// An election while an old log is replayed can make raft panic, because the replay may compact that log.
+	var soon <-chan time.Time
+	if !wal.Exist(filepath.Join(c.Dir, "member", "wal")) {
+		soon = time.Tick(5 * time.Millisecond)
+	}
 	server, err := embed.StartEtcd(c)
 	if err != nil {
 		return nil, fmt.Errorf("start etcd in %s: %w", c.Dir, err)
 	}
-	late, often, soon := time.Tick(remindEvery), time.Tick(joinPause), time.Tick(5*time.Millisecond)
+	late, often := time.Tick(remindEvery), time.Tick(joinPause)
 	for err == nil {
 		select {
 		case <-server.Server.ReadyNotify():
@@ -155,7 +160,7 @@ func start(ctx context.Context, c *embed.Config, log *slog.Logger) (*embed.Etcd,
 	return nil, fmt.Errorf("start etcd in %s: %w", c.Dir, err)
 }
 
-// electAlone lets the only member of a cluster stand for election now: its timer would wait for up to a second, most of a
+// electAlone lets the only member of a new cluster stand for election now: its timer would wait for up to a second, most of a
 // small run. raft ignores the message while the log's members are not applied, and once it leads.
 func electAlone(server *embed.Etcd) error {
 	if len(server.Server.Cluster().Members()) != 1 {

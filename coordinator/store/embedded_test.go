@@ -9,14 +9,15 @@ import (
 	"testing"
 )
 
-// The only member does not wait for its timer, neither at its first start nor later.
+// The only member does not wait for its timer at its first start. Later it must, because raft may panic during the replay of its log.
 func TestMemberAloneElectsItself(t *testing.T) {
 	c, err := embeddedConfig(smallServer(t, t.TempDir()))
 	if err != nil {
 		t.Fatal(err)
 	}
+	tick, election := c.TickMs, c.ElectionMs
 	c.TickMs, c.ElectionMs, c.InitialElectionTickAdvance = 10_000, 50_000, false // the most that etcd allows
-	for range 2 {
+	for _, early := range []bool{true, false} {
 		file := filepath.Join(t.TempDir(), "log")
 		if _, err := embeddedLog(c, file); err != nil {
 			t.Fatal(err)
@@ -26,9 +27,10 @@ func TestMemberAloneElectsItself(t *testing.T) {
 			t.Fatal(err)
 		}
 		server.Close()
-		if log, err := os.ReadFile(file); err != nil || !strings.Contains(string(log), "received MsgTimeoutNow") {
-			t.Errorf("the timer has begun the election: %v\n%s", err, log)
+		if log, err := os.ReadFile(file); err != nil || strings.Contains(string(log), "received MsgTimeoutNow") != early {
+			t.Errorf("want an early election: %v (error: %v)\n%s", early, err, log)
 		}
+		c.TickMs, c.ElectionMs = tick, election
 	}
 }
 

@@ -63,7 +63,7 @@ const linesMax = 7
 func (e Event) dailyLines() (lines []string) {
 	earlier := max(0, len(e.Days)-linesMax)
 	if earlier > 0 {
-		lines = append(lines, fmt.Sprintf("%s: fathom follow shows the %s earlier days", e.Job, show.Grouped(earlier)))
+		lines = append(lines, fmt.Sprintf("%s: these are the last %d of %s days; fathom follow shows all", e.Job, linesMax, show.Grouped(len(e.Days))))
 	}
 	for _, d := range e.Days[earlier:] {
 		var said []string

@@ -114,6 +114,9 @@ func (e Event) what() string {
 	case Damage, Retrain:
 		return e.Job + ": " + text.Line(e.Why)
 	case Again:
+		if strings.Contains(e.Why, "data.label_delay, so") { // nothing has gone wrong
+			return e.Job + ": " + text.Line(e.Why)
+		}
 		return fmt.Sprintf("%s failed, and its files are tried again: %s", e.Job, text.Line(e.Why))
 	case Aside:
 		if e.HeldBack {
@@ -218,10 +221,12 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 		}
 	}
 	if f.GetNewest() != s.newest {
+		starts := s.newest == ""
 		s.newest = f.GetNewest()
 		for _, l := range f.GetLinks() {
 			if l.GetModel() == s.newest && s.newest != "" {
 				e := Event{Kind: Model, Job: l.GetJob(), Model: checkpoint.Join(f.GetModels(), s.newest), StateHash: l.GetStateHash(), Files: l.GetCount(), Earlier: s.earlier[l.GetNumber()]}
+				e.joined = starts && e.Earlier // a follower that starts again points to its last model, which is no news
 				e.Days = publishedDays(f, history, s.daysTold, l.GetNumber())
 				s.daysTold = max(s.daysTold, l.GetNumber())
 				all = append(all, e)
