@@ -221,7 +221,7 @@ func (a *app) tellEventsUntil(ctx context.Context, c client.API, events *follow.
 			return err
 		}
 		for _, e := range events.Since(f) {
-			if e.Job != "" && !e.Earlier {
+			if e.Job != "" && !e.Earlier && e.Kind != follow.Note { // the job of a note has ended long ago
 				if s, err := c.Status(ctx, e.Job); err == nil { // the scores are not worth an end
 					events.Describe(&e, s)
 					e.AddBudget(ctx, s)

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strconv"
+
+	"github.com/fathom-train/fathom/coordinator/job"
 )
 
 // Revision says that the table has other records for some periods of a link than its model has learned.
@@ -246,10 +248,11 @@ func Called(files []File) string {
 	if len(files) == 1 {
 		return name
 	}
-	if folder := path.Dir(name); files[0].Dated() && len(periods(files)) == 1 && folder != "." && path.Dir(bare(files[len(files)-1].Name)) == folder {
+	own := job.FolderSpan(name).Dated() || job.InPartition(name)
+	if own && len(periods(files)) == 1 && path.Dir(bare(files[len(files)-1].Name)) == path.Dir(name) {
 		return name[:len(name)-len(path.Base(name))-1]
 	}
-	return fmt.Sprintf("%s (with %d more files)", name, len(files)-1)
+	return fmt.Sprintf("%s (and %d more)", name, len(files)-1)
 }
 
 // Deleted returns a link whose files have been deleted while older ones are still there, with that noted, or nil. The oldest

@@ -195,21 +195,17 @@ func (f *follower) noteOf(l chain.Link) string {
 	if l.Revision == nil || l.State != chain.Trained {
 		return l.Note
 	}
-	note := l.Revision.What
+	then := "which makes a retraining due"
 	switch {
 	case !f.chain.Unread(l):
-		note += ", so the model is retrained"
 	case f.source == nil: // only the model store has been read
-		note += ", and no retraining has read that yet"
+		then = "and no retraining has read that yet"
 	case !f.retrains(f.chain):
-		note += ", and the model does not learn that, because this follower does not retrain"
+		then = "and the model does not learn that, because this follower does not retrain"
 	case l.Number < f.chain[len(f.chain)-f.chain.RecentLinks(f.updates(f.chain.Head()).ExpireSeconds())].Number:
-		note += ", and no retraining reads records that old"
-	case f.chain.Head().Fresh == nil && f.chain.MayCorrect():
-		note += ", so the model is retrained"
-	default:
-		note += ", and the next retraining will read that"
+		then = "and no retraining reads records that old"
 	}
+	note := l.Revision.What + ", " + then
 	if l.Note != "" {
 		return l.Note + "; " + note
 	}

@@ -69,6 +69,7 @@ func outcome(was, now *scored) Contest {
 		worse := was.AUC-now.AUC > max(closeAUC, sigmas*was.AUCError(now.Score))
 		return Contest{now.AUC > was.AUC, fmt.Sprintf(scores, "AUC", now.AUC, was.AUC), !worse}
 	}
-	worse := now.LogLoss-was.LogLoss > max(closeLoss*was.LogLoss, sigmas*was.LogLossError(now.Score))
+	// A day with one label tells only which model has the lower level.
+	worse := !now.head.Plain && now.LogLoss-was.LogLoss > max(closeLoss*was.LogLoss, sigmas*was.LogLossError(now.Score))
 	return Contest{now.LogLoss < was.LogLoss, fmt.Sprintf(scores, "loss", now.LogLoss, was.LogLoss), !worse}
 }

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -89,5 +90,14 @@ func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 		if got := strings.Join(held, " "); got != c.held {
 			t.Errorf("with %s, the days %q are held back, want %q", name, got, c.held)
 		}
+	}
+}
+
+func TestADayWithoutPositivesDropsNoCorrection(t *testing.T) {
+	scores := func(level float32) *scored {
+		return newScored(new(job.Job).Head(), slices.Repeat([]float32{level}, 1000), make([]float32, 1000), nil)
+	}
+	if c := outcome(scores(0.1), scores(0.3)); c.Wins || !c.Close {
+		t.Errorf("the outcome is %+v", c)
 	}
 }
