@@ -28,6 +28,8 @@ type Table struct {
 	Partial []PartialColumn
 	// TimeParts are the columns that make up PartitionTime, if the folders have a time.
 	TimeParts []string
+	// Partitions are the columns that folders stand for.
+	Partitions []string
 	// Rows are some of the records as text, evenly spread over the files; Total is how
 	// many the files have that were looked at.
 	Rows  [][]string
@@ -158,6 +160,9 @@ func (t *Table) findColumns(files []source.File, d job.Data) error {
 	}
 	if len(t.Columns) == 0 {
 		return files[0].Bad("it has no column with a name of its own")
+	}
+	for _, p := range files[0].Found.Partitions {
+		t.Partitions = append(t.Partitions, p.Column)
 	}
 	for _, p := range source.TimeParts(files[0].Found) {
 		t.TimeParts = append(t.TimeParts, p.Column)

@@ -196,11 +196,12 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 		}
 	}
 	group := columnNamed(columns, d.data.Group)
+	spare := spareTimes(columns, t, columnNamed(columns, d.clock))
 	for _, c := range columns {
 		if c == group && o.Types[c.name] == "" {
 			d.fields = append(d.fields, d.groupField(c, s))
 		}
-		if d.isLabel(c) || (d.hasRole(c) || d.isSpareTime(c)) && o.Types[c.name] == "" {
+		if d.isLabel(c) || (d.hasRole(c) || slices.Contains(spare, c.name)) && o.Types[c.name] == "" {
 			continue
 		}
 		if d.clock == dataset.PartitionTime && slices.Contains(t.TimeParts, c.name) && o.Types[c.name] == "" {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -27,9 +28,38 @@ func (d *Draft) checkPartial(t *dataset.Table) error {
 	return nil
 }
 
-// isSpareTime reports whether a column is the time of the folders, while the records have a better one.
-func (d *Draft) isSpareTime(c *column) bool {
-	return c.name == dataset.PartitionTime && d.clock != c.name
+// spareTimes returns the columns of folders that only repeat the date of a clock, which may be nil. As features they would
+// make the model depend on the table's layout, and every request would need them.
+func spareTimes(columns []*column, t *dataset.Table, clock *column) (names []string) {
+	for _, c := range columns {
+		switch {
+		case c == clock:
+		case c.name == dataset.PartitionTime:
+			names = append(names, c.name)
+			if c.onTheDayOf(clock) {
+				names = append(names, t.TimeParts[:min(len(t.TimeParts), 3)]...) // the clock may lack the hour
+			}
+		case slices.Contains(t.Partitions, c.name) && c.onTheDayOf(clock):
+			names = append(names, c.name)
+		}
+	}
+	return names
+}
+
+// onTheDayOf reports whether a column has the date of a clock in most records, in whichever time zone.
+func (c *column) onTheDayOf(clock *column) bool {
+	if clock == nil || !c.isTime() {
+		return false
+	}
+	format, clockFormat := c.timeFormat(), clock.timeFormat()
+	near := 0
+	for r, text := range c.texts {
+		day, ok := dataset.ParseTime(text, format, "")
+		if at, dated := dataset.ParseTime(clock.texts[r], clockFormat, ""); ok && dated && at.Sub(day).Abs() < 48*time.Hour {
+			near++
+		}
+	}
+	return 2*near > len(c.texts)
 }
 
 // partialNamed bounds the remarks on columns that come and go.

@@ -92,7 +92,7 @@ func TestTheCutIntoFilesDoesNotChangeTheGuesses(t *testing.T) {
 			return slices.Sorted(strings.Lines(string(d.Data()))) // the columns of folders come last
 		}
 		want := guesses("all.csv")
-		for _, layout := range []string{"$dt.csv", "part-$part.csv", "$dt/country=$country/0.csv", "country=$country/$dt.csv", "clicked=$clicked/$dt.csv"} {
+		for _, layout := range []string{"$dt.csv", "part-$part.csv", "dt=$dt/0.csv", "$ymd/0.csv", "$dt/country=$country/0.csv", "country=$country/$dt.csv", "clicked=$clicked/$dt.csv"} {
 			if diff := cmp.Diff(want, guesses(layout)); diff != "" {
 				t.Errorf("seed %d (-one file +%s):\n%s", seed, layout, diff)
 			}
