@@ -19,6 +19,7 @@ var wallClock = map[string]string{
 	"coordinator/report/":                     "shown to people",
 	"coordinator/report/jobtest/":             "a moment that tests have fixed",
 	"cmd/internal/platform/process/expiry.go": "when a certificate ends, shown",
+	"coordinator/job/period.go":               "dates in the names of files, not the clock",
 	"coordinator/internal/history/enter.go":   "times in the data, and when a model was trained, shown",
 	"cmd/internal/inference/serve/usage.go":   "when a model last answered, for Triton's statistics",
 	"cmd/internal/training/draft/column.go":   "a time in the data, not the clock",
