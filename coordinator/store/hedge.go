@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -34,7 +35,7 @@ func hedged[T any](ctx context.Context, call func(context.Context) (T, error)) (
 	for round := 0; ; {
 		select {
 		case a := <-answers:
-			if status.Code(a.err) != codes.Unavailable || round == hedgeRounds { // else one member's connection has broken
+			if !unavailable(a.err) || round == hedgeRounds {
 				return a.value, a.err
 			}
 		case <-late:
@@ -46,6 +47,13 @@ func hedged[T any](ctx context.Context, call func(context.Context) (T, error)) (
 			}
 		}
 	}
+}
+
+// unavailable reports whether one member's connection has broken, or etcd is electing a leader. The client's own errors have a
+// code, but no gRPC status.
+func unavailable(err error) bool {
+	var own interface{ Code() codes.Code }
+	return status.Code(err) == codes.Unavailable || errors.As(err, &own) && own.Code() == codes.Unavailable
 }
 
 func get(ctx context.Context, c *clientv3.Client, key string, options ...clientv3.OpOption) (*clientv3.GetResponse, error) {

@@ -1,14 +1,18 @@
 package store
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/credentials/insecure"
 )
 
@@ -66,5 +70,22 @@ func TestAHungMemberDeposesNobodyAndItsLateWritesDoNothing(t *testing.T) {
 	got, err := s.(*etcdStore).client.Get(testContext(t), "key")
 	if err != nil || got.Kvs[0].Version != writes || string(got.Kvs[0].Value) != fmt.Sprint(writes-1) {
 		t.Errorf("the key is %v, %v", got, err)
+	}
+}
+
+func TestACallOutlivesAnElectionInEtcd(t *testing.T) {
+	for _, first := range []error{rpctypes.ErrLeaderChanged, rpctypes.ErrNoLeader, rpctypes.ErrTimeout, rpctypes.ErrNoSpace} {
+		synctest.Test(t, func(t *testing.T) {
+			var calls atomic.Int32
+			_, err := hedged(t.Context(), func(context.Context) (int, error) {
+				if calls.Add(1) == 1 {
+					return 0, first
+				}
+				return 1, nil
+			})
+			if (err != nil) != (first == rpctypes.ErrNoSpace) {
+				t.Errorf("after %q the call returns %v", first, err)
+			}
+		})
 	}
 }
