@@ -38,7 +38,7 @@ var reconnect = backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.6
 type link struct {
 	Member
 	stop context.CancelFunc // ends watch
-	conn *grpc.ClientConn
+	conn *connection
 	// shard is the one that was last asked for.
 	shard uint32
 	// calls are under way. Since watch has last looked, one has begun if asked is set, and one was answered if answered is.
@@ -92,7 +92,7 @@ func (r *remote) begin(ctx context.Context, m Member, shard uint32) (*link, *grp
 	l.calls++
 	l.asked = true
 	l.shard = shard
-	return l, l.conn, nil
+	return l, l.conn.ClientConn, nil
 }
 
 // end notes how a call has ended. One that its caller has given up says nothing about the server.
@@ -144,10 +144,15 @@ func (r *remote) test(ctx context.Context, l *link, patience time.Duration) (sil
 	old := l.conn
 	request := &proto.ShardStatusRequest{Job: r.job, Run: r.client.run, Shard: l.shard}
 	r.mu.Unlock()
-	ping := func(conn *grpc.ClientConn, limit time.Duration) error {
+	ping := func(conn *connection, limit time.Duration) error {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		return conn.Invoke(ctx, proto.ParameterServer_ShardStatus_FullMethodName, request, new(proto.ShardStatusReply))
+		before := conn.moved()
+		err := conn.Invoke(ctx, proto.ParameterServer_ShardStatus_FullMethodName, request, new(proto.ShardStatusReply))
+		if status.Code(err) == codes.DeadlineExceeded && conn.moved() > before+busyBytes {
+			return nil // the ping waits behind a large message
+		}
+		return err
 	}
 	err := ping(old, patience)
 	if !isAnswer(err) {
@@ -181,8 +186,10 @@ func (r *remote) test(ctx context.Context, l *link, patience time.Duration) (sil
 	return silent
 }
 
-func (r *remote) connect(address string) (*grpc.ClientConn, error) {
+func (r *remote) connect(address string) (_ *connection, err error) {
+	c := new(connection)
 	options := []grpc.DialOption{
+		grpc.WithContextDialer(c.dial),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		// Members of a cluster reach each other directly.
 		grpc.WithNoProxy(),
@@ -198,7 +205,7 @@ func (r *remote) connect(address string) (*grpc.ClientConn, error) {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 		grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: connectTimeout, Backoff: reconnect}),
 	}
-	c, err := grpc.NewClient(address, append(options, r.options...)...)
+	c.ClientConn, err = grpc.NewClient(address, append(options, r.options...)...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
