@@ -122,4 +122,18 @@ func TestRedisMayBeFullOrAClusterOrBehindSentinel(t *testing.T) {
 	tellOwner("cluster addslotsrange 0 16383")
 	tellEmpty("cluster meet " + apart(owner) + " " + bus)
 	shares("redis://"+empty, 0)
+
+	// These servers know only the node that has the stream, and that node stops listening.
+	flags := []string{"--model", shop.at("run"), "--events", t.TempDir(), "--events-flush=1h", "--events-redis", "redis://" + owner}
+	first := serve(t, flags...)
+	second := serve(t, flags...)
+	lost := redis.NewClient(&redis.Options{Addr: owner, MaxRetries: -1})
+	defer lost.Close()
+	tellEmpty("cluster replicate " + lost.ClusterMyID(t.Context()).Val())
+	if err := lost.ShutdownNoSave(t.Context()).Err(); err != nil {
+		t.Fatal(err)
+	}
+	tellEmpty("cluster failover takeover")
+	first.send(false, event{"later", "p1", "view", shopStart + 31*day})
+	second.until("the event has come after a failover", func() bool { return len(second.list(wish{"user": "later", "seen": "only"})) == 1 })
 }

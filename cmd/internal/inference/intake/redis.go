@@ -191,6 +191,7 @@ func (s *sharing) tidy(ctx context.Context, kept time.Duration) {
 
 // receive takes in some entries, and reports whether there were any. It waits for them unless block is negative.
 func (s *sharing) receive(ctx context.Context, block time.Duration) (bool, error) {
+	s.client.discover(ctx)
 	streams, err := s.client.now().XRead(ctx, &redis.XReadArgs{Streams: []string{s.stream, s.last}, Count: 1000, Block: block}).Result()
 	if s.client.redirect(err) {
 		return true, nil
