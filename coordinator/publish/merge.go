@@ -117,6 +117,9 @@ func (m *merger) replace(ctx context.Context, file string, events []dataset.Sent
 		file = checkpoint.Join(m.Data.Root, file)
 	}
 	folder, name := checkpoint.Split(file, 1)
+	if err := checkpoint.CheckSpelling(folder); err != nil {
+		return err
+	}
 	m.changed = true
 	return artifact.WithBucket(ctx, folder, func(b checkpoint.Bucket) error {
 		if len(events) == 0 {

@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
@@ -30,17 +31,32 @@ func openObject(ctx context.Context, l bucket.Location) (Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := object{store: store, prefix: l.Path, azure: l.Scheme == "azblob"}
-	if plain, err := url.PathUnescape(o.prefix); err == nil {
-		o.prefix = plain // in locations of checkpoints %20 has always been a space
-	}
-	if o.prefix = strings.Trim(o.prefix, "/"); o.prefix != "" {
+	o := object{store: store, prefix: strings.Trim(spelled(l), "/"), azure: l.Scheme == "azblob"}
+	if o.prefix != "" {
 		o.prefix += "/"
 	}
-	if o.azure {
-		o.prefix = inAzure.Replace(o.prefix)
-	}
 	return o, nil
+}
+
+// spelled returns the path of a location as its store has it.
+func spelled(l bucket.Location) string {
+	path := l.Path
+	if plain, err := url.PathUnescape(path); err == nil {
+		path = plain // in locations of checkpoints %20 has always been a space
+	}
+	if l.Scheme == "azblob" {
+		return inAzure.Replace(path)
+	}
+	return path
+}
+
+// CheckSpelling fails if what is written to a location would not be found there as data, whose URLs have no escapes.
+func CheckSpelling(location string) error {
+	l, err := bucket.Parse(location)
+	if err == nil && l.Scheme != "file" && spelled(l) != l.Path {
+		return fmt.Errorf("%s: name a folder without %% and #, and write a space as a space", l.Name())
+	}
+	return err
 }
 
 func (o object) Create(ctx context.Context, name string, write func(io.Writer) error) error {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
@@ -83,6 +84,9 @@ type Intake struct {
 func New(ctx context.Context, c Config, name string, models Models, to prometheus.Registerer, log *slog.Logger) (*Intake, error) {
 	if c.Flush < time.Second || c.Flush > time.Hour || c.Max < BatchMax || c.Rate < 1 {
 		return nil, fault.Input(fmt.Errorf("--events-flush must be from 1s to 1h, --events-max at least %d, and --events-rate at least 1", BatchMax))
+	}
+	if err := checkpoint.CheckSpelling(c.Folder); err != nil {
+		return nil, fault.Input(fmt.Errorf("--events: %w", err))
 	}
 	s := &setting{Config: c, log: log, metrics: newMetrics(to), models: models, id: strings.ToLower(rand.Text()[:8])}
 	in := &Intake{setting: s, limiter: rate.NewLimiter(rate.Limit(c.Rate), max(c.Rate, BatchMax))}
