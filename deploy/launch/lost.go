@@ -2,6 +2,7 @@ package launch
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,7 +25,10 @@ type Warning struct {
 // claim is what is read of a volume claim.
 type claim struct {
 	Metadata metav1.ObjectMeta `json:"metadata"`
-	Status   struct {
+	Spec     struct {
+		VolumeName string `json:"volumeName"`
+	} `json:"spec"`
+	Status struct {
 		Phase string `json:"phase"`
 	} `json:"status"`
 	// NodeDeleted is set by volumesOf.
@@ -34,7 +38,8 @@ type claim struct {
 // selectedNode on a claim names the node for which its volume was made.
 const selectedNode = "volume.kubernetes.io/selected-node"
 
-// volumesOf lists the claims of a job. Of those that hold up a pod, it notes whether their node is deleted, if nodes may be read.
+// volumesOf lists the claims of a job. Of those that hold up a pod, it notes whether their volume was on a node that is deleted,
+// if nodes and volumes may be read.
 func (c *Cluster) volumesOf(ctx context.Context, job string, waiting []pod) ([]claim, error) {
 	all, err := list[claim](ctx, c, claims, job)
 	for _, p := range waiting {
@@ -44,12 +49,46 @@ func (c *Cluster) volumesOf(ctx context.Context, job string, waiting []pod) ([]c
 		}
 		name := held.Metadata.Annotations[selectedNode]
 		_, err := c.objects.Resource(nodes).Get(ctx, name, metav1.GetOptions{})
-		held.NodeDeleted = apierrors.IsNotFound(err)
-		if err != nil && !held.NodeDeleted && !apierrors.IsForbidden(err) {
+		if apierrors.IsNotFound(err) {
+			held.NodeDeleted, err = c.onlyOn(ctx, held.Spec.VolumeName, name)
+		}
+		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
 			return nil, c.explain("look at node "+name, err)
 		}
 	}
 	return all, err
+}
+
+// onlyOn reports whether a volume is tied to a node. A zonal disk is made for a node too, and outlives it.
+func (c *Cluster) onlyOn(ctx context.Context, volume, node string) (bool, error) {
+	if volume == "" {
+		return false, nil
+	}
+	found, err := c.objects.Resource(volumes).Get(ctx, volume, metav1.GetOptions{})
+	if err != nil {
+		return false, err
+	}
+	type requirement struct {
+		Key, Operator string
+		Values        []string
+	}
+	var v struct {
+		Spec struct {
+			NodeAffinity struct {
+				Required struct {
+					NodeSelectorTerms []struct{ MatchExpressions, MatchFields []requirement }
+				}
+			}
+		}
+	}
+	text, err := found.MarshalJSON()
+	if err == nil {
+		err = json.Unmarshal(text, &v)
+	}
+	terms := v.Spec.NodeAffinity.Required.NodeSelectorTerms
+	return len(terms) == 1 && slices.ContainsFunc(slices.Concat(terms[0].MatchExpressions, terms[0].MatchFields), func(r requirement) bool {
+		return r.Operator == "In" && len(r.Values) == 1 && (r.Values[0] == node || r.Key == "kubernetes.io/hostname")
+	}), err
 }
 
 // silent reports whether Kubernetes has lost contact with the pod's node. Reading nodes takes

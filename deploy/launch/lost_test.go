@@ -246,11 +246,19 @@ func TestServersOfModelsAreNotTheJobOfTheirName(t *testing.T) {
 func TestADeletedNodeIsKnownToBeLostAmongTaintedOnes(t *testing.T) {
 	s, c := connect(t)
 	launched(t, c, rendered(t, manifest.Options{}), false)
-	patch := []byte(`{"metadata": {"annotations": {"` + selectedNode + `": "drained"}}}`)
+	patch := []byte(`{"metadata": {"annotations": {"` + selectedNode + `": "drained"}}, "spec": {"volumeName": "disk"}}`)
+	disk := func(key, value string) {
+		term := object{"matchExpressions": []any{object{"key": key, "operator": "In", "values": []any{value}}}}
+		s.Put("persistentvolumes", object{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": object{"name": "disk"},
+			"spec": object{"nodeAffinity": object{"required": object{"nodeSelectorTerms": []any{term}}}}}, "provisioner")
+	}
 	if _, err := c.at(claims).Patch(t.Context(), "data-quickstart-ps-1", types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	tie(s, "ps-1", "1 node(s) had untolerated taint(s), 2 node(s) had volume node affinity conflict")
+	disk(manifest.ZoneLabel, "west-a")
+	wantText(t, warnings(t, c), "so the volume is kept")
+	disk("kubernetes.io/hostname", "drained")
 	wantText(t, warnings(t, c), "pod quickstart-ps-1 cannot be scheduled where its volume is")
 	s.Deny("get nodes")
 	wantText(t, warnings(t, c), "so the volume is kept", "If you have deleted that node", "--wait=false data-quickstart-ps-1")
