@@ -1,16 +1,20 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
 	"runtime"
+	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/platform/process"
 	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/deploy/plan"
 	"github.com/fathom-train/fathom/proto/identity"
+	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/worker"
 	"github.com/fathom-train/fathom/worker/finish"
 )
@@ -29,6 +33,10 @@ func (a *app) newWorker() *cobra.Command {
 				return err
 			}
 			boundGarbage()
+			if memory := ps.MachineMemory(); memory > 0 && os.Getenv("GOMEMLIMIT") == "" { // whoever sets that has sized the worker
+				debug.SetMemoryLimit(int64(memory / 10 * 9))
+				cfg.CacheBytesMax = cmp.Or(cfg.CacheBytesMax, int64(plan.CacheLimit(memory, 1, 0)))
+			}
 			return a.runProcess(cmd.Context(), identity.Worker, &f, nil, func(p *process.Process) (process.Component, []string, error) {
 				if cfg.Threads <= 0 {
 					cfg.Threads = runtime.GOMAXPROCS(0) // knows of a container's limit
@@ -51,7 +59,7 @@ func (a *app) newWorker() *cobra.Command {
 	cmd.Flags().StringSliceVar(&cfg.Coordinators, "coordinator", nil, "addresses of the coordinators")
 	cmd.Flags().IntVar(&cfg.Threads, "threads", 0, "processors to compute with (default all, or as many as the container's CPU limit allows); the model does not depend on it")
 	cmd.Flags().StringVar(&cfg.Until, "until", "", "exit when the job of this name has ended (default never)")
-	cmd.Flags().Int64Var(&cfg.CacheBytesMax, "cache-limit", 0, "memory limit for decoded data, in bytes (default spec.data.cache_bytes); the model does not depend on it")
+	cmd.Flags().Int64Var(&cfg.CacheBytesMax, "cache-limit", 0, "memory limit for decoded data, in bytes (default spec.data.cache_bytes, and without GOMEMLIMIT at most 60% of the memory of the machine or the cgroup); the model does not depend on it")
 	cmd.Flags().StringVar(&cfg.DataRoot, "data-root", "", "directory with the job's data on this machine (default spec.data.root)")
 	mustRequire(cmd, "coordinator")
 	return cmd
