@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -89,12 +90,22 @@ func clientOfAzure(usual *azureblob.ServiceURLOptions, service azureblob.Service
 	case connection != "":
 		return container.NewClientFromConnectionString(connection, name, options)
 	}
+	if !trustedInAzure(usual, service) {
+		return nil, errors.New("a token of Microsoft Entra is sent only to Azure's own domains, and to the one that AZURE_STORAGE_DOMAIN names: set that variable, or name no other domain in the URL")
+	}
 	credential, err := azidentity.NewDefaultAzureCredential(&azidentity.DefaultAzureCredentialOptions{
 		ClientOptions: azcore.ClientOptions{Retry: policy.RetryOptions{TryTimeout: stall}}})
 	if err != nil {
 		return nil, err
 	}
 	return container.NewClient(address, credential, options)
+}
+
+// trustedInAzure reports whether a service may get a bearer token, with which it could reach any account.
+func trustedInAzure(usual *azureblob.ServiceURLOptions, service azureblob.ServiceURL) bool {
+	u, err := url.Parse(string(service))
+	domains := []string{"blob.core.windows.net", "blob.storage.azure.net", "blob.core.usgovcloudapi.net", "blob.core.chinacloudapi.cn", usual.StorageDomain}
+	return err == nil && slices.ContainsFunc(domains, func(d string) bool { return d != "" && strings.HasSuffix("."+u.Host, "."+d) })
 }
 
 // literalNames asks Azure for the names that were given. The driver spells characters such as % as __0x25__, and would

@@ -66,12 +66,15 @@ func openGoogle(ctx context.Context, u *url.URL) (*blob.Bucket, error) {
 	universe := settings.Get("universe_domain")
 	if !isSet(settings, "anonymous") && os.Getenv("STORAGE_EMULATOR_HOST") == "" && os.Getenv("STORAGE_EMULATOR_HOST_GRPC") == "" {
 		credentials, err := gcp.DefaultCredentialsWithParams(context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Timeout: stall}),
-			google.CredentialsParams{UniverseDomain: universe})
+			google.CredentialsParams{UniverseDomain: os.Getenv("GOOGLE_CLOUD_UNIVERSE_DOMAIN")})
 		if err == nil {
 			universe, err = credentials.GetUniverseDomain()
 		}
 		if err != nil {
 			return nil, fmt.Errorf("no credentials for Google Cloud Storage: set GOOGLE_APPLICATION_CREDENTIALS, or add ?anonymous=true for a public bucket: %w", err)
+		}
+		if asked := settings.Get("universe_domain"); asked != "" && asked != universe { // it chooses the host that gets the token
+			return nil, fmt.Errorf("the credentials are for %s, and are not sent to another universe_domain: remove that setting, or set GOOGLE_CLOUD_UNIVERSE_DOMAIN", universe)
 		}
 		opener.TokenSource = credentials.TokenSource
 		transport = &oauth2.Transport{Base: transport, Source: credentials.TokenSource}

@@ -10,6 +10,7 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -124,6 +125,39 @@ func TestTroubleWithCredentialsOfGoogleIsAnErrorAndNotOutput(t *testing.T) {
 	file := process.WriteFile(t, "credentials.json", `{"type": "authorized_user", "client_id": "a", "client_secret": "b", "refresh_token": "c", "token_uri": "`+tokens.URL+`/token"}`)
 	for file, want := range map[string]string{file + ".missing": "no credentials for Google Cloud Storage", file: "invalid_grant"} {
 		wantError(t, want, s.url(""), "a.csv", "STORAGE_EMULATOR_HOST=", "GOOGLE_APPLICATION_CREDENTIALS="+file, "HTTPS_PROXY="+tokens.URL, "NO_PROXY=", "no_proxy=")
+	}
+}
+
+// A bearer token works for whoever has it. The mock stands for a host that a job has chosen, and is the proxy for all others.
+func TestAJobCannotChooseWhoGetsAToken(t *testing.T) {
+	t.Parallel()
+	const token = "made-up-token"
+	chosen := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		request, err := httputil.DumpRequest(r, true)
+		if err != nil || r.Method == http.MethodConnect || strings.Contains(string(request), token) {
+			t.Errorf("the job's host has got %s: %v", request, err)
+		}
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer chosen.Close()
+	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>the issuer was asked</Message></Error></ErrorResponse>", http.StatusForbidden)
+	}))
+	defer issuer.Close()
+	host := chosen.Listener.Addr().String()
+	tokenFile := process.WriteFile(t, "token", token)
+	google := process.WriteFile(t, "credentials.json", `{"type": "authorized_user", "client_id": "a", "client_secret": "b", "refresh_token": "c", "token_uri": "`+issuer.URL+`"}`)
+	env := []string{"HTTPS_PROXY=" + chosen.URL, "NO_PROXY=", "no_proxy=", "STORAGE_EMULATOR_HOST=", "GOOGLE_APPLICATION_CREDENTIALS=" + google,
+		"AZURE_STORAGE_KEY=", "AZURE_STORAGE_DOMAIN=", "AZURE_STORAGE_CONNECTION_STRING=", "AZURE_TOKEN_CREDENTIALS=EnvironmentCredential",
+		"AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "AWS_EC2_METADATA_DISABLED=true", "AWS_ENDPOINT_URL_STS=" + issuer.URL,
+		"AWS_ROLE_ARN=arn:aws:iam::1:role/a", "AWS_WEB_IDENTITY_TOKEN_FILE=" + tokenFile}
+	for root, want := range map[string]string{
+		"azblob://data?storage_account=test&protocol=https&domain=" + host: "only to Azure's own domains",
+		"azblob://data?protocol=https&storage_account=" + host + "/":       "only to Azure's own domains",
+		"gs://data?universe_domain=localhost":                              "not sent to another universe_domain",
+		"s3://data?use_path_style=true&endpoint=" + chosen.URL:             "the issuer was asked",
+	} {
+		wantError(t, want, root, "a.csv", env...)
 	}
 }
 
