@@ -40,9 +40,9 @@ type checkpoints struct {
 	// tried again.
 	failure string
 	retryAt time.Time
-	// failures counts the attempts that came to nothing, and failuresAtEnd those that the job waited for.
-	failures, failuresAtEnd int
-	place                   placeTry
+	// failures counts the attempts that came to nothing.
+	failures int
+	place    placeTry
 	// resuming says that this leader has begun to look for a checkpoint to continue from, unlisted why it has to wait.
 	resuming bool
 	unlisted string
@@ -101,7 +101,7 @@ func (c *checkpoints) at(step uint64) (info *proto.CheckpointInfo, ok bool) {
 // what is complete. The caller holds mu.
 func (c *checkpoints) tend(ctx context.Context, now time.Time) {
 	r := c.run
-	c.tryPlace(ctx)
+	c.tryPlace(ctx, now)
 	c.resume(ctx)
 	if r.place == nil || !r.place.Formed || r.phase() == proto.Phase_PHASE_STARTING || !r.located() {
 		return
@@ -283,8 +283,5 @@ func (c *checkpoints) giveUp(a *attempt, now time.Time, why error) {
 	a.finish(checkpointResult{err: fmt.Errorf("checkpoint of job %s at step %d: %w", r.name, a.step, why)})
 	r.reshard.failures++
 	c.failures++
-	if c.wanted == a.step {
-		c.failuresAtEnd++
-	}
 	c.attempt, c.written, c.failure, c.retryAt = nil, nil, why.Error(), now.Add(retryPause)
 }

@@ -109,10 +109,12 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 		all := slices.DeleteFunc(p.status.Checkpoints, func(c *proto.CheckpointInfo) bool { return c.GetLocation() == info.GetLocation() })
 		p.status.Checkpoints = c.retained(append(all, info), p.pinned)
 		p.status.CheckpointError = ""
+		if len(a.waiters) > 0 && r.submitted.Expires {
+			p.kept = keptAsked
+		}
 	})
 	return w.and(&write{apply: func() {
 		c.attempt, c.failure, c.written = nil, "", a
-		c.failuresAtEnd = 0
 		if c.wanted == a.step { // it was asked for again while it was written
 			c.wanted = 0
 		}
@@ -124,13 +126,19 @@ func (c *checkpoints) record(a *attempt, m *checkpoint.Manifest, now time.Time) 
 }
 
 // retained is which checkpoints are kept: the newest ones of this generation, and
-// the pinned ones besides.
+// besides them the pinned ones and those that a waiting job continues from.
 func (c *checkpoints) retained(all []*proto.CheckpointInfo, pinned []uint64) []*proto.CheckpointInfo {
 	r := c.run
 	keep := r.job.Spec.Checkpoint.Keep
 	var kept []*proto.CheckpointInfo
+	var needed []string
+	for _, e := range c.leader.entries {
+		if e != r.entry {
+			needed = append(needed, e.sources()...)
+		}
+	}
 	for i, c := range all {
-		if i >= len(all)-keep || slices.Contains(pinned, c.GetStep()) {
+		if i >= len(all)-keep || slices.Contains(needed, c.GetLocation()) || slices.Contains(pinned, c.GetStep()) {
 			kept = append(kept, c)
 		}
 	}

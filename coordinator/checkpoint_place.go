@@ -26,13 +26,16 @@ const (
 )
 
 // tryPlace begins the try. What it finds is told (see failure) and ends no job:
-// the place may come back, and every checkpoint that is due tries it again.
-func (c *checkpoints) tryPlace(ctx context.Context) {
+// the place may come back, and every checkpoint that is due tries it again. A job whose model is to be kept waits for
+// the place. Before it has trained, it can do so without holding up the queue.
+func (c *checkpoints) tryPlace(ctx context.Context, now time.Time) {
 	l, r := c.leader, c.run
-	if c.place != placeUntried || r.phase() != proto.Phase_PHASE_STARTING {
+	if c.place != placeUntried || r.phase() != proto.Phase_PHASE_STARTING || now.Before(c.retryAt) {
 		return
 	}
-	c.failure = ""
+	if !r.submitted.Keep {
+		c.failure = ""
+	}
 	dir := r.job.Spec.Checkpoint.Dir
 	if !c.automatic() && !strings.Contains(dir, "://") {
 		c.place = placeTried
@@ -46,12 +49,22 @@ func (c *checkpoints) tryPlace(ctx context.Context) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		c.place = placeTried
+		c.failure = ""
 		if err != nil {
 			c.failure = err.Error()
-			l.log.Error("checkpoints cannot be written", "job", r.name, "error", err)
+			l.log.Error("checkpoints cannot be written: a trial checkpoint failed", "job", r.name, "error", err)
+		}
+		if err != nil && r.submitted.Keep {
+			c.place = placeUntried
+			c.retryAt = time.Now().Add(retryPause)
 		}
 		l.poke()
 	})
+}
+
+// awaitsPlace reports whether the job does not begin because its checkpoints cannot be written.
+func (c *checkpoints) awaitsPlace() bool {
+	return c.run.phase() == proto.Phase_PHASE_STARTING && c.place != placeTried && c.failure != ""
 }
 
 // automatic reports whether the job makes checkpoints without being asked.

@@ -37,6 +37,9 @@ func (c *checkpoints) refuseRequests() {
 func (c *control) Checkpoint(ctx context.Context, r *proto.CheckpointRequest) (*proto.CheckpointInfo, error) {
 	var result <-chan checkpointResult
 	l, e, err := c.lookAt(ctx, r.GetJob(), func(l *leader, e *entry) (err error) {
+		if err := mayControl(ctx, e); err != nil {
+			return err
+		}
 		if result, err = l.requestCheckpoint(e); err != nil {
 			return status.Error(codes.FailedPrecondition, err.Error())
 		}

@@ -63,7 +63,8 @@ func (c *checkpoints) resume(ctx context.Context) {
 func (c *checkpoints) awaitsList(err error) bool {
 	c.leader.mu.Lock()
 	defer c.leader.mu.Unlock()
-	if c.unlisted = ""; bucket.Passing(err, false) && !c.run.ended() {
+	c.unlisted = ""
+	if bucket.Passing(err, false) && c.run == c.leader.active() {
 		c.unlisted = err.Error()
 	}
 	return c.unlisted != ""

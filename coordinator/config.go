@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -49,6 +50,10 @@ type Config struct {
 	ReplaceAfter time.Duration
 	// CheckpointDir is the spec.checkpoint.dir of submitted jobs that name none.
 	CheckpointDir string
+	// KeepJobs is how many of each person's ended jobs keep their checkpoints in CheckpointDir. With 0, all do.
+	KeepJobs int
+	// Allowed confines the jobs of the role submitter.
+	Allowed Places
 	// OneVersion pauses jobs while a server or a worker has another version of fathom than the coordinator.
 	OneVersion bool
 	// Surroundings let the coordinator follow files; nil: it cannot.
@@ -75,6 +80,22 @@ func (c Config) etcdCredentials() credentials.TransportCredentials {
 	return c.Identity.Dialer(identity.Etcd)
 }
 
+// checkHost refuses a certificate that cannot work. Only other coordinators pass the announced address on, so a single
+// one that listens on a numeric address can be reached by any name that its certificate has.
+func (c Config) checkHost(address string) error {
+	err := c.Identity.CheckHost(address)
+	if err == nil {
+		return nil
+	}
+	host, _, _ := net.SplitHostPort(address)
+	own := c.Identity.Certificate()
+	if c.Advertise != "" || net.ParseIP(host) == nil || len(own.DNSNames)+len(own.IPAddresses) == 0 {
+		return err
+	}
+	c.Logger.Warn("other coordinators cannot send anybody to this one", "error", err)
+	return nil
+}
+
 // Validate reports all faults.
 func (c Config) Validate() error {
 	var faults []error
@@ -92,6 +113,12 @@ func (c Config) Validate() error {
 	}
 	if c.CheckpointDir != "" {
 		faults = append(faults, stored.CheckLocation(c.CheckpointDir))
+	}
+	if c.KeepJobs < 0 {
+		faults = append(faults, errors.New("keep-jobs: it must not be negative"))
+	}
+	for _, place := range slices.Concat(c.Allowed.Data, c.Allowed.Checkpoints, c.Allowed.Stores) {
+		faults = append(faults, stored.CheckLocation(place))
 	}
 	return errors.Join(faults...)
 }

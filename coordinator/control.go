@@ -20,6 +20,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 )
 
 const (
@@ -58,7 +59,7 @@ func (c *control) look(ctx context.Context, f func(*leader) error) (*leader, err
 // lookAt is look at a job; the newest one if the name is empty.
 func (c *control) lookAt(ctx context.Context, name string, f func(*leader, *entry) error) (l *leader, e *entry, err error) {
 	l, err = c.look(ctx, func(l *leader) error {
-		if e, err = l.get(name); err != nil {
+		if e, err = l.get(ctx, name); err != nil {
 			return err
 		}
 		return f(l, e)
@@ -88,6 +89,9 @@ func (c *control) Submit(ctx context.Context, r *proto.SubmitRequest) (*proto.Su
 		if slices.ContainsFunc(l.entries, a.storedAs) {
 			return nil, nil // the answer to an earlier attempt was lost
 		}
+		if err := l.checkName(callerOf(ctx), j.Metadata.Name); err != nil {
+			return nil, err
+		}
 		a.resumes = a.source == nil && l.find(j.Metadata.Name).interrupted()
 		w, err := l.submit(a, now)
 		if err == nil {
@@ -103,7 +107,12 @@ func (c *control) Submit(ctx context.Context, r *proto.SubmitRequest) (*proto.Su
 
 // admitRequested is admit with what else a request asks for.
 func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.SubmitRequest) (*admission, error) {
-	asked := submission{Publish: r.GetPublish()}
+	confined := l.confinementOf(callerOf(ctx))
+	if err := confined.check(j, r); err != nil {
+		return nil, err
+	}
+	asked := submission{Publish: r.GetPublish(), Owner: callerOf(ctx).Name, Fence: confined.fence()}
+	ctx = bucket.Confine(ctx, asked.Fence)
 	if asked.Publish != "" {
 		if l.publisher == nil {
 			return nil, errors.New("this coordinator cannot publish models")
@@ -114,6 +123,7 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 			return nil, err
 		}
 	}
+	asked.Expires = j.Spec.Checkpoint.Dir == "" && l.checkpointDir != ""
 	a, err := l.admit(ctx, j, r.GetRestore())
 	if err != nil {
 		return nil, err
@@ -121,6 +131,9 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 	a.run = r.GetRun()
 	a.submission = asked
 	a.Keep = r.GetKeep() && a.job.Spec.Checkpoint.Dir != ""
+	if a.before != nil {
+		a.Source = a.before.origin.Location
+	}
 	return a, nil
 }
 
@@ -194,7 +207,7 @@ func (l *leader) submit(a *admission, now time.Time) (*write, error) {
 			if e.aside != nil {
 				return nil, status.Errorf(codes.AlreadyExists, "job %s %s", e.name, e.asideDetail())
 			}
-			return nil, status.Errorf(codes.AlreadyExists, "job %s is %s", e.name, phaseName(e.phase()))
+			return nil, status.Errorf(codes.AlreadyExists, "%s is %s: wait for its end, or %s", e.called(), phaseName(e.phase()), otherName)
 		}
 		if e.phase() == proto.Phase_PHASE_PENDING {
 			pending++
@@ -259,8 +272,8 @@ func (l *leader) removeOldest() (map[*entry]bool, []store.Op) {
 		if finished < finishedMax && size <= finishedBytesMax || len(removed) == removeMax {
 			break
 		}
-		// The last run's groups are still hosted by its record.
-		if !e.ended() || e.unpublished() || l.hosted() != nil && l.hosted().entry == e {
+		// The last run's groups are still hosted by its record, and files are deleted by theirs.
+		if !e.ended() || e.unpublished() || l.keepJobs > 0 && e.occupies() || l.hosted() != nil && l.hosted().entry == e {
 			continue
 		}
 		removed[e] = true
@@ -291,7 +304,7 @@ func (c *control) Status(ctx context.Context, r *proto.StatusRequest) (*proto.Jo
 	for {
 		_, _, err := c.lookAt(ctx, r.GetJob(), func(l *leader, e *entry) error {
 			if now := time.Now(); l.informed(e, now) {
-				s = l.status(e, now, true)
+				s = l.statusFor(ctx, e, now, true)
 			}
 			return nil
 		})
@@ -306,9 +319,9 @@ func (c *control) Status(ctx context.Context, r *proto.StatusRequest) (*proto.Jo
 	}
 }
 
-// get is find with an error for the command line.
-func (l *leader) get(name string) (*entry, error) {
-	e := l.find(name)
+// get is named with an error for the command line.
+func (l *leader) get(ctx context.Context, name string) (*entry, error) {
+	e := l.named(callerOf(ctx), name)
 	switch {
 	case len(l.entries) == 0 && l.refusal != nil:
 		return nil, status.Errorf(refusalCode(l.refusal), "the job cannot start: %v", l.refusal)
@@ -331,7 +344,10 @@ func (c *control) Watch(r *proto.StatusRequest, stream grpc.ServerStreamingServe
 	for {
 		now := time.Now()
 		l.mu.Lock()
-		informed, s, ended, moved := l.informed(e, now), l.status(e, now, true), e.ended(), l.moved
+		informed := l.informed(e, now)
+		s := l.statusFor(stream.Context(), e, now, true)
+		ended := e.ended()
+		moved := l.moved
 		l.mu.Unlock()
 		if informed && !pb.Equal(s, last) {
 			if err := stream.Send(s); err != nil {
@@ -361,25 +377,29 @@ func (c *control) Cancel(ctx context.Context, r *proto.CancelRequest) (*proto.Jo
 	}
 	var e *entry
 	err = l.commit(ctx, func(now time.Time) (*write, error) {
-		if e, err = l.get(r.GetJob()); err != nil || e.ended() {
+		if e, err = l.get(ctx, r.GetJob()); err != nil {
 			return nil, err
 		}
-		return l.cancel(e, now), nil
+		if err := mayControl(ctx, e); err != nil || e.ended() {
+			return nil, err
+		}
+		return l.cancel(e, now, callerOf(ctx).Name), nil
 	})
 	if err != nil {
 		return nil, c.service.failure(ctx, err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.status(e, time.Now(), true), nil
+	return l.statusFor(ctx, e, time.Now(), true), nil
 }
 
 // cancel ends a job that has not ended.
-func (l *leader) cancel(e *entry, now time.Time) *write {
+func (l *leader) cancel(e *entry, now time.Time, by string) *write {
 	if run := l.active(); run != nil && run.entry == e {
-		return l.end(run, now, proto.Phase_PHASE_CANCELLED)
+		return l.end(run, now, proto.Phase_PHASE_CANCELLED, func(p *position) { p.status.CancelledBy = by })
 	}
 	return l.setPosition(e, now, func(p *position) {
 		p.status.Phase, p.status.EndedUnixNano = proto.Phase_PHASE_CANCELLED, now.UnixNano()
+		p.status.CancelledBy = by
 	})
 }

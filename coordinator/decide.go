@@ -153,9 +153,6 @@ func (l *leader) close(r *run, now time.Time, score *proto.Score, keep func(p *p
 	return l.move(r, now, keep, then.enter)
 }
 
-// keepTries is how often the checkpoint of submission.Keep is tried. The job then ends with the error in its status, and lets the next one begin.
-const keepTries = 2
-
 // finish ends a job whose model is the one that its shards hold.
 func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *write {
 	if a := r.checkpoints.attempt; a != nil && !a.reached.IsZero() {
@@ -169,7 +166,7 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 		if location = info.GetLocation(); !ok {
 			return nil
 		}
-	} else if r.submitted.Keep && r.checkpoints.failuresAtEnd < keepTries {
+	} else if r.submitted.Keep {
 		if _, ok := r.checkpoints.at(r.position.lastStep); !ok {
 			return nil
 		}

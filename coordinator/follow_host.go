@@ -109,12 +109,10 @@ func (e *entry) exported() *continuous.Job {
 }
 
 // runs are the folders of a job's checkpoints.
-func (e *entry) runs() (all []string) {
+func (e *entry) runs() []string {
+	all := e.ownRuns()
 	if j, err := job.FromJSON(e.spec); err == nil && j.Spec.Data.Events != nil { // a job that cannot be read has written nothing
 		all = append(all, j.EventsFolder())
-	}
-	for generation := range e.position.generation + 1 {
-		all = append(all, (&entry{name: e.name, run: e.run, position: &position{generation: generation}}).groupJob())
 	}
 	for _, c := range e.position.status.GetCheckpoints() { // of the run that it has resumed, too
 		_, name := checkpoint.Split(c.GetLocation(), 2)
@@ -126,6 +124,8 @@ func (e *entry) runs() (all []string) {
 func (h host) Numbered(number uint64) *continuous.Job { return h.entry(number).exported() }
 func (h host) Named(name string) *continuous.Job      { return h.l.find(name).exported() }
 func (h host) ChainedTo() string                      { return h.l.chainedTo() }
+
+func (h host) Needs(location string) bool { return h.l.needs(location) }
 
 func (h host) Status(number uint64) (*proto.JobStatus, error) {
 	l, e := h.l, h.entry(number)
@@ -141,7 +141,7 @@ func (h host) Status(number uint64) (*proto.JobStatus, error) {
 }
 
 func (h host) Cancel(number uint64) *continuous.Write {
-	return h.l.cancel(h.entry(number), time.Now()).exported()
+	return h.l.cancel(h.entry(number), time.Now(), "").exported()
 }
 
 func (h host) Forget(names map[string]bool) *continuous.Write {

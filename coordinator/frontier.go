@@ -54,7 +54,7 @@ func (l *leader) tendFrontier(ctx context.Context) {
 			s.cancel()
 		}
 	case s.cancel == nil:
-		ctx, s.cancel = context.WithCancel(ctx)
+		ctx, s.cancel = context.WithCancel(s.run.confined(ctx))
 		budget, patience := s.run.job.Spec.Budget, time.Duration(s.run.position.status.GetTrainSeconds())*time.Second
 		l.side.Go(func() {
 			var found []byte

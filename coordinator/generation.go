@@ -130,17 +130,23 @@ func (r *run) lostMember(nodes map[string]*node) string {
 // formAnew gives up groups that are not formed yet, in which nothing is trained,
 // and begins again with others.
 func (l *leader) formAnew(r *run, now time.Time, node string) *write {
-	w := l.move(r, now, func(p *position) {
+	return l.disband(r, now).and(&write{apply: func() {
+		l.log.Warn("a replica was lost before its group was formed: all groups start again", "job", r.name, "node", node, "generation", r.position.generation)
+	}})
+}
+
+// disband gives up the groups of a job that is starting.
+func (l *leader) disband(r *run, now time.Time, changes ...func(p *position)) *write {
+	w := l.move(r, now, append(changes, func(p *position) {
 		p.generation++
 		p.placed = true
-	})
+	})...)
 	w.ops = append(w.ops, store.Delete(l.keys.place(r.number)))
 	install := w.apply
 	w.apply = func() {
 		r.entry.place = nil
 		r.forgetShards()
 		install()
-		l.log.Warn("a replica was lost before its group was formed: all groups start again", "job", r.name, "node", node, "generation", r.position.generation)
 	}
 	return w
 }

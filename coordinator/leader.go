@@ -49,6 +49,8 @@ type leader struct {
 	replaceAfter  time.Duration
 	oneVersion    bool   // see Config
 	checkpointDir string // likewise
+	allowed       Places // likewise
+	keepJobs      int    // likewise
 	// outage is the wait for storage outside of a job.
 	outage outage
 	// unfinished is the job that the coordinator was started with, if an outage had ended it before this leader began.
@@ -84,6 +86,7 @@ type leader struct {
 	revision uint64          // of the newest order
 	encoded  []byte          // room for one
 	draining map[string]bool
+	tidying  bool      // see tendKept
 	observed time.Time // see observeTrouble
 	// refusal is why what the coordinator was started with has not begun; nil: nothing is in its way.
 	refusal error
@@ -114,6 +117,8 @@ func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leade
 	l.replaceAfter, l.oneVersion, l.metricsAddress, l.draining = s.replaceAfter, s.oneVersion, s.metricsAddress, make(map[string]bool)
 	l.publisher = s.publisher
 	l.checkpointDir = s.checkpointDir
+	l.allowed = s.allowed
+	l.keepJobs = s.keepJobs
 	drained, err := s.store.Range(ctx, l.keys.drained(""))
 	if err != nil {
 		return nil, fmt.Errorf("load drained servers: %w", err)
@@ -213,12 +218,13 @@ func (l *leader) reconcile(ctx context.Context) error {
 	l.shareOut(now)
 	if r := l.active(); r != nil {
 		l.mergeEvaluation(r)
-		r.checkpoints.tend(ctx, now)
+		r.checkpoints.tend(r.confined(ctx), now)
 	} else if r := l.run; r != nil && r.checkpoints.late && r.checkpoints.attempt != nil {
-		r.checkpoints.tendAttempt(ctx, r.checkpoints.attempt, now)
+		r.checkpoints.tendAttempt(r.confined(ctx), r.checkpoints.attempt, now)
 	}
 	l.tendFrontier(ctx)
 	l.tendPublications(ctx)
+	l.tendKept(ctx, now)
 	l.refreshOrders(now)
 	l.tendOutage(now)
 	l.observe(now)

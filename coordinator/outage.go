@@ -61,9 +61,9 @@ func (l *leader) tendOutage(now time.Time) {
 		stood := r.outage.note(l.outageOf(r, now), r.headway(), now)
 		fed := slices.ContainsFunc(l.live(roleWorker, now), func(n *node) bool { return l.ready(r, n) && n.worker(r.id()).GetOutage() == "" })
 		r.starving = r.outage.why != "" && !fed
-		if fed {
+		if fed && r.phase() != proto.Phase_PHASE_STARTING {
 			r.starved = 0
-		} else if r.starving {
+		} else if r.blocked() {
 			stood += r.starved
 		}
 		if limit := r.job.Spec.Cluster.OutageLimit(); stood > limit && r.fault == nil {
@@ -73,6 +73,11 @@ func (l *leader) tendOutage(now time.Time) {
 		waited = max(waited, stood)
 	}
 	l.metrics.outage.WithLabelValues().Set(waited.Seconds())
+}
+
+// blocked reports whether a job waits for storage at a point where it can let others pass.
+func (r *run) blocked() bool {
+	return r.starving || r.outage.why != "" && r.phase() == proto.Phase_PHASE_STARTING
 }
 
 // ownOutage is what keeps the leader from submitting a job or publishing a model.
@@ -97,7 +102,7 @@ func (l *leader) outageOf(r *run, now time.Time) string {
 			}
 		}
 	}
-	if r.checkpoints.wait() != "" {
+	if r.checkpoints.wait() != "" || r.checkpoints.awaitsPlace() {
 		return r.checkpoints.failure
 	}
 	return r.checkpoints.unlisted

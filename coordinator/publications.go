@@ -29,7 +29,7 @@ func (l *leader) tendPublications(ctx context.Context) {
 			Job: e.name, Number: e.number, Models: e.submitted.Publish, Written: e.submitted.Written}
 		e.publication = p
 		l.side.Go(func() {
-			p.Run(ctx)
+			p.Run(e.confined(ctx))
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			e.publication = nil

@@ -16,6 +16,22 @@ import (
 // yieldPatience bounds how long a job may train before it lets a follower's job pass.
 const yieldPatience = 5 * time.Minute
 
+// A job lets others pass after it has waited stallPatience for its storage. It then rests behind them for stallRest.
+const (
+	stallPatience = 15 * time.Second
+	stallRest     = time.Minute
+)
+
+func (e *entry) rests(now time.Time) bool { return now.Sub(e.stalled) < stallRest }
+
+// holdsUp reports whether a job waits for its storage while another one could train.
+func (l *leader) holdsUp(r *run, now time.Time) bool {
+	if !r.blocked() || now.Sub(r.outage.since) < stallPatience {
+		return false
+	}
+	return slices.ContainsFunc(l.queue(now), func(e *entry) bool { return !e.rests(now) && l.placeable(e, now) })
+}
+
 // hosted is the run whose groups the servers have, or are about to have; it may be nil.
 func (l *leader) hosted() *run { return cmp.Or(l.held, l.run) }
 
@@ -54,13 +70,18 @@ func (l *leader) queue(now time.Time) (waiting []*entry) {
 		case e.started(): // another leader had set it aside
 			return 0
 		case l.makesDo(now) && !l.placeable(e, now):
+			return 4
+		case e.rests(now):
 			return 3
 		case e.submitted.Follows:
 			return 1
 		}
 		return 2
 	}
-	slices.SortStableFunc(waiting, func(a, b *entry) int { return rank(a) - rank(b) })
+	// A job takes its place again from when it has stalled, so that several such jobs cannot keep the turn among themselves.
+	slices.SortStableFunc(waiting, func(a, b *entry) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(max(a.number, a.queuedAfter), max(b.number, b.queuedAfter)), a.stalled.Compare(b.stalled))
+	})
 	return waiting
 }
 
@@ -100,8 +121,14 @@ func (l *leader) startNext(now time.Time) *write {
 	return nil
 }
 
-// passOver is the write by which a job without enough servers lets the next one pass, or nil.
+// passOver is the write by which a job without enough servers, or without its storage, lets the next one pass, or nil.
 func (l *leader) passOver(r *run, now time.Time) *write {
+	if l.holdsUp(r, now) {
+		if r.place != nil {
+			return l.requeue(r, l.disband(r, now, stagePending.enter), now)
+		}
+		return l.requeue(r, l.setPosition(r.entry, now, stagePending.enter), now)
+	}
 	if r.place != nil || !l.makesDo(now) || l.placeable(r.entry, now) {
 		return nil
 	}
@@ -114,16 +141,19 @@ func (l *leader) passOver(r *run, now time.Time) *write {
 
 // requeue completes the write that makes the active job pending.
 func (l *leader) requeue(r *run, w *write, now time.Time) *write {
+	blocked := r.blocked()
 	return w.and(&write{apply: func() {
 		r.checkpoints.refuseRequests()
-		if r.starving {
+		if blocked {
+			r.stalled = now
+			r.queuedAfter = l.entries[len(l.entries)-1].number
 			r.starved += now.Sub(r.outage.since)
 		}
 		l.run = nil
 	}})
 }
 
-// mustYield reports whether a job that trains is to stop for a follower's.
+// mustYield reports whether a job that trains is to stop for a follower's, or for any other while its data are away.
 func (l *leader) mustYield(r *run, now time.Time) bool {
 	if r.trains.IsZero() {
 		r.trains = now
@@ -133,8 +163,8 @@ func (l *leader) mustYield(r *run, now time.Time) bool {
 	if r.submitted.Follows || r.job.Spec.Checkpoint.Dir == "" || now.Sub(r.trains) < turn || now.Before(r.reshard.notBefore) {
 		return false
 	}
-	return slices.ContainsFunc(l.entries, func(e *entry) bool {
-		return e.submitted.Follows && e.phase() == proto.Phase_PHASE_PENDING && e.aside == nil && l.placeable(e, now)
+	return l.holdsUp(r, now) || slices.ContainsFunc(l.entries, func(e *entry) bool {
+		return e.submitted.Follows && !e.rests(now) && e.phase() == proto.Phase_PHASE_PENDING && e.aside == nil && l.placeable(e, now)
 	})
 }
 
@@ -162,6 +192,8 @@ func (l *leader) pendingDetail(e *entry, now time.Time) string {
 	switch {
 	case !l.placeable(e, now) && l.makesDo(now):
 		return l.lacksServers(e, now)
+	case e.starved > 0:
+		return "has let other jobs pass because its storage was away, and " + detail
 	case e.position.placed:
 		return fmt.Sprintf("was interrupted at step %d, and %s", e.position.status.GetStep(), detail)
 	case !e.submitted.Follows || r.submitted.Follows:
@@ -182,6 +214,9 @@ func (l *leader) lacksServers(e *entry, now time.Time) string {
 func (l *leader) warnings(e *entry, j *job.Job, now time.Time) (all []string) {
 	if !l.placeable(e, now) {
 		all = append(all, "the job "+l.lacksServers(e, now))
+	}
+	for _, owner := range l.namesakes(e.name, e.submitted.Owner) {
+		all = append(all, fmt.Sprintf("%s has a job of the same name, which you now reach as %s/%s", owner, owner, e.name))
 	}
 	if j.Spec.Checkpoint.Dir == "" {
 		all = append(all, "the model of this job will be lost when the next job begins: export it before that, or keep it with --publish, spec.checkpoint.dir or the coordinator's --checkpoint-dir")

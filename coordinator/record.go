@@ -57,8 +57,15 @@ type specRecord struct {
 
 // submission is what belongs to a job beside its settings.
 type submission struct {
-	// Keep asks for a checkpoint of the trained model. Unlike spec.checkpoint.at_end, it lets the job end if that fails.
+	// Keep asks for a checkpoint of the trained model. The job trains only once that can be written.
 	Keep bool `json:"keep,omitempty"`
+	// Owner: see owners.go. Fence is that of a submitter's job.
+	Owner string       `json:"owner,omitempty"`
+	Fence *proto.Fence `json:"fence,omitempty"`
+	// Source is the model that spec.from stood for when the job was accepted.
+	Source string `json:"source,omitempty"`
+	// Expires says that its checkpoints are in the coordinator's folder, and bounded as kept.go says.
+	Expires bool `json:"expires,omitempty"`
 	// Publish is the store that the model goes to, and Written the job's continuous.Written.
 	Publish string `json:"publish,omitempty"`
 	Written string `json:"written,omitempty"`
@@ -104,6 +111,8 @@ type position struct {
 	placed bool
 	// turn grows with every start of a job, which need not be in the order of their numbers.
 	turn uint64
+	// kept says which of its checkpoints are still there: see kept.go.
+	kept string
 	// cpu is what each process had used when the usage in status was noted.
 	cpu map[string]float64
 }
@@ -125,6 +134,7 @@ type positionRecord struct {
 	Resumes     bool            `json:"resumes,omitempty"`
 	Placed      bool            `json:"placed,omitempty"`
 	Turn        uint64          `json:"turn,omitempty"`
+	Kept        string          `json:"kept,omitempty"`
 
 	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
 }
@@ -194,8 +204,13 @@ type entry struct {
 	parts    []*proto.Part // as read; they belong to the position then
 	// snapshot lists the job's files, and is nil until a worker has taken it. See snapshot.go.
 	snapshot []byte
-	// starved is how long the job had waited for its data when it last let another one pass.
+	// starved is how long the job had waited for its storage when it last let another one pass, which was at stalled.
 	starved time.Duration
+	stalled time.Time
+	// queuedAfter is the number of the newest job at that time.
+	queuedAfter uint64
+	// tidyAt is when its checkpoints may next be deleted.
+	tidyAt time.Time
 	// aside is why the job cannot be gone on with here; nil: it can. See set_aside.go.
 	aside     error
 	submitted submission
@@ -260,7 +275,7 @@ func (p *position) record() (positionRecord, error) {
 	}
 	return positionRecord{Status: status, Split: p.split, LastStep: p.lastStep, Factor: p.factor,
 		Digest: p.digest, EnteredNano: p.enteredNano, Stage: p.searchModel, Start: p.start,
-		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Resumes: p.resumes, Placed: p.placed, Turn: p.turn, CPU: p.cpu}, nil
+		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Resumes: p.resumes, Placed: p.placed, Turn: p.turn, Kept: p.kept, CPU: p.cpu}, nil
 }
 
 func decodePosition(b []byte) (*position, error) {
@@ -273,7 +288,7 @@ func decodePosition(b []byte) (*position, error) {
 		return nil, err
 	}
 	p := &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, enteredNano: r.EnteredNano, searchModel: r.Stage, start: r.Start,
-		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, cpu: r.CPU}
+		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, kept: r.Kept, cpu: r.CPU}
 	if p.stage() == stageUnknown || status.GetJob() == "" {
 		return nil, errors.New("its job or phase is missing or unknown")
 	}

@@ -21,7 +21,10 @@ func (c *control) Reshard(ctx context.Context, r *proto.ReshardRequest) (*proto.
 	}
 	var e *entry
 	err = l.commit(ctx, func(now time.Time) (*write, error) {
-		if e, err = l.toReshard(r.GetJob()); err != nil {
+		if e, err = l.toReshard(ctx, r.GetJob()); err != nil {
+			return nil, err
+		}
+		if err := mayControl(ctx, e); err != nil {
 			return nil, err
 		}
 		return l.requestShards(e, int(r.GetShards()), now)
@@ -31,17 +34,17 @@ func (c *control) Reshard(ctx context.Context, r *proto.ReshardRequest) (*proto.
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.status(e, time.Now(), false), nil
+	return l.statusFor(ctx, e, time.Now(), false), nil
 }
 
 // toReshard finds a job by its name. That of a follower stands for its newest job.
-func (l *leader) toReshard(name string) (*entry, error) {
+func (l *leader) toReshard(ctx context.Context, name string) (*entry, error) {
 	for _, e := range slices.Backward(l.entries) {
 		if l.follows(e) && name == l.follower.Name() {
 			return e, nil
 		}
 	}
-	return l.get(name)
+	return l.get(ctx, name)
 }
 
 // follows reports whether a job is one of those that the follower begins.

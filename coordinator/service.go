@@ -84,6 +84,8 @@ type Service struct {
 	replaceAfter  time.Duration
 	oneVersion    bool
 	checkpointDir string // see Config
+	allowed       Places // likewise
+	keepJobs      int    // likewise
 	// metricsAddress: see Config.
 	metricsAddress string
 	surroundings   Surroundings // see Config
@@ -117,6 +119,8 @@ func New(cfg Config) (*Service, error) {
 	cfg = cfg.withDefaults()
 	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, oneVersion: cfg.OneVersion, metricsAddress: cfg.MetricsAddress, surroundings: cfg.Surroundings, publisher: cfg.Publisher, chainedRows: cfg.ChainedRows}
 	s.checkpointDir = cfg.CheckpointDir
+	s.allowed = cfg.Allowed
+	s.keepJobs = cfg.KeepJobs
 	if cfg.Publish != "" {
 		j, err := job.FromJSON(cfg.Submit)
 		if err != nil {
@@ -131,6 +135,10 @@ func New(cfg Config) (*Service, error) {
 		}
 	}
 	s.listener = cfg.Identity.Bound(s.listener, identity.ConnectionsMax, identity.AddressConnectionsMax)
+	s.self = store.Candidate{Node: cfg.Node, Address: cmp.Or(cfg.Advertise, cfg.Identity.Announced(cfg.Listen, s.Addr()))}
+	if err := cfg.checkHost(s.self.Address); err != nil {
+		return nil, errors.Join(err, s.listener.Close())
+	}
 	if s.store == nil {
 		if s.store, err = store.OpenEtcd(cfg.Etcd, cfg.etcdCredentials()); err != nil {
 			s.listener.Close()
@@ -138,8 +146,6 @@ func New(cfg Config) (*Service, error) {
 		}
 		s.owned = true
 	}
-	s.self = store.Candidate{Node: cfg.Node, Address: cfg.Advertise}
-	s.self.Address = cmp.Or(s.self.Address, s.Addr())
 	s.metrics = newMetrics(cfg.Registerer)
 	s.server = grpc.NewServer(append(cfg.Identity.Interceptors(cfg.Logger),
 		grpc.Creds(cfg.Identity.Listener()),

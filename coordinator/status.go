@@ -52,6 +52,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 	if withSpec && e.phase() == proto.Phase_PHASE_DONE {
 		s.Snapshot = e.snapshot
 	}
+	s.Owner = e.submitted.Owner
 	s.Detail = l.detail(e, now)
 	s.Publication = l.publicationOf(e)
 	if e == l.outdated {
@@ -242,6 +243,9 @@ func (l *leader) startDetail(r *run, now time.Time) string {
 	}
 	if r.checkpoints.resuming && r.position.resumes {
 		waits = append(waits, strings.TrimSuffix("looks for a checkpoint to continue from: "+r.checkpoints.unlisted, ": "))
+	}
+	if r.checkpoints.awaitsPlace() {
+		waits = append(waits, "waits until its checkpoints can be written: "+r.checkpoints.failure)
 	}
 	if len(waits) == 0 && r.checkpoints.place == placeTrying {
 		waits = append(waits, "checks whether checkpoints can be written")

@@ -1965,9 +1965,15 @@ type JobStatus struct {
 	// JSON: the frontier that the search of a serving budget has found.
 	Frontier []byte `protobuf:"bytes,101,opt,name=frontier,proto3" json:"frontier,omitempty"`
 	// JSON: the blend of a job with an event log, and its scores. From then on the job trains on the newest events.
-	Recommender   []byte      `protobuf:"bytes,110,opt,name=recommender,proto3" json:"recommender,omitempty"`
-	FinalStage    *FinalStage `protobuf:"bytes,120,opt,name=final_stage,json=finalStage,proto3" json:"final_stage,omitempty"` // absent until that stage begins
-	Snapshot      []byte      `protobuf:"bytes,130,opt,name=snapshot,proto3" json:"snapshot,omitempty"`                       // of a job that is done, for the steps after training: see WorkerReport
+	Recommender []byte      `protobuf:"bytes,110,opt,name=recommender,proto3" json:"recommender,omitempty"`
+	FinalStage  *FinalStage `protobuf:"bytes,120,opt,name=final_stage,json=finalStage,proto3" json:"final_stage,omitempty"` // absent until that stage begins
+	Snapshot    []byte      `protobuf:"bytes,130,opt,name=snapshot,proto3" json:"snapshot,omitempty"`                       // of a job that is done, for the steps after training: see WorkerReport
+	// The names in the certificates of those who have submitted and cancelled the job, if they are known.
+	Owner       string `protobuf:"bytes,140,opt,name=owner,proto3" json:"owner,omitempty"`
+	CancelledBy string `protobuf:"bytes,141,opt,name=cancelled_by,json=cancelledBy,proto3" json:"cancelled_by,omitempty"`
+	// These two are only in answers about one job. foreign says that it belongs to somebody other than the caller.
+	Foreign       bool     `protobuf:"varint,142,opt,name=foreign,proto3" json:"foreign,omitempty"`
+	Namesakes     []string `protobuf:"bytes,143,rep,name=namesakes,proto3" json:"namesakes,omitempty"` // the other people who have a job of this name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2320,6 +2326,34 @@ func (x *JobStatus) GetFinalStage() *FinalStage {
 func (x *JobStatus) GetSnapshot() []byte {
 	if x != nil {
 		return x.Snapshot
+	}
+	return nil
+}
+
+func (x *JobStatus) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *JobStatus) GetCancelledBy() string {
+	if x != nil {
+		return x.CancelledBy
+	}
+	return ""
+}
+
+func (x *JobStatus) GetForeign() bool {
+	if x != nil {
+		return x.Foreign
+	}
+	return false
+}
+
+func (x *JobStatus) GetNamesakes() []string {
+	if x != nil {
+		return x.Namesakes
 	}
 	return nil
 }
@@ -3709,6 +3743,7 @@ type Errand struct {
 	Contest []byte `protobuf:"bytes,11,opt,name=contest,proto3" json:"contest,omitempty"`
 	// JSON: files of earlier days, which the publishing gate is to check against the checkpoint before a retraining reads them.
 	Review        []byte `protobuf:"bytes,12,opt,name=review,proto3" json:"review,omitempty"`
+	Fence         *Fence `protobuf:"bytes,90,opt,name=fence,proto3" json:"fence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3823,6 +3858,13 @@ func (x *Errand) GetContest() []byte {
 func (x *Errand) GetReview() []byte {
 	if x != nil {
 		return x.Review
+	}
+	return nil
+}
+
+func (x *Errand) GetFence() *Fence {
+	if x != nil {
+		return x.Fence
 	}
 	return nil
 }
@@ -5241,7 +5283,8 @@ type GroupOrder struct {
 	// which; it must leave service and not come back with its data.
 	Diverged string `protobuf:"bytes,42,opt,name=diverged,proto3" json:"diverged,omitempty"`
 	// recomputes: the workers compute lost steps before notify_version again, so a sole replica need not log them.
-	Recomputes    bool `protobuf:"varint,80,opt,name=recomputes,proto3" json:"recomputes,omitempty"`
+	Recomputes    bool   `protobuf:"varint,80,opt,name=recomputes,proto3" json:"recomputes,omitempty"`
+	Fence         *Fence `protobuf:"bytes,90,opt,name=fence,proto3" json:"fence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5372,6 +5415,13 @@ func (x *GroupOrder) GetRecomputes() bool {
 		return x.Recomputes
 	}
 	return false
+}
+
+func (x *GroupOrder) GetFence() *Fence {
+	if x != nil {
+		return x.Fence
+	}
+	return nil
 }
 
 type RestoreSource struct {
@@ -6389,6 +6439,7 @@ type WorkerOrder struct {
 	// TASK_INSPECT: with take_snapshot, the worker only lists the files. snapshot is the list that all workers then go by.
 	TakeSnapshot  bool   `protobuf:"varint,82,opt,name=take_snapshot,json=takeSnapshot,proto3" json:"take_snapshot,omitempty"`
 	Snapshot      []byte `protobuf:"bytes,83,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	Fence         *Fence `protobuf:"bytes,90,opt,name=fence,proto3" json:"fence,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6601,6 +6652,13 @@ func (x *WorkerOrder) GetTakeSnapshot() bool {
 func (x *WorkerOrder) GetSnapshot() []byte {
 	if x != nil {
 		return x.Snapshot
+	}
+	return nil
+}
+
+func (x *WorkerOrder) GetFence() *Fence {
+	if x != nil {
+		return x.Fence
 	}
 	return nil
 }
@@ -6835,6 +6893,59 @@ func (*EvaluationAck) Descriptor() ([]byte, []int) {
 	return file_proto_coordinator_proto_rawDescGZIP(), []int{68}
 }
 
+// Fence has the folders and URLs to which a job is confined. A job without one has the rights of the processes.
+type Fence struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Read          []string               `protobuf:"bytes,1,rep,name=read,proto3" json:"read,omitempty"`
+	Write         []string               `protobuf:"bytes,2,rep,name=write,proto3" json:"write,omitempty"` // these may be read, too
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Fence) Reset() {
+	*x = Fence{}
+	mi := &file_proto_coordinator_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Fence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Fence) ProtoMessage() {}
+
+func (x *Fence) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_coordinator_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Fence.ProtoReflect.Descriptor instead.
+func (*Fence) Descriptor() ([]byte, []int) {
+	return file_proto_coordinator_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *Fence) GetRead() []string {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
+func (x *Fence) GetWrite() []string {
+	if x != nil {
+		return x.Write
+	}
+	return nil
+}
+
 var File_proto_coordinator_proto protoreflect.FileDescriptor
 
 const file_proto_coordinator_proto_rawDesc = "" +
@@ -6981,7 +7092,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04zone\x18\x1d \x01(\tR\x04zone\x12\x18\n" +
 	"\aavoided\x18\x1e \x01(\tR\aavoided\x12\x14\n" +
 	"\x05lanes\x18\x1f \x01(\rR\x05lanes\x12\x14\n" +
-	"\x05speed\x18  \x01(\x01R\x05speed\"\xf6\f\n" +
+	"\x05speed\x18  \x01(\x01R\x05speed\"\xeb\r\n" +
 	"\tJobStatus\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x16\n" +
@@ -7037,7 +7148,11 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\vrecommender\x18n \x01(\fR\vrecommender\x126\n" +
 	"\vfinal_stage\x18x \x01(\v2\x15.fathom.v1.FinalStageR\n" +
 	"finalStage\x12\x1b\n" +
-	"\bsnapshot\x18\x82\x01 \x01(\fR\bsnapshot\"\xd2\x01\n" +
+	"\bsnapshot\x18\x82\x01 \x01(\fR\bsnapshot\x12\x15\n" +
+	"\x05owner\x18\x8c\x01 \x01(\tR\x05owner\x12\"\n" +
+	"\fcancelled_by\x18\x8d\x01 \x01(\tR\vcancelledBy\x12\x19\n" +
+	"\aforeign\x18\x8e\x01 \x01(\bR\aforeign\x12\x1d\n" +
+	"\tnamesakes\x18\x8f\x01 \x03(\tR\tnamesakes\"\xd2\x01\n" +
 	"\n" +
 	"FinalStage\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\tR\bmeasured\x12\x18\n" +
@@ -7174,7 +7289,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\vmemory_full\x18\x1c \x01(\bR\n" +
 	"memoryFull\x12\x18\n" +
 	"\aleaving\x18\x1d \x01(\bR\aleaving\x12/\n" +
-	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\x86\x03\n" +
+	"\x06errand\x18< \x01(\v2\x17.fathom.v1.ErrandReportR\x06errand\"\xae\x03\n" +
 	"\x06Errand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
 	"\n" +
@@ -7191,7 +7306,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"sort_range\x18\n" +
 	" \x01(\rH\x00R\tsortRange\x88\x01\x01\x12\x18\n" +
 	"\acontest\x18\v \x01(\fR\acontest\x12\x16\n" +
-	"\x06review\x18\f \x01(\fR\x06reviewB\r\n" +
+	"\x06review\x18\f \x01(\fR\x06review\x12&\n" +
+	"\x05fence\x18Z \x01(\v2\x10.fathom.v1.FenceR\x05fenceB\r\n" +
 	"\v_sort_range\"N\n" +
 	"\n" +
 	"StoredFile\x12\x12\n" +
@@ -7332,7 +7448,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x18\n" +
 	"\areplica\x18\x14 \x01(\rR\areplica\x12#\n" +
-	"\x04role\x18\x15 \x01(\x0e2\x0f.fathom.v1.RoleR\x04role\"\xdd\x03\n" +
+	"\x04role\x18\x15 \x01(\x0e2\x0f.fathom.v1.RoleR\x04role\"\x85\x04\n" +
 	"\n" +
 	"GroupOrder\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
@@ -7352,7 +7468,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\bdiverged\x18* \x01(\tR\bdiverged\x12\x1e\n" +
 	"\n" +
 	"recomputes\x18P \x01(\bR\n" +
-	"recomputes\"\x99\x02\n" +
+	"recomputes\x12&\n" +
+	"\x05fence\x18Z \x01(\v2\x10.fathom.v1.FenceR\x05fence\"\x99\x02\n" +
 	"\rRestoreSource\x12\x1a\n" +
 	"\blocation\x18\x01 \x01(\tR\blocation\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x04R\x04step\x12\x12\n" +
@@ -7440,7 +7557,7 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x06key_hi\x18\x03 \x01(\x04R\x05keyHi\x12+\n" +
 	"\amembers\x18\x04 \x03(\v2\x11.fathom.v1.MemberR\amembers\x12\x16\n" +
 	"\x06leader\x18\x05 \x01(\tR\x06leader\x12\x14\n" +
-	"\x05dense\x18\x06 \x03(\rR\x05dense\"\x90\x06\n" +
+	"\x05dense\x18\x06 \x03(\rR\x05dense\"\xb8\x06\n" +
 	"\vWorkerOrder\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x04R\x03run\x12\x12\n" +
@@ -7472,7 +7589,8 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\aopening\x18P \x01(\x04R\aopening\x12\x14\n" +
 	"\x05files\x18Q \x03(\aR\x05files\x12#\n" +
 	"\rtake_snapshot\x18R \x01(\bR\ftakeSnapshot\x12\x1a\n" +
-	"\bsnapshot\x18S \x01(\fR\bsnapshot\"x\n" +
+	"\bsnapshot\x18S \x01(\fR\bsnapshot\x12&\n" +
+	"\x05fence\x18Z \x01(\v2\x10.fathom.v1.FenceR\x05fence\"x\n" +
 	"\bEndedJob\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12&\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x10.fathom.v1.PhaseR\x05phase\x12\x14\n" +
@@ -7492,7 +7610,10 @@ const file_proto_coordinator_proto_rawDesc = "" +
 	"\x05round\x18\x15 \x01(\x04R\x05round\x12\x16\n" +
 	"\x06survey\x18\x16 \x01(\fR\x06survey\x12'\n" +
 	"\x0ffirst_candidate\x18\x17 \x01(\rR\x0efirstCandidate\"\x0f\n" +
-	"\rEvaluationAck*\xe5\x01\n" +
+	"\rEvaluationAck\"1\n" +
+	"\x05Fence\x12\x12\n" +
+	"\x04read\x18\x01 \x03(\tR\x04read\x12\x14\n" +
+	"\x05write\x18\x02 \x03(\tR\x05write*\xe5\x01\n" +
 	"\x05Phase\x12\x15\n" +
 	"\x11PHASE_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rPHASE_PENDING\x10\x01\x12\x12\n" +
@@ -7555,7 +7676,7 @@ func file_proto_coordinator_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_coordinator_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
+var file_proto_coordinator_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
 var file_proto_coordinator_proto_goTypes = []any{
 	(Phase)(0),                // 0: fathom.v1.Phase
 	(Role)(0),                 // 1: fathom.v1.Role
@@ -7630,7 +7751,8 @@ var file_proto_coordinator_proto_goTypes = []any{
 	(*EndedJob)(nil),          // 70: fathom.v1.EndedJob
 	(*EvaluationBlock)(nil),   // 71: fathom.v1.EvaluationBlock
 	(*EvaluationAck)(nil),     // 72: fathom.v1.EvaluationAck
-	nil,                       // 73: fathom.v1.Score.ValuesEntry
+	(*Fence)(nil),             // 73: fathom.v1.Fence
+	nil,                       // 74: fathom.v1.Score.ValuesEntry
 }
 var file_proto_coordinator_proto_depIdxs = []int32{
 	27, // 0: fathom.v1.ListReply.jobs:type_name -> fathom.v1.JobStatus
@@ -7657,7 +7779,7 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	18, // 21: fathom.v1.JobStatus.resharding:type_name -> fathom.v1.Resharding
 	28, // 22: fathom.v1.JobStatus.final_stage:type_name -> fathom.v1.FinalStage
 	36, // 23: fathom.v1.FinalStage.level:type_name -> fathom.v1.Calibration
-	73, // 24: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
+	74, // 24: fathom.v1.Score.values:type_name -> fathom.v1.Score.ValuesEntry
 	36, // 25: fathom.v1.Score.calibration:type_name -> fathom.v1.Calibration
 	35, // 26: fathom.v1.Score.reliability:type_name -> fathom.v1.ScoreBin
 	34, // 27: fathom.v1.Score.tasks:type_name -> fathom.v1.Score
@@ -7668,75 +7790,78 @@ var file_proto_coordinator_proto_depIdxs = []int32{
 	44, // 32: fathom.v1.NodeReport.errand:type_name -> fathom.v1.ErrandReport
 	27, // 33: fathom.v1.Errand.job:type_name -> fathom.v1.JobStatus
 	43, // 34: fathom.v1.Errand.verify_files:type_name -> fathom.v1.StoredFile
-	37, // 35: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
-	46, // 36: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
-	48, // 37: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
-	47, // 38: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
-	51, // 39: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
-	54, // 40: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
-	55, // 41: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
-	50, // 42: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
-	33, // 43: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
-	40, // 44: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
-	33, // 45: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
-	31, // 46: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
-	53, // 47: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
-	30, // 48: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
-	52, // 49: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
-	58, // 50: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
-	69, // 51: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
-	42, // 52: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
-	1,  // 53: fathom.v1.Member.role:type_name -> fathom.v1.Role
-	57, // 54: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
-	61, // 55: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
-	59, // 56: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
-	60, // 57: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
-	63, // 58: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
-	67, // 59: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
-	62, // 60: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
-	65, // 61: fathom.v1.Table.columns:type_name -> fathom.v1.Column
-	64, // 62: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
-	66, // 63: fathom.v1.Column.init:type_name -> fathom.v1.Init
-	66, // 64: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
-	57, // 65: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
-	2,  // 66: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
-	68, // 67: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
-	70, // 68: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
-	36, // 69: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
-	0,  // 70: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
-	4,  // 71: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
-	6,  // 72: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
-	8,  // 73: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
-	8,  // 74: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
-	9,  // 75: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
-	23, // 76: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
-	24, // 77: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
-	19, // 78: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
-	8,  // 79: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
-	10, // 80: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
-	12, // 81: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
-	17, // 82: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
-	41, // 83: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
-	71, // 84: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
-	5,  // 85: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
-	7,  // 86: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
-	27, // 87: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
-	27, // 88: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
-	27, // 89: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
-	25, // 90: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
-	26, // 91: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
-	20, // 92: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
-	21, // 93: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
-	13, // 94: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
-	13, // 95: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
-	27, // 96: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
-	56, // 97: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
-	72, // 98: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
-	85, // [85:99] is the sub-list for method output_type
-	71, // [71:85] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	73, // 35: fathom.v1.Errand.fence:type_name -> fathom.v1.Fence
+	37, // 36: fathom.v1.GroupReport.tables:type_name -> fathom.v1.TableStatus
+	46, // 37: fathom.v1.GroupReport.checkpoint:type_name -> fathom.v1.CheckpointReport
+	48, // 38: fathom.v1.GroupReport.marks:type_name -> fathom.v1.HashMark
+	47, // 39: fathom.v1.CheckpointReport.file:type_name -> fathom.v1.CheckpointFile
+	51, // 40: fathom.v1.WorkerReport.data:type_name -> fathom.v1.DataReport
+	54, // 41: fathom.v1.WorkerReport.lanes:type_name -> fathom.v1.LaneReport
+	55, // 42: fathom.v1.WorkerReport.failure:type_name -> fathom.v1.Failure
+	50, // 43: fathom.v1.WorkerReport.fields:type_name -> fathom.v1.FieldMeasures
+	33, // 44: fathom.v1.WorkerReport.notices:type_name -> fathom.v1.Notice
+	40, // 45: fathom.v1.DataReport.splits:type_name -> fathom.v1.SplitInfo
+	33, // 46: fathom.v1.DataReport.notices:type_name -> fathom.v1.Notice
+	31, // 47: fathom.v1.DataReport.parts:type_name -> fathom.v1.Part
+	53, // 48: fathom.v1.DataReport.vectors:type_name -> fathom.v1.FieldVectors
+	30, // 49: fathom.v1.DataReport.fields:type_name -> fathom.v1.FieldStatus
+	52, // 50: fathom.v1.DataReport.fits:type_name -> fathom.v1.FieldFit
+	58, // 51: fathom.v1.NodeOrder.groups:type_name -> fathom.v1.GroupOrder
+	69, // 52: fathom.v1.NodeOrder.worker:type_name -> fathom.v1.WorkerOrder
+	42, // 53: fathom.v1.NodeOrder.errand:type_name -> fathom.v1.Errand
+	1,  // 54: fathom.v1.Member.role:type_name -> fathom.v1.Role
+	57, // 55: fathom.v1.GroupOrder.members:type_name -> fathom.v1.Member
+	61, // 56: fathom.v1.GroupOrder.schema:type_name -> fathom.v1.Schema
+	59, // 57: fathom.v1.GroupOrder.restore:type_name -> fathom.v1.RestoreSource
+	60, // 58: fathom.v1.GroupOrder.checkpoint:type_name -> fathom.v1.CheckpointOrder
+	73, // 59: fathom.v1.GroupOrder.fence:type_name -> fathom.v1.Fence
+	63, // 60: fathom.v1.Schema.tables:type_name -> fathom.v1.Table
+	67, // 61: fathom.v1.Schema.dense:type_name -> fathom.v1.DenseTensor
+	62, // 62: fathom.v1.Schema.freeze:type_name -> fathom.v1.Freeze
+	65, // 63: fathom.v1.Table.columns:type_name -> fathom.v1.Column
+	64, // 64: fathom.v1.Table.carry:type_name -> fathom.v1.Carry
+	66, // 65: fathom.v1.Column.init:type_name -> fathom.v1.Init
+	66, // 66: fathom.v1.DenseTensor.init:type_name -> fathom.v1.Init
+	57, // 67: fathom.v1.ShardRoute.members:type_name -> fathom.v1.Member
+	2,  // 68: fathom.v1.WorkerOrder.task:type_name -> fathom.v1.Task
+	68, // 69: fathom.v1.WorkerOrder.routes:type_name -> fathom.v1.ShardRoute
+	70, // 70: fathom.v1.WorkerOrder.ended:type_name -> fathom.v1.EndedJob
+	36, // 71: fathom.v1.WorkerOrder.calibration:type_name -> fathom.v1.Calibration
+	73, // 72: fathom.v1.WorkerOrder.fence:type_name -> fathom.v1.Fence
+	0,  // 73: fathom.v1.EndedJob.phase:type_name -> fathom.v1.Phase
+	4,  // 74: fathom.v1.Control.Submit:input_type -> fathom.v1.SubmitRequest
+	6,  // 75: fathom.v1.Control.List:input_type -> fathom.v1.ListRequest
+	8,  // 76: fathom.v1.Control.Status:input_type -> fathom.v1.StatusRequest
+	8,  // 77: fathom.v1.Control.Watch:input_type -> fathom.v1.StatusRequest
+	9,  // 78: fathom.v1.Control.Cancel:input_type -> fathom.v1.CancelRequest
+	23, // 79: fathom.v1.Control.Nodes:input_type -> fathom.v1.NodesRequest
+	24, // 80: fathom.v1.Control.Drain:input_type -> fathom.v1.DrainRequest
+	19, // 81: fathom.v1.Control.Checkpoint:input_type -> fathom.v1.CheckpointRequest
+	8,  // 82: fathom.v1.Control.Groups:input_type -> fathom.v1.StatusRequest
+	10, // 83: fathom.v1.Followers.Follow:input_type -> fathom.v1.FollowRequest
+	12, // 84: fathom.v1.Followers.Following:input_type -> fathom.v1.FollowingRequest
+	17, // 85: fathom.v1.Shards.Reshard:input_type -> fathom.v1.ReshardRequest
+	41, // 86: fathom.v1.Membership.Join:input_type -> fathom.v1.NodeReport
+	71, // 87: fathom.v1.Membership.ReportEvaluation:input_type -> fathom.v1.EvaluationBlock
+	5,  // 88: fathom.v1.Control.Submit:output_type -> fathom.v1.SubmitReply
+	7,  // 89: fathom.v1.Control.List:output_type -> fathom.v1.ListReply
+	27, // 90: fathom.v1.Control.Status:output_type -> fathom.v1.JobStatus
+	27, // 91: fathom.v1.Control.Watch:output_type -> fathom.v1.JobStatus
+	27, // 92: fathom.v1.Control.Cancel:output_type -> fathom.v1.JobStatus
+	25, // 93: fathom.v1.Control.Nodes:output_type -> fathom.v1.NodesReply
+	26, // 94: fathom.v1.Control.Drain:output_type -> fathom.v1.NodeStatus
+	20, // 95: fathom.v1.Control.Checkpoint:output_type -> fathom.v1.CheckpointInfo
+	21, // 96: fathom.v1.Control.Groups:output_type -> fathom.v1.GroupsReply
+	13, // 97: fathom.v1.Followers.Follow:output_type -> fathom.v1.Follower
+	13, // 98: fathom.v1.Followers.Following:output_type -> fathom.v1.Follower
+	27, // 99: fathom.v1.Shards.Reshard:output_type -> fathom.v1.JobStatus
+	56, // 100: fathom.v1.Membership.Join:output_type -> fathom.v1.NodeOrder
+	72, // 101: fathom.v1.Membership.ReportEvaluation:output_type -> fathom.v1.EvaluationAck
+	88, // [88:102] is the sub-list for method output_type
+	74, // [74:88] is the sub-list for method input_type
+	74, // [74:74] is the sub-list for extension type_name
+	74, // [74:74] is the sub-list for extension extendee
+	0,  // [0:74] is the sub-list for field type_name
 }
 
 func init() { file_proto_coordinator_proto_init() }
@@ -7752,7 +7877,7 @@ func file_proto_coordinator_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_coordinator_proto_rawDesc), len(file_proto_coordinator_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   70,
+			NumMessages:   71,
 			NumExtensions: 0,
 			NumServices:   4,
 		},

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/replica"
@@ -97,6 +98,7 @@ func (c *capturer) capture(ctx context.Context, o *proto.CheckpointOrder) *proto
 // writeShard writes the view to a file of its own: no other attempt, and no other
 // replica in this one, uses the name.
 func (h *hostedGroup) writeShard(ctx context.Context, o *proto.CheckpointOrder, view *fsm.View) (_ *proto.CheckpointFile, err error) {
+	ctx = bucket.Confine(ctx, h.ordered().GetFence())
 	b, err := checkpoint.Open(ctx, o.GetLocation())
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/replica"
 )
@@ -57,7 +58,7 @@ func (s *seeder) build(ctx context.Context, from *proto.RestoreSource) (*fsm.Sta
 	if from.GetHeir() {
 		read = s.server.inherit
 	}
-	state, err := read(ctx, from, s.schema, keysOf(s.order))
+	state, err := read(bucket.Confine(ctx, s.order.GetFence()), from, s.schema, keysOf(s.order))
 	switch {
 	case err == nil:
 		return state, nil

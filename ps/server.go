@@ -85,7 +85,10 @@ func New(cfg Config) (*Server, error) {
 	} else if mux, err = replica.ListenMux(cfg.Listen, cfg.Identity); err != nil {
 		return nil, errors.Join(err, unlock())
 	}
-	cfg.Advertise = cmp.Or(cfg.Advertise, mux.Addr())
+	cfg.Advertise = cmp.Or(cfg.Advertise, cfg.Identity.Announced(cfg.Listen, mux.Addr()))
+	if err := cfg.Identity.CheckHost(cfg.Advertise); err != nil {
+		return nil, errors.Join(err, mux.Close(), unlock())
+	}
 	session := client.NewSession(cfg.Coordinators, cfg.Logger, cfg.dialOptions()...)
 	session.RunErrands(cfg.Errands)
 	s := &Server{

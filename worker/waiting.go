@@ -28,7 +28,7 @@ func (s *assignment) persist(ctx context.Context) error {
 		return fmt.Errorf("read the ordered job: %w", err)
 	}
 	a, begun := s.agent, s.order.GetDataDigest() != ""
-	ctx = a.snapshot.Pin(ctx)
+	ctx = bucket.Confine(a.snapshot.Pin(ctx), s.order.GetFence())
 	if files := s.order.GetFiles(); len(files) > 0 {
 		ctx, _ = dataset.WithListing(ctx, files)
 	}

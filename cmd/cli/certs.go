@@ -57,7 +57,7 @@ func (a *app) newCertsIssue() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "issue ROLE NAME",
-		Short: "Sign a certificate for etcd, coordinator, ps, worker, serve, client, tracker, admin or viewer",
+		Short: "Sign a certificate for etcd, coordinator, ps, worker, serve, client, tracker, admin, submitter or viewer",
 		Args:  cobra.ExactArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
 			r.Role, r.Name = identity.Role(args[0]), args[1]

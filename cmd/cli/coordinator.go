@@ -105,7 +105,7 @@ func (a *app) newCoordinator() *cobra.Command {
 					}
 				}
 				if page {
-					c.besides = append(c.besides, a.watcher(p, cmp.Or(cfg.Advertise, s.Addr())))
+					c.besides = append(c.besides, a.watcher(p, cmp.Or(cfg.Advertise, p.Identity.Announced(cfg.Listen, s.Addr()))))
 				}
 				return c, []string{"listen", s.Addr()}, nil
 			})
@@ -125,6 +125,10 @@ func (a *app) newCoordinator() *cobra.Command {
 	cmd.Flags().StringVar(&workers, "workers-job", "", "on Kubernetes: name of the workers' Job, which the coordinator scales as training needs it")
 	cmd.Flags().DurationVar(&cfg.ReplaceAfter, "replace-after", time.Minute, "how long a parameter server may be unreachable before its replicas are rebuilt on other servers")
 	cmd.Flags().StringVar(&cfg.CheckpointDir, "checkpoint-dir", "", "absolute path or URL that all processes reach, for the checkpoints and trained models of jobs without spec.checkpoint.dir")
+	cmd.Flags().IntVar(&cfg.KeepJobs, "keep-jobs", 100, "how many of each person's ended jobs keep their models in --checkpoint-dir; 0 keeps all")
+	cmd.Flags().StringArrayVar(&cfg.Allowed.Data, "allow-data", nil, "absolute path or URL of a `PLACE` from which a submitter's jobs may read data and models; repeatable, and {user} stands for the submitter")
+	cmd.Flags().StringArrayVar(&cfg.Allowed.Checkpoints, "allow-checkpoints", nil, "`PLACE` that a submitter may use for spec.checkpoint.dir, written as for --allow-data")
+	cmd.Flags().StringArrayVar(&cfg.Allowed.Stores, "allow-stores", nil, "`PLACE` to which a submitter may publish, written as for --allow-data")
 	cmd.Flags().BoolVar(&page, "page", false, "show the cluster and its jobs in the browser, at /page of the metrics' address")
 	cmd.Flags().StringVar(&etcdData, "embedded-etcd", "", "run etcd inside this process with its data in this directory")
 	cmd.MarkFlagsMutuallyExclusive("etcd", "embedded-etcd")

@@ -179,6 +179,7 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 	if err != nil {
 		return nil, err
 	}
+	a.tellWhose(s)
 	switch s.GetPhase() {
 	case proto.Phase_PHASE_DONE:
 		m, err := finish.New(s, o.Root)
@@ -186,8 +187,12 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 			return nil, err
 		}
 		return m.Export(ctx, dir, o, func() (*export.Manifest, error) {
-			if _, err := c.Groups(ctx, s.GetJob()); status.Code(err) != codes.FailedPrecondition {
+			mayScan := self == nil || self.Identity().Role != identity.Submitter
+			if _, err := c.Groups(ctx, client.NameOf(s)); (mayScan || m.Checkpoint == "") && status.Code(err) != codes.FailedPrecondition {
 				return a.exportServers(ctx, c, self, s, dir, func(float64) {})
+			}
+			if why := s.GetCheckpointError(); m.Checkpoint == "" && why != "" {
+				return nil, fmt.Errorf("the servers do not hold job %s any more, and no checkpoint has its model: %s; train it again", s.GetJob(), why)
 			}
 			if m.Checkpoint == "" {
 				return nil, fmt.Errorf("the servers do not hold job %s any more, and no checkpoint has its model: train it again with spec.checkpoint.dir or --publish", s.GetJob())
@@ -198,7 +203,7 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 		return nil, fault.Input(fmt.Errorf("job %s has no trained model: it is %s; export its newest checkpoint with --checkpoint", s.GetJob(), report.Phase(s.GetPhase())))
 	}
 	// Training continues on the servers, so only a checkpoint has a consistent state.
-	info, err := c.Checkpoint(ctx, s.GetJob())
+	info, err := c.Checkpoint(ctx, client.NameOf(s))
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ var flagGroups = []struct{ title, names string }{
 	{"Resource", `rows waiting train-rows worker-cpu worker-memory worker-scratch server-cpu server-memory server-scratch server-storage
 		coordinator-memory coordinator-scratch etcd-storage storage-class data-claim table-cache realtime`},
 	{"Recovery", "resume from-checkpoint restore replace-lost-nodes"},
-	{"Security", "credentials env-secret secret secrets ca-secret etcd-secret issuer audit-file plain insecure"},
+	{"Security", "credentials env-secret secret secrets ca-secret etcd-secret issuer allow-data allow-checkpoints allow-stores audit-file plain insecure"},
 	{"Monitoring", `page page-host page-annotation tensorboard metrics advertise-metrics pod-monitor
 		log-requests log-sample log-keep log-level profile`},
 }

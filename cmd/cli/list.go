@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -30,14 +31,33 @@ func (a *app) newList() *cobra.Command {
 			}
 			return writeJSON(a.out, all)
 		}
-		rows := [][]string{{"job", "phase", "step", "valid auc", "age"}}
-		for _, s := range jobs {
-			rows = append(rows, a.listRow(s))
-		}
-		a.printLines(show.Columns("llrrr", rows))
+		a.printLines(a.listLines(jobs))
 		a.tellFollowed(ctx, c)
 		return nil
 	})
+}
+
+// listLines has a column of owners if any job has one.
+func (a *app) listLines(jobs []*proto.JobStatus) []string {
+	rows := [][]string{{"job", "phase", "step", "valid auc", "age"}}
+	owners := []string{"owner"}
+	known := false
+	for _, s := range jobs {
+		rows = append(rows, a.listRow(s))
+		owner := cmp.Or(s.GetOwner(), "-")
+		if by := s.GetCancelledBy(); by != "" {
+			owner += " (cancelled by " + by + ")"
+		}
+		owners = append(owners, owner)
+		known = known || owner != "-"
+	}
+	if !known {
+		return show.Columns("llrrr", rows)
+	}
+	for i := range rows {
+		rows[i] = append(rows[i], owners[i])
+	}
+	return show.Columns("llrrrl", rows)
 }
 
 func (a *app) listRow(s *proto.JobStatus) []string {

@@ -79,7 +79,7 @@ func askToReshard(ctx context.Context, c client.API, job string, shards int) (*p
 func (a *app) awaitResharding(ctx context.Context, c client.API, s *proto.JobStatus) (*proto.JobStatus, error) {
 	to, told := s.GetResharding().GetTo(), false
 	over := errors.New("the resharding is over")
-	err := c.Watch(ctx, s.GetJob(), func(now *proto.JobStatus) error {
+	err := c.Watch(ctx, client.NameOf(s), func(now *proto.JobStatus) error {
 		s = now
 		if r := s.GetResharding(); r.GetTo() != to || r.GetState() == proto.Resharding_STATE_DONE || r.GetState() == proto.Resharding_STATE_FAILED {
 			return over

@@ -116,7 +116,7 @@ func TestRolesMayWhatTheirTableSays(t *testing.T) {
 	allowed := map[string][]string{} // calls by who may make them
 	for _, call := range calls {
 		var who []string
-		for _, role := range []identity.Role{identity.Admin, identity.Viewer, identity.Worker, identity.PS, identity.Coordinator, identity.Etcd} {
+		for _, role := range []identity.Role{identity.Admin, identity.Submitter, identity.Viewer, identity.Worker, identity.PS, identity.Coordinator, identity.Etcd} {
 			if may(role, call) {
 				who = append(who, string(role))
 			}

@@ -56,6 +56,7 @@ func (a *app) printStatus(o output, s *proto.JobStatus) error {
 		return writeJSON(a.out, report.StatusOf(s))
 	}
 	printEscaped(a.out, progress.Lines(s, nil, 80))
+	printEscaped(a.out, report.OwnerLines(s))
 	a.printLines(report.PlaceLines(s))
 	if s.GetError() != "" {
 		fmt.Fprintln(a.out, "error: "+text.Lines(s.GetError()))

@@ -28,11 +28,19 @@ JSON object per line, and the result goes to standard output.`,
 		p := progress.New(a.err, o == outputJSON, a.now)
 		s, err := train.Follow(ctx, c, job, p)
 		p.Close()
+		a.tellWhose(s)
 		if err != nil {
 			return err
 		}
 		return a.printDone(o, s)
 	})
+}
+
+// tellWhose names the owner of a job that somebody could take for another one.
+func (a *app) tellWhose(s *proto.JobStatus) {
+	if s.GetForeign() || len(s.GetNamesakes()) > 0 {
+		printEscaped(a.err, report.OwnerLines(s))
+	}
 }
 
 // printDone is printFollowed for the last status of a job on a cluster.

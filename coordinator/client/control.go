@@ -256,7 +256,9 @@ func (c *Control) Watch(ctx context.Context, job string, f func(*proto.JobStatus
 				if s, err = stream.Recv(); err != nil {
 					break
 				}
-				heard, patient, job = true, watchPatience, s.GetJob() // the newest job may be another one later
+				heard = true
+				patient = watchPatience
+				job = NameOf(s) // the newest job may be another one later
 				if stop = f(s); stop != nil {
 					return nil
 				}
@@ -285,4 +287,12 @@ func Ended(p proto.Phase) bool {
 // Retryable reports whether a job has failed although neither its settings nor its data are at fault.
 func Retryable(s *proto.JobStatus) bool {
 	return s.GetPhase() == proto.Phase_PHASE_FAILED && !s.GetErrorIsInput()
+}
+
+// NameOf is the name by which further calls reach the job of a status, and no colleague's of the same name.
+func NameOf(s *proto.JobStatus) string {
+	if len(s.GetNamesakes()) == 0 {
+		return s.GetJob()
+	}
+	return s.GetOwner() + "/" + s.GetJob()
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator"
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
@@ -150,12 +151,21 @@ func (p *Publisher) prune(ctx context.Context, models string) error {
 		if err != nil {
 			return err
 		}
+		location := ""
+		if c := r.Checkpoints; c != nil && c.Newest != nil {
+			location = c.Newest.Location
+		}
+		if needed, err := continuous.Needed(ctx, name, location); err != nil {
+			return err
+		} else if needed {
+			continue // it goes with the next model
+		}
 		if err := remember(ctx, models, name, r); err != nil {
 			return err
 		}
 		err = artifact.WithBucket(ctx, models, func(b checkpoint.Bucket) error {
-			if c := r.Checkpoints; c != nil && c.Newest != nil {
-				_, below := checkpoint.Split(c.Newest.Location, 2)
+			if location != "" {
+				_, below := checkpoint.Split(location, 2)
 				run, _, _ := strings.Cut(below, "/")
 				if err := deleteRun(ctx, b, run); err != nil {
 					return err

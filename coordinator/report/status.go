@@ -50,6 +50,9 @@ type Status struct {
 	Spec        json.RawMessage `json:"spec,omitempty"`
 	// Outage is the fault of an object store or a volume that the job waits for, or has failed by.
 	Outage string `json:"outage,omitempty"`
+	// Owner and CancelledBy are the names in the certificates of those who have submitted and cancelled it.
+	Owner       string `json:"owner,omitempty"`
+	CancelledBy string `json:"cancelled_by,omitempty"`
 }
 
 // Publication is where a job's model goes: Model is empty until it is there, and Error is why the last attempt failed.
@@ -108,6 +111,7 @@ func StatusOf(s *proto.JobStatus) Status {
 		Scores: []Score{}, Part: s.GetPart(), Parts: PartsOf(s),
 		Created: unixNano(s.GetCreatedUnixNano()), Started: unixNano(s.GetStartedUnixNano()), Ended: unixNano(s.GetEndedUnixNano()),
 		IDs: idsOf(s), SpecDigest: s.GetSpecDigest(), ModelHash: s.GetModelHash(), Checkpoints: checkpointsOf(s),
+		Owner: s.GetOwner(), CancelledBy: s.GetCancelledBy(),
 	}
 	j.RestoredFrom, j.Resharding, j.Outage = s.GetRestoredFrom(), ReshardingOf(s), s.GetOutage()
 	if p := s.GetPublication(); p != nil {
@@ -186,4 +190,18 @@ func Phase(p proto.Phase) string {
 		return n
 	}
 	return "unknown"
+}
+
+// OwnerLines say who has submitted and cancelled a job, and who else has one of its name.
+func OwnerLines(s *proto.JobStatus) (lines []string) {
+	if s.GetOwner() != "" {
+		lines = append(lines, "job "+s.GetJob()+" was submitted by "+s.GetOwner())
+	}
+	if s.GetCancelledBy() != "" {
+		lines = append(lines, "it was cancelled by "+s.GetCancelledBy())
+	}
+	for _, owner := range s.GetNamesakes() {
+		lines = append(lines, owner+" has another job of this name: "+owner+"/"+s.GetJob())
+	}
+	return lines
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fathom-train/fathom/coordinator"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/worker"
@@ -125,9 +126,21 @@ func TestAFinishedModelOutlivesJobsThatNeverTrain(t *testing.T) {
 
 func TestAModelThatCannotBeKeptDoesNotBlockTheQueue(t *testing.T) {
 	withTeam(t, func(*cluster) {}, func(c team) {
-		c.submit("first", func(s *job.Spec) { s.Checkpoint.Dir = filepath.Join(os.DevNull, "checkpoints") })
-		c.contains(c.reaches("first", proto.Phase_PHASE_DONE).GetCheckpointError(), "not a directory")
-		c.contains(c.submit("next", func(*job.Spec) {}), "will replace the model of job first")
+		for _, name := range []string{"first", "second"} {
+			c.submit(name, func(s *job.Spec) {
+				s.Checkpoint.Dir = filepath.Join(os.DevNull, "checkpoints")
+				s.Cluster.OutageMinutes = 1
+			})
+		}
+		c.submit("next", func(*job.Spec) {})
+		next := c.reaches("next", proto.Phase_PHASE_DONE)
+		for _, name := range []string{"first", "second"} {
+			failed := c.reaches(name, proto.Phase_PHASE_FAILED)
+			c.contains(failed.GetError(), "not a directory")
+			if failed.GetEndedUnixNano() < next.GetEndedUnixNano() {
+				t.Errorf("job %s has held up the queue until its end", name)
+			}
+		}
 	})
 }
 
@@ -172,4 +185,42 @@ func TestAFollowerInterruptsAnExperiment(t *testing.T) {
 	if got := train(true); len(got) != 3 || !slices.Equal(got, want) {
 		t.Errorf("the hashes are %v, want %v", got, want)
 	}
+}
+
+func TestKeptModelsHaveABound(t *testing.T) {
+	kept := t.TempDir()
+	withTeam(t, func(c *cluster) {
+		c.configure = func(cfg *coordinator.Config) {
+			cfg.CheckpointDir = kept
+			cfg.KeepJobs = 1
+		}
+	}, func(c team) {
+		train := func(name string) *proto.JobStatus {
+			c.submit(name, func(s *job.Spec) {
+				s.Checkpoint = job.Checkpoint{Keep: 3}
+				s.Train.RestoreBest = true
+			})
+			return c.reaches(name, proto.Phase_PHASE_DONE)
+		}
+		left := func(want int) {
+			t.Helper()
+			time.Sleep(15 * time.Second)
+			if all, err := filepath.Glob(kept + "/*/*/manifest.json"); len(all) != want {
+				t.Errorf("the checkpoints are %v, want %d: %v", all, want, err)
+			}
+		}
+		train("first")
+		left(1)
+		source := checkpointOf(c.reaches("first", proto.Phase_PHASE_DONE))
+		c.submit("waiting", func(s *job.Spec) {
+			s.From = &job.From{Model: source}
+			s.Cluster.PS = 2 * c.size.servers
+		})
+		train("second")
+		left(2)
+		_, err := c.ctl.Cancel(c.t.Context(), "waiting")
+		must(c.t, err)
+		left(1)
+		c.contains(c.reaches("first", proto.Phase_PHASE_DONE).GetCheckpointError(), "--keep-jobs")
+	})
 }

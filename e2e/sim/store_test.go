@@ -76,7 +76,7 @@ func init() {
 }
 
 // onVolume runs a test in a bubble, with a cluster whose jobs train on some files.
-func onVolume(t *testing.T, seed uint64, files func(dir string) []string, test func(context.Context, *volume)) {
+func onVolume(t *testing.T, seed uint64, files func(dir string) []string, test func(context.Context, *volume), changes ...func(*cluster)) {
 	root, err := scratch()
 	if err != nil {
 		t.Fatal(err)
@@ -95,6 +95,9 @@ func onVolume(t *testing.T, seed uint64, files func(dir string) []string, test f
 		newCluster(wrong, rand.New(&lockedSource{src: rand.NewPCG(seed, 0xfa)}), filepath.Join(dir, "files"), log, known, schedule{}, func(c *cluster) {
 			c.surroundings, c.errands = publish.New(0, false), new(finish.Shelf).Errand
 			c.chainedRows, v.cluster = 1, c
+			for _, change := range changes {
+				change(c)
+			}
 			currentVolume.Store(v)
 		})
 		defer currentVolume.Store(nil)

@@ -24,11 +24,13 @@ type Rule struct {
 }
 
 var (
-	people = []Role{Admin, Viewer}
+	people = []Role{Admin, Viewer, Submitter}
 	// Coordinators read what the one that leads knows, for the page that each of them serves.
-	readers = []Role{Admin, Viewer, Coordinator}
+	readers = []Role{Admin, Viewer, Submitter, Coordinator}
 	admins  = []Role{Admin}
-	askers  = []Role{Client, Tracker, Admin, Viewer}
+	// The coordinator lets a submitter control only their own jobs.
+	owners = []Role{Admin, Submitter}
+	askers = []Role{Client, Tracker, Admin, Viewer, Submitter}
 )
 
 // tritonCalls begins the names of the calls that Triton adds to the Open Inference Protocol. The inference server
@@ -38,11 +40,11 @@ const tritonCalls = "/inference.GRPCInferenceService/"
 // Rules lists every method of every service; one that is not listed is refused
 // to everybody. Paths of the HTTP endpoint are listed like methods.
 var Rules = map[string]Rule{
-	proto.Control_Submit_FullMethodName:      {Roles: admins, Audited: true},
-	proto.Control_Cancel_FullMethodName:      {Roles: admins, Audited: true},
+	proto.Control_Submit_FullMethodName:      {Roles: owners, Audited: true},
+	proto.Control_Cancel_FullMethodName:      {Roles: owners, Audited: true},
 	proto.Control_Drain_FullMethodName:       {Roles: admins, Audited: true},
-	proto.Control_Checkpoint_FullMethodName:  {Roles: admins, Audited: true},
-	proto.Shards_Reshard_FullMethodName:      {Roles: admins, Audited: true},
+	proto.Control_Checkpoint_FullMethodName:  {Roles: owners, Audited: true},
+	proto.Shards_Reshard_FullMethodName:      {Roles: owners, Audited: true},
 	proto.Followers_Follow_FullMethodName:    {Roles: admins, Audited: true},
 	proto.Followers_Following_FullMethodName: {Roles: readers},
 	proto.Control_Groups_FullMethodName:      {Roles: readers},
@@ -60,7 +62,7 @@ var Rules = map[string]Rule{
 	proto.ParameterServer_Push_FullMethodName:        {Roles: []Role{Worker}},
 	proto.ParameterServer_Partial_FullMethodName:     {Roles: []Role{Worker}},
 	proto.ParameterServer_Hashes_FullMethodName:      {Roles: people},
-	proto.ParameterServer_ShardStatus_FullMethodName: {Roles: []Role{Worker, Admin, Viewer}},
+	proto.ParameterServer_ShardStatus_FullMethodName: {Roles: []Role{Worker, Admin, Viewer, Submitter}},
 
 	proto.Relay_Offer_FullMethodName: {Roles: []Role{Worker}},
 	proto.Relay_Take_FullMethodName:  {Roles: []Role{Worker}},

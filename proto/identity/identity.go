@@ -28,12 +28,13 @@ const (
 	Client      Role = "client"      // may send such requests
 	Tracker     Role = "tracker"     // may also send events, from which the model learns
 	Admin       Role = "admin"       // a person who may do everything
+	Submitter   Role = "submitter"   // a person who may look, submit confined jobs, and control those
 	Viewer      Role = "viewer"      // a person, or a monitor, who may look
 )
 
 // Roles returns all roles.
 func Roles() []Role {
-	return []Role{Etcd, Coordinator, PS, Worker, Serve, Client, Tracker, Admin, Viewer}
+	return []Role{Etcd, Coordinator, PS, Worker, Serve, Client, Tracker, Admin, Viewer, Submitter}
 }
 
 // Valid reports whether r is one of Roles.

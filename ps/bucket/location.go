@@ -195,3 +195,27 @@ func isSet(settings url.Values, name string) bool {
 	on, _ := strconv.ParseBool(settings.Get(name)) // the driver refuses what is neither true nor false
 	return on
 }
+
+// Locate joins the name of some data to their root, and returns the path below which folders may stand
+// for columns: those of the root do not.
+func Locate(root, name string) (at Location, below string, err error) {
+	base, err := Parse(root)
+	if err != nil {
+		return at, "", err
+	}
+	switch {
+	case IsURL(name):
+		if at, err = Parse(name); at.Scheme == "file" {
+			at.Path = filepath.Clean(at.Path)
+		}
+		return at.WithSettings(base), "", err
+	case base.Scheme != "file":
+		return base.Under(name), base.Path, nil
+	case filepath.IsAbs(name):
+		base.Path = filepath.Clean(name)
+		return base, "", nil
+	}
+	below = filepath.ToSlash(base.Path)
+	base.Path = filepath.Join(base.Path, name)
+	return base, below, nil
+}

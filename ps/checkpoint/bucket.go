@@ -36,6 +36,9 @@ func Open(ctx context.Context, location string) (Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := fenceFor(ctx, l.Name()).Check(l, false); err != nil {
+		return nil, err
+	}
 	if l.Scheme == "file" {
 		return directory(filepath.FromSlash(l.Path)), nil
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/newfile"
 )
 
@@ -28,6 +29,25 @@ func (d directory) path(name string) (string, error) {
 	return filepath.Join(string(d), filepath.FromSlash(name)), nil
 }
 
+// fenceFor returns the fence of a context, unless a path is in one of the folders into which a process fetches and exports models.
+func fenceFor(ctx context.Context, path string) *bucket.Fence {
+	for _, own := range []string{"fathom-artifact-", "fathom-changes-", "fathom-model-"} {
+		if strings.HasPrefix(filepath.Clean(path), filepath.Join(os.TempDir(), own)) {
+			return nil
+		}
+	}
+	return bucket.FenceOf(ctx)
+}
+
+// writable is path for a file that is written or deleted. Neither follows a link of that name, so only its folder is checked.
+func (d directory) writable(ctx context.Context, name string) (string, error) {
+	path, err := d.path(name)
+	if err != nil {
+		return "", err
+	}
+	return path, fenceFor(ctx, path).Check(bucket.Location{Scheme: "file", Path: filepath.Dir(path)}, true)
+}
+
 // Intercept makes each call to a directory. A simulation replaces it, before any call, to delay calls or to let them fail.
 var Intercept = func(path string, writes bool, do func() error) error { return do() }
 
@@ -35,7 +55,7 @@ var Intercept = func(path string, writes bool, do func() error) error { return d
 const temporary = ".tmp-"
 
 func (d directory) Create(ctx context.Context, name string, write func(io.Writer) error) (err error) {
-	path, err := d.path(name)
+	path, err := d.writable(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -102,13 +122,17 @@ func syncDir(dir string) error {
 	return nil
 }
 
-func (d directory) Open(_ context.Context, name string) (io.ReadCloser, error) {
+func (d directory) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	path, err := d.path(name)
 	if err != nil {
 		return nil, err
 	}
 	var f io.ReadCloser
-	if err := Intercept(path, false, func() (err error) { f, err = os.Open(path); return err }); err != nil {
+	err = Intercept(path, false, func() (err error) {
+		f, err = fenceFor(ctx, path).Open(path)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return f, nil
@@ -157,7 +181,7 @@ func (d directory) list(ctx context.Context, folder string, follow bool) (names 
 			}
 			name := path.Join(name, filepath.ToSlash(strings.TrimPrefix(p, strings.TrimSuffix(inside, string(filepath.Separator)))))
 			name = strings.TrimPrefix(name, "/")
-			if follow && e.Type() == fs.ModeSymlink {
+			if follow && e.Type() == fs.ModeSymlink && fenceFor(ctx, p).Check(bucket.Location{Scheme: "file", Path: p}, false) == nil {
 				if info, err := os.Stat(p); err == nil && info.IsDir() {
 					return walk(p, name)
 				}
@@ -182,8 +206,8 @@ func (d directory) isLink(name string) bool {
 	return err == nil
 }
 
-func (d directory) Delete(_ context.Context, name string) error {
-	path, err := d.path(name)
+func (d directory) Delete(ctx context.Context, name string) error {
+	path, err := d.writable(ctx, name)
 	if err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func FromServers(ctx context.Context, c client.API, self *identity.Source, s *pr
 	if m, err := export.ReadManifest(dir); err == nil && m.StateHash == s.GetModelHash() && m.StateHash != "" {
 		return m, nil // the run was killed behind this point and resumed
 	}
-	groups, err := c.Groups(ctx, s.GetJob())
+	groups, err := c.Groups(ctx, client.NameOf(s))
 	if err != nil {
 		return nil, err
 	}

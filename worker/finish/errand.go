@@ -56,6 +56,7 @@ func kindOf(e *proto.Errand) errandKind {
 
 // Errand takes a step for a coordinator, on a worker or a server.
 func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
+	ctx = bucket.Confine(ctx, e.GetFence())
 	kind := kindOf(e)
 	switch kind {
 	case verifyFiles:

@@ -57,6 +57,8 @@ type Jobs interface {
 	Forget(names map[string]bool) *Write
 	// ChainedTo is the checkpoint that the servers' shards rely on, if any.
 	ChainedTo() string
+	// Needs reports whether a job other than the follower's has yet to read a model of a store, or a checkpoint in a run's folder.
+	Needs(location string) bool
 	// Stranded reports whether a job is under way with a shard that most of its replicas fail to load.
 	Stranded(number uint64) bool
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -185,6 +186,9 @@ func (e *Errands) runner(ctx context.Context, order *proto.Errand, failed []Runn
 	}
 	own := protobuf.CloneOf(order)
 	own.Id = fmt.Sprintf("%x-%d", e.Term, e.count.Add(1))
+	if f := bucket.FenceOf(ctx); f != nil {
+		own.Fence = &proto.Fence{Read: f.Read, Write: f.Write}
+	}
 	begin := time.Now()
 	await(ctx, func() bool {
 		if time.Since(e.Elected) <= reportTime {

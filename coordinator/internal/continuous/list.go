@@ -183,6 +183,11 @@ func (m *Manager) adopt(ctx context.Context, f *follower, newOnly bool) error {
 	if err != nil {
 		return err
 	}
+	if last == 0 {
+		if err := stored.With(ctx, models, func(b checkpoint.Bucket) error { return checkPointer(ctx, b, models) }); err != nil {
+			return err
+		}
+	}
 	warnOfConditions(ctx, models, m.Log)
 	var obstacle error
 	switch {

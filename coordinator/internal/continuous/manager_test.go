@@ -92,6 +92,7 @@ func (w *world) Remove(context.Context, string, string) error          { return 
 func (w *world) Numbered(n uint64) *Job                                { return w.jobs[n-1] }
 func (w *world) Status(n uint64) (*proto.JobStatus, error)             { return w.jobs[n-1].JobStatus, nil }
 func (w *world) Forget(map[string]bool) *Write                         { return nil }
+func (w *world) Needs(string) bool                                     { return false }
 func (w *world) ChainedTo() string                                     { return "" }
 
 func (w *world) ReadModel(context.Context, string) (*checkpoint.Source, error) {

@@ -33,7 +33,7 @@ func (m *Manager) deleteModelsAndLeftovers(ctx context.Context, f *follower) err
 		}
 		if head != nil { // else the pointer names one of them
 			old = slices.DeleteFunc(f.chain.Unkept(f.record.Keep), func(link chain.Link) bool {
-				return f.oldModels.inUse[link.Number] == head.Number || link.Checkpoint == jobs.ChainedTo()
+				return f.oldModels.inUse[link.Number] == head.Number || link.Checkpoint == jobs.ChainedTo() || needed(jobs, link.Name(), link.Checkpoint)
 			})
 		}
 		var rest bool
@@ -57,6 +57,12 @@ func (m *Manager) deleteModelsAndLeftovers(ctx context.Context, f *follower) err
 		}
 	}
 	return nil
+}
+
+// needed reports whether a waiting job continues from the model of a name, or from its checkpoint.
+func needed(jobs Jobs, name, location string) bool {
+	run, _ := checkpoint.Split(location, 1)
+	return jobs.Needs(name) || jobs.Needs(run)
 }
 
 // removeModel deletes a model with its checkpoints, and notes it.
@@ -101,7 +107,7 @@ func (f *follower) leftovers(jobs Jobs) (all []leftover, rest bool) {
 	for _, link := range f.chain.Scrap() {
 		s := leftover{link: link}
 		if e := jobs.Numbered(link.JobNumber); e != nil {
-			if !e.ended() {
+			if !e.ended() || slices.ContainsFunc(e.Runs(), jobs.Needs) {
 				rest = true
 				continue
 			}

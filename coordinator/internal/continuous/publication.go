@@ -1,11 +1,15 @@
 package continuous
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"path"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +19,7 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
 )
 
 // Publisher knows places of models: folders with numbered models and a pointer to the newest. Like
@@ -107,6 +112,9 @@ func CheckModels(ctx context.Context, models string) error {
 		if _, err := checkpoint.ReadSource(ctx, b); err == nil { // readers would take it, and not the newest
 			return fmt.Errorf("%s is itself a model: publish to a folder that is empty or has numbered models", models)
 		}
+		if err := checkPointer(ctx, b, models); err != nil {
+			return err
+		}
 		if err := checkpoint.Try(ctx, b); err != nil {
 			return fmt.Errorf("the place of the models cannot be written to: %w", err)
 		}
@@ -120,6 +128,24 @@ func CheckModels(ctx context.Context, models string) error {
 		return fmt.Errorf("%s has the models of job %s, which follows files: add --follow to continue that, or publish to another place", models, list.Job)
 	}
 	return err
+}
+
+// checkPointer refuses a folder without models in which somebody's file has the name of the pointer, which would replace it.
+func checkPointer(ctx context.Context, b checkpoint.Bucket, models string) error {
+	file, err := b.Open(ctx, export.NewestName)
+	if err != nil {
+		return nil // there is none, or the next step meets the fault
+	}
+	defer file.Close() // read only
+	text, err := io.ReadAll(io.LimitReader(file, 64))
+	if err != nil || len(bytes.Trim(text, "0123456789\n")) == 0 { // a link to a model cannot be read as a file
+		return nil
+	}
+	names, err := b.List(ctx, "")
+	if err != nil || slices.ContainsFunc(names, func(name string) bool { return path.Base(name) == export.ManifestName }) {
+		return err
+	}
+	return fmt.Errorf("%s has a file %s that names no model, and publishing would replace it: publish to another folder", models, export.NewestName)
 }
 
 // Run publishes the model of the job once it is done.
@@ -174,6 +200,7 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 			return err
 		}
 	}
+	ctx = context.WithValue(ctx, clusterKey{}, p.Cluster)
 	model, err := p.Publisher.PublishJob(context.WithValue(ctx, identityKey{}, p.identity(e)), models, s, from)
 	var held interface{ Reasons() []string }
 	if errors.As(err, &held) {
@@ -212,6 +239,20 @@ func (p *Publication) publishIfDone(ctx context.Context) error {
 			p.Log.Info("the model is published", "job", p.Job, "hash", s.GetModelHash(), "at", model)
 		}}), nil
 	})
+}
+
+type clusterKey struct{}
+
+// Needed is for a Publisher, with the context that it was given. It reports whether a waiting job continues from the model of
+// a name, or from its checkpoint.
+func Needed(ctx context.Context, name, location string) (is bool, err error) {
+	if c, ok := ctx.Value(clusterKey{}).(Cluster); ok {
+		err = c.Commit(ctx, func(jobs Jobs) (*Write, error) {
+			is = needed(jobs, name, location)
+			return nil, nil
+		})
+	}
+	return is, err
 }
 
 func (p *Publication) job(jobs Jobs) *Job {

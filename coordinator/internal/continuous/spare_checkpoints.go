@@ -68,7 +68,7 @@ func (f *follower) spareNames(jobs Jobs, head *chain.Link) (names []string) {
 			continue
 		}
 		e := jobs.Numbered(link.JobNumber)
-		if e == nil {
+		if e == nil || slices.ContainsFunc(e.Runs(), jobs.Needs) {
 			continue
 		}
 		needed := []string{link.Checkpoint, e.Checkpoint, jobs.ChainedTo()}

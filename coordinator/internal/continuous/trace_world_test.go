@@ -230,6 +230,7 @@ func (w *tracedWorld) Published(uint64, *proto.Publication) *Write {
 	panic("only a Publication records where a model is")
 }
 
+func (w *tracedWorld) Needs(string) bool    { return false }
 func (w *tracedWorld) ChainedTo() string    { return "" }
 func (w *tracedWorld) Stranded(uint64) bool { return false }
 

@@ -3,6 +3,7 @@
 package manual
 
 import (
+	_ "embed"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,6 +45,11 @@ var slowGuides = []string{"benchmarks.md", "budgets.md", "models.md", "recommend
 
 // thin leaves every tenth record of the tutorial's data, which is enough for the many later trainings, and keeps all days.
 const thin = `awk 'NR % 10 == 1' clicks.csv > tenth.csv && mv tenth.csv clicks.csv`
+
+// colleagues goes on with the standing cluster.
+//
+//go:embed testdata/colleagues.sh
+var colleagues string
 
 // tutorialFiles returns a directory with the data, the job and the first model of the tutorial.
 func tutorialFiles(t *testing.T) string {
@@ -87,8 +93,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		copyInto(t, dir, tutorial+"/.")
 		all := examples(t, "docs/operations.md")
 		first := slices.IndexFunc(all, func(block string) bool { return strings.Contains(block, "--checkpoint-dir") })
-		published := `timeout 60 sh -c 'until fathom store list models; do sleep 0.2; done'`
-		run(t, dir, all[first], all[first+1], published, `kill $(jobs -p)`)
+		run(t, dir, all[first], all[first+1], colleagues, `kill $(jobs -p)`)
 	})
 	pages, err := filepath.Glob(filepath.Join(root, "docs/*.md"))
 	if err != nil || len(pages) <= len(notRun) {
@@ -152,12 +157,15 @@ func copyInto(t *testing.T, dir string, paths ...string) {
 	}
 }
 
-// run runs examples in one shell. They get a loopback address of their own, because other programs may listen on localhost's ports.
+// run runs examples in one shell, word for word, in a network of their own. Only root can make one. For others they get a
+// loopback address of their own, because other programs may listen on localhost's ports.
 func run(t *testing.T, dir string, examples ...string) (stdout string) {
 	t.Helper()
-	host, _ := process.Loopback(t)
-	script := strings.NewReplacer("localhost", host, "127.0.0.1", host, "fathom serve ", "fathom serve --listen "+host+":8080 --grpc "+host+":8081 ").
-		Replace(strings.Join(examples, "\n"))
+	script := strings.Join(examples, "\n")
+	if !enterNetwork(t) {
+		host, _ := process.Loopback(t)
+		script = strings.NewReplacer("localhost", host, "127.0.0.1", host, "fathom serve ", "fathom serve --listen "+host+":8080 --grpc "+host+":8081 ").Replace(script)
+	}
 	bin := filepath.Join(dir, "bin")
 	if err := os.MkdirAll(bin, 0o755); err != nil {
 		t.Fatal(err)

@@ -54,7 +54,7 @@ func openEndpoint(addr string, logs *logRing, self *identity.Source) (*endpoint,
 		l = tls.NewListener(l, self.ServerOptional())
 	}
 	mux := http.NewServeMux()
-	e := &endpoint{registry: prometheus.NewRegistry(), mux: mux, listener: l, advertised: l.Addr().String()}
+	e := &endpoint{registry: prometheus.NewRegistry(), mux: mux, listener: l, advertised: self.Announced(addr, l.Addr().String())}
 	e.registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),

@@ -108,6 +108,9 @@ func Run(ctx context.Context, o Options, build func(*Process) (c Component, fact
 		log.Info("stopped before it was ready")
 		return nil
 	}
+	if errors.Is(err, identity.ErrHost) {
+		err = fault.Input(err)
+	}
 	if err != nil {
 		return failed(err)
 	}

@@ -34,7 +34,7 @@ func (f *Files) deleted(ctx context.Context, file *File) (*roaring.Bitmap, error
 		if !ok {
 			return fmt.Errorf("%q is in another store than the table", name)
 		}
-		found, err := f.list(ctx, file.at, p, true)
+		found, err := f.list(file.fence.Around(ctx), file.at, p, true)
 		if err != nil {
 			return storageError{err}
 		}

@@ -36,6 +36,8 @@ type File struct {
 	Table *Table
 
 	at bucket.Location
+	// fence is the one within which it was found.
+	fence *bucket.Fence
 	// inTable is its path below the folder of its table.
 	inTable string
 }
@@ -80,13 +82,17 @@ func unescape(s string) string {
 // it. Files that others hide are left out, unless the name asks for them or all is set,
 // and so are those in the folder of a Delta Lake table that are not part of it.
 func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, error) {
-	at, below, err := locate(root, name)
+	at, below, err := bucket.Locate(root, name)
 	if err != nil {
 		return nil, &Fault{Msg: err.Error()}
 	}
+	fence := bucket.FenceOf(ctx)
+	if err := fence.Check(at, false); err != nil {
+		return nil, faultOf(err)
+	}
 	var found []match
 	if at.Scheme == "file" {
-		found, err = findLocal(at)
+		found, err = findLocal(fence, at)
 	} else {
 		found, err = f.findObjects(ctx, at)
 	}
@@ -104,6 +110,7 @@ func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, 
 	for i := range files {
 		file := &files[i]
 		file.Name = file.at.Name()
+		file.fence = fence
 		file.Partitions = partitions(strings.TrimPrefix(strings.TrimPrefix(filepath.ToSlash(file.at.Path), below), "/"))
 		if file.Table != nil {
 			file.Partitions = file.tablePartitions(file.Partitions)
@@ -111,30 +118,6 @@ func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, 
 	}
 	slices.SortFunc(files, compareFiles)
 	return pinned(ctx, listed(ctx, files, root, name), root, name)
-}
-
-// locate joins a name to the root, and returns the path below which folders may stand
-// for columns: those of the root do not.
-func locate(root, name string) (at bucket.Location, below string, err error) {
-	base, err := bucket.Parse(root)
-	if err != nil {
-		return at, "", err
-	}
-	switch {
-	case bucket.IsURL(name):
-		if at, err = bucket.Parse(name); at.Scheme == "file" {
-			at.Path = filepath.Clean(at.Path)
-		}
-		return at.WithSettings(base), "", err
-	case base.Scheme != "file":
-		return base.Under(name), base.Path, nil
-	case filepath.IsAbs(name):
-		base.Path = filepath.Clean(name)
-		return base, "", nil
-	}
-	below = filepath.ToSlash(base.Path)
-	base.Path = filepath.Join(base.Path, name)
-	return base, below, nil
 }
 
 // match is a file that is or lies below what a name matches.
@@ -216,7 +199,7 @@ func there(left []match) string {
 }
 
 // findLocal returns the files of this machine that a path stands for.
-func findLocal(at bucket.Location) (found []match, err error) {
+func findLocal(fence *bucket.Fence, at bucket.Location) (found []match, err error) {
 	paths := []string{at.Path}
 	_, absent := os.Lstat(at.Path)
 	if absent != nil {
@@ -225,7 +208,10 @@ func findLocal(at bucket.Location) (found []match, err error) {
 		}
 	}
 	for _, p := range paths {
-		if found, err = addLocal(found, p, "", 0); err != nil {
+		if errors.Is(fence.Check(bucket.Location{Scheme: "file", Path: p}, false), bucket.ErrOutside) { // even its name may be secret
+			return nil, &Fault{at.Path, "matches a file that " + bucket.ErrOutside.Error()}
+		}
+		if found, err = addLocal(fence, found, p, "", 0); err != nil {
 			return nil, err
 		}
 	}
@@ -240,7 +226,11 @@ const depthMax = 32
 
 // addLocal appends a file, or those of a folder. inside is its path below the folder that
 // was named.
-func addLocal(found []match, p, inside string, depth int) ([]match, error) {
+func addLocal(fence *bucket.Fence, found []match, p, inside string, depth int) ([]match, error) {
+	at := bucket.Location{Scheme: "file", Path: p}
+	if err := fence.Check(at, false); err != nil {
+		return nil, faultOf(err)
+	}
 	info, err := os.Stat(p)
 	if err != nil {
 		if inside != "" && errors.Is(err, fs.ErrNotExist) {
@@ -249,7 +239,7 @@ func addLocal(found []match, p, inside string, depth int) ([]match, error) {
 		return nil, fmt.Errorf("read data: %w", err)
 	}
 	if info.Mode().IsRegular() {
-		m := match{inside: inside, File: File{Size: info.Size(), Version: versionOf(info), at: bucket.Location{Scheme: "file", Path: p}}}
+		m := match{inside: inside, File: File{Size: info.Size(), Version: versionOf(info), at: at, fence: fence}}
 		if inside != "" {
 			m.Folder = strings.TrimSuffix(strings.TrimSuffix(p, filepath.FromSlash(inside)), string(filepath.Separator))
 		}
@@ -269,7 +259,7 @@ func addLocal(found []match, p, inside string, depth int) ([]match, error) {
 		return nil, fmt.Errorf("read data: %w", err)
 	}
 	for _, e := range entries {
-		if found, err = addLocal(found, filepath.Join(p, e.Name()), path.Join(inside, e.Name()), depth+1); err != nil {
+		if found, err = addLocal(fence, found, filepath.Join(p, e.Name()), path.Join(inside, e.Name()), depth+1); err != nil {
 			return nil, err
 		}
 	}
@@ -352,7 +342,7 @@ func matches(pattern, key string) (ok bool, inside string, err error) {
 
 // faultOf makes a Fault of a store's error that whoever named the data can mend.
 func faultOf(err error) error {
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, bucket.ErrNoBucket) {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, bucket.ErrNoBucket) || errors.Is(err, bucket.ErrOutside) {
 		return &Fault{Msg: err.Error()}
 	}
 	return err

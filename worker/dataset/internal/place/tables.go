@@ -250,11 +250,16 @@ func (s storage) ReadAt(b []byte, at int64) (int, error) {
 // list returns the files in a folder, or one file, of the store that at is in. The path is no glob. There are none in a
 // folder that may not be listed: the right to read single files is enough for those that are named.
 func (f *Files) list(ctx context.Context, at bucket.Location, p string, single bool) (found []match, err error) {
+	fence := bucket.FenceOf(ctx)
+	at.Path = p
+	if errors.Is(fence.Check(at, false), bucket.ErrOutside) {
+		return nil, nil
+	}
 	if at.Scheme == "file" {
 		if info, err := os.Stat(filepath.FromSlash(p)); err != nil || info.IsDir() == single {
 			return nil, nil
 		}
-		return addLocal(nil, filepath.FromSlash(p), "", 0)
+		return addLocal(fence, nil, filepath.FromSlash(p), "", 0)
 	}
 	store, err := bucket.Connect(ctx, at, f.log)
 	if err != nil {
