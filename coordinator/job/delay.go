@@ -32,6 +32,8 @@ type DelayWindow struct {
 	Without []string `json:"-"`
 	// With are files that a follower has found in place of waiting ones.
 	With []string `json:"-"`
+	// Superseded, if set, reports whether a file is gone and its partition has one of Without, which must not stand in for it.
+	Superseded func(name string) bool `json:"-"`
 	// Lost are the files that were to be Earlier, and are gone.
 	Lost []string `json:"-"`
 	// Checked says which records the publishing gate reads of a training file, which it opens as a test file.
@@ -110,6 +112,9 @@ func (d *Data) keepDelay(was *Data, hash string) {
 		w.Earlier = append(w.Earlier, name)
 	}
 	w.Earlier = append(w.Earlier, d.LabelDelay.Window.With...)
+	if superseded := d.LabelDelay.Window.Superseded; superseded != nil {
+		w.Earlier = slices.DeleteFunc(w.Earlier, superseded)
+	}
 	d.LabelDelay.Window = w
 }
 

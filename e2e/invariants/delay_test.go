@@ -84,3 +84,19 @@ func TestLateLabelsAreFoundInRewrittenPartitionsAndChecked(t *testing.T) {
 		t.Errorf("without that day, the update has %d records and says: %s", records, said)
 	}
 }
+
+// The model knows the broken day by the names of the night before, and its partition must not bring it back.
+func TestAFollowerGetsPastABrokenDayThatWasRewritten(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	work := t.TempDir()
+	table := delayedTable{t, work + "/table", 8}
+	night := []string{"run", table.folder, "--follow", "--once", "--label", "bought", "--label-delay", "2", "--set", "train.epochs=2", "--workdir", work + "/run"}
+	table.export(1, 9)
+	process.CLI(t, 0, night...)
+	table.export(8, 11)
+	days, said := process.CLI(t, 65, night...)
+	if !strings.Contains(said, "dt=2026-03-08/part-of-night-11.csv: its labels have matured") || !strings.Contains(days, "1 set aside; newest model 000003") {
+		t.Errorf("the night's run says:\n%s%s", days, said)
+	}
+}

@@ -1,6 +1,11 @@
 package chain
 
-import "time"
+import (
+	"path"
+	"time"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+)
 
 // With a label delay, a job trains on records of earlier files, and the records of its own files wait.
 
@@ -26,6 +31,18 @@ func (c Chain) Barred() (names []string) {
 		}
 	}
 	return names
+}
+
+// Superseded returns the member of that name for a job's window.
+func (c Chain) Superseded(present []File) func(name string) bool {
+	there := byName(present)
+	barred := map[string]bool{} // by folder
+	for _, name := range c.Barred() {
+		if there[bare(name)].Name != "" && job.InPartition(name) {
+			barred[path.Dir(bare(name))] = true
+		}
+	}
+	return func(name string) bool { return there[bare(name)].Name == "" && barred[path.Dir(bare(name))] }
 }
 
 // Replacements names the files that have replaced those with waiting records, within a delay of the newest.

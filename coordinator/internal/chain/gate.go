@@ -64,6 +64,10 @@ func (c Chain) Rejected(r Rejection) []Link {
 	}
 	var sources Chain // the links that give the matured files up
 	for i, k := range c.places(r.Matured) {
+		if k.link != nil && k.link.State == Aside && k.file.HeldBack != "" && same(k.file, r.Matured[i]) {
+			r.Model = bare(k.file.Name) + " was read with it: " + k.file.HeldBack
+			continue // holding it back once more would change nothing, and the same job would fail for ever
+		}
 		if k.link != nil && k.link.Number != l.Number {
 			sources = sources.Apply([]Link{k.link.without(matured...)})
 		}

@@ -83,6 +83,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	}
 	if delay := j.Spec.Data.LabelDelay; delay.Waits() {
 		delay.Window.Without = all.Barred()
+		delay.Window.Superseded = all.Superseded(f.arrivals.all)
 		delay.Window.With = all.Replacements(time.Duration(delay.Days * float64(24*time.Hour)))
 	}
 	if link.Contest, err = m.contest(ctx, f, head, j, files); err != nil {
