@@ -3,6 +3,7 @@
 package invariants
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -107,8 +108,17 @@ func TestSketchedCountsGoOnInOtherShards(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
 	first := process.StartRun(t, nil, "run", rareIDs(t, 1), "--shards", "3", "--no-export")
+	first.Result(process.Limit)
+	var sizes struct {
+		Tables []struct {
+			StateBytes uint64 `json:"state_bytes"`
+		}
+	}
+	if err := json.Unmarshal([]byte(first.Stdout.String()), &sizes); err != nil {
+		t.Fatal(err)
+	}
 	var state uint64
-	for _, table := range first.Result(process.Limit).Tables {
+	for _, table := range sizes.Tables {
 		state += table.StateBytes
 	}
 	if state < 280_000 || state > 5*280_000 {

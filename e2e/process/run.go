@@ -69,7 +69,6 @@ type Result struct {
 	Tables     []struct {
 		Name       string `json:"name"`
 		Parameters int64  `json:"parameters"`
-		StateBytes uint64 `json:"state_bytes"`
 	} `json:"tables"`
 	IDs []struct {
 		Rows    uint64 `json:"rows"`
