@@ -123,7 +123,7 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 			return nil, err
 		}
 	}
-	asked.Expires = j.Spec.Checkpoint.Dir == "" && l.checkpointDir != ""
+	asked.Expires = l.checkpointDir != "" && cmp.Or(j.Spec.Checkpoint.Dir, l.checkpointDir) == l.checkpointDir
 	a, err := l.admit(ctx, j, r.GetRestore())
 	if err != nil {
 		return nil, err
