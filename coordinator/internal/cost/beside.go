@@ -27,8 +27,8 @@ func FirstPass(j Job, m Machines, records int64, workers int) float64 {
 func Evaluation(j Job, m Machines, scored, decoded int64, workers int) float64 {
 	n := float64(scored)
 	values := n * float64(j.Fields*j.Width) * perValue
-	shared := forwardShare*n*float64(j.Weights)*perWeight + (1-serialShare)*values + float64(decoded)*float64(j.Fields)*perField
-	return m.slowdown() * ((shared/m.usable()+serialShare*values)/float64(workers) + n*perSorted)
+	shared := float64(forwardShare*n*float64(j.Weights)*perWeight) + float64((1-serialShare)*values) + float64(float64(decoded)*float64(j.Fields)*perField)
+	return m.slowdown() * ((shared/m.usable()+float64(serialShare*values))/float64(workers) + float64(n*perSorted))
 }
 
 // Checkpoint returns the seconds in which the servers write a model of so many bytes. Each shard is written by one thread.
