@@ -232,7 +232,7 @@ func TestWhoGetsIn(t *testing.T) {
 		"a viewer looks":                   {issue(t, ca, certs.Request{Role: identity.Viewer, Name: "vic"}).Dialer(), false, codes.OK, ""},
 		"a viewer submits":                 {issue(t, ca, certs.Request{Role: identity.Viewer, Name: "vic"}).Dialer(), true, codes.PermissionDenied, "viewer vic may not call"},
 		"a worker submits":                 {issue(t, ca, certs.Request{Role: identity.Worker, Name: "worker-0"}).Dialer(), true, codes.PermissionDenied, "worker worker-0 may not call"},
-		"a worker lists":                   {issue(t, ca, certs.Request{Role: identity.Worker, Name: "worker-0"}).Dialer(), false, codes.PermissionDenied, "roles [admin viewer coordinator]"},
+		"a worker lists":                   {issue(t, ca, certs.Request{Role: identity.Worker, Name: "worker-0"}).Dialer(), false, codes.PermissionDenied, "roles [admin viewer submitter coordinator]"},
 		"plain text":                       {insecure.NewCredentials(), false, codes.Unavailable, ""},
 		"a client that trusts others only": {otherCluster.Dialer(), false, codes.Unavailable, "certificate signed by unknown authority"},
 		"a client that wants another role": {admin.Dialer(identity.PS), false, codes.Unavailable, "coordinator c-0, want role [ps]"},

@@ -114,7 +114,7 @@ func TestSketchedCountsGoOnInOtherShards(t *testing.T) {
 			StateBytes uint64 `json:"state_bytes"`
 		}
 	}
-	if err := json.Unmarshal([]byte(first.Stdout.String()), &sizes); err != nil {
+	if err := json.Unmarshal(first.Stdout.Bytes(), &sizes); err != nil {
 		t.Fatal(err)
 	}
 	var state uint64

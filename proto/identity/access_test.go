@@ -49,13 +49,19 @@ func TestEveryMethodHasARule(t *testing.T) {
 
 // What only people may decide is closed to processes and to viewers.
 func TestOnlyAdminsDecide(t *testing.T) {
+	// In these, the coordinator checks whose job it is.
+	owned := map[string]bool{proto.Control_Submit_FullMethodName: true, proto.Control_Cancel_FullMethodName: true,
+		proto.Control_Checkpoint_FullMethodName: true, proto.Shards_Reshard_FullMethodName: true}
 	for method, rule := range Rules {
 		for _, role := range Roles() {
+			if role == Submitter && owned[method] {
+				continue
+			}
 			if rule.Audited && role != Admin && Allowed(method, role) && method != proto.ParameterServer_Scan_FullMethodName {
 				t.Errorf("%s may call %s", role, method)
 			}
 		}
-		if strings.Contains(method, "ParameterServer") && strings.Contains(method, "Pu") && (Allowed(method, Viewer) || Allowed(method, Coordinator)) {
+		if strings.Contains(method, "ParameterServer") && strings.Contains(method, "Pu") && (Allowed(method, Viewer) || Allowed(method, Submitter) || Allowed(method, Coordinator)) {
 			t.Errorf("others than workers may call %s", method)
 		}
 	}
