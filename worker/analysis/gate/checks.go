@@ -46,6 +46,22 @@ func (h *history) add(f report.FileStats) {
 	h.files = h.files[max(0, len(h.files)-window):]
 }
 
+// withFieldsOf leaves out the files in which a field mostly had values that it lacks in m. A model does worse without them, which
+// must not be taken for scrambled labels. The check of missing values judges that change.
+func (h history) withFieldsOf(m *measured) history {
+	usual, _ := h.usualAUC()
+	h.modelAUC = cmp.Or(h.modelAUC, usual)
+	h.files = slices.DeleteFunc(slices.Clone(h.files), func(f report.FileStats) bool {
+		for field, share := range f.Missing {
+			if m.Missing[field] > share+0.5 {
+				return true
+			}
+		}
+		return false
+	})
+	return h
+}
+
 // extremes returns the recent files with the lowest and the highest value, among those that have one.
 func (h history) extremes(value func(report.FileStats) (float64, bool)) (lowest, highest report.FileStats, ok bool) {
 	var lo, hi float64

@@ -43,7 +43,7 @@ func (e *examination) checkMatured(ctx context.Context, before []report.FileStat
 			e.outcomes(m.measured, passed)
 		}
 		m.Failed = len(e.verdict.Failures) > failures
-		m.Missing, m.Unknown, m.Cardinality = nil, nil, nil
+		m.Unknown, m.Cardinality = nil, nil
 		for _, p := range e.follow(&change, m.period, m.measured, passed) {
 			if 2*p.Records >= most {
 				passed.add(p.FileStats)

@@ -196,6 +196,7 @@ func (c checks) sharesFar(a, b report.Estimate, shares int) bool {
 
 // quality checks how well the model ranks the labels of a file.
 func (c checks) quality(m *measured, h history) {
+	h = h.withFieldsOf(m)
 	if len(m.Tasks) == 0 {
 		c.auc(m, h, "AUC")
 	}
