@@ -100,8 +100,13 @@ func (c Chain) withoutRepeated(l Link, seen []File) Link {
 // unlearnable returns the files that the model lacks and that give no update.
 func (c Chain) unlearnable(t *table, seen []File) (files []File) {
 	waits := map[string]waiting{}
-	for _, w := range c.waiting(seen) {
-		waits[bare(w.Name)] = w
+	stale := map[string]bool{} // by the period, because the bound may lie between the parts of one day
+	for _, p := range job.Periods(c.waiting(seen), func(w waiting) (string, job.Span) { return w.Name, w.Span }) {
+		recent := slices.ContainsFunc(p, func(w waiting) bool { return !old(w.File, t.newest) })
+		for _, w := range p {
+			waits[bare(w.Name)] = w
+			stale[bare(w.Name)] = !recent
+		}
 	}
 	for i, k := range c.places(seen) {
 		f := seen[i]
@@ -117,7 +122,7 @@ func (c Chain) unlearnable(t *table, seen []File) (files []File) {
 			if f.Replaces > 0 && f.Replaces != k.file.Replaces {
 				files = append(files, f)
 			}
-		case changed, f.Replaces > 0, w.checked && k.link.Reviewed, !w.checked && old(f, t.newest):
+		case changed, f.Replaces > 0, w.checked && k.link.Reviewed, !w.checked && stale[bare(f.Name)]:
 			files = append(files, f)
 		}
 	}

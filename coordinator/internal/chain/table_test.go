@@ -251,6 +251,21 @@ func TestAWrongClockMakesNoLaterDayOld(t *testing.T) {
 	w.expect("a day in the future", "update[3]")
 }
 
+func TestADayThatIsJustTooLateStaysWhole(t *testing.T) {
+	w := newWarehouse(t, 3)
+	w.write(6, 1, 10)
+	w.night()
+	w.put("d=3/a", 3, 3, 5)
+	w.put("d=3/b", 3, 3, 5)
+	earlier := w.files["d=3/a"]
+	earlier.Newest -= 60
+	w.files["d=3/a"] = earlier
+	w.expect("parts on both sides of the bound", "update[3]")
+	if got := len(w.Head().Files); got != 2 {
+		t.Errorf("the update has %d files of the day", got)
+	}
+}
+
 func TestTheRestOfADayBringsItsFirstPartsBack(t *testing.T) {
 	w := newWarehouse(t, 3)
 	w.faults[3] = "short"
