@@ -153,5 +153,5 @@ def require_idle_cores() -> None:
 RACES = (headline.million, headline.tail, headline.movielens)
 TIMED = (*RACES, processes, threads.threads, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
 UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
-LONG = (life.life, long_tail.ten_million, long_tail.hundred_million)
+LONG = (life.life, long_tail.ten_million)
 FIGURES = {measure.__name__: measure for measure in (*UNTIMED, *LONG, loop.news, loop.age, *TIMED)}

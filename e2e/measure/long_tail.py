@@ -1,4 +1,4 @@
-"""Unedited jobs on ten and on a hundred million records in part files, most of whose ids are too rare for a row (docs/benchmarks.md)."""
+"""Unedited jobs on ten million records in part files, most of whose ids are too rare for a row."""
 
 import contextlib
 import json
@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 import pandas as pd
 import pyarrow.parquet as pq
 from large import Look, capped
@@ -126,18 +125,3 @@ def ten_million(sh: Shell) -> Iterator[Result]:
     yield train(sh, "three servers, with faults", f"{ONE_EPOCH} --ps=3 --shards=4", "three", faults)
     if faults.done < 4 or result_of(sh, "three")["model_hash"] != result_of(sh, "first")["model_hash"]:
         raise SystemExit(f"the run on three servers has met {faults.done} of 4 faults, or has another model")
-
-
-def hundred_million(sh: Shell) -> Iterator[Result]:
-    generate(sh, 100_000_000, ids=3, numbers=1)
-    rows = {
-        "first": train(sh, "with `--budget auto`", "fathom run job.yaml --budget=auto", "first"),
-        "next": train(sh, "its update", "fathom run today.parquet --from=first", "next"),
-    }
-    records = json.loads(pd.read_parquet(sh.work / TEST, dtype_backend="pyarrow")[:100].drop(columns="label").to_json(orient="records"))
-    for model, row in rows.items():
-        with sh.serving(f"--model={model}") as server:
-            served = np.array(server.post("predict", {"records": records})["predictions"], np.float32)
-            if (served != sh.predictions(model, TEST)[:100].astype(np.float32)).any():
-                raise SystemExit("fathom serve and fathom predict give different scores")
-            yield row | {"MB served": round(server.resident_megabytes())}
