@@ -31,10 +31,19 @@ func (e *examination) checkMatured(ctx context.Context, before []report.FileStat
 	if err != nil {
 		return nil, err
 	}
+	return e.judgeMatured(all, before, measureOnly), nil
+}
+
+// judgeMatured is checkMatured for periods that have been measured.
+func (e *examination) judgeMatured(all []maturedPeriod, before []report.FileStats, measureOnly bool) []report.FileStats {
 	var most int64
 	for _, m := range all {
 		most = max(most, m.Records)
 	}
+	// The window has only grazed a small period, and the chance of so few labels would widen the usual range. But a lasting
+	// change may well make the days smaller.
+	accepted := map[*measured]bool{}
+	counts := func(m *measured) bool { return 2*m.Records >= most || accepted[m] }
 	passed := history{files: slices.Clone(before), modelAUC: e.history.modelAUC, heldOut: e.history.heldOut}
 	change := lastingChange{check: checks.outcomes}
 	for _, m := range all {
@@ -44,19 +53,21 @@ func (e *examination) checkMatured(ctx context.Context, before []report.FileStat
 		}
 		m.Failed = len(e.verdict.Failures) > failures
 		m.Unknown, m.Cardinality = nil, nil
-		for _, p := range e.follow(&change, m.period, m.measured, passed) {
-			if 2*p.Records >= most {
+		joined := e.follow(&change, m.period, m.measured, passed)
+		for _, p := range joined {
+			accepted[p] = len(joined) > 1
+			if counts(p) {
 				passed.add(p.FileStats)
 			}
 		}
 	}
 	next := history{files: slices.Clone(before)}
 	for _, m := range all {
-		if 2*m.Records >= most { // else the window has only grazed the period, and the chance of so few labels would widen the usual range
+		if counts(m.measured) {
 			next.add(m.FileStats) // a model that has failed is continued only if somebody has released it
 		}
 	}
-	return next.files, nil
+	return next.files
 }
 
 // measureMatured measures the periods with matured records, oldest first. Of a history from scratch, it takes only the last ones.

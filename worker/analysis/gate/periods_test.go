@@ -93,6 +93,19 @@ func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 	}
 }
 
+func TestSmallerDaysOfALastingChangeBecomeTheReferenceForLateLabels(t *testing.T) {
+	e := &examination{checks: checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}}
+	changed := func(name string) maturedPeriod {
+		return maturedPeriod{period{files: []string{name}}, day(rate(0.15), records(3000), func(m *measured) { m.Name, m.Digest = name, name })}
+	}
+	usual := maturedPeriod{period{files: []string{"day"}}, day()}
+	reference := e.judgeMatured([]maturedPeriod{usual, changed("1"), changed("2"), changed("3")}, []report.FileStats{day().FileStats}, false)
+	e.judgeMatured([]maturedPeriod{changed("4")}, reference, false)
+	if len(e.verdict.Failures) > 0 {
+		t.Errorf("the failures are %v", e.verdict.Failures)
+	}
+}
+
 func TestADayWithoutPositivesDropsNoCorrection(t *testing.T) {
 	scores := func(level float32) *scored {
 		return newScored(new(job.Job).Head(), slices.Repeat([]float32{level}, 1000), make([]float32, 1000), nil)
