@@ -171,7 +171,7 @@ func TestAFollowerOutlivesItsVersionAndItsCluster(t *testing.T) {
 	s.put("data/day2b.csv", strings.NewReplacer("\n0,", "\n1,", "\n1,", "\n0,").Replace(day(9)))
 	s.await(`kubectl fathom follow`, `day2b.csv: held back by the publishing gate`)
 	s.run(`kubectl fathom follow retry day2b.csv`)
-	s.await(`kubectl fathom follow`, `000004.*day2b.csv`)
+	s.await(`kubectl fathom follow`, `day2b.csv.*model 000004`)
 	s.run(`kubectl fathom follow leave-out day2b.csv`)
 	s.same(2)
 
