@@ -308,7 +308,8 @@ class Life:
                 self.compare(day)
         gaps = {day: round(gap, 4) for day, gap in self.gaps.items()}
         levels = {day: round(error, 2) for day, error in self.levels.items()}
-        print(f"{t.log.name}, seed {self.seed}: AUC minus fresh {gaps}, level {levels}, cost {self.cost():.2f}, {self.faults}", file=sys.stderr)
+        figures = f"AUC minus fresh {gaps}, level {levels}, cost {self.cost():.2f}"
+        print(f"{t.log.name}, seed {self.seed}: {figures}, {self.faults}", file=sys.stderr)
 
     def days_to_level(self) -> int:
         """Count the days with the new rate that had come when the level was first within 10 %."""
