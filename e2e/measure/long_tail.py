@@ -34,8 +34,9 @@ def generate(sh: Shell, records: int, ids: int, numbers: int) -> None:
     )
     (sh.work / "clicks").mkdir()
     whole = sh.work / "data/train.parquet"
-    for part, batch in enumerate(pq.ParquetFile(whole).iter_batches(PART_RECORDS)):
-        with pq.ParquetWriter(sh.work / f"clicks/part-{part:05}.parquet", batch.schema, use_dictionary=False) as writer:
+    for part, batch in enumerate(pq.ParquetFile(whole).iter_batches(PART_RECORDS)):  # type: ignore[no-untyped-call]
+        file = sh.work / f"clicks/part-{part:05}.parquet"
+        with pq.ParquetWriter(file, batch.schema, use_dictionary=False) as writer:  # type: ignore[no-untyped-call]
             writer.write_batch(batch)
     whole.unlink()
     (sh.work / "data/valid.parquet").rename(sh.work / "today.parquet")
