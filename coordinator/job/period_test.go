@@ -17,7 +17,7 @@ func TestDatesInTheNamesOfFiles(t *testing.T) {
 		"s3://b/t/dt=2026-03-01/a.csv?endpoint=http://x": day,
 		"t/year=2026/month=12/a.csv":                     "",
 		"t/dt=2026-13-01/a.csv":                          "",
-		"/work/2026-03-01/clicks/a.csv":                  "",
+		"/data/2026-03-01/clicks/a.csv":                  "",
 		"export=2026-03-01/2026-01-05.csv":               "",
 	} {
 		got := ""
