@@ -141,7 +141,8 @@ func (c Chain) Revise(d Difference, found []Finding) []Link {
 			added = nil
 		}
 	}
-	if home.Files = append(home.Files, now...); !home.fits() {
+	home.Files = append(home.Files, now...)
+	if !home.fits() {
 		const why = "its model has too many files for more: compact them"
 		for i := range added {
 			added[i].HeldBack = why

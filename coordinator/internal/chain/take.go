@@ -183,10 +183,12 @@ func (c Chain) waiting(seen []File) (all []waiting) {
 			!slices.ContainsFunc(accepted, func(a place) bool { return a.link.Number > k.link.Number && bare(a.file.Name) < bare(f.Name) }):
 			continue
 		}
-		if f.Late = i < last && !f.Quiet; f.Dated() && newest() > 0 { // the names of parts have no order
+		f.Late = i < last && !f.Quiet
+		if f.Dated() && newest() > 0 { // the names of parts have no order
 			f.Late = f.Newest < newest() && !f.SameDay(job.Span{Oldest: newest(), Newest: newest()}) && !f.Quiet
 		}
-		if w.File = f; !k.trained() {
+		w.File = f
+		if !k.trained() {
 			w.aside = k.link
 		}
 		all = append(all, w)
@@ -212,7 +214,8 @@ func completedPeriods(seen []File, places []place) map[string]File {
 	var open []File
 	for i, k := range places {
 		f := seen[i]
-		if f.Short = k.link != nil && k.link.State == Aside && k.file.Short && same(k.file, f); f.Short || k.link == nil {
+		f.Short = k.link != nil && k.link.State == Aside && k.file.Short && same(k.file, f)
+		if f.Short || k.link == nil {
 			open = append(open, f)
 		}
 	}

@@ -66,7 +66,8 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	f.arrivals.all = found
 	f.arrivals.settled = settled
 	f.arrivals.unhandled = true
-	if f.arrivals.growingSince = cmp.Or(f.arrivals.growingSince, now); len(settled) == len(found) {
+	f.arrivals.growingSince = cmp.Or(f.arrivals.growingSince, now)
+	if len(settled) == len(found) {
 		f.arrivals.growingSince = time.Time{}
 	}
 	f.countBacklog()

@@ -54,7 +54,8 @@ func (e *examination) follow(change *lastingChange, p period, m *measured, h his
 	}
 	if !m.Failed {
 		change.periods, change.findings = nil, nil
-		if finding.Files = p.files[:1]; change.counted {
+		finding.Files = p.files[:1]
+		if change.counted {
 			e.findings = append(e.findings, finding)
 		}
 		return []*measured{m}
