@@ -77,10 +77,13 @@ func (d *Draft) proposeDelay(ages []float64) (days float64) {
 			}
 		}
 		slices.SortStableFunc(records, func(a, b aged) int { return cmp.Compare(a.days, b.days) })
-		delay, share := findDelay(records)
+		delay, share, sudden := findDelay(records)
 		const falls = "the rate of %s falls to %.0f%% of the usual one at the end of the log, as if its labels arrive late; "
 		switch {
 		case delay == 0:
+		case sudden:
+			d.warn("the rate of %s drops at once to %.0f%% of the earlier one and stays there, which is taken for a real change; "+
+				"if its labels arrive late instead, add --label-delay DAYS", quote(l.name), 100*share)
 		case len(d.data.Valid)+len(d.data.Test) > 0:
 			d.warn(falls+"if they do, add --label-delay %v, and hold out older records", quote(l.name), 100*share, delay)
 		default:
@@ -98,17 +101,20 @@ const (
 	fallenShare, fallenBelow = 0.7, 0.85
 	// delayEvidence is the least gain of the log likelihood, which is that of about five standard errors.
 	delayEvidence = 12
+	// A step must fit better than a delay by stepEvidence. One to less than changedShare is that of labels which come in batches.
+	stepEvidence, changedShare = 4, 0.3
 )
 
 // findDelay fits an exponential delay to records by ascending age. It returns after how many days nearly all labels are there, and
 // what share of the usual rate the young records have. The days are 0 unless that is far below all earlier variation.
-func findDelay(records []aged) (days, share float64) {
+// sudden says that a step to a lower rate fits better than the delay.
+func findDelay(records []aged) (days, share float64, sudden bool) {
 	if len(records) < enough {
-		return 0, 0
+		return 0, 0, false
 	}
 	span := records[len(records)*99/100].days
 	if span < logDays {
-		return 0, 0
+		return 0, 0, false
 	}
 	const periods = 256
 	var sizes, ages, positives []float64
@@ -141,21 +147,50 @@ func findDelay(records []aged) (days, share float64) {
 	young := slices.IndexFunc(records, func(r aged) bool { return r.days >= typical })
 	days = min(days, records[len(records)/2].days) // half of the records must be left
 	if young <= 0 || 4*young > len(records) {
-		return 0, 0
+		return 0, 0, false
 	}
 	rate := rateOf(records[:young])
 	for from := 2 * young; from+young <= len(records); from += (young + 1) / 2 {
 		if rate > fallenBelow*rateOf(records[from:from+young]) {
-			return 0, 0
+			return 0, 0, false
 		}
 	}
 	if share = rate / rateOf(records[2*young:]); !(share < fallenShare) {
-		return 0, 0
+		return 0, 0, false
+	}
+	if fit, at := bestStep(sizes, positives); fit > best+stepEvidence {
+		young = at * (len(records) / periods)
+		share = rateOf(records[:young]) / rateOf(records[young:])
+		sudden = share > changedShare
 	}
 	if days < 2 {
-		return math.Ceil(10*days) / 10, share
+		return math.Ceil(10*days) / 10, share, sudden
 	}
-	return math.Round(days), share
+	return math.Round(days), share, sudden
+}
+
+// bestStep returns the Poisson likelihood of some periods with two constant rates, and the first period with the second rate.
+func bestStep(sizes, positives []float64) (likelihood float64, place int) {
+	fit := func(from, to int) float64 {
+		var exposure, some float64
+		for i := from; i < to; i++ {
+			exposure += sizes[i]
+			some += positives[i]
+		}
+		return float64(some * kernel.Ln(max(some, 1)/exposure))
+	}
+	var all float64
+	best := math.Inf(-1)
+	for at, some := range positives {
+		all += some
+		if at == 0 {
+			continue
+		}
+		if both := fit(0, at) + fit(at, len(sizes)); both > best {
+			best, place = both, at
+		}
+	}
+	return best - float64(all*kernel.Ln(all)), place
 }
 
 func rateOf(records []aged) float64 {
