@@ -39,27 +39,13 @@ type history struct {
 	modelAUC float64
 	// heldOut is the same for the metrics of each task.
 	heldOut byTask
+	// explained says that the model lacks inputs on the new file, whose labels still depend on its features.
+	explained bool
 }
 
 func (h *history) add(f report.FileStats) {
 	h.files = append(h.files, f)
 	h.files = h.files[max(0, len(h.files)-window):]
-}
-
-// withFieldsOf leaves out the files in which a field mostly had values that it lacks in m. A model does worse without them, which
-// must not be taken for scrambled labels. The check of missing values judges that change.
-func (h history) withFieldsOf(m *measured) history {
-	usual, _ := h.usualAUC()
-	h.modelAUC = cmp.Or(h.modelAUC, usual)
-	h.files = slices.DeleteFunc(slices.Clone(h.files), func(f report.FileStats) bool {
-		for field, share := range f.Missing {
-			if m.Missing[field] > share+0.5 {
-				return true
-			}
-		}
-		return false
-	})
-	return h
 }
 
 // extremes returns the recent files with the lowest and the highest value, among those that have one.
@@ -232,8 +218,12 @@ func (c checks) cardinality(m *measured, h history, field string) {
 	now, lo, hi := m.Cardinality[field], least.Cardinality[field], most.Cardinality[field]
 	// A number that was constant, or that older records counted as its last edge, may begin to vary.
 	rises := cmp.Or(m.leastCardinality[field], now) > hi*c.CardinalityRatio && (hi >= 2 || !m.fitted[field])
+	falls := now*c.CardinalityRatio < lo
+	if c.Accepts() && m.otherCardinality[field]*c.CardinalityRatio >= lo { // one very active user is no broken export
+		falls = false
+	}
 	// A day may well have fewer values than a long history.
-	if ok && (rises || now*c.CardinalityRatio < lo && !(least.First && len(h.files) == 1)) {
+	if ok && (rises || falls && !(least.First && len(h.files) == 1)) {
 		c.fail(report.GateFailure{Check: job.CheckCardinality, File: m.Name, Field: field}, "the effective number of values of %s is %s, and was %s in recent files",
 			c.called(field), whole(now), span(whole(lo), whole(hi)))
 	}
@@ -250,7 +240,7 @@ func (c checks) auc(m *measured, h history, metric string) {
 		c.fail(failure, "the model's %s on it is %.4f, and was %.4f on recent files", metric, auc, usual)
 	case !ok && auc < 0.5-max(chance, leastAUCDrop):
 		c.fail(failure, "the model's %s on it is %.4f, which is worse than guessing", metric, auc)
-	case !ok && auc < min(guessing, 0.5+chance) && auc < h.modelAUC-max(chance, leastAUCDrop, c.FileAUCDrop*(h.modelAUC-0.5)):
+	case !ok && !h.explained && auc < min(guessing, 0.5+chance) && auc < h.modelAUC-max(chance, leastAUCDrop, c.FileAUCDrop*(h.modelAUC-0.5)):
 		// A model's AUC on the records of its own job is higher than on later ones, so only a collapse counts.
 		c.fail(failure, "the model's %s on it is %.4f, which is no better than guessing, and was %.4f on its own data", metric, auc, h.modelAUC)
 	}

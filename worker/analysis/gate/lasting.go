@@ -52,6 +52,9 @@ func (e *examination) follow(change *lastingChange, p period, m *measured, h his
 	if change.counted {
 		finding.Records, finding.Digest = m.Records, m.Digest
 	}
+	if m.unprepared && e.Accepts() {
+		defer func() { m.AUC = nil }() // as a reference it would let scrambled labels pass
+	}
 	if !m.Failed {
 		change.periods, change.findings = nil, nil
 		finding.Files = p.files[:1]

@@ -52,7 +52,7 @@ func (e *examination) judgeMatured(all []maturedPeriod, before []report.FileStat
 			e.outcomes(m.measured, passed)
 		}
 		m.Failed = len(e.verdict.Failures) > failures
-		m.Unknown, m.Cardinality = nil, nil
+		m.Cardinality = nil
 		joined := e.follow(&change, m.period, m.measured, passed)
 		for _, p := range joined {
 			accepted[p] = len(joined) > 1

@@ -31,6 +31,12 @@ type measured struct {
 	errors byTask
 	// leastCardinality is Cardinality if weights are counts of equal records. It is empty if all weights are equal.
 	leastCardinality map[string]float64
+	// otherCardinality is Cardinality without the most frequent value, for fields in which that is rarer than activeShare.
+	otherCardinality map[string]float64
+	// dependent marks the tasks whose labels depend on some field, beyond chance. A job without tasks has the key "".
+	dependent map[string]bool
+	// unprepared says that the model lacks inputs here which it had on all recent files.
+	unprepared bool
 	// fitted marks the fields whose numbers are binned or standardized.
 	fitted map[string]bool
 	// independent is, by field, the number of equally frequent values that would vary as much as the sample's.
@@ -116,6 +122,9 @@ func (e *examination) measure(ctx context.Context, of job.Data, p period, score 
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	beside.Go(func() { m.setCardinalities(raw, d.ResolvedFields()) })
+	if e.Accepts() && e.current != nil {
+		beside.Go(func() { m.setDependent(raw, d) })
+	}
 	if sample, err = e.readFor(ctx, by, d, "test", sample); sample == nil {
 		e.note(unfit)
 		return m, err
@@ -191,6 +200,9 @@ func sameLabels(a, b *probe.Records) bool {
 // leastPairs is how many pairs of equal values, and how many values, it takes to estimate a cardinality.
 const leastPairs = 100
 
+// activeShare bounds the records that one user or item may have. A value with more is more likely a placeholder.
+const activeShare = 1.0 / 3
+
 // setCardinalities measures the inverse of Simpson's index for each field. Unlike a count of the different values, it
 // does not grow with the sample. The numbers are raw, because all that are beyond the last edge would look alike.
 func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
@@ -200,6 +212,7 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 	}
 	type tally struct{ records, weight float64 }
 	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
+	m.otherCardinality = map[string]float64{}
 	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
 	for f, absent := range missingKeys(fields) {
 		field := &fields[f]
@@ -208,7 +221,7 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 		}
 		seen := map[value]tally{}
 		var equalPairs tally
-		var all, pairs, squares float64
+		var all, pairs, squares, top float64
 		for _, b := range raw {
 			for r := range b.N {
 				w := float64(b.Weight(r))
@@ -220,6 +233,7 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 					same := seen[v]
 					pairs, equalPairs = pairs+float64(w*all), tally{equalPairs.records + same.records, equalPairs.weight + float64(w*same.weight)}
 					all, seen[v], squares = all+w, tally{same.records + 1, same.weight + w}, squares+float64(w*w)
+					top = max(top, same.weight+w)
 				}
 			}
 		}
@@ -227,6 +241,9 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 			continue
 		}
 		m.Cardinality[field.Name], m.fitted[field.Name] = pairs/equalPairs.weight, len(field.Edges) > 0 || field.Deviation != 0
+		if others := all - top; top < activeShare*all {
+			m.otherCardinality[field.Name] = others * others / (float64(2*equalPairs.weight) + squares - float64(top*top))
+		}
 		if m.Size < 0.99*float64(m.Records) {
 			m.leastCardinality[field.Name] = all * all / (float64(2*equalPairs.weight) + squares)
 		}

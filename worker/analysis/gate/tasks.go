@@ -47,6 +47,7 @@ func (h history) only(task string, metric func(report.TaskStats) *float64) (own 
 		one.AUC = metric(f.Task(task))
 		own.add(one.FileStats)
 	}
+	own.explained = h.explained
 	return own
 }
 
@@ -196,12 +197,17 @@ func (c checks) sharesFar(a, b report.Estimate, shares int) bool {
 
 // quality checks how well the model ranks the labels of a file.
 func (c checks) quality(m *measured, h history) {
-	h = h.withFieldsOf(m)
+	recent := len(h.files)
+	h = c.withInputsOf(m, h)
+	lacksInputs := len(h.files) < recent
+	m.unprepared = recent > 0 && len(h.files) == 0
 	if len(m.Tasks) == 0 {
+		h.explained = lacksInputs && m.dependent[""]
 		c.auc(m, h, "AUC")
 	}
 	for _, t := range m.Tasks {
 		c.task = t.Task
+		h.explained = lacksInputs && m.dependent[t.Task]
 		one, compared := only(t.Task, m.FileStats), false
 		for _, metric := range slices.Sorted(maps.Keys(t.Metrics)) {
 			files := 0.0
