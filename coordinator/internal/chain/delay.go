@@ -2,6 +2,7 @@ package chain
 
 import (
 	"path"
+	"slices"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -33,16 +34,18 @@ func (c Chain) Barred() (names []string) {
 	return names
 }
 
-// Superseded returns the member of that name for a job's window.
-func (c Chain) Superseded(present []File) func(name string) bool {
+// Superseded returns the member of that name for a job's window. It also holds for the skipped files, and for what they have replaced.
+func (c Chain) Superseded(present []File, skipped ...string) func(name string) bool {
 	there := byName(present)
 	barred := map[string]bool{} // by folder
-	for _, name := range c.Barred() {
+	for _, name := range append(c.Barred(), skipped...) {
 		if there[bare(name)].Name != "" && job.InPartition(name) {
 			barred[path.Dir(bare(name))] = true
 		}
 	}
-	return func(name string) bool { return there[bare(name)].Name == "" && barred[path.Dir(bare(name))] }
+	return func(name string) bool {
+		return slices.Contains(skipped, name) || there[bare(name)].Name == "" && barred[path.Dir(bare(name))]
+	}
 }
 
 // Replacements names the files that have replaced those with waiting records, within a delay of the newest.
@@ -51,6 +54,22 @@ func (c Chain) Replacements(delay time.Duration) (names []string) {
 	from := newestOf(learned) - int64(delay.Seconds()) - daySeconds
 	for _, k := range learned {
 		if k.file.Waits && (k.file.Newest >= from || !k.file.Dated()) {
+			names = append(names, k.file.Name)
+		}
+	}
+	return names
+}
+
+// BeforeChange names the waiting files that are older than a link's lasting change, if the labels of that change have matured too.
+// They have waited while it was held back, and would now pull the level toward the old rate. The next retraining reads them.
+func (c Chain) BeforeChange(l *Link, delay time.Duration) (names []string) {
+	change := spanOf(l.Files)
+	matured := change.Seconds() - int64(delay.Seconds())
+	if l.Retook == "" || !change.Dated() || matured <= (job.LastingPeriods-1)*daySeconds {
+		return nil
+	}
+	for _, k := range c.learned() {
+		if k.file.Dated() && k.file.Newest < change.Oldest && k.file.Newest >= change.Oldest-int64(delay.Seconds())-daySeconds {
 			names = append(names, k.file.Name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 )
@@ -377,4 +378,17 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("%+v is accepted", l)
 		}
 	})
+}
+
+func TestRecordsFromBeforeAMaturedChangeAreLeftToTheRetraining(t *testing.T) {
+	w := newWarehouse(t, 8)
+	change := &Link{Retook: "d=12"}
+	for day := 8; day <= 12; day++ {
+		w.write(day, 1, 5)
+		change.Files = append(change.Files, w.files[fmt.Sprintf("d=%d/%d", day, w.writes-1)])
+		skips := w.Superseded(w.seen(), w.BeforeChange(change, 48*time.Hour)...)
+		if skips("d=7/14") != (day == 12) || skips("d=7/rewritten") != (day == 12) || skips(change.Files[0].Name) {
+			t.Errorf("on day %d, the update skips %v", day, w.BeforeChange(change, 48*time.Hour))
+		}
+	}
 }

@@ -83,8 +83,13 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	}
 	if delay := j.Spec.Data.LabelDelay; delay.Waits() {
 		delay.Window.Without = all.Barred()
-		delay.Window.Superseded = all.Superseded(f.arrivals.all)
-		delay.Window.With = all.Replacements(time.Duration(delay.Days * float64(24*time.Hour)))
+		wait := time.Duration(delay.Days * float64(24*time.Hour))
+		var skipped []string
+		if f.retrains(all) {
+			skipped = all.BeforeChange(link, wait)
+		}
+		delay.Window.Superseded = all.Superseded(f.arrivals.all, skipped...)
+		delay.Window.With = all.Replacements(wait)
 	}
 	if link.Contest, err = m.contest(ctx, f, head, j, files); err != nil {
 		return err
