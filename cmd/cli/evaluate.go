@@ -216,7 +216,7 @@ func (f *evaluateFlags) show(ctx context.Context, d *job.Data, split string, col
 		return dataset.CheckColumns(ctx, *d, split, append(slices.Clone(columns), f.group))
 	case format.Columns:
 		return dataset.CheckColumns(ctx, *d, split, columns)
-	case len(columns) > 0 || f.group != "" && (!format.Sparse() || f.group != job.QueryColumn):
+	case len(columns) > 0 || f.group != "" && (!format.Sparse() || f.group != job.QueryColumn && f.group != job.QueryFile):
 		return fault.Input(fmt.Errorf("--weight, --by, --group and --against-column name columns, and format %s has none", d.Format))
 	}
 	return nil

@@ -136,6 +136,9 @@ func (f Field) withDefaults() Field {
 		setDefault(&f.MaxValues, 64)
 	case TypeText:
 		setDefault(&f.Pooling, "mean")
+		if f.Pooling == PoolingTFIDF {
+			setDefault(&f.MaxValues, 4096)
+		}
 		setDefault(&f.MaxValues, 256)
 	}
 	return f

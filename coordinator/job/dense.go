@@ -16,6 +16,15 @@ type DenseInput struct {
 	// Mean and Deviation are those of Field.
 	Mean      float32 `json:"mean,omitempty"`
 	Deviation float32 `json:"deviation,omitempty"`
+	// Trained is what later records are compared with. It does not affect the model.
+	Trained TrainedNumbers `json:"trained,omitzero"`
+}
+
+// TrainedNumbers describe the first number of a dense input in the first training.
+type TrainedNumbers struct {
+	Missing   float32 `json:"missing"`
+	Mean      float32 `json:"mean"`
+	Deviation float32 `json:"deviation"`
 }
 
 // denseMax bounds the sizes of all dense inputs together, and denseInputsMax their number.
@@ -54,8 +63,8 @@ func (c *checker) dense(d *Data) {
 			c.fault(path+".name", "%q is not a name: 1 to %d bytes of printable text", short(in.Name), nameBytesMax)
 		case fieldNamed(d.Fields, in.Name) >= 0 || taskNamed(d.Tasks, in.Name) >= 0 || denseNamed(d.Dense, in.Name) < i:
 			c.fault(path+".name", "%q names a field, a task or a dense input already: choose another name, and set column", in.Name)
-		case in.Size > 1 && in.Standardized():
-			c.fault(path+".transform", "a vector goes into the network as it is: remove it")
+		case in.Size > 1 && in.Standardized() && in.Deviation == 0:
+			c.fault(path+".transform", "a vector goes into the network as it is: remove it, or set the mean and the deviation of its numbers")
 		case in.Size > 1 && d.readers(in.Column) > 1:
 			c.fault(path+".column", "%q has vectors, so no field and no other input can read it", short(in.Column))
 		case in.Deviation < 0 || in.Deviation == 0 && in.Mean != 0 || in.Deviation != 0 && !in.Standardized():
@@ -87,6 +96,11 @@ func denseNamed(all []DenseInput, name string) int {
 }
 
 var denseRules = map[string]rule{
+	"spec.data.dense[].trained":           means("Filled in by fathom. Describes the input's first number in training, so that later records can be [checked](features.md#checks-when-scoring)."),
+	"spec.data.dense[].trained.missing":   means("The share of the records without it."),
+	"spec.data.dense[].trained.mean":      means("Its mean."),
+	"spec.data.dense[].trained.deviation": means("Its standard deviation."),
+
 	"spec.data.dense":          means("Numbers and vectors that go into the network without an embedding. See [dense inputs](features.md#dense-inputs).").byDefault("none"),
 	"spec.data.dense[]":        means("One dense input."),
 	"spec.data.dense[].name":   means("The name by which blocks refer to it.").mustBeGiven(),

@@ -63,7 +63,7 @@ func (c *checker) holdout(d *Data) {
 		c.fault(path, "generated data have splits of their own: set spec.data.synthetic.valid_rows and test_rows")
 	case h.Column != "" && !d.format().Columns:
 		c.fault(path+".column", "format %s has no named columns: hold out a share at random (valid, test)", d.Format)
-	case h.Group != "" && !d.format().Columns && (h.Group != QueryColumn || d.Group != QueryColumn):
+	case h.Group != "" && !d.format().Columns && (h.Group != d.Group || h.Group != QueryColumn && h.Group != QueryFile):
 		c.fault(path+".group", "format %s has no named columns: remove it, or set it and spec.data.group to %s", d.Format, QueryColumn)
 	case h.Group != "" && slices.Contains(d.LabelColumns(), h.Group):
 		c.fault(path+".group", "%q has labels, which must not decide the split of a record", short(h.Group))

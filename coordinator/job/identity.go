@@ -70,7 +70,7 @@ func (d Data) inputColumns() (all []string) {
 func (d Data) IdentityFields() []Field {
 	fields, columns, named := append(d.ResolvedFields(), d.Removed...), d.IdentityColumns(), map[string]bool{}
 	for _, f := range fields {
-		named[f.Name] = f.Name == f.Column
+		named[f.Name] = f.Name == f.Column && f.Key == "" && len(f.WithoutKeys) == 0
 	}
 	return slices.DeleteFunc(fields, func(f Field) bool {
 		_, listed := slices.BinarySearch(columns, f.Column)
@@ -114,7 +114,7 @@ func (d Data) identityParts() []string {
 		if f.Type == TypeText {
 			f.Transform = TypeText
 		}
-		parts = append(parts, strings.Join([]string{f.KeyName(), f.Transform, f.Part, f.Separator}, "\x00"))
+		parts = append(parts, strings.Join([]string{f.KeyName(), f.Transform, f.Part, f.Separator, f.Key, f.Weights}, "\x00"))
 	}
 	slices.Sort(parts)
 	return parts

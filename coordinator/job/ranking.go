@@ -11,6 +11,8 @@ import (
 const (
 	// QueryColumn is the name of the qid of libsvm and libffm files, as a group.
 	QueryColumn = "qid"
+	// WeightFile and QueryFile are columns whose values lie in a file beside each data file, as LightGBM keeps them.
+	WeightFile, QueryFile = "FILE.weight", "FILE.query"
 	// DefaultRunRows is Data.ShuffleRunRows for a listwise loss.
 	DefaultRunRows = 64
 )

@@ -152,7 +152,7 @@ func (j *Job) PredictionCost() (int64, error) {
 		for _, name := range f.Cross {
 			read[name] = true
 		}
-		if f.Separator+f.Sequence != "" || f.Type == TypeText {
+		if f.Separator+f.Sequence+f.Weights != "" || f.Type == TypeText {
 			cost += listCost
 		}
 		rows := 0

@@ -181,6 +181,13 @@ type Field struct {
 	Name string `json:"name"`
 	// Column is the column read (default: the field's name).
 	Column string `json:"column,omitempty"`
+	// Key selects one number of a column of maps or vectors. Size is the length of the vectors, and 0 for maps.
+	Key  string `json:"key,omitempty"`
+	Size int    `json:"size,omitempty"`
+	// Weights says that the values have weights, also where they are written as text: WeightsPlain or WeightsLog.
+	Weights string `json:"weights,omitempty"`
+	// WithoutKeys are the values that such a field leaves to others.
+	WithoutKeys []string `json:"without_keys,omitempty"`
 	// Type is categorical (default), numeric or TypeText.
 	Type string `json:"type,omitempty"`
 	// Transform of a numeric field: none (the value scales the field's
@@ -209,8 +216,10 @@ type Field struct {
 	Statistic string `json:"statistic,omitempty"`
 	// Separator splits a categorical column into several values.
 	Separator string `json:"separator,omitempty"`
-	// Pooling of several values: mean (default) or sum.
+	// Pooling of several values: mean (default), sum or PoolingTFIDF.
 	Pooling string `json:"pooling,omitempty"`
+	// CommonWords are for PoolingTFIDF, separated by spaces, the most frequent first.
+	CommonWords string `json:"common_words,omitempty"`
 	// MaxValues bounds the values of one sample; more are cut off (default 64 of
 	// a categorical field, a numeric one has one).
 	MaxValues int `json:"max_values,omitempty"`
@@ -240,6 +249,9 @@ type Field struct {
 
 // TypeText is the type of a field whose values are the words of a text.
 const TypeText = "text"
+
+// PoolingTFIDF weighs the words of a text by their rarity, and gives every text the same norm.
+const PoolingTFIDF = "tfidf"
 
 // SyntheticDayMax is the last day that data can be generated of: the names of ids fit 31 bits.
 const SyntheticDayMax = 100

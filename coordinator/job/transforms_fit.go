@@ -11,7 +11,8 @@ type Fit struct {
 	Field           string
 	Edges           []float32
 	Mean, Deviation float32
-	Shares          []float32 `json:",omitempty"`
+	// Shares are those of a task's classes, or the one of the records that lack a dense input.
+	Shares []float32 `json:",omitempty"`
 	// Identity is Identity.Chosen, in a fit without a field.
 	Identity string `json:",omitempty"`
 	// Events is Events.Digest, likewise.
@@ -68,6 +69,9 @@ func (d Data) WithFits(fits []Fit) Data {
 		if fit.Identity != "" {
 			d.Identity.Chosen = fit.Identity
 		}
+		if i := denseNamed(d.Dense, fit.Field); i >= 0 && len(fit.Shares) == 1 {
+			setDefault(&d.Dense[i].Trained, TrainedNumbers{fit.Shares[0], fit.Mean, fit.Deviation})
+		}
 		if i := fieldNamed(d.Fields, fit.Field); i >= 0 && d.Fields[i].NeedsFit() {
 			f := &d.Fields[i]
 			f.Edges, f.Mean, f.Deviation = fit.Edges, fit.Mean, fit.Deviation
@@ -94,6 +98,9 @@ func (d Data) WithoutFits() Data {
 	for _, m := range d.moments() {
 		*m.mean, *m.deviation = 0, 0
 	}
+	for i := range d.Dense {
+		d.Dense[i].Trained = TrainedNumbers{}
+	}
 	for i := range d.Tasks {
 		d.Tasks[i].Slope, d.Tasks[i].Offset, d.Tasks[i].Shares = 0, 0, nil
 	}
@@ -115,6 +122,11 @@ func (d Data) FittedLike(of Data) Data {
 		}
 		if was := of.Fields[k]; was.Bins == f.Bins || was.Bins == 0 && f.Bins == DefaultBins {
 			f.Bins, f.Edges, f.Mean, f.Deviation = was.Bins, was.Edges, was.Mean, was.Deviation
+		}
+	}
+	for i, in := range d.Dense {
+		if k := denseNamed(of.Dense, in.Name); k >= 0 && of.Dense[k].Transform == in.Transform {
+			setDefault(&d.Dense[i].Trained, of.Dense[k].Trained)
 		}
 	}
 	fitted := of.moments()

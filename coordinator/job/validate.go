@@ -186,6 +186,7 @@ func (c *checker) data(d *Data) {
 			if wrong := notGenerated(d, extra.column); wrong != "" {
 				c.fault(extra.path, "%s", wrong)
 			}
+		case extra.column == WeightFile || extra.column == QueryFile:
 		case f.Sparse() && extra.path == "spec.data.group":
 			c.query(extra.path, extra.column, d)
 		case f.Sparse():

@@ -38,6 +38,7 @@ func (c *checker) fields(d *Data) {
 			c.column(path, d, f)
 		}
 		c.kind(path, f)
+		c.container(path, d, f)
 		c.transform(path, f)
 		if f.Type == TypeText {
 			c.needsColumns(path+".type", d)
@@ -86,6 +87,12 @@ func (s *Synthetic) generates(column string) bool {
 
 // kind checks the options of a field against its type.
 func (c *checker) kind(path string, f Field) {
+	if f.Pooling == PoolingTFIDF && f.Type != TypeText {
+		c.fault(path+".pooling", "tfidf is for the words of a text: add type: text")
+	}
+	if f.CommonWords != "" && f.Pooling != PoolingTFIDF {
+		c.fault(path+".common_words", "needs pooling: tfidf")
+	}
 	switch f.Type {
 	case "numeric":
 		if f.Sequence != "" {

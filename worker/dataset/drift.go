@@ -83,26 +83,9 @@ func (p *Split) Drift(d job.Data, sample []*Batch) (all []Notice) {
 			all = append(all, Notice{Text: fmt.Sprintf("%s has drifted: %s; check the column's unit, and if the change is real, %s", name, how, advice)})
 		}
 	}
-	const rescale = "set mean and deviation in the job, or train from scratch"
-	for i, f := range slices.DeleteFunc(slices.Clone(d.Fields), job.Field.Crossed) {
-		number := func(b *Batch, r int) float32 {
-			if at := b.Offsets[r*b.Fields+i]; b.Keys[at] != p.set.schema.Fields[i].Hash.Missing() {
-				return b.Weights[at]
-			}
-			return float32(math.NaN())
-		}
-		if f.Clock && f.Unused { // it is meant to outgrow its edges
-			continue
-		}
-		if len(f.Edges) > 0 {
-			check("field "+f.Name, binMisfit(f), "change bins to fit the edges again, or train from scratch (a time or a counter outgrows any bins)", number)
-		} else if f.Deviation != 0 {
-			check("field "+f.Name, scaleMisfit(f.Mean, f.Deviation), rescale, number)
-		}
-	}
-	for k, in := range d.Dense {
-		if in.Deviation != 0 {
-			check("dense input "+in.Name, scaleMisfit(in.Mean, in.Deviation), rescale, func(b *Batch, r int) float32 { return b.DenseOf(r, r+1)[p.set.schema.Dense[k].At] })
+	for _, c := range NumberChecks(d, nil) {
+		if c.misfit != nil {
+			check(c.called, c.misfit, c.remedy, c.numberOf)
 		}
 	}
 	for k, t := range d.Tasks {

@@ -160,7 +160,7 @@ func (s *Set) describe(ctx context.Context, p *Split) ([]FieldReport, error) {
 		_, err := s.load(ctx, u, func(e *encode.Encoder, _ []fault.Record, r *cells.Records) {
 			for i := range stats {
 				f := &s.schema.Fields[i]
-				stats[i].add(f, s.schema, &e.Cols[i], e.Bad, r.Rec.Column(1+f.Col))
+				stats[i].add(f, s.schema, &e.Cols[i], e.Bad, e.Unpacked(f, r.Rec.Column(1+f.Col)))
 			}
 		})
 		if err != nil {

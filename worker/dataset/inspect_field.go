@@ -138,7 +138,8 @@ func shownTexts(f *schema.Field, n *normal.Normalizer, a arrow.Array, r int) []s
 		}
 	}
 	if f.Words {
-		known = slices.Collect(Words(string(n.Value(&buf, []byte(strings.Join(texts, " "))))))
+		terms, _ := encode.Terms(f, string(n.Value(&buf, []byte(strings.Join(texts, " ")))))
+		known = slices.Collect(terms)
 	}
 	if over := len(known) - f.ValuesMax; over > 0 && f.KeepLast {
 		return known[over:]

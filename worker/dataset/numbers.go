@@ -144,7 +144,7 @@ func (s *numberSummary) lighten(weight float32) {
 }
 
 // fits leaves out a task without labels. The mean of a task is that before sampling, which its model is to predict.
-func (s *numberSummary) fits() (all []job.Fit) {
+func (s *numberSummary) fits(records int64) (all []job.Fit) {
 	for k, t := range s.schema.Tasks {
 		m := &s.Moments[k]
 		mean, deviation := m.Standard()
@@ -166,8 +166,10 @@ func (s *numberSummary) fits() (all []job.Fit) {
 		}
 	}
 	for k, in := range s.schema.Dense {
-		mean, deviation := s.Moments[len(s.schema.Tasks)+k].Standard()
-		all = append(all, job.Fit{Field: in.Name, Mean: mean, Deviation: deviation})
+		m := &s.Moments[len(s.schema.Tasks)+k]
+		mean, deviation := m.Standard()
+		missing := float32(max(0, records-m.Count)) / float32(max(1, records))
+		all = append(all, job.Fit{Field: in.Name, Mean: mean, Deviation: deviation, Shares: []float32{missing}})
 	}
 	return all
 }

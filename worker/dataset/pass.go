@@ -139,6 +139,9 @@ func (p *Pass) identify(ctx context.Context, build string) error {
 		if f.found != nil {
 			versioned = versioned && f.Version != ""
 			fmt.Fprintf(key, "%#v\n", f.found.Partitions) // a table's log may change them
+			for _, side := range f.found.Sides {
+				fmt.Fprintf(key, "%q %q\n", side.Name, side.Version)
+			}
 			if f.found.Table != nil {
 				fmt.Fprintf(key, "%q %#v\n", f.found.Table.Columns, f.found.Table.Mapping)
 			}

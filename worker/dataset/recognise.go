@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -133,6 +134,9 @@ func recogniseColumns(ctx context.Context, f source.File, d job.Data, line strin
 // be empty or repeated only if a column of numbers shows that the record is unlike the others. The first may always be
 // empty, as pandas leaves the name of the index that it writes.
 func hasHeader(rows [][]string) bool {
+	if hasNumberedHeader(rows) {
+		return true
+	}
 	seen, odd, unlike := map[string]bool{}, false, false
 	for c, name := range rows[0] {
 		name = strings.TrimSpace(name)
@@ -153,6 +157,50 @@ func hasHeader(rows [][]string) bool {
 		seen[name], unlike = true, unlike || numbers
 	}
 	return !odd || unlike
+}
+
+// hasNumberedHeader reports whether the first record names the columns although some of its cells are whole numbers. Either
+// they count the columns, as pandas does, or a word stands above a column of numbers.
+func hasNumberedHeader(rows [][]string) bool {
+	names, twice := nameable(rows[0])
+	counts, worded := len(names) > 3, false
+	for c, name := range names {
+		counts = counts && name == strconv.Itoa(c)
+	}
+	for c, name := range rows[0] {
+		if isNumber(name) && strings.Trim(name, "0123456789_") != "" {
+			return false
+		}
+		numbers := !slices.ContainsFunc(rows[1:], func(r []string) bool { return !isNumber(strings.TrimSpace(r[c])) })
+		worded = worded || numbers && columnWord.MatchString(name) && !missingWord.MatchString(name)
+	}
+	return len(rows) > 10 && len(twice) == 0 && (counts || worded)
+}
+
+var (
+	columnWord  = regexp.MustCompile(`^\s*\pL`)
+	missingWord = regexp.MustCompile(`(?i)^\s*(n\W?a\W?|null|none|nil|unknown|missing|undefined)\s*$`)
+)
+
+// SideFiles returns the files that lie beside the first training file of d as LightGBM keeps them, by their suffixes.
+func SideFiles(ctx context.Context, d job.Data) (map[string]string, error) {
+	in := source.NewFiles(slog.New(slog.DiscardHandler))
+	defer in.Close() // read only
+	all, err := source.Find(ctx, in, d, schema.SplitNames[0], d.Train)
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	names := map[string]string{}
+	for _, suffix := range place.SideSuffixes {
+		side, err := in.Beside(ctx, all[0], suffix)
+		if err != nil && !errors.As(err, new(*place.Fault)) { // a role may be allowed to read only the data file
+			return nil, err
+		}
+		if side.Plain != nil {
+			names[suffix] = side.Name
+		}
+	}
+	return names, nil
 }
 
 func isNumber(text string) bool {
@@ -238,30 +286,21 @@ func nameable(all []string) (names, twice []string) {
 }
 
 // SparseFields proposes the fields of libsvm and libffm files: all features together, or
-// the field numbers of the first records.
+// the field numbers of all lines in up to 16 files.
 func SparseFields(ctx context.Context, d job.Data) ([]job.Field, error) {
 	if fields := source.Formats[d.Format].Fields; fields != nil {
 		return fields, nil
 	}
 	in := source.NewFiles(slog.New(slog.DiscardHandler))
 	defer in.Close() // read only
-	files, err := someFiles(ctx, in, d, schema.SplitNames[0], d.Train, 1)
-	if err != nil {
-		return nil, err
-	}
-	no := false
-	d.Format, d.Delimiter, d.Quotes, d.Header = job.FormatCSV, "\x01", job.QuotesNone, &no
-	lines, err := peek(ctx, files[0], d)
+	files, err := someFiles(ctx, in, d, schema.SplitNames[0], d.Train, 16)
 	if err != nil {
 		return nil, err
 	}
 	seen := map[int]bool{}
-	for _, l := range lines.rows {
-		for _, word := range strings.Fields(l[0])[1:] {
-			number, _, _ := strings.Cut(word, ":")
-			if n, err := strconv.Atoi(number); err == nil {
-				seen[n] = true
-			}
+	for _, f := range files {
+		if err := source.FieldNumbers(ctx, f, seen); err != nil {
+			return nil, err
 		}
 	}
 	var fields []job.Field

@@ -123,6 +123,9 @@ func (c *sentAs) stored() arrow.DataType {
 	case NumberColumn:
 		return arrow.PrimitiveTypes.Float64
 	case VectorColumn:
+		if c.vector == nil { // fields with a key, which may read ids
+			return arrow.ListOf(arrow.PrimitiveTypes.Float64)
+		}
 		return arrow.ListOf(arrow.PrimitiveTypes.Float32)
 	case ListColumn:
 		if c.sequence {
@@ -209,6 +212,11 @@ func (f *SentFile) append(to array.Builder, as *sentAs, from *sentColumn, r int)
 			to.AppendNull()
 		}
 	case *array.ListBuilder:
+		if numbers, ok := to.ValueBuilder().(*array.Float64Builder); ok {
+			to.Append(true)
+			numbers.AppendValues(weights, nil)
+			return
+		}
 		if as.kind == VectorColumn {
 			to.Append(true)
 			to.ValueBuilder().(*array.Float32Builder).AppendValues(f.reader.appendVector(nil, as.vector, items), nil)

@@ -44,6 +44,9 @@ func (h *hints) take(e *encode.Encoder, r *cells.Records) {
 	s, found := e.Schema, newHints()
 	found.Notices = append(paddingNotices(s, r), totalsNotices(e, r)...)
 	for _, f := range s.Fields {
+		if f.Unpacks() {
+			continue
+		}
 		a := cells.Entries(r.Rec.Column(1 + f.Col))
 		if f.Part != "" && f.TimeFormat == "" {
 			found.noteDigits(s, f.Name, a)
@@ -151,11 +154,13 @@ func (s *Set) settingNotices() (all []Notice) {
 		}
 		switch {
 		case f.records == 0 || s.teacher != nil:
+		case f.missing == f.records && f.Key != "":
+			note("no training record has the key %q in column %q: check the key, or remove the field", f.Key, f.Column)
 		case f.missing == f.records:
 			note("no training record has a value in column %q: check the column, or remove the field", f.Column)
 		case len(s.found.Hints.Digits[f.Name]) > 0:
 			note("its numbers are read as a count since 1970, but look like the digits of dates: if they are, set time_format: %s", s.found.Hints.Digits[f.Name][0])
-		case f.several || f.Words || f.ValuesMax == 1 || s.schema.Sparse:
+		case f.several || f.Words || f.Weighted || f.ValuesMax == 1 || s.schema.Sparse:
 		case f.Separator != "":
 			note("its separator %q splits no value of the training data: correct or remove it", f.Separator)
 		case f.Sequence:
@@ -166,7 +171,7 @@ func (s *Set) settingNotices() (all []Notice) {
 		if f.Hash != shard.NewHasher(f.Name) {
 			continue // it looks the values up in another field's embeddings
 		}
-		how := fieldReading{source.ColumnRead(s.format, f.Field), f.Separator, f.Part, f.Statistic, f.Numeric, f.Words, f.Sum, f.KeepLast, int(f.Transform), f.ValuesMax}
+		how := fieldReading{source.ColumnRead(s.format, f.Field), f.Key, f.Separator, f.Part, f.Statistic, f.Numeric, f.Words, f.Sum, f.KeepLast, int(f.Transform), f.ValuesMax}
 		if other, ok := first[how]; !ok {
 			first[how] = f.Name
 		} else if how.column != f.Column {
@@ -190,7 +195,7 @@ func (s *Set) settingNotices() (all []Notice) {
 
 // fieldReading is all that decides which values a field has.
 type fieldReading struct {
-	column, separator, part, statistic string
-	numeric, words, sum, keepLast      bool
-	transform, valuesMax               int
+	column, key, separator, part, statistic string
+	numeric, words, sum, keepLast           bool
+	transform, valuesMax                    int
 }

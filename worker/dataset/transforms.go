@@ -83,7 +83,7 @@ func (v *vocabulary) fits() (all []job.Fit) {
 		}
 		all = append(all, fit)
 	}
-	return append(all, v.numbers.fits()...)
+	return append(all, v.numbers.fits(v.fields[0].records)...)
 }
 
 // foundFits returns all that the first pass has fitted.

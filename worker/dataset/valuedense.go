@@ -42,8 +42,11 @@ func (v *Values) appendVector(dst []float32, in *schema.Dense, items []Value) []
 	return dst
 }
 
-// DenseSize returns the size of the dense input that reads a column, or 0.
+// DenseSize returns the size of the dense input that reads a column, or the length of its vectors, or 0.
 func (v *Values) DenseSize(column int) int {
+	if f := v.unpacker(column); f != nil {
+		return f.Size
+	}
 	for i := range v.dense {
 		if in := &v.e.Schema.Dense[i]; in.Col == column {
 			return in.Size

@@ -19,7 +19,7 @@ const (
 	ListColumn
 	// ExtraColumn is read by no field. Its values are only kept for the log.
 	ExtraColumn
-	// VectorColumn has the vectors of a dense input.
+	// VectorColumn has the vectors of a dense input, or of fields with a key.
 	VectorColumn
 )
 
@@ -42,7 +42,9 @@ func kindsOf(s *schema.Schema, sparse bool) []ColumnKind {
 		}
 	}
 	for _, f := range s.Fields {
-		if f.Sequence {
+		if f.Size > 0 {
+			kinds[f.Col] = VectorColumn
+		} else if f.Sequence || f.Unpacks() {
 			kinds[f.Col] = ListColumn
 		}
 	}

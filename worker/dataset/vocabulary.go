@@ -101,7 +101,7 @@ func (v *vocabulary) add(split string, b *block.Block) {
 func addBlock(fields []fieldVocabulary, split string, b *block.Block) {
 	for i := range fields {
 		f := &fields[i]
-		if f.Numeric && b.Weights != nil {
+		if b.Weights != nil && (f.Numeric || !f.Sequence) {
 			f.measure(b, i)
 		}
 		if split == schema.SplitNames[0] {
@@ -116,7 +116,7 @@ func addBlock(fields []fieldVocabulary, split string, b *block.Block) {
 	}
 }
 
-// measure notes the largest value of a numeric field.
+// measure notes the largest number or weight of a field.
 func (f *fieldVocabulary) measure(b *block.Block, at int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -308,7 +308,10 @@ func (v *vocabulary) notices() (all []Notice) {
 	var large []string
 	largest := 0.0
 	for i := range v.fields {
-		if f := &v.fields[i]; f.largest >= rangeHigh && f.Transform == schema.TransformNone {
+		if f := &v.fields[i]; f.largest >= rangeHigh && !f.Numeric && !f.LogWeights {
+			all = append(all, Notice{Field: f.Name, Text: fmt.Sprintf(
+				"its weights are up to %.3g and go into the model as they are: give each number a field with a key, as fathom init does, or set weights: log", f.largest)})
+		} else if f.largest >= rangeHigh && f.Numeric && f.Transform == schema.TransformNone {
 			large, largest = append(large, f.Name), max(largest, float64(f.largest))
 		}
 	}

@@ -71,7 +71,7 @@ func (e *Evaluation) Detail(d *Details) {
 	slices.SortStableFunc(shares, func(a, b dataset.UnknownValues) int { return cmp.Compare(b.Share, a.Share) })
 	for _, u := range shares {
 		for i, f := range e.Unknown.Fields() {
-			id := f.Type == "categorical" && f.Separator+f.Sequence+f.Statistic+f.ScoringValue == "" && !f.ExpectsNewValues()
+			id := f.Type == "categorical" && f.Separator+f.Weights+f.Sequence+f.Statistic+f.ScoringValue == "" && !f.ExpectsNewValues()
 			if f.Name == u.Field && id && len(e.ids) < idsMax {
 				e.ids = append(e.ids, i)
 				e.missing = append(e.missing, shard.NewHasher(f.KeyName()).Missing())

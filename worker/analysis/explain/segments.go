@@ -52,7 +52,7 @@ type tallies struct {
 // Add takes in the labelled records that have one value in a field.
 func (g *Segments) Add(scores []float32, b *dataset.Batch) {
 	for i, f := range g.Unknown.Fields() {
-		if f.Type == "numeric" || f.Type == job.TypeText || f.Crossed() {
+		if f.Type == "numeric" || f.Type == job.TypeText || f.Key != "" || f.Crossed() {
 			continue
 		}
 		if len(g.fields) == 0 {
@@ -131,7 +131,7 @@ func (g *Segments) textOf(ctx context.Context, f job.Field, key shard.Key, other
 		d.Test = d.Train
 	}
 	one := d
-	one.Fields = []job.Field{{Name: cmp.Or(f.Share, f.Name), Column: f.Column, Separator: f.Separator, Part: f.Part, TimeFormat: f.TimeFormat}}
+	one.Fields = []job.Field{{Name: cmp.Or(f.Share, f.Name), Column: f.Column, Weights: f.Weights, Separator: f.Separator, Part: f.Part, TimeFormat: f.TimeFormat}}
 	reader, err := dataset.NewValues(one)
 	if err != nil {
 		return "", err

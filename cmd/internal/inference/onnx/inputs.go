@@ -11,6 +11,7 @@ import (
 	"github.com/fathom-train/fathom/compute/graph"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // bag is the values of some fields as keys with weights.
@@ -52,7 +53,7 @@ func (b *builder) setLists(names []string) error {
 		if f.Type == job.TypeText {
 			return fmt.Errorf("%w: field %s is a text, and ONNX has no operator that finds the same words: use fathom serve, or train on a column of words with a separator", ErrOptions, f.Name)
 		}
-		if hasTexts(f) && (f.Sequence != "" || f.Separator != "" || slices.Contains(strings.Split(f.Forms, ","), "list") || isSparse(b.job.Spec.Data.Format)) {
+		if hasTexts(f) && f.Key == "" && (f.Sequence+f.Separator+f.Weights != "" || slices.Contains(strings.Split(f.Forms, ","), "list") || isSparse(b.job.Spec.Data.Format)) {
 			b.lists[f.Name] = true
 		}
 	}
@@ -255,13 +256,20 @@ func (b *builder) bucketKeys(x graph.Value, fields []int) graph.Value {
 func (b *builder) listInput(i int, f job.Field) bag {
 	elements := f.Name + ".length"
 	x := b.category(f, elements)
+	for _, key := range f.WithoutKeys {
+		x = b.Do("Where", b.Do("Equal", x, b.int64(int64(hasherOf(f).String(dataset.NormalText(key))))), b.int64(noKey), x)
+	}
 	missing, zero, one := b.int64(missingKey(f)), b.Scalar(0), b.Scalar(1)
 	none := b.Do("Equal", x, b.int64(noKey))
 	counts := b.Do("Where", none, zero, one)
 	n := b.RowSum(counts)
 	weights := counts
-	if isSparse(b.job.Spec.Data.Format) {
-		weights = b.Do("Mul", weights, b.Input(f.Name+".weight", graph.Float32, "n", elements))
+	if isSparse(b.job.Spec.Data.Format) || f.Weights != "" {
+		given := b.Input(f.Name+".weight", graph.Float32, "n", elements)
+		if f.Weights == job.WeightsLog {
+			given = b.signedLog(given)
+		}
+		weights = b.Do("Mul", weights, given)
 	}
 	if f.Pooling != "sum" {
 		weights = b.Do("Div", weights, b.Do("Max", n, one))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/graph"
@@ -26,6 +27,7 @@ type vocabulary struct {
 func newVocabulary(d job.Data, f job.Field) (*vocabulary, error) {
 	one := f
 	one.Name, one.Separator, one.Share, one.Sequence, one.ScoringValue = nameOfRows(f), "", "", "", ""
+	one.Key, one.Size, one.Weights, one.WithoutKeys = "", 0, "", nil
 	d.Fields, d.Dense = []job.Field{one}, nil
 	reader, err := dataset.NewValues(d)
 	return &vocabulary{field: f, keys: map[string]shard.Key{}, reader: reader}, err
@@ -71,6 +73,8 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 // add takes in the value of a record, which has several in a list.
 func (v *vocabulary) add(text string, list bool) error {
 	switch {
+	case v.field.Key+v.field.Weights != "":
+		return v.addEntries(text)
 	case v.field.Separator != "":
 		for item := range strings.SplitSeq(text, v.field.Separator) {
 			if err := v.addItem(item); err != nil {
@@ -98,6 +102,26 @@ func (v *vocabulary) add(text string, list bool) error {
 		return fmt.Errorf("%w: values: field %s has lists, and %q is none: give Parquet or Arrow files", ErrOptions, v.field.Name, text)
 	}
 	return v.addItem(text)
+}
+
+// addEntries takes in what the field reads of a map or a vector.
+func (v *vocabulary) addEntries(text string) error {
+	if slices.Contains(job.MissingTexts(), text) {
+		return nil
+	}
+	entries, err := dataset.ParseEntries(text, v.field.Size > 0)
+	if err != nil {
+		return fmt.Errorf("%w: values: field %s: %w", ErrOptions, v.field.Name, err)
+	}
+	for i := 0; i < len(entries) && err == nil; i++ {
+		switch entry := entries[i]; v.field.Key {
+		case "":
+			err = v.addItem(entry.Key)
+		case entry.Key:
+			err = v.addItem(strconv.FormatFloat(entry.Number, 'f', -1, 64))
+		}
+	}
+	return err
 }
 
 // addItem takes in one value, also as other programs spell it.
@@ -143,7 +167,9 @@ func (b *builder) setTexts(all map[string]*vocabulary) error {
 				v.keys[text] = noKey
 			}
 		}
-		v.keys[""] = noKey
+		for _, text := range append([]string{""}, f.WithoutKeys...) {
+			v.keys[text] = noKey
+		}
 	}
 	return nil
 }

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"github.com/apache/arrow/go/v17/arrow"
 	"slices"
-	"strings"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
 // encodeDense fills e.dense. What is missing is NaN.
@@ -83,7 +83,7 @@ func (e *Encoder) VectorFits(row int, in *schema.Dense, numbers int) bool {
 // TextVector reads a vector such as "[0.5, 1]", "0.5 1" or "0.5|1". It leaves dst as it is if there is none.
 func (e *Encoder) TextVector(row int, in *schema.Dense, dst []float32, text string) {
 	numbers, absent := 0, false
-	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r <= ' ' || strings.ContainsRune("[],;|", r) }) {
+	for _, item := range spelling.VectorItems(text) {
 		if numbers < len(dst) {
 			dst[numbers] = e.DenseNumber(row, in, e.TextNumber(row, &in.Field, cells.UnsafeBytes(item)))
 		}

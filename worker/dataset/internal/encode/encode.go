@@ -38,9 +38,10 @@ type Encoder struct {
 	text           []byte      // of a normal form
 	spelled        []byte      // of a value that was rewritten
 	items          []shard.Key // of a list in a text
-	aligned        Column      // spare memory for Align
-	Events         []event     // of the record batch
-	Others         []string    // labels beside the positive one
+	unpacked       unpacked
+	aligned        Column   // spare memory for Align
+	Events         []event  // of the record batch
+	Others         []string // labels beside the positive one
 	// Zero and Minus are the first rows of the record batch with these labels, or -1.
 	Zero, Minus int
 	thin        thin
@@ -194,6 +195,11 @@ func (e *Encoder) encodeColumn(i int, f *schema.Field, a arrow.Array) error {
 		c.Keys = slices.Repeat([]shard.Key{f.Hash.Missing()}, a.Len())
 		return nil
 	}
+	if f.Weighted {
+		e.encodeWeighted(i, f, c, a)
+		return nil
+	}
+	a = e.Unpacked(f, a)
 	if f.Sequence {
 		return e.encodeSequence(i, f, c, a)
 	}

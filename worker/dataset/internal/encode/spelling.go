@@ -62,7 +62,7 @@ func (e *Encoder) AddBracketed(row, i int, f *schema.Field, c *Column, text stri
 
 // Observe adds the forms of a column's values to those of its field.
 func (e *Encoder) Observe(forms *spelling.Forms, f *schema.Field, a arrow.Array) {
-	if e.Schema.Normal == nil || e.Schema.Sparse || f.Separator != "" || f.TimeFormat != "" || f.Words || f.Unread {
+	if e.Schema.Normal == nil || e.Schema.Sparse || f.Separator != "" || f.TimeFormat != "" || f.Words || f.Unread || f.Unpacks() {
 		return
 	}
 	switch a := cells.Entries(a).(type) {

@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -16,6 +17,9 @@ import (
 func ValueTexts(f *schema.Field, a arrow.Array, r int) []string {
 	if a.IsNull(r) {
 		return nil
+	}
+	if f.Weighted {
+		return entryNames(f, cells.Shown(a, r))
 	}
 	if d, ok := a.(*array.Dictionary); ok {
 		return ValueTexts(f, d.Dictionary(), d.GetValueIndex(r))
@@ -51,4 +55,15 @@ func ValueTexts(f *schema.Field, a arrow.Array, r int) []string {
 		return []string{text}
 	}
 	return slices.DeleteFunc(strings.Split(text, f.Separator), func(v string) bool { return v == "" })
+}
+
+// entryNames returns the values that a weighted field takes of a map.
+func entryNames(f *schema.Field, text string) (names []string) {
+	entries, _ := spelling.Entries(text) // a bad record has no values
+	for _, entry := range entries {
+		if !f.Without[f.Hash.String(entry.Key)] && !math.IsNaN(entry.Number) {
+			names = append(names, entry.Key)
+		}
+	}
+	return names
 }

@@ -1,6 +1,8 @@
 package encode
 
 import (
+	"iter"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -42,8 +44,18 @@ func (e *Encoder) AddWords(row, i int, f *schema.Field, c *Column, text string) 
 		text = cells.UnsafeString(normal)
 	}
 	e.items = e.items[:0]
-	for word := range tokens.Of(text) {
-		e.items = append(e.items, f.Hash.String(word))
+	terms, weights := Terms(f, text)
+	for term := range terms {
+		e.items = append(e.items, f.Hash.String(term))
 	}
-	e.AddItems(row, i, f, c, e.items, nil)
+	e.AddItems(row, i, f, c, e.items, weights)
+}
+
+// Terms returns the values that a field makes of a text. The weights are nil if all are 1.
+func Terms(f *schema.Field, text string) (_ iter.Seq[string], weights []float64) {
+	if f.Rarity == nil {
+		return tokens.Of(text), nil
+	}
+	terms, weights := f.Rarity.Terms(text)
+	return slices.Values(terms), weights
 }

@@ -34,6 +34,8 @@ type File struct {
 	Named bool
 	// Table is the Delta Lake table that it is part of, or nil.
 	Table *Table
+	// Sides are those that the job reads.
+	Sides []Side
 
 	at bucket.Location
 	// fence is the one within which it was found.
@@ -149,7 +151,7 @@ func keep(found []match, pattern string, all bool) (files []File, left []match) 
 		}
 		files = append(files, m.File)
 	}
-	return files, left
+	return withoutSides(files), left
 }
 
 // isHidden reports whether Hadoop and its kin pass over a file or folder.

@@ -12,7 +12,7 @@ import (
 // signed logarithm. ok is false when it does not fit a float32.
 func (f *Field) Weight(x float64) (w float32, ok bool) {
 	w = float32(x)
-	if f.Transform == TransformLog {
+	if f.Transform == TransformLog || f.LogWeights {
 		if w < 0 {
 			w = -kernel.Log1p(-w)
 		} else {

@@ -12,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
+	"github.com/fathom-train/fathom/worker/dataset/internal/tokens"
 )
 
 // transform is what is done to a numeric value.
@@ -46,6 +47,15 @@ type Field struct {
 	KeepLast     bool        // of more than ValuesMax values
 	Absent       []shard.Key // of numbers that mean that a value is missing
 	Padding      shard.Key   // of the events that a sequence drops, beside missing ones
+	// Key and Size are those of job.Field. Keys has those of all fields with this column.
+	Key  string
+	Size int
+	Keys []string
+	// Weighted says that a text has values with weights. Without has the keys of those that are left out.
+	Weighted, LogWeights bool
+	Without              map[shard.Key]bool
+	// Rarity is nil unless the pooling is job.PoolingTFIDF.
+	Rarity *tokens.Rarity
 	// Forms are those that the values had in training, where the job knows them. Speller rewrites values into them, or is nil.
 	Forms   spelling.Forms
 	Speller *spelling.Speller
@@ -170,6 +180,7 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 		s.Fields = append(s.Fields, f)
 	}
 	s.addSequences(fields)
+	s.addKeys()
 	s.addDense(d, read)
 	if err := s.addTasks(d, read); err != nil {
 		return nil, err
@@ -204,12 +215,13 @@ func New(d job.Data, fields []job.Field) (*Schema, error) {
 
 // spell tells a field how its values are written.
 func (s *Schema) spell(f *Field, jf job.Field) {
-	if s.Normal != nil && f.Separator == "" && !f.Words {
+	if s.Normal != nil && f.Separator == "" && !f.Words && !f.Unpacks() {
 		f.Forms = spelling.Parse(jf.Forms)
 		if f.Dated = f.Forms.Dated() && f.TimeFormat == ""; f.Part == "" {
 			f.Speller, f.Bracketed = spelling.New(f.Forms), f.Forms.Has(spelling.List)
 		}
 	}
+	s.spellKeys(f, jf)
 	f.Absent, f.Padding = s.Normal.Keys(f.Hash), f.Hash.Missing()
 	if v := s.Normal.Value(new([]byte), []byte(jf.Padding)); len(v) > 0 {
 		f.Padding = f.Hash.Bytes(v)
@@ -253,7 +265,7 @@ func (s *Schema) isLabel(column string) bool {
 
 // ReadsNumbers reports whether the values of a column are read as numbers. Those of a holdout may be.
 func (s *Schema) ReadsNumbers(column string) bool {
-	reads := func(f *Field) bool { return f != nil && f.Numeric && !f.Sequence && f.Column == column }
+	reads := func(f *Field) bool { return f != nil && f.Numeric && !f.Sequence && f.Key == "" && f.Column == column }
 	return s.isLabel(column) && (s.Positive == nil || s.Positive.Bound != nil) ||
 		slices.ContainsFunc(s.Tasks, func(t Task) bool { return reads(&t.Field) }) || slices.ContainsFunc(s.Dense, func(in Dense) bool { return in.Size == 1 && reads(&in.Field) }) ||
 		reads(s.Weight) || reads(s.Order) || slices.ContainsFunc(s.Fields, func(f Field) bool { return reads(&f) })
@@ -286,6 +298,8 @@ func (s *Schema) Named(i int) *Field {
 func newField(j job.Field) (Field, error) {
 	f := Field{Name: j.Name, Column: j.Column, Separator: j.Separator, ValuesMax: j.MaxValues, KeepLast: j.KeepValues == job.KeepLast,
 		Part: j.Part, TimeFormat: j.TimeFormat, Statistic: j.Statistic, Sequence: j.Sequence != "", ScoringValue: j.ScoringValue}
+	f.Key, f.Size = j.Key, j.Size
+	f.Weighted, f.LogWeights = j.Weights != "", j.Weights == job.WeightsLog
 	fail := func(format string, a ...any) (Field, error) {
 		return f, &fault.InputError{Msg: fmt.Sprintf("field %q: ", j.Name) + fmt.Sprintf(format, a...)}
 	}
@@ -329,6 +343,8 @@ func newField(j job.Field) (Field, error) {
 	case "", "mean":
 	case "sum":
 		f.Sum = true
+	case job.PoolingTFIDF:
+		f.Sum, f.Rarity = true, tokens.NewRarity(j.CommonWords)
 	default:
 		return fail("pooling %q is neither mean nor sum", j.Pooling)
 	}

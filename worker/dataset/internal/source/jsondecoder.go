@@ -135,7 +135,7 @@ func (j *jsonDecoder) take(c *jsonColumn, read *jsonRead, f *found) error {
 		v = slices.Concat([]byte("["), bytes.Join(f.values, []byte(",")), []byte("]"))
 	}
 	switch nested := v[0] == '[' || v[0] == '{'; {
-	case j.d.verbatim && v[0] != '"' && v[0] != 'n':
+	case j.d.verbatim && v[0] != '"' && v[0] != 'n', nested && read.whole:
 		c.item(v, 1)
 	case !nested && read.separator != "" && c.lists:
 		c.split(scalar(v), read.separator)

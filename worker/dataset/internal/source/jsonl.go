@@ -41,6 +41,8 @@ type jsonRead struct {
 	name      string
 	single    bool // it cannot be a list
 	separator string
+	// whole says that the encoder takes its JSON apart.
+	whole bool
 	// fixed is the path of a member if the column has objects that always have the same members.
 	fixed string
 	seen  atomic.Bool // in any line decoded
@@ -83,7 +85,10 @@ func openJSON(f File, d job.Data, s *schema.Schema) (Source, error) {
 				j.paths[name[:i]] = jsonPath{p.col, true}
 			}
 		}
-		j.read[c].fixed = j.members.fixed(name)
+		j.read[c].whole = s.Unpacks(j.read[c].name)
+		if !j.read[c].whole {
+			j.read[c].fixed = j.members.fixed(name)
+		}
 		j.read[c].single, j.read[c].separator = s.Reads(j.read[c].name)
 	}
 	j.members, j.names = nil, slices.Clone(names[:min(len(names), mapMembers)])

@@ -48,6 +48,9 @@ func FolderHint(f File, d job.Data) string {
 // openParts is Open with missing values for some absent columns.
 func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, error) {
 	partitions := PartitionsOf(f.Found)
+	for _, side := range f.Found.Sides {
+		partitions = append(slices.Clip(partitions), place.Partition{Column: side.Column, Value: "1", Missing: side.Column == job.QueryFile})
+	}
 	if s == nil || len(partitions)+len(absent) == 0 && f.Found.Table == nil {
 		return openFormat(f, d, s)
 	}
@@ -89,8 +92,10 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 		inner.Columns = usable[i : i+1]
 	}
 	inner.Label, inner.Columns = inner.Columns[0], inner.Columns[1:]
-	p.Source, err = openFormat(f, d, &inner)
-	return p, err
+	if p.Source, err = openFormat(f, d, &inner); err != nil {
+		return p, err
+	}
+	return p, p.openSides(f, append([]string{s.Label}, s.Columns...))
 }
 
 // tableColumn returns the value that a column of a table has in a file that does not store it: that of its partition, or
@@ -119,6 +124,11 @@ func withOuterColumns(f File, names []string) []string {
 	for _, p := range PartitionsOf(f.Found) {
 		if !slices.Contains(names, p.Column) {
 			names = append(names, p.Column)
+		}
+	}
+	for _, side := range f.Found.Sides {
+		if side.Plain != nil {
+			names = append(names, side.Column)
 		}
 	}
 	if table := f.Found.Table; table != nil {
@@ -156,6 +166,8 @@ type partitioned struct {
 	Source
 	// columns has an element per column of the record batch: nil for those in the file.
 	columns []*place.Partition
+	// sides replace some of those, by their places.
+	sides map[int]*sideColumn
 	// absent are the columns that it lacks. refuse returns the error of a reader that needs one of them.
 	absent []string
 	refuse func(column string) error
@@ -193,6 +205,12 @@ func (p *partitioned) Load(ctx context.Context, u *Unit, consume func(*cells.Rec
 				continue
 			}
 			c := constant(one, int(r.Rec.NumRows()))
+			if side := p.sides[i]; side != nil {
+				var err error
+				if c, err = side.of(r); err != nil {
+					return err
+				}
+			}
 			columns = append(columns, c)
 			fields = append(fields, arrow.Field{Name: one.Column, Type: c.DataType(), Nullable: true})
 		}

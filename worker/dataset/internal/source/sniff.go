@@ -36,10 +36,17 @@ var foreignText = []struct {
 }{
 	{regexp.MustCompile(`^\s*\[\s*\{`), `this is one JSON array; convert it to JSON Lines with: jq -c '.[]' FILE > out.jsonl`},
 	{regexp.MustCompile(`^\s*\{\s*\n`), `this is JSON over several lines; convert it to JSON Lines with: jq -c . FILE > out.jsonl`},
-	{regexp.MustCompile(`^(?:[-+]?[\d.]+(?: +[\d.]+){0,2} +[^\s|,;]*\|\S*|\|\w+) +\S`), `this is Vowpal Wabbit text; convert it to JSON Lines with: python -c "import json, sys; ` +
-		`[print(json.dumps({**{'label': float(y) for y in l.split('|')[0].split()[:1]}, **{n.partition(' ')[0] or 'features': {f.partition(':')[0]: float(f.partition(':')[2] or 1) ` +
-		`for f in n.partition(' ')[2].split()} for n in l.split('|')[1:]}})) for l in sys.stdin]" < FILE > out.jsonl`},
+	{regexp.MustCompile(`^(?:[-+]?[\d.]+(?: +[\d.]+){0,2} +[^\s|,;]*\|\S*|\|\w+) +\S`), vowpalWabbit},
 }
+
+// vowpalWabbit keeps the importance and the weights of namespaces, and adds up repeated features. What touches the first bar is a tag.
+const vowpalWabbit = `this is Vowpal Wabbit text; if its records have an importance, train with --weight sample_weight; ` +
+	`convert it to JSON Lines with: python -c "import json, re, sys; ` +
+	`head = lambda l: dict(zip(['label', 'sample_weight'], [float(x) for x in l.split('|')[0].split(' ')[:-1] if re.fullmatch('[-+.0-9eE]+', x)])); ` +
+	`name, size = lambda f: f.partition(':')[0], lambda f: float(f.partition(':')[2] or 1); ` +
+	`every = lambda l: [(name(n.split(' ')[0]) or 'features', name(f), size(f) * size(n.split(' ')[0])) for n in l.split('|')[1:] for f in n.partition(' ')[2].split()]; ` +
+	`add = lambda r, n, f, x: r.setdefault(n, {}).update({f: r[n].get(f, 0) + x}); ` +
+	`[([add(r, *e) for e in every(l)], print(json.dumps(r))) for l in sys.stdin if l.strip() for r in [{'sample_weight': 1.0, **head(l)}]]" < FILE > out.jsonl`
 
 func begins(magic string) func([]byte) bool {
 	return func(head []byte) bool { return bytes.HasPrefix(head, []byte(magic)) }

@@ -160,6 +160,9 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 				return nil, &fault.InputError{File: f.Name, Msg: fmt.Sprintf("%s names this file twice (again by %q)", name, p)}
 			}
 			named[f.Name] = true
+			if err := findSides(ctx, in, d, split, &f); err != nil {
+				return nil, err
+			}
 			all = append(all, f)
 		}
 	}

@@ -2,6 +2,7 @@ package source
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"math"
@@ -68,7 +69,7 @@ func newSparseDialect(format string, s *schema.Schema) (*sparseDialect, error) {
 		syn: syntax{delim: ' ', normal: normal, comments: normal, encoding: s.Encoding}}
 	d.query = -1
 	for c, name := range s.Columns {
-		if s.Group != nil && c == s.Group.Col {
+		if s.Group != nil && name == s.Group.Column {
 			fields := d.schema.Fields()
 			fields[1+c].Type = arrow.BinaryTypes.Binary
 			d.schema, d.query = arrow.NewSchema(fields, nil), c
@@ -316,6 +317,32 @@ func openSparse(f File, of job.Data, s *schema.Schema) (Source, error) {
 		d.syn.returns, err = endsInReturns(in, t.start)
 	}
 	return t, err
+}
+
+// FieldNumbers marks those of a libffm file. It stops at more than a job can have.
+func FieldNumbers(ctx context.Context, f File, seen map[int]bool) error {
+	in, err := f.Open()
+	if err != nil {
+		return err
+	}
+	defer in.Close() // read only
+	t := &textFile{File: f, dialect: &sparseDialect{syn: syntax{delim: ' ', normal: true, comments: true}}}
+	if t.dialect.syntax().returns, err = endsInReturns(in, 0); err != nil {
+		return err
+	}
+	for w := t.walk(in, 0, 1); ctx.Err() == nil && len(seen) <= job.FieldsMax; {
+		record, err := w.nextRecord()
+		if err != nil || record == nil {
+			return err
+		}
+		for word, rest := token(record); word != nil && word[0] != '#'; word, rest = token(rest) {
+			number, _, feature := strings.Cut(cells.UnsafeString(word), ":")
+			if n, err := strconv.Atoi(number); err == nil && feature {
+				seen[n] = true
+			}
+		}
+	}
+	return context.Cause(ctx)
 }
 
 // labelBytesMax is how far into a file a label is looked for.

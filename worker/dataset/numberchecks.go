@@ -1,0 +1,123 @@
+package dataset
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
+)
+
+// NumberCheck compares the numbers of a field or a dense input with those of training. Updates, scoring and servers share it.
+type NumberCheck struct {
+	Name           string
+	called, remedy string
+	// misfit says how some numbers differ, or nothing. It is nil if nothing was fitted.
+	misfit func([]float32) string
+	// missing is the share of the training records without a number, and 1 if that is unknown.
+	missing float64
+	// grows marks a time, which outgrows what was fitted.
+	grows bool
+	// field is the place among the fields that read a column, with the key of a missing number. It is -1 for a dense input.
+	field  int
+	absent shard.Key
+	// input is the place of a dense input, and at that of its first number.
+	input, at int
+}
+
+// NumberChecks returns those of a trained model's data. missing has the share of missing values in training by field, and may be nil.
+func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
+	const rescale = "set mean and deviation in the job, or train from scratch"
+	for i, f := range slices.DeleteFunc(slices.Clone(d.Fields), job.Field.Crossed) {
+		if f.Type != "numeric" || f.Sequence != "" || f.Clock && f.Unused {
+			continue
+		}
+		c := NumberCheck{Name: f.Name, called: "field " + f.Name, remedy: rescale, missing: 1, field: i, absent: shard.NewHasher(f.KeyName()).Missing()}
+		c.grows = f.Clock || spelling.Parse(f.Forms).Dated()
+		if share, known := missing[f.Name]; known && f.ScoringValue == "" && !f.Unused {
+			c.missing = share
+		}
+		if len(f.Edges) > 0 {
+			c.misfit, c.remedy = binMisfit(f), "change bins to fit the edges again, or train from scratch (a time or a counter outgrows any bins)"
+		} else if f.Deviation != 0 {
+			c.misfit = scaleMisfit(f.Mean, f.Deviation)
+		}
+		all = append(all, c)
+	}
+	at := 0
+	for k, in := range d.Dense {
+		c := NumberCheck{Name: in.Name, called: "dense input " + in.Name, remedy: rescale, missing: 1, field: -1, input: k, at: at}
+		if was := in.Trained; was.Deviation != 0 {
+			c.missing, c.misfit = float64(was.Missing), scaleMisfit(was.Mean, was.Deviation)
+		}
+		if in.Size > 1 {
+			c.remedy = "train from scratch"
+		} else if in.Deviation != 0 {
+			c.misfit = scaleMisfit(in.Mean, in.Deviation)
+		}
+		at += cmp.Or(in.Size, 1)
+		all = append(all, c)
+	}
+	return all
+}
+
+// numberOf returns that of a record in a RawSample, or NaN.
+func (c NumberCheck) numberOf(b *Batch, r int) float32 {
+	if c.field < 0 {
+		return b.DenseOf(r, r+1)[c.at]
+	}
+	if at := b.Offsets[r*b.Fields+c.field]; b.Keys[at] != c.absent {
+		return b.Weights[at]
+	}
+	return float32(math.NaN())
+}
+
+// InSample returns the numbers of a RawSample, with NaN for missing ones.
+func (c NumberCheck) InSample(sample []*Batch) (numbers []float32) {
+	for _, b := range sample {
+		for r := range b.N {
+			numbers = append(numbers, c.numberOf(b, r))
+		}
+	}
+	return numbers
+}
+
+// Taken returns the number of one of the records that Values.Take has given, or NaN.
+func (c NumberCheck) Taken(v *Values, record int) float32 {
+	if c.field < 0 {
+		if numbers := v.dense[c.input]; len(numbers) > 0 {
+			return numbers[record*v.e.Schema.Dense[c.input].Size%len(numbers)]
+		}
+	} else if column := &v.e.Cols[c.field]; len(column.Keys) > 0 && column.Keys[record%len(column.Keys)] != c.absent {
+		return weightAt(column, record%len(column.Keys))
+	}
+	return float32(math.NaN())
+}
+
+const (
+	// presentDrop is the share of the numbers that may be lost, as in the publishing gate.
+	presentDrop = 0.3
+	// scoredValues is how many different numbers it takes to judge their size. The candidates of one user may all have the same.
+	scoredValues = 10
+)
+
+// Scored says what is wrong with the numbers of records that are scored, or nothing.
+func (c NumberCheck) Scored(numbers []float32) string {
+	present := slices.DeleteFunc(slices.Clone(numbers), func(x float32) bool { return x != x })
+	n := float64(len(numbers))
+	missing := 1 - float64(len(present))/n
+	chance := 4 * math.Sqrt(c.missing*(1-c.missing)/n)
+	if n >= scoredValues && missing-c.missing > max(presentDrop*(1-c.missing), 0.05, chance) {
+		return fmt.Sprintf("%s is missing in %s of the records, and was in %s in training: check the column, and the join that fills it", c.called, percent(missing), percent(c.missing))
+	}
+	if c.misfit == nil || c.grows || len(present) < driftNumbers || len(slices.Compact(slices.Sorted(slices.Values(present)))) < scoredValues {
+		return ""
+	}
+	if how := c.misfit(present); how != "" {
+		return fmt.Sprintf("%s differs from training: %s; check the column's unit, and if the change is real, train from scratch", c.called, how)
+	}
+	return ""
+}

@@ -1,0 +1,94 @@
+package dataset
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
+	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
+)
+
+// Entry is a key of a map, or a position in a vector, with its number. That is NaN for a null.
+type Entry = spelling.Entry
+
+// ParseEntries reads a map or a vector as a field with job.Field.Key does.
+func ParseEntries(text string, vector bool) ([]Entry, error) {
+	return encode.ParseEntries(text, vector)
+}
+
+// unpacker returns a field that takes the maps or vectors of a column apart, or nil. If one does, all do.
+func (v *Values) unpacker(column int) *schema.Field {
+	if fields := v.readers[column]; len(fields) > 0 && v.e.Schema.Fields[fields[0]].Unpacks() {
+		return &v.e.Schema.Fields[fields[0]]
+	}
+	return nil
+}
+
+// entries returns those of a record. items is its list, or its one value.
+func (v *Values) entries(f *schema.Field, items []Value, weights []float64) (all []Entry) {
+	switch {
+	case f.Size > 0 && weights != nil:
+		v.e.Fault(0, 1+f.Col, "field %q takes a list of %d numbers, and this is an object", f.Name, f.Size)
+	case f.Size > 0 && len(items) > 1:
+		if v.e.HasSize(0, f, len(items)) {
+			for at, x := range items {
+				all = append(all, Entry{Key: strconv.Itoa(at), Number: v.number(f, x)})
+			}
+		}
+	default:
+		for at, x := range items {
+			text, present := x.appendText(nil)
+			switch {
+			case !present:
+			case weights != nil:
+				all = append(all, Entry{Key: string(text), Number: weights[at]})
+			case x.kind != valueText && f.Size == 0 && len(f.Keys) > 0:
+				v.e.Fault(0, 1+f.Col, `the model takes names with numbers, such as {%q: 0.5}, and these numbers have no names`, f.Keys[0])
+			default:
+				all = append(all, v.e.TextEntries(0, f, string(text))...)
+			}
+		}
+	}
+	return all
+}
+
+// addEntries adds a record to the fields of a column that has an unpacker.
+func (v *Values) addEntries(column int, items []Value, weights []float64) error {
+	first := v.unpacker(column)
+	entries := v.entries(first, items, weights)
+	if v.sent != nil {
+		v.keepEntries(column, entries)
+	}
+	for _, i := range v.readers[column] {
+		f, c := &v.e.Schema.Fields[i], &v.e.Cols[i]
+		if f.Weighted {
+			c.Several()
+			v.e.AddEntries(0, i, f, c, entries)
+			continue
+		}
+		x := math.NaN()
+		for _, entry := range entries {
+			if entry.Key == f.Key {
+				v.e.SetOnce(0, f, &x, entry)
+			}
+		}
+		if f.Numeric {
+			c.One(v.e.Number(0, f, v.number(f, Float(x, 64))))
+		} else {
+			c.One(v.key(i, f, Float(x, 64)), 1)
+		}
+	}
+	return v.fault(column)
+}
+
+// keepEntries notes a record for the log.
+func (v *Values) keepEntries(column int, entries []Entry) {
+	var keys []Value
+	var numbers []float64
+	for _, entry := range entries {
+		keys = append(keys, Text([]byte(entry.Key)))
+		numbers = append(numbers, entry.Number)
+	}
+	v.sent.add(column, sentWeighted, keys, numbers)
+}
