@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // scoreBounds are the upper bounds of the histogram of scores. Click rates are often far below a tenth.
@@ -27,6 +29,8 @@ type Census struct {
 	// Sums has the sum of each of the Head's predictions. The histogram is that of the first.
 	Sums   []float64
 	Fields []FieldCensus
+	// Misfits says for each numeric field and dense input how its recent numbers differ from training, or has an empty text.
+	Misfits map[string]string
 }
 
 // FieldCensus describes the values of one field.
@@ -52,10 +56,17 @@ type tally struct {
 
 // census is the tally of a model. A request counts in its own first, and holds the lock only to add that.
 type census struct {
-	early atomic.Int64 // records of requests that could have been sampled
-	mu    sync.Mutex
+	early  atomic.Int64 // records of requests that could have been sampled
+	checks []dataset.NumberCheck
+	mu     sync.Mutex
 	tally
+	// recent has the numbers of the last sampled records for each check, in a ring. sampled counts those records.
+	recent  [][recentRecords]float32
+	sampled uint64
 }
+
+// recentRecords is how many records the checks of numbers look at.
+const recentRecords = 512
 
 // count adds a scored request to its model's census.
 func (r *Request) count() {
@@ -76,12 +87,19 @@ func (r *Request) count() {
 	if r.N > sampledMax && m.census.early.Add(int64(r.N)) > exactRecords {
 		stride = (r.N + sampledMax - 1) / sampledMax
 	}
-	for n := rand.IntN(stride); n < r.N; n += stride {
+	first := rand.IntN(stride)
+	for n := first; n < r.N; n += stride {
 		r.countRecord(n, uint64(stride))
 	}
 	c := &m.census
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	for n := first; n < r.N; n += stride {
+		for i := range c.checks {
+			c.recent[i][c.sampled%recentRecords] = c.checks[i].Taken(r.Values, n)
+		}
+		c.sampled++
+	}
 	for k, sum := range t.sums {
 		c.sums[k] += sum
 	}
@@ -115,8 +133,12 @@ func (m *Model) Census() Census {
 	m.census.mu.Lock()
 	t := m.census.tally
 	t.fields, t.sums = slices.Clone(t.fields), slices.Clone(t.sums)
+	recent, filled := slices.Clone(m.census.recent), min(m.census.sampled, recentRecords)
 	m.census.mu.Unlock()
-	c := Census{ScoreSum: t.sums[0], Sums: t.sums, ScoresUpTo: map[float64]uint64{}}
+	c := Census{ScoreSum: t.sums[0], Sums: t.sums, ScoresUpTo: map[float64]uint64{}, Misfits: map[string]string{}}
+	for i, check := range m.census.checks {
+		c.Misfits[check.Name] = check.Scored(recent[i][:filled])
+	}
 	for i, n := range t.scores {
 		if c.Scores += n; i < len(scoreBounds) {
 			c.ScoresUpTo[scoreBounds[i]] = c.Scores

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -143,6 +144,8 @@ func (m *Model) prepareRequests(j *job.Job) (err error) {
 		return err
 	}
 	m.census.fields, m.census.sums = make([]FieldCounts, len(m.fields)), make([]float64, m.Head.Width)
+	m.census.checks = dataset.NumberChecks(j.Spec.Data, checkpoint.MissingOf(m.artifact.Manifest.Fields))
+	m.census.recent = make([][recentRecords]float32, len(m.census.checks))
 	values, err := dataset.NewValues(j.Spec.Data)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
@@ -18,6 +19,7 @@ type Few struct {
 	values  *dataset.Values // nil if the model is declined
 	scorer  *trainer.Scorer
 	met     *trainer.Unknown
+	checks  []dataset.NumberCheck
 	outputs []string
 	records dataset.Records
 }
@@ -36,7 +38,7 @@ func NewFew(models *artifact.Models) (f *Few, err error) {
 	if data.Retrieval() != nil || !job.FormatNamed(data.Format).Columns || slices.ContainsFunc(data.Fields, func(f job.Field) bool { return f.Sequence != "" }) {
 		return &Few{}, nil
 	}
-	f = &Few{outputs: first.Job.Head().Columns()}
+	f = &Few{outputs: first.Job.Head().Columns(), checks: dataset.NumberChecks(data, checkpoint.MissingOf(first.Manifest.Fields))}
 	if f.values, err = dataset.NewValues(data); err != nil {
 		return nil, err
 	}
@@ -54,7 +56,7 @@ func (f *Few) Score(ctx context.Context, columns map[string][]any, n int) *Score
 	}
 	f.values.Take(&f.records, n)
 	f.met.Reset()
-	if f.records.Fault != nil || f.met.Add(&f.records.Batch) != nil {
+	if f.records.Fault != nil || !f.numbersFit(n) || f.met.Add(&f.records.Batch) != nil {
 		return nil
 	}
 	scores, err := f.scorer.Score(ctx, &f.records)

@@ -67,6 +67,7 @@ type Predictions struct {
 	labelled   bool
 	kept       func() ([]string, error, bool)
 	copier     *dataset.Copier // takes the place of kept for Parquet and Arrow
+	misfits    []dataset.Notice
 	met        *trainer.Unknown
 	evaluation explain.Evaluation
 	asking     *asking // nil except in Answer
@@ -177,6 +178,9 @@ const scoresMemory = 64 << 20
 // score goes over the split in the blocks in which workers evaluate it.
 func (p *Predictions) score(ctx context.Context) (err error) {
 	records, _ := p.data.Split(p.split) // OpenScoring has opened it
+	if err := p.checkNumbers(ctx, records); err != nil {
+		return err
+	}
 	first, end := p.Part.Range(records.Rows())
 	for i := int64(0); i < first && len(p.Keep) > 0; i++ {
 		if p.copier != nil {
@@ -355,7 +359,7 @@ func (p *Predictions) end() {
 
 // notices adds the values that the model has no row for to what the data say.
 func (p *Predictions) notices() []dataset.Notice {
-	return append(p.data.Notices(), p.met.Notices()...)
+	return slices.Concat(p.data.Notices(), p.misfits, p.met.Notices())
 }
 
 // learned is a warning if the model has trained on the records, and otherwise empty.

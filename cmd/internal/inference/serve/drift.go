@@ -21,6 +21,7 @@ var (
 	recordsMetric = describe("field_records_total", "Scored records: the denominator of field_missing_total.", "version", "field")
 	unknownMetric = describe("field_unknown_total", "Scored values of the field that have no embedding. Estimated from a sample in large requests.", "version", "field")
 	valuesMetric  = describe("field_values_total", "Scored values of the field: the denominator of field_unknown_total.", "version", "field")
+	driftedMetric = describe("field_drifted", "1 if the recent numbers of a numeric field or a dense input are missing or have other sizes than in training, else 0.", "version", "field")
 
 	trainingMissingMetric = describe("field_training_missing_ratio", "Share of the training records without a value for the field.", "version", "field")
 	trainingUnknownMetric = describe("field_training_unknown_ratio", "Share of the field's held-out values that the training files lacked.", "version", "field")
@@ -30,7 +31,7 @@ var (
 type drift map[string]*followed
 
 func (drift) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{ageMetric, infoMetric, scoreMetric, outputMetric, missingMetric, recordsMetric, unknownMetric, valuesMetric, trainingMissingMetric, trainingUnknownMetric} {
+	for _, d := range []*prometheus.Desc{ageMetric, infoMetric, scoreMetric, outputMetric, missingMetric, recordsMetric, unknownMetric, valuesMetric, driftedMetric, trainingMissingMetric, trainingUnknownMetric} {
 		to <- d
 	}
 }
@@ -60,6 +61,9 @@ func collect(to chan<- prometheus.Metric, model string, v *version) {
 		for k, name := range head.Columns() {
 			send(to, outputMetric, prometheus.GaugeValue, c.Sums[k], model, v.id(), name)
 		}
+	}
+	for name, how := range c.Misfits {
+		send(to, driftedMetric, prometheus.GaugeValue, float64(min(len(how), 1)), model, v.id(), name)
 	}
 	for _, f := range c.Fields {
 		labels := []string{model, v.id(), f.Name}
