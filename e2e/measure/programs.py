@@ -178,7 +178,8 @@ def tfidf(t: Trial) -> Result:
 
     def predicted(strength: float, train: str, split: str) -> np.ndarray:
         model = make_pipeline(TfidfVectorizer(sublinear_tf=True), LogisticRegression(C=strength, max_iter=1000))
-        return np.asarray(model.fit(parts[train]["text"], t.data.labels(parts[train])).predict_proba(parts[split]["text"]))
+        p = np.asarray(model.fit(parts[train]["text"], t.data.labels(parts[train])).predict_proba(parts[split]["text"]))
+        return p[:, 1] if t.data.task == BINARY else p
 
     began = time.process_time()
     best = min((1, 2, 4, 8, 16), key=lambda c: t.data.score(t.data.labels(parts["valid"]), predicted(c, "train", "valid"))["loss"])

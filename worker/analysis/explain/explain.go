@@ -47,7 +47,9 @@ func Add(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, 
 	if j.Spec.From != nil {
 		s.work = int64(r.Splits["train"])
 	}
-	return errors.Join(cmp.Or(addSegments(ctx, r, a, trained, s), compare(ctx, r, j, a, trained, s)), data.Close())
+	err = cmp.Or(addSegments(ctx, r, a, trained, s), compare(ctx, r, j, a, trained, s))
+	r.Warnings = append(r.Warnings, newIDWarnings(r, j)...)
+	return errors.Join(err, data.Close())
 }
 
 // samples draws from the data of a result.

@@ -71,11 +71,13 @@ func (d *Draft) findItemFields(ctx context.Context, types map[string]string) (er
 // ofItems keeps a field of the catalog only if it says what items have in common.
 func (f field) ofItems() field {
 	c := f.of
+	if f.Type == typeText {
+		f = f.asTitle()
+	}
 	tagged := 5*len(slices.DeleteFunc(c.values(), func(t string) bool { return !strings.Contains(t, "|") })) > len(c.counts)
 	switch {
 	case f.given && f.left || c.unusable != "" || c.name == "":
 	case f.Type == typeText && f.given:
-		return f.asTitle()
 	case c.lists() && !c.every(func(t string) bool { return !strings.Contains(t, "{") }):
 		return f.leave("objects, or lists with weights")
 	case c.lists() || f.Type == typeNumeric:
@@ -88,7 +90,6 @@ func (f field) ofItems() field {
 		f.Type, f.Separator = "", c.separator()
 		return f.kept("several values for an item")
 	case f.Type == typeText:
-		return f.asTitle()
 	case f.Separator == " " && 2*len(c.counts) > c.present && c.prose():
 		f.Separator = ""
 		return f.asText().asTitle()

@@ -33,6 +33,10 @@ type column struct {
 	restates     bool     // it has a label in other words
 	late         bool     // a time that seems to be that of the outcome
 	strays       []string // those of odd that are no usual marks
+	// within is the place of a column that is an entry of maps or vectors, and nil otherwise.
+	within *place
+	// held is what its own maps or vectors hold, once container has looked.
+	held *container
 }
 
 // missing are the texts that are missing values by default.

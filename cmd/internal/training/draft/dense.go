@@ -1,9 +1,10 @@
 package draft
 
 import (
-	"cmp"
 	"fmt"
 	"math"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -11,38 +12,74 @@ import (
 
 var vectorWords = strings.Fields(`vec vector vectors emb embed embedding embeddings pixels`)
 
-// vectorSize returns the length of a column's vectors, or 0 unless all its values are lists of equally many numbers. Whole
-// numbers are ids, unless the user says otherwise or they are quantized: they fit in a byte, and several are negative
-// or the name says so.
-func (c *column) vectorSize(given bool) (size int) {
-	fractions, largest, negatives := false, 0.0, map[float64]bool{}
-	for t := range c.counts {
-		items := strings.FieldsFunc(t, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`[],;|"`, r) })
-		if len(items) == 0 {
-			continue
-		}
-		if size = cmp.Or(size, len(items)); len(items) != size || size < 2 || size < 4 && t[0] != '[' {
-			return 0
-		}
-		for _, item := range items {
-			v := number(item)
-			if fractions = fractions || v != math.Trunc(v); math.IsNaN(v) {
-				return 0
-			}
-			if largest = max(largest, math.Abs(v)); v < 0 && len(negatives) < 2 { // one may be padding
-				negatives[v] = true
+// vectorLike matches the start of a vector in brackets.
+var vectorLike = regexp.MustCompile(`^[\w.]*[\[({]`)
+
+// hasVectors reports whether lists of equally many numbers are vectors. Whole numbers are ids, unless the user says otherwise, or the
+// name and their scales suggest measurements, or they are quantized: they fit in a byte, and several are negative or the name says so.
+func (c *column) hasVectors(h *container, given bool) bool {
+	fractions, negatives := false, map[float64]bool{}
+	for _, entries := range h.entries {
+		for _, e := range entries {
+			fractions = fractions || math.Abs(e.Number-math.Trunc(e.Number)) > 0
+			if e.Number < 0 && len(negatives) < 2 { // one may be padding
+				negatives[e.Number] = true
 			}
 		}
 	}
-	if quantized := largest < 256 && (len(negatives) > 1 || c.named(vectorWords...)); !fractions && !quantized && !given {
-		return 0
+	if (h.size == 2 || h.size == 3 && !fractions) && c.shareLike(vectorLike) < 0.5 {
+		return false
 	}
-	return size
+	_, largest := h.rest()
+	quantized := largest < 256 && (len(negatives) > 1 || c.named(vectorWords...))
+	measured := c.named("features", "numbers", "counts", "stats") && !h.embedding()
+	return fractions || quantized || measured || given
 }
 
-// addVector makes a column a dense input, which needs no field.
+// dimensionsMin is the least length of an embedding.
+const dimensionsMin = 4
+
+// embedding reports whether the dimensions of some vectors need no scale of their own. Real ones may have a few outliers.
+func (h *container) embedding() bool {
+	var deviations []float64
+	offset := 0
+	for _, k := range h.keys {
+		if k.min < k.max {
+			deviations = append(deviations, k.deviation())
+			offset += int(indicator(math.Abs(k.mean()) > plainMax*k.deviation()))
+		}
+	}
+	if h.size > unpackedMax || len(deviations) == 0 {
+		return true
+	}
+	slices.Sort(deviations)
+	outliers := len(deviations) / 16
+	largest := deviations[len(deviations)-1]
+	low, high := deviations[outliers], deviations[len(deviations)-1-outliers]
+	return h.size >= dimensionsMin && offset <= outliers && high < scaleRatio*low && largest < plainMax*high
+}
+
+// addVector makes a column a dense input, which needs no field. Large numbers are scaled down together.
 func (d *Draft) addVector(c *column) []field {
-	d.data.Dense = append(d.data.Dense, job.DenseInput{Name: c.name, Size: c.vectorSize(true)})
+	in := job.DenseInput{Name: c.name, Size: c.held.size}
+	var all keyNumbers
+	var scales []float64
+	for _, k := range c.held.keys {
+		all.records += k.records
+		all.sum += k.sum
+		all.squares += k.squares
+		scales = append(scales, k.scale())
+	}
+	slices.Sort(scales)
+	switch largest := scales[len(scales)-1]; {
+	case all.scale() <= scaleRatio || all.deviation() == 0:
+	case largest > 255 && largest > plainMax*scales[len(scales)/2]: // too many measurements to unpack
+		in.Transform, in.Deviation = "log", scaleRatio
+		d.warn("the numbers of %s have very different scales, so the model gets their logarithms; standardize each position, or store the important ones as columns", quote(c.name))
+	default:
+		in.Transform, in.Mean, in.Deviation = job.TransformStandard, float32(all.mean()), float32(all.deviation())
+	}
+	d.data.Dense = append(d.data.Dense, in)
 	return nil
 }
 
@@ -65,6 +102,10 @@ func (d *Draft) writeDense(w *writer) {
 		if i == 0 {
 			w.line(2, "dense:  # vectors that go into the network as they are")
 		}
-		w.line(3, fmt.Sprintf("- {name: %s, size: %d}", quote(in.Name), in.Size))
+		scaled := ""
+		if in.Transform != "" {
+			scaled = fmt.Sprintf(", transform: %s, mean: %.3f, deviation: %.3f", in.Transform, in.Mean, max(in.Deviation, 0.001))
+		}
+		w.line(3, fmt.Sprintf("- {name: %s, size: %d%s}", quote(in.Name), in.Size, scaled))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -115,7 +116,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	for _, l := range d.labels {
 		d.checkLater(l, later[l.name])
 	}
-	if err := d.findFields(columns, t, o, s); err != nil {
+	if err := d.findFields(d.unpackAll(columns, o.Types), t, o, s); err != nil {
 		return nil, err
 	}
 	d.nameTasks()
@@ -142,6 +143,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.proposeListwise(columnNamed(columns, d.data.Group))
 	d.findMissing(later)
 	d.describeTable(t, columns)
+	d.placeEntries()
 	return d, nil
 }
 
@@ -184,9 +186,6 @@ func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err erro
 
 // findFields gives every column but the label its type.
 func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sample) error {
-	for _, c := range columns {
-		d.taken[c.name] = true
-	}
 	for _, c := range t.Unusable {
 		d.taken[c.Name] = d.taken[c.Name] || o.Types[c.Name] == typeDrop
 	}
@@ -198,6 +197,9 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 	group := columnNamed(columns, d.data.Group)
 	spare := spareTimes(columns, t, columnNamed(columns, d.clock))
 	for _, c := range columns {
+		if c.name == job.QueryFile {
+			continue
+		}
 		if c == group && o.Types[c.name] == "" {
 			d.fields = append(d.fields, d.groupField(c, s))
 		}
@@ -212,7 +214,7 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 		if err != nil {
 			return err
 		}
-		if len(fields) == 1 && fields[0].of != nil {
+		if len(fields) == 1 && fields[0].of != nil && c.within == nil {
 			fields[0] = d.fixPosition(fields[0], group)
 		}
 		d.fields = append(d.fields, fields...)
@@ -326,7 +328,21 @@ func (d *Draft) dropUnknown(s *sample, later map[string]*column) {
 			d.fields[i].unsure = false
 		default:
 			d.fields[i] = f.leave("%.0f%% of its values in validation are unknown to training", math.Floor(100*share))
+			d.warnOfNewIDs(d.fields[i], s)
 		}
+	}
+}
+
+// warnOfNewIDs remarks on an id that is left out for its new values, although it says much about the label while they last.
+func (d *Draft) warnOfNewIDs(f field, s *sample) {
+	if s.clock == nil || len(s.targets) == 0 || len(f.of.counts) <= rateValues || f.of.name == d.data.Group || f.of.present < rareCount*len(f.of.counts) {
+		return
+	}
+	s = new(*s)
+	s.clock = nil // folds by time would have only new values too
+	m := newAdditive(s.targets, s.folds(d.fields))
+	if gain, _ := m.gain(s.categories(f)); gain > max(gainMin, 5*gainShare*m.constant) {
+		d.warn("%s is important, but %s; %s", quote(f.Name), f.why, report.NewIDsAdvice)
 	}
 }
 
@@ -383,7 +399,7 @@ func cause(t *dataset.Table, o Options) string {
 	case len(t.Columns) == 1:
 		return fmt.Sprintf("; no delimiter was found in lines such as %.40q: name it with --delimiter", t.Rows[0][0])
 	case o.Data.Header != nil && !*o.Data.Header:
-		return fmt.Sprintf("; they are numbered because the first line is not read as their names: %.60q", strings.Join(t.Rows[0], o.Data.Delimiter))
+		return fmt.Sprintf("; they are numbered because the first line is not read as their names: %.60q; if it has them, pass --no-header=false", strings.Join(t.Rows[0], o.Data.Delimiter))
 	}
 	return ""
 }

@@ -75,7 +75,7 @@ func (f field) asCategory() field {
 
 // several reports whether a record may have several values.
 func (f field) several() bool {
-	return f.Separator != "" || f.Type == typeText || f.of != nil && f.of.lists()
+	return f.Separator+f.Weights != "" || f.Type == typeText || f.of != nil && f.of.lists()
 }
 
 // text returns the value that the field makes of a text of its column.
@@ -121,6 +121,8 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		f = f.leave("by --type")
 	case c.name == "" || len(c.name) > nameMax || strings.ContainsFunc(c.name, func(r rune) bool { return !unicode.IsPrint(r) }):
 		f = f.leave("its name is not 1 to %d bytes of printable text", nameMax)
+	case c.held != nil && len(c.held.unpacked) > 0:
+		return c.held.tagFields(f), nil
 	case f.given:
 		return d.givenFields(f, kind, s)
 	case strings.HasPrefix(c.name, dataset.AnsweredPrefix):
@@ -131,10 +133,15 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		f = f.leave("it has no values")
 	case different == 1 && c.present == len(c.texts):
 		f = f.leave("it is always %s", c.values()[0])
-	case c.vectorSize(false) > 0:
+	case c.unreadable() != "":
+		f = f.leave("%s", c.unreadable())
+		d.warn("%s is left out, because %s", quote(c.name), f.why)
+	case c.container(false).size > 0:
 		return d.addVector(c), nil
 	case c.restates:
 		f = f.leave("it gives the label away, so it is probably known only afterwards")
+	case d.data.Events == nil && c.hasTags():
+		return c.held.tagFields(f), nil
 	case c.lists():
 		f = c.listField(f)
 	case c.isTime():
@@ -159,7 +166,7 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 func (d *Draft) givenFields(f field, kind string, s *sample) ([]field, error) {
 	c := f.of
 	switch {
-	case kind == typeNumeric && c.vectorSize(true) > 0:
+	case kind == typeNumeric && c.container(true).size > 0:
 		return d.addVector(c), nil
 	case kind == typeText:
 		return []field{f.asText()}, nil

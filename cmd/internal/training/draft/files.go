@@ -47,7 +47,7 @@ func FindSplits(d *job.Data) {
 	var found [3][]string
 	divide := func(files []string) {
 		for _, f := range files {
-			if split := splitOf(f); split >= 0 {
+			if split := splitOf(f); split >= 0 && !describesAnother(f, files) {
 				found[split] = append(found[split], f)
 			}
 		}
@@ -74,6 +74,12 @@ func FindSplits(d *job.Data) {
 	if len(d.Test) == 0 {
 		d.Test = found[2]
 	}
+}
+
+// describesAnother reports whether a file is a configuration, or lies beside one of some files as LightGBM's weights do.
+func describesAnother(file string, files []string) bool {
+	suffix := path.Ext(file)
+	return suffix == ".conf" || slices.Contains([]string{".weight", ".query", ".init"}, suffix) && slices.Contains(files, strings.TrimSuffix(file, suffix))
 }
 
 // entries returns what a local folder holds, but for hidden files.

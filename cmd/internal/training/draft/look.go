@@ -22,6 +22,39 @@ func Look(ctx context.Context, o Options) (_ *Draft, err error) {
 	if o.Data, err = dataset.Recognise(ctx, o.Data); err != nil {
 		return nil, err
 	}
+	remarks, err := takeSides(ctx, &o)
+	if err != nil {
+		return nil, err
+	}
+	made, err := look(ctx, o)
+	if err == nil {
+		made.remarks = append(made.remarks, remarks...)
+	}
+	return made, err
+}
+
+// takeSides makes the data read the files that LightGBM would read beside them, and returns what the user should know.
+func takeSides(ctx context.Context, o *Options) (remarks []string, err error) {
+	if o.Events || !job.FormatNamed(o.Data.Format).Text {
+		return nil, nil
+	}
+	files, err := dataset.SideFiles(ctx, o.Data)
+	take := func(role *string, column, what string) {
+		if file := files[filepath.Ext(column)]; file != "" && *role == "" {
+			*role = column
+			remarks = append(remarks, fmt.Sprintf("%s has the %s", file, what))
+		}
+	}
+	take(&o.Data.Weight, job.WeightFile, "sample weights")
+	take(&o.Data.Group, job.QueryFile, "sizes of the groups")
+	if file := files[".init"]; file != "" {
+		remarks = append(remarks, fmt.Sprintf("warning: the initial scores in %s are not read; to use them, add them to the data as a column", file))
+	}
+	return remarks, err
+}
+
+// look is Look for data that are known to be readable.
+func look(ctx context.Context, o Options) (_ *Draft, err error) {
 	d := o.Data
 	if job.FormatNamed(d.Format).Sparse() && !o.Events {
 		return lookSparse(ctx, o)

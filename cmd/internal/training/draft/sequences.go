@@ -18,7 +18,7 @@ var (
 
 // events returns a field's list in the first records, and how often each value occurs. Both are nil for other fields.
 func (f field) events() (lists [][]string, counts map[string]int) {
-	if f.left || !f.several() || f.Type == typeText || f.Column != "" || f.Sequence != "" {
+	if f.left || !f.several() || f.Type == typeText || f.Column+f.Weights != "" || f.Sequence != "" {
 		return nil, nil
 	}
 	counts = map[string]int{}

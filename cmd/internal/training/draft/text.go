@@ -1,10 +1,13 @@
 package draft
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/analysis/linear"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -52,16 +55,28 @@ func firstWords(text string) (words []string) {
 	return words
 }
 
-// sentenceBytes is the mean length up to which the words of a text are added up. In a mean of n words, each needs an embedding
-// n times as large for the same effect, which the weight decay does not allow.
-const sentenceBytes = 400
-
 func (f field) asText() field {
 	f.Type, f.why = typeText, "text, which is split into words"
-	if f.of.bytes <= sentenceBytes*f.of.present {
-		f.Pooling = "sum"
-	}
+	f.Pooling, f.CommonWords = job.PoolingTFIDF, f.of.commonWords()
 	return f
+}
+
+// The job lists up to commonMax words. Each is in at least commonTexts of about countedTexts, and has at most wordBytes.
+const commonMax, commonTexts, countedTexts, wordBytes = 1000, 5, 10_000, 40
+
+// commonWords returns the words that most texts have, in descending order.
+func (c *column) commonWords() string {
+	texts := map[string]int{}
+	for code := 0; code < len(c.distinct); code += 1 + len(c.distinct)/countedTexts {
+		for _, word := range slices.Compact(slices.Sorted(dataset.Words(c.distinct[code]))) {
+			texts[word]++
+		}
+	}
+	maps.DeleteFunc(texts, func(word string, n int) bool {
+		return n < commonTexts || len(word) > wordBytes || strings.ContainsFunc(word, unicode.IsSpace)
+	})
+	words := slices.SortedFunc(maps.Keys(texts), func(a, b string) int { return cmp.Or(texts[b]-texts[a], strings.Compare(a, b)) })
+	return strings.Join(words[:min(len(words), commonMax)], " ")
 }
 
 // titleBytes is the mean length up to which the text of an item is a title.
@@ -69,6 +84,7 @@ const titleBytes = 80
 
 // asTitle adds up the words only of a short text, because those of a description would drown the item's id.
 func (f field) asTitle() field {
+	f.Pooling, f.CommonWords = "sum", ""
 	if f.of.bytes > titleBytes*f.of.present {
 		f.Pooling = ""
 	}

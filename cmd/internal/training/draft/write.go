@@ -154,12 +154,24 @@ func settings(f job.Field) string {
 	if f.Crossed() {
 		parts = append(parts, "cross: "+list(f.Cross))
 	}
-	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"type", f.Type}, {"transform", f.Transform}, {"part", f.Part}, {"time_format", f.TimeFormat},
+	for _, s := range []struct{ name, value string }{{"column", f.Column}, {"key", f.Key}, {"weights", f.Weights}, {"type", f.Type}, {"transform", f.Transform}, {"part", f.Part}, {"time_format", f.TimeFormat},
 		{"separator", f.Separator}, {"pooling", f.Pooling}, {"forms", f.Forms}, {"statistic", f.Statistic}, {"sequence", f.Sequence}, {"padding", f.Padding}, {"share", f.Share},
 		{"scoring_value", f.ScoringValue}} {
 		if s.value != "" {
 			parts = append(parts, s.name+": "+quote(s.value))
 		}
+	}
+	if f.Size != 0 {
+		parts = append(parts, fmt.Sprint("size: ", f.Size))
+	}
+	if f.MaxValues != 0 {
+		parts = append(parts, fmt.Sprint("max_values: ", f.MaxValues))
+	}
+	if len(f.WithoutKeys) > 0 {
+		parts = append(parts, "without_keys: "+list(f.WithoutKeys))
+	}
+	if f.Pooling == job.PoolingTFIDF && f.CommonWords != "" {
+		parts = append(parts, "common_words: "+quote(f.CommonWords))
 	}
 	if f.MinCount != 0 {
 		parts = append(parts, fmt.Sprint("min_count: ", f.MinCount))
