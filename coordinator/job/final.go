@@ -148,6 +148,7 @@ var finalRules = map[string]rule{
 	"spec.train.final_stage":                      means("Trains the model on the held-out records once it has been scored on them, so that the exported model has seen all records. Write `{}` to turn it on with its defaults. See [the final stage](splits.md#the-final-stage).").byDefault("off, except for an event log"),
 	"spec.train.final_stage.epochs":               means("How many epochs it trains on those records.").in(1, 100).byDefault("`1`, and `final_epochs` for an event log"),
 	"spec.train.final_stage.learning_rate_factor": means("What the learning rates of the job are multiplied by.").in(0.0001, 10).byDefault("`0.2`, and `1` for an event log"),
+	"spec.data.fields[].fold_span":                means("For a `clock`, the length of a day in its unit, such as 86400. In updates and the final stage, a record's statistics then [leave out its own day](features.md#how-leakage-is-prevented).").in(0, 1<<50).byDefault("random folds"),
 	"spec.data.fields[].clock":                    means("Marks the quantile field that has the time of a record. Statistics then [count only the past](features.md#how-leakage-is-prevented). With `unused`, the model does not read it.").byDefault("`false`"),
 	"spec.data.learned":                           means("Checksums by which fathom [recognizes the records that a model has learned](splits.md#learned-records). fathom fills them in."),
 	"spec.data.seen":                              means("The held-out splits that have such records, and are therefore not scored. fathom fills them in."),

@@ -143,6 +143,7 @@ var settings = map[string]setting{
 	"spec.data.fields[].edge_weight":          {},
 	"spec.data.fields[].edges":                {writer: byEither, effect: otherValues},
 	"spec.data.fields[].expire_steps":         {effect: compared},
+	"spec.data.fields[].fold_span":            {},
 	"spec.data.fields[].forms":                {writer: byEither, effect: "times and decimals that are spelled differently than before may not find their embeddings"},
 	"spec.data.fields[].keep_values":          {effect: "records with long lists get other scores"},
 	"spec.data.fields[].max_values":           {effect: "records with long lists get other scores"},

@@ -241,6 +241,8 @@ type Field struct {
 	Unused bool `json:"unused,omitempty"`
 	// Clock marks the quantile field that has the time of a record. Statistics then count only earlier periods.
 	Clock bool `json:"clock,omitempty"`
+	// FoldSpan is the length of a day in the numbers of a clock. Later records then get one fold for each day; 0: random folds.
+	FoldSpan int64 `json:"fold_span,omitempty"`
 	// ScoringValue replaces the value of the column everywhere but in training; empty: nothing does.
 	ScoringValue string `json:"scoring_value,omitempty"`
 	// Vectors are pretrained embeddings; nil means that all rows are initialized at random.

@@ -1,6 +1,9 @@
 package dataset
 
-import "github.com/fathom-train/fathom/worker/dataset/internal/encode"
+import (
+	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
+)
 
 // Folds appends those of a batch that ReadEpoch has read at the positions [lo, hi).
 func (o *Order) Folds(dst []uint8, b *Batch, seed, epoch uint64, lo, hi int64) []uint8 {
@@ -11,8 +14,10 @@ func (o *Order) Folds(dst []uint8, b *Batch, seed, epoch uint64, lo, hi int64) [
 		}
 	}
 	for i, period := range b.Periods {
-		if period > 0 {
+		if period >= embedding.Period {
 			dst[first+i] = period
+		} else if period > 0 {
+			dst[first+i] = period - 1
 		}
 	}
 	return dst

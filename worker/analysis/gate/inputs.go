@@ -35,10 +35,15 @@ func mostlyMore(now, was map[string]float64) bool {
 	return false
 }
 
+// dependentSigmas is lower than sigmas, because small days need the power. Labels that are scrambled on the very day on which the
+// model lacks an input then pass about once in 200 times.
+const dependentSigmas = 2.5
+
 // setDependent tests each task's labels against each field.
 func (m *measured) setDependent(raw []*dataset.Batch, d job.Data) {
 	m.dependent = map[string]bool{}
 	fields := slices.DeleteFunc(slices.Clone(d.ResolvedFields()), job.Field.Crossed)
+	bound := math.Sqrt(dependentSigmas*dependentSigmas + float64(2*kernel.Ln(float64(len(fields)))))
 	tasks := d.Tasks
 	if len(tasks) == 0 {
 		tasks = []job.Task{{}}
@@ -51,7 +56,7 @@ func (m *measured) setDependent(raw []*dataset.Batch, d job.Data) {
 			}
 		}
 		for f := 0; f < len(fields) && !m.dependent[task.Name]; f++ {
-			m.dependent[task.Name] = dependence(groupsOf(raw, f), labels) > sigmasFor(len(fields))
+			m.dependent[task.Name] = dependence(groupsOf(raw, f), labels) > bound
 		}
 	}
 }

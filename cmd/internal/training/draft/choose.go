@@ -333,6 +333,7 @@ func (c *chooser) fieldOf(x candidate) (f field) {
 		f.why = "the rate of positives of each value"
 	}
 	if len(x.of) > 1 {
+		f.dense = c.rareShare(x.coded, recentPeriods*rareCount) <= 0.05
 		f.why = fmt.Sprintf("lowers the loss of a linear model by %.2g", x.gain/float64(len(x.codes)))
 	}
 	return f

@@ -138,6 +138,9 @@ func New(tables Tables, o Options) (*Draft, error) {
 	if d.used() < job.FieldsMax && o.Types[s.clockName()] != typeDrop {
 		d.markClock(s.clock)
 		d.expectWeeks(s.clock, o.Follows)
+		if o.Follows {
+			d.expectDrift()
+		}
 	}
 	d.findSequences()
 	d.proposeListwise(columnNamed(columns, d.data.Group))

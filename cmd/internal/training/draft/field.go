@@ -25,7 +25,9 @@ type field struct {
 	given bool
 	// free marks a text that stays only if its words help.
 	free bool
-	of   *column // nil if it reads none
+	// dense marks a cross whose values are frequent enough to be learned in a part of the time.
+	dense bool
+	of    *column // nil if it reads none
 }
 
 const (

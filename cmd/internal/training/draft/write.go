@@ -185,6 +185,9 @@ func settings(f job.Field) string {
 	if f.Clock {
 		parts = append(parts, "clock: true")
 	}
+	if f.FoldSpan != 0 {
+		parts = append(parts, fmt.Sprint("fold_span: ", f.FoldSpan))
+	}
 	if f.Unused {
 		parts = append(parts, "unused: true")
 	}

@@ -24,7 +24,7 @@ type Batch struct {
 	Groups  []uint64
 	// Folds are those of target statistics; empty if there are none, or if they go by position.
 	Folds []uint8
-	// Periods replace the folds where they are not 0. They are empty without a clock.
+	// Periods replace the folds where they are not 0: a period, or 1 plus the fold of a day. They are empty without a clock.
 	Periods []uint8
 	// Keys and Weights have one element per occurrence. The occurrences of
 	// field f of sample i are Offsets[i*Fields+f] to Offsets[i*Fields+f+1];

@@ -6,6 +6,7 @@ package derive
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -22,8 +23,9 @@ type Plan struct {
 	// added is the most values that a record gains.
 	added int
 	// clock is the field with the time of a record, or nil.
-	clock   *Field
-	scratch sync.Pool // of *block.Batch
+	clock    *Field
+	foldSpan float64
+	scratch  sync.Pool // of *block.Batch
 }
 
 // Field is one field of a model. "Raw" fields are those that read a column, numbered without the crosses.
@@ -83,7 +85,7 @@ func New(fields []job.Field) (*Plan, error) {
 			p.added += 2
 		}
 		if f.Clock && len(f.Edges) > 1 {
-			p.clock = &p.Fields[i]
+			p.clock, p.foldSpan = &p.Fields[i], float64(f.FoldSpan)
 		}
 		if !f.Crossed() {
 			p.Fields[i].From = len(raw)
@@ -200,6 +202,8 @@ func (p *Plan) setPeriods(b *block.Batch) {
 		period := uint8(0)
 		if time := b.Weights[at]; b.Keys[at] != p.clock.missing && time <= edges[len(edges)-1] {
 			period = embedding.Period + uint8(bin(edges, time)*embedding.Folds/len(edges))
+		} else if b.Keys[at] != p.clock.missing && p.foldSpan > 0 { // no request sees the counts of its own day
+			period = 1 + uint8(math.Mod(math.Abs(float64(time))/p.foldSpan, embedding.Folds))
 		}
 		b.Periods = append(b.Periods, period)
 	}
