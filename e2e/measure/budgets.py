@@ -7,7 +7,8 @@ from statistics import mean, median
 import pandas as pd
 from programs import Result
 from shell import Shell
-from suite import ALL, GROUPS, read
+from sklearn.metrics import log_loss, roc_auc_score
+from suite import ALL, GROUPS, SPLITS, read
 
 SETS = ["amazon", "movielens", "frappe", "anime", *(one.name for one in GROUPS["time"])]
 SERVED_RECORDS, REQUEST_RECORDS, ROUNDS = 20_000, 100, 10
@@ -52,3 +53,43 @@ def budgets(sh: Shell) -> Iterator[Result]:
             runs.append(sizes | found | served(here, full, small, test.drop(columns=d.label)))
         means = {column: mean(run[column] for run in runs) for column in runs[0]}
         yield {"data": name} | {column: round(value) if "KB" in column or "MB" in column else value for column, value in means.items()}
+
+
+def factors(sh: Shell, run: str) -> Result:
+    """Divide what a budget has gained into the part of rows and bits, and that of the shape."""
+    frontier = json.loads((sh.work / run / "result.json").read_text())["frontier"]
+    full, chosen = (frontier["points"][place]["artifact_bytes"] for place in (0, frontier["chosen"] - 1))
+    plain = min(p["artifact_bytes"] for p in frontier["points"] if p["method"] == "rows and bits")
+    return {"times smaller by rows and bits": full / plain, "times smaller again by the shape": plain / chosen}
+
+
+def shapes(sh: Shell) -> Iterator[Result]:
+    for name in "amazon", "movielens", "ads", "ratings":
+        d = ALL[name]
+        sh(f"fathom run {d.prepare(sh.places)['train']} --label {d.label} --budget auto --workdir {name} --page off")
+        yield {"data": name} | factors(sh, name)
+
+
+def autoint(sh: Shell) -> Iterator[Result]:
+    """The task of AutoInt (Song et al., 2019) on MovieLens 1M, without its time field."""
+    for split, name in zip(SPLITS, ("train", "valid", "later"), strict=True):
+        part = read(sh.places.find(f"movielens-1m/{split}.parquet")).query("rating != 3")
+        labels = (part["rating"] > 3).astype(int)
+        part[["gender", "age", "occupation", "zip_code", "year", "genres"]].assign(label=labels).to_csv(sh.work / f"{name}.csv", index=False)
+    sh("fathom init train.csv")
+    (sh.work / "later.csv").rename(sh.work / "test.csv")  # init would have taken it into the job
+    for seed in 1, 2, 3:
+        sh(f"fathom run job.yaml --budget auto --set train.seed={seed} --workdir run{seed} --page off")
+        sh(f"fathom export --model run{seed} --point 1 --out full{seed}")
+    yield {"model": "AutoInt, as published", "AUC": 0.8456, "range of AUC": "", "log loss": "0.3797", "KB": ""}
+    for title, pattern in {"fathom": "full{}", "fathom with `--budget auto`": "run{}/artifact"}.items():
+        models = [pattern.format(seed) for seed in (1, 2, 3)]
+        scores = [sh.predictions(model) for model in models]
+        aucs = [roc_auc_score(labels, p) for p in scores]
+        yield {
+            "model": title,
+            "AUC": mean(aucs),
+            "range of AUC": max(aucs) - min(aucs),
+            "log loss": f"{mean(log_loss(labels, p) for p in scores):.4f}",
+            "KB": round(mean(map(sh.kilobytes, models))),
+        }

@@ -10,6 +10,7 @@ from math import ceil
 from pathlib import Path
 from statistics import median
 
+import containers
 import generated
 import headline
 import large
@@ -17,6 +18,7 @@ import life
 import logs
 import long_tail
 import loop
+import new_items
 import race
 import ranking
 import screen
@@ -24,7 +26,7 @@ import shop
 import simulated
 import threads
 import updates
-from budgets import budgets
+from budgets import autoint, budgets, shapes
 from programs import Result
 from shell import Shell
 from suite import ROOT, DataSet, drawn
@@ -153,5 +155,7 @@ def require_idle_cores() -> None:
 RACES = (headline.million, headline.tail, headline.movielens)
 TIMED = (*RACES, processes, threads.threads, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
 UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
+INPUTS = (containers.containers, new_items.new_items)
+SEARCHES = (shapes, autoint)
 LONG = (life.life, long_tail.ten_million)
-FIGURES = {measure.__name__: measure for measure in (*UNTIMED, *LONG, loop.news, loop.age, *TIMED)}
+FIGURES = {measure.__name__: measure for measure in (*UNTIMED, *INPUTS, *SEARCHES, *LONG, loop.news, loop.age, *TIMED)}

@@ -23,7 +23,7 @@ RESULTS, FIGURE_RESULTS = ROOT / "e2e/measure/results.jsonl", ROOT / "e2e/measur
 PAGES = [
     ROOT / "README.md",
     ROOT / "e2e/measure/README.md",
-    *(ROOT / f"docs/{page}.md" for page in ("benchmarks", "scaling", "event-logs", "shop", "ranking")),
+    *(ROOT / f"docs/{page}.md" for page in ("benchmarks", "scaling", "event-logs", "shop", "ranking", "features", "new-items")),
     ROOT / "docs/incremental-training.md",
 ]
 CHART = ROOT / "docs/images/auc-over-cpu-time.svg"

@@ -130,7 +130,8 @@ func openTexts(ctx context.Context, d job.Data, columns []string, files []source
 
 // openTolerantTexts is openTexts for files that need not be alike. Each column must be in one of them.
 func openTolerantTexts(ctx context.Context, d job.Data, columns []string, files []source.File, tolerance schema.Tolerance) (*Set, []source.Source, error) {
-	if schema.Sparse(d.Format) {
+	sparse := schema.Sparse(d.Format)
+	if sparse && slices.ContainsFunc(columns, func(c string) bool { return !slices.Contains(fieldColumns(d), c) }) {
 		return nil, nil, &InputError{Msg: "format " + d.Format + " has no named columns"}
 	}
 	d.Learned = nil // recognizing records would need further columns
@@ -140,7 +141,7 @@ func openTolerantTexts(ctx context.Context, d job.Data, columns []string, files 
 	}
 	d.Shown = nil
 	d.Label, d.Tasks, d.Dense = "\x00", nil, nil // none: the label may be one of the columns
-	s, _, err := prepare(ctx, d, true, false, tolerance, slog.New(slog.DiscardHandler))
+	s, _, err := prepare(ctx, d, true, sparse, tolerance, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -73,7 +73,7 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 // add takes in the value of a record, which has several in a list.
 func (v *vocabulary) add(text string, list bool) error {
 	switch {
-	case v.field.Key+v.field.Weights != "":
+	case v.field.Key+v.field.Weights != "", list && v.field.Separator == "" && strings.HasPrefix(text, "[{"):
 		return v.addEntries(text)
 	case v.field.Separator != "":
 		for item := range strings.SplitSeq(text, v.field.Separator) {

@@ -127,8 +127,8 @@ func members(rest, ends string) (all []Entry, ok bool) {
 			}
 		}
 		for found := false; !found; { // a name may have colons itself
-			at := strings.IndexAny(rest[from:], ":=>,")
-			if at < 0 || rest[from+at] == ',' || from+at > keyBytesMax {
+			at := strings.IndexAny(rest[from:], ":=>,{[")
+			if at < 0 || strings.IndexByte(",{[", rest[from+at]) >= 0 || from+at > keyBytesMax {
 				return nil, false
 			}
 			name := rest[:from+at]
