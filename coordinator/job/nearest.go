@@ -2,6 +2,7 @@ package job
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/proto/text"
@@ -13,6 +14,10 @@ func hintUnknown(name string, known []member) string {
 	var siblings []string
 	for _, m := range known {
 		siblings = append(siblings, m.name)
+	}
+	longer := slices.DeleteFunc(slices.Clone(siblings), func(s string) bool { return !strings.HasPrefix(s, name) })
+	if len(name) == 3 && len(longer) == 1 { // an abbreviation is near to any other short name
+		return "did you mean " + longer[0] + "?"
 	}
 	if near := text.Nearest(name, siblings); near != "" {
 		return "did you mean " + near + "?"

@@ -75,7 +75,9 @@ def autoint(sh: Shell) -> Iterator[Result]:
     for split, name in zip(SPLITS, ("train", "valid", "later"), strict=True):
         part = read(sh.places.find(f"movielens-1m/{split}.parquet")).query("rating != 3")
         labels = (part["rating"] > 3).astype(int)
-        part[["gender", "age", "occupation", "zip_code", "year", "genres"]].assign(label=labels).to_csv(sh.work / f"{name}.csv", index=False)
+        part[["gender", "age", "occupation", "zip_code", "year", "genres"]].assign(label=labels).to_csv(
+            sh.work / f"{name}.csv", index=False
+        )
     sh("fathom init train.csv")
     (sh.work / "later.csv").rename(sh.work / "test.csv")  # init would have taken it into the job
     for seed in 1, 2, 3:

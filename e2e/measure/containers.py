@@ -45,9 +45,9 @@ def packed(table: pd.DataFrame, container: str) -> list[dict[str, Any]]:
         every = {name: None if np.isnan(x) else x for name, x in row.items() if name.startswith("x")}
         numbers = {name: x for name, x in every.items() if x is not None}
         hot = {str(100 + int(row["item"][1:])): 1, str(200 + int(row["user"][1:])): 1}
-        forms = {
+        forms: dict[str, dict[str, Any]] = {
             "columns": ids | every,
-            "map": ids | {"numbers": numbers},
+            "map": ids | {"numbers": every},
             "vector": ids | {"numbers": list(every.values())},
             "libsvm": {"*": {name[1:]: x for name, x in numbers.items()} | hot},
             "map in a CSV file": ids | {"numbers": str(numbers)},

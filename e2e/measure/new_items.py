@@ -64,7 +64,16 @@ def followed(sh: Shell, log: pd.DataFrame, minutes: int) -> np.ndarray:
     for end in pd.date_range(MIDNIGHT - step, SCORED_UNTIL, freq=step, inclusive="left"):
         between(log, begin, end).to_parquet(table / f"{end:%Y-%m-%dT%H%M}.parquet", index=False)
         if begin == START or end + step > SCORED_FROM:
-            command = [sh.places.fathom, "run", table.name, "--follow", "--once", f"--workdir=follower{minutes}", "--workers=1", "--shards=1"]
+            command = [
+                sh.places.fathom,
+                "run",
+                table.name,
+                "--follow",
+                "--once",
+                f"--workdir=follower{minutes}",
+                "--workers=1",
+                "--shards=1",
+            ]
             done = subprocess.run(command, cwd=sh.work, capture_output=True, text=True, check=False)
             if done.returncode not in (0, PERSON):  # a file that the gate holds back only costs accuracy
                 raise SystemExit(done.stderr)

@@ -52,6 +52,11 @@ func TestAClockDividesTheRecordsIntoPeriods(t *testing.T) {
 	if later := b.Periods[71:]; slices.Max(later) != 0 {
 		t.Errorf("records beyond the edges have the periods %v", later)
 	}
+	clock.FoldSpan = 4
+	b = all(t, timed(t, 0, 80, job.Data{Fields: []job.Field{clock, {Name: "rate", Column: "user", Statistic: "target"}}}), "train")
+	if later := b.Periods[71:]; !slices.Equal(later, []uint8{2, 3, 3, 3, 3, 4, 4, 4, 4}) {
+		t.Errorf("with days of four records, those beyond the edges have the folds %v", later)
+	}
 }
 
 func TestASplitFarFromItsShareIsNamed(t *testing.T) {

@@ -25,6 +25,9 @@ func (v *Values) unpacker(column int) *schema.Field {
 	return nil
 }
 
+// Unpacks reports whether fields with a key or with weights read a column. An entry of its maps may then be null.
+func (v *Values) Unpacks(column int) bool { return v.unpacker(column) != nil }
+
 // entries returns those of a record. items is its list, or its one value.
 func (v *Values) entries(f *schema.Field, items []Value, weights []float64) (all []Entry) {
 	switch {
@@ -43,8 +46,6 @@ func (v *Values) entries(f *schema.Field, items []Value, weights []float64) (all
 			case !present:
 			case weights != nil:
 				all = append(all, Entry{Key: string(text), Number: weights[at]})
-			case x.kind != valueText && f.Size == 0 && len(f.Keys) > 0:
-				v.e.Fault(0, 1+f.Col, `the model takes names with numbers, such as {%q: 0.5}, and these numbers have no names`, f.Keys[0])
 			default:
 				all = append(all, v.e.TextEntries(0, f, string(text))...)
 			}
@@ -55,8 +56,7 @@ func (v *Values) entries(f *schema.Field, items []Value, weights []float64) (all
 
 // addEntries adds a record to the fields of a column that has an unpacker.
 func (v *Values) addEntries(column int, items []Value, weights []float64) error {
-	first := v.unpacker(column)
-	entries := v.entries(first, items, weights)
+	entries := v.entries(v.unpacker(column), items, weights)
 	if v.sent != nil {
 		v.keepEntries(column, entries)
 	}

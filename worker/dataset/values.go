@@ -125,7 +125,7 @@ func (v *Values) Reset() {
 // Add adds the value of one record. An error names the column.
 func (v *Values) Add(column int, x Value) error {
 	v.begin(column)
-	if v.unpacker(column) != nil {
+	if v.Unpacks(column) {
 		return v.addEntries(column, []Value{x}, nil)
 	}
 	if v.sent != nil {
@@ -161,7 +161,7 @@ func (v *Values) Add(column int, x Value) error {
 // AddList adds the values of one record, with their weights; weights nil stands for all ones.
 func (v *Values) AddList(column int, items []Value, weights []float64) error {
 	v.begin(column)
-	if v.unpacker(column) != nil {
+	if v.Unpacks(column) {
 		return v.addEntries(column, items, weights)
 	}
 	if v.sent != nil {

@@ -75,7 +75,9 @@ def test_weights_and_queries_beside_a_file(fathom):
     rng = np.random.default_rng(1)
     x = rng.random(9000).round(3)  # more than one block of records
     grades = rng.binomial(3, x)
-    Path("rank.train").write_text("".join(f"{y} 1:{100 * one:.1f} {2 + i % 5}:1\n" for i, (y, one) in enumerate(zip(grades, x, strict=True))))
+    Path("rank.train").write_text(
+        "".join(f"{y} 1:{100 * one:.1f} {2 + i % 5}:1\n" for i, (y, one) in enumerate(zip(grades, x, strict=True)))
+    )
     Path("rank.train.query").write_text("9\r\n" * 1000)
     for number, weights in enumerate([1 + 9 * (grades == 0), 1 + 9 * (grades == 3)]):  # no cache may keep the first ones
         np.savetxt("rank.train.weight", weights)

@@ -78,7 +78,7 @@ func TestSkewIsVisible(t *testing.T) {
 	for name, want := range map[string]float64{
 		"score": 5, "score middle": 5, "model_info": 1, "field_records_total user": 5, "field_values_total tags": 7,
 		"field_missing_total user": 1, "field_missing_total tags": 3, "field_missing_total age": 2, "field_unknown_total user": 3, "field_unknown_total tags": 2,
-		"field_training_missing_ratio user": 0.125, "field_training_unknown_ratio user": 0.25, "field_training_missing_ratio age": 0.5,
+		"field_training_missing_ratio user": 0.125, "field_training_unknown_ratio user": 0.25, "field_training_missing_ratio age": 0.5, "field_drifted age": 0,
 	} {
 		if value, ok := got[name]; !ok || value != want {
 			t.Errorf("%s is %v, want %v", name, value, want)
@@ -104,5 +104,8 @@ func TestSkewIsVisible(t *testing.T) {
 	got = gathered(t, registry)
 	if share := got["field_unknown_total user"] / got["field_values_total user"]; math.Abs(share-0.25) > 0.08 || got["score"] != 64005 {
 		t.Errorf("%v of the users of %v records are unknown", share, got["score"])
+	}
+	if got["field_drifted age"] != 1 {
+		t.Error("no recent record has had an age, and the metric does not show it")
 	}
 }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"unicode/utf8"
 
@@ -81,6 +82,10 @@ func (d *reader) weighted(c int) error {
 		v, err := d.json.ReadValue()
 		if err != nil {
 			return err
+		}
+		if v.Kind() == 'n' && d.request.Unpacks(c) {
+			d.weights = append(d.weights, math.NaN())
+			return nil
 		}
 		w, err := strconv.ParseFloat(string(v), 64)
 		d.weights = append(d.weights, w)

@@ -49,3 +49,16 @@ func TestACrossMustBeatTheEmbeddingsOnLaterRecords(t *testing.T) {
 	arbitrary := func(user, city int) float64 { return math.Sin(float64(user*user*city*city + user + city)) }
 	expect(t, jobOf(30, 30, arbitrary), `cross: \[user, city\]`)
 }
+
+func TestOnlyAFollowerExpectsItsCrossesToDrift(t *testing.T) {
+	t.Parallel()
+	tables := func() Tables {
+		return drawn("y time topic site", 12_000, func(r *rand.Rand, i int) []any {
+			topic, site := r.IntN(10), r.IntN(10)
+			effect := math.Sin(float64(topic*topic*site*site + topic + site))
+			return []any{flag(r.Float64() < 0.5+0.3*effect), day(i / 1000), fmt.Sprint("t", topic), fmt.Sprint("s", site)}
+		})
+	}
+	expect(t, jobFor(t, tables(), Options{Follows: true}), `cross: \[topic, site, time\], bins: 6`, `fold_span: 86400`)
+	expect(t, jobFor(t, tables(), Options{}), `!_recent`, `!fold_span`)
+}

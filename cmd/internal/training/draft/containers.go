@@ -224,9 +224,6 @@ func (c *column) unpack(h *container, name func(key string) string) (columns []*
 // unpackAll returns the columns, each followed by the measurements in its maps or vectors.
 func (d *Draft) unpackAll(columns []*column, types map[string]string) (all []*column) {
 	for _, c := range columns {
-		d.taken[c.name] = true
-	}
-	for _, c := range columns {
 		all = append(all, c)
 		if kind := types[c.name]; d.isLabel(c) || d.hasRole(c) || kind != "" && kind != typeNumeric {
 			continue
@@ -254,10 +251,10 @@ func (h *container) rest() (keys []*keyNumbers, largest float64) {
 	return keys, largest
 }
 
-// hasTags reports whether a column has values with weights.
+// hasTags reports whether a column has values with weights. In genre:12|genre:7, the numbers are a part of the values.
 func (c *column) hasTags() bool {
 	keys, largest := c.container(false).rest()
-	return len(keys) > 0 && largest < weightMax
+	return len(keys) > 0 && largest < weightMax && !c.held.repeats
 }
 
 // tagFields returns the field of the entries that have not become columns, if there are any.
@@ -294,7 +291,7 @@ func (d *Draft) placeEntries() {
 
 var (
 	shortened    = regexp.MustCompile(`^\w*\(?\[[-+\d.e,\s]+(\.\.\.|…)`)
-	commaNumbers = regexp.MustCompile(`^[\[{]?([^:=|;,]+[:=] ?)?-?\d+,\d+([|;] ?| )([^:=|;,]+[:=] ?)?-?\d+,\d+([|;, \]}]|$)`)
+	commaNumbers = regexp.MustCompile(`^[\[{]?([^:=|;,]+[:=] ?)?-?\d+,\d+([|;] ?| )([^:=|;,]+[:=] ?)?-?\d+,\d+([|;, \]}]|$)|^\{.*[:=] ?-?\d+,\d+[;}]`)
 )
 
 // unreadable says why a column seems to have maps or vectors that cannot be read, and is empty otherwise.

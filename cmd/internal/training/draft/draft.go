@@ -116,7 +116,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	for _, l := range d.labels {
 		d.checkLater(l, later[l.name])
 	}
-	if err := d.findFields(d.unpackAll(columns, o.Types), t, o, s); err != nil {
+	if err := d.findFields(columns, t, o, s); err != nil {
 		return nil, err
 	}
 	d.nameTasks()
@@ -189,6 +189,10 @@ func (d *Draft) findLabel(columns []*column, tables Tables, o Options) (err erro
 
 // findFields gives every column but the label its type.
 func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sample) error {
+	for _, c := range columns {
+		d.taken[c.name] = true
+	}
+	columns = d.unpackAll(columns, o.Types)
 	for _, c := range t.Unusable {
 		d.taken[c.Name] = d.taken[c.Name] || o.Types[c.Name] == typeDrop
 	}

@@ -168,8 +168,8 @@ func TestWhatTheJobSaysOfItsData(t *testing.T) {
 		{"totals", "y a", "last record.*totals;!positive_label", func(_ *rand.Rand, i int) []any { return []any{either(i == 1999, 999, i%2), i % 7} }},
 		{"day numbers", "y date", "day numbers;date, type: numeric", func(_ *rand.Rand, i int) []any { return []any{i % 2, 46000 + i/50*7} }},
 		{"some day numbers", "y date", `not as dates.*"46000"`, func(_ *rand.Rand, i int) []any { return []any{i % 2, either(i < 9, 46000, day(i/10))} }},
-		{"int8 vectors", "y v one", "name: v, size: 3;name: one", func(r *rand.Rand, i int) []any {
-			return []any{i % 2, []int8{int8(r.Int()), int8(r.Int()), int8(r.Int())}, 1}
+		{"int8 vectors", "y v one", "name: v, size: 4, transform: standard;name: one", func(r *rand.Rand, i int) []any {
+			return []any{i % 2, []int8{int8(r.Int()), int8(r.Int()), int8(r.Int()), int8(r.Int())}, 1}
 		}},
 		{"zeros on the right", "y item hist_item", `padding: "0"`, history("0", false)},
 		{"tokens on the left", "y item hist_item", `padding: "<pad>"`, history("<pad>", true)},

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
@@ -109,6 +110,10 @@ func (e *Encoder) TextEntries(row int, f *schema.Field, text string) (entries []
 		return nil
 	}
 	if len(e.Schema.Normal.Value(&e.text, cells.UnsafeBytes(text))) == 0 {
+		return nil
+	}
+	if f.Size == 0 && len(f.Keys) > 0 && !strings.ContainsAny(text, ":=[{") { // it would pass for a tag, and all numbers would be missing
+		e.Fault(row, 1+f.Col, "%s is no map: the model takes names with numbers, such as {%q: 0.5}", fault.Clip(text), f.Keys[0])
 		return nil
 	}
 	entries, err := ParseEntries(text, f.Size > 0)

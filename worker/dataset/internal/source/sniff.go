@@ -40,8 +40,8 @@ var foreignText = []struct {
 }
 
 // vowpalWabbit keeps the importance and the weights of namespaces, and adds up repeated features. What touches the first bar is a tag.
-const vowpalWabbit = `this is Vowpal Wabbit text; if its records have an importance, train with --weight sample_weight; ` +
-	`convert it to JSON Lines with: python -c "import json, re, sys; ` +
+const vowpalWabbit = `this is Vowpal Wabbit text; convert it to JSON Lines, whose importances --weight sample_weight reads, ` +
+	`with: python -c "import json, re, sys; ` +
 	`head = lambda l: dict(zip(['label', 'sample_weight'], [float(x) for x in l.split('|')[0].split(' ')[:-1] if re.fullmatch('[-+.0-9eE]+', x)])); ` +
 	`name, size = lambda f: f.partition(':')[0], lambda f: float(f.partition(':')[2] or 1); ` +
 	`every = lambda l: [(name(n.split(' ')[0]) or 'features', name(f), size(f) * size(n.split(' ')[0])) for n in l.split('|')[1:] for f in n.partition(' ')[2].split()]; ` +
