@@ -36,9 +36,6 @@ func fieldsOf(s *proto.JobStatus) (all []Field) {
 	return all
 }
 
-// NewIDsAdvice says what to do about ids that live only for a short time.
-const NewIDsAdvice = "add each value's age and recent counts as columns, or update more often: see docs/new-items.md"
-
 // From these on a field is told of.
 const (
 	unknownHigh  = 0.5 // the notices about the data have the words

@@ -1,7 +1,6 @@
 """A feed whose items live for about a day: what columns about the past gain, and what frequent updates do."""
 
 import contextlib
-import json
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -96,8 +95,7 @@ def new_items(sh: Shell) -> Iterator[Result]:
     past = ["item_age", "item_count", "item_click_rate"]
     for model, added in {"raw columns": 0, "with the age and the count": 2, "with the click rate too": 3}.items():
         between(log, START, MIDNIGHT)[raw + past[:added]].to_parquet(sh.work / f"first{added}.parquet", index=False)
-        result = json.loads(sh(f"fathom run first{added}.parquet --workdir model{added} --page off -o json"))
-        print(model, result.get("warnings"))
+        sh(f"fathom run first{added}.parquet --workdir model{added} --page off")
         yield row(model, scores(sh, f"model{added}", later))
     for model, minutes in {"a follower, every day": 1440, "a follower, every hour": 60, "a follower, every five minutes": 5}.items():
         yield row(model, followed(sh, log[raw], minutes))

@@ -125,15 +125,6 @@ func FormsOf(fields []Field) map[string]string {
 	return forms
 }
 
-// MissingOf returns the shares of missing values by the names of fields.
-func MissingOf(fields []Field) map[string]float64 {
-	shares := map[string]float64{}
-	for _, f := range fields {
-		shares[f.Name] = f.Missing
-	}
-	return shares
-}
-
 // FieldsOf returns the fields of a job's status as they are stored.
 func FieldsOf(s *proto.JobStatus) (all []Field) {
 	for _, f := range s.GetFields() {

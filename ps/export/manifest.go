@@ -419,3 +419,12 @@ func (m *Manifest) Score(split string) (checkpoint.Score, bool) {
 	}
 	return checkpoint.Score{}, false
 }
+
+// MissingShares returns the share of the training records without a value, by field.
+func (m *Manifest) MissingShares() map[string]float64 {
+	shares := map[string]float64{}
+	for _, f := range m.Fields {
+		shares[f.Name] = f.Missing
+	}
+	return shares
+}

@@ -1,7 +1,7 @@
 package dataset
 
 import (
-	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/worker/dataset/internal/derive"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 )
 
@@ -14,10 +14,8 @@ func (o *Order) Folds(dst []uint8, b *Batch, seed, epoch uint64, lo, hi int64) [
 		}
 	}
 	for i, period := range b.Periods {
-		if period >= embedding.Period {
-			dst[first+i] = period
-		} else if period > 0 {
-			dst[first+i] = period - 1
+		if period > 0 {
+			dst[first+i] = derive.FoldOf(period)
 		}
 	}
 	return dst

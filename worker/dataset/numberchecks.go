@@ -41,7 +41,8 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 			c.missing = share
 		}
 		if len(f.Edges) > 0 {
-			c.misfit, c.remedy = binMisfit(f), "change bins to fit the edges again, or train from scratch (a time or a counter outgrows any bins)"
+			c.misfit = binMisfit(f)
+			c.remedy = "change bins to fit the edges again, or train from scratch (a time or a counter outgrows any bins)"
 		} else if f.Deviation != 0 {
 			c.misfit = scaleMisfit(f.Mean, f.Deviation)
 		}
@@ -51,7 +52,8 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 	for k, in := range d.Dense {
 		c := NumberCheck{Name: in.Name, called: "dense input " + in.Name, remedy: rescale, missing: 1, field: -1, input: k, at: at}
 		if was := in.Trained; was.Deviation != 0 {
-			c.missing, c.misfit = float64(was.Missing), scaleMisfit(was.Mean, was.Deviation)
+			c.missing = float64(was.Missing)
+			c.misfit = scaleMisfit(was.Mean, was.Deviation)
 		}
 		if in.Size > 1 {
 			c.remedy = "train from scratch"

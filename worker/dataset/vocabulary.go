@@ -347,6 +347,9 @@ func (v *vocabulary) named(name string) (at int) {
 	return at
 }
 
+// NewIDsAdvice says what to do about ids that live only for a short time.
+const NewIDsAdvice = "add each value's age and recent counts as columns, or update more often: see docs/new-items.md"
+
 // UnknownNotices puts the shares of a split's values that a model does not know into words.
 func UnknownNotices(split string, unknown []UnknownValues) []Notice {
 	return lackNotices(split, unknown, "training never met", "training never met")

@@ -111,7 +111,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/place": {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/delta"},
 	"worker/dataset/internal/delta": {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
-	"worker/dataset/internal/tokens":    {},
+	"worker/dataset/internal/tokens":    {"compute/kernel"},
 	"worker/dataset":                    {"ps/bucket", "worker/dataset/internal/tokens", "worker/internal/parallel", "worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
 	"worker/dataset/internal/block":     {"compute/kernel", "shard"},
 	"worker/dataset/internal/cells":     {"worker/dataset/internal/fault"},
@@ -120,7 +120,7 @@ var layers = map[string][]string{
 	"worker/dataset/internal/fault":     {"proto/text", "worker/dataset/internal/place"},
 	"worker/dataset/internal/normal":    {"coordinator/job", "shard", "worker/dataset/internal/cells"},
 	"worker/dataset/internal/order":     {"compute/random"},
-	"worker/dataset/internal/schema":    {"compute/model", "worker/dataset/internal/spelling", "compute/kernel", "coordinator/job", "shard", "worker/dataset/internal/fault", "worker/dataset/internal/normal"},
+	"worker/dataset/internal/schema":    {"worker/dataset/internal/tokens", "compute/model", "worker/dataset/internal/spelling", "compute/kernel", "coordinator/job", "shard", "worker/dataset/internal/fault", "worker/dataset/internal/normal"},
 	"worker/dataset/internal/spelling":  {},
 	"worker/dataset/internal/source":    {"worker/internal/parallel", "coordinator/job", "worker/dataset/internal/arrowipc", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/parquet", "worker/dataset/internal/place", "worker/dataset/internal/schema"},
 	"worker/dataset/internal/synthetic": {"compute/eval", "compute/kernel", "compute/random", "coordinator/job", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/schema", "worker/dataset/internal/source"},

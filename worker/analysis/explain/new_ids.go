@@ -6,11 +6,12 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 const (
-	// manyNew is the share of later records with a new id from which on the model misses much.
-	manyNew = 0.4
+	// manyNew is the share of the validation records with a new id from which on the model misses much. Still later ones have more.
+	manyNew = 0.25
 	// importantAUC is what an id must add to the AUC of the records in which it is known.
 	importantAUC = 0.01
 )
@@ -29,7 +30,7 @@ func newIDWarnings(r *report.Result, j *job.Job) (warnings []string) {
 			continue
 		}
 		if unknown := *r.Fields[counted].Unknown; unknown >= manyNew && r.Importance.Features[shuffled].AUCLoss > importantAUC*(1-unknown) {
-			warnings = append(warnings, fmt.Sprintf("%s is important, but %.0f%% of the later records have a value that is unknown to the model; %s", f.Name, 100*unknown, report.NewIDsAdvice))
+			warnings = append(warnings, fmt.Sprintf("%s is important, but %.0f%% of the later records have a value that is unknown to the model; %s", f.Name, 100*unknown, dataset.NewIDsAdvice))
 		}
 	}
 	return warnings

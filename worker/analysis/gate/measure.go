@@ -241,7 +241,8 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 			continue
 		}
 		m.Cardinality[field.Name], m.fitted[field.Name] = pairs/equalPairs.weight, len(field.Edges) > 0 || field.Deviation != 0
-		if others := all - top; top < activeShare*all {
+		if top < activeShare*all {
+			others := all - top
 			m.otherCardinality[field.Name] = others * others / (float64(2*equalPairs.weight) + squares - float64(top*top))
 		}
 		if m.Size < 0.99*float64(m.Records) {

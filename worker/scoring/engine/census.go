@@ -133,7 +133,8 @@ func (m *Model) Census() Census {
 	m.census.mu.Lock()
 	t := m.census.tally
 	t.fields, t.sums = slices.Clone(t.fields), slices.Clone(t.sums)
-	recent, filled := slices.Clone(m.census.recent), min(m.census.sampled, recentRecords)
+	recent := slices.Clone(m.census.recent)
+	filled := min(m.census.sampled, recentRecords)
 	m.census.mu.Unlock()
 	c := Census{ScoreSum: t.sums[0], Sums: t.sums, ScoresUpTo: map[float64]uint64{}, Misfits: map[string]string{}}
 	for i, check := range m.census.checks {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/export"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -144,7 +143,7 @@ func (m *Model) prepareRequests(j *job.Job) (err error) {
 		return err
 	}
 	m.census.fields, m.census.sums = make([]FieldCounts, len(m.fields)), make([]float64, m.Head.Width)
-	m.census.checks = dataset.NumberChecks(j.Spec.Data, checkpoint.MissingOf(m.artifact.Manifest.Fields))
+	m.census.checks = dataset.NumberChecks(j.Spec.Data, m.artifact.Manifest.MissingShares())
 	m.census.recent = make([][recentRecords]float32, len(m.census.checks))
 	values, err := dataset.NewValues(j.Spec.Data)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/dataset"
 	"github.com/fathom-train/fathom/worker/trainer"
@@ -38,7 +37,7 @@ func NewFew(models *artifact.Models) (f *Few, err error) {
 	if data.Retrieval() != nil || !job.FormatNamed(data.Format).Columns || slices.ContainsFunc(data.Fields, func(f job.Field) bool { return f.Sequence != "" }) {
 		return &Few{}, nil
 	}
-	f = &Few{outputs: first.Job.Head().Columns(), checks: dataset.NumberChecks(data, checkpoint.MissingOf(first.Manifest.Fields))}
+	f = &Few{outputs: first.Job.Head().Columns(), checks: dataset.NumberChecks(data, first.Manifest.MissingShares())}
 	if f.values, err = dataset.NewValues(data); err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package predict
 import (
 	"context"
 
-	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -12,7 +11,7 @@ const checkedRuns, checkedRun = 8, 256
 
 // checkNumbers notes the numeric fields and dense inputs that are missing, or have other sizes than in training.
 func (p *Predictions) checkNumbers(ctx context.Context, records *dataset.Split) error {
-	checks := dataset.NumberChecks(p.source, checkpoint.MissingOf(p.models.Members[0].Manifest.Fields))
+	checks := dataset.NumberChecks(p.source, p.models.Members[0].Manifest.MissingShares())
 	if len(checks) == 0 || p.metricsOnly {
 		return nil
 	}

@@ -61,7 +61,8 @@ func (c *column) parse(vectors bool) *container {
 	for code, t := range c.distinct {
 		entries, err := dataset.ParseEntries(t, vectors)
 		if err != nil {
-			h.odd, h.oddRecords = cmp.Or(h.odd, err), h.oddRecords+c.counts[t]
+			h.odd = cmp.Or(h.odd, err)
+			h.oddRecords = h.oddRecords + c.counts[t]
 		}
 		if h.oddRecords > c.present/50 {
 			return &container{}
@@ -76,7 +77,8 @@ func (c *column) parse(vectors bool) *container {
 	for code, entries := range h.entries {
 		n := c.counts[c.distinct[code]]
 		if vectors && len(entries) > 0 && len(entries) != h.size {
-			h.odd, h.oddRecords = cmp.Or(h.odd, fmt.Errorf("a vector has %d numbers, and most have %d", len(entries), h.size)), h.oddRecords+n
+			h.odd = cmp.Or(h.odd, fmt.Errorf("a vector has %d numbers, and most have %d", len(entries), h.size))
+			h.oddRecords = h.oddRecords + n
 			h.entries[code] = nil
 		} else if len(entries) > 0 {
 			h.add(byKey, code, n)
@@ -112,7 +114,8 @@ func (h *container) add(byKey map[string]*keyNumbers, code, n int) {
 		k.records += n
 		k.sum += float64(float64(n) * x)
 		k.squares += float64(float64(n) * x * x)
-		k.min, k.max = min(k.min, x), max(k.max, x)
+		k.min = min(k.min, x)
+		k.max = max(k.max, x)
 	}
 }
 

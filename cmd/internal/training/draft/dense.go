@@ -77,7 +77,9 @@ func (d *Draft) addVector(c *column) []field {
 		in.Transform, in.Deviation = "log", scaleRatio
 		d.warn("the numbers of %s have very different scales, so the model gets their logarithms; standardize each position, or store the important ones as columns", quote(c.name))
 	default:
-		in.Transform, in.Mean, in.Deviation = job.TransformStandard, float32(all.mean()), float32(all.deviation())
+		in.Transform = job.TransformStandard
+		in.Mean = float32(all.mean())
+		in.Deviation = float32(all.deviation())
 	}
 	d.data.Dense = append(d.data.Dense, in)
 	return nil

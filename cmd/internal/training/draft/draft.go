@@ -13,7 +13,6 @@ import (
 	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
@@ -349,7 +348,7 @@ func (d *Draft) warnOfNewIDs(f field, s *sample) {
 	s.clock = nil // folds by time would have only new values too
 	m := newAdditive(s.targets, s.folds(d.fields))
 	if gain, _ := m.gain(s.categories(f)); gain > max(gainMin, 5*gainShare*m.constant) {
-		d.warn("%s is important, but %s; %s", quote(f.Name), f.why, report.NewIDsAdvice)
+		d.warn("%s is important, but %s; %s", quote(f.Name), f.why, dataset.NewIDsAdvice)
 	}
 }
 

@@ -131,7 +131,11 @@ func (d *Draft) unpackSparse(features *column) error {
 
 // readLines returns the labels, the queries and the features of some lines.
 func readLines(ctx context.Context, d job.Data) (labels, queries, features *column, err error) {
-	d.Format, d.Delimiter, d.Quotes, d.Header, d.Weight = job.FormatCSV, "\x01", job.QuotesNone, new(false), ""
+	d.Format = job.FormatCSV
+	d.Delimiter = "\x01"
+	d.Quotes = job.QuotesNone
+	d.Header = new(false)
+	d.Weight = ""
 	t, err := dataset.LookAt(ctx, d, "train", sparseLines)
 	if err != nil {
 		return nil, nil, nil, err

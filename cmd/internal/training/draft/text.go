@@ -57,7 +57,8 @@ func firstWords(text string) (words []string) {
 
 func (f field) asText() field {
 	f.Type, f.why = typeText, "text, which is split into words"
-	f.Pooling, f.CommonWords = job.PoolingTFIDF, f.of.commonWords()
+	f.Pooling = job.PoolingTFIDF
+	f.CommonWords = f.of.commonWords()
 	return f
 }
 

@@ -85,7 +85,8 @@ func New(fields []job.Field) (*Plan, error) {
 			p.added += 2
 		}
 		if f.Clock && len(f.Edges) > 1 {
-			p.clock, p.foldSpan = &p.Fields[i], float64(f.FoldSpan)
+			p.clock = &p.Fields[i]
+			p.foldSpan = float64(f.FoldSpan)
 		}
 		if !f.Crossed() {
 			p.Fields[i].From = len(raw)
@@ -207,6 +208,14 @@ func (p *Plan) setPeriods(b *block.Batch) {
 		}
 		b.Periods = append(b.Periods, period)
 	}
+}
+
+// FoldOf returns the fold for an element of block.Batch.Periods that is not 0.
+func FoldOf(period uint8) uint8 {
+	if period < embedding.Period {
+		return period - 1
+	}
+	return period
 }
 
 // Write sets the keys, weights and offsets of one batch to those that Apply would give another, which stays as it is.

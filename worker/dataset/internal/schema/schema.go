@@ -344,7 +344,8 @@ func newField(j job.Field) (Field, error) {
 	case "sum":
 		f.Sum = true
 	case job.PoolingTFIDF:
-		f.Sum, f.Rarity = true, tokens.NewRarity(j.CommonWords)
+		f.Sum = true
+		f.Rarity = tokens.NewRarity(j.CommonWords)
 	default:
 		return fail("pooling %q is neither mean nor sum", j.Pooling)
 	}
