@@ -167,7 +167,7 @@ func TestInitAndTuneWithSeveralLabels(t *testing.T) {
 	shop(t, dir, 1, 6000, false)
 	cli(t, 0, "init", dir+"/day1.csv", "--out", dir+"/job.yaml", "--label", "seconds", "--label", "click", "--label", "size")
 	text, err := os.ReadFile(dir + "/job.yaml")
-	for _, want := range []string{"{name: seconds, type: regression}", "{name: click, type: binary}", "classes: [L, M, S]", "{name: look, size: 2}", "left out: buy: it gives the label away"} {
+	for _, want := range []string{"{name: seconds, type: regression}", "{name: click, type: binary}", "classes: [L, M, S]", `{name: look.0, column: look, key: "0"`, "left out: buy: it gives the label away"} {
 		if err != nil || !bytes.Contains(text, []byte(want)) {
 			t.Fatalf("the job lacks %s: %v\n%s", want, err, text)
 		}

@@ -249,6 +249,21 @@ spec:
                           maximum: 8192
                           minimum: 1
                           type: integer
+                        trained:
+                          description: Filled in by fathom. Describes the input's
+                            first number in training, so that later records can be
+                            checked.
+                          properties:
+                            deviation:
+                              description: Its standard deviation.
+                              type: number
+                            mean:
+                              description: Its mean.
+                              type: number
+                            missing:
+                              description: The share of the records without it.
+                              type: number
+                          type: object
                         transform:
                           description: '`standard` subtracts the mean and divides
                             by the standard deviation. `log` does that after taking
@@ -388,6 +403,11 @@ spec:
                             number. For libsvm it is a feature index, a range of indices
                             `lo-hi`, or `*` for all.
                           type: string
+                        common_words:
+                          description: 'With `pooling: tfidf`, the most frequent words
+                            in descending order, separated by spaces. `fathom init`
+                            lists them.'
+                          type: string
                         cross:
                           description: The names of 2 to 4 other fields. Each combination
                             of their values is one value of this cross, which reads
@@ -420,6 +440,13 @@ spec:
                           maximum: 1073741824
                           minimum: 0
                           type: integer
+                        fold_span:
+                          description: For a `clock`, the length of a day in its unit,
+                            such as 86400. In updates and the final stage, a record's
+                            statistics then leave out its own day.
+                          maximum: 1125899906842624
+                          minimum: 0
+                          type: integer
                         forms:
                           description: How the field's times, decimals or booleans
                             were written when the model was first trained, so that
@@ -434,6 +461,10 @@ spec:
                           enum:
                           - first
                           - last
+                          type: string
+                        key:
+                          description: 'Reads one number of a map or a vector: the
+                            name of an entry, a libsvm index, or a position from 0.'
                           type: string
                         max_values:
                           description: The maximum number of values of this field
@@ -479,10 +510,11 @@ spec:
                           type: string
                         pooling:
                           description: How the embeddings of a multi-valued field
-                            are combined into one.
+                            are combined into one. `tfidf` is for text.
                           enum:
                           - mean
                           - sum
+                          - tfidf
                           type: string
                         scoring_value:
                           description: The value that the field has whenever the model
@@ -503,6 +535,11 @@ spec:
                             this field uses, for example to let a click history share
                             those of the item id.
                           type: string
+                        size:
+                          description: With `key`, the length of the column's vectors.
+                          maximum: 8192
+                          minimum: 0
+                          type: integer
                         statistic:
                           description: |-
                             Replaces each value by a statistic of the training split.
@@ -594,6 +631,20 @@ spec:
                           required:
                           - file
                           type: object
+                        weights:
+                          description: Reads values with weights, also from a text
+                            such as `a:0.7,b:0.3`. `plain` takes a weight x as it
+                            is, and `log` as sign(x) ln(1 + |x|).
+                          enum:
+                          - plain
+                          - log
+                          type: string
+                        without_keys:
+                          description: With `weights`, the entries that are left out
+                            because other fields read them.
+                          items:
+                            type: string
+                          type: array
                       required:
                       - name
                       type: object
