@@ -252,7 +252,7 @@ type Field struct {
 // TypeText is the type of a field whose values are the words of a text.
 const TypeText = "text"
 
-// PoolingTFIDF weighs the words of a text by their rarity, and gives every text the same norm.
+// PoolingTFIDF weighs the words of a text by their rarity, and gives all long texts the same norm.
 const PoolingTFIDF = "tfidf"
 
 // SyntheticDayMax is the last day that data can be generated of: the names of ids fit 31 bits.

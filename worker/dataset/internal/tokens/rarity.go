@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	// textNorm is that of the weights of a text. It is what a sentence has in a sum, for which the weight decay is made.
-	textNorm = 6
+	// A text has the norm that its words have in a plain sum, but at most that of sentenceWords, for which the weight decay is made.
+	// With a larger one, a small update overfits the few words of a title.
+	sentenceWords = 36
 	// pairShare is the weight of two neighbors, as a share of the heavier one's.
 	pairShare = 0.6
 )
@@ -67,7 +68,7 @@ func (r *Rarity) Terms(text string) (terms []string, weights []float64) {
 		squares += float64(w * w)
 	}
 	for at := range weights {
-		weights[at] *= textNorm / math.Sqrt(squares)
+		weights[at] *= math.Sqrt(float64(min(len(common), sentenceWords)) / squares)
 	}
 	return terms, weights
 }
