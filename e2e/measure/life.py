@@ -7,6 +7,7 @@ import argparse
 import contextlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -266,23 +267,24 @@ class Life:
             self.faults.append(f"the run of {date(day)} asks for a person: {done.stderr[done.stderr.find('fathom: ') :]}")
 
     def check_broken(self, night: int) -> None:
-        """No model may stand for a broken day, once its labels are complete."""
+        """No model may stand for a broken day, once the job takes its labels for complete. Until then it only lists the files."""
+        guess = re.search(r"label_delay: \{days: ([\d.]+)", (self.sh.work / "night/job.yaml").read_text())
+        delay = float(guess[1]) if guess else 0
         links = json.loads((self.sh.work / "night/models/files.json").read_text())["links"]
         learned = {Path(file["name"].split("?")[0]).name for link in links if link["state"] == "trained" for file in link.get("files", [])}
         for day, kind in self.table.broken.items():
-            complete = night - day >= DELAY * self.table.late
+            complete = night - day >= delay
             if complete and day not in self.reached and learned & {file.name for file in self.table.writer.files(date(day))}:
                 self.reached.add(day)
                 self.faults.append(f"{date(day)} has reached the server, with {kind}")
 
     def score(self, model: str, day: int) -> tuple[float, float]:
-        """Return the AUC of a model on the day after `day`, and the error of its level against the rate of the next three."""
+        """Return the AUC of a model on the day after `day`, and the error of its level there."""
         later = self.table.days[day + 1]
         absent = [column for column in self.table.days[0] if column not in later]
         later.assign(dt=date(day + 1), **dict.fromkeys(absent, "")).to_csv(self.sh.work / "test.csv", index=False)
         p = self.sh.predictions(model)
-        rate = pd.concat(self.table.days[day + 1 : day + 4])["label"].mean()
-        return float(roc_auc_score(later["label"], p)), float(p.mean() / rate - 1)
+        return float(roc_auc_score(later["label"], p)), float(p.mean() / later["label"].mean() - 1)
 
     def compare(self, day: int) -> None:
         workdir = f"fresh{day}"

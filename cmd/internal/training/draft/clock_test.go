@@ -59,6 +59,6 @@ func TestOnlyAFollowerExpectsItsCrossesToDrift(t *testing.T) {
 			return []any{flag(r.Float64() < 0.5+0.3*effect), day(i / 1000), fmt.Sprint("t", topic), fmt.Sprint("s", site)}
 		})
 	}
-	expect(t, jobFor(t, tables(), Options{Follows: true}), `cross: \[topic, site, time\], bins: 6`, `fold_span: 86400`)
+	expect(t, jobFor(t, tables(), Options{Follows: true}), `cross: \[topic, site, time\], bins: 6`, `fold_span: 86400`, `!unused`)
 	expect(t, jobFor(t, tables(), Options{}), `!_recent`, `!fold_span`)
 }

@@ -100,7 +100,7 @@ const (
 	// The young records must have at most fallenShare of the usual rate, and fallenBelow of the lowest rate of any earlier stretch.
 	fallenShare, fallenBelow = 0.7, 0.85
 	// delayEvidence is the least gain of the log likelihood, which is that of about five standard errors.
-	delayEvidence = 12
+	delayEvidence, oneStandardError = 12, 0.5
 	// A step must fit better than a delay by stepEvidence. One to less than changedShare is that of labels which come in batches.
 	stepEvidence, changedShare = 4, 0.3
 )
@@ -136,12 +136,20 @@ func findDelay(records []aged) (days, share float64, sudden bool) {
 	}
 	best := likelihood(0, 1) + delayEvidence
 	typical := 0.0
+	type delay struct{ days, fit float64 }
+	var tried []delay
 	for mean := span / 4; mean > span/1000; mean /= 1.15 {
 		for _, late := range []float64{0.99, 0.85, 0.7, 0.55} {
-			if fit := likelihood(late, mean); fit > best {
-				best, typical = fit, mean
-				days = mean * kernel.Ln(late/missingLabels)
+			one := delay{mean * kernel.Ln(late/missingLabels), likelihood(late, mean)}
+			tried = append(tried, one)
+			if one.fit > best {
+				best, typical, days = one.fit, mean, one.days
 			}
+		}
+	}
+	for _, one := range tried { // every day of waiting makes the model staler, so the shortest of the equally good delays wins
+		if one.fit > best-oneStandardError {
+			days = min(days, one.days)
 		}
 	}
 	young := slices.IndexFunc(records, func(r aged) bool { return r.days >= typical })

@@ -26,6 +26,16 @@ func (d *Draft) expectDrift() {
 		recent := job.Field{Name: d.freeName(strings.Join(f.Cross, "_") + "_recent"), Cross: append(slices.Clip(f.Cross), clock.Name), Bins: recentPeriods}
 		d.fields = append(d.fields, field{Field: recent, why: "the same cross for each period, so that the model follows its drift"})
 	}
+	// A few days show no drift, but a retraining on months needs the time to tell old tastes from new ones. It is free if the requests
+	// must have that column anyway.
+	needsTime := func(f field) bool {
+		return !f.left && (f.Part != "" && f.of == clock.of || slices.Contains(f.Cross, clock.Name))
+	}
+	if clock.Unused && slices.ContainsFunc(d.fields, needsTime) {
+		d.fields[at].Unused = false
+		d.fields[at].Bins = 2 * recentPeriods
+		d.fields[at].why = "the time itself, for what will change slowly; it orders the records"
+	}
 }
 
 // dayLength returns that of a day in the numbers that a field reads of a column, or 0 if they do not count time.
