@@ -152,6 +152,9 @@ func TestRowIsMadeByTheStepThatCountsEnough(t *testing.T) {
 	if w := read(2); w[0] == w[0] {
 		t.Errorf("after 4 of 5 occurrences the row reads as %v, want none", w)
 	}
+	if kept := st.model.images[0].tables[0].keys; len(kept) > 0 {
+		t.Errorf("the earlier version keeps a row for the waiting values %v", kept)
+	}
 	push(3, 0, 1)
 	initial := make([]float32, 5)
 	st.model.tables[0].table.Init(initial, k)

@@ -1,6 +1,9 @@
 package fsm
 
 import (
+	"math"
+	"slices"
+
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -15,7 +18,7 @@ type image struct {
 }
 
 // imageTable holds rows of one table. A row that was absent is there too, with
-// its initial weights.
+// its initial weights, unless its value still waits for one.
 type imageTable struct {
 	keys    []shard.Key // ascending
 	weights []float32   // [len(keys), width]
@@ -34,8 +37,24 @@ func (t *imageTable) reserve(rows, width int) {
 func (t *imageTable) add(keys []shard.Key, width int) []float32 {
 	t.keys = append(t.keys, keys...)
 	n := len(t.weights)
-	t.weights = t.weights[:n+len(keys)*width]
+	t.weights = slices.Grow(t.weights, len(keys)*width)[:n+len(keys)*width]
 	return t.weights[n:]
+}
+
+// dropWaiting takes out those of the last n keys that still have no row. They read alike before and after the step, and in a long
+// tail they are most of its keys.
+func (t *imageTable) dropWaiting(n int, s *tableState) {
+	kept := len(t.keys) - n
+	for i := kept; i < len(t.keys); i++ {
+		row := t.weights[i*s.before:][:s.before]
+		if hadNone := math.IsNaN(float64(row[0])); hadNone && !s.table.Has(t.keys[i]) {
+			continue
+		}
+		t.keys[kept] = t.keys[i]
+		copy(t.weights[kept*s.before:], row)
+		kept++
+	}
+	t.keys, t.weights = t.keys[:kept], t.weights[:kept*s.before]
 }
 
 // seek returns the place of a key, counted from hint on when the key is not

@@ -119,8 +119,9 @@ func (s *summands) rowFloats() (n int) {
 // stepTable updates the rows of one table. img may be nil.
 func (m *model) stepTable(g *merge, ti int, step optim.Step, img *image) {
 	t := m.tables[ti]
+	waits := t.table.Waiting() != nil
 	m.merged(g, ti, func(rows int) int {
-		if img != nil {
+		if img != nil && !waits {
 			img.tables[ti].reserve(rows, t.before)
 		}
 		if threads := threadsWithin(rows * t.width); threads > 1 {
@@ -133,6 +134,9 @@ func (m *model) stepTable(g *merge, ti int, step optim.Step, img *image) {
 			before = img.tables[ti].add(keys, t.before)
 		}
 		t.table.UpdateRowsOn(threadsWithin(len(sums)), before, keys, counts, sums, step)
+		if img != nil && waits {
+			img.tables[ti].dropWaiting(len(keys), t)
+		}
 	})
 }
 

@@ -71,7 +71,9 @@ func (w *walk) next() {
 			w.at[n], others[m] = w.table.at(row), unsafe.Pointer(w.table.key(row))
 			n++
 			m++
-		} else if w.table.waiting != nil && !w.table.sketched() {
+		} else if w.table.sketched() {
+			w.table.askLine(w.keys[1][i])
+		} else if w.table.waiting != nil {
 			others[m] = w.table.waiting.index.first(w.hashes[1][i])
 			m++
 		}

@@ -56,6 +56,17 @@ func (t *Table) changeLine(key shard.Key, change func(line)) {
 	}
 }
 
+// askLine prefetches the line of a value. The index of the lines is small enough to be in a cache.
+func (t *Table) askLine(k shard.Key) {
+	w := t.waiting
+	if row := w.index.guess(spread(shard.LineOf(k, t.schema.Sketch))); row != none {
+		at := [group]unsafe.Pointer{w.at(row)}
+		prefetch(&at, 1, lines(w.stride, w.stride))
+		at[0] = unsafe.Pointer(w.key(row))
+		prefetch(&at, 1, 1)
+	}
+}
+
 // tally is occurs for a table with a sketch.
 func (t *Table) tally(k shard.Key, count uint32) (enough bool) {
 	least := t.schema.MinCount

@@ -216,6 +216,9 @@ func (t *Table) Row(k shard.Key) ([]float32, bool) {
 	return t.Whole(t.floats(t.at(row))), true
 }
 
+// Has reports whether a key has a row.
+func (t *Table) Has(k shard.Key) bool { return t.find(k, spread(k)) != none }
+
 // Init writes the initial weights of a key: element j of a column depends only
 // on seed, column, key and j. Not on the table, so that a field whose rows move
 // to a narrower table of their own begins with the same values.

@@ -74,8 +74,9 @@ func (t *Table) absent(dst []float32) {
 		clear(dst)
 		return
 	}
+	missing := float32(math.NaN())
 	for i := range dst {
-		dst[i] = float32(math.NaN())
+		dst[i] = missing
 	}
 }
 
@@ -154,7 +155,7 @@ func (t *Table) counted(k shard.Key) (count uint32, hasPlace bool) {
 // Growth returns how many bytes an update with so many occurrences of a key adds to rows, waiting
 // values and index, whose places take indexBytes each.
 func (t *Table) Growth(k shard.Key, count uint32, indexBytes int) int {
-	if t.find(k, spread(k)) != none || t.schema.Closed {
+	if t.Has(k) || t.schema.Closed {
 		return 0
 	}
 	if !t.opens(k) {
