@@ -40,7 +40,7 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 		if share, known := missing[f.Name]; known && f.ScoringValue == "" && !f.Unused {
 			c.missing = share
 		}
-		if len(f.Edges) > 0 {
+		if len(f.Edges) > 0 && !f.Clock { // every new day lies beyond the clock's edges
 			c.misfit = binMisfit(f)
 			c.remedy = "change bins to fit the edges again, or train from scratch (a time or a counter outgrows any bins)"
 		} else if f.Deviation != 0 {

@@ -392,3 +392,17 @@ func TestRecordsFromBeforeAMaturedChangeAreLeftToTheRetraining(t *testing.T) {
 		}
 	}
 }
+
+func TestARepairedDayDoesNotEndALastingChange(t *testing.T) {
+	w := newWarehouse(t, 4)
+	w.faults = map[int]string{4: "broken", 5: "changed", 6: "changed", 7: "changed"}
+	for day := 4; day <= 6; day++ {
+		w.write(day, 1, 10)
+		w.night()
+	}
+	delete(w.faults, 4)
+	w.write(4, 1, 11)
+	w.expect("the repair", "update[4]")
+	w.write(7, 1, 10)
+	w.expect("the third changed day", "fail[7] update[5 6 7]")
+}

@@ -231,13 +231,18 @@ func completedPeriods(seen []File, places []place) map[string]File {
 // lastingMax bounds the periods that are tried together as a lasting change.
 const lastingMax = 14
 
-// lastingChange returns the files that the gate has held back since the newest model, if they may now pass together, and
+// lastingChange returns the files that the gate has held back since the newest learned day, if they may now pass together, and
 // the name of the newest period. That is tried once.
 func (c Chain) lastingChange(seen []File, places []place) (_ map[string]File, newest string) {
 	head := c.Head()
+	learnedUntil := sync.OnceValue(func() int64 { return newestOf(c.learned()) })
 	var held []File
 	for i, k := range places {
-		if head != nil && k.link != nil && k.link.State == Aside && k.link.Number > head.Number && k.file.Plausible && same(k.file, seen[i]) {
+		if head == nil || k.link == nil || k.link.State != Aside || !k.file.Plausible || !same(k.file, seen[i]) {
+			continue
+		}
+		// An earlier day that was repaired meanwhile does not end a change.
+		if k.link.Number > head.Number || k.file.Dated() && k.file.Oldest > learnedUntil() {
 			held = append(held, seen[i])
 		}
 	}
