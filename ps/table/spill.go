@@ -17,7 +17,8 @@ import (
 // AsidePart is the part of a table that a view with SpillTo copies in memory at most, unless that is less than asideBytesMin.
 const AsidePart = 32
 
-const asideBytesMin = 1 << 20
+// asideBytesMin is small, because a model has dozens of tables and sketches, and a few steps change all lines of a sketch.
+const asideBytesMin = 256 << 10
 
 // Disk is where a view spills to. This package does not touch files itself.
 type Disk interface {
