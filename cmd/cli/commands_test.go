@@ -388,7 +388,7 @@ func TestLogFileIsFollowed(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	t.Parallel()
-	if code, out, _ := command(t, nil, "version"); code != 0 || !strings.Contains(out, "cpu path") {
+	if code, out, _ := command(t, nil, "version"); code != 0 || !strings.Contains(out, "cpu path") || !strings.Contains(out, "release 0.") {
 		t.Errorf("version: %d %q", code, out)
 	}
 	var v version.Info

@@ -265,7 +265,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 			}
 		}()
 	}
-	training := train.Session{Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, ProfileDir: f.profile}
+	training := train.Session{Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, ProfileDir: f.profile, Verbose: f.verbose}
 	training.Export, training.DataRoot = a.exportServers, f.dataRoot
 	if !f.noExport {
 		training.ExportDir = filepath.Join(dir, train.ArtifactDir)

@@ -9,6 +9,9 @@ import (
 	"github.com/fathom-train/fathom/proto/version"
 )
 
+// release is the number that docs/upgrading.md has for this source. Between releases, it is that of the next one with "-dev".
+const release = "0.7-dev"
+
 func (a *app) newVersion() *cobra.Command {
 	var (
 		o   output
@@ -32,13 +35,16 @@ func (a *app) newVersion() *cobra.Command {
 			}
 			v := version.Read()
 			if o == outputJSON {
-				return writeJSON(a.out, v)
+				return writeJSON(a.out, struct {
+					version.Info
+					Release string `json:"release"`
+				}{v, release})
 			}
 			text := "fathom " + v.Fathom
 			if v.Revision != "" {
 				text += " (" + v.Revision + ")"
 			}
-			_, err := fmt.Fprintf(a.out, "%s, %s, %s, cpu path %s\n", text, v.Go, v.Platform, v.CPU)
+			_, err := fmt.Fprintf(a.out, "%s, release %s, %s, %s, cpu path %s\n", text, release, v.Go, v.Platform, v.CPU)
 			return err
 		},
 	}

@@ -110,9 +110,6 @@ func (r *Result) comparisonRows() [][]string {
 		return nil
 	}
 	rows := [][]string{{"compared"}, {"this model"}, {"linear baseline"}, {"constant baseline"}}
-	if r.FinalStage != nil {
-		rows[1][0] = "before final stage"
-	}
 	for _, split := range splitOrder {
 		c, ok := r.Compared[split]
 		if !ok {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/client"
@@ -44,8 +45,8 @@ func FindModel(ctx context.Context, from string) (location string, whole bool, e
 	return "", false, fmt.Errorf("--from: %w", err)
 }
 
-// tellInherited says what becomes of the model that the job goes on from.
-func tellInherited(ctx context.Context, c client.API, name string, tell func(string, ...any)) error {
+// tellInherited says what becomes of the model that the job goes on from. Parts that keep all their weights are named only if verbose.
+func tellInherited(ctx context.Context, c client.API, name string, verbose bool, tell func(string, ...any)) error {
 	s, err := c.Status(ctx, name)
 	if err != nil {
 		return err
@@ -54,11 +55,23 @@ func tellInherited(ctx context.Context, c client.API, name string, tell func(str
 	if err != nil {
 		return err
 	}
-	tell("%s: continues from model %s, %s", name, j.Spec.From.StateHash, j.Spec.From.Model)
-	for _, l := range inheritedLines(s.GetInherited()) {
+	parts := s.GetInherited()
+	if verbose {
+		tell("%s: continues from model %s, %s", name, j.Spec.From.StateHash, j.Spec.From.Model)
+	} else {
+		tell("%s: continues from %s", name, j.Spec.From.Model)
+		parts = slices.DeleteFunc(slices.Clone(parts), keepsWeights)
+	}
+	for _, l := range inheritedLines(parts) {
 		tell("  %s", l)
 	}
 	return nil
+}
+
+func keepsWeights(part *proto.Inherited) bool {
+	whole := checkpoint.Inherited{Weights: 1, Of: 1, State: true}
+	withoutState := checkpoint.Inherited{Weights: 1, Of: 1}
+	return part.GetTaken() == whole.String() || part.GetTaken() == withoutState.String()
 }
 
 // inheritedNamed is how many parts with the same lot are named one by one.

@@ -20,3 +20,12 @@ func TestInheritedNamesAreEscapedAndWrapped(t *testing.T) {
 		t.Errorf("%q names %d of %d parts", lines, got, len(parts))
 	}
 }
+
+func TestOnlyPartsThatLoseWeightsAreWorthALine(t *testing.T) {
+	for taken, kept := range map[string]bool{"continues": true, "weights are kept, the optimizer starts afresh": true, "new": false,
+		"4 of 8 weights are kept, the others and the optimizer start afresh": false} {
+		if keepsWeights(&proto.Inherited{Taken: taken}) != kept {
+			t.Errorf("a part of which it says %q: kept is %v", taken, !kept)
+		}
+	}
+}

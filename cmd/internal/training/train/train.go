@@ -40,6 +40,8 @@ type Session struct {
 	DataRoot string
 	// ProfileDir is where the processes write their profiles; empty: nowhere.
 	ProfileDir string
+	// Verbose also tells what is routine.
+	Verbose bool
 }
 
 // Train begins the job and follows it to its end. When ctx ends first, the job stays
@@ -47,7 +49,7 @@ type Session struct {
 func (s *Session) Train(ctx context.Context, j *job.Job) (*proto.JobStatus, error) {
 	name, err := s.Begin.begin(ctx, s.Control, j)
 	if err == nil && j.Spec.From != nil && s.Begin.Tell != nil {
-		err = tellInherited(ctx, s.Control, name, s.Begin.Tell)
+		err = tellInherited(ctx, s.Control, name, s.Verbose, s.Begin.Tell)
 	}
 	if err != nil {
 		return nil, err
