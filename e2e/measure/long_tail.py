@@ -1,4 +1,4 @@
-"""Unedited jobs on ten million records in part files, most of whose ids are too rare for a row."""
+"""Jobs of fathom init on ten million records in part files, most of whose ids are too rare for a row."""
 
 import contextlib
 import json
@@ -23,6 +23,8 @@ PART_RECORDS = 500_000
 # No process may take more bytes than this.
 CAP = 12 << 30
 ONE_EPOCH = "fathom run job.yaml --set=train.epochs=1"
+# What init writes if its sample shows no signal in the rare values. Nearly all ids are then only counted.
+FEW_ROWS = f"{ONE_EPOCH} --set=embedding.min_count=33"
 TEST = Path("data/test.parquet")
 
 
@@ -119,10 +121,12 @@ class Faults:
 
 def ten_million(sh: Shell) -> Iterator[Result]:
     generate(sh, 10_000_000, ids=12, numbers=6)
-    yield train(sh, "one server", ONE_EPOCH, "first")
+    yield train(sh, "`min_count: 33`", FEW_ROWS, "first")
     yield train(sh, "its update", "fathom run today.parquet --from=first", "next")
-    yield train(sh, "one server, exact counts", f"{ONE_EPOCH} --set=embedding.exact_counts=true", "exact")
+    yield train(sh, "the same with exact counts", f"{FEW_ROWS} --set=embedding.exact_counts=true", "exact")
     faults = Faults(sh, "three")
-    yield train(sh, "three servers, with faults", f"{ONE_EPOCH} --ps=3 --shards=4", "three", faults)
+    yield train(sh, "the same on three servers, with faults", f"{FEW_ROWS} --ps=3 --shards=4", "three", faults)
     if faults.done < 4 or result_of(sh, "three")["model_hash"] != result_of(sh, "first")["model_hash"]:
         raise SystemExit(f"the run on three servers has met {faults.done} of 4 faults, or has another model")
+    yield train(sh, "unedited, with `min_count: 5`", ONE_EPOCH, "unedited")
+    yield train(sh, "its update", "fathom run today.parquet --from=unedited", "unedited-next")

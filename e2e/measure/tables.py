@@ -69,14 +69,19 @@ def figure(stored: Result) -> str:
     return table + "\nMeasured at commit {commit}, on {cores} cores ({processor}, {simd}).\n".format_map(stored)
 
 
+def _leads(sets: list[DataSet], results: list[Result], peer: str) -> list[float]:
+    """Return by how much fathom is better on each set that the peer has a score for."""
+    header, *lines = _rows(sets, SCORES, results)
+    scores = [dict(zip(header, line, strict=True)) for line in lines]
+    return [(float(s["fathom"]) - float(s[peer])) * (1 if s["metric"] == "AUC" else -1) for s in scores if s["fathom"] and s[peer]]
+
+
 def _wins(results: list[Result]) -> str:
     rows = [["data sets on which fathom's defaults score better", "than LightGBM", "than CatBoost", "than VW"]]
     for title, sets in ("set aside while the defaults were chosen", HELD_OUT), ("used to choose the defaults", TUNING):
-        header, *lines = _rows(sets, SCORES, results)
-        scores = [dict(zip(header, line, strict=True)) for line in lines]
         rows.append([title])
         for peer in "LightGBM", "CatBoost", "VW":
-            leads = [(float(s["fathom"]) - float(s[peer])) * (1 if s["metric"] == "AUC" else -1) for s in scores if s["fathom"] and s[peer]]
+            leads = _leads(sets, results, peer)
             rows[-1].append(f"{sum(lead > 0 for lead in leads)} of {len(leads)}")
     return _markdown(rows, 1)
 
@@ -88,15 +93,20 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
     by_gain = sorted(rows["budgets"], key=lambda row: row["full, KB"] / row["KB"])
     sizes = by_gain[(len(by_gain) - 1) // 2]
     race = [[row for row in rows["movielens"] if row["program"].startswith(name)][-1] for name in ("fathom", "PyTorch")]
+    leads = _leads(HELD_OUT, results, "CatBoost")
+    wins = sum(lead > 0 for lead in leads)
     table = [
         ["figure", "compared with", "fathom", "the other"],
-        ["[AUC on later ratings](docs/benchmarks.md#later-records)", "CatBoost", f"{ours:.3f}", f"{catboost:.3f}"],
+        ["[AUC on later ratings](docs/benchmarks.md#scores)", "CatBoost", f"{ours:.3f}", f"{catboost:.3f}"],
+        ["[wins on data sets that were set aside](docs/benchmarks.md#model-quality)", "CatBoost", str(wins), str(len(leads) - wins)],
         [
             "[KB of a model with `--budget auto`](docs/benchmarks.md#size-and-accuracy)",
             "the full model",
             f"{sizes['KB']:,}",
             f"{sizes['full, KB']:,}",
         ],
+        ["its change of AUC", "the full model", f"{sizes['change of AUC']:.4f}", ""],
+        ["MB of its inference server", "the full model", str(sizes["MB served"]), str(sizes["full, MB served"])],
         [
             "[CPU seconds for MovieLens 1M](docs/benchmarks.md#from-a-csv-file-to-an-auc)",
             "tuned PyTorch",
@@ -106,7 +116,8 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
     ]
     for row in rows["failures"]:
         pause = row["longest pause, s"]
-        name = f"[longest pause after a leader {row['the leader of a shard']}, s](docs/benchmarks.md#pauses-after-a-failure)"
+        fault = f"a leader {row['the leader of a shard']} (n = {row['faults']})"
+        name = f"[longest pause after {fault}, s](docs/benchmarks.md#pauses-after-a-failure)"
         table.append([name, "", pause if isinstance(pause, str) else f"{pause:.1f}", ""])
     return _markdown(table, 2)
 

@@ -41,8 +41,8 @@ var notRun = map[string]string{
 	"tutorial.md":      "it has a test of its own",
 }
 
-// slowGuides begin with an example that trains several models, or a large one. The long tier runs those.
-var slowGuides = []string{"benchmarks.md", "budgets.md", "models.md", "recommender.md", "tuning.md"}
+// slowPages begin with an example that trains several models, or that a guide has too. The long tier runs those.
+var slowPages = []string{"benchmarks.md", "budgets.md", "models.md", "recommender.md", "tuning.md", "evaluation.md", "incremental-training.md", "operations.md"}
 
 // thin leaves every tenth record of the tutorial's data, which is enough for the many later trainings, and keeps all days.
 const thin = `awk 'NR % 10 == 1' clicks.csv > tenth.csv && mv tenth.csv clicks.csv`
@@ -57,7 +57,7 @@ func tutorialFiles(t *testing.T) string {
 	dir := t.TempDir()
 	steps := examples(t, "docs/tutorial.md")
 	search := slices.IndexFunc(steps, func(step string) bool { return strings.Contains(step, "--budget") })
-	run(t, dir, append(steps[:search], thin)...)
+	run(t, dir, steps[:search]...)
 	return dir
 }
 
@@ -70,12 +70,26 @@ func TestTheTutorialWorksAsPrinted(t *testing.T) {
 	checkOutputs(t, "docs/tutorial.md", run(t, t.TempDir(), steps...))
 }
 
-// The examples of the README work as printed, and so does the first example of every guide, in the directory that the tutorial leaves.
+// The examples of the README and the guides work as printed, and so does the first one of every other page, in the directory that the tutorial leaves.
 func TestExamplesOfTheManualRun(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()
-	tutorial := tutorialFiles(t)
+	whole := tutorialFiles(t)
+	tutorial := t.TempDir()
+	copyInto(t, tutorial, whole+"/.")
+	run(t, tutorial, thin)
 
+	for _, page := range guides(t) {
+		if filepath.Dir(page) != "docs/guides" { // the others do not continue the tutorial
+			continue
+		}
+		t.Run(filepath.Base(page), func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			copyInto(t, dir, whole+"/.")
+			checkOutputs(t, page, run(t, dir, examples(t, page)...))
+		})
+	}
 	t.Run("README.md", func(t *testing.T) {
 		t.Parallel()
 		dir := t.TempDir()
@@ -101,7 +115,7 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 		t.Fatalf("found the pages %v: %v", pages, err)
 	}
 	for _, page := range pages {
-		if name := filepath.Base(page); notRun[name] == "" && (tier.IsLong() || !slices.Contains(slowGuides, name)) {
+		if name := filepath.Base(page); notRun[name] == "" && (tier.IsLong() || !slices.Contains(slowPages, name)) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				dir := t.TempDir()
@@ -109,6 +123,34 @@ func TestExamplesOfTheManualRun(t *testing.T) {
 				checkOutputs(t, "docs/"+name, run(t, dir, examples(t, "docs/"+name)[0]))
 			})
 		}
+	}
+}
+
+// guides returns the pages that the manual's index lists as such.
+func guides(t *testing.T) (pages []string) {
+	t.Helper()
+	index, err := os.ReadFile(filepath.Join(root, "docs/README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	list, _, _ := strings.Cut(string(index), "## Reference")
+	for _, link := range regexp.MustCompile(`\((\S+\.md)\)`).FindAllStringSubmatch(list, -1) {
+		pages = append(pages, "docs/"+link[1])
+	}
+	return pages
+}
+
+func TestTheGuidesCanBeReadInAnHour(t *testing.T) {
+	words := 0
+	for _, page := range guides(t) {
+		text, err := os.ReadFile(filepath.Join(root, page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		words += len(strings.Fields(string(text)))
+	}
+	if words == 0 || words > 10_000 {
+		t.Errorf("the guides have %d words, want at most 10,000: move details to the reference", words)
 	}
 }
 
