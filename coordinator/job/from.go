@@ -34,6 +34,8 @@ type From struct {
 	Cuts string `json:"cuts,omitempty"`
 	// Sifted says that only the rows which fit the training budget are taken over. Filled in like the hash.
 	Sifted bool `json:"sifted,omitempty"`
+	// LogOdds are those of the positives that the earlier job has trained on, if they are known. Filled in like the hash.
+	LogOdds *float32 `json:"log_odds,omitempty"`
 	// Records is there if the rows settle: see Train.SettledRateFactor. Filled in like the hash.
 	Records *EarlierRecords `json:"records,omitempty"`
 	// Schedule says where the schedule of the learning rates begins.
@@ -103,6 +105,9 @@ func (j *Job) GoOn(before *Job, steps uint64, hash string) (*Job, error) {
 	next.keepCalibration(before)
 	if slices.Contains(j.Spec.Auto, autoBiasInit) {
 		next.Spec.Train.BiasInit = before.Spec.Train.BiasInit // tells ForData the base rate before
+		if j.hasRecipe() {
+			from.LogOdds = before.Spec.Train.BiasInit
+		}
 	}
 	next.keepBudgets(before)
 	next.keepSizes(before)

@@ -160,12 +160,18 @@ var warmProfile = profile{
 			resolver.settledRate},
 		{rowOptimizer + autoBeta1, cases{{"The optimizer is LAMB or Adam.", "0.1"}},
 			func(r resolver) any { return only(r.tunes(&r.Train.Optimizer), autoWarmBeta1) }},
-		{autoBiasRate, cases{{"The job has no `tasks`.", "High enough to [follow the click rate](calibration.md#when-the-click-rate-drifts)"}},
+		{rowOptimizer + autoWarmup, cases{{whenRateJumps, "64, but at most a quarter of the steps"}},
+			func(r resolver) any { return only(r.rateJumps(), min(startSteps, r.job.Steps(r.Records)/4)) }},
+		{autoBiasRate, cases{{whenRateJumps, "As high as is stable"}, {"The job has no `tasks`.", "High enough to [follow the click rate](calibration.md#when-the-click-rate-drifts)"}},
 			func(r resolver) any {
 				if r.Positives < 0 || len(r.Data.Tasks) > 0 || r.Data.absoluteWeights() {
 					return nil
 				}
-				return r.job.biasRate(r.Records, r.job.odds(r.Records, r.Positives), 1, biasGains)
+				gains := float64(biasGains)
+				if r.rateJumps() {
+					gains = math.Inf(1)
+				}
+				return r.job.biasRate(r.Records, r.job.odds(r.Records, r.Positives), 1, gains)
 			}},
 		{autoFinalRate, cases{
 			{"The job reads an event log.", "1"},
@@ -189,6 +195,20 @@ var warmProfile = profile{
 // adapts reports whether the rows of a warm start have the settings for learning new ids from few records.
 func (r resolver) adapts() bool {
 	return !r.From.NewLayers && r.tunes(&r.Train.Optimizer) && !r.is(kindRetrieval|kindAsync) && r.Train.ScaleRule == ScaleNone
+}
+
+const whenRateJumps = "The [rate of positives has jumped](calibration.md#when-the-click-rate-drifts)."
+
+// rateJumps reports whether the output bias must find a new level before the rows move. Otherwise the update's ids and weekdays
+// take a part of the change, and all others keep too much of the old level. Such a fast bias is noisy, so there must be a
+// random holdout, and enough labels for the calibration to set the level afterwards.
+func (r resolver) rateJumps() bool {
+	const leastLabels, leastLogRatio = 40, 0.4
+	labels := min(r.Positives, 1-r.Positives) * float64(r.Records)
+	if r.From.LogOdds == nil || !r.adapts() || len(r.Data.Tasks) > 0 || !r.Data.Holdout.Random() || labels < leastLabels {
+		return false
+	}
+	return math.Abs(float64(*logOf(r.job.odds(r.Records, r.Positives))-*r.From.LogOdds)) > leastLogRatio
 }
 
 // warmShare is the share of the full learning rate in a warm start. New layers must learn from scratch.

@@ -253,6 +253,7 @@ var settings = map[string]setting{
 	"spec.from.replaces_hash": {writer: byFathom},
 	"spec.from.search_rows":   {writer: byFathom},
 	"spec.from.search_steps":  {writer: byFathom},
+	"spec.from.log_odds":      {writer: byFathom, digest: neverCounts},
 	"spec.from.sifted":        {writer: byFathom},
 	"spec.from.state_hash":    {writer: byEither},
 	"spec.from.zero_rows":     {writer: byFathom},

@@ -93,3 +93,18 @@ func TestALargeUpdateIsAsFastAsALargeJob(t *testing.T) {
 		t.Errorf("the update has %+v, and the job from scratch %+v", got, want)
 	}
 }
+
+func TestAfterAJumpOfTheRateTheBiasMovesFirst(t *testing.T) {
+	after := func(positives float64) Train {
+		before := mustParse(t, "f", bare, newest).ForData(100_000, positives)
+		_, j := updateOf(t, before, 1000, false, 10_000, newest, "spec.data.valid=[]", "spec.data.holdout.valid=0.1")
+		return j.Spec.Train
+	}
+	steady := after(0.3)
+	for positives, jumps := range map[float64]bool{0.15: true, 0.25: false, 0.35: false, 0.6: true} {
+		got := after(positives)
+		if (got.Optimizer.WarmupSteps > 0) != jumps || (got.BiasLearningRate > steady.BiasLearningRate) != jumps {
+			t.Errorf("from a rate of %v to 0.3, the rows warm up for %d steps, and the bias has the rate %v", positives, got.Optimizer.WarmupSteps, got.BiasLearningRate)
+		}
+	}
+}

@@ -1444,6 +1444,10 @@ spec:
                     maximum: 256
                     minimum: 0
                     type: integer
+                  log_odds:
+                    description: The log-odds of the positives that the earlier job
+                      has trained on. fathom fills them in.
+                    type: number
                   model:
                     description: 'The location of the earlier model: a checkpoint,
                       an artifact (which has the weights but no optimizer state),
