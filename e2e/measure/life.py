@@ -248,8 +248,8 @@ class Life:
         with contextlib.suppress(subprocess.TimeoutExpired):
             self.run("killed", seconds * np.random.default_rng(day).uniform(0.6, 1))
         said = self.run("killed").stderr
-        manifests = [json.loads((self.sh.work / one / "models/newest/manifest.json").read_text())["manifest"] for one in ("night", "killed")]
-        if manifests[0]["state_hash"] != manifests[1]["state_hash"]:
+        manifests = [json.loads((self.sh.work / one / "models/newest/manifest.json").read_text()) for one in ("night", "killed")]
+        if manifests[0]["manifest"]["state_hash"] != manifests[1]["manifest"]["state_hash"]:
             raise SystemExit(f"the follower that was killed has another model on {date(day)}:\n{said}")
 
     def follow(self, day: int) -> None:
