@@ -41,8 +41,8 @@ var notRun = map[string]string{
 	"tutorial.md":      "it has a test of its own",
 }
 
-// slowPages begin with an example that trains several models, or that a guide has too. The long tier runs those.
-var slowPages = []string{"benchmarks.md", "budgets.md", "models.md", "recommender.md", "tuning.md", "evaluation.md", "incremental-training.md", "operations.md"}
+// slowPages begin with an example that trains several models, or a large one. The long tier runs those.
+var slowPages = []string{"benchmarks.md", "budgets.md", "models.md", "recommender.md", "tuning.md"}
 
 // thin leaves every tenth record of the tutorial's data, which is enough for the many later trainings, and keeps all days.
 const thin = `awk 'NR % 10 == 1' clicks.csv > tenth.csv && mv tenth.csv clicks.csv`
