@@ -179,7 +179,7 @@ func TestATuningRefusesOtherRecordsAndGivesAWarmStart(t *testing.T) {
 	if again := tune(t, dir, "--resume"); !reflect.DeepEqual(again, r) {
 		t.Errorf("with the first records again, the trials are %+v, want %+v", again.Trials, r.Trials)
 	}
-	if _, said := cli(t, 0, "run", filepath.Join(dir, "best.yaml"), "--from", dir, "--workdir", t.TempDir()); !strings.Contains(said, r.Best.ModelHash) {
+	if _, said := cli(t, 0, "run", filepath.Join(dir, "best.yaml"), "--from", dir, "--verbose", "--workdir", t.TempDir()); !strings.Contains(said, r.Best.ModelHash) {
 		t.Errorf("the warm start does not name the best model %s: %s", r.Best.ModelHash, said)
 	}
 }
