@@ -1,5 +1,7 @@
 package kernel
 
+import "unsafe"
+
 // Line is the number of floats in a cache line.
 const Line = 16
 
@@ -90,5 +92,58 @@ func addTimes(dst, src []float32, weight float32, overwrite bool) {
 		} else {
 			dst[j] += float32(weight * v)
 		}
+	}
+}
+
+// Strided are rows of Stride numbers each, with the places of a vector and a scalar in them. Scalar is -1 if there is none.
+type Strided struct {
+	Rows                   []float32
+	Stride, Vector, Scalar int
+}
+
+// Load copies rows into the lines from the first on. It leaves their padding as it is.
+func (l Lines) Load(first int, from Strided) {
+	n := len(from.Rows) / from.Stride
+	copyStrided(l.Vectors[first*Line:], Line, from.Rows[from.Vector:], from.Stride, n, l.Width)
+	if from.Scalar >= 0 {
+		copyStrided(l.Scalars[first:], 1, from.Rows[from.Scalar:], from.Stride, n, 1)
+	}
+}
+
+// Store is the inverse of Load.
+func (l Lines) Store(first int, to Strided) {
+	n := len(to.Rows) / to.Stride
+	copyStrided(to.Rows[to.Vector:], to.Stride, l.Vectors[first*Line:], Line, n, l.Width)
+	if to.Scalar >= 0 {
+		copyStrided(to.Rows[to.Scalar:], to.Stride, l.Scalars[first:], 1, n, 1)
+	}
+}
+
+// copyStrided copies n rows of up to Line numbers. A call of copy for each would take several times as long.
+func copyStrided(dst []float32, dstStride int, src []float32, srcStride, n, width int) {
+	if n == 0 {
+		return
+	}
+	to := unsafe.Pointer(&dst[: (n-1)*dstStride+width : len(dst)][0])
+	from := unsafe.Pointer(&src[: (n-1)*srcStride+width : len(src)][0])
+	switch {
+	case width >= 8:
+		copyEnds[[8]float32](to, dstStride, from, srcStride, n, width-8)
+	case width >= 4:
+		copyEnds[[4]float32](to, dstStride, from, srcStride, n, width-4)
+	case width >= 2:
+		copyEnds[[2]float32](to, dstStride, from, srcStride, n, width-2)
+	default:
+		copyEnds[float32](to, dstStride, from, srcStride, n, 0)
+	}
+}
+
+// copyEnds copies a T from the start of each row, and another from so many numbers further on.
+func copyEnds[T any](dst unsafe.Pointer, dstStride int, src unsafe.Pointer, srcStride, n, further int) {
+	for i := range n {
+		to, from := unsafe.Add(dst, 4*i*dstStride), unsafe.Add(src, 4*i*srcStride)
+		first, second := *(*T)(from), *(*T)(unsafe.Add(from, 4*further))
+		*(*T)(to) = first
+		*(*T)(unsafe.Add(to, 4*further)) = second
 	}
 }

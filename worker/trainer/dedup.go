@@ -16,26 +16,29 @@ type dedup struct {
 	Counts []uint32    // occurrences, by place in Keys
 	Index  []int32     // place in Keys, by occurrence
 
-	slots  []int32     // open addressing: place in first, 0 = free
-	first  []shard.Key // unique keys in order of first occurrence, from 1
-	sorted []entry     // the same, ascending
-	starts []int32     // of the sort's buckets
-	place  []int32     // place in Keys, by place in first
+	slots   []int32     // open addressing: place in first, 0 = free
+	first   []shard.Key // unique keys in order of first occurrence, from 1
+	entries []entry     // the same with their places
+	sorter  keySorter
+	place   []int32 // place in Keys, by place in first
 }
 
-// entry is a key and its place in dedup.first.
+// entry is a key with its place before a sort, and perhaps its field.
 type entry struct {
-	key shard.Key
-	at  int32
+	key       shard.Key
+	at, field int32
 }
 
 // Build finds the different keys among keys.
 func (d *dedup) Build(keys []shard.Key) {
 	d.collect(keys)
 	n := len(d.first) - 1
-	d.sort()
+	d.entries = grow(d.entries, n)
+	for i, k := range d.first[1:] {
+		d.entries[i] = entry{key: k, at: int32(i + 1)}
+	}
 	d.Keys, d.Counts, d.place = grow(d.Keys, n), grow(d.Counts, n), grow(d.place, 1+n)
-	for at, e := range d.sorted {
+	for at, e := range d.sorter.sort(d.entries) {
 		d.Keys[at] = e.key
 		d.place[e.at] = int32(at)
 	}
@@ -116,33 +119,40 @@ func (d *dedup) enlarge() {
 	}
 }
 
-// sort sets d.sorted to d.first in ascending order. A distribution by the leading bits leaves
+// keySorter has the memory for sorting keys.
+type keySorter struct {
+	sorted []entry
+	starts []int32 // of the buckets
+}
+
+// sort returns the entries in ascending order, valid until the next call. A distribution by the leading bits leaves
 // few keys out of order if they are hashes, and an insertion sort moves these.
-func (d *dedup) sort() {
-	keys := d.first[1:]
-	if d.sorted = grow(d.sorted, len(keys)); len(keys) == 0 {
-		return
+func (d *keySorter) sort(entries []entry) []entry {
+	d.sorted = grow(d.sorted, len(entries))
+	low, high := ^shard.Key(0), shard.Key(0)
+	for _, e := range entries {
+		low, high = min(low, e.key), max(high, e.key)
 	}
-	low, width := slices.Min(keys), bits.Len(uint(len(keys)*3/2))
-	shift := max(0, bits.Len64(uint64(slices.Max(keys)-low))-width) & 63
+	width := bits.Len(uint(len(entries) * 3 / 2))
+	shift := max(0, bits.Len64(uint64(high-low))-width) & 63
 	d.starts = grow(d.starts, 1<<width)
 	starts, s := d.starts, d.sorted
 	clear(starts)
-	for _, k := range keys {
-		starts[(k-low)>>shift]++
+	for _, e := range entries {
+		starts[(e.key-low)>>shift]++
 	}
 	var total, largest int32
 	for b, c := range starts {
 		starts[b], total, largest = total, total+c, max(largest, c)
 	}
-	for i, k := range keys {
-		at := &starts[(k-low)>>shift]
-		s[*at] = entry{k, int32(i + 1)}
+	for _, e := range entries {
+		at := &starts[(e.key-low)>>shift]
+		s[*at] = e
 		*at++
 	}
 	if largest > 64 { // the keys are no hashes
 		slices.SortFunc(s, func(a, b entry) int { return cmp.Compare(a.key, b.key) })
-		return
+		return s
 	}
 	for i := 1; i < len(s); i++ {
 		e, j := s[i], i
@@ -151,6 +161,7 @@ func (d *dedup) sort() {
 		}
 		s[j] = e
 	}
+	return s
 }
 
 // grow returns s with length n, reallocated only when its capacity is too small.

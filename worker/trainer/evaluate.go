@@ -171,7 +171,7 @@ func (t *Trainer) scanCached(ctx context.Context, split string, version uint64, 
 		p := piece{t.scanned.take(func() *slot { return new(slot) }), lo, make(chan error, 1)}
 		p.dense, waiting = dense, append(waiting, p)
 		go func(tensors [][]float32) {
-			p.cacheRows(cache, data, lo, end)
+			t.cacheRows(p.slot, cache, data, version, lo, end)
 			if !p.recall(len(t.plan.Fields)) {
 				if err := data.Read(ctx, &p.data, lo, end); err != nil {
 					p.pulled <- fmt.Errorf("read rows %d to %d of the %s split: %w", lo, end, split, err)
@@ -201,6 +201,6 @@ func (t *Trainer) pullToScore(ctx context.Context, s *slot, version uint64, dens
 	t.readCommon(s)
 	t.round(s)
 	t.weigh(s)
-	s.keep()
-	return nil
+	t.keep(s)
+	return t.sortKept(ctx, s, version)
 }

@@ -1,9 +1,11 @@
 package trainer
 
-// KeptRecords counts the samples of all kept lanes.
+// KeptRecords counts the samples of the lanes that can be recalled.
 func (c *RecordCache) KeptRecords() (n int64) {
-	for _, l := range c.last.lanes {
-		n += int64(l.extras.N)
+	for _, split := range c.last.splits {
+		for _, l := range split.lanes[:split.sortedLanes] {
+			n += int64(l.extras.N)
+		}
 	}
 	return n
 }

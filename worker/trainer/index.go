@@ -1,6 +1,10 @@
 package trainer
 
 import (
+	"slices"
+	"sort"
+	"sync"
+
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/shard"
@@ -9,66 +13,33 @@ import (
 // Most occurrences in a lane repeat a few values. If the model reads whole rows as they are, the lane numbers its
 // different values once, and everything but the gather and the scatter (lines.go) then works on these.
 
-// value is a key in a field.
-type value struct {
-	key   shard.Key
-	field int32
-}
-
-// numbering numbers values from 0, in the order in which it meets them.
-type numbering struct {
-	values []value
-	slots  []uint32 // a hash table of the numbers plus 1
-}
-
-// reserve makes room for so many further values, so that the table stays at most half full.
-func (n *numbering) reserve(more int) {
-	size := max(minSlots, len(n.slots))
-	for size < 2*(len(n.values)+more) {
-		size *= 2
-	}
-	if size == len(n.slots) {
-		return
-	}
-	n.slots = make([]uint32, size)
-	known := n.values
-	n.values = n.values[:0]
-	for _, v := range known {
-		n.of(v)
-	}
-}
-
-// of returns the number of a value. A new one needs reserved room.
-func (n *numbering) of(v value) uint32 {
-	for at := slotOf(v.key); ; at++ {
-		slot := &n.slots[at&uint64(len(n.slots)-1)]
-		if *slot == 0 {
-			n.values = append(n.values, v)
-			*slot = uint32(len(n.values))
-		}
-		if n.values[*slot-1] == v {
-			return *slot - 1
-		}
-	}
-}
-
-// index has the samples of a slot as numbers of values. Their weights are those of the slot's data.
+// index has the samples of a slot as numbers of values. The values ascend by table and key, and have the keys of their rows.
+// Their weights are those of the slot's data.
 type index struct {
 	numbering
 	// words has for each occurrence twice the number of its value, plus 1 if it is the first of its field in the sample.
 	words []uint32
 	// starts has the first word of each sample, and then the end.
 	starts []int32
-	// byField has the numbers of each field's values.
-	byField [][]uint32
-	// rows has for each value the place of its row among those that the slot reads of its table.
-	rows   []int32
-	counts []uint32 // by value
-	next   []int    // by table
+	// counts has the occurrences of each value, and lines has the line that it reads (lines.go).
+	counts, lines []uint32
+	// ends has for each table where its values end.
+	ends []int
+	// direct says that each value reads the line of its own number, and shared that some fields may read the same line.
+	direct, shared bool
+	// rowless are the numbers of the values that have no row.
+	rowless []int32
+
+	ranks      []uint32 // scratch of build
+	commonRows []int    // scratch of readCommon, by field
 }
 
+// sorters is scratch memory, which stays in a near cache if the slots share it.
+var sorters = sync.Pool{New: func() any { return new(valueSorter) }}
+
 // build numbers the values of samples, all of whose fields have at least one.
-func (x *index) build(s embedding.Samples, fields int) {
+func (x *index) build(s embedding.Samples, f *fieldTables) {
+	fields := len(f.plan.Fields)
 	x.values = x.values[:0]
 	clear(x.slots)
 	x.words = grow(x.words, int(s.Offsets[s.N*fields]))
@@ -83,6 +54,24 @@ func (x *index) build(s embedding.Samples, fields int) {
 		x.reserve(int(hi - lo))
 		x.numberSample(x.words[lo:hi], s.Keys[lo:hi])
 	}
+	for i := range x.values {
+		v := &x.values[i]
+		if parts := f.plan.Fields[v.field]; len(parts) > 0 {
+			v.key = parts[0].Key.Row(v.key)
+		}
+	}
+	x.values = append(x.values, f.common...)
+	sorter := sorters.Get().(*valueSorter)
+	defer sorters.Put(sorter)
+	x.ranks = sorter.sort(x.ranks, x.values, f)
+	x.counts = grow(x.counts, len(x.values))
+	clear(x.counts)
+	counts, ranks, words := x.counts, x.ranks, x.words
+	for o, w := range words {
+		rank := ranks[w>>1]
+		counts[rank]++
+		words[o] = rank<<1 | w&1
+	}
 }
 
 // numberSample completes words that have only their marks.
@@ -94,62 +83,69 @@ func (x *index) numberSample(words []uint32, keys []shard.Key) {
 	}
 }
 
-// keys is embedding.Plan.Keys with a key for each value, field after field.
-func (x *index) keys(dst [][]shard.Key, p *embedding.Plan) {
-	x.byField = grow(x.byField, len(p.Fields))
-	for f := range x.byField {
-		x.byField[f] = x.byField[f][:0]
+// findRows sets the keys and the occurrences of each table's rows, and the line of each value.
+func (x *index) findRows(tables []tableRows, f *fieldTables) {
+	x.lines = grow(x.lines, len(x.values))
+	x.ends = x.ends[:0]
+	x.shared = f.sharesCommon
+	lo, line := 0, 0
+	for table := range tables {
+		hi := sort.Search(len(x.values), func(i int) bool { return int(f.of[x.values[i].field]) > table })
+		rows := &tables[table].unique
+		x.findInTable(rows, lo, hi, line)
+		x.ends = append(x.ends, hi)
+		line += len(rows.Keys)
+		lo = hi
 	}
-	for number, v := range x.values {
-		x.byField[v.field] = append(x.byField[v.field], uint32(number))
-	}
-	for t := range dst {
-		dst[t] = dst[t][:0]
-	}
-	for f, parts := range p.Fields {
-		for _, part := range parts { // one, or none
-			for _, number := range x.byField[f] {
-				dst[part.Table] = append(dst[part.Table], part.Key.Row(x.values[number].key))
-			}
-		}
-	}
-	for t := range dst {
-		dst[t] = append(dst[t], p.Tables[t].Common...)
+	x.direct = line == len(x.values)
+	for i := lo; i < len(x.values); i++ {
+		x.lines[i] = uint32(line) + uint32(x.values[i].field)
 	}
 }
 
-// findRows sets the row of each value, and the occurrences of each row, once the tables have been pulled. A value without a
-// row reads the common one of its field, and counts for both.
-func (x *index) findRows(tables []tableRows, p *embedding.Plan) {
-	x.rows = grow(x.rows, len(x.values))
-	x.counts = grow(x.counts, len(x.values))
-	clear(x.counts)
-	counts := x.counts
-	for _, w := range x.words {
-		counts[w>>1]++
-	}
-	for i := range tables {
-		clear(tables[i].unique.Counts)
-	}
-	x.next = grow(x.next, len(tables))
-	clear(x.next)
-	for f, parts := range p.Fields {
-		for _, part := range parts {
-			r := &tables[part.Table]
-			own := r.unique.Index[x.next[part.Table]:]
-			common := r.unique.Index[len(r.unique.Index)-len(p.Tables[part.Table].Common):]
-			x.next[part.Table] += len(x.byField[f])
-			for i, number := range x.byField[f] {
-				row := own[i]
-				r.unique.Counts[row] += counts[number]
-				if len(common) > 0 && embedding.Absent(r.values[int(row)*r.width:]) {
-					row = common[part.Common]
-					r.unique.Counts[row] += counts[number]
-				}
-				x.rows[number] = row
-			}
+// findInTable is findRows for the values [lo, hi), whose rows begin at a line.
+func (x *index) findInTable(rows *dedup, lo, hi, line int) {
+	values, occurrences, lines := x.values[lo:hi], x.counts[lo:hi], x.lines[lo:hi]
+	keys, counts := grow(rows.Keys, len(values)), grow(rows.Counts, len(values))
+	last := -1
+	for i, v := range values {
+		if last >= 0 && keys[last] == v.key {
+			counts[last] += occurrences[i]
+			x.shared = x.shared || v.field != values[i-1].field
+		} else {
+			last++
+			keys[last] = v.key
+			counts[last] = occurrences[i]
 		}
+		lines[i] = uint32(line + last)
 	}
+	rows.Keys, rows.Counts = keys[:last+1], counts[:last+1]
+}
+
+// readCommon lets each value without a row read the common one of its field, and count for both.
+func (x *index) readCommon(tables []tableRows, f *fieldTables) {
+	x.rowless = x.rowless[:0]
+	x.commonRows = grow(x.commonRows, len(f.of))
+	clear(x.commonRows)
+	lo, first := 0, 0
+	for table, hi := range x.ends {
+		r := &tables[table]
+		for i := lo; i < hi && len(f.plan.Tables[table].Common) > 0; i++ {
+			if !embedding.Absent(r.values[(int(x.lines[i])-first)*r.width:]) {
+				continue
+			}
+			common := &x.commonRows[x.values[i].field]
+			if *common == 0 {
+				*common, _ = slices.BinarySearch(r.unique.Keys, f.commonOf(x.values[i]).key)
+			}
+			r.unique.Counts[*common] += x.counts[i]
+			x.lines[i] = uint32(first + *common)
+			x.rowless = append(x.rowless, int32(i))
+		}
+		first += len(r.unique.Keys)
+		lo = hi
+	}
+	x.direct = x.direct && len(x.rowless) == 0
 }
 
 // offsets returns those of the slot's data. The cache of records does not keep them, because they are seldom needed.

@@ -12,10 +12,9 @@ import (
 // This example has two samples with the fields user and tags, and rows of a first-order weight and 20 dimensions.
 //
 //	samples   user=u1 tags=a,b | user=u2 tags=b
-//	numbers   u1=0  a=1  b=2  u2=3           each different value of the lane, as it is met (index.go)
-//	words     1  3  4 | 7  5                 twice the number, plus 1 where a field begins
-//	lines     u1=0  u2=1  a=2  b=3           the rows that these values read, field by field
-//	words     1  5  6 | 3  7                 the same with lines in place of numbers, for the kernels
+//	numbers   u1=0  u2=1  a=2  b=3           each different value of the lane, by table and key (index.go)
+//	words     1  5  6 | 3  7                 twice the number, plus 1 where a field begins
+//	lines     u1=0  u2=1  a=2  b=3           the rows that these values read; they differ if a value has none of its own
 //	strips    weight and dimensions 0 to 15  what one pass of a kernel moves of every line
 //	          dimensions 16 to 19
 //	span      both samples, or one at a time consecutive samples that go through the model together
@@ -28,20 +27,14 @@ type lines struct {
 	columns []model.Column
 	// strips cut a row into what one pass of a kernel moves. The default rows need a single one.
 	strips []strip
-	// sources say which row each line is. They go field by field, so that threads write to different memory.
-	sources []rowPlace
-	// shared says that several fields read the same line.
-	shared bool
-	// words are those of the slot's index, with lines in place of values.
-	words   []uint32
-	ofValue []uint32
-	ofRow   [][]uint32 // by table; the line plus 1
+	fields *fieldTables
+	// rows is the number of lines with a row. Each field has a line of zeros behind them, for the case that it has no rows.
+	rows int
+	// words are those of the slot's index, with lines in place of values. renumbered is memory for them.
+	words, renumbered []uint32
 	// unused takes the scalars of strips that have none.
 	unused []float32
 }
-
-// rowPlace is where a row begins in a slot's tables. The table is -1 for the zeros of a field without rows.
-type rowPlace struct{ table, at int }
 
 // strip is up to kernel.Line numbers of a column, and perhaps a column of one number.
 type strip struct {
@@ -50,8 +43,8 @@ type strip struct {
 	values, grads           kernel.Lines
 }
 
-func newLines(columns []model.Column) *lines {
-	l := &lines{columns: columns}
+func newLines(columns []model.Column, plan *embedding.Plan) *lines {
+	l := &lines{columns: columns, fields: newFieldTables(plan)}
 	scalar := -1
 	if slices.ContainsFunc(columns, func(c model.Column) bool { return c.Width > 1 }) {
 		scalar = slices.IndexFunc(columns, func(c model.Column) bool { return c.Width == 1 })
@@ -73,93 +66,89 @@ func newLines(columns []model.Column) *lines {
 }
 
 // load takes the rows that a slot's samples read.
-func (l *lines) load(s *slot, p *embedding.Plan) {
+func (l *lines) load(s *slot) {
 	l.slot = s
-	l.number(s, p)
-	l.words = grow(l.words, len(s.index.words))
-	l.unused = grow(l.unused, s.data.N*s.data.Fields)
-	for i := range l.strips {
-		zeroLines(&l.strips[i].values, len(l.sources))
-		zeroLines(&l.strips[i].grads, len(l.sources))
+	l.words = s.index.words
+	if !s.index.direct {
+		l.renumbered = grow(l.renumbered, len(l.words))
+		l.words = l.renumbered
 	}
-	gemm.Divide(l.parts(len(l.sources)), len(l.sources), l, (*lines).loadRows)
+	l.unused = grow(l.unused, s.data.N*s.data.Fields)
+	l.rows = 0
+	for i := range s.tables {
+		l.rows += len(s.tables[i].unique.Keys)
+	}
+	for i := range l.strips {
+		zeroLines(&l.strips[i].values, l.rows, l.rows+s.data.Fields)
+	}
+	gemm.Divide(l.parts(l.rows), l.rows, l, (*lines).loadRows)
+}
+
+// eachTable calls f for the rows [from, to) of each table that are among the lines [lo, hi), with the first of their lines.
+func (l *lines) eachTable(lo, hi int, f func(r *tableRows, from, to, line int)) {
+	first := 0
+	for i := range l.slot.tables {
+		r := &l.slot.tables[i]
+		if from, to := max(0, lo-first), min(len(r.unique.Keys), hi-first); from < to {
+			f(r, from, to, first+from)
+		}
+		first += len(r.unique.Keys)
+	}
 }
 
 func (l *lines) loadRows(lo, hi int) {
-	for line := lo; line < hi; line++ {
-		from := l.sources[line]
-		for i := 0; from.table >= 0 && i < len(l.strips); i++ {
+	l.eachTable(lo, hi, func(r *tableRows, from, to, line int) {
+		for i := range l.strips {
 			st := &l.strips[i]
-			row := l.slot.tables[from.table].values[from.at:]
-			copy(st.values.Vectors[line*kernel.Line:], row[st.inRow:][:st.values.Width])
-			if st.scalar >= 0 {
-				st.values.Scalars[line] = row[st.scalarInRow]
-			}
+			st.values.Load(line, st.in(r.values[from*r.width:to*r.width], r.width))
 		}
+	})
+}
+
+// in is the strip's part of some rows.
+func (st *strip) in(rows []float32, width int) kernel.Strided {
+	part := kernel.Strided{Rows: rows, Stride: width, Vector: st.inRow, Scalar: -1}
+	if st.scalar >= 0 {
+		part.Scalar = st.scalarInRow
+	}
+	return part
+}
+
+// clearGradients comes before the first scatter.
+func (l *lines) clearGradients() {
+	for i := range l.strips {
+		zeroLines(&l.strips[i].grads, 0, len(l.strips[i].values.Scalars))
 	}
 }
 
 // store sets the gradients of the rows that load has taken.
 func (l *lines) store() {
-	gemm.Divide(l.parts(len(l.sources)), len(l.sources), l, (*lines).storeRows)
+	for i := range l.slot.tables {
+		r := &l.slot.tables[i]
+		r.grads = grow(r.grads, len(r.values))
+	}
+	gemm.Divide(l.parts(l.rows), l.rows, l, (*lines).storeRows)
 }
 
 func (l *lines) storeRows(lo, hi int) {
-	for line := lo; line < hi; line++ {
-		to := l.sources[line]
-		for i := 0; to.table >= 0 && i < len(l.strips); i++ {
+	l.eachTable(lo, hi, func(r *tableRows, from, to, line int) {
+		for i := range l.strips {
 			st := &l.strips[i]
-			row := l.slot.tables[to.table].grads[to.at:]
-			copy(row[st.inRow:][:st.grads.Width], st.grads.Vectors[line*kernel.Line:])
-			if st.scalar >= 0 {
-				row[st.scalarInRow] = st.grads.Scalars[line]
-			}
+			st.grads.Store(line, st.in(r.grads[from*r.width:to*r.width], r.width))
 		}
-	}
+	})
 }
 
-func zeroLines(l *kernel.Lines, n int) {
+// zeroLines makes room for n lines, and clears those from the first on.
+func zeroLines(l *kernel.Lines, first, n int) {
 	l.Vectors = grow(l.Vectors, n*kernel.Line)
 	l.Scalars = grow(l.Scalars, n)
-	clear(l.Vectors)
-	clear(l.Scalars)
+	clear(l.Vectors[first*kernel.Line:])
+	clear(l.Scalars[first:])
 }
 
 // parts returns how many threads should move so many rows.
 func (l *lines) parts(rows int) int { return gemm.Parts(rows * len(l.strips) * kernel.Line) }
-
-// number gives each value the line of its row.
-func (l *lines) number(s *slot, p *embedding.Plan) {
-	l.sources = l.sources[:0]
-	l.shared = false
-	l.ofValue = grow(l.ofValue, len(s.index.values))
-	l.ofRow = grow(l.ofRow, len(s.tables))
-	for i := range s.tables {
-		l.ofRow[i] = grow(l.ofRow[i], len(s.tables[i].unique.Keys))
-		clear(l.ofRow[i])
-	}
-	for f, values := range s.index.byField {
-		first := uint32(len(l.sources))
-		if len(p.Fields[f]) == 0 {
-			l.sources = append(l.sources, rowPlace{table: -1})
-			for _, v := range values {
-				l.ofValue[v] = first
-			}
-			continue
-		}
-		table := p.Fields[f][0].Table
-		ofRow := l.ofRow[table]
-		for _, v := range values {
-			row := s.index.rows[v]
-			if ofRow[row] == 0 {
-				l.sources = append(l.sources, rowPlace{table, int(row) * s.tables[table].width})
-				ofRow[row] = uint32(len(l.sources))
-			}
-			l.ofValue[v] = ofRow[row] - 1
-			l.shared = l.shared || l.ofValue[v] < first
-		}
-	}
-}
 
 // span is n samples of the slot from the first on, with their part of the model's input or of its gradient.
 type span struct {
@@ -189,7 +178,9 @@ func (p span) gatherSamples(lo, hi int) {
 	x := &p.slot.index
 	fields := p.slot.data.Fields
 	from, to := x.starts[p.first+lo], x.starts[p.first+hi]
-	renumber(p.words[from:to], x.words[from:to], p.ofValue)
+	if !x.direct {
+		renumber(p.words[from:to], x.words[from:to], x.lines)
+	}
 	for i := range p.strips {
 		st := &p.strips[i]
 		st.values.Sum(p.sums(st, lo*fields, hi*fields), p.occurrences(from, to))
@@ -211,7 +202,7 @@ const threadFields = 4
 // the samples all the same.
 func (p span) scatter(threads int) {
 	threads = min(threads, p.slot.data.Fields/threadFields)
-	if threads <= 1 || p.shared {
+	if threads <= 1 || p.slot.index.shared {
 		p.spread(0, p.slot.index.starts[p.first], p.slot.index.starts[p.first+p.n])
 		return
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // RecordCache keeps what does not change from one epoch to the next: the indexed records with their transforms and
-// statistics, and which values have no row. It serves the Trainers of one worker, and has the run of the last one. The
+// statistics, and which values have no row (sortkept.go, recall.go). It serves the Trainers of one worker, and has the run of the last one. The
 // model does not depend on it. The zero value is ready to use.
 type RecordCache struct {
 	mu   sync.Mutex
@@ -27,13 +27,22 @@ type runCache struct {
 	scratch    spares[*recallScratch]
 
 	mu sync.RWMutex // guards what follows
-	numbering
-	// splits has the place of each record, by its row number. It is nil once the records have proved too large.
-	splits map[*dataset.Split][]recordPlace
-	lanes  []*keptLane
+	// splits is nil once the records have proved too large.
+	splits map[*dataset.Split]*keptSplit
 	room   int64 // in bytes
 	// slab is the unused rest of the memory that the last lane's records were cut from.
 	slab []float32
+}
+
+// keptSplit has the records of a split as numbers of its values.
+type keptSplit struct {
+	// places has the place of each record, by its row number.
+	places []recordPlace
+	lanes  []*keptLane
+	numbering
+	// folds says that values without a row are replaced by common ones, which is right only after the first epoch.
+	folds bool
+	sorting
 }
 
 // recordPlace is a sample of a kept lane, with its range in the packed records. That is empty if the record is not kept.
@@ -41,12 +50,30 @@ type recordPlace struct{ lane, sample, lo, hi int32 }
 
 // keptLane has the records of a lane.
 type keptLane struct {
-	// packed has for each record its label, its words with the run's numbers, and their weights unless all of the lane are 1.
+	// packed has for each record its label, its words with the split's numbers, and their weights unless all of the lane are 1.
 	// Records are read in a random order, so what lies side by side costs only one cache miss.
 	packed   []float32
 	weighted bool
 	// extras are the samples without their labels and fields.
 	extras dataset.Batch
+	// open are the values that had no row, but could still get one. Most never do, so the split does not number them. The words
+	// have their places here, plus openNumbers. decided then has the split's numbers for them.
+	open    []value
+	decided []uint32
+	// starts has where each record begins in packed, and then the end.
+	starts []int32
+}
+
+// openNumbers is above all numbers of a split's values.
+const openNumbers = 1 << 30
+
+// words returns the words of the record [lo, hi), and its weights if they are kept.
+func (k *keptLane) words(lo, hi int32) (words []uint32, weights []float32) {
+	all := k.packed[lo+1 : hi]
+	if k.weighted {
+		return asWords(all[:len(all)/2]), all[len(all)/2:]
+	}
+	return asWords(all), nil
 }
 
 // asWords reads the bits of floats as words.
@@ -54,16 +81,10 @@ func asWords(f []float32) []uint32 {
 	return unsafe.Slice((*uint32)(unsafe.Pointer(unsafe.SliceData(f))), len(f))
 }
 
-// start is where a sample of an index begins in packed.
-func (k *keptLane) start(x *index, sample int) int32 {
-	if k.weighted {
-		return int32(sample) + 2*x.starts[sample]
-	}
-	return int32(sample) + x.starts[sample]
-}
-
 // The memory of a recordPlace, and that of a value with its share of the hash table and of the threads' scratch.
 const placeBytes, valueBytes = 16, 64
+
+const openBytes = int64(unsafe.Sizeof(value{}))
 
 // slabBytes is enough for most of a slab to lie in huge pages.
 const slabBytes = 32 << 20
@@ -76,7 +97,7 @@ func (c *RecordCache) of(t *Trainer) *runCache {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.last == nil || c.last.run != t.cfg.Run || c.last.start != t.cfg.Start {
-		c.last = &runCache{run: t.cfg.Run, start: t.cfg.Start, splits: map[*dataset.Split][]recordPlace{}, room: t.cfg.Data.SpareBytes()}
+		c.last = &runCache{run: t.cfg.Run, start: t.cfg.Start, splits: map[*dataset.Split]*keptSplit{}, room: min(t.cfg.Data.SpareBytes(), valueBytes*openNumbers)}
 		c.last.rowless.tables = make([]keySet, len(t.plan.Tables))
 	}
 	return c.last
@@ -104,108 +125,156 @@ type cachedRecords struct {
 	// numbers are those of the samples' rows, and expected is how many records of the split this worker reads.
 	numbers  []uint64
 	expected int64
-	// recalled says that the samples are from the cache.
-	recalled bool
+	// counted says that the samples are read at a version that includes the first epoch.
+	counted bool
+	// round is the same for all samples of one pass over the split.
+	round uint64
+	found presence
 }
+
+// presence is what the cache has of a slot's records.
+type presence int
+
+const (
+	notKept presence = iota
+	// Unsorted records are all kept, but have to be read from the data until sortKept is done with them.
+	unsorted
+	recalled
+)
 
 // cacheLane connects a lane with the cache, if a worker with so many lanes meets the same records in every epoch.
 func (t *Trainer) cacheLane(s *slot, lanes int) {
 	train := &t.cfg.Job.Spec.Train
 	r := &s.records
 	r.cache = nil
+	version := t.cfg.Job.BaseVersion(t.cfg.Base, s.step)
 	if s.lo < s.hi && (lanes == train.Lanes || t.order.ByLane()) {
-		r.cache = t.recordCache(t.cfg.Job.BaseVersion(t.cfg.Base, s.step))
+		r.cache = t.recordCache(version)
 	}
 	if r.cache != nil {
 		r.split = t.train
+		r.counted = t.hasCounted(version)
+		r.round = s.epoch
 		r.expected = t.train.Rows() * int64(lanes) / int64(train.Lanes)
 		r.numbers = t.order.RowNumbers(r.numbers[:0], train.Seed, s.epoch, s.lo, s.hi)
 	}
 }
 
 // cacheRows connects the rows [lo, hi) of a split with a cache, which may be nil.
-func (s *slot) cacheRows(cache *runCache, split *dataset.Split, lo, hi int64) {
-	s.records = cachedRecords{cache: cache, split: split, expected: split.Rows(), numbers: s.records.numbers[:0]}
+func (t *Trainer) cacheRows(s *slot, cache *runCache, split *dataset.Split, version uint64, lo, hi int64) {
+	s.records = cachedRecords{cache: cache, split: split, expected: split.Rows(), numbers: s.records.numbers[:0], round: version}
+	s.records.counted = cache != nil && t.hasCounted(version)
 	for row := lo; cache != nil && row < hi; row++ {
 		s.records.numbers = append(s.records.numbers, uint64(row))
 	}
 }
 
 // keep puts the samples of a slot into the cache. Their statistics must have been computed.
-func (s *slot) keep() {
+func (t *Trainer) keep(s *slot) {
 	r := &s.records
-	if r.cache == nil || r.recalled || s.data.N == 0 {
+	if r.cache == nil || r.found != notKept || s.data.N == 0 {
 		return
 	}
 	b, x := &s.data, &s.index
 	kept := &keptLane{weighted: slices.ContainsFunc(b.Weights, func(w float32) bool { return w != 1 })}
-	extras := len(b.Targets) + len(b.Dense) + len(b.Samples) + 2*len(b.Groups)
-	numbers := r.cache.admit(s, kept, 4*int64(extras)+int64(unsafe.Sizeof(*kept)))
-	if numbers == nil {
+	kept.starts = slices.Clone(x.starts)
+	for i, start := range x.starts {
+		kept.starts[i] += int32(i)
+		if kept.weighted {
+			kept.starts[i] += start
+		}
+	}
+	r.cache.mu.Lock()
+	defer r.cache.mu.Unlock()
+	split := r.cache.admit(s, kept)
+	if split == nil {
 		return
 	}
-	for i, label := range b.Labels {
-		lo, hi := x.starts[i], x.starts[i+1]
-		record := kept.packed[kept.start(x, i):kept.start(x, i+1)]
-		record[0] = label
-		renumber(asWords(record[1:]), x.words[lo:hi], numbers)
-		copy(record[1+hi-lo:], b.Weights[lo:hi])
+	before := len(split.values)
+	numbers := t.numberInSplit(s, split, kept)
+	if !r.cache.charge(valueBytes*int64(len(split.values)-before) + openBytes*int64(cap(kept.open))) {
+		return
+	}
+	for i, row := range r.numbers {
+		at := recordPlace{int32(len(split.lanes)), int32(i), kept.starts[i], kept.starts[i+1]}
+		split.places[row] = at
+		kept.packed[at.lo] = b.Labels[i]
+		words, weights := kept.words(at.lo, at.hi)
+		renumber(words, x.words[x.starts[i]:x.starts[i+1]], numbers)
+		copy(weights, b.Weights[x.starts[i]:])
 	}
 	appendExtras(&kept.extras, b, 0, b.N)
-	r.cache.add(s, kept)
+	split.lanes = append(split.lanes, kept)
 }
 
-// admit gives a lane the memory for its packed records, and returns the run's numbers of its values. It returns nil if there
-// is no room for them and for so many bytes more. A lane needs all its records, and these are shuffled, so a split is kept
-// whole or not at all.
-func (c *runCache) admit(s *slot, kept *keptLane, bytes int64) []uint32 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	r := &s.records
-	if c.splits == nil {
-		return nil
+// numberInSplit returns the split's numbers of a slot's values, and sets the open values of its kept lane.
+func (t *Trainer) numberInSplit(s *slot, split *keptSplit, kept *keptLane) []uint32 {
+	x, fields := &s.index, t.lines.fields
+	settles := make([]bool, len(t.plan.Tables))
+	for table := range settles {
+		settles[table] = t.settles(table)
+		split.folds = split.folds || settles[table]
 	}
-	floats := int64(kept.start(&s.index, s.data.N)+kernel.Line-1) &^ (kernel.Line - 1) // prefetch expects whole cache lines
-	if c.splits[r.split] == nil {
-		if placeBytes*r.split.Rows()+(4*floats+bytes)*r.expected/int64(s.data.N) > c.room {
-			return nil
+	if split.folds && !s.records.counted {
+		kept.open = make([]value, 0, len(x.rowless))
+	}
+	split.reserve(len(x.values))
+	numbers := x.ranks
+	rowless := x.rowless
+	for i, v := range x.values {
+		folds := false
+		if len(rowless) > 0 && int(rowless[0]) == i {
+			rowless = rowless[1:]
+			folds = settles[fields.of[v.field]]
 		}
-		c.splits[r.split] = makeHuge[recordPlace](r.split.Rows())
-		c.room -= placeBytes * r.split.Rows()
-	}
-	before := len(c.values)
-	c.reserve(len(s.index.values))
-	numbers := make([]uint32, len(s.index.values))
-	for i, v := range s.index.values {
-		numbers[i] = c.of(v)
-	}
-	if int64(len(c.slab)) < floats {
-		// A slab takes a small share of the room, so its unused rest hardly ever displaces records.
-		lanes := min(r.expected/int64(s.data.N), min(slabBytes, c.room/8)/(4*floats))
-		c.slab = makeHuge[float32](max(1, lanes) * floats)
-		c.room -= 4 * int64(len(c.slab))
-	}
-	kept.packed, c.slab = c.slab[:floats], c.slab[floats:]
-	c.room -= bytes + valueBytes*int64(len(c.values)-before)
-	if c.room < 0 {
-		c.splits, c.lanes, c.slab = nil, nil, nil
-		c.numbering = numbering{}
-		return nil
+		switch {
+		case !folds:
+			numbers[i] = split.of(v)
+		case s.records.counted:
+			numbers[i] = split.of(fields.commonOf(v))
+		default:
+			numbers[i] = openNumbers + uint32(len(kept.open))
+			kept.open = append(kept.open, v)
+		}
 	}
 	return numbers
 }
 
-func (c *runCache) add(s *slot, kept *keptLane) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	places := c.splits[s.records.split]
-	if places == nil {
-		return
+// admit gives a lane the memory for its packed records, and returns its split, or nil if there is no room. A lane needs all
+// its records, and these are shuffled, so a split is kept whole or not at all.
+func (c *runCache) admit(s *slot, kept *keptLane) *keptSplit {
+	r, b := &s.records, &s.data
+	if c.splits == nil {
+		return nil
 	}
-	for i, row := range s.records.numbers {
-		places[row] = recordPlace{int32(len(c.lanes)), int32(i), kept.start(&s.index, i), kept.start(&s.index, i+1)}
+	extras := len(b.Targets) + len(b.Dense) + len(b.Samples) + 2*len(b.Groups) + len(kept.starts)
+	bytes := 4*int64(extras) + int64(unsafe.Sizeof(*kept))
+	floats := int64(kept.starts[b.N]+kernel.Line-1) &^ (kernel.Line - 1) // prefetch expects whole cache lines
+	if c.splits[r.split] == nil {
+		if placeBytes*r.split.Rows()+(4*floats+bytes)*r.expected/int64(b.N) > c.room {
+			return nil
+		}
+		c.splits[r.split] = &keptSplit{places: makeHuge[recordPlace](r.split.Rows())}
+		c.room -= placeBytes * r.split.Rows()
 	}
-	c.lanes = append(c.lanes, kept)
+	if int64(len(c.slab)) < floats {
+		// A slab takes a small share of the room, so its unused rest hardly ever displaces records.
+		lanes := min(r.expected/int64(b.N), min(slabBytes, c.room/8)/(4*floats))
+		c.slab = makeHuge[float32](max(1, lanes) * floats)
+		c.room -= 4 * int64(len(c.slab))
+	}
+	kept.packed, c.slab = c.slab[:floats], c.slab[floats:]
+	c.room -= bytes
+	return c.splits[r.split]
+}
+
+// charge takes bytes from the room. If there are too few, it empties the cache for good, and returns false.
+func (c *runCache) charge(bytes int64) bool {
+	c.room -= bytes
+	if c.room < 0 {
+		c.splits, c.slab = nil, nil
+	}
+	return c.splits != nil
 }
 
 // appendExtras appends all that the samples [lo, hi) have beside their labels and fields.
@@ -221,95 +290,4 @@ func appendExtras(to, from *dataset.Batch, lo, hi int) {
 	if len(from.Groups) > 0 {
 		to.Groups = append(to.Groups, from.Groups[lo:hi]...)
 	}
-}
-
-// recallScratch is the memory of one recall.
-type recallScratch struct {
-	places []recordPlace
-	// inLane has the lane's number plus 1 for each value of the run, and is zero between recalls. met are those that have one.
-	inLane, met []uint32
-}
-
-// recallAhead is how many records before its turn a record is prefetched.
-const recallAhead = 6
-
-// recall sets the data and the index of a slot, and reports whether the cache had all its records.
-func (s *slot) recall(fields int) bool {
-	c := s.records.cache
-	s.records.recalled = false
-	if c == nil {
-		return false
-	}
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	all := c.splits[s.records.split]
-	if all == nil {
-		return false
-	}
-	scratch := c.scratch.take(func() *recallScratch { return new(recallScratch) })
-	defer c.scratch.give(scratch)
-	scratch.places = grow(scratch.places, len(s.records.numbers))
-	for i, row := range s.records.numbers {
-		if all[row].hi == 0 {
-			return false
-		}
-		scratch.places[i] = all[row]
-	}
-	c.copyRecords(s, scratch.places, fields)
-	scratch.numberForLane(&s.index, c.values)
-	s.records.recalled = true
-	return true
-}
-
-func (c *runCache) copyRecords(s *slot, places []recordPlace, fields int) {
-	b, x := &s.data, &s.index
-	*b = dataset.Batch{Fields: fields, Keys: b.Keys[:0], Weights: b.Weights[:0], Offsets: b.Offsets[:0],
-		Labels: b.Labels[:0], Targets: b.Targets[:0], Dense: b.Dense[:0], Samples: b.Samples[:0], Groups: b.Groups[:0]}
-	x.words = x.words[:0]
-	x.starts = append(x.starts[:0], 0)
-	for i, at := range places {
-		ahead := places[min(i+recallAhead, len(places)-1)]
-		c.lanes[ahead.lane].prefetch(ahead)
-		from := c.lanes[at.lane]
-		b.Labels = append(b.Labels, from.packed[at.lo])
-		words := from.packed[at.lo+1 : at.hi]
-		if from.weighted {
-			b.Weights = append(b.Weights, words[len(words)/2:]...)
-			words = words[:len(words)/2]
-		}
-		x.words = append(x.words, asWords(words)...)
-		x.starts = append(x.starts, int32(len(x.words)))
-		for len(b.Weights) < len(x.words) {
-			b.Weights = append(b.Weights, 1)
-		}
-		appendExtras(b, &from.extras, int(at.sample), int(at.sample)+1)
-	}
-}
-
-// prefetch asks for the first cache lines of a record.
-func (k *keptLane) prefetch(at recordPlace) {
-	lines := make([]int32, 0, 10)
-	for i := at.lo &^ (kernel.Line - 1); i < at.hi && len(lines) < cap(lines); i += kernel.Line {
-		lines = append(lines, i)
-	}
-	kernel.FetchRows(k.packed, 1, lines)
-}
-
-// numberForLane replaces the run's numbers in an index by those that build would give.
-func (r *recallScratch) numberForLane(x *index, ofRun []value) {
-	r.inLane = grow(r.inLane, len(ofRun))
-	inLane, met, words := r.inLane, r.met[:0], x.words
-	for o, w := range words {
-		if inLane[w>>1] == 0 {
-			met = append(met, w>>1)
-			inLane[w>>1] = uint32(len(met))
-		}
-		words[o] = (inLane[w>>1]-1)<<1 | w&1
-	}
-	x.values = grow(x.values, len(met))
-	for i, number := range met {
-		x.values[i] = ofRun[number]
-		inLane[number] = 0
-	}
-	r.met = met
 }

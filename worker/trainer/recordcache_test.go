@@ -45,6 +45,8 @@ func TestCachedRecordsGiveTheSameModel(t *testing.T) {
 		{shopStatistics, "spec.data.negative_rate=0.5", "spec.embedding.min_count=3"},
 		{shopStatistics, "spec.embedding.expire_steps=3"},
 		{shopIDs, "spec.embedding.min_count=9"},
+		{shopIDs, "spec.embedding.min_count=9", "spec.train.pipeline_depth=0", "spec.train.batch_size=128"},
+		{shopIDs, "spec.embedding.min_count=3", "spec.train.pipeline_depth=3"},
 	} {
 		cache := new(trainer.RecordCache)
 		got, c := epochsWith(t, cache, slices.Concat(sets, more))

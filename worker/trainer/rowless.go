@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -60,21 +59,27 @@ func (t *Trainer) hasCounted(version uint64) bool {
 	return epoch > 1
 }
 
-// settled reports whether the values without a row in a table mean nothing to the servers any more. Where values can leave, a
-// push keeps them.
-func (t *Trainer) settled(table int, step uint64) bool {
+// settles reports whether the values without a row in a table mean nothing to the servers after the first epoch. Where values
+// can leave, a push keeps them.
+func (t *Trainer) settles(table int) bool {
 	j := t.cfg.Job
 	if table >= len(t.plan.Tables) || j.Async() || j.Spec.Search != nil || j.Spec.Budget.Training != "" || j.Calendar() != nil {
 		return false
 	}
 	of := &t.plan.Tables[table]
-	return len(of.Common) > 0 && of.ExpireSteps == 0 && t.hasCounted(j.BaseVersion(t.cfg.Base, step))
+	return len(of.Common) > 0 && of.ExpireSteps == 0
+}
+
+// settled reports whether a table settles, and has done so before a step.
+func (t *Trainer) settled(table int, step uint64) bool {
+	return t.settles(table) && t.hasCounted(t.cfg.Job.BaseVersion(t.cfg.Base, step))
 }
 
 // pullSettled is pullTraining that answers for the known rowless values itself, and notes further ones.
-func (p *pipeline) pullSettled(ctx context.Context, set *denseSet, rows []client.Rows, dense [][]float32) error {
+func (p *pipeline) pullSettled(ctx context.Context, b *bundle, dense [][]float32) error {
+	set, rows := b.slots[0].dense, b.request()
 	known := p.rowless
-	if known == nil {
+	if known == nil || b.slots[0].records.found != notKept {
 		return p.pullTraining(ctx, set, rows, dense)
 	}
 	asked := slices.Clone(rows)
@@ -117,7 +122,7 @@ func (p *pipeline) pullSettled(ctx context.Context, set *denseSet, rows []client
 // dropRowless takes the values without a row out of what a computed lane pushes.
 func (t *Trainer) dropRowless(s *slot) {
 	for i := range s.tables {
-		if !t.settled(i, s.step) {
+		if t.allHaveRows(s) || !t.settled(i, s.step) {
 			continue
 		}
 		r, kept := &s.tables[i], 0

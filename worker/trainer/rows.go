@@ -55,10 +55,10 @@ func (t *Trainer) find(s *slot) {
 	t.findCounters(s)
 	switch {
 	case t.lines != nil:
-		if !s.records.recalled {
-			s.index.build(s.samples(), s.data.Fields)
+		if s.records.found != recalled {
+			s.index.build(s.samples(), t.lines.fields)
 		}
-		s.index.keys(s.keys, t.plan)
+		s.index.findRows(s.tables, t.lines.fields)
 	case t.plain:
 		s.keys[0] = append(s.data.Keys, t.plan.Tables[0].Common...)
 	default:
@@ -73,7 +73,9 @@ func (t *Trainer) find(s *slot) {
 		if t.plan.Tables[i].OOV {
 			s.keys[i] = append(s.keys[i], embedding.OOVKey) // one more occurrence, which no sample reads
 		}
-		r.unique.Build(s.keys[i])
+		if t.lines == nil {
+			r.unique.Build(s.keys[i])
+		}
 		if t.plan.Tables[i].OOV {
 			r.oov = int(r.unique.Index[len(s.keys[i])-1])
 		}
@@ -113,7 +115,7 @@ func (s *slot) gradients() []client.RowGradients {
 // keys are pushed all the same, with gradients of zero: the servers count them.
 func (t *Trainer) readCommon(s *slot) {
 	if t.lines != nil {
-		s.index.findRows(s.tables, t.plan)
+		s.index.readCommon(s.tables, t.lines.fields)
 		return
 	}
 	for i := range s.tables {
@@ -123,12 +125,15 @@ func (t *Trainer) readCommon(s *slot) {
 	}
 }
 
+// allHaveRows reports whether the index of a slot has found a row for every value.
+func (t *Trainer) allHaveRows(s *slot) bool { return t.lines != nil && len(s.index.rowless) == 0 }
+
 // countOnce keeps the servers from counting a record again: after the first epoch, values that
 // wait for a row are pushed with no occurrences.
 func (t *Trainer) countOnce(s *slot) {
 	for i := range s.tables {
 		r := &s.tables[i]
-		if s.epoch == 1 || len(t.plan.Tables[i].Common) == 0 {
+		if s.epoch == 1 || t.allHaveRows(s) || len(t.plan.Tables[i].Common) == 0 {
 			continue
 		}
 		for u := range r.unique.Keys {
@@ -200,7 +205,7 @@ func planned(tables []tableRows) []embedding.TableRows {
 func (t *Trainer) gatherRows(s *slot) {
 	t.input = t.plan.Room(t.input, s.samples())
 	if t.lines != nil {
-		t.lines.load(s, t.plan)
+		t.lines.load(s)
 		span{t.lines, t.input, 0, s.data.N}.gather(t.lines.parts(len(s.index.words)))
 		return
 	}
@@ -217,6 +222,7 @@ func (t *Trainer) gatherRows(s *slot) {
 // scatterRows is the backward pass of gatherRows.
 func (t *Trainer) scatterRows(s *slot) {
 	if t.lines != nil {
+		t.lines.clearGradients()
 		span{t.lines, t.dInput, 0, s.data.N}.scatter(t.lines.parts(len(s.index.words)))
 		t.lines.store()
 		return

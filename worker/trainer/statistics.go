@@ -47,7 +47,7 @@ func (t *Trainer) drawFolds(s *slot) {
 	}
 	c := &s.statistics
 	c.counts = s.epoch == 1 && !t.counted
-	if !s.records.recalled {
+	if s.records.found != recalled {
 		c.folds = t.order.Folds(c.folds[:0], &s.data, t.cfg.Job.Spec.Train.Seed, s.epoch, s.lo, s.hi)
 	}
 }
@@ -76,13 +76,13 @@ func (t *Trainer) findCounters(s *slot) {
 	if !t.plan.Expands() {
 		return
 	}
-	if !s.records.recalled {
+	if s.records.found != recalled {
 		t.expand(s)
 	}
 	c := &s.statistics
 	for i := range c.counters {
 		var keys []shard.Key
-		if !s.records.recalled {
+		if s.records.found != recalled {
 			keys = c.keys[i]
 		}
 		r := &c.counters[i]
@@ -93,7 +93,7 @@ func (t *Trainer) findCounters(s *slot) {
 
 // weigh computes the statistics of a slot's samples from the counters that it has pulled.
 func (t *Trainer) weigh(s *slot) {
-	if c := &s.statistics; len(c.counters) > 0 && !s.records.recalled {
+	if c := &s.statistics; len(c.counters) > 0 && s.records.found != recalled {
 		t.plan.Weigh(s.samples(), c.read, planned(c.counters), c.folds)
 	}
 }

@@ -116,12 +116,12 @@ func (f *Field) Unchanged() bool { return f.From >= 0 && len(f.edges) == 0 && f.
 
 // bin returns the last edge that is not above x, or the first one.
 func bin(edges []float32, x float32) (at int) {
-	for n := len(edges); n > 1; n -= n / 2 {
+	for n := len(edges); n > 1; n -= n >> 1 {
 		above := 0 // without a branch, which would be mispredicted half of the time
-		if edges[at+n/2] <= x {
+		if edges[at+n>>1] <= x {
 			above = 1
 		}
-		at += above * (n / 2)
+		at += -above & (n >> 1)
 	}
 	return at
 }
