@@ -33,7 +33,7 @@ func (l line) group(counter int) []uint64 { return l.words[counter>>6*l.Bits:][:
 
 func (l line) get(counter int) (n uint32) {
 	for bit, word := range l.group(counter) {
-		n |= uint32(word>>(counter&63)&1) << bit
+		n |= uint32(word>>(counter&63)&1) << (bit & 31)
 	}
 	return n
 }
@@ -42,7 +42,7 @@ func (l line) set(counter int, n uint32) {
 	group := l.group(counter)
 	at := counter & 63
 	for bit := range group {
-		group[bit] = group[bit]&^(1<<at) | uint64(n>>bit&1)<<at
+		group[bit] = group[bit]&^(1<<at) | uint64(n>>(bit&31)&1)<<at
 	}
 }
 
@@ -64,6 +64,23 @@ func (l line) setCount(k shard.Key, n uint32) {
 	for _, counter := range l.places(k) {
 		l.raise(counter, n)
 	}
+}
+
+// add counts occurrences of a value as setCount would, unless they make it reach a count. It reports whether they do.
+func (l line) add(k shard.Key, occurrences, enough uint32) bool {
+	at := l.places(k)
+	was := [probes]uint32{l.get(at[0]), l.get(at[1]), l.get(at[2])}
+	n := min(was[0], was[1], was[2]) + occurrences
+	if n >= enough {
+		return true
+	}
+	n = min(n, 1<<l.Bits-1)
+	for i, counter := range at {
+		if was[i] < n {
+			l.set(counter, n)
+		}
+	}
+	return false
 }
 
 // reaching returns how many counters are at least 2 to the power of bit.

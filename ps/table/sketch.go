@@ -77,10 +77,7 @@ func (t *Table) tally(k shard.Key, count uint32) (enough bool) {
 		for l.crowded() {
 			l.fade()
 		}
-		n := l.count(k) + count
-		if enough = n >= least; !enough {
-			l.setCount(k, n)
-		}
+		enough = l.add(k, count, least)
 	})
 	return enough
 }
