@@ -153,10 +153,15 @@ func (s *Set) derivedValues(read []FieldValues) []FieldValues {
 
 // QuantileEdges returns the edges that a quantile field with so many bins gets for some numbers. NaN is a missing one.
 func QuantileEdges(values []float64, bins int) []float32 {
+	return QuantileEdgesOfCounts(values, slices.Repeat([]int{1}, len(values)), bins)
+}
+
+// QuantileEdgesOfCounts is QuantileEdges for values that occur so many times each.
+func QuantileEdgesOfCounts(values []float64, counts []int, bins int) []float32 {
 	h := derive.Histogram{Limit: histogramMax}
-	for _, x := range values {
+	for i, x := range values {
 		if math.Abs(x) <= math.MaxFloat32 {
-			h.Add(float32(x), 1)
+			h.Add(float32(x), int64(counts[i]))
 		}
 	}
 	return h.Edges(bins)

@@ -35,9 +35,9 @@ type output struct {
 }
 
 type term struct {
-	features linear.Features
-	penalty  float32
-	weights  [][]float32 // by output and fold
+	codes   []int32
+	penalty float32
+	weights [][]float32 // by output and fold
 }
 
 // penalties are tried for every term. Each is the inverse of the variance that its weights are believed to have.
@@ -140,7 +140,7 @@ func (m *additive) only(l *label) *additive {
 
 // add makes a term part of the model; it has no effect until it is fitted.
 func (m *additive) add(c coded, penalty float32) *term {
-	t := &term{features: linear.NewFeatures(c.values, c.codes, nil, nil), penalty: penalty}
+	t := &term{codes: c.codes, penalty: penalty}
 	for range len(m.outputs) * folds {
 		t.weights = append(t.weights, make([]float32, c.values))
 	}
@@ -154,7 +154,7 @@ func (m *additive) fit(t *term) {
 	for k := range folds {
 		all.Go(func() {
 			for i, o := range m.outputs {
-				o.without[k].Step(t.features, t.weights[i*folds+k], t.penalty)
+				o.without[k].StepCategories(t.codes, t.weights[i*folds+k], t.penalty)
 			}
 		})
 	}

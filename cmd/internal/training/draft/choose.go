@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 const (
@@ -94,10 +93,10 @@ func (c *chooser) binNumbers() (coarse, fine []coded) {
 		if f.left || c.doubts(f) || f.Type != typeNumeric {
 			continue
 		}
-		numbers := c.s.numbers(f)
+		numbers := c.s.codedNumbers(f)
 		all.Go(func() {
-			edges := dataset.QuantileEdges(numbers, job.DefaultBins)
-			coarse[i], fine[i] = binned(numbers, edges, crossBins), binned(numbers, edges, len(edges))
+			edges := numbers.edges(job.DefaultBins)
+			coarse[i], fine[i] = numbers.binned(edges, crossBins), numbers.binned(edges, len(edges))
 		})
 	}
 	all.Wait()
@@ -177,9 +176,9 @@ func (c *chooser) refine(f *field, price float64) {
 	if c.s.records < enoughRecords || len(f.of.counts) <= finestBins {
 		return
 	}
-	numbers := c.s.numbers(*f)
-	edges := dataset.QuantileEdges(numbers, finestBins)
-	if gain, _ := c.model.gain(binned(numbers, edges, len(edges))); gain > price {
+	numbers := c.s.codedNumbers(*f)
+	edges := numbers.edges(finestBins)
+	if gain, _ := c.model.gain(numbers.binned(edges, len(edges))); gain > price {
 		f.Bins = finestBins
 	}
 }

@@ -3,6 +3,8 @@ package draft
 import (
 	"math"
 	"slices"
+
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // coded has a number below values for every record of the sample: its category, bin or combination.
@@ -41,6 +43,35 @@ func renumbered(n, bound int, value func(i int) int) coded {
 		c.codes[i] = *code - 1
 	}
 	return c
+}
+
+// codedNumbers is a numeric field as its different texts and their numbers. Most recur, and are then binned only once.
+type codedNumbers struct {
+	coded
+	numbers []float64 // NaN is missing
+}
+
+func (s *sample) codedNumbers(f field) codedNumbers {
+	a := codedNumbers{coded: f.of.coded.at(s.rows)}
+	for i, code := range a.codes {
+		if int(code) == len(a.numbers) {
+			a.numbers = append(a.numbers, f.of.amount(f.of.texts[s.rows[i]]))
+		}
+	}
+	return a
+}
+
+func (a codedNumbers) edges(bins int) []float32 {
+	return dataset.QuantileEdgesOfCounts(a.numbers, a.sizes(), bins)
+}
+
+func (a codedNumbers) binned(edges []float32, bins int) coded {
+	ofNumber := binned(a.numbers, edges, bins)
+	all := coded{make([]int32, len(a.codes)), ofNumber.values}
+	for i, code := range a.codes {
+		all.codes[i] = ofNumber.codes[code]
+	}
+	return all
 }
 
 // binned cuts numbers into bins as a cross does that has so many: by merging those of the field.
