@@ -71,7 +71,8 @@ type Set struct {
 	recalled  bool
 	// recognizes says that scored records are compared with those that the model has learned.
 	recognizes bool
-	enough     int // see OpenSome; 0: all rows
+	enough     int   // see Excerpt.Rows; 0: all rows
+	wholeUpTo  int64 // see Excerpt
 
 	// What follows is nil unless the set is of a Pass. told is what its index says.
 	parked     *source.Parked
@@ -97,6 +98,10 @@ func Open(ctx context.Context, d job.Data, log *slog.Logger) (*Set, error) {
 
 // openIdentified is Open with one way to identify the records.
 func openIdentified(ctx context.Context, d job.Data, log *slog.Logger, counted *censuses) (*Set, error) {
+	return openConfigured(ctx, d, log, func(s *Set) { s.counted = counted })
+}
+
+func openConfigured(ctx context.Context, d job.Data, log *slog.Logger, configure func(*Set)) (*Set, error) {
 	s, sources, err := prepare(ctx, d, false, true, trainingTolerance(ctx), log)
 	if err != nil {
 		return nil, err
@@ -104,7 +109,7 @@ func openIdentified(ctx context.Context, d job.Data, log *slog.Logger, counted *
 	if err := s.checkPresent(ctx, sources); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	s.counted = counted
+	configure(s)
 	if err := s.readVectors(ctx, d); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

@@ -31,6 +31,9 @@ func (s *Set) indexAll(ctx context.Context, sources map[string][]source.Source, 
 			}
 		}
 	}
+	if s.enough > 0 { // the training has checked all records
+		return nil
+	}
 	s.noteRepeated(sources)
 	s.noteLacks(lacksOf(sources["train"]))
 	return source.CheckSeen("train", sources["train"], s.schema)
@@ -75,7 +78,11 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 }
 
 func (s *Set) indexUnits(ctx context.Context, units []*unit, faults *faultLog) error {
-	if s.enough > 0 {
+	var records int64
+	for _, u := range units {
+		records += int64(u.Records)
+	}
+	if s.enough > 0 && records > s.wholeUpTo {
 		return s.indexSome(ctx, units, faults)
 	}
 	runs := 2 * runtime.GOMAXPROCS(0)

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
@@ -113,31 +112,4 @@ func (s *Set) recall(files []source.Source, units []*unit) bool {
 	}
 	s.found.Labelled, s.recalled = true, true
 	return true
-}
-
-// OpenSome is OpenScoring of a split of which about so many rows are enough. They come from units that are drawn
-// at random, the same every time.
-func (v Inventory) OpenSome(ctx context.Context, d job.Data, split string, rows int, log *slog.Logger) (*Set, error) {
-	if d.ChoosesIdentity() && d.Identity.Chosen == "" { // which takes all records
-		return openChoosing(ctx, d, split, schema.AnyFormat, log)
-	}
-	return openScoring(ctx, d, split, schema.AnyFormat, log, func(s *Set) { s.inventory, s.glanced, s.enough = v, true, rows })
-}
-
-// indexSome indexes sampleUnits at a time, until they have enough rows. The others keep none.
-func (s *Set) indexSome(ctx context.Context, units []*unit, faults *faultLog) error {
-	for next, rows := 0, 0; next < len(units) && rows < s.enough; {
-		var wave []*unit
-		for ; next < len(units) && len(wave) < sampleUnits; next++ {
-			wave = append(wave, units[random.Permute(0, uint64(len(units)), uint64(next))])
-		}
-		slices.SortFunc(wave, func(a, b *unit) int { return a.number - b.number })
-		if err := s.indexWave(ctx, wave, 1, faults); err != nil {
-			return err
-		}
-		for _, u := range wave {
-			rows += u.rows
-		}
-	}
-	return nil
 }

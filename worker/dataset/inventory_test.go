@@ -100,3 +100,29 @@ func TestASoleWorkerDecodesItsRecordsOnce(t *testing.T) {
 		t.Errorf("%d units were decoded again: %v", s.cache.misses.Load(), err)
 	}
 }
+
+func TestAnExcerptReadsAPartOfLargeDataOnly(t *testing.T) {
+	const units = 40
+	d := filesOf(t, "csv", map[string]string{"train.csv": "label,a,b\n" + lines(units*8192, func(i int) string { return fmt.Sprintf("1,u%d,v\n", i) })})
+	d.Holdout = &job.Holdout{Valid: 0.1}
+	d.Identity.Chosen = job.ByContent
+	whole := open(t, d)
+	for limit, want := range map[int64]int{units * 8192: units, units*8192 - 1: sampleUnits} {
+		s, err := Excerpt{Rows: 1000, WholeUpTo: limit}.Open(t.Context(), d, quiet())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		for name, all := range whole.splits {
+			read := s.splits[name].units
+			if len(read) != want {
+				t.Errorf("with a limit of %d, %s has %d units, want %d", limit, name, len(read), want)
+			}
+			for _, u := range read {
+				if u.sum != all.units[u.number].sum {
+					t.Errorf("unit %d of %s has other records than in the whole data", u.number, name)
+				}
+			}
+		}
+	}
+}

@@ -167,7 +167,7 @@ func (c *candidates) newTeacher(ctx context.Context, m *full) (*distill.Teacher,
 
 // newTeacher reads the lessons of the measured model, or those of the final one, which are the records of its final stage.
 func (m *full) newTeacher(ctx context.Context, final bool, recalled *recall) (t *distill.Teacher, err error) {
-	data, err := dataset.Open(dataset.Proven(ctx), m.data, quiet)
+	data, err := m.excerpt(ctx).Open(dataset.Proven(ctx), m.data, quiet)
 	if err != nil {
 		return nil, fmt.Errorf("the search of a budget reads the job's data: %w", err)
 	}

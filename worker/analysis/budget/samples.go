@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
@@ -48,6 +49,14 @@ func (s *samples) has(split string) bool { return s.data.Has(split) && !slices.C
 // quiet is the log of reading the data: training has logged it all.
 var quiet = slog.New(slog.DiscardHandler)
 
+// A split in files of more than wholeRecords is read only until it has given excerptRecords. That is more than the lessons
+// or the judge take.
+const wholeRecords, excerptRecords = 1 << 22, 200_000
+
+func (s *samples) excerpt(ctx context.Context) dataset.Excerpt {
+	return dataset.Excerpt{Inventory: dataset.FindInventory(ctx, s.data, client.Build()), Rows: excerptRecords, WholeUpTo: wholeRecords}
+}
+
 // records reads a sample of the first of some splits that the job has, or else of its training records, and names that split.
 func (s *samples) records(ctx context.Context, most int64, splits ...string) (*probe.Records, string, error) {
 	split := append(slices.DeleteFunc(splits, func(name string) bool { return !s.has(name) }), "train")[0]
@@ -55,7 +64,7 @@ func (s *samples) records(ctx context.Context, most int64, splits ...string) (*p
 	if r := s.read[key]; r != nil {
 		return r, split, nil
 	}
-	data, err := dataset.OpenScoring(ctx, s.data, split, quiet)
+	data, err := s.excerpt(ctx).OpenScoring(ctx, s.data, split, quiet)
 	if err != nil {
 		return nil, "", fmt.Errorf("a budget is measured on the %s split: %w", split, err)
 	}
