@@ -17,6 +17,8 @@ import (
 type adapter struct {
 	state   *fsm.State
 	metrics *Metrics
+	// commands is the log, for readCommands.
+	commands raft.LogStore
 	// dir is Config.Dir.
 	dir string
 	// restore is Config.Load.
@@ -40,7 +42,7 @@ type adapter struct {
 	pace func(sink raft.SnapshotSink) (w io.Writer, done func())
 	// leads reports whether this replica leads now.
 	leads func() bool
-	// onBroken learns why a snapshot could not be loaded.
+	// onBroken learns why a snapshot could not be loaded, or a command not be read.
 	onBroken func(error)
 
 	// beforeLoad, of tests, is called before a snapshot is read.
@@ -67,7 +69,11 @@ func (a *adapter) ApplyBatch(logs []*raft.Log) []any {
 	start := time.Now()
 	a.onCommitted(logs[len(logs)-1].Index)
 	results := make([]any, len(logs))
+	err := readCommands(a.commands, logs)
 	a.mu.Lock()
+	if err != nil {
+		a.giveUp(err)
+	}
 	// A leader owes answers.
 	for a.load != nil && (a.leads() || a.load.bytes > backlogMax) {
 		a.awaitLoad()
@@ -80,7 +86,7 @@ func (a *adapter) ApplyBatch(logs []*raft.Log) []any {
 		case a.broken:
 			results[i] = queued{}
 		case a.load != nil:
-			a.load.backlog = append(a.load.backlog, l)
+			a.load.backlog = append(a.load.backlog, &raft.Log{Index: l.Index, Term: l.Term, Type: l.Type})
 			a.load.bytes += int64(len(l.Data))
 			results[i] = queued{}
 		default:
@@ -92,6 +98,14 @@ func (a *adapter) ApplyBatch(logs []*raft.Log) []any {
 	a.metrics.ApplySeconds.Add(time.Since(start).Seconds())
 	a.onApplied()
 	return results
+}
+
+// giveUp notes that the state can no longer follow the log. It is called with mu held.
+func (a *adapter) giveUp(err error) {
+	a.broken = true
+	if !a.stopped.Load() {
+		a.onBroken(err)
+	}
 }
 
 // apply is called with mu held.

@@ -327,8 +327,8 @@ func (g *Group) close() error {
 	}
 	closeTransport(g.trans)
 	g.watchers.Wait()
+	g.adapter.wait() // it reads the log
 	err := g.store.Close()
-	g.adapter.wait()
 	g.inUse.Lock()
 	g.gone = true
 	if g.cfg.OnClose != nil {

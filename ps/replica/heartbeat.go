@@ -22,6 +22,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, q
 	if t.deposed(q.Term) {
 		return errDeposed
 	}
+	if err := readCommands(t.commands, q.Entries); err != nil {
+		return err
+	}
 	err := t.carrier.AppendEntries(id, target, q, a)
 	switch {
 	case err != nil && q.LeaderCommitIndex > 0:

@@ -29,7 +29,7 @@ type queued struct{}
 // loading is a snapshot on its way into the state machine.
 type loading struct {
 	done chan struct{}
-	// backlog are the commands committed since, next is a newer snapshot that came
+	// backlog are the commands committed since, without their data. next is a newer snapshot that came
 	// meanwhile and is loaded in its turn; the adapter's mutex guards them.
 	backlog []*raft.Log
 	bytes   int64
@@ -84,18 +84,20 @@ func (a *adapter) finish(load *loading, f *snapshotFile) {
 	defer a.mu.Unlock()
 	a.load = nil
 	if err != nil {
-		a.broken = true
 		if !errors.Is(err, ErrElsewhere) {
 			err = damaged(path, "load: %w", err)
 		}
-		if !a.stopped.Load() {
-			a.onBroken(err)
-		}
+		a.giveUp(err)
 		return
 	}
 	a.bytes.Store(0)
 	for _, l := range load.backlog {
+		if err := readCommands(a.commands, []*raft.Log{l}); err != nil {
+			a.giveUp(err)
+			return
+		}
 		a.apply(l)
+		l.Data = nil
 	}
 	a.onApplied()
 }

@@ -77,6 +77,9 @@ func (p *pipeline) rouse() {
 
 // AppendEntries sends a message of raft.
 func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, a *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if err := readCommands(p.transport.commands, q.Entries); err != nil {
+		return nil, err
+	}
 	last := <-p.turn
 	defer func() { p.turn <- last }()
 	future, err := p.send(q, a)

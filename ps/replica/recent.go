@@ -18,8 +18,6 @@ type recent struct {
 	raft.LogStore
 	most    int           // entries that are kept
 	applied func() uint64 // the newest entry that needs not be read to be applied
-	// beforeRead, unless it is nil, is called before an entry is read from the disk.
-	beforeRead func(index uint64)
 
 	// mu guards what follows.
 	mu    sync.Mutex
@@ -39,15 +37,16 @@ func (c *recent) IsMonotonic() bool {
 	return ok && m.IsMonotonic()
 }
 
-// GetLog returns an entry, whose data must not be changed.
+// GetLog returns an entry, whose data must not be changed. A command that is far ahead of its turn has none: see readCommands.
 func (c *recent) GetLog(index uint64, l *raft.Log) error {
 	if c.find(index, l) {
 		return nil
 	}
-	if c.beforeRead != nil {
-		c.beforeRead(index)
+	err := c.LogStore.GetLog(index, l)
+	if l.Type == raft.LogCommand && index > c.applied()+replayAhead {
+		l.Data = nil
 	}
-	return c.LogStore.GetLog(index, l)
+	return err
 }
 
 func (c *recent) find(index uint64, l *raft.Log) (found bool) {

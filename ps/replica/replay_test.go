@@ -1,59 +1,46 @@
 package replica
 
 import (
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/raft"
 )
 
-// watchedDisk shows which entries are read.
-type watchedDisk struct {
-	Disk
-	onRead func(index uint64)
+func TestCommandsAheadOfTheirTurnAreReadAgain(t *testing.T) {
+	t.Parallel()
+	disk := raft.NewInmemStore()
+	log := &recent{LogStore: disk, applied: func() uint64 { return 0 }}
+	for _, index := range []uint64{replayAhead, replayAhead + 1} {
+		if err := disk.StoreLog(&raft.Log{Index: index, Term: 2, Data: []byte("push")}); err != nil {
+			t.Fatal(err)
+		}
+		var l raft.Log
+		if err := log.GetLog(index, &l); err != nil || (l.Data == nil) != (index > replayAhead) {
+			t.Errorf("entry %d is queued with the data %q: %v", index, l.Data, err)
+		}
+		if err := readCommands(disk, []*raft.Log{&l}); err != nil || string(l.Data) != "push" {
+			t.Errorf("entry %d is used with the data %q: %v", index, l.Data, err)
+		}
+	}
+	for _, gone := range []*raft.Log{{Index: replayAhead, Term: 1}, {Index: 1, Term: 2}} {
+		if err := readCommands(disk, []*raft.Log{gone}); err == nil {
+			t.Errorf("entry %d of term %d has got the data %q", gone.Index, gone.Term, gone.Data)
+		}
+	}
 }
 
-func (d watchedDisk) GetLog(index uint64, l *raft.Log) error {
-	d.onRead(index)
-	return d.Disk.GetLog(index, l)
-}
-
-func TestSoleMemberDoesNotReadItsWholeLogAheadOfTheReplay(t *testing.T) {
+// With one of two replicas behind, the leader commits nothing until it has sent its log, of which it has applied nothing.
+func TestALongLogIsSentAndReplayedAfterARestart(t *testing.T) {
 	t.Parallel()
 	const steps, rows = 4 * replayAhead, 2
-	c, disk := newCluster(t, 1), Disk(memDisk{raft.NewInmemStore()})
-	c.openLog = func(int, string) Disk { return disk }
-	c.memory()
+	c := newCluster(t, 3)
+	c.tcp()
 	c.push([][]byte{configureCommand()})
+	c.close(2)
 	c.train(1, steps, rows)
 	c.close(0)
-
-	// The state machine stops at its first entry, and the reader is not ahead before that.
-	var read atomic.Uint64
-	applying, goOn := make(chan struct{}), make(chan struct{})
-	hold, release := sync.OnceFunc(func() { close(applying); <-goOn }), sync.OnceFunc(func() { close(goOn) })
-	defer release()
-	c.tune = func(_ int, cfg *Config) { cfg.OnApply = func(uint64, uint64, []byte) { hold() } }
-	g := newGroup(c.config(0).withDefaults())
-	err := g.start(watchedDisk{disk, func(index uint64) {
-		if !g.store.serving.Load() {
-			return
-		}
-		if read.Store(index); index == replayAhead {
-			<-applying
-		}
-	}}, newTransport(unpiped{c.inmem[0]}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.groups[0] = g
-	limit := func() uint64 { return g.trans.committed.Load() + replayAhead }
-	<-applying
-	eventually(t, "entries are read ahead", func() bool { return read.Load() >= limit() })
-	if n := read.Load(); n > limit() {
-		t.Errorf("entry %d was read, want none beyond %d", n, limit())
-	}
-	release()
+	c.close(1)
+	c.open(0)
+	c.open(2)
 	c.settled(steps, rows)
 }

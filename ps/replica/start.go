@@ -50,7 +50,8 @@ func (g *Group) start(d Disk, trans *transport) (err error) {
 		g.setConfiguration(n.ConfigurationIndex, n.Configuration)
 	}
 	conf := g.raftConfig()
-	logs := &recent{LogStore: g.store, most: g.cfg.CachedEntries, applied: trans.committed.Load, beforeRead: g.paceReplay}
+	logs := &recent{LogStore: g.store, most: g.cfg.CachedEntries, applied: trans.committed.Load}
+	trans.commands, g.adapter.commands = g.store, g.store
 	formed, err := g.form(conf, logs)
 	if err != nil {
 		return err
@@ -80,22 +81,6 @@ func (g *Group) start(d Disk, trans *transport) (err error) {
 		g.watchers.Go(g.standFirst)
 	}
 	return nil
-}
-
-// replayAhead is how many entries may be read before their turn while a log is replayed.
-const replayAhead = 64
-
-// paceReplay delays the reading of an entry that is far ahead of the state machine, until that has done its current work.
-// Raft would otherwise queue 2,048 entries in memory, which are up to 512 MiB for each group. Waiting holds up raft's main
-// loop, so it is only for a group without other members.
-func (g *Group) paceReplay(index uint64) {
-	select {
-	case <-g.ready:
-		if index > g.trans.committed.Load()+replayAhead && g.sole() {
-			g.adapter.awaitWork()
-		}
-	default:
-	}
 }
 
 // dropStaleLog finishes what a crash in the middle of installing a snapshot

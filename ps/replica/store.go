@@ -69,7 +69,8 @@ func newStore(d Disk, dir, tailPath string, fail func(error)) (*store, error) {
 	return &store{Disk: d, dir: dir, tail: tail, opened: time.Now(), fail: fail}, nil
 }
 
-const verifyBallast = 32 << 20
+// verifyBallast is small, because a server verifies the logs of all its groups.
+const verifyBallast = 8 << 20
 
 // verify reads the whole log: every checksum, the order of the terms, that
 // nothing synced is missing at its end.

@@ -245,12 +245,13 @@ type transport struct {
 	// layer and peers are for streams of entries; nil: there are none.
 	layer *layer
 	peers raft.ServerAddressProvider
-	// held, term, log, onStart and beat are set before raft is started.
-	held    held
-	term    func() uint64 // the current one of raft
-	log     *recent       // nil where layer is
-	onStart func()
-	beat    time.Duration // between two heartbeats
+	// held, term, log, commands, onStart and beat are set before raft is started.
+	held     held
+	term     func() uint64 // the current one of raft
+	log      *recent       // nil where layer is
+	commands raft.LogStore // for readCommands
+	onStart  func()
+	beat     time.Duration // between two heartbeats
 	// inbound is nil before raft is started.
 	inbound *inbound
 	// committed is the newest entry that is known to be.
