@@ -65,7 +65,7 @@ writes another point of the frontier that the run has printed.
 Quantization (docs/budgets.md): --precision int4 stores all embeddings with 4
 bits per weight. --precision FIELD=int8 applies to one field, if that field has its
 own table. With int4/dimension or int4/table, all rows share their scales, which
-saves a byte per row. --budget 10% --data train.csv chooses the precisions itself.
+saves a byte per row. --quantize-to 10% --data train.csv chooses the precisions.
 It spends the bytes where quantization would change the predictions most, so
 frequent values get more bits and rare ones may be dropped. Measure the loss in
 accuracy with fathom predict.

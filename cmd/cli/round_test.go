@@ -53,7 +53,7 @@ func TestATrainedModelIsRounded(t *testing.T) {
 		"--budget lots --split test":           "want bytes such as",
 		"--budget 1 --split test":              "the smallest forms take",
 		"--precision int1/table":               "can be followed by /dimension or /table",
-		"--split test":                         "need --budget",
+		"--split test":                         "need --quantize-to",
 		"--precision int5":                     `"int5" is not accepted`,
 		"--precision nothing=int4":             `no field "nothing"`,
 		"--precision int4 --since x":           "compare it with --since afterwards",
