@@ -151,6 +151,16 @@ func AtLeast(s *proto.JobStatus) string {
 	return ""
 }
 
+// TimeLeft says how long the steps will take. With early stopping, it is a range from the earliest end to the last epoch.
+func TimeLeft(s *proto.JobStatus) string {
+	least := s.GetEtaSeconds()
+	if s.GetEarliestEnd() <= s.GetStep() || s.GetEarliestEnd() >= s.GetSteps() {
+		return show.Seconds(least)
+	}
+	most := least * float64(s.GetSteps()-s.GetStep()) / float64(s.GetEarliestEnd()-s.GetStep())
+	return show.Seconds(least) + " to " + show.Seconds(most)
+}
+
 // Fraction is how much of Steps is done, between 0 and 1.
 func Fraction(s *proto.JobStatus) float64 {
 	made, of := Steps(s)

@@ -92,7 +92,7 @@ func Lines(s *proto.JobStatus, restarts map[string]int, width int) []string {
 		facts = append(facts, show.Rate(s.GetSamplesPerSecond())+" samples/s")
 	}
 	if s.GetEtaSeconds() > 0 {
-		facts = append(facts, report.AtLeast(s)+show.Seconds(s.GetEtaSeconds())+" left")
+		facts = append(facts, report.TimeLeft(s)+" left")
 	}
 	if s.GetLoss() > 0 {
 		facts = append(facts, fmt.Sprintf("loss %.4f", s.GetLoss()))

@@ -118,10 +118,16 @@ func eventText(e event) string {
 		}
 	}
 	made, of := report.Steps(s)
-	text := fmt.Sprintf("training: %s, step %d%s%d (%.0f%%), %s samples/s",
-		epoch(s), made, outOf(s), of, 100*report.Fraction(s), show.Rate(s.GetSamplesPerSecond()))
+	if made == of && of > 0 && s.GetFinalStage() != nil && s.GetDetail() != "" && !namesEpoch(s) {
+		return "after the training: " + s.GetDetail()
+	}
+	steps := fmt.Sprintf("%d/%d (%.0f%%)", made, of, 100*report.Fraction(s))
+	if s.GetEarliestEnd() > 0 { // the total is open
+		steps = fmt.Sprint(made)
+	}
+	text := fmt.Sprintf("training: %s, step %s, %s samples/s", epoch(s), steps, show.Rate(s.GetSamplesPerSecond()))
 	if s.GetEtaSeconds() > 0 {
-		text += ", " + report.AtLeast(s) + show.Seconds(s.GetEtaSeconds()) + " left"
+		text += ", " + report.TimeLeft(s) + " left"
 	}
 	if s.GetLoss() > 0 {
 		text += fmt.Sprintf(", loss %.4f", s.GetLoss())

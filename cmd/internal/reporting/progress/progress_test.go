@@ -150,7 +150,7 @@ func TestEarlyStoppingLeavesTheEndOpen(t *testing.T) {
 	t.Parallel()
 	s := &proto.JobStatus{Phase: proto.Phase_PHASE_TRAINING, Epoch: 2, Epochs: 50, Step: 150, Steps: 5000, EarliestEnd: 300,
 		SamplesPerSecond: 10, EtaSeconds: 12, Detail: "epoch 2 of at most 50"}
-	const want = "training: epoch 2 of at most 50, step 150 of at least 300 (50%), 10 samples/s, at least 12.0s left"
+	const want = "training: epoch 2 of at most 50, step 150, 10 samples/s, 12.0s to 6m28s left"
 	if got := eventText(event{kind: eventProgress, status: s}); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
