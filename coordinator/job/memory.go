@@ -40,6 +40,8 @@ const (
 	waitingBytes = 29
 	// idleBytes is the program with the spare room of its tables, and logBytes what replicas keep of their logs besides.
 	idleBytes, logBytes = 96 << 20, 32 << 20
+	// furtherLogBytes is what each replica beyond the first leastShards of a server takes while it catches up after a restart.
+	furtherLogBytes = 16 << 20
 	// stepCopies is how many times the bytes of a step a server holds in pulls, pushes and garbage. Replicas hold twice as many.
 	stepCopies = 8
 	// processBytesMax was measured with 80,000 new rows of 17 weights in each step. Larger steps are spread over more servers.
@@ -142,10 +144,12 @@ func (j *Job) processBytes(tables []Table, dense []Dense, shards, servers int) i
 		step += 4 * int64(d.Size)
 	}
 	bytes := stepCopies * j.ofServer(step, shards, servers)
-	if j.Spec.Cluster.Replicas > 1 {
+	var furtherLogs int64
+	if replicas := j.Spec.Cluster.Replicas; replicas > 1 {
 		bytes = 2*bytes + logBytes
+		furtherLogs = int64(max(0, min(shards, shards*replicas/max(1, servers))-leastShards))
 	}
-	return min(idleBytes+bytes, processBytesMax)
+	return min(idleBytes+bytes, processBytesMax) + furtherLogs*min(furtherLogBytes, stepCopies*step)
 }
 
 // rowBytes is what a row of a table takes on a server.
