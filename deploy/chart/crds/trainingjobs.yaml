@@ -2171,7 +2171,8 @@ spec:
                   embedding_dim:
                     description: 'The embedding dimension: the length of the vector
                       that represents one value of a field (all models except `lr`).
-                      `ffm` learns one such vector for each of the other fields.'
+                      `ffm` learns one such vector for each of the other fields. The
+                      default of `two_tower` is 64.'
                     maximum: 1024
                     minimum: 0
                     type: integer
