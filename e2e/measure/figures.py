@@ -134,8 +134,8 @@ def serving(sh: Shell) -> Iterator[Result]:
 
 def failures(sh: Shell) -> Iterator[Result]:
     sh("fathom init --example quickstart")
-    for fault, flags in ("is killed", "--faults 6"), ("stops responding", "--faults 2 --hang 30s"):
-        command = f"fathom chaos quickstart.yaml --leaders {flags} --set data.synthetic.train_rows=500000"
+    for fault, flags in ("is killed", ""), ("stops responding", " --hang 5s"):
+        command = f"fathom chaos quickstart.yaml --leaders --faults 12{flags} --set data.synthetic.train_rows=3000000"
         r = json.loads(sh(f"{command} -o json"))
         pauses = [one.get("recovery_seconds", 0) for one in r["faults"] if one["made"]]
         told = {"median pause, s": float(median(pauses)) or "under 0.2", "longest pause, s": float(max(pauses)) or "under 0.2"}
@@ -157,5 +157,5 @@ TIMED = (*RACES, processes, threads.threads, onnxruntime, serving, failures, lar
 UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
 INPUTS = (containers.containers, new_items.new_items)
 SEARCHES = (shapes, autoint)
-LONG = (life.life, long_tail.ten_million)
+LONG = (life.life, long_tail.ten_million, long_tail.hundred_million)
 FIGURES = {measure.__name__: measure for measure in (*UNTIMED, *INPUTS, *SEARCHES, *LONG, loop.news, loop.age, *TIMED)}

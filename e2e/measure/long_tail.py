@@ -1,4 +1,4 @@
-"""Jobs of fathom init on ten million records in part files, most of whose ids are too rare for a row."""
+"""Jobs of fathom init on ten and a hundred million records in part files, most of whose ids are too rare for a row."""
 
 import contextlib
 import json
@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import pyarrow.parquet as pq
 from large import Look, capped
@@ -130,3 +131,18 @@ def ten_million(sh: Shell) -> Iterator[Result]:
         raise SystemExit(f"the run on three servers has met {faults.done} of 4 faults, or has another model")
     yield train(sh, "unedited, with `min_count: 5`", ONE_EPOCH, "unedited")
     yield train(sh, "its update", "fathom run today.parquet --from=unedited", "unedited-next")
+
+
+def hundred_million(sh: Shell) -> Iterator[Result]:
+    generate(sh, 100_000_000, ids=3, numbers=1)
+    rows = {
+        "first": train(sh, "with `--budget auto`", "fathom run job.yaml --budget=auto", "first"),
+        "next": train(sh, "its update", "fathom run today.parquet --from=first", "next"),
+    }
+    records = json.loads(pd.read_parquet(sh.work / TEST, dtype_backend="pyarrow")[:100].drop(columns="label").to_json(orient="records"))
+    for model, row in rows.items():
+        with sh.serving(f"--model={model}") as server:
+            served = np.array(server.post("predict", {"records": records})["predictions"], np.float32)
+            if (served != sh.predictions(model, TEST)[:100].astype(np.float32)).any():
+                raise SystemExit("fathom serve and fathom predict give different scores")
+            yield row | {"MB served": round(server.resident_megabytes())}

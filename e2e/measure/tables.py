@@ -113,6 +113,12 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
             *(f"{r['CPU s']:.0f}" for r in race),
         ],
         ["the AUC of those trainings", "tuned PyTorch", *(f"{r['test AUC']:.3f}" for r in race)],
+        [
+            "[MB of the parameter server for 100 million generated records](docs/benchmarks.md#large-tables)",
+            "",
+            str(rows["hundred_million"][0]["peak of a server, MB"]),
+            "",
+        ],
     ]
     for row in rows["failures"]:
         pause = row["longest pause, s"]
