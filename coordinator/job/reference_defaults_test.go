@@ -33,7 +33,8 @@ func TestTheDefaultsOfTheReferenceAreThoseOfResolvedJobs(t *testing.T) {
 			if isZero(v) && v.Kind() != reflect.Bool {
 				return
 			}
-			told, got := defaultText(path), fmt.Sprint(v.Interface())
+			told := defaultText(path)
+			got := fmt.Sprint(v.Interface())
 			plain := plainDefault.MatchString(told)
 			if plain {
 				compared++

@@ -143,7 +143,7 @@ func (t *Table) pack(stored, row []float32, stream uint64) {
 	if wide() && len(row) <= wideFloats {
 		done := packWide(&stored[:t.rowFloats][0], &row[:t.wholeFloats][0], t.runs, stream, len(row))
 		if done > 0 {
-		copy(stored[len(stored)-len(row)+done:], row[done:])
+			copy(stored[len(stored)-len(row)+done:], row[done:])
 			return
 		}
 	}

@@ -129,7 +129,8 @@ type keySorter struct {
 // few keys out of order if they are hashes, and an insertion sort moves these.
 func (d *keySorter) sort(entries []entry) []entry {
 	d.sorted = grow(d.sorted, len(entries))
-	low, high := ^shard.Key(0), shard.Key(0)
+	low := ^shard.Key(0)
+	high := shard.Key(0)
 	for _, e := range entries {
 		low, high = min(low, e.key), max(high, e.key)
 	}

@@ -77,7 +77,8 @@ func (t *Trainer) settled(table int, step uint64) bool {
 
 // pullSettled is pullTraining that answers for the known rowless values itself, and notes further ones.
 func (p *pipeline) pullSettled(ctx context.Context, b *bundle, dense [][]float32) error {
-	set, rows := b.slots[0].dense, b.request()
+	set := b.slots[0].dense
+	rows := b.request()
 	known := p.rowless
 	if known == nil || b.slots[0].records.found != notKept {
 		return p.pullTraining(ctx, set, rows, dense)

@@ -137,7 +137,8 @@ func (r *Regression) derive() {
 	if r.target.Squares {
 		for i := range r.Records {
 			of, w := &r.Records[i], weights[i]
-			of.Residual, of.Curvature = w*(labels[i]-float32(of.Logit/4)), w/4
+			of.Residual = w * (labels[i] - float32(of.Logit/4))
+			of.Curvature = w / 4
 		}
 		return
 	}
