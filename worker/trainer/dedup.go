@@ -132,7 +132,8 @@ func (d *keySorter) sort(entries []entry) []entry {
 	low := ^shard.Key(0)
 	high := shard.Key(0)
 	for _, e := range entries {
-		low, high = min(low, e.key), max(high, e.key)
+		low = min(low, e.key)
+		high = max(high, e.key)
 	}
 	width := bits.Len(uint(len(entries) * 3 / 2))
 	shift := max(0, bits.Len64(uint64(high-low))-width) & 63

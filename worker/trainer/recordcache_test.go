@@ -9,7 +9,8 @@ import (
 	"github.com/fathom-train/fathom/worker/trainer"
 )
 
-const shopIDs = "spec.data.fields=[{name: shop}]"
+// With a min_count, most shops get a row, some values of noise do, and no id does.
+const shopIDs = "spec.data.fields=[{name: shop}, {name: noise}, {name: id}]"
 
 // epochsWith returns the validations and the hash of a training. It makes a Trainer for every epoch, as a worker does.
 func epochsWith(t *testing.T, cache *trainer.RecordCache, sets []string) (outcome string, c *cluster) {
@@ -47,6 +48,8 @@ func TestCachedRecordsGiveTheSameModel(t *testing.T) {
 		{shopIDs, "spec.embedding.min_count=9"},
 		{shopIDs, "spec.embedding.min_count=9", "spec.train.pipeline_depth=0", "spec.train.batch_size=128"},
 		{shopIDs, "spec.embedding.min_count=3", "spec.train.pipeline_depth=3"},
+		{shopIDs, "spec.embedding.min_count=4", "spec.embedding.tables=shared"},
+		{shopIDs, "spec.embedding.min_count=4", "spec.embedding.expire_steps=9"},
 	} {
 		cache := new(trainer.RecordCache)
 		got, c := epochsWith(t, cache, slices.Concat(sets, more))
@@ -57,7 +60,7 @@ func TestCachedRecordsGiveTheSameModel(t *testing.T) {
 		train, _ := c.data.Split("train")
 		valid, _ := c.data.Split("valid")
 		all := train.Rows() + valid.Rows()
-		if c.job.Spec.Embedding.ExpireSteps > 0 {
+		if c.job.Spec.Embedding.ExpireSteps > 0 && more[0] == shopStatistics {
 			all = 0
 		}
 		// A lane is kept whenever it was read from the data, so few records may have been.
