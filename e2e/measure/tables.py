@@ -114,7 +114,7 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
         ],
         ["the AUC of those trainings", "tuned PyTorch", *(f"{r['test AUC']:.3f}" for r in race)],
         [
-            "[MB of the parameter server for 100 million generated records](docs/benchmarks.md#large-tables)",
+            "[MB of the parameter server for 100 million generated records of four fields](docs/benchmarks.md#large-tables)",
             "",
             str(rows["hundred_million"][0]["peak of a server, MB"]),
             "",
