@@ -37,8 +37,8 @@ func (g *Group) watchLeaving() {
 	}
 }
 
-// leaves reports whether the log says that this voter leaves, and that is not
-// known to be committed; others are the voters then.
+// leaves reports whether the log's newest configuration lacks this replica; others are its voters. Whether that is
+// committed cannot be told after a restart, so it is left to wouldBeElected.
 func (g *Group) leaves() (others []raft.Server, leaves bool) {
 	self := g.cfg.self().ID()
 	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
@@ -49,15 +49,12 @@ func (g *Group) leaves() (others []raft.Server, leaves bool) {
 			others = append(others, s)
 		}
 	}
-	for _, v := range g.Configuration().Voters {
-		leaves = leaves || v == self
-	}
-	return others, leaves
+	return others, len(others) > 0
 }
 
 // wouldBeElected asks the voters as a candidate does before it begins a term: those
-// that have a leader, or a longer log, say no. So a replica that was removed and
-// does not know it disturbs nobody.
+// that have a leader or a longer log, or know of the removal, say no. So a replica
+// whose removal is committed disturbs nobody.
 func (g *Group) wouldBeElected(voters []raft.Server) bool {
 	last, term, ok := g.lastEntry()
 	if !ok {

@@ -97,3 +97,33 @@ func TestRemovedMemberDoesNotStand(t *testing.T) {
 		t.Error("a replica would be elected although there is a leader")
 	}
 }
+
+// A leader removes itself, and crashes before it has told the only other voter. After the restart it knows of no
+// committed configuration, and has the longer log.
+func TestMemberThatLeavesElectsALeaderAfterARestart(t *testing.T) {
+	t.Parallel()
+	const rows = 10
+	c := newCluster(t, 2)
+	c.heartbeat = calm // n0 must go on leading while it is cut off
+	c.memory()
+	c.elect(0)
+	c.push([][]byte{configureCommand()})
+	c.train(1, 3, rows)
+
+	c.cut(0)
+	c.groups[0].raft.RemoveServer("n0", 0, enqueueTimeout)
+	eventually(t, "n0 has its removal in its log", func() bool {
+		_, leaves := c.groups[0].leaves()
+		return leaves
+	})
+	c.close(0)
+	c.heartbeat = 200 * time.Millisecond
+	c.reopen(1)
+	c.reopen(0)
+	eventually(t, "n1 leads alone", func() bool {
+		return c.leads(0) == 1 && slices.Equal(c.groups[1].Configuration().Voters, []string{"n1"})
+	})
+	c.close(0)
+	c.train(4, 6, rows)
+	c.settled(6, rows)
+}
