@@ -168,6 +168,7 @@ type scratch struct {
 	// sums are a band of C, terms the elements of a that are not 0 (bands.go).
 	sums  [mBlock * bandN]float32
 	terms [mBlock * panelsK / panelK]uint64
+	lists lists
 }
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}

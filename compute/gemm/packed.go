@@ -77,7 +77,7 @@ func (w *Packed) multiply(m, from, end int, a []float32, lda int, c []float32, l
 	case m == 0:
 	case k == 0:
 		e.apply(c, m, n, ldc, 0)
-	case w.bands.data != nil && (w.strips.data == nil || sparseCost(m, n, k, av) < 1):
+	case w.bands.data != nil && (w.strips.data == nil || bandCost(m, n, k, av) < 1):
 		s := scratches.Get().(*scratch)
 		defer scratches.Put(s)
 		w.bands.multiply(s, m, from, k, av, c, ldc, e)

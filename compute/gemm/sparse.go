@@ -8,7 +8,7 @@ import (
 )
 
 // Behind ReLU and dropout half of the values, or more, are 0, and so are their gradients. The terms of these
-// are left out (bands.go), with the same bits. This file decides where that pays.
+// are left out (bands.go, lists.go), with the same bits. This file decides where that pays.
 
 // Products with fewer rows or terms spend more on packing than they can save.
 const (
@@ -16,33 +16,50 @@ const (
 	sparseK = panelK
 )
 
-// sparseCost estimates the time of a product without the zeros of A [m, k], as a share of that with them.
-func sparseCost(m, n, k int, a operand) float32 {
+// density estimates the share of the elements of A [m, k] that are not 0.
+func density(m, k int, a operand) float32 {
 	const samples = 64
-	if !kernel.SIMD() || a.round || n < bandN/2 || k < sparseK {
-		return 1
-	}
 	terms := 0
 	for i := range samples {
-		if a.data[i*m/samples*a.row+i*7919%k*a.col] != 0 {
+		if a.data[i*m/samples*a.row+int(uint32(i*7919)%uint32(k))*a.col] != 0 {
 			terms++
 		}
+	}
+	return float32(terms) / samples
+}
+
+// sparseCost estimates the time of multiplySparse, as a share of that of a product with the zeros of A [m, k].
+func sparseCost(m, n, k int, a operand) float32 {
+	if wide() {
+		return listCost(m, n, k, a)
+	}
+	return bandCost(m, n, k, a)
+}
+
+// bandCost is sparseCost for bands.
+func bandCost(m, n, k int, a operand) float32 {
+	if !kernel.SIMD() || a.round || n < bandN/2 || k < sparseK {
+		return 1
 	}
 	// A row has a cost without any term (BenchmarkSparse).
 	row, term := float32(0.15), float32(termCost)
 	if wide() { // its tiles are twice as fast, but the first cache is not
 		row, term = 0.2, 1.3
 	}
-	return (row + float32(term*float32(terms)/samples)) * float32(bandsOf(n)*bandN) / float32(n)
+	return (row + float32(term*density(m, k, a))) * float32(bandsOf(n)*bandN) / float32(n)
 }
 
-// skipsZeros reports whether multiplySparse pays. With few rows, the 512-bit tiles save themselves the packing of B.
+// skipsZeros reports whether multiplySparse pays.
 func skipsZeros(m, n, k int, a operand) bool {
-	return m >= sparseM && (!wide() || m > wideDirect && k > wideDirect) && sparseCost(m, n, k, a) < 1
+	return m >= sparseM && sparseCost(m, n, k, a) < 1
 }
 
 // multiplySparse is multiply without the zeros of A.
 func multiplySparse(s *scratch, m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, e Epilogue, j0 int) {
+	if wide() {
+		multiplyListed(s, m, n, k, a, b, c, ldc, accumulate, e, j0)
+		return
+	}
 	const columns = (len(s.b) - bandN) / (panelsK * bandN) * bandN
 	for j := 0; j < n; j += columns {
 		nb := min(columns, n-j)

@@ -27,7 +27,8 @@ func TestProductsWithoutTheirZerosHaveTheSameBits(t *testing.T) {
 			t.Fatal(err)
 		}
 		if wide() {
-			checkWithoutZeros(t, [][3]int{{131, 80, 129}, {250, 75, 140}, {141, 159, 515}, {130, 1100, 130}, {79, 133, 257}})
+			checkWithoutZeros(t, [][3]int{{131, 80, 129}, {250, 75, 140}, {141, 159, 515}, {130, 1100, 130},
+				{150, 64, 64}, {64, 128, 252}, {40, 200, 70}, {33, 256, 65}, {35, 305, 79}, {65, 390, 252}, {79, 133, 257}})
 		} else if kernel.SIMD() {
 			checkWithoutZeros(t, [][3]int{{33, 80, 64}, {125, 75, 70}, {77, 159, 515}, {32, 1100, 65}, {79, 37, 257}})
 		}
@@ -57,12 +58,12 @@ func checkWithoutZeros(t *testing.T, shapes [][3]int) {
 			spoil(rng, b, 1, []float32{0x1p-80, -0x1p-80})
 		}
 		inB := s == shapes[len(shapes)-1]
-		thinOut(rng, map[bool][]float32{false: a, true: b}[inB], 0.8)
+		thinOut(rng, map[bool][]float32{false: a, true: b}[inB], 0.85)
 		av, bv := view("A", transA, m, k, a, lda), view("B", transB, k, n, b, ldb)
 		if inB != turns(m, n, k, av, bv) || !inB && !skipsZeros(m, n, k, av) {
 			t.Fatalf("%v: the zeros are not left out", s)
 		}
-		got, accumulate := matrix(rng, m, n, n+2), round >= 20 && !inB
+		got, accumulate := matrix(rng, m, n, n+2), round >= 4*len(shapes) && !inB
 		thinOut(rng, got, 0.5)
 		want := slices.Clone(got)
 		reference(transA, transB, m, n, k, a, lda, b, ldb, want, n+2, accumulate)

@@ -37,3 +37,19 @@ func copyColumns(dst *float32, width int, src *float32, stride, k int, mask uint
 //
 //go:noescape
 func panelWide(pairs int, a *float32, terms *uint64, there, always uint64, b, sums, ahead *float32, stride int)
+
+// listTerms lists the terms of rows of A, of k elements each.
+//
+//go:noescape
+func listTerms(l *lists, a *float32, lda, rows, k int)
+
+// addListed computes the listed rows of C, or with load adds to them. It stops before a row that would get a -0 or a NaN,
+// and returns how many it has stored.
+//
+//go:noescape
+func addListed(l *lists, b, c *float32, ldc, rows int, load bool) int
+
+// copyListed packs k rows of B, and reports whether the sums of their columns are finite.
+//
+//go:noescape
+func copyListed(l *lists, dst, b *float32, ldb, k int) bool

@@ -27,3 +27,15 @@ func tileThin(rows, k int, a *float32, row int, b *float32, ldb int, rest *float
 func panelWide(pairs int, a *float32, terms *uint64, there, always uint64, b, sums, ahead *float32, stride int) {
 	panic(noVector)
 }
+
+func listTerms(l *lists, a *float32, lda, rows, k int) {
+	panic(noVector)
+}
+
+func addListed(l *lists, b, c *float32, ldc, rows int, load bool) int {
+	panic(noVector)
+}
+
+func copyListed(l *lists, dst, b *float32, ldb, k int) bool {
+	panic(noVector)
+}
