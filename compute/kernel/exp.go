@@ -78,7 +78,7 @@ func ExpSlice(dst, x []float32) {
 	i := 0
 	if wide() && len(x) >= 2*vector {
 		i = len(x) &^ (2*vector - 1)
-		expVector512(&dst[0], &x[0], i)
+		expVector512(&dst[0], &x[0], i, false)
 	}
 	if n := (len(x) - i) &^ (vector - 1); SIMD() && n > 0 {
 		expVector(&dst[i], &x[i], n)
@@ -106,9 +106,13 @@ func TanhSlice(dst, x []float32) {
 func SigmoidSlice(dst, x []float32) {
 	check("SigmoidSlice", len(dst), len(x))
 	i := 0
-	if SIMD() && len(x) >= 8 {
-		i = len(x) &^ 7
-		sigmoidVector(&dst[0], &x[0], i)
+	if wide() && len(x) >= 16 {
+		i = len(x) &^ 15
+		expVector512(&dst[0], &x[0], i, true)
+	}
+	if n := (len(x) - i) &^ 7; SIMD() && n > 0 {
+		sigmoidVector(&dst[i], &x[i], n)
+		i += n
 	}
 	for ; i < len(x); i++ {
 		dst[i] = Sigmoid(x[i])

@@ -30,11 +30,11 @@ GLOBL wideExp<>(SB), RODATA|NOPTR, $144
 	VADDPD c, Z4, Z4  \
 	VADDPD c, Z5, Z5
 
-// func expVector512(dst, x *float32, n int)
+// func expVector512(dst, x *float32, n int, sigmoid bool)
 //
-// It is expVector with twice as many elements in a register: the same
+// It is expVector or sigmoidVector with twice as many elements in a register: the same
 // operations in the same order.
-TEXT ·expVector512(SB), NOSPLIT, $0-24
+TEXT ·expVector512(SB), NOSPLIT, $0-25
 	MOVQ dst+0(FP), DI
 	MOVQ x+8(FP), SI
 	MOVQ n+16(FP), CX
@@ -56,10 +56,15 @@ TEXT ·expVector512(SB), NOSPLIT, $0-24
 	VBROADCASTSD wideExp<>+112(SB), Z23
 	VBROADCASTSD wideExp<>+120(SB), Z24
 	VBROADCASTSD wideExp<>+128(SB), Z25
+	MOVBQZX      sigmoid+24(FP), AX
+	SHLQ         $63, AX
+	VPBROADCASTQ AX, Z26 // flips the sign for the sigmoid
 
 wideexp:
 	VCVTPS2PD (SI), Z0
 	VCVTPS2PD 32(SI), Z1
+	VPXORQ    Z26, Z0, Z0
+	VPXORQ    Z26, Z1, Z1
 
 	// Bounded, the constant first: a NaN passes.
 	VMINPD Z0, Z8, Z0
@@ -107,6 +112,14 @@ wideexp:
 	VMULPD Z6, Z4, Z4
 	VMULPD Z7, Z5, Z5
 
+	TESTQ  AX, AX
+	JZ     round
+	VADDPD Z14, Z4, Z4
+	VADDPD Z14, Z5, Z5
+	VDIVPD Z4, Z14, Z4
+	VDIVPD Z5, Z14, Z5
+
+round:
 	VCVTPD2PS    Z4, Y4
 	VCVTPD2PS    Z5, Y5
 	VINSERTF64X4 $1, Y5, Z4, Z4

@@ -1,8 +1,9 @@
 #include "go_asm.h"
 #include "textflag.h"
 
-// CX counts the words, of which R13 is the last. R15 is the next word. R12 counts the lists, and DI points to the vector
-// of the current one.
+// CX counts the words, and R15 is the next one. R12 counts the lists, and DI points to the vector of the current one. All
+// words before R13 have AHEAD more behind them.
+#define AHEAD 24
 #define ARGUMENTS \
 	MOVQ c+0(FP), R14                  \
 	MOVQ linesCall_vectors(R14), SI    \
@@ -15,92 +16,93 @@
 	MOVQ linesCall_stride(R14), AX     \
 	SHLQ $2, AX                        \
 	SUBQ AX, DI                        \
-	DECQ R13                           \
+	SUBQ $AHEAD, R13                   \
 	MOVQ $-1, R12                      \
 	XORL CX, CX                        \
 	MOVL (R10), R15
 
-// TAKE sets BX to the row of a word, DX to the place of its vector, and AX to -1 if it begins a list or else to 0. It
-// reads the next word early, because on some processors a load waits for the addresses of all stores before it.
+// TAKE sets BX to the row of a word, DX to an eighth of the place of its vector, and AX to -1 if it begins a list or else to 0.
 #define TAKE \
-	MOVL R15, BX                    \
-	MOVQ CX, DX                     \
-	CMPQ CX, R13                    \
-	ADCQ $0, DX                     \
-	MOVL (R10)(DX*4), R15           \
-	MOVL BX, AX                     \
 	SHRL $1, BX                     \
-	ANDL $1, AX                     \
-	ADDQ AX, R12                    \
-	NEGQ AX                         \
+	SBBQ AX, AX                     \
+	SUBQ AX, R12                    \
 	CMPQ R12, linesCall_lists(R14)  \
 	JGE  done                       \
 	CMPQ BX, linesCall_rows(R14)    \
 	JGE  done                       \
-	VMOVQ X5, DX                    \
+	MOVQ linesCall_stride(R14), DX  \
 	ANDQ AX, DX                     \
 	LEAQ (DI)(DX*4), DI             \
-	MOVQ BX, DX                     \
-	SHLQ $6, DX
+	LEAQ (BX*8), DX
 
-// AGAIN prefetches the row of a later word, and goes on with the next one.
-#define AGAIN(label) \
-	LEAQ       24(CX), DX      \
-	CMPQ       DX, R13         \
-	CMOVQGT    R13, DX         \
-	MOVL       (R10)(DX*4), DX \
-	SHLQ       $5, DX          \
-	PREFETCHT0 (SI)(DX*1)      \
-	INCQ       CX              \
-	CMPQ       CX, R13         \
-	JLE        label
+// EACH runs a body for every word. As long as it can, it prefetches the row of a later word, and reads the next word early,
+// because on some processors a load waits for the addresses of all stores before it.
+#define EACH(body, most, rest) \
+	CMPQ       CX, R13                  \
+	JGE        rest                     \
+most:                                   \
+	MOVL       R15, BX                  \
+	MOVL       4(R10)(CX*4), R15        \
+	MOVL       (4*AHEAD)(R10)(CX*4), DX \
+	SHLQ       $5, DX                   \
+	PREFETCHT0 (SI)(DX*1)               \
+	TAKE                                \
+	body                                \
+	PREFETCHT0 1024(DI)                 \
+	INCQ       CX                       \
+	CMPQ       CX, R13                  \
+	JLT        most                     \
+rest:                                   \
+	MOVL       (R10)(CX*4), BX          \
+	TAKE                                \
+	body                                \
+	INCQ       CX                       \
+	CMPQ       CX, linesCall_n(R14)     \
+	JLT        rest
+
+#define SUMWHOLE \
+	NOTL         AX                 \
+	KMOVW        AX, K1             \
+	VBROADCASTSS (R11)(CX*4), Z3    \
+	VMULPS       (SI)(DX*8), Z3, Z6 \
+	VMULSS       (R8)(BX*4), X3, X8 \
+	VADDPS       Z6, Z0, K1, Z6     \
+	VADDSS       X8, X2, K1, X8     \
+	VMOVAPS      Z6, Z0             \
+	VMOVAPS      X8, X2             \
+	VMOVUPS      Z0, (DI)           \
+	VMOVSS       X2, (R9)(R12*4)
+
+#define SUMPAIR \
+	VMOVD        AX, X4               \
+	VPBROADCASTD X4, Y4               \
+	VBROADCASTSS (R11)(CX*4), Y3      \
+	VMULPS       (SI)(DX*8), Y3, Y6   \
+	VMULPS       32(SI)(DX*8), Y3, Y7 \
+	VMULSS       (R8)(BX*4), X3, X8   \
+	VADDPS       Y6, Y0, Y0           \
+	VADDPS       Y7, Y1, Y1           \
+	VADDSS       X8, X2, X2           \
+	VBLENDVPS    Y4, Y6, Y0, Y0       \
+	VBLENDVPS    Y4, Y7, Y1, Y1       \
+	VBLENDVPS    X4, X8, X2, X2       \
+	VMOVUPS      Y0, (DI)             \
+	VMOVUPS      Y1, 32(DI)           \
+	VMOVSS       X2, (R9)(R12*4)
 
 // func sumLinesVector(c *linesCall, wide bool) int
 TEXT ·sumLinesVector(SB), NOSPLIT, $0-24
 	ARGUMENTS
-	VMOVQ  linesCall_stride(R14), X5
 	VXORPS X0, X0, X0
 	VXORPS X1, X1, X1
 	VXORPS X2, X2, X2
-	CMPB   wide+8(FP), $0
-	JEQ    pair
-
-whole:
-	TAKE
-	NOTL         AX
-	KMOVW        AX, K1
-	VBROADCASTSS (R11)(CX*4), Z3
-	VMULPS       (SI)(DX*1), Z3, Z6
-	VMULSS       (R8)(BX*4), X3, X8
-	VADDPS       Z6, Z0, K1, Z6
-	VADDSS       X8, X2, K1, X8
-	VMOVAPS      Z6, Z0
-	VMOVAPS      X8, X2
-	VMOVUPS      Z0, (DI)
-	VMOVSS       X2, (R9)(R12*4)
-	PREFETCHT0   1024(DI)
-	AGAIN(whole)
-	JMP          done
+	CMPB wide+8(FP), $0
+	JEQ  pair
+	EACH(SUMWHOLE, mostWhole, restWhole)
+	JMP  done
 
 pair:
-	TAKE
-	VMOVD        AX, X4
-	VPBROADCASTD X4, Y4
-	VBROADCASTSS (R11)(CX*4), Y3
-	VMULPS       (SI)(DX*1), Y3, Y6
-	VMULPS       32(SI)(DX*1), Y3, Y7
-	VMULSS       (R8)(BX*4), X3, X8
-	VADDPS       Y6, Y0, Y0
-	VADDPS       Y7, Y1, Y1
-	VADDSS       X8, X2, X2
-	VBLENDVPS    Y4, Y6, Y0, Y0
-	VBLENDVPS    Y4, Y7, Y1, Y1
-	VBLENDVPS    X4, X8, X2, X2
-	VMOVUPS      Y0, (DI)
-	VMOVUPS      Y1, 32(DI)
-	VMOVSS       X2, (R9)(R12*4)
-	PREFETCHT0   1024(DI)
-	AGAIN(pair)
+	EACH(SUMPAIR, mostPairs, restPairs)
 
 done:
 	MOVQ CX, ret+16(FP)
@@ -112,36 +114,33 @@ done:
 	VADDSS (R8)(BX*4), X2, X2  \
 	VMOVSS X2, (R8)(BX*4)
 
+#define SPREADWHOLE \
+	VBROADCASTSS (R11)(CX*4), Z3    \
+	VMULPS       (DI), Z3, Z0       \
+	VADDPS       (SI)(DX*8), Z0, Z0 \
+	SPREADSCALAR                    \
+	VMOVUPS      Z0, (SI)(DX*8)
+
+#define SPREADPAIR \
+	VBROADCASTSS (R11)(CX*4), Y3      \
+	VMULPS       (DI), Y3, Y0         \
+	VMULPS       32(DI), Y3, Y1       \
+	VADDPS       (SI)(DX*8), Y0, Y0   \
+	VADDPS       32(SI)(DX*8), Y1, Y1 \
+	SPREADSCALAR                      \
+	VMOVUPS      Y0, (SI)(DX*8)       \
+	VMOVUPS      Y1, 32(SI)(DX*8)
+
 // func spreadLinesVector(c *linesCall, wide bool) int
 TEXT ·spreadLinesVector(SB), NOSPLIT, $0-24
 	ARGUMENTS
-	VMOVQ linesCall_stride(R14), X5
-	CMPB  wide+8(FP), $0
-	JEQ   pair
-
-whole:
-	TAKE
-	VBROADCASTSS (R11)(CX*4), Z3
-	VMULPS       (DI), Z3, Z0
-	VADDPS       (SI)(DX*1), Z0, Z0
-	SPREADSCALAR
-	VMOVUPS      Z0, (SI)(DX*1)
-	PREFETCHT0   1024(DI)
-	AGAIN(whole)
-	JMP          done
+	CMPB wide+8(FP), $0
+	JEQ  pair
+	EACH(SPREADWHOLE, mostWhole, restWhole)
+	JMP  done
 
 pair:
-	TAKE
-	VBROADCASTSS (R11)(CX*4), Y3
-	VMULPS       (DI), Y3, Y0
-	VMULPS       32(DI), Y3, Y1
-	VADDPS       (SI)(DX*1), Y0, Y0
-	VADDPS       32(SI)(DX*1), Y1, Y1
-	SPREADSCALAR
-	VMOVUPS      Y0, (SI)(DX*1)
-	VMOVUPS      Y1, 32(SI)(DX*1)
-	PREFETCHT0   1024(DI)
-	AGAIN(pair)
+	EACH(SPREADPAIR, mostPairs, restPairs)
 
 done:
 	MOVQ CX, ret+16(FP)

@@ -8,7 +8,7 @@ func decimalsVector(dst *uint64, state uint64, values *byte, n int) int
 // expVector512 takes a positive multiple of 16. It is called only where hasPath(AVX512) holds.
 //
 //go:noescape
-func expVector512(dst, x *float32, n int)
+func expVector512(dst, x *float32, n int, sigmoid bool)
 
 // wordsVector takes a positive multiple of 4.
 //

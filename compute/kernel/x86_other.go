@@ -7,7 +7,7 @@ package kernel
 const noVector = "compute/kernel: BUG: no vector code"
 
 func decimalsVector(dst *uint64, state uint64, values *byte, n int) int { panic(noVector) }
-func expVector512(dst, x *float32, n int)                               { panic(noVector) }
+func expVector512(dst, x *float32, n int, sigmoid bool)                 { panic(noVector) }
 func wordsVector(dst *uint64, stream, first uint64, n int)              { panic(noVector) }
 
 func sumBagsVector(x *float32, width int, rows *float32, stride int, index, offsets *int32, weights *float32, bags, mask int) {

@@ -252,3 +252,16 @@ func TestPermuteRangeIsPermute(t *testing.T) {
 		}
 	}
 }
+
+// A whole epoch asks for enough images to get them from tables.
+func TestAllImagesAreThoseOfPermute(t *testing.T) {
+	for stream, n := range []uint64{100, 1024, 1025, 1025, 70_001} {
+		images := make([]uint64, n)
+		PermuteRange(images, uint64(stream), n, 0)
+		for i, got := range images {
+			if want := Permute(uint64(stream), n, uint64(i)); got != want {
+				t.Fatalf("image %d of %d is %d, want %d", i, n, got, want)
+			}
+		}
+	}
+}

@@ -114,6 +114,9 @@ func PermuteRange(dst []uint64, stream, n, first uint64) {
 	if first > n || uint64(len(dst)) > n-first {
 		panic(fmt.Sprintf("compute/random: BUG: Permute of %d numbers from %d in a domain of %d", len(dst), first, n))
 	}
+	if permuteByTables(dst, stream, n, first) {
+		return
+	}
 	width := bits.Len64(n - 1)
 	low := width / 2 & 63
 	lowMask := uint64(1)<<low - 1

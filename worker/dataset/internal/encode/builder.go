@@ -57,6 +57,12 @@ func (b *builder) add(labels []uint8, bad []bool, cols []Column) {
 	if !unit {
 		b.needWeights()
 	}
+	values := 0
+	for i := range cols {
+		values += len(cols[i].Keys)
+	}
+	b.keys = slices.Grow(b.keys, values)
+	b.offsets = slices.Grow(b.offsets, len(labels)*len(cols))
 	for r := range labels {
 		if bad[r] {
 			continue
@@ -64,10 +70,10 @@ func (b *builder) add(labels []uint8, bad []bool, cols []Column) {
 		b.labels = append(b.labels, labels[r])
 		for i := range cols {
 			lo, hi := cols[i].Span(r)
-			b.keys = append(b.keys, cols[i].Keys[lo:hi]...)
+			b.keys = appendFew(b.keys, cols[i].Keys[lo:hi])
 			b.offsets = append(b.offsets, int32(len(b.keys)))
 			if w := cols[i].Weights; w != nil {
-				b.weights = append(b.weights, w[lo:hi]...)
+				b.weights = appendFew(b.weights, w[lo:hi])
 			} else if len(b.weights) > 0 || !unit {
 				for range hi - lo {
 					b.weights = append(b.weights, 1)
@@ -75,6 +81,14 @@ func (b *builder) add(labels []uint8, bad []bool, cols []Column) {
 			}
 		}
 	}
+}
+
+// appendFew is append without a call for a single value, which most fields have.
+func appendFew[T any](dst, values []T) []T {
+	if len(values) == 1 {
+		return append(dst, values[0])
+	}
+	return append(dst, values...)
 }
 
 // fits reports whether columns have one value in every row, and weights where those before

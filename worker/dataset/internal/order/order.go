@@ -90,7 +90,7 @@ func (c *cursor) find(at int64) (place, row int) {
 	start := c.shuffle.start
 	// Units are mostly of equal size: guess, and search if that was wrong.
 	size := start[c.first+1] - c.From
-	place = min(c.first+int((at-c.From)/size), c.last-1)
+	place = min(c.first+int(uint32(at-c.From)/uint32(size)), c.last-1)
 	if at < start[place] || at >= start[place+1] {
 		place = c.first + sort.Search(c.last-c.first, func(i int) bool { return start[c.first+i+1] > at })
 	}
