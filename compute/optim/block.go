@@ -1,7 +1,7 @@
 package optim
 
 import (
-	"fmt"
+	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -75,10 +75,9 @@ func (b *Block) Full() bool { return b.n == BlockRows }
 // AddRead adds a row for Read, which writes its result to dst. last is the last step that the row has seen. dst has room
 // for the weights or is the row itself, which then gets its slots too.
 func (b *Block) AddRead(dst, row []float32, last uint64) {
-	if len(dst) < b.of.width {
-		panic(fmt.Sprintf("compute/optim: BUG: %d weights are read into %d", b.of.width, len(dst)))
-	}
-	b.out[b.n], b.rows[b.n], b.last[b.n] = dst, row[:b.of.numbers], last
+	_ = dst[b.of.width-1] // the vector code does not check
+	n := b.n
+	b.out[n], b.rows[n], b.last[n] = dst, row[:b.of.numbers], last
 	b.n++
 }
 
@@ -95,6 +94,7 @@ func (b *Block) Read(step uint64) {
 		return
 	}
 	b.load(step)
+	b.cross(step)
 	numbers := b.of.numbers
 	for _, dst := range b.out[:b.n] {
 		if len(dst) < numbers {
@@ -112,6 +112,9 @@ func (b *Block) Update(steps []Step) {
 	}
 	step := steps[0].T
 	b.load(step - 1)
+	if !b.standsAt(step - 1) {
+		b.cross(step - 1)
+	}
 	for i := b.n; i < BlockRows; i++ {
 		b.gradients[i] = b.idle
 	}
@@ -133,12 +136,27 @@ func (b *Block) Update(steps []Step) {
 	b.store(step, b.of.numbers)
 }
 
-// load transposes the rows and takes them to a step. Weights and averages are then in their own places.
+// standsAt reports whether cross would change nothing but the sign of a zero, which store drops anyway. Without a gap it
+// multiplies its terms by 0, so these must not overflow.
+func (b *Block) standsAt(step uint64) bool {
+	for i := range b.of.columns {
+		if c := &b.of.columns[i]; c.rowWise() || c.Config.Epsilon < 1e-12 || b.timings[c.timetable].swapped(step) {
+			return false
+		}
+	}
+	return slices.Min(b.last[:]) >= step && kernel.SumSquares(flat(b.numbers)) < 1<<20
+}
+
+// load transposes the rows. The idle ones stand at a step.
 func (b *Block) load(step uint64) {
 	for i := b.n; i < BlockRows; i++ {
 		b.rows[i], b.out[i], b.last[i] = b.idle, b.discarded, step
 	}
 	loadLanes(b.numbers, &b.rows)
+}
+
+// cross takes the loaded rows to a step. Weights and averages are then in their own places.
+func (b *Block) cross(step uint64) {
 	for i := range b.timings {
 		if t := &b.timings[i]; t.c.EveryRow {
 			t.setGaps(&b.last, step, b.factor)

@@ -2,6 +2,7 @@ package optim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 )
@@ -31,6 +32,7 @@ type Rows struct {
 	width, numbers int
 	timetables     []*timetable
 	blocks         sync.Pool
+	frozen         bool // some column may be
 }
 
 type rowColumn struct {
@@ -60,9 +62,22 @@ func NewRows(columns []RowColumn, width, numbers int) *Rows {
 		}
 		column := rowColumn{RowColumn: c, timetable: at, factors: c.Config.constantFactors()}
 		column.setConstants()
+		r.frozen = r.frozen || c.Frozen
 		r.columns = append(r.columns, column)
 	}
 	return r
+}
+
+// ReadCurrent is Block.Read for the stored weights of a row that has missed no step, and reports whether it could do without a block.
+func (r *Rows) ReadCurrent(dst, weights []float32) bool {
+	dst = dst[:len(weights)]
+	for i, w := range weights {
+		if math.Float32bits(w)&math.MaxInt32 < math.Float32bits(leastWeight) {
+			w = 0
+		}
+		dst[i] = w
+	}
+	return !r.frozen
 }
 
 func (c *rowColumn) setConstants() {

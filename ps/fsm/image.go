@@ -50,8 +50,10 @@ func (t *imageTable) dropWaiting(n int, s *tableState) {
 		if hadNone := math.IsNaN(float64(row[0])); hadNone && !s.table.Has(t.keys[i]) {
 			continue
 		}
-		t.keys[kept] = t.keys[i]
-		copy(t.weights[kept*s.before:], row)
+		if kept < i {
+			t.keys[kept] = t.keys[i]
+			copy(t.weights[kept*s.before:], row)
+		}
 		kept++
 	}
 	t.keys, t.weights = t.keys[:kept], t.weights[:kept*s.before]

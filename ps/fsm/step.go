@@ -5,6 +5,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/compute/optim"
+	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -121,6 +122,7 @@ func (m *model) stepTable(g *merge, ti int, step optim.Step, img *image) {
 	t := m.tables[ti]
 	waits := t.table.Waiting() != nil
 	m.merged(g, ti, func(rows int) int {
+		t.table.Expect(rows)
 		if img != nil && !waits {
 			img.tables[ti].reserve(rows, t.before)
 		}
@@ -142,7 +144,7 @@ func (m *model) stepTable(g *merge, ti int, step optim.Step, img *image) {
 
 // merged merges the lanes of one table and calls f for blocks of rows: keys
 // ascending, the gradients of a key summed by the tree of lanes and clipped. Before, it
-// calls start, if there is one, with a bound of the rows. That may return a larger size for the blocks.
+// calls start, if there is one, with a bound of the rows. That may return a larger size for the blocks. f must not change its arguments.
 func (m *model) merged(g *merge, ti int, start func(rows int) (block int), f func(keys []shard.Key, counts []uint32, sums []float32)) {
 	t := m.tables[ti]
 	rows := g.start(t.id, m.applied(g))
@@ -153,7 +155,16 @@ func (m *model) merged(g *merge, ti int, start func(rows int) (block int), f fun
 	g.reserve(block, t.width)
 	clip := m.clip()
 	rounds := m.roundsTable(t.id)
+	asPushed := !rounds && clip >= 1 && !slices.ContainsFunc(m.schema.Tables[ti].Columns, func(c table.Column) bool { return c.Frozen })
 	for {
+		if asPushed && len(g.heads) == 1 { // there is nothing to add or to change, and so no need for a copy
+			h := &g.heads[0]
+			n := min(block, len(h.keys))
+			f(h.keys[:n], h.counts[:n], h.grads[:n*t.width])
+			h.skip(n, t.width)
+			g.reload()
+			continue
+		}
 		n := g.next(t.width)
 		if n == 0 {
 			return

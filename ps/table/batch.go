@@ -2,6 +2,7 @@ package table
 
 import (
 	"fmt"
+	"iter"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/compute/optim"
@@ -9,9 +10,9 @@ import (
 )
 
 // Many rows at once. A row is two dependent accesses to memory away (bucket and
-// row), each of which takes longer than all the arithmetic on it. So the keys go
-// through in groups: while one group is worked on, the rows of the next one and
-// the buckets of the one after are on their way. The requests of a group are
+// row), each of which takes longer than all the arithmetic on it. So the index is asked
+// for a block of keys first, and while one group of rows is worked on, the next
+// one is on its way. The requests of a group are
 // made in one burst: in a large table each waits for an address translation,
 // and only in a burst do these overlap.
 
@@ -29,56 +30,46 @@ const none = ^uint32(0)
 // linesMax bounds the cache lines that are asked for ahead of each row.
 const linesMax = 16
 
-// walk is the way of a call through its keys. Of each pair or triple the first
-// is of the current group, the next one of the group ahead, and so on.
-type walk struct {
-	table  *Table
-	keys   [3][]shard.Key
-	rest   []shard.Key
-	lines  int // of a row, to ask for
-	hashes [3][updateGroup]uint64
-	rows   [2][updateGroup]uint32 // guesses of the index
-	at     [group]unsafe.Pointer
-}
-
-// start begins a walk: after next the first group is the current one.
-func (w *walk) start(t *Table, keys []shard.Key, lines int) {
-	w.table, w.rest, w.lines = t, keys, lines
-	w.next()
-	w.next()
-}
-
-// next moves on by a group.
-func (w *walk) next() {
-	w.keys[0], w.keys[1] = w.keys[1], w.keys[2]
-	w.hashes[0], w.hashes[1] = w.hashes[1], w.hashes[2]
-	w.rows[0] = w.rows[1]
-	n := min(updateGroup, len(w.rest))
-	w.keys[2], w.rest = w.rest[:n], w.rest[n:]
-	index := &w.table.index
-	for i, k := range w.keys[2] {
-		h := spread(k)
-		w.hashes[2][i] = h
-		w.at[i] = index.first(h)
+// guesses yields the place of each key and the index's guess of its row, of which it has prefetched so many cache lines.
+func (t *Table) guesses(keys []shard.Key, lines int) iter.Seq2[int, uint32] {
+	return func(yield func(int, uint32) bool) {
+		var room [ledRows]uint32
+		for lo := 0; lo < len(keys); lo += len(room) {
+			some := keys[lo:min(lo+len(room), len(keys))]
+			rows := room[:len(some)]
+			t.index.guessAll(rows, some)
+			t.askToUpdate(some, rows, lines)
+			for i, row := range rows {
+				if next := i + updateGroup; i%updateGroup == 0 && next < len(rows) {
+					t.askToUpdate(some[next:], rows[next:], lines)
+				}
+				if !yield(lo+i, row) {
+					return
+				}
+			}
+		}
 	}
-	prefetch(&w.at, n, 1)
-	var others [group]unsafe.Pointer // the keys of the rows, and the buckets of values that may wait for a row
+}
+
+// askToUpdate prefetches what the updates of the first group of keys need.
+func (t *Table) askToUpdate(keys []shard.Key, rows []uint32, lines int) {
+	var at, others [group]unsafe.Pointer // the latter are the keys of the rows, and the buckets of values that may wait for one
 	n, m := 0, 0
-	for i := range w.keys[1] {
-		row := index.guess(w.hashes[1][i])
-		w.rows[1][i] = row
-		if row != none {
-			w.at[n], others[m] = w.table.at(row), unsafe.Pointer(w.table.key(row))
+	for i, row := range rows[:min(updateGroup, len(rows))] {
+		switch {
+		case row != none:
+			at[n] = t.at(row)
+			others[m] = unsafe.Pointer(t.key(row))
 			n++
 			m++
-		} else if w.table.sketched() {
-			w.table.askLine(w.keys[1][i])
-		} else if w.table.waiting != nil {
-			others[m] = w.table.waiting.index.first(w.hashes[1][i])
+		case t.sketched():
+			t.askLine(keys[i])
+		case t.waiting != nil:
+			others[m] = t.waiting.index.first(spread(keys[i]))
 			m++
 		}
 	}
-	prefetch(&w.at, n, w.lines)
+	prefetch(&at, n, lines)
 	prefetch(&others, m, 1)
 }
 
@@ -99,27 +90,22 @@ func (t *Table) UpdateRows(before []float32, keys []shard.Key, counts []uint32, 
 	if len(g) != len(keys)*t.width {
 		panic(fmt.Sprintf("ps/table: BUG: %d gradients for %d rows of width %d", len(g), len(keys), t.width))
 	}
-	var w walk
-	w.start(t, keys, lines(t.stride, t.stride))
 	var old, led, ready []float32
 	if t.replays() {
 		ready = t.ready(keys, step.T-1)
 	}
 	size := t.RowBefore()
-	for w.next(); len(w.keys[0]) > 0; w.next() {
-		for i, k := range w.keys[0] {
-			if before != nil {
-				old, before = before[:size], before[size:]
-			}
-			if counts != nil {
-				step.Count, counts = counts[0], counts[1:]
-			}
-			if t.replays() {
-				led, ready = ready[:t.rowFloats], ready[t.rowFloats:]
-			}
-			t.update(old, led, k, w.hashes[0][i], w.rows[0][i], g[i*t.width:(i+1)*t.width], step)
+	for i, guess := range t.guesses(keys, lines(t.stride, t.stride)) {
+		if before != nil {
+			old = before[i*size:][:size]
 		}
-		g = g[len(w.keys[0])*t.width:]
+		if counts != nil {
+			step.Count = counts[i]
+		}
+		if ready != nil {
+			led = ready[i*t.rowFloats:][:t.rowFloats]
+		}
+		t.update(old, led, keys[i], guess, g[i*t.width:][:t.width], &step)
 	}
 	t.updater.end(step)
 	t.takeHash(&t.updater)

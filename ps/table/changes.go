@@ -130,6 +130,8 @@ func (t *Table) TakeOver(from *Table) {
 	} else {
 		t.convert(from)
 	}
+	t.terms = nil
+	from.terms = nil
 	from.base, from.rows, from.hash = nil, 0, [2]uint64{}
 }
 

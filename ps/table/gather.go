@@ -77,16 +77,11 @@ func (t *Table) ask(at *[group]unsafe.Pointer, rows []uint32, lines int) int {
 
 // findAll looks up the rows of keys, none where there is none.
 func (t *Table) findAll(rows []uint32, keys []shard.Key) {
+	t.index.guessAll(rows, keys)
 	var at [group]unsafe.Pointer
-	t.index.ask(&at, keys)
-	for lo := 0; lo < len(keys); lo += group {
-		if lo+group < len(keys) {
-			t.index.ask(&at, keys[lo+group:])
-		}
+	for lo := 0; lo < len(rows) && t.rows > nearRows; lo += group {
 		n := 0
-		for i, k := range keys[lo:min(lo+group, len(keys))] {
-			row := t.index.guess(spread(k))
-			rows[lo+i] = row
+		for _, row := range rows[lo:min(lo+group, len(rows))] {
 			if row != none {
 				at[n] = unsafe.Pointer(t.key(row))
 				n++
@@ -95,15 +90,11 @@ func (t *Table) findAll(rows []uint32, keys []shard.Key) {
 		prefetch(&at, n, 1)
 	}
 	for i, row := range rows {
-		rows[i] = t.confirm(keys[i], spread(keys[i]), row)
+		if k := keys[i]; row != none && *t.key(row) != k {
+			rows[i] = t.find(k, spread(k))
+		}
 	}
 }
 
-// ask asks for the first buckets of a group of keys.
-func (x *index) ask(at *[group]unsafe.Pointer, keys []shard.Key) {
-	n := min(group, len(keys))
-	for i, k := range keys[:n] {
-		at[i] = x.first(spread(k))
-	}
-	prefetch(at, n, 1)
-}
+// nearRows is up to how many rows the keys of a table are in a cache, so that prefetching them does not pay.
+const nearRows = 1 << 15

@@ -27,18 +27,29 @@ func AddHash(a, b [2]uint64) [2]uint64 {
 func rowSeed(id uint16, k shard.Key) uint64 { return uint64(k) + (uint64(id)+1)*0x9e3779b97f4a7c15 }
 
 // rehash adds a row to the hash of the table, and unhash takes it out.
-func (t *Table) rehash(k shard.Key, mem unsafe.Pointer) { t.addRow(&t.hash, k, mem) }
-func (t *Table) unhash(k shard.Key, mem unsafe.Pointer) { t.subtractRow(&t.hash, k, mem) }
+func (t *Table) rehash(k shard.Key, mem unsafe.Pointer) { addTerm(&t.hash, t.termOf(k, mem)) }
+func (t *Table) unhash(k shard.Key, mem unsafe.Pointer) { subtractTerm(&t.hash, t.termOf(k, mem)) }
 
-// addRow and subtractRow change a sum of hashes. They avoid AddHash, because Go passes arrays through memory.
-func (t *Table) addRow(sum *[2]uint64, k shard.Key, mem unsafe.Pointer) {
-	h := xxh3.Hash128Seed(unsafe.Slice((*byte)(mem), t.stride), rowSeed(t.schema.ID, k))
+// termOf is the hash of a row.
+func (t *Table) termOf(k shard.Key, mem unsafe.Pointer) xxh3.Uint128 {
+	return xxh3.Hash128Seed(unsafe.Slice((*byte)(mem), t.stride), rowSeed(t.schema.ID, k))
+}
+
+// addTerm and subtractTerm change a sum of hashes. They avoid AddHash, because Go passes arrays through memory.
+func addTerm(sum *[2]uint64, h xxh3.Uint128) {
 	lo, carry := bits.Add64(sum[0], h.Lo, 0)
 	sum[0], sum[1] = lo, sum[1]+h.Hi+carry
 }
 
-func (t *Table) subtractRow(sum *[2]uint64, k shard.Key, mem unsafe.Pointer) {
-	h := xxh3.Hash128Seed(unsafe.Slice((*byte)(mem), t.stride), rowSeed(t.schema.ID, k))
+func subtractTerm(sum *[2]uint64, h xxh3.Uint128) {
 	lo, borrow := bits.Sub64(sum[0], h.Lo, 0)
 	sum[0], sum[1] = lo, sum[1]-h.Hi-borrow
+}
+
+// Expect says that a step updates about so many rows. The table then keeps the hashes of twice as many, so that their next
+// update hashes them once and not twice. It takes the first rows, which are those of the most frequent values.
+func (t *Table) Expect(rows int) {
+	if more := min(t.rows, 2*rows) - len(t.terms); more > 0 && t.blocks != nil {
+		t.terms = append(t.terms, make([]xxh3.Uint128, more)...)
+	}
 }

@@ -86,28 +86,38 @@ func (x *index) first(h uint64) unsafe.Pointer {
 	return unsafe.Add(unsafe.Pointer(unsafe.SliceData(s.buckets)), s.home(tagOf(h))*bucketBytes)
 }
 
-// guess returns the row that the first bucket of a hash suggests, or none, and then asks for the next bucket if the row may be
-// there. Table.confirm makes it certain.
+// guess returns the first row whose tag is that of a hash, which is nearly always the right one. If it returns none, there is none.
 func (x *index) guess(h uint64) uint32 {
 	s := x.segment(h)
 	if len(s.buckets) == 0 {
 		return none
 	}
-	i := s.home(tagOf(h))
-	b := &s.buckets[i]
-	row := b.first(tagOf(h))
-	if row == none && b.full() && i+1 < len(s.buckets) {
-		prefetchOne(unsafe.Pointer(&s.buckets[i+1]))
+	for i := s.home(tagOf(h)); ; i = s.next(i) {
+		b := &s.buckets[i]
+		if row := b.first(tagOf(h)); row != none || !b.full() {
+			return row
+		}
 	}
-	return row
+}
+
+// guessEach is guess for many keys, whose buckets it prefetches.
+func (x *index) guessEach(rows []uint32, keys []shard.Key) {
+	for i := -group; i < len(keys); i++ {
+		if i+group < len(keys) {
+			prefetchOne(x.first(spread(keys[i+group])))
+		}
+		if i >= 0 {
+			rows[i] = x.guess(spread(keys[i]))
+		}
+	}
 }
 
 // confirm returns the row of a key, or none, given a guess.
-func (t *Table) confirm(k shard.Key, h uint64, guess uint32) uint32 {
+func (t *Table) confirm(k shard.Key, guess uint32) uint32 {
 	if guess != none && *t.key(guess) == k {
 		return guess
 	}
-	return t.find(k, h)
+	return t.find(k, spread(k))
 }
 
 // find returns the row of a key, or none.

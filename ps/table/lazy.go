@@ -141,7 +141,11 @@ func (t *Table) gatherLazy(dst []float32, keys []shard.Key, step uint64, fresh b
 				absent(weights, k)
 				continue
 			}
-			block.AddRead(weights, row, t.last(row))
+			last := t.last(row)
+			if last >= step && t.blocks.ReadCurrent(weights, row[:t.width]) {
+				continue
+			}
+			block.AddRead(weights, row, last)
 			free = free[t.wholeFloats:]
 			if block.Full() {
 				block.Read(step)

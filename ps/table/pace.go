@@ -57,7 +57,7 @@ func (s *Settling) factor(age float32, step optim.Step) float32 {
 }
 
 // pace counts an update of a row, and returns the factor for it.
-func (t *Table) pace(row []float32, step optim.Step) float32 {
+func (t *Table) pace(row []float32, step *optim.Step) float32 {
 	factor := float32(1)
 	if t.age > 0 {
 		age := &row[t.age]
@@ -74,11 +74,14 @@ func (t *Table) pace(row []float32, step optim.Step) float32 {
 		case boosted:
 			return t.schema.Boost
 		case t.schema.settles():
-			factor = t.schema.Settling.factor(*age, step)
+			factor = t.schema.Settling.factor(*age, *step)
 		}
 	}
+	if t.schema.Frequent == 0 {
+		return factor
+	}
 	count := uint64(step.Count) << t.schema.Growth.Halvings(int64(step.T))
-	if most := uint64(t.schema.Frequent); most > 0 && count > most {
+	if most := uint64(t.schema.Frequent); count > most {
 		return factor * float32(most) / float32(count)
 	}
 	return factor

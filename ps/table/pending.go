@@ -15,19 +15,27 @@ import (
 type updater struct {
 	table *Table
 	// hash is what its updates have to add to the table's.
-	hash  [2]uint64
-	block *optim.Block
-	rows  []pendingRow
-	// highest is the greatest of their keys.
+	hash [2]uint64
+	// pending has the rows that have missed steps, and apart from them those that have not, which need less work.
+	pending [2]pending
+	// highest is the greatest of their keys, or more.
 	highest shard.Key
+	steps   []optim.Step // by column of a block
+}
+
+// pending is the rows of one block.
+type pending struct {
+	block *optim.Block
+	rows  [optim.BlockRows]pendingRow
+	n     int
 	// opened is room for them in a table with a State.
 	opened []float32
-	steps  []optim.Step // by column of the block
 }
 
 type pendingRow struct {
-	key shard.Key
-	mem unsafe.Pointer
+	key    shard.Key
+	mem    unsafe.Pointer
+	number uint32
 	// row is the whole row in float32, and g its gradient.
 	row, g []float32
 	pace   float32
@@ -50,37 +58,51 @@ func (t *Table) useBlocks(numbers int) {
 
 // has reports whether the row of a key is pending. Keys usually ascend.
 func (u *updater) has(k shard.Key) bool {
-	return k <= u.highest && slices.ContainsFunc(u.rows, func(r pendingRow) bool { return r.key == k })
+	return k <= u.highest && u.find(k)
 }
 
-// openPending is open for a row that may become pending.
-func (u *updater) openPending(mem unsafe.Pointer) []float32 {
+func (u *updater) find(k shard.Key) bool {
+	for i := range u.pending {
+		p := &u.pending[i]
+		if slices.ContainsFunc(p.rows[:p.n], func(r pendingRow) bool { return r.key == k }) {
+			return true
+		}
+	}
+	return false
+}
+
+// pendingFor returns where a row waits for the update of a step.
+func (u *updater) pendingFor(mem unsafe.Pointer, step uint64) *pending {
 	t := u.table
+	current := 0
+	if t.lazy && t.last(t.floats(mem))+1 >= step {
+		current = 1
+	}
+	return &u.pending[current]
+}
+
+// open is Table.open for a row that may be added.
+func (p *pending) open(t *Table, mem unsafe.Pointer) []float32 {
 	if t.runs == nil || t.blocks == nil {
 		return t.open(mem)
 	}
-	if u.opened == nil {
-		u.opened = make([]float32, optim.BlockRows*t.wholeFloats)
+	if p.opened == nil {
+		p.opened = make([]float32, optim.BlockRows*t.wholeFloats)
 	}
-	return t.unpack(u.opened[len(u.rows)*t.wholeFloats:][:t.wholeFloats], t.floats(mem))
+	return t.unpack(p.opened[p.n*t.wholeFloats:][:t.wholeFloats], t.floats(mem))
 }
 
-// addPending adds a row that has seen the steps up to last, and updates the block if it is full.
-func (u *updater) addPending(r pendingRow, last uint64, step optim.Step) {
-	t := u.table
-	if u.block == nil {
-		u.block = t.blocks.Block(t.meanFactor)
+// add returns the place of another row, which the caller adds to the block too.
+func (p *pending) add(t *Table) *pendingRow {
+	if p.block == nil {
+		p.block = t.blocks.Block(t.meanFactor)
 	}
-	u.rows = append(u.rows, r)
-	u.highest = max(u.highest, r.key)
-	u.block.AddUpdate(r.row, r.g, last, r.pace, r.count)
-	if u.block.Full() {
-		u.updatePending(step)
-	}
+	p.n++
+	return &p.rows[p.n-1]
 }
 
-// updatePending ends the updates of the pending rows.
-func (u *updater) updatePending(step optim.Step) {
+// updatePending ends the updates of some pending rows.
+func (u *updater) updatePending(p *pending, step optim.Step) {
 	t := u.table
 	step.Count = 0
 	steps := u.steps[:0]
@@ -90,25 +112,31 @@ func (u *updater) updatePending(step optim.Step) {
 		}
 	}
 	u.steps = steps
-	u.block.Update(steps)
-	for i := range u.rows {
-		r := &u.rows[i]
+	p.block.Update(steps)
+	for i := range p.n {
+		r := &p.rows[i]
 		if len(steps) < len(t.columns) {
 			step.Count = r.count
 			t.updateColumns(r.row, r.g, step, r.pace)
 		}
-		t.storeFrom(&u.hash, r.row, r.key, r.mem, step.T)
+		term := t.storeFrom(r.row, r.key, r.mem, step.T)
+		addTerm(&u.hash, term)
+		if r.number < uint32(len(t.terms)) {
+			t.terms[r.number] = term
+		}
 	}
-	u.rows, u.highest = u.rows[:0], 0
+	p.n = 0
 }
 
 // end leaves no row pending.
 func (u *updater) end(step optim.Step) {
-	if u.block == nil {
-		return
+	for i := range u.pending {
+		if p := &u.pending[i]; p.block != nil {
+			u.updatePending(p, step)
+			p.block.Release()
+			p.block = nil
+			clear(p.rows[:]) // they refer to the gradients
+		}
 	}
-	u.updatePending(step)
-	u.block.Release()
-	u.block = nil
-	clear(u.rows[:cap(u.rows)]) // they refer to the gradients
+	u.highest = 0
 }

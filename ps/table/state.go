@@ -5,6 +5,8 @@ import (
 	"math"
 	"unsafe"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -82,15 +84,15 @@ func (t *Table) open(mem unsafe.Pointer) []float32 {
 
 // store writes back the row that open has returned, and adds it to the hash.
 func (t *Table) store(k shard.Key, mem unsafe.Pointer, step uint64) {
-	t.storeFrom(&t.hash, t.opened, k, mem, step)
+	addTerm(&t.hash, t.storeFrom(t.opened, k, mem, step))
 }
 
-// storeFrom is store for a row that was unpacked elsewhere, and for any sum of hashes.
-func (t *Table) storeFrom(hash *[2]uint64, opened []float32, k shard.Key, mem unsafe.Pointer, step uint64) {
+// storeFrom is store for a row that was unpacked elsewhere. It returns the hash to add.
+func (t *Table) storeFrom(opened []float32, k shard.Key, mem unsafe.Pointer, step uint64) xxh3.Uint128 {
 	if t.runs != nil {
 		t.pack(t.floats(mem), opened, random.Stream(t.seed, random.Rounding, step, uint64(t.schema.ID), uint64(k)))
 	}
-	t.addRow(hash, k, mem)
+	return t.termOf(k, mem)
 }
 
 // word returns a word behind the slots, by its place in a whole row. The row may be whole or stored.

@@ -6,6 +6,8 @@ import (
 	"math/bits"
 	"unsafe"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/shard"
@@ -59,6 +61,8 @@ type Table struct {
 	rows  int
 	index index
 	hash  [2]uint64
+	// terms has the hashes of the first rows, or zeros where they are not known. See Expect.
+	terms []xxh3.Uint128
 	// changes is nil unless they are tracked.
 	changes *changes
 
@@ -203,6 +207,7 @@ func (t *Table) Close() {
 	t.pool.leave(nil, nil)
 	t.index.release()
 	t.base = nil
+	t.terms = nil
 	t.rows, t.hash = 0, [2]uint64{}
 }
 
@@ -236,7 +241,7 @@ func (t *Table) Update(k shard.Key, g []float32, step optim.Step) {
 	if len(g) != t.width {
 		panic(fmt.Sprintf("ps/table: BUG: gradient of %d elements for rows of width %d", len(g), t.width))
 	}
-	t.update(nil, t.take(k), k, spread(k), none, g, step)
+	t.update(nil, t.take(k), k, none, g, &step)
 	t.updater.end(step)
 	t.takeHash(&t.updater)
 }
@@ -358,6 +363,9 @@ func (t *Table) keysOf(page unsafe.Pointer) []shard.Key {
 // writable is at for writing: views keep the row as it is before.
 func (t *Table) writable(row uint32) unsafe.Pointer {
 	mem := t.at(row)
+	if int(row) < len(t.terms) {
+		t.terms[row] = xxh3.Uint128{}
+	}
 	if t.changes != nil {
 		t.changes.mark(row)
 	}

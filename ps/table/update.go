@@ -5,6 +5,8 @@ import (
 	"sync"
 	"unsafe"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -13,26 +15,35 @@ import (
 
 // claimed is a row that may be changed. Its memory is nil if the key gets no update.
 type claimed struct {
-	mem   unsafe.Pointer
-	isNew bool
+	mem unsafe.Pointer
+	// term is its hash if the table has kept that, and else zero.
+	term   xxh3.Uint128
+	number uint32
+	isNew  bool
 }
 
-// update is Update for a key with its hash and a guess of its row, which may be none. Unless before is nil, it gets the weights
+// update is Update for a key with a guess of its row, which may be none. Unless before is nil, it gets the weights
 // before the update. led may be a copy of a lazy table's row that has been led on. The table's updater must be ended afterwards.
-func (t *Table) update(before, led []float32, k shard.Key, h uint64, guess uint32, g []float32, step optim.Step) {
+func (t *Table) update(before, led []float32, k shard.Key, guess uint32, g []float32, step *optim.Step) {
 	if t.updater.has(k) {
-		t.updater.updatePending(step)
+		t.updater.end(*step)
 	}
-	if row := t.claim(before, k, h, guess, g, &step); row.mem != nil {
-		t.updater.change(before, led, k, row, g, &step)
+	if row := t.claim(before, k, guess, g, step); row.mem != nil {
+		t.updater.change(before, led, k, row, g, step)
 	}
 }
 
 // claim is the first part of an update. For a key that gets no row, it is the whole.
-func (t *Table) claim(before []float32, k shard.Key, h uint64, guess uint32, g []float32, step *optim.Step) claimed {
-	if row := t.confirm(k, h, guess); row != none {
-		return claimed{mem: t.writable(row)}
+func (t *Table) claim(before []float32, k shard.Key, guess uint32, g []float32, step *optim.Step) claimed {
+	if row := t.confirm(k, guess); row != none {
+		c := claimed{number: row}
+		if int(row) < len(t.terms) {
+			c.term = t.terms[row]
+		}
+		c.mem = t.writable(row)
+		return c
 	}
+	h := spread(k)
 	if !t.opens(k) {
 		if before != nil {
 			t.absent(before)
@@ -46,17 +57,21 @@ func (t *Table) claim(before []float32, k shard.Key, h uint64, guess uint32, g [
 		clear(before) // a later epoch only says that counters are still in use, and must not bring back evicted ones
 		return claimed{}
 	}
-	return claimed{mem: t.create(k, h), isNew: true}
+	return claimed{mem: t.create(k, h), number: none, isNew: true}
 }
 
 // change is the second part. If all columns are updated in blocks, it writes only to the row and to the updater.
 func (u *updater) change(before, led []float32, k shard.Key, row claimed, g []float32, step *optim.Step) {
 	t := u.table
-	f := u.openPending(row.mem)
-	if row.isNew {
+	p := u.pendingFor(row.mem, step.T)
+	f := p.open(t, row.mem)
+	switch {
+	case row.isNew:
 		t.Init(f, k)
-	} else {
-		t.subtractRow(&u.hash, k, row.mem)
+	case row.term.Lo != 0:
+		subtractTerm(&u.hash, row.term)
+	default:
+		subtractTerm(&u.hash, t.termOf(k, row.mem))
 	}
 	if before != nil {
 		copy(before, f)
@@ -71,10 +86,24 @@ func (u *updater) change(before, led []float32, k shard.Key, row claimed, g []fl
 		t.setLast(f, step.T)
 	}
 	t.see(f, step.T)
-	t.use(f, step.T, step.Count)
-	pace := t.pace(f, *step)
+	if t.uses > 0 {
+		t.use(f, step.T, step.Count)
+	}
+	pace := t.pace(f, step)
 	if t.blocks != nil {
-		u.addPending(pendingRow{key: k, mem: row.mem, row: f, g: g, pace: pace, count: step.Count}, last, *step)
+		r := p.add(t)
+		r.key = k
+		r.mem = row.mem
+		r.number = row.number
+		r.row = f
+		r.g = g
+		r.pace = pace
+		r.count = step.Count
+		u.highest = max(u.highest, k)
+		p.block.AddUpdate(f, g, last, pace, step.Count)
+		if p.block.Full() {
+			u.updatePending(p, *step)
+		}
 		return
 	}
 	t.updateColumns(f, g, *step, pace)
@@ -99,14 +128,9 @@ func (t *Table) UpdateRowsOn(threads int, before []float32, keys []shard.Key, co
 		size = 0 // so that every part of it is nil too
 	}
 	rows := make([]claimed, 0, len(keys))
-	var w walk
-	w.start(t, keys, 1)
-	for w.next(); len(w.keys[0]) > 0; w.next() {
-		for j, k := range w.keys[0] {
-			i := len(rows)
-			step.Count = counts[i]
-			rows = append(rows, t.claim(before[i*size:][:size], k, w.hashes[0][j], w.rows[0][j], g[i*t.width:][:t.width], &step))
-		}
+	for i, guess := range t.guesses(keys, 1) {
+		step.Count = counts[i]
+		rows = append(rows, t.claim(before[i*size:][:size], keys[i], guess, g[i*t.width:][:t.width], &step))
 	}
 	var all sync.WaitGroup
 	var ended sync.Mutex

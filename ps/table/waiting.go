@@ -74,11 +74,12 @@ func (t *Table) absent(dst []float32) {
 		clear(dst)
 		return
 	}
-	missing := float32(math.NaN())
-	for i := range dst {
-		dst[i] = missing
+	for len(dst) > 0 {
+		dst = dst[copy(dst, missing):]
 	}
 }
+
+var missing = slices.Repeat([]float32{float32(math.NaN())}, 64)
 
 // occurs counts the occurrences of a key that has no row, and reports whether they are enough to admit it.
 func (t *Table) occurs(k shard.Key, h uint64, step *optim.Step) bool {
