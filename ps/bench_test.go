@@ -103,7 +103,7 @@ func startBench(b *testing.B) *benched {
 	}
 	conn, err := grpc.NewClient(strings.TrimSpace(address), grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithInitialWindowSize(16<<20), grpc.WithInitialConnWindowSize(32<<20),
-		grpc.WithReadBufferSize(512<<10), grpc.WithWriteBufferSize(512<<10),
+		grpc.WithReadBufferSize(frame.ReadBuffer), grpc.WithWriteBufferSize(frame.WriteBuffer),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(frame.Codec{}), grpc.MaxCallRecvMsgSize(frame.MaxMessage)))
 	if err != nil {
 		b.Fatal(err)

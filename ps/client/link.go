@@ -200,8 +200,8 @@ func (r *remote) connect(address string) (_ *connection, err error) {
 		experimental.WithBufferPool(frame.Pool),
 		grpc.WithInitialWindowSize(16 << 20),
 		grpc.WithInitialConnWindowSize(32 << 20),
-		grpc.WithReadBufferSize(512 << 10),
-		grpc.WithWriteBufferSize(512 << 10),
+		grpc.WithReadBufferSize(frame.ReadBuffer),
+		grpc.WithWriteBufferSize(frame.WriteBuffer),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 		grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: connectTimeout, Backoff: reconnect}),
 	}

@@ -53,3 +53,7 @@ func (p *pool) Put(b *[]byte) {
 		p.bySize[place].Put(b)
 	}
 }
+
+// The sizes of gRPC's buffers. A read of more than ReadBuffer goes straight into the Pool's memory, which saves a copy of
+// every message. What is written stays in the second-level cache until it is encrypted.
+const ReadBuffer, WriteBuffer = 2 << 10, 128 << 10
