@@ -60,6 +60,20 @@ func (p *Plan) SetSequences(fields []FieldName, m model.Model) {
 	}
 }
 
+// Track is one field of one history. Its embedding begins at At in an event's row of Width numbers.
+type Track struct{ History, Field, At, Width int }
+
+// Tracks returns those of all histories.
+func (p *Plan) Tracks() (all []Track) {
+	for _, t := range p.tracks {
+		all = append(all, Track{t.history, t.field, t.at, t.Columns[0].Width})
+	}
+	return all
+}
+
+// TrackKeys returns the key of each event in a track.
+func (e *Events) TrackKeys(track int) []shard.Key { return e.tracks[track].Keys }
+
 func (p *Plan) dim() int { return p.Columns[slices.IndexFunc(p.Columns, onlyEmbedding)].Width }
 
 // HasSequences reports whether any field has events.

@@ -56,9 +56,26 @@ const joinedEntries = 256
 
 // moveJoined is move for a plan that is whole.
 func (p *Plan) moveJoined(columns [][]float32, s Samples, tables []TableRows, back bool) {
-	j, stride := joinedPool.Get().(*joined), p.Tables[0].Width
+	if len(p.Tables) == 1 && !slices.ContainsFunc(p.Fields, func(parts []Part) bool { return len(parts) == 0 }) {
+		rows := tables[0].Values
+		if back {
+			rows = tables[0].Grads
+		}
+		p.moveWhole(columns, s, rows, tables[0].Index, back)
+		return
+	}
+	j := joinedPool.Get().(*joined)
 	defer joinedPool.Put(j)
 	j.fill(p, s, tables, back)
+	p.moveWhole(columns, s, j.rows, j.index, back)
+	for i := 0; back && i < len(p.Tables); i++ {
+		copy(tables[i].Grads, j.rows[int(j.first[i])*p.Tables[0].Width:])
+	}
+}
+
+// moveWhole is moveJoined for rows in one buffer.
+func (p *Plan) moveWhole(columns [][]float32, s Samples, rows []float32, index []int32, back bool) {
+	stride := p.Tables[0].Width
 	fields := len(p.Fields)
 	samples := max(1, joinedEntries/fields)
 	for lo := 0; lo < s.N; lo += samples {
@@ -68,14 +85,11 @@ func (p *Plan) moveJoined(columns [][]float32, s Samples, tables []TableRows, ba
 			off -= column.Width
 			values := columns[c][lo*fields*column.Width : hi*fields*column.Width]
 			if back {
-				layer.Scatter(j.rows, stride, off, values, hi-lo, fields, column.Width, j.index, offsets, s.Weights)
+				layer.Scatter(rows, stride, off, values, hi-lo, fields, column.Width, index, offsets, s.Weights)
 			} else {
-				layer.Gather(values, hi-lo, fields, column.Width, j.rows, stride, off, j.index, offsets, s.Weights)
+				layer.Gather(values, hi-lo, fields, column.Width, rows, stride, off, index, offsets, s.Weights)
 			}
 		}
-	}
-	for i := 0; back && i < len(p.Tables); i++ {
-		copy(tables[i].Grads, j.rows[int(j.first[i])*stride:])
 	}
 }
 

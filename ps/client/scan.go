@@ -112,6 +112,9 @@ func (l *local) scan(_ context.Context, i int, req *proto.ScanRequest) (*proto.S
 		return &proto.ScanReply{Schema: schema, Factors: factors}, err
 	}
 	keys, weights, total, err := l.states[i].ScanBy(req.GetSorted(), req.GetRun(), req.GetVersion(), uint16(req.GetTable()), int(req.GetFrom()), int(req.GetRows()))
+	if errors.Is(err, fsm.ErrVersionGone) {
+		err = errors.Join(err, ErrVersionGone)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -120,4 +123,14 @@ func (l *local) scan(_ context.Context, i int, req *proto.ScanRequest) (*proto.S
 		reply.Keys = append(reply.Keys, uint64(k))
 	}
 	return reply, nil
+}
+
+// Rows returns how many rows a table has on shard i, which must stand at the version.
+func (c *Client) Rows(ctx context.Context, i int, version uint64, table uint16) (int64, error) {
+	id := c.current()[i].Shard
+	reply, err := c.transport.scan(ctx, i, &proto.ScanRequest{Run: c.run, Shard: uint32(id), Version: version, Table: uint32(table), Rows: 1})
+	if err != nil {
+		return 0, fmt.Errorf("count the rows of table %d on shard %d at version %d: %w", table, id, version, err)
+	}
+	return int64(reply.GetTotal()), nil
 }

@@ -38,6 +38,9 @@ func (t *Trainer) Evaluate(ctx context.Context, split string, version uint64, lo
 	}
 	var cache *runCache
 	if split == "valid" {
+		if err := t.askAdmitted(ctx, version); err != nil {
+			return nil, err
+		}
 		cache = t.recordCache(version)
 	}
 	err := t.predict(ctx, split, version, lo, hi, head, cache, func(_ int64, probabilities []float32, b *dataset.Batch) error {
@@ -86,9 +89,19 @@ func (t *Trainer) SetData(data *dataset.Set) { t.cfg.Data, t.ranker = data, nil 
 
 // predict is Predict with a given Head. With a cache, the samples that f gets may have no keys.
 func (t *Trainer) predict(ctx context.Context, split string, version uint64, lo, hi int64, head *model.Head, cache *runCache, f func(first int64, probabilities []float32, b *dataset.Batch) error) error {
-	return t.scanCached(ctx, split, version, pieces(lo, hi), cache, func(s *slot, first int64) error {
-		t.gather(s, false)
-		for i, p := range t.score(s, head) {
+	inPieces := cache != nil && t.separate != nil
+	rows := int64(evalRows)
+	if inPieces { // frequent rows are then pulled less often
+		rows = max(evalRows, min(4*evalRows, int64(t.cfg.Job.Spec.Train.BatchSize)))
+	}
+	return t.scanCached(ctx, split, version, piecesOf(rows, lo, hi), cache, func(s *slot, first int64) error {
+		if inPieces {
+			t.scorePieces(s, head)
+		} else {
+			t.gather(s, false)
+			t.score(s, head)
+		}
+		for i, p := range t.probs {
 			if p-p != 0 {
 				return fmt.Errorf("the score of %s is not a number at version %d: check the numeric fields for extreme values", t.locate(ctx, split, first+int64(i/t.head.Width)), version)
 			}
@@ -118,10 +131,12 @@ func (t *Trainer) score(s *slot, head *model.Head) []float32 {
 }
 
 // pieces cuts [lo, hi) into ranges of at most evalRows.
-func pieces(lo, hi int64) iter.Seq2[int64, int64] {
+func pieces(lo, hi int64) iter.Seq2[int64, int64] { return piecesOf(evalRows, lo, hi) }
+
+func piecesOf(rows, lo, hi int64) iter.Seq2[int64, int64] {
 	return func(yield func(lo, hi int64) bool) {
-		for ; lo < hi; lo += evalRows {
-			if !yield(lo, min(lo+evalRows, hi)) {
+		for ; lo < hi; lo += rows {
+			if !yield(lo, min(lo+rows, hi)) {
 				return
 			}
 		}
@@ -172,7 +187,7 @@ func (t *Trainer) scanCached(ctx context.Context, split string, version uint64, 
 		p.dense, waiting = dense, append(waiting, p)
 		go func(tensors [][]float32) {
 			t.cacheRows(p.slot, cache, data, version, lo, end)
-			if !p.recall(len(t.plan.Fields)) {
+			if !t.recall(p.slot) {
 				if err := data.Read(ctx, &p.data, lo, end); err != nil {
 					p.pulled <- fmt.Errorf("read rows %d to %d of the %s split: %w", lo, end, split, err)
 					return
@@ -202,5 +217,5 @@ func (t *Trainer) pullToScore(ctx context.Context, s *slot, version uint64, dens
 	t.round(s)
 	t.weigh(s)
 	t.keep(s)
-	return t.sortKept(ctx, s, version)
+	return nil
 }

@@ -9,3 +9,11 @@ func (c *RecordCache) KeptRecords() (n int64) {
 	}
 	return n
 }
+
+// DropIndex makes a Trainer gather by its plan, and reports whether it had an index.
+func (t *Trainer) DropIndex() bool {
+	had := t.lines != nil
+	t.lines = nil
+	t.separate = nil
+	return had
+}

@@ -18,6 +18,7 @@ import (
 type index struct {
 	numbering
 	// words has for each occurrence twice the number of its value, plus 1 if it is the first of its field in the sample.
+	// The events of histories follow the samples (events.go).
 	words []uint32
 	// starts has the first word of each sample, and then the end.
 	starts []int32
@@ -37,8 +38,8 @@ type index struct {
 // sorters is scratch memory, which stays in a near cache if the slots share it.
 var sorters = sync.Pool{New: func() any { return new(valueSorter) }}
 
-// build numbers the values of samples, all of whose fields have at least one.
-func (x *index) build(s embedding.Samples, f *fieldTables) {
+// build numbers the values of samples, all of whose fields have at least one. known may be nil.
+func (x *index) build(s embedding.Samples, f *fieldTables, known *admitted) {
 	fields := len(f.plan.Fields)
 	x.values = x.values[:0]
 	clear(x.slots)
@@ -54,16 +55,16 @@ func (x *index) build(s embedding.Samples, f *fieldTables) {
 		x.reserve(int(hi - lo))
 		x.numberSample(x.words[lo:hi], s.Keys[lo:hi])
 	}
+	x.numberEvents(&s.Events, f)
 	for i := range x.values {
 		v := &x.values[i]
-		if parts := f.plan.Fields[v.field]; len(parts) > 0 {
+		if v.key == emptyKey && f.plan.HasSequences() {
+			v.field += f.empty
+		} else if parts := f.plan.Fields[v.field]; len(parts) > 0 {
 			v.key = parts[0].Key.Row(v.key)
 		}
 	}
-	x.values = append(x.values, f.common...)
-	sorter := sorters.Get().(*valueSorter)
-	defer sorters.Put(sorter)
-	x.ranks = sorter.sort(x.ranks, x.values, f)
+	x.sort(f, known)
 	x.counts = grow(x.counts, len(x.values))
 	clear(x.counts)
 	counts, ranks, words := x.counts, x.ranks, x.words
@@ -72,6 +73,34 @@ func (x *index) build(s embedding.Samples, f *fieldTables) {
 		counts[rank]++
 		words[o] = rank<<1 | w&1
 	}
+}
+
+// sort adds the common values, takes out those that are known to have no row, and sorts the rest. It leaves in ranks the new
+// number for each old one.
+func (x *index) sort(f *fieldTables, known *admitted) {
+	sorter := sorters.Get().(*valueSorter)
+	defer sorters.Put(sorter)
+	if known == nil {
+		x.values = append(x.values, f.common...)
+		x.ranks = sorter.sort(x.ranks, x.values, f)
+		return
+	}
+	x.ranks = grow(x.ranks, len(x.values))
+	kept := append(sorter.kept[:0], f.common...)
+	for i, v := range x.values {
+		if known.fold(v, f) == v {
+			x.ranks[i] = uint32(len(kept))
+			kept = append(kept, v)
+		} else {
+			x.ranks[i] = f.commonAt[v.field]
+		}
+	}
+	sorter.kept = kept
+	sorter.ranks = sorter.sort(sorter.ranks, kept, f)
+	for i, at := range x.ranks {
+		x.ranks[i] = sorter.ranks[at]
+	}
+	x.values = append(x.values[:0], kept...)
 }
 
 // numberSample completes words that have only their marks.
@@ -99,7 +128,7 @@ func (x *index) findRows(tables []tableRows, f *fieldTables) {
 	}
 	x.direct = line == len(x.values)
 	for i := lo; i < len(x.values); i++ {
-		x.lines[i] = uint32(line) + uint32(x.values[i].field)
+		x.lines[i] = uint32(line) + uint32(x.values[i].field%f.empty)
 	}
 }
 

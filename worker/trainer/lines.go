@@ -34,6 +34,8 @@ type lines struct {
 	words, renumbered []uint32
 	// unused takes the scalars of strips that have none.
 	unused []float32
+	// ofEvents has the line of each event, and counting has the numbers from 0 on.
+	ofEvents, counting []int32
 }
 
 // strip is up to kernel.Line numbers of a column, and perhaps a column of one number.

@@ -18,42 +18,52 @@ type recallScratch struct {
 	met []uint32
 }
 
-// recallAhead is how many records before its turn a record is prefetched.
-const recallAhead = 6
+// recallAhead is how many records are prefetched together.
+const recallAhead = 16
 
 // recall sets the data and the index of a slot, and reports whether the cache had all its records.
-func (s *slot) recall(fields int) bool {
-	c := s.records.cache
-	s.records.found = notKept
-	if c == nil {
+func (t *Trainer) recall(s *slot) bool {
+	r := &s.records
+	r.found = notKept
+	if r.cache == nil {
 		return false
 	}
+	r.found = r.cache.recall(s, t.lines.fields)
+	if r.found == unsorted {
+		r.cache.sort(r, t.lines.fields)
+		r.found = r.cache.recall(s, t.lines.fields)
+	}
+	return r.found == recalled
+}
+
+func (c *runCache) recall(s *slot, fields *fieldTables) presence {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	split := c.splits[s.records.split]
 	if split == nil {
-		return false
+		return notKept
 	}
 	scratch := c.scratch.take(func() *recallScratch { return new(recallScratch) })
 	defer c.scratch.give(scratch)
 	scratch.places = grow(scratch.places, len(s.records.numbers))
+	places := scratch.places
+	for i, row := range s.records.numbers { // nothing else, so that many of these cache misses overlap
+		places[i] = split.places[row]
+	}
 	newest := int32(0)
-	for i, row := range s.records.numbers {
-		at := split.places[row]
+	for _, at := range places {
 		if at.hi == 0 {
-			return false
+			return notKept
 		}
-		scratch.places[i] = at
 		newest = max(newest, at.lane)
 	}
 	if int(newest) >= split.sortedLanes || split.folds && !s.records.counted {
-		s.records.found = unsorted
-		return false
+		return unsorted
 	}
-	split.copyRecords(s, scratch.places, fields)
+	split.copyRecords(s, scratch.places, len(fields.plan.Fields))
+	split.copyEvents(s, scratch.places, fields)
 	scratch.numberForLane(&s.index, split)
-	s.records.found = recalled
-	return true
+	return recalled
 }
 
 func (c *keptSplit) copyRecords(s *slot, places []recordPlace, fields int) {
@@ -63,8 +73,9 @@ func (c *keptSplit) copyRecords(s *slot, places []recordPlace, fields int) {
 	x.words = x.words[:0]
 	x.starts = append(x.starts[:0], 0)
 	for i, at := range places {
-		ahead := places[min(i+recallAhead, len(places)-1)]
-		c.lanes[ahead.lane].prefetch(ahead)
+		if i%recallAhead == 0 {
+			c.prefetch(places[min(i+recallAhead, len(places)):min(i+2*recallAhead, len(places))])
+		}
 		from := c.lanes[at.lane]
 		b.Labels = append(b.Labels, from.packed[at.lo])
 		words, weights := from.words(at.lo, at.hi)
@@ -74,17 +85,21 @@ func (c *keptSplit) copyRecords(s *slot, places []recordPlace, fields int) {
 		for len(b.Weights) < len(x.words) {
 			b.Weights = append(b.Weights, 1)
 		}
-		appendExtras(b, &from.extras, int(at.sample), int(at.sample)+1)
+		if from.hasExtras {
+			appendExtras(b, &from.extras, int(at.sample), int(at.sample)+1)
+		}
 	}
+	b.N = len(places)
 }
 
-// prefetch asks for the first cache lines of a record.
-func (k *keptLane) prefetch(at recordPlace) {
-	lines := make([]int32, 0, 10)
-	for i := at.lo &^ (kernel.Line - 1); i < at.hi && len(lines) < cap(lines); i += kernel.Line {
-		lines = append(lines, i)
+// prefetch asks for the first cache lines of up to recallAhead records. In a burst, their address translations overlap.
+func (c *keptSplit) prefetch(places []recordPlace) {
+	const floats = 10 * kernel.Line
+	var records [recallAhead][]float32
+	for i, at := range places {
+		records[i] = c.lanes[at.lane].packed[at.lo:min(at.hi, at.lo+floats)]
 	}
-	kernel.FetchRows(k.packed, 1, lines)
+	kernel.FetchSlices(records[:len(places)])
 }
 
 // numberForLane replaces the split's numbers in an index by those of the lane, and counts them. They are sorted already.

@@ -3,14 +3,15 @@ package trainer
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
-	"github.com/fathom-train/fathom/compute/kernel"
+	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // RecordCache keeps what does not change from one epoch to the next: the indexed records with their transforms and
-// statistics, and which values have no row (sortkept.go, recall.go). It serves the Trainers of one worker, and has the run of the last one. The
+// statistics, and which values have a row (sortkept.go, recall.go, rowless.go). It serves the Trainers of one worker, and has the run of the last one. The
 // model does not depend on it. The zero value is ready to use.
 type RecordCache struct {
 	mu   sync.Mutex
@@ -23,7 +24,7 @@ type StatisticsCache = RecordCache
 // runCache is what a RecordCache has of one run.
 type runCache struct {
 	run, start uint64
-	rowless    rowless
+	admitted   atomic.Pointer[admitted]
 	scratch    spares[*recallScratch]
 
 	mu sync.RWMutex // guards what follows
@@ -52,8 +53,8 @@ type recordPlace struct{ lane, sample, lo, hi int32 }
 type keptLane struct {
 	// packed has for each record its label, its words with the split's numbers, and their weights unless all of the lane are 1.
 	// Records are read in a random order, so what lies side by side costs only one cache miss.
-	packed   []float32
-	weighted bool
+	packed              []float32
+	weighted, hasExtras bool
 	// extras are the samples without their labels and fields.
 	extras dataset.Batch
 	// open are the values that had no row, but could still get one. Most never do, so the split does not number them. The words
@@ -62,6 +63,9 @@ type keptLane struct {
 	decided []uint32
 	// starts has where each record begins in packed, and then the end.
 	starts []int32
+	// events has the words of the events by track, and spans divides those of each history among the records.
+	events [][]uint32
+	spans  []model.Spans
 }
 
 // openNumbers is above all numbers of a split's values.
@@ -98,24 +102,29 @@ func (c *RecordCache) of(t *Trainer) *runCache {
 	defer c.mu.Unlock()
 	if c.last == nil || c.last.run != t.cfg.Run || c.last.start != t.cfg.Start {
 		c.last = &runCache{run: t.cfg.Run, start: t.cfg.Start, splits: map[*dataset.Split]*keptSplit{}, room: min(t.cfg.Data.SpareBytes(), valueBytes*openNumbers)}
-		c.last.rowless.tables = make([]keySet, len(t.plan.Tables))
 	}
 	return c.last
 }
 
-// recordCache returns the cache if records that are read at a version stay as they are and come again, or else nil.
-func (t *Trainer) recordCache(version uint64) *runCache {
-	j := t.cfg.Job
-	if t.lines == nil || t.steps == nil || t.cfg.HeldOut || j.Spec.Train.Epochs < 2 {
+// runCache returns the cache if the records are indexed and come again, or else nil.
+func (t *Trainer) runCache() *runCache {
+	if t.lines == nil || t.steps == nil || t.cfg.HeldOut || t.cfg.Job.Spec.Train.Epochs < 2 {
 		return nil
 	}
-	if len(t.plan.Counters) > 0 {
+	return t.cfg.Statistics.of(t)
+}
+
+// recordCache is runCache if records that are read at a version stay as they are, and else nil.
+func (t *Trainer) recordCache(version uint64) *runCache {
+	j := t.cfg.Job
+	cache := t.runCache()
+	if cache != nil && len(t.plan.Counters) > 0 {
 		change := j.Async() || j.Spec.Search != nil || j.Spec.Data.InTime() || slices.ContainsFunc(t.plan.Counters, t.losesRows)
 		if change || !t.hasCounted(version) {
 			return nil
 		}
 	}
-	return t.cfg.Statistics.of(t)
+	return cache
 }
 
 // cachedRecords connects a slot with the cache.
@@ -127,6 +136,8 @@ type cachedRecords struct {
 	expected int64
 	// counted says that the samples are read at a version that includes the first epoch.
 	counted bool
+	// admitted has the keys with a row at that version, and may be nil. It does not need a cache.
+	admitted *admitted
 	// round is the same for all samples of one pass over the split.
 	round uint64
 	found presence
@@ -137,7 +148,7 @@ type presence int
 
 const (
 	notKept presence = iota
-	// Unsorted records are all kept, but have to be read from the data until sortKept is done with them.
+	// Unsorted records are all kept, but have to be read from the data until their split is sorted.
 	unsorted
 	recalled
 )
@@ -148,6 +159,7 @@ func (t *Trainer) cacheLane(s *slot, lanes int) {
 	r := &s.records
 	r.cache = nil
 	version := t.cfg.Job.BaseVersion(t.cfg.Base, s.step)
+	r.admitted = t.admittedAt(version)
 	if s.lo < s.hi && (lanes == train.Lanes || t.order.ByLane()) {
 		r.cache = t.recordCache(version)
 	}
@@ -163,6 +175,7 @@ func (t *Trainer) cacheLane(s *slot, lanes int) {
 // cacheRows connects the rows [lo, hi) of a split with a cache, which may be nil.
 func (t *Trainer) cacheRows(s *slot, cache *runCache, split *dataset.Split, version uint64, lo, hi int64) {
 	s.records = cachedRecords{cache: cache, split: split, expected: split.Rows(), numbers: s.records.numbers[:0], round: version}
+	s.records.admitted = t.admittedAt(version)
 	s.records.counted = cache != nil && t.hasCounted(version)
 	for row := lo; cache != nil && row < hi; row++ {
 		s.records.numbers = append(s.records.numbers, uint64(row))
@@ -203,7 +216,9 @@ func (t *Trainer) keep(s *slot) {
 		renumber(words, x.words[x.starts[i]:x.starts[i+1]], numbers)
 		copy(weights, b.Weights[x.starts[i]:])
 	}
+	kept.keepEvents(s, numbers, t.lines.fields)
 	appendExtras(&kept.extras, b, 0, b.N)
+	kept.hasExtras = len(b.Targets)+len(b.Dense)+len(b.Samples)+len(b.Groups) > 0
 	split.lanes = append(split.lanes, kept)
 }
 
@@ -219,6 +234,7 @@ func (t *Trainer) numberInSplit(s *slot, split *keptSplit, kept *keptLane) []uin
 		kept.open = make([]value, 0, len(x.rowless))
 	}
 	split.reserve(len(x.values))
+	x.ranks = grow(x.ranks, len(x.values))
 	numbers := x.ranks
 	rowless := x.rowless
 	for i, v := range x.values {
@@ -248,8 +264,9 @@ func (c *runCache) admit(s *slot, kept *keptLane) *keptSplit {
 		return nil
 	}
 	extras := len(b.Targets) + len(b.Dense) + len(b.Samples) + 2*len(b.Groups) + len(kept.starts)
+	extras += len(s.index.events()) + len(s.statistics.events.Spans)*len(kept.starts)
 	bytes := 4*int64(extras) + int64(unsafe.Sizeof(*kept))
-	floats := int64(kept.starts[b.N]+kernel.Line-1) &^ (kernel.Line - 1) // prefetch expects whole cache lines
+	floats := int64(kept.starts[b.N])
 	if c.splits[r.split] == nil {
 		if placeBytes*r.split.Rows()+(4*floats+bytes)*r.expected/int64(b.N) > c.room {
 			return nil

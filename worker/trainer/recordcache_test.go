@@ -12,6 +12,9 @@ import (
 // With a min_count, most shops get a row, some values of noise do, and no id does.
 const shopIDs = "spec.data.fields=[{name: shop}, {name: noise}, {name: id}]"
 
+// The tags are a history, and share their rows with the shops.
+const shopHistories = `spec.data.fields=[{name: shop}, {name: noise}, {name: tags, separator: "|", sequence: seen, share: shop}]`
+
 // epochsWith returns the validations and the hash of a training. It makes a Trainer for every epoch, as a worker does.
 func epochsWith(t *testing.T, cache *trainer.RecordCache, sets []string) (outcome string, c *cluster) {
 	const epochs = 5
@@ -45,6 +48,8 @@ func TestCachedRecordsGiveTheSameModel(t *testing.T) {
 		{shopStatistics, "spec.data.shuffle_window_rows=1024", "spec.data.shuffle_version=2"},
 		{shopStatistics, "spec.data.negative_rate=0.5", "spec.embedding.min_count=3"},
 		{shopStatistics, "spec.embedding.expire_steps=3"},
+		{shopHistories},
+		{shopHistories, "spec.model={name: deepfm, history: din, embedding_dim: 20, hidden: [4]}", "spec.embedding.min_count=9"},
 		{shopIDs, "spec.embedding.min_count=9"},
 		{shopIDs, "spec.embedding.min_count=9", "spec.train.pipeline_depth=0", "spec.train.batch_size=128"},
 		{shopIDs, "spec.embedding.min_count=3", "spec.train.pipeline_depth=3"},
@@ -73,7 +78,7 @@ func TestCachedRecordsGiveTheSameModel(t *testing.T) {
 func TestTheModelDoesNotDependOnWhatFitsIntoTheCache(t *testing.T) {
 	t.Parallel()
 	sets, _, _ := shops(t)
-	sets = append(sets, shopStatistics)
+	sets = append(sets, shopStatistics, "spec.embedding.min_count=5")
 	want, _ := epochsWith(t, nil, sets)
 	kept := map[int64]bool{}
 	for bytes := 1 << 20; bytes < 5<<20; bytes += bytes / 3 {
@@ -86,5 +91,30 @@ func TestTheModelDoesNotDependOnWhatFitsIntoTheCache(t *testing.T) {
 	}
 	if !kept[0] || len(kept) < 2 {
 		t.Errorf("the caches have kept %v records, want none in the small ones and some in the large ones", kept)
+	}
+}
+
+func TestHistoriesAreTheSameWithoutAnIndex(t *testing.T) {
+	t.Parallel()
+	sets, _, _ := shops(t)
+	for _, model := range []string{"{name: fm}", "{name: deepfm, history: din, embedding_dim: 1, hidden: [4]}", "{name: deepfm, history: din, embedding_dim: 20, hidden: [4]}"} {
+		hash := func(indexed bool) string {
+			more := []string{shopHistories, "spec.model=" + model, "spec.embedding.min_count=9", "spec.train.lanes=1", "spec.cluster.workers=1"}
+			c := newCluster(t, parse(t, slices.Concat(sets, more)...), 2)
+			tr, err := trainer.New(trainer.Config{Job: c.job, Run: run, Data: c.data, Client: c.client, Factor: 1})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !indexed && !tr.DropIndex() {
+				t.Fatalf("%s has no index", model)
+			}
+			if err := tr.Train(t.Context(), []int{0}, c.steps(), nil); err != nil {
+				t.Fatal(err)
+			}
+			return c.hash()
+		}
+		if with, without := hash(true), hash(false); with != without {
+			t.Errorf("%s: the model is %s with an index and %s without", model, with, without)
+		}
 	}
 }

@@ -2,32 +2,40 @@ package trainer
 
 import (
 	"context"
-	"math"
+	"errors"
+	"fmt"
+	"math/bits"
 	"slices"
 	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/shard"
 )
 
 // Values are counted in the first epoch only, so one that has no row after it never gets one. Such values are most of the keys
-// of a long-tailed log, and later epochs neither pull nor push them.
+// of a long-tailed log. So a worker asks once which keys have a row, and later epochs neither pull nor push the others. The
+// model does not depend on whether it has asked.
 
-// rowlessMax bounds the keys that a worker remembers, which take up to 64 bytes each.
-const rowlessMax = 1 << 21
+// admittedMax bounds the keys that a worker asks for, which take up to 32 bytes each.
+const admittedMax = 1 << 22
 
-// rowless has the keys that are known to have no row in a run. It only saves pulls, so the model does not depend on it.
-type rowless struct {
-	mu     sync.RWMutex
-	tables []keySet
-	size   int
+// admitted has the keys with a row, by table. A set is empty if its table does not settle or is too large.
+type admitted struct{ tables []keySet }
+
+// fold returns what a value reads: itself, or the common value of its field if it is known to have no row.
+func (a *admitted) fold(v value, fields *fieldTables) value {
+	if set := &a.tables[fields.of[v.field]]; len(set.slots) > 0 && *set.slot(v.key) != v.key {
+		return fields.commonOf(v)
+	}
+	return v
 }
 
 // keySet is a hash table that is at most half full. 0 marks a free slot.
-type keySet struct {
-	slots []shard.Key
-	size  int
-}
+type keySet struct{ slots []shard.Key }
 
 func (s *keySet) slot(k shard.Key) *shard.Key {
 	for at := slotOf(k); ; at++ {
@@ -37,17 +45,80 @@ func (s *keySet) slot(k shard.Key) *shard.Key {
 	}
 }
 
-func (s *keySet) has(k shard.Key) bool { return s.size > 0 && *s.slot(k) != 0 }
-
-func (s *keySet) add(k shard.Key) {
-	s.size++
-	if before := s.slots; 2*s.size > len(before) {
-		s.slots = make([]shard.Key, max(minSlots, 2*len(before)))
-		for _, old := range before {
-			*s.slot(old) = old
-		}
+// askAdmitted reads the keys with a row, if a version is the first to decide them. That needs shards which stand still, as
+// they do between two orders. If they move on, a later order asks again.
+func (t *Trainer) askAdmitted(ctx context.Context, version uint64) error {
+	cache := t.runCache()
+	if cache == nil || t.cfg.Client == nil || !t.hasCounted(version) {
+		return nil
 	}
-	*s.slot(k) = k
+	if cache.admitted.Load() != nil {
+		return nil
+	}
+	known := &admitted{make([]keySet, len(t.plan.Tables)+1)}
+	// A small update of a large model would spend more on the keys than it saves.
+	room := min(admittedMax, t.train.Rows()*int64(len(t.plan.Fields))/2)
+	for table := range t.plan.Tables {
+		if !t.settles(table) {
+			continue
+		}
+		keys, err := t.readKeys(ctx, version, table, room, &known.tables[table])
+		if errors.Is(err, client.ErrVersionGone) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("ask which values have got a row: %w", err)
+		}
+		room -= keys
+	}
+	cache.admitted.Store(known)
+	return nil
+}
+
+// readKeys fills a set with the keys of a table unless they are more than most, and returns how many it has read.
+func (t *Trainer) readKeys(ctx context.Context, version uint64, table int, most int64, set *keySet) (int64, error) {
+	c := t.cfg.Client
+	var rows atomic.Int64
+	err := eachShard(c, func(i int) error {
+		n, err := c.Rows(ctx, i, version, uint16(table))
+		rows.Add(n)
+		return err
+	})
+	if err != nil || rows.Load() > most {
+		return 0, err
+	}
+	keys := slices.Clone(t.plan.Tables[table].Common)
+	var mu sync.Mutex
+	err = eachShard(c, func(i int) error {
+		return c.Scan(ctx, i, version, uint16(table), func(some []shard.Key, _ []float32) error {
+			mu.Lock()
+			defer mu.Unlock()
+			keys = append(keys, some...)
+			return nil
+		})
+	})
+	set.slots = make([]shard.Key, 2<<bits.Len(uint(len(keys))))
+	for _, k := range keys {
+		*set.slot(k) = k
+	}
+	return rows.Load(), err
+}
+
+// eachShard calls f for all shards side by side.
+func eachShard(c *client.Client, f func(i int) error) error {
+	var g errgroup.Group
+	for i := range c.Shards() {
+		g.Go(func() error { return f(i) })
+	}
+	return g.Wait()
+}
+
+// admittedAt returns the keys with a row at a version, or nil if they are not known.
+func (t *Trainer) admittedAt(version uint64) *admitted {
+	if cache := t.runCache(); cache != nil && t.hasCounted(version) {
+		return cache.admitted.Load()
+	}
+	return nil
 }
 
 // hasCounted reports whether a version includes the whole first epoch.
@@ -73,51 +144,6 @@ func (t *Trainer) settles(table int) bool {
 // settled reports whether a table settles, and has done so before a step.
 func (t *Trainer) settled(table int, step uint64) bool {
 	return t.settles(table) && t.hasCounted(t.cfg.Job.BaseVersion(t.cfg.Base, step))
-}
-
-// pullSettled is pullTraining that answers for the known rowless values itself, and notes further ones.
-func (p *pipeline) pullSettled(ctx context.Context, b *bundle, dense [][]float32) error {
-	set := b.slots[0].dense
-	rows := b.request()
-	known := p.rowless
-	if known == nil || b.slots[0].records.found != notKept {
-		return p.pullTraining(ctx, set, rows, dense)
-	}
-	asked := slices.Clone(rows)
-	known.mu.RLock()
-	for i := range asked {
-		r := &asked[i]
-		if p.settled(i, set.step) {
-			r.Keys = slices.DeleteFunc(slices.Clone(r.Keys), known.tables[i].has)
-			r.Values = r.Values[:len(r.Keys)*r.Width]
-		}
-	}
-	known.mu.RUnlock()
-	if err := p.pullTraining(ctx, set, asked, dense); err != nil {
-		return err
-	}
-	known.mu.Lock()
-	defer known.mu.Unlock()
-	for i, r := range rows {
-		if !p.settled(i, set.step) {
-			continue
-		}
-		answered := asked[i].Keys
-		for at, k := range slices.Backward(r.Keys) { // the answers move to their places, the last one first
-			row, last := r.Values[at*r.Width:][:r.Width], len(answered)-1
-			if last < 0 || answered[last] != k {
-				row[0] = float32(math.NaN())
-				continue
-			}
-			copy(row, r.Values[last*r.Width:])
-			answered = answered[:last]
-			if embedding.Absent(row) && known.size < rowlessMax {
-				known.tables[i].add(k)
-				known.size++
-			}
-		}
-	}
-	return nil
 }
 
 // dropRowless takes the values without a row out of what a computed lane pushes.

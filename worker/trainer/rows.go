@@ -2,7 +2,6 @@ package trainer
 
 import (
 	"github.com/fathom-train/fathom/compute/embedding"
-	"github.com/fathom-train/fathom/compute/layer"
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/wire"
@@ -56,7 +55,10 @@ func (t *Trainer) find(s *slot) {
 	switch {
 	case t.lines != nil:
 		if s.records.found != recalled {
-			s.index.build(s.samples(), t.lines.fields)
+			if t.plan.HasSequences() {
+				padEmpty(&s.data)
+			}
+			s.index.build(s.samples(), t.lines.fields, s.records.admitted)
 		}
 		s.index.findRows(s.tables, t.lines.fields)
 	case t.plain:
@@ -206,59 +208,21 @@ func (t *Trainer) gatherRows(s *slot) {
 	t.input = t.plan.Room(t.input, s.samples())
 	if t.lines != nil {
 		t.lines.load(s)
+		t.lines.gatherEvents(t.input[len(t.columns):])
 		span{t.lines, t.input, 0, s.data.N}.gather(t.lines.parts(len(s.index.words)))
 		return
 	}
-	if !t.plain {
-		t.plan.Gather(t.input, s.samples(), planned(s.tables))
-		return
-	}
-	r, fields := &s.tables[0], s.data.Fields
-	t.eachPiece(s, func(c, off, width, lo, hi int, offsets []int32) {
-		layer.Gather(t.input[c][lo*fields*width:hi*fields*width], hi-lo, fields, width, r.visible(), r.width, off, r.unique.Index, offsets, s.data.Weights)
-	})
+	t.plan.Gather(t.input, s.samples(), planned(s.tables))
 }
 
 // scatterRows is the backward pass of gatherRows.
 func (t *Trainer) scatterRows(s *slot) {
 	if t.lines != nil {
 		t.lines.clearGradients()
+		t.lines.scatterEvents(t.dInput[len(t.columns):])
 		span{t.lines, t.dInput, 0, s.data.N}.scatter(t.lines.parts(len(s.index.words)))
 		t.lines.store()
 		return
 	}
-	if !t.plain {
-		t.plan.Scatter(planned(s.tables), s.samples(), t.dInput)
-		return
-	}
-	r, fields := &s.tables[0], s.data.Fields
-	t.eachPiece(s, func(c, off, width, lo, hi int, offsets []int32) {
-		layer.Scatter(r.grads, r.width, off, t.dInput[c][lo*fields*width:hi*fields*width], hi-lo, fields, width, r.unique.Index, offsets, s.data.Weights)
-	})
-}
-
-// pieceEntries is how many entries of the samples have all their columns moved
-// before the next ones, so that the rows they share are still in the cache.
-const pieceEntries = 256
-
-// eachPiece calls f for every column of samples lo to hi, piece by piece.
-func (t *Trainer) eachPiece(s *slot, f func(column, off, width, lo, hi int, offsets []int32)) {
-	step := max(1, pieceEntries/s.data.Fields)
-	for lo := 0; lo < s.data.N; lo += step {
-		hi := min(lo+step, s.data.N)
-		t.eachColumn(func(c, off, width int) {
-			f(c, off, width, lo, hi, s.data.Offsets[lo*s.data.Fields:hi*s.data.Fields+1])
-		})
-	}
-}
-
-// eachColumn calls f for every column of plain rows with its place in them, the
-// wide one behind the single weight first: its rows are fetched ahead.
-func (t *Trainer) eachColumn(f func(column, off, width int)) {
-	off := t.plan.Tables[0].Width
-	for c := len(t.columns) - 1; c >= 0; c-- {
-		width := t.columns[c].Width
-		off -= width
-		f(c, off, width)
-	}
+	t.plan.Scatter(planned(s.tables), s.samples(), t.dInput)
 }

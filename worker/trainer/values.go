@@ -1,6 +1,8 @@
 package trainer
 
 import (
+	"slices"
+
 	"github.com/fathom-train/fathom/compute/embedding"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -12,18 +14,24 @@ type value struct {
 }
 
 // fieldTables has the table of each field. Behind the plan's fields there is one for each table, whose values are its common
-// rows. A field without rows has the table behind the last one.
+// rows. Then each field comes again, for the samples that have no value in it. These, and fields without rows, have the
+// table behind the last one.
 type fieldTables struct {
 	plan *embedding.Plan
 	of   []int32
+	// empty is the first of the fields that come again.
+	empty  int32
+	tracks []embedding.Track
 	// common are the values of all common rows. Every lane reads and pushes them.
 	common []value
+	// commonAt has the place among them for each field of the plan that has one.
+	commonAt []uint32
 	// sharesCommon says that two fields have the same common row.
 	sharesCommon bool
 }
 
 func newFieldTables(p *embedding.Plan) *fieldTables {
-	f := &fieldTables{plan: p}
+	f := &fieldTables{plan: p, tracks: p.Tracks()}
 	for _, parts := range p.Fields {
 		table := len(p.Tables)
 		if len(parts) > 0 {
@@ -37,10 +45,17 @@ func newFieldTables(p *embedding.Plan) *fieldTables {
 		}
 		f.of = append(f.of, int32(table))
 	}
+	f.empty = int32(len(f.of))
+	for range p.Fields {
+		f.of = append(f.of, int32(len(p.Tables)))
+	}
+	f.commonAt = make([]uint32, len(p.Fields))
 	taken := map[value]bool{}
 	for field, parts := range p.Fields {
 		if len(parts) > 0 && len(p.Tables[parts[0].Table].Common) > 0 {
-			common := f.commonOf(value{field: int32(field)})
+			part := &parts[0]
+			common := value{p.Tables[part.Table].Common[part.Common], int32(len(p.Fields) + part.Table)}
+			f.commonAt[field] = uint32(slices.Index(f.common, common))
 			f.sharesCommon = f.sharesCommon || taken[common]
 			taken[common] = true
 		}
@@ -53,14 +68,16 @@ func (f *fieldTables) commonOf(v value) value {
 	if int(v.field) >= len(f.plan.Fields) {
 		return v
 	}
-	part := &f.plan.Fields[v.field][0]
-	return value{f.plan.Tables[part.Table].Common[part.Common], int32(len(f.plan.Fields) + part.Table)}
+	return f.common[f.commonAt[v.field]]
 }
 
 // valueSorter brings values into the order of their tables and keys, in which rows are pulled and pushed.
 type valueSorter struct {
 	byTable [][]entry
 	keys    keySorter
+	// kept and ranks are scratch of index.sort.
+	kept  []value
+	ranks []uint32
 }
 
 // sort sorts the values, and returns the new place of each in the memory of ranks.
