@@ -38,11 +38,11 @@ func OneWorker(j *job.Job, given job.Given, processors int) bool {
 // mediumDataBytes. Beyond that, a snapshot would need too much memory.
 const smallDataBytes, mediumDataBytes = 16 << 20, 4 << 30
 
-// OneShard gives a job with one server a single shard where that is faster, unless it names a number. A single shard
-// needs fewer calls, and no log. The model is the same.
+// OneShard gives a job whose servers all hold the whole model a single shard where that is faster, unless it names a
+// number. A single shard needs fewer calls, and without replicas no log. The model is the same.
 func OneShard(ctx context.Context, j *job.Job, processors int) {
 	d := j.Spec.Data
-	if !j.ShardsOpen() || j.Spec.Cluster.PS > 1 || j.Spec.From != nil || bucket.IsURL(d.Root) || slices.ContainsFunc(d.Train, bucket.IsURL) {
+	if !j.ShardsOpen() || j.Spec.Cluster.PS > j.Spec.Cluster.Replicas || j.Spec.From != nil || bucket.IsURL(d.Root) || slices.ContainsFunc(d.Train, bucket.IsURL) {
 		return
 	}
 	files, _ := dataset.Arrivals(ctx, d) // the job reports what is wrong with them

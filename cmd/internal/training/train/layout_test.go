@@ -66,7 +66,8 @@ data: {format: csv, train: [train.csv], label: y, fields: [{name: x}]}}}`
 		{"spec.cluster.ps=1", smallDataBytes, 64, 1},
 		{"spec.cluster.ps=1", smallDataBytes + 1, 64, 4},
 		{"spec.cluster.ps=1", smallDataBytes + 1, 16, 1},
-		{"spec.cluster.ps=3", 100, 2, 4},
+		{"spec.cluster.ps=3", 100, 2, 1},
+		{"spec.cluster.ps=4", 100, 2, 4},
 		{"spec.cluster.shards=2", 100, 2, 2},
 	} {
 		dir := t.TempDir()
