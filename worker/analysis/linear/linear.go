@@ -125,28 +125,38 @@ func (r *Regression) StepCategories(codes []int32, weights []float32, penalty fl
 			weights[f] += steps[f]
 		}
 	}
-	for i, f := range codes {
-		records[i].Logit += steps[f]
+	for lo := 0; lo < len(codes); lo += derivedAtOnce {
+		hi := min(lo+derivedAtOnce, len(codes))
+		some := records[lo:hi]
+		for i, f := range codes[lo:hi] {
+			some[i].Logit += steps[f]
+		}
+		r.deriveSome(lo, hi)
 	}
-	r.derive()
 }
+
+// derivedAtOnce is how many records stay in the nearest cache between the passes over them.
+const derivedAtOnce = 512
 
 // derive computes the residuals and curvatures from the logits.
 func (r *Regression) derive() {
+	for lo := 0; lo < len(r.Records); lo += derivedAtOnce {
+		r.deriveSome(lo, min(lo+derivedAtOnce, len(r.Records)))
+	}
+}
+
+func (r *Regression) deriveSome(lo, hi int) {
 	labels, weights := r.target.Labels, r.target.Weights
 	if r.target.Squares {
-		for i := range r.Records {
+		for i := lo; i < hi; i++ {
 			of, w := &r.Records[i], weights[i]
 			of.Residual = w * (labels[i] - float32(of.Logit/4))
 			of.Curvature = w / 4
 		}
 		return
 	}
-	var room [1024]float32
-	for lo := 0; lo < len(r.Records); lo += len(room) {
-		n := min(len(room), len(r.Records)-lo)
-		deriveLogistic(r.Records[lo:][:n], room[:], labels[lo:], weights[lo:])
-	}
+	var room [derivedAtOnce]float32
+	deriveLogistic(r.Records[lo:hi], room[:], labels[lo:], weights[lo:])
 }
 
 func deriveLogistic(records []Record, predictions, labels, weights []float32) {

@@ -60,19 +60,21 @@ type Draft struct {
 
 func columnsOf(t *dataset.Table, format string) []*column {
 	columns := make([]*column, len(t.Columns))
-	texts := make([][]string, len(t.Columns))
+	texts := make([]joinedTexts, len(t.Columns))
 	for i := range texts {
-		texts[i] = make([]string, len(t.Rows))
+		texts[i].ends = make([]int, len(t.Rows))
 	}
 	for r, row := range t.Rows {
 		for i := range texts {
-			texts[i][r] = strings.TrimSpace(row[i])
+			of := &texts[i]
+			of.all.WriteString(strings.TrimSpace(row[i]))
+			of.ends[r] = of.all.Len()
 		}
 	}
 	var all sync.WaitGroup
 	for i, name := range t.Columns {
 		all.Go(func() {
-			columns[i] = newColumn(name, t.Stored[i], texts[i])
+			columns[i] = newColumn(name, t.Stored[i], texts[i].split())
 			columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
 		})
 	}

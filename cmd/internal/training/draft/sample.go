@@ -118,6 +118,9 @@ func (s *sample) unknown(f field, later []string) float64 {
 		if code == next { // the first record with this value
 			known += counts[f.text(f.of.texts[s.rows[i]])]
 			next++
+			if times*float64(known) >= float64(len(later)) {
+				break
+			}
 		}
 	}
 	return max(0, 1-times*float64(known)/float64(len(later)))
