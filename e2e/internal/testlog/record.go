@@ -82,5 +82,22 @@ func show(screen io.Writer, end event, output []event) {
 		for _, line := range output {
 			fmt.Fprint(screen, line.Output)
 		}
+		if len(output) > longOutput {
+			repeatMessages(screen, output)
+		}
+	}
+}
+
+// longOutput is from how many lines on the logs of processes hide what a test has said.
+const longOutput = 50
+
+// repeatMessages prints the first messages of each failed test again, because CI may keep only the end of its output.
+func repeatMessages(screen io.Writer, output []event) {
+	said := map[test]int{}
+	for _, line := range output {
+		if strings.Contains(line.Output, "_test.go:") && said[line.test] < 5 {
+			said[line.test]++
+			fmt.Fprintf(screen, "%s: %.300s\n", line.Test, strings.TrimSpace(line.Output))
+		}
 	}
 }
