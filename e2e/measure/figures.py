@@ -152,7 +152,7 @@ def require_idle_cores() -> None:
         raise SystemExit(f"other processes use {busy:.1f} cores, so this timing is not stored: stop them, or leave out --store")
 
 
-RACES = (headline.million, headline.tail, headline.movielens)
+RACES = (headline.million, headline.tail, headline.five_million, headline.kuairand, headline.movielens)
 TIMED = (*RACES, processes, threads.threads, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
 UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
 INPUTS = (containers.containers, new_items.new_items)

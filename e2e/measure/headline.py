@@ -21,6 +21,9 @@ ROUNDS = 3
 MILLION = "fathom data synth . --train-rows 1000000 --valid-rows 100000 --test-rows 100000 --vocabulary 10000000"
 UNEDITED = "fathom run job.yaml"
 ONE_PASS = f"{UNEDITED} --set spec.train.epochs=1"
+# These are the settings of "A faster training" in docs/tuning.md. The number of epochs follows.
+FAST = f"{UNEDITED} --set model.hidden=[64,32] --set model.dropout=0 --set train.batch_size=8192"
+FAST += " --set train.monitor.per_epoch=1 --set train.epochs="
 
 
 @dataclass
@@ -43,23 +46,23 @@ def peer(program: str, training: str, rounds: int = 1, **settings: object) -> En
 
 
 def fathom(sh: Shell, training: str, command: str, rounds: int = 1) -> Entry:
-    def run(train: Path, _: Path) -> race.Run:
+    def run(train: Path, test: Path) -> race.Run:
         (sh.work / "job.yaml").unlink(missing_ok=True)
         began = time.monotonic()
         init = sh.cpu_seconds(f"fathom init {train.name}")
         seconds = init + sh.cpu_seconds(f"{command} --workdir run")
         clock = time.monotonic() - began
         spent = json.loads((sh.work / "run/result.json").read_text())["cpu_seconds"]
-        scores = sh.predictions("run")
+        scores = sh.predictions("run", test)
         shutil.rmtree(sh.work / "run")
         return race.Run(np.array([seconds, clock]), scores, fixed=init + spent["command"])
 
     return Entry("fathom", training, run, rounds)
 
 
-def compare(sh: Shell, entries: list[Entry]) -> Iterator[Result]:
+def compare(sh: Shell, entries: list[Entry], suffix: str = "csv") -> Iterator[Result]:
     """The programs of a round run in turn, so that a slow spell of the machine hits them alike."""
-    train, test = sh.work / "train.csv", sh.work / "test.csv"
+    train, test = sh.work / f"train.{suffix}", sh.work / f"test.{suffix}"
     labels = read(test)["label"].astype(int)
     done: list[list[race.Run]] = [[] for _ in entries]
     for _ in range(ROUNDS):
@@ -77,6 +80,7 @@ def compare(sh: Shell, entries: list[Entry]) -> Iterator[Result]:
             "lowest": min(seconds) if len(runs) > 1 else "",
             "highest": max(seconds) if len(runs) > 1 else "",
             "fixed": median(run.fixed for run in runs) or "",
+            "compiling": runs[0].compiling or "",
             "clock s": median(float(run.seconds[1]) for run in runs),
         }
 
@@ -85,6 +89,7 @@ def compare(sh: Shell, entries: list[Entry]) -> Iterator[Result]:
 # 0.004 and 0.002 AUC, and 2,048 gain at most 0.0002. The trees find their own.
 BINS = 512
 FOUR_EPOCHS: dict[str, Any] = {"bins": BINS, "epochs": 4, "batch_size": 2048, "weight_decay": 5e-5}
+TEN_EPOCHS: dict[str, Any] = {"epochs": 10, "batch_size": 8192, "learning_rate": 0.04, "weight_decay": 6e-5}
 CAUTIOUS: dict[str, Any] = {"min_count": 200, "colsample_bytree": 0.3, "cat_smooth": 100, "max_cat_threshold": 4}
 
 
@@ -92,8 +97,10 @@ def million(sh: Shell) -> Iterator[Result]:
     sh(MILLION)
     entries = [
         fathom(sh, "one pass", ONE_PASS),
+        fathom(sh, "fast, 3 epochs", FAST + "3", ROUNDS),
         fathom(sh, "unedited", UNEDITED, ROUNDS),
         peer("PyTorch", "one pass", bins=BINS),
+        peer("PyTorch", "4 epochs, compiled", compiled=True, **FOUR_EPOCHS),
         peer("PyTorch", "4 epochs", ROUNDS, **FOUR_EPOCHS),
         peer("PyTorch", "4 epochs, 2 threads", threads=2, **FOUR_EPOCHS),
         peer("LightGBM", "120 trees", trees=120, learning_rate=0.3, **CAUTIOUS),
@@ -107,11 +114,31 @@ def million(sh: Shell) -> Iterator[Result]:
 def tail(sh: Shell) -> Iterator[Result]:
     sh(f"{MILLION} --long-tail")
     entries = [
-        fathom(sh, "unedited", UNEDITED),
-        peer("PyTorch", "4 epochs", **FOUR_EPOCHS),
+        fathom(sh, "unedited", UNEDITED, ROUNDS),
+        peer("PyTorch", "4 epochs", ROUNDS, **FOUR_EPOCHS),
         peer("Vowpal Wabbit", "one pass", bins=BINS, flags="-l 0.15"),
     ]
     return compare(sh, entries)
+
+
+def five_million(sh: Shell) -> Iterator[Result]:
+    sh(f"{MILLION} --long-tail".replace("--train-rows 1000000", "--train-rows 5000000"))
+    # PyTorch's settings are scaled from those for a million records, so that its table and its penalty stay as large.
+    entries = [
+        fathom(sh, "unedited", UNEDITED),
+        peer("PyTorch", "3 epochs", bins=BINS, min_count=50, epochs=3, batch_size=4096, weight_decay=1e-5),
+    ]
+    return compare(sh, entries)
+
+
+def kuairand(sh: Shell) -> Iterator[Result]:
+    for split, file in ALL["kuairand"].prepare(sh.places).items():
+        shutil.copyfile(file, sh.work / f"{split}.parquet")
+    entries = [
+        fathom(sh, "unedited, with histories", UNEDITED),
+        peer("PyTorch", "2 epochs, without histories", bins=32, min_count=3, epochs=2, weight_decay=1e-4),
+    ]
+    return compare(sh, entries, "parquet")
 
 
 def movielens(sh: Shell) -> Iterator[Result]:
@@ -119,9 +146,11 @@ def movielens(sh: Shell) -> Iterator[Result]:
         shutil.copyfile(file, sh.work / file.name)
     entries = [
         fathom(sh, "one pass", ONE_PASS),
+        fathom(sh, "fast, 5 epochs", FAST + "5", ROUNDS),
         fathom(sh, "unedited", UNEDITED, ROUNDS),
         peer("PyTorch", "one pass", weight_decay=1e-5),
-        peer("PyTorch", "10 epochs", ROUNDS, epochs=10, batch_size=8192, learning_rate=0.04, weight_decay=6e-5),
+        peer("PyTorch", "10 epochs, compiled", compiled=True, **TEN_EPOCHS),
+        peer("PyTorch", "10 epochs", ROUNDS, **TEN_EPOCHS),
         peer("LightGBM", "100 trees", trees=100, learning_rate=0.3, min_count=1),
         peer("LightGBM", "600 trees", trees=600, learning_rate=0.1, min_count=1),
         peer("CatBoost", "30 trees", trees=30, learning_rate=0.5, min_count=1),

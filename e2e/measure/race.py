@@ -1,4 +1,4 @@
-"""The peers of the headline. Each trains on a CSV file, and returns its times and its predictions for another."""
+"""The peers of the headline. Each trains on a file, and returns its times and its predictions for another."""
 
 import json
 import os
@@ -13,8 +13,9 @@ import numpy as np
 import polars as pl
 from suite import ROOT
 
-# These columns of the generated records and of MovieLens are numbers. All others are categories.
-COUNTS, NUMBERS = pl.col(r"^i\d+$"), pl.col(r"^(i\d+|age|year)$")
+# These columns of the generated records, of KuaiRand and of MovieLens are numbers. All others are categories.
+COUNTS = pl.col(r"^(i\d+|duration_ms|follows|fans|account_days)$")
+NUMBERS = pl.col(r"^(i\d+|age|year)$")
 VW = """import sys, time, vowpalwabbit as vw
 began, clock = time.process_time(), time.monotonic()
 vw.Workspace(arg_list=["--quiet", *sys.argv[1:]]).finish()
@@ -25,6 +26,7 @@ TORCH_ENV = os.environ | {
     "MALLOC_MMAP_THRESHOLD_": str(32 << 20),
     "MALLOC_TRIM_THRESHOLD_": str(8 << 30),
     "MALLOC_TOP_PAD_": str(256 << 20),
+    "TORCHINDUCTOR_COMPILE_THREADS": "1",  # or a pool of processes would compile, whose time is not counted
 }
 
 
@@ -36,6 +38,8 @@ class Run:
     version: str = ""
     # fathom's CPU seconds for init, the gate, the export and the report.
     fixed: float = 0
+    # The CPU seconds of torch.compile, which are no part of the others.
+    compiling: float = 0
 
 
 def now() -> np.ndarray:
@@ -48,6 +52,8 @@ def python_of(tools: str) -> str:
 
 
 def read(file: Path) -> pl.DataFrame:
+    if file.suffix == ".parquet":  # the peers read neither histories nor times
+        return pl.scan_parquet(file).select(pl.exclude("^(hist_.*|time|date)$")).collect()
     return pl.read_csv(file, schema_overrides={"zip_code": pl.String})
 
 
@@ -73,8 +79,9 @@ def script(tools: str, name: str, settings: dict[str, Any], train: np.ndarray, t
     np.save(folder / "train.npy", train)
     np.save(folder / "test.npy", test)
     command: list[str | Path] = [python_of(tools), "-B", ROOT / "e2e/measure" / name, json.dumps(settings)]
-    *seconds, version = subprocess.check_output(command, cwd=folder, env=TORCH_ENV, text=True).split()
-    return Run(np.array(seconds, float), np.load(folder / "scores.npy"), version)
+    env = TORCH_ENV | {"TORCHINDUCTOR_CACHE_DIR": str(folder / "compiled")}
+    *seconds, version = subprocess.check_output(command, cwd=folder, env=env, text=True).split()
+    return Run(np.array(seconds[:2], float), np.load(folder / "scores.npy"), version, compiling=sum(map(float, seconds[2:])))
 
 
 def pytorch(train: Path, test: Path, bins: int = 0, min_count: int = 10, **settings: Any) -> Run:
