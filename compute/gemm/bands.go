@@ -128,7 +128,8 @@ func (r bands) tiles(s *scratch, m, from, k int, a operand, c []float32, ldc int
 // multiply computes C from A [m, k] and the rows of the bands that begin at from. Unless these are the first ones, it
 // adds to C.
 func (r bands) multiply(s *scratch, m, from, k int, a operand, c []float32, ldc int, e Epilogue) {
-	dense, step := m >= tileM && bandCost(m, r.n, k, a) >= 1, evenly(k, panelsK)
+	dense := m >= tileM && bandCost(m, r.n, k, a) >= 1
+	step := evenly(k, panelsK)
 	for i := 0; i < m; i += mBlock {
 		rows, tiled := min(mBlock, m-i), 0
 		if dense {

@@ -63,7 +63,8 @@ func checkWithoutZeros(t *testing.T, shapes [][3]int) {
 		if inB != turns(m, n, k, av, bv) || !inB && !skipsZeros(m, n, k, av) {
 			t.Fatalf("%v: the zeros are not left out", s)
 		}
-		got, accumulate := matrix(rng, m, n, n+2), round >= 4*len(shapes) && !inB
+		got := matrix(rng, m, n, n+2)
+		accumulate := round >= 4*len(shapes) && !inB
 		thinOut(rng, got, 0.5)
 		want := slices.Clone(got)
 		reference(transA, transB, m, n, k, a, lda, b, ldb, want, n+2, accumulate)
