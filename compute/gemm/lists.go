@@ -30,8 +30,11 @@ type lists struct {
 	width int
 	masks [listN / tileN]uint16
 	// A term is its value and the place of its row of B, in bytes. ends has where the terms of each row of A end.
-	ends   [listM]int32
+	//lint:ignore U1000 Only the assembly code uses it.
+	ends [listM]int32
+	//lint:ignore U1000 Only the assembly code uses it.
 	values [listM*listK + tileN]float32
+	//lint:ignore U1000 Only the assembly code uses it.
 	places [listM*listK + tileN]int32
 }
 
