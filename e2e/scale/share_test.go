@@ -82,19 +82,6 @@ func (m *meter) check(what string, size int64, passes int) {
 	}
 }
 
-// checkSum is check for all workers together. In an evaluation, a faster worker takes over blocks of the others, so its own
-// share depends on the load of the machine.
-func (m *meter) checkSum(what string, size int64, passes int) {
-	m.c.t.Helper()
-	var bytes int64
-	for _, w := range m.c.workers {
-		bytes += m.c.bucket.of(w.name).read - m.seen[w.name].read
-	}
-	if ratio := float64(bytes) / float64(size) / float64(passes); ratio > 1.3 {
-		m.c.t.Errorf("%s: the workers have read %.2f times their shares", what, ratio)
-	}
-}
-
 func (c *cluster) untilDataAreOpen(workers []*node) {
 	c.t.Helper()
 	c.until("the workers have opened the data", func() bool {
@@ -231,7 +218,7 @@ func TestTextIsReadByShares(t *testing.T) {
 	m.check("first pass", size, 1)
 	c.addServer()
 	want := c.result("first")
-	m.checkSum("epoch and test", size, 2)
+	m.check("epoch and test", size, 2)
 
 	must(t, os.Chtimes(path, time.Time{}, info.ModTime().Add(time.Second)))
 	victim := c.workers[0]
