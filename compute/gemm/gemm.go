@@ -11,7 +11,7 @@
 // gain from tiles and goes its own way (row.go); so do products so small or narrow
 // that packing would cost more than it saves (batched.go). With AVX-512 all
 // products but those of one row or column go one way, which packs only what is
-// slow to read (wide.go). The zeros of an operand that has many
+// slow to read (wide.go), or takes broader tiles (broad.go). The zeros of an operand that has many
 // are left out (sparse.go).
 //
 // Gemm is safe for concurrent use on distinct destinations.

@@ -69,6 +69,8 @@ func TestGemmHasTheBitsOfTheDefinitionOnEveryPath(t *testing.T) {
 	for range 20 {
 		shapes = append(shapes, [3]int{1 + rng.IntN(40), 1 + rng.IntN(60), 1 + rng.IntN(300)})
 	}
+	// These take broad tiles of each width, with rows and columns left over.
+	shapes = append(shapes, [][3]int{{31, 49, 1}, {64, 64, 2}, {33, 67, 259}, {62, 90, 7}, {30, 100, 3}, {37, 170, 6}, {30, 390, 5}}...)
 	for _, s := range shapes {
 		m, n, k := s[0], s[1], s[2]
 		for flags := range 8 {

@@ -47,7 +47,7 @@ func listCost(m, n, k int, a operand) float32 {
 	width := listWidth(n)
 	term := max(width*13/10+32, width*22/10-80) // of wide rows, hardly any stay in L1
 	row := 18 + float32(density(m, k, a)*float32(term))
-	return row/float32(n) + 8/float32(m)
+	return (row/float32(n) + 8/float32(m)) * 1.25
 }
 
 // multiplyListed is multiplySparse for AVX-512.

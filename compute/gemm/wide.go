@@ -31,6 +31,10 @@ func wide() bool { return kernel.Path() == kernel.AVX512 }
 
 // multiplyWide is multiply for the 512-bit micro-kernel.
 func multiplyWide(s *scratch, m, n, k int, a, b operand, c []float32, ldc int, accumulate bool, e Epilogue, j0 int) {
+	if broad(m, n, a, b) {
+		multiplyBroad(s, m, n, k, a, b, c, ldc, accumulate, e, j0)
+		return
+	}
 	step := evenly(k, wideK)
 	for j := 0; j < n; j += wideBlock {
 		nb := min(wideBlock, n-j)

@@ -53,3 +53,8 @@ func addListed(l *lists, b, c *float32, ldc, rows int, load bool) int
 //
 //go:noescape
 func copyListed(l *lists, dst, b *float32, ldb, k int) bool
+
+// tilesBroad computes broad tiles of C, one below the other, or with load adds to them.
+//
+//go:noescape
+func tilesBroad(call *broadCall)

@@ -39,3 +39,7 @@ func addListed(l *lists, b, c *float32, ldc, rows int, load bool) int {
 func copyListed(l *lists, dst, b *float32, ldb, k int) bool {
 	panic(noVector)
 }
+
+func tilesBroad(call *broadCall) {
+	panic(noVector)
+}
