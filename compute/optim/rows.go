@@ -72,10 +72,11 @@ func NewRows(columns []RowColumn, width, numbers int) *Rows {
 func (r *Rows) ReadCurrent(dst, weights []float32) bool {
 	dst = dst[:len(weights)]
 	for i, w := range weights {
-		if math.Float32bits(w)&math.MaxInt32 < math.Float32bits(leastWeight) {
-			w = 0
+		word := math.Float32bits(w)
+		if word&math.MaxInt32 < math.Float32bits(leastWeight) { // compiled without a branch
+			word = 0
 		}
-		dst[i] = w
+		dst[i] = math.Float32frombits(word)
 	}
 	return !r.frozen
 }

@@ -53,24 +53,19 @@ func (t *Table) guesses(keys []shard.Key, lines int) iter.Seq2[int, uint32] {
 
 // askToUpdate prefetches what the updates of the first group of keys need.
 func (t *Table) askToUpdate(keys []shard.Key, rows []uint32, lines int) {
-	var at, others [group]unsafe.Pointer // the latter are the keys of the rows, and the buckets of values that may wait for one
-	n, m := 0, 0
+	var at, ofKeys [group]unsafe.Pointer
+	n := 0
 	for i, row := range rows[:min(updateGroup, len(rows))] {
-		switch {
-		case row != none:
-			at[n] = t.at(row)
-			others[m] = unsafe.Pointer(t.key(row))
-			n++
-			m++
-		case t.sketched():
-			t.askLine(keys[i])
-		case t.waiting != nil:
-			others[m] = t.waiting.index.first(spread(keys[i]))
-			m++
+		if row == none {
+			t.askWaiting(keys[i])
+			continue
 		}
+		at[n] = t.at(row)
+		ofKeys[n] = unsafe.Pointer(t.key(row))
+		n++
 	}
 	prefetch(&at, n, lines)
-	prefetch(&others, m, 1)
+	prefetch(&ofKeys, n, 1)
 }
 
 // lines returns the most cache lines that the first n bytes of rows can touch.

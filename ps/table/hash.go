@@ -49,7 +49,16 @@ func subtractTerm(sum *[2]uint64, h xxh3.Uint128) {
 // Expect says that a step updates about so many rows. The table then keeps the hashes of twice as many, so that their next
 // update hashes them once and not twice. It takes the first rows, which are those of the most frequent values.
 func (t *Table) Expect(rows int) {
-	if more := min(t.rows, 2*rows) - len(t.terms); more > 0 && t.blocks != nil {
+	if t.blocks != nil {
+		t.keepTerms(2 * rows)
+	}
+	if t.sketched() {
+		t.waiting.keepTerms(2 * rows)
+	}
+}
+
+func (t *Table) keepTerms(rows int) {
+	if more := min(t.rows, rows) - len(t.terms); more > 0 {
 		t.terms = append(t.terms, make([]xxh3.Uint128, more)...)
 	}
 }

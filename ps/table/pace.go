@@ -87,6 +87,11 @@ func (t *Table) pace(row []float32, step *optim.Step) float32 {
 	return factor
 }
 
+// mayBeFrequent reports whether so many occurrences can slow a row down. Most rows have too few, and need no call of pace.
+func (t *Table) mayBeFrequent(count uint32) bool {
+	return uint64(count)<<t.schema.Growth.Doublings > uint64(t.schema.Frequent)
+}
+
 // scaleUpdate multiplies the update that has turned t.unpaced into the weights of a row.
 func (t *Table) scaleUpdate(row []float32, factor float32) {
 	for i, was := range t.unpaced {

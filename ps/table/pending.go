@@ -21,6 +21,8 @@ type updater struct {
 	// highest is the greatest of their keys, or more.
 	highest shard.Key
 	steps   []optim.Step // by column of a block
+	// led is the argument of Table.update.
+	led []float32
 }
 
 // pending is the rows of one block.
@@ -72,33 +74,24 @@ func (u *updater) find(k shard.Key) bool {
 }
 
 // pendingFor returns where a row waits for the update of a step.
-func (u *updater) pendingFor(mem unsafe.Pointer, step uint64) *pending {
+func (u *updater) pendingFor(stored []float32, step uint64) *pending {
 	t := u.table
 	current := 0
-	if t.lazy && t.last(t.floats(mem))+1 >= step {
+	if t.lazy && t.last(stored)+1 >= step {
 		current = 1
 	}
 	return &u.pending[current]
 }
 
-// open is Table.open for a row that may be added.
+// open is Table.open for a row that may be added, in a table with a State.
 func (p *pending) open(t *Table, mem unsafe.Pointer) []float32 {
-	if t.runs == nil || t.blocks == nil {
+	if t.blocks == nil {
 		return t.open(mem)
 	}
 	if p.opened == nil {
 		p.opened = make([]float32, optim.BlockRows*t.wholeFloats)
 	}
 	return t.unpack(p.opened[p.n*t.wholeFloats:][:t.wholeFloats], t.floats(mem))
-}
-
-// add returns the place of another row, which the caller adds to the block too.
-func (p *pending) add(t *Table) *pendingRow {
-	if p.block == nil {
-		p.block = t.blocks.Block(t.meanFactor)
-	}
-	p.n++
-	return &p.rows[p.n-1]
 }
 
 // updatePending ends the updates of some pending rows.

@@ -45,12 +45,20 @@ func (t *Table) changeLine(key shard.Key, change func(line)) {
 		row = uint32(lines.rows)
 		mem = lines.create(key, h)
 	} else {
-		mem = lines.writable(row)
-		lines.unhash(key, mem)
+		was := lines.claimRow(row)
+		mem = was.mem
+		if was.term.Lo == 0 {
+			was.term = lines.termOf(key, mem)
+		}
+		subtractTerm(&lines.hash, was.term)
 	}
 	l := lineAt(t.line, mem)
 	change(l)
-	lines.rehash(key, mem)
+	term := lines.termOf(key, mem)
+	addTerm(&lines.hash, term)
+	if int(row) < len(lines.terms) {
+		lines.terms[row] = term
+	}
 	if !slices.ContainsFunc(l.words, func(word uint64) bool { return word != 0 }) {
 		lines.remove(row)
 	}
@@ -62,8 +70,10 @@ func (t *Table) askLine(k shard.Key) {
 	if row := w.index.guess(spread(shard.LineOf(k, t.schema.Sketch))); row != none {
 		at := [group]unsafe.Pointer{w.at(row)}
 		prefetch(&at, 1, lines(w.stride, w.stride))
-		at[0] = unsafe.Pointer(w.key(row))
-		prefetch(&at, 1, 1)
+		prefetchOne(unsafe.Pointer(w.key(row)))
+		if int(row) < len(w.terms) {
+			prefetchOne(unsafe.Pointer(&w.terms[row]))
+		}
 	}
 }
 

@@ -81,6 +81,7 @@ type Table struct {
 	// blocks is nil unless some columns are updated in blocks of rows. updater is the writer's own.
 	blocks  *optim.Rows
 	updater updater
+	claimed []claimed // scratch of UpdateRowsOn
 
 	// Of a lazy table: the step applied last, and a gradient of nothing.
 	lazy    bool

@@ -2,7 +2,6 @@ package table
 
 import (
 	"slices"
-	"sync"
 	"unsafe"
 
 	"github.com/zeebo/xxh3"
@@ -29,20 +28,29 @@ func (t *Table) update(before, led []float32, k shard.Key, guess uint32, g []flo
 		t.updater.end(*step)
 	}
 	if row := t.claim(before, k, guess, g, step); row.mem != nil {
-		t.updater.change(before, led, k, row, g, step)
+		t.updater.led = led
+		t.updater.change(before, k, &row, g, step)
 	}
 }
 
 // claim is the first part of an update. For a key that gets no row, it is the whole.
 func (t *Table) claim(before []float32, k shard.Key, guess uint32, g []float32, step *optim.Step) claimed {
 	if row := t.confirm(k, guess); row != none {
-		c := claimed{number: row}
-		if int(row) < len(t.terms) {
-			c.term = t.terms[row]
-		}
-		c.mem = t.writable(row)
-		return c
+		return t.claimRow(row)
 	}
+	return t.claimAbsent(before, k, g, step)
+}
+
+func (t *Table) claimRow(row uint32) claimed {
+	c := claimed{number: row}
+	if int(row) < len(t.terms) {
+		c.term = t.terms[row]
+	}
+	c.mem = t.writable(row)
+	return c
+}
+
+func (t *Table) claimAbsent(before []float32, k shard.Key, g []float32, step *optim.Step) claimed {
 	h := spread(k)
 	if !t.opens(k) {
 		if before != nil {
@@ -61,10 +69,13 @@ func (t *Table) claim(before []float32, k shard.Key, guess uint32, g []float32, 
 }
 
 // change is the second part. If all columns are updated in blocks, it writes only to the row and to the updater.
-func (u *updater) change(before, led []float32, k shard.Key, row claimed, g []float32, step *optim.Step) {
+func (u *updater) change(before []float32, k shard.Key, row *claimed, g []float32, step *optim.Step) {
 	t := u.table
-	p := u.pendingFor(row.mem, step.T)
-	f := p.open(t, row.mem)
+	f := t.floats(row.mem)
+	p := u.pendingFor(f, step.T)
+	if t.runs != nil {
+		f = p.open(t, row.mem)
+	}
 	switch {
 	case row.isNew:
 		t.Init(f, k)
@@ -77,7 +88,7 @@ func (u *updater) change(before, led []float32, k shard.Key, row claimed, g []fl
 		copy(before, f)
 	}
 	if t.replays() {
-		t.newest(f, led, step.T-1)
+		t.newest(f, u.led, step.T-1)
 		t.replay(f, step.T-1)
 	}
 	var last uint64
@@ -89,9 +100,16 @@ func (u *updater) change(before, led []float32, k shard.Key, row claimed, g []fl
 	if t.uses > 0 {
 		t.use(f, step.T, step.Count)
 	}
-	pace := t.pace(f, step)
+	pace := float32(1)
+	if t.age > 0 || t.mayBeFrequent(step.Count) {
+		pace = t.pace(f, step)
+	}
 	if t.blocks != nil {
-		r := p.add(t)
+		if p.block == nil {
+			p.block = t.blocks.Block(t.meanFactor)
+		}
+		r := &p.rows[p.n]
+		p.n++
 		r.key = k
 		r.mem = row.mem
 		r.number = row.number
@@ -114,55 +132,4 @@ func (u *updater) change(before, led []float32, k shard.Key, row claimed, g []fl
 func (t *Table) takeHash(u *updater) {
 	t.hash = AddHash(t.hash, u.hash)
 	u.hash = [2]uint64{}
-}
-
-// UpdateRowsOn is UpdateRows on up to so many threads, with the same result. It takes one unless the keys ascend, have
-// counts, and belong to a table with only version 2 of Adam and LAMB.
-func (t *Table) UpdateRowsOn(threads int, before []float32, keys []shard.Key, counts []uint32, g []float32, step optim.Step) {
-	if threads <= 1 || counts == nil || !t.divisible(keys) {
-		t.UpdateRows(before, keys, counts, g, step)
-		return
-	}
-	size := t.RowBefore()
-	if before == nil {
-		size = 0 // so that every part of it is nil too
-	}
-	rows := make([]claimed, 0, len(keys))
-	for i, guess := range t.guesses(keys, 1) {
-		step.Count = counts[i]
-		rows = append(rows, t.claim(before[i*size:][:size], keys[i], guess, g[i*t.width:][:t.width], &step))
-	}
-	var all sync.WaitGroup
-	var ended sync.Mutex
-	for thread := range threads {
-		lo, hi := thread*len(keys)/threads, (thread+1)*len(keys)/threads
-		own := step
-		all.Go(func() {
-			u := updater{table: t}
-			var ahead [group]unsafe.Pointer
-			for i := lo; i < hi; i++ {
-				ahead[0] = rows[min(i+updateGroup, hi-1)].mem
-				prefetch(&ahead, 1, lines(t.stride, t.stride))
-				if rows[i].mem != nil {
-					own.Count = counts[i]
-					u.change(before[i*size:][:size], nil, keys[i], rows[i], g[i*t.width:][:t.width], &own)
-				}
-			}
-			u.end(own)
-			ended.Lock()
-			defer ended.Unlock()
-			t.takeHash(&u)
-		})
-	}
-	all.Wait()
-}
-
-// divisible reports whether threads can change the rows of some keys side by side.
-func (t *Table) divisible(keys []shard.Key) bool {
-	for i := 1; i < len(keys); i++ {
-		if keys[i] <= keys[i-1] {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(t.columns, func(c column) bool { return !c.inBlocks })
 }

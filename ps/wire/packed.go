@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 	"unsafe"
 
@@ -60,6 +61,19 @@ func (r *PullRequest) packed() []TableKeys {
 	return nil
 }
 
+// asTheyAre returns how many of the first rows, up to most, are the same packed or not. After the first epoch that is mostly all of them.
+func (p Packing) asTheyAre(b []byte, most int) (rows int) {
+	if p.Precision != embedding.F32 {
+		return 0
+	}
+	size := 4 * p.Width
+	most = min(most, len(b)/size)
+	for rows < most && !embedding.Absent([]float32{math.Float32frombits(le.Uint32(b[rows*size:]))}) {
+		rows++
+	}
+	return rows
+}
+
 // append appends a row in its packed form, and may change it.
 func (p Packing) append(dst []byte, row []float32) []byte {
 	switch {
@@ -105,7 +119,10 @@ func FinishPullReply(buf []byte, r *PullRequest) []byte {
 	values := viewFloats(buf[replyHeaderSize:], (len(buf)-replyHeaderSize)/4)
 	buf = buf[:replyHeaderSize] // what is written never overtakes what is read
 	for _, t := range tables {
-		for range t.Keys {
+		whole := t.Packing.asTheyAre(bytesOf(values), len(t.Keys))
+		buf = appendFloats(buf, values[:whole*t.Packing.Width])
+		values = values[whole*t.Packing.Width:]
+		for range t.Keys[whole:] {
 			buf = t.Packing.append(buf, values[:t.Packing.Width])
 			values = values[t.Packing.Width:]
 		}
@@ -155,7 +172,9 @@ func (r *PullRequest) unpack(b []byte, size, sum uint32, to [][]float32) error {
 		return fmt.Errorf("%w: packed answer: checksum %#08x, want %#08x", ErrCorrupt, got, sum)
 	}
 	for i, t := range tables {
-		for row := range slices.Chunk(to[i], t.Packing.Width) {
+		whole := t.Packing.Width * t.Packing.asTheyAre(b, len(to[i])/t.Packing.Width)
+		b = b[copy(bytesOf(to[i][:whole]), b):]
+		for row := range slices.Chunk(to[i][whole:], t.Packing.Width) {
 			var ok bool
 			if b, ok = t.Packing.read(row, b); !ok {
 				return fmt.Errorf("%w: packed answer ends within table %d", ErrCorrupt, t.Table)
