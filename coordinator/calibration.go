@@ -129,6 +129,25 @@ func (r *run) awaitsCalibration(step uint64) bool {
 		(r.position.stage() == stageTraining || r.position.stage() == stageValidating && r.evaluation.result() == nil)
 }
 
+// encodedSpec is a result of trainedSpec without a calibration, with what it was made from.
+type encodedSpec struct {
+	job   *job.Job
+	marks []string
+	json  []byte
+}
+
+// lastSpec is trainedSpec for the last step. Every status has it, and a job with many bins takes long to encode.
+func (r *run) lastSpec() []byte {
+	step := r.position.lastStep
+	if r.search != nil || r.position.status.GetFinalStage() != nil || r.calibrationAt(step) != nil {
+		return r.trainedSpec(step)
+	}
+	if r.encoded.job != r.job || !slices.Equal(r.encoded.marks, r.position.marks) {
+		r.encoded = encodedSpec{r.job, slices.Clone(r.position.marks), r.trainedSpec(step)}
+	}
+	return r.encoded.json
+}
+
 // trainedSpec is the job of the model of a step where it differs from the submitted one: that of a search's winner,
 // or one with a fitted calibration, a blend or the checksums of its records.
 func (r *run) trainedSpec(step uint64) []byte {

@@ -31,6 +31,7 @@ type run struct {
 	stageSpec []byte
 	// measured is the job of the model that the final stage has begun with, and nil before that stage.
 	measured *job.Job
+	encoded  encodedSpec
 	// search is nil in a job without one.
 	search      *widthSearch
 	checkpoints *checkpoints

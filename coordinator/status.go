@@ -43,7 +43,7 @@ func (l *leader) status(e *entry, now time.Time, withSpec bool) *proto.JobStatus
 		}
 		s.Search = r.search.report()
 		if withSpec {
-			s.TrainedSpec = r.trainedSpec(r.position.lastStep)
+			s.TrainedSpec = r.lastSpec()
 		}
 	}
 	if r := l.active(); r != nil && r.entry == e {

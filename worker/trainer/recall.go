@@ -70,7 +70,15 @@ func (c *keptSplit) copyRecords(s *slot, places []recordPlace, fields int) {
 	b, x := &s.data, &s.index
 	*b = dataset.Batch{Fields: fields, Keys: b.Keys[:0], Weights: b.Weights[:0], Offsets: b.Offsets[:0],
 		Labels: b.Labels[:0], Targets: b.Targets[:0], Dense: b.Dense[:0], Samples: b.Samples[:0], Groups: b.Groups[:0]}
-	x.words = x.words[:0]
+	expected := 0
+	for _, at := range places {
+		expected += int(at.hi - at.lo)
+	}
+	if c.lanes[0].weighted {
+		expected /= 2
+	}
+	x.words = grow(x.words, expected)[:0]
+	b.Weights = grow(b.Weights, expected)[:0]
 	x.starts = append(x.starts[:0], 0)
 	for i, at := range places {
 		if i%recallAhead == 0 {

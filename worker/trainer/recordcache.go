@@ -26,6 +26,8 @@ type runCache struct {
 	run, start uint64
 	admitted   atomic.Pointer[admitted]
 	scratch    spares[*recallScratch]
+	// buffers outlive a Trainer, which ends at every validation.
+	buffers buffers
 
 	mu sync.RWMutex // guards what follows
 	// splits is nil once the records have proved too large.
