@@ -63,6 +63,9 @@ func (s *keySample) addAll(keys []shard.Key) {
 		}
 		n, slots := 0, s.slots
 		for _, k := range some {
+			if !s.covers(k) {
+				continue
+			}
 			left[n] = k
 			if slots[int(uint64(k)>>32)&(len(slots)-1)] != max(k, 1) { // compiled without a branch
 				n++

@@ -224,12 +224,24 @@ func (t *Table) read(ctx context.Context, s *Set, files []lookedFile, want int) 
 	return nil
 }
 
+// drawnAtOnce is how many records are turned into texts together, column by column.
+const drawnAtOnce = 128
+
 // draw adds so many records of some units of one file. It draws them, as every n-th could be in step with the data.
 func (t *Table) draw(ctx context.Context, s *Set, units []*source.Unit, records int, seed uint64) error {
 	left := recordsOf(units)
 	want, typed := len(t.Rows)+records, false
+	t.Rows = slices.Grow(t.Rows, records)
+	var drawn []int // of a record batch, and not yet in Rows
+	take := func(r *cells.Records, n int) {
+		if len(drawn) == drawnAtOnce || n == int(r.Rec.NumRows())-1 {
+			t.Rows = s.appendTexts(t.Rows, r, drawn)
+			drawn = drawn[:0]
+		}
+	}
 	for _, u := range units {
 		err := eachRecordOf(ctx, u, func(r *cells.Records, n int, bad bool) bool {
+			defer take(r, n)
 			if bad {
 				left--
 				if t.Broken == nil {
@@ -241,8 +253,8 @@ func (t *Table) draw(ctx context.Context, s *Set, units []*source.Unit, records 
 				t.noteTypes(s, r, source.Lacks(u.Src))
 				typed = true
 			}
-			if int(random.Below(seed, uint64(left), uint64(max(left, 1)))) < want-len(t.Rows) {
-				t.Rows = append(t.Rows, s.textsOf(r, n))
+			if int(random.Below(seed, uint64(left), uint64(max(left, 1)))) < want-len(t.Rows)-len(drawn) {
+				drawn = append(drawn, n)
 			}
 			left--
 			return true

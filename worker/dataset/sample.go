@@ -3,6 +3,7 @@ package dataset
 import (
 	"context"
 	"errors"
+	"iter"
 	"log/slog"
 	"math"
 
@@ -20,7 +21,7 @@ const (
 	// sampleValues bounds the values of all fields in a Sample.
 	sampleValues = 8 << 20
 	// sampleUnits is from how many places of large data a Sample is taken at least.
-	sampleUnits = 32
+	sampleUnits = 16
 	// Data that have more than filesLooked times the records of a Sample are read only in part.
 	filesLooked = 16
 )
@@ -167,6 +168,26 @@ func (s *Sample) All() *Batch {
 		rows[r] = r
 	}
 	return s.Batch(rows)
+}
+
+// Pieces yields all records as the model sees them, few enough at a time to stay in a near cache. Each piece replaces the last.
+func (s *Sample) Pieces() iter.Seq[*Batch] {
+	const rows = 256
+	return func(yield func(*Batch) bool) {
+		from, piece := (*Batch)(&s.raw), new(Batch)
+		for lo := 0; lo < from.N; lo += rows {
+			block.Reset((*block.Batch)(piece), rows, from.Fields)
+			piece.N = 0
+			for r := lo; r < min(lo+rows, from.N); r++ {
+				piece.AppendMixed(from, r, from, r, nil)
+			}
+			s.set.derived.Apply((*block.Batch)(piece))
+			s.set.numbers.apply(piece)
+			if !yield(piece) {
+				return
+			}
+		}
+	}
 }
 
 // Batch returns some of the records as the model sees them.

@@ -176,17 +176,19 @@ func eachRecordOf(ctx context.Context, u *source.Unit, f func(r *cells.Records, 
 	return err
 }
 
-// textsOf returns the values of record n as the file has them. They share one string, because a look keeps millions of
-// values, and the garbage collector visits every allocation.
-func (s *Set) textsOf(r *cells.Records, n int) []string {
-	joined, ends := make([]byte, 0, 1024), make([]int, 0, 128) // on the stack, unless they grow
-	for c := range s.schema.Fields {
-		joined = cells.AppendShown(joined, r.Rec.Column(1+s.schema.Fields[c].Col), n)
-		ends = append(ends, len(joined))
+// textsOf returns the values of record n as the file has them.
+func (s *Set) textsOf(r *cells.Records, n int) []string { return s.appendTexts(nil, r, []int{n})[0] }
+
+// appendTexts appends textsOf for some records. They share their memory, because a look keeps millions of values, and the
+// garbage collector visits every allocation.
+func (s *Set) appendTexts(rows [][]string, r *cells.Records, records []int) [][]string {
+	width := len(s.schema.Fields)
+	texts := make([]string, len(records)*width)
+	for c := 0; c < width && len(records) > 0; c++ {
+		cells.ShowRows(texts[c:], width, r.Rec.Column(1+s.schema.Fields[c].Col), records)
 	}
-	row, all, from := make([]string, len(ends)), string(joined), 0
-	for c, end := range ends {
-		row[c], from = all[from:end], end
+	for i := range records {
+		rows = append(rows, texts[i*width:][:width:width])
 	}
-	return row
+	return rows
 }

@@ -153,18 +153,18 @@ func (s *Set) derivedValues(read []FieldValues) []FieldValues {
 
 // QuantileEdges returns the edges that a quantile field with so many bins gets for some numbers. NaN is a missing one.
 func QuantileEdges(values []float64, bins int) []float32 {
-	return QuantileEdgesOfCounts(values, slices.Repeat([]int{1}, len(values)), bins)
+	return QuantilesOfCounts(values, slices.Repeat([]int{1}, len(values)))(bins)
 }
 
-// QuantileEdgesOfCounts is QuantileEdges for values that occur so many times each.
-func QuantileEdgesOfCounts(values []float64, counts []int, bins int) []float32 {
+// QuantilesOfCounts returns QuantileEdges for values that occur so many times each.
+func QuantilesOfCounts(values []float64, counts []int) func(bins int) []float32 {
 	h := derive.Histogram{Limit: histogramMax}
 	for i, x := range values {
 		if math.Abs(x) <= math.MaxFloat32 {
 			h.Add(float32(x), int64(counts[i]))
 		}
 	}
-	return h.Edges(bins)
+	return h.Edges
 }
 
 // ParseTime reads a text as a field with job.Field.Part does. timeFormat is the field's, and dateOrder that of the data.

@@ -7,10 +7,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 
 	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
@@ -22,11 +24,13 @@ import (
 const (
 	// The linear baseline is trained on between so many records, if there are as many. It takes fewer after a short training,
 	// which it is not to prolong.
-	trainMin, trainMax = 30_000, 250_000
+	trainMin, trainMax = 30_000, 125_000
 	// trainValuesMax bounds the values of those records, so that a wide table takes fewer.
-	trainValuesMax = 4_000_000
+	trainValuesMax = 1_500_000
 	// scoredRecords is the most records of a split on which the models are compared.
 	scoredRecords = 200_000
+	// choosingRecords is the most validation records by which the baseline's penalty is chosen.
+	choosingRecords = 20_000
 	// To find held-out records, the others must be decoded, too. About a decodedShare of the trained samples are, unless that
 	// is less than decodedMin or yields less than heldMin.
 	decodedShare, decodedMin, heldMin = 8, 300_000, 20_000
@@ -110,7 +114,7 @@ func compare(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifa
 	if err != nil {
 		return err
 	}
-	return addLinear(ctx, r, m, train, held)
+	return addLinear(ctx, r, m, train, maps.Clone(held))
 }
 
 // addLinear trains the linear baseline and compares the model with it.
@@ -119,28 +123,27 @@ func addLinear(ctx context.Context, r *report.Result, m *probe.Model, train *dat
 		return nil
 	}
 	l := newBaseline(train.All())
-	scorers := map[string]func() eval.Result{}
-	for split, s := range held {
-		if bothLabels(s.Labels()) {
-			scorers[split] = l.scorer(s.All())
-		}
+	maps.DeleteFunc(held, func(_ string, s *dataset.Sample) bool { return !bothLabels(s.Labels()) })
+	var valid func() eval.Result
+	if s := held["valid"]; s != nil {
+		valid = l.scorer(s.Batch(drawRows(s, choosingRecords)))
 	}
-	penalty, err := l.fit(ctx, scorers["valid"])
+	penalty, err := l.fit(ctx, valid)
 	if err != nil {
 		return err
 	}
 	compared := map[string]report.Comparison{}
-	for split, scorer := range scorers {
-		q, n := r.Measured()[split], len(held[split].Labels())
+	for split, s := range held {
+		q, n := r.Measured()[split], len(s.Labels())
 		c := report.Comparison{Samples: uint64(n), Model: report.Scores{AUC: float64(q.AUC), LogLoss: q.LogLoss}}
-		if s := held[split]; !s.Whole {
+		if !s.Whole {
 			score, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, first(n), first(n), ""))
 			if err != nil {
 				return err
 			}
 			c.Model = report.Scores{AUC: score.AUC, LogLoss: score.LogLoss}
 		}
-		linear := scorer()
+		linear := l.scoreAll(s)
 		c.Linear, c.Constant = &report.Scores{AUC: linear.AUC, LogLoss: linear.LogLoss}, report.ConstantScores(linear.MeanLabel)
 		compared[split] = c
 	}
@@ -155,6 +158,21 @@ func mixed(s *dataset.Sample, rows, donors []int, column string) (pieces []*data
 		pieces = append(pieces, s.Mixed(rows[lo:hi], donors[lo:hi], column))
 	}
 	return pieces
+}
+
+// drawRows returns up to so many records of a sample, ascending.
+func drawRows(s *dataset.Sample, most int) []int {
+	drawn := make([]uint64, min(len(s.Labels()), most))
+	if len(drawn) == len(s.Labels()) {
+		return first(len(drawn))
+	}
+	random.PermuteRange(drawn, 0, uint64(len(s.Labels())), 0)
+	rows := make([]int, len(drawn))
+	for i, r := range drawn {
+		rows[i] = int(r)
+	}
+	slices.Sort(rows)
+	return rows
 }
 
 func bothLabels(labels []float32) bool {

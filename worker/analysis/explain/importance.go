@@ -18,7 +18,7 @@ const (
 	// workShare is how many samples were trained on for each that is scored here. Scoring one takes a small part of the time of training on it.
 	workShare = 12
 	// scoredMax bounds the records that are scored for all columns together.
-	scoredMax = 160_000
+	scoredMax = 80_000
 )
 
 // importance measures how much worse the model is when a column has the values of other records. work is how many samples it was

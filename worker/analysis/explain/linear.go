@@ -121,19 +121,40 @@ func sigmoid(z float64) float64 { return 1 / (1 + kernel.Exp64(-min(max(z, -30),
 
 // scorer returns a function that scores records with the weights of that moment.
 func (l *baseline) scorer(b *dataset.Batch) func() eval.Result {
-	codes := make([]int32, len(b.Keys))
+	codes := l.codesOf(nil, b)
+	return func() eval.Result {
+		all := &eval.Accumulator{}
+		l.score(all, b, codes)
+		return eval.Merge([]*eval.Accumulator{all})
+	}
+}
+
+// scoreAll scores a sample once.
+func (l *baseline) scoreAll(s *dataset.Sample) eval.Result {
+	all := &eval.Accumulator{}
+	var codes []int32
+	for b := range s.Pieces() {
+		codes = l.codesOf(codes, b)
+		l.score(all, b, codes)
+	}
+	return eval.Merge([]*eval.Accumulator{all})
+}
+
+// codesOf returns the feature of each key, in the memory of codes.
+func (l *baseline) codesOf(codes []int32, b *dataset.Batch) []int32 {
+	codes = slices.Grow(codes[:0], len(b.Keys))[:len(b.Keys)]
 	for i, k := range b.Keys {
 		codes[i] = l.feature.find(k).number
 	}
-	return func() eval.Result {
-		all := &eval.Accumulator{}
-		for r, label := range b.Labels {
-			z := float64(l.bias[0])
-			for i := b.Offsets[r*b.Fields]; i < b.Offsets[(r+1)*b.Fields]; i++ {
-				z += float64(l.weights[codes[i]] * b.Weights[i])
-			}
-			all.AddWeighted(float32(sigmoid(z)), label, b.Weight(r), nil)
+	return codes
+}
+
+func (l *baseline) score(to *eval.Accumulator, b *dataset.Batch, codes []int32) {
+	for r, label := range b.Labels {
+		z := float64(l.bias[0])
+		for i := b.Offsets[r*b.Fields]; i < b.Offsets[(r+1)*b.Fields]; i++ {
+			z += float64(l.weights[codes[i]] * b.Weights[i])
 		}
-		return eval.Merge([]*eval.Accumulator{all})
+		to.AddWeighted(float32(sigmoid(z)), label, b.Weight(r), nil)
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/gemm"
-	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/ps/export"
@@ -30,7 +29,7 @@ const (
 	// namingRecords is in how many records the texts of values are looked for.
 	namingRecords = 50_000
 	// The segments of a report are measured on one record for so many trained samples, and on at least segmentedMin.
-	segmentedShare, segmentedMin = 100, 50_000
+	segmentedShare, segmentedMin = 200, 25_000
 )
 
 // Segments finds the groups of records on which a model is miscalibrated.
@@ -172,11 +171,7 @@ func addSegments(ctx context.Context, r *report.Result, a *export.Artifact, j *j
 	if g.Unknown, err = trainer.NewUnknown(j, split, a.Has); err != nil {
 		return err
 	}
-	rows := make([]int, min(len(sample.Labels()), max(segmentedMin, int(data.work/segmentedShare))))
-	for i := range rows {
-		rows[i] = int(random.Permute(0, uint64(len(sample.Labels())), uint64(i)))
-	}
-	slices.Sort(rows)
+	rows := drawRows(sample, max(segmentedMin, int(data.work/segmentedShare)))
 	for some := range slices.Chunk(rows, probe.PieceRows) {
 		b := sample.Batch(some)
 		scores, err := scorer.Score(ctx, &dataset.Records{Batch: *b})

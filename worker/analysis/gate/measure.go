@@ -206,29 +206,35 @@ const activeShare = 1.0 / 3
 // setCardinalities measures the inverse of Simpson's index for each field. Unlike a count of the different values, it
 // does not grow with the sample. The numbers are raw, because all that are beyond the last edge would look alike.
 func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
-	type value struct {
-		key    shard.Key
-		number float32
-	}
 	type tally struct{ records, weight float64 }
 	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
 	m.otherCardinality = map[string]float64{}
 	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
+	places := map[shard.Key]int32{}                                     // in seen
+	var seen []tally
 	for f, absent := range missingKeys(fields) {
 		field := &fields[f]
 		if field.ExpectsNewValues() { // a file has one month or two
 			continue
 		}
-		seen := map[value]tally{}
+		clear(places)
+		seen = seen[:0]
+		numeric := field.Type == "numeric"
 		var equalPairs tally
 		var all, pairs, squares, top float64
 		for _, b := range raw {
 			for r := range b.N {
 				w := float64(b.Weight(r))
 				for i := b.Offsets[r*b.Fields+f]; i < b.Offsets[r*b.Fields+f+1] && b.Keys[i] != absent && w > 0; i++ {
-					v := value{key: b.Keys[i]}
-					if field.Type == "numeric" {
-						v.number = b.Weights[i]
+					value := b.Keys[i]
+					if numeric && b.Weights[i] != 0 { // keys are hashes, so this is no other key
+						value ^= shard.Key(math.Float32bits(b.Weights[i]))
+					}
+					v, known := places[value]
+					if !known {
+						v = int32(len(seen))
+						places[value] = v
+						seen = append(seen, tally{})
 					}
 					same := seen[v]
 					pairs, equalPairs = pairs+float64(w*all), tally{equalPairs.records + same.records, equalPairs.weight + float64(w*same.weight)}
@@ -281,11 +287,13 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 	if e.current == nil && len(e.recent) == 0 {
 		half = sample.N / 2
 	}
+	early, times := map[shard.Key]bool{}, map[shard.Key]float64{}
 	for f, absent := range missingKeys(fields) {
 		if !by.Plan.Tells(by.Job.Spec.Embedding, f) || fields[f].ExpectsNewValues() {
 			continue
 		}
-		early, times := map[shard.Key]bool{}, map[shard.Key]float64{}
+		clear(early)
+		clear(times)
 		var record int64
 		for _, b := range sample.Pieces {
 			for r := range b.N {

@@ -107,66 +107,23 @@ func (r *Regression) Step(x Features, weights []float32, penalty float32) (gain 
 	return gain
 }
 
-// StepCategories is Step for features of which each record has exactly one, with the value 1. These do not affect each other, so it
-// reads the records in their order.
-func (r *Regression) StepCategories(codes []int32, weights []float32, penalty float32) {
-	sums := make([]struct{ slope, curvature float32 }, len(weights))
-	records := r.Records[:len(codes)]
-	for i, f := range codes {
-		of, sum := &records[i], &sums[f]
-		sum.slope += float32(of.trains * of.Residual)
-		sum.curvature += float32(of.trains * of.Curvature)
-	}
-	steps := make([]float32, len(weights))
-	for f, sum := range sums {
-		step := (sum.slope - float32(penalty*weights[f])) / (sum.curvature + penalty)
-		if step == step {
-			steps[f] = min(max(step, -1), 1)
-			weights[f] += steps[f]
-		}
-	}
-	for lo := 0; lo < len(codes); lo += derivedAtOnce {
-		hi := min(lo+derivedAtOnce, len(codes))
-		some := records[lo:hi]
-		for i, f := range codes[lo:hi] {
-			some[i].Logit += steps[f]
-		}
-		r.deriveSome(lo, hi)
-	}
-}
-
-// derivedAtOnce is how many records stay in the nearest cache between the passes over them.
-const derivedAtOnce = 512
-
 // derive computes the residuals and curvatures from the logits.
 func (r *Regression) derive() {
-	for lo := 0; lo < len(r.Records); lo += derivedAtOnce {
-		r.deriveSome(lo, min(lo+derivedAtOnce, len(r.Records)))
-	}
-}
-
-func (r *Regression) deriveSome(lo, hi int) {
+	var predictions [1024]float32
 	labels, weights := r.target.Labels, r.target.Weights
-	if r.target.Squares {
-		for i := lo; i < hi; i++ {
-			of, w := &r.Records[i], weights[i]
-			of.Residual = w * (labels[i] - float32(of.Logit/4))
-			of.Curvature = w / 4
+	for records := range slices.Chunk(r.Records, len(predictions)) {
+		for i := range records {
+			predictions[i] = records[i].Logit
 		}
-		return
-	}
-	var room [derivedAtOnce]float32
-	deriveLogistic(r.Records[lo:hi], room[:], labels[lo:], weights[lo:])
-}
-
-func deriveLogistic(records []Record, predictions, labels, weights []float32) {
-	predictions, labels, weights = predictions[:len(records)], labels[:len(records)], weights[:len(records)]
-	for i := range records {
-		predictions[i] = records[i].Logit
-	}
-	kernel.SigmoidSlice(predictions, predictions)
-	for i, p := range predictions {
-		of, w := &records[i], weights[i]
-		of.Residual, of.Curvature = w*(labels[i]-p), w*p*(1-p)
+		kernel.SigmoidSlice(predictions[:], predictions[:])
+		for i := range records {
+			of, p, y, w := &records[i], predictions[i], labels[i], weights[i]
+			if r.target.Squares {
+				of.Residual, of.Curvature = w*(y-float32(of.Logit/4)), w/4
+			} else {
+				of.Residual, of.Curvature = w*(y-p), w*p*(1-p)
+			}
+		}
+		labels, weights = labels[len(records):], weights[len(records):]
 	}
 }

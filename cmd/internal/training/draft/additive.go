@@ -4,7 +4,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sync"
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/kernel"
@@ -27,17 +26,10 @@ type additive struct {
 	constant float64
 }
 
-// output predicts one target: by logistic regression, or a number by least squares.
-type output struct {
-	of *label
-	// without has, for each fold, the regression on the other folds.
-	without [folds]*linear.Regression
-}
-
 type term struct {
 	codes   []int32
 	penalty float32
-	weights [][]float32 // by output and fold
+	weights [][]byFold // by output
 }
 
 // penalties are tried for every term. Each is the inverse of the variance that its weights are believed to have.
@@ -57,11 +49,7 @@ func newAdditive(targets []*target, fold []uint8) *additive {
 			rate := (float64(t.mean*t.mass) + 0.5) / (t.mass + 1)
 			base, loss = float32(kernel.Ln(rate/(1-rate))), eval.BaseLogLoss(rate)
 		}
-		o := &output{of: t.of}
-		for k := range uint8(folds) {
-			o.without[k] = linear.New(linear.Target{Labels: y, Weights: t.weight, Squares: t.number}, base, func(i int) bool { return !m.trains(k, fold[i]) })
-		}
-		m.outputs = append(m.outputs, o)
+		m.outputs = append(m.outputs, newOutput(t.of, linear.Target{Labels: y, Weights: t.weight, Squares: t.number}, base, m))
 		losses[t.of] += float64(t.mass * loss)
 	}
 	m.constant = slices.Min(slices.Collect(maps.Values(losses)))
@@ -79,33 +67,16 @@ func (m *additive) trains(predicted, other uint8) bool {
 // derivatives are those of the log likelihood of some records.
 type derivatives struct{ residual, curvature float32 }
 
-func (d *derivatives) add(r *linear.Record) {
-	d.residual, d.curvature = d.residual+r.Residual, d.curvature+r.Curvature
+func (d *derivatives) add(more derivatives) {
+	d.residual += more.residual
+	d.curvature += more.curvature
 }
 
 // gain estimates by how much a new term would lower the summed loss of held-out records, with its best penalty.
 func (m *additive) gain(c coded) (gain float64, penalty float32) {
 	var slope, bend [len(penalties)]float64 // of the loss along a Newton step
 	for _, o := range m.outputs {
-		trained, held := make([][folds]derivatives, c.values), make([][folds]derivatives, c.values)
-		records := [folds][]linear.Record{o.without[0].Records, o.without[1].Records, o.without[2].Records, o.without[3].Records}
-		for i, v := range c.codes { // unrolled, because most of the time goes here
-			k, sums := m.fold[i]%folds, &trained[v]
-			if m.forward {
-				for k := range uint8(folds) {
-					if k == m.fold[i] {
-						held[v][k].add(&records[k][i])
-					} else if m.trains(k, m.fold[i]) {
-						sums[k].add(&records[k][i])
-					}
-				}
-				continue
-			}
-			held[v][k].add(&records[k][i])
-			sums[k^1].add(&records[k^1][i])
-			sums[k^2].add(&records[k^2][i])
-			sums[k^3].add(&records[k^3][i])
-		}
+		trained, held := o.sumTrained(c), o.sumHeld(c)
 		for v := range held {
 			for k, h := range &held[v] {
 				for j := 0; j < len(penalties) && h.residual != 0; j++ {
@@ -141,8 +112,8 @@ func (m *additive) only(l *label) *additive {
 // add makes a term part of the model; it has no effect until it is fitted.
 func (m *additive) add(c coded, penalty float32) *term {
 	t := &term{codes: c.codes, penalty: penalty}
-	for range len(m.outputs) * folds {
-		t.weights = append(t.weights, make([]float32, c.values))
+	for range m.outputs {
+		t.weights = append(t.weights, make([]byFold, c.values))
 	}
 	m.terms = append(m.terms, t)
 	return t
@@ -150,15 +121,9 @@ func (m *additive) add(c coded, penalty float32) *term {
 
 // fit makes one bounded Newton step for the weights of a term.
 func (m *additive) fit(t *term) {
-	var all sync.WaitGroup
-	for k := range folds {
-		all.Go(func() {
-			for i, o := range m.outputs {
-				o.without[k].StepCategories(t.codes, t.weights[i*folds+k], t.penalty)
-			}
-		})
+	for i, o := range m.outputs {
+		o.step(t.codes, t.weights[i], t.penalty)
 	}
-	all.Wait()
 }
 
 // keep adds and fits a term.

@@ -2,7 +2,9 @@ package draft
 
 import (
 	"math"
+	"math/bits"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -31,7 +33,7 @@ func codedBy[T comparable](n int, value func(i int) T) coded {
 // renumbered is codedBy for values below a bound. A slice is much faster than a map.
 func renumbered(n, bound int, value func(i int) int) coded {
 	if bound > 16*n {
-		return codedBy(n, value)
+		return hashed(n, value)
 	}
 	c, known := coded{codes: make([]int32, n)}, make([]int32, bound)
 	for i := range n {
@@ -45,24 +47,54 @@ func renumbered(n, bound int, value func(i int) int) coded {
 	return c
 }
 
+// hashed is codedBy for whole numbers, most of which may differ. Unlike a map, its table never has to grow.
+func hashed(n int, value func(i int) int) coded {
+	c, values := coded{codes: make([]int32, n)}, make([]int, 0, n)
+	slots := make([]int32, 2<<bits.Len(uint(n))) // the codes plus 1
+	for i := range n {
+		v := value(i)
+		at := int(uint64(v)*0x9e3779b97f4a7c15>>32) & (len(slots) - 1)
+		for slots[at] != 0 && values[slots[at]-1] != v {
+			at = (at + 1) & (len(slots) - 1)
+		}
+		if slots[at] == 0 {
+			values = append(values, v)
+			slots[at] = int32(len(values))
+		}
+		c.codes[i] = slots[at] - 1
+	}
+	c.values = len(values)
+	return c
+}
+
 // codedNumbers is a numeric field as its different texts and their numbers. Most recur, and are then binned only once.
 type codedNumbers struct {
 	coded
 	numbers []float64 // NaN is missing
+	// quantiles counts them when it is first called, and returns what cuts them into bins.
+	quantiles func() func(bins int) []float32
 }
 
 func (s *sample) codedNumbers(f field) codedNumbers {
+	if known, ok := s.amounts[f.of]; ok {
+		return known
+	}
 	a := codedNumbers{coded: f.of.coded.at(s.rows)}
 	for i, code := range a.codes {
 		if int(code) == len(a.numbers) {
 			a.numbers = append(a.numbers, f.of.amount(f.of.texts[s.rows[i]]))
 		}
 	}
+	a.quantiles = sync.OnceValue(func() func(int) []float32 { return dataset.QuantilesOfCounts(a.numbers, a.sizes()) })
+	if s.amounts == nil {
+		s.amounts = map[*column]codedNumbers{}
+	}
+	s.amounts[f.of] = a
 	return a
 }
 
 func (a codedNumbers) edges(bins int) []float32 {
-	return dataset.QuantileEdgesOfCounts(a.numbers, a.sizes(), bins)
+	return a.quantiles()(bins)
 }
 
 func (a codedNumbers) binned(edges []float32, bins int) coded {

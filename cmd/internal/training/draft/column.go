@@ -74,7 +74,7 @@ func newColumn(name, stored string, texts []string) *column {
 
 // count derives all figures from the texts.
 func (c *column) count() {
-	c.counts, c.distinct, c.codes = map[string]int{}, nil, make([]int32, len(c.texts))
+	c.counts, c.distinct, c.codes = make(map[string]int, expectedValues(c.texts)), nil, make([]int32, len(c.texts))
 	for r, t := range c.texts { // counts has the codes at first
 		code, ok := c.counts[t]
 		if !ok {
@@ -92,6 +92,16 @@ func (c *column) count() {
 			c.number(t, n)
 		}
 	}
+}
+
+// expectedValues guesses how many different texts there are, which spares a map most of its growing.
+func expectedValues(texts []string) int {
+	const looked = 1024
+	seen := map[string]bool{}
+	for _, t := range texts[:min(len(texts), looked)] {
+		seen[t] = true
+	}
+	return len(seen) * len(seen) / looked * (len(texts) / looked) / 2
 }
 
 // markMissing takes some texts for missing values.

@@ -326,9 +326,7 @@ func (d *Draft) dropUnknown(s *sample, later map[string]*column) {
 		}
 		var values []string
 		if c := later[f.of.name]; c != nil {
-			for _, t := range c.texts {
-				values = append(values, f.text(t))
-			}
+			values = mapped(c, nil, f.text)
 		}
 		switch share := s.unknown(f, values); {
 		case share < unknownMax:

@@ -50,14 +50,14 @@ func (m *additive) factorizedGain(a, b, both coded) (gain float64) {
 }
 
 func (m *additive) cells(o *output, fold uint8, a, b, both coded) []cell {
-	cells, records := make([]cell, both.values), o.without[fold].Records
+	cells := make([]cell, both.values)
 	for i, code := range both.codes {
 		c := &cells[code]
 		c.of = [2]int32{a.codes[i], b.codes[i]}
 		if m.fold[i] == fold {
-			c.held.add(&records[i])
+			c.held.add(o.held[i])
 		} else if m.trains(fold, m.fold[i]) {
-			c.trained.add(&records[i])
+			c.trained.add(o.trained[i][fold])
 		}
 	}
 	return cells

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 
@@ -61,6 +62,8 @@ func look(ctx context.Context, o Options) (_ *Draft, err error) {
 	}
 	if os.Getenv("GOGC") == "" { // the sample has millions of strings, which every collection visits
 		defer debug.SetGCPercent(debug.SetGCPercent(250))
+		// The collector counts this memory, and so runs seldom. It is never touched, so the system does not.
+		defer runtime.KeepAlive(make([]byte, 96<<20))
 	}
 	var t Tables
 	t.Train, err = dataset.LookAt(ctx, d, "train", sampleRecords)

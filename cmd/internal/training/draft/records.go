@@ -85,7 +85,7 @@ func combined(n int, parts []coded) coded {
 			hashes[i] = random.Word(hashes[i], uint64(code))
 		}
 	}
-	return codedBy(n, func(i int) uint64 { return hashes[i] })
+	return hashed(n, func(i int) int { return int(hashes[i]) })
 }
 
 // skipDuplicates keeps one of each record that was exported twice or oversampled. Otherwise every rare value would seem to

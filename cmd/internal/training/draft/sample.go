@@ -16,9 +16,10 @@ type sample struct {
 	group   *column // whose values the holdout keeps whole, or nil
 	records int64   // about how many the training files have
 	clock   *column // by which the validation records are newer than these, or nil
-	// coded and levels keep the results of the methods categories and column.levels.
-	coded  map[reading]coded
-	levels map[*column]levels
+	// These keep the results of the methods categories, codedNumbers and column.levels.
+	coded   map[reading]coded
+	amounts map[*column]codedNumbers
+	levels  map[*column]levels
 }
 
 func (s *sample) clockName() string {
@@ -109,6 +110,9 @@ func (s *sample) unknown(f field, later []string) float64 {
 	case times > 1 && inRuns(values.codes):
 		return 0 // sorted files have all records of a value in one place, which the sample may have passed over
 	}
+	if s.mostlyKnown(f, later, times) {
+		return 0
+	}
 	counts := map[string]int{}
 	for _, t := range later {
 		counts[t]++
@@ -124,6 +128,24 @@ func (s *sample) unknown(f field, later []string) float64 {
 		}
 	}
 	return max(0, 1-times*float64(known)/float64(len(later)))
+}
+
+// mostlyKnown reports whether the first records of the sample already show that unknown is 0.
+func (s *sample) mostlyKnown(f field, later []string, times float64) bool {
+	first := map[string]bool{}
+	for _, r := range s.rows[:min(len(s.rows), 1024)] {
+		first[f.text(f.of.texts[r])] = true
+	}
+	known := 0
+	for _, t := range later {
+		if first[t] {
+			known++
+		}
+		if times*float64(known) >= float64(len(later)) {
+			return true
+		}
+	}
+	return false
 }
 
 // outside reports whether nearly all of some later numbers are above those of training, as ids are that are dealt out in turn.

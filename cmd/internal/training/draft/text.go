@@ -133,14 +133,13 @@ func (m *additive) listGain(l lists) float64 {
 	features := linear.NewFeatures(l.values, l.codes, l.starts, nil)
 	var slope, bend float64
 	for _, o := range m.outputs {
-		for k, before := range o.without {
-			after := *before
-			after.Records = slices.Clone(before.Records)
+		for k := range folds {
+			after := o.regression(k)
 			after.Step(features, make([]float32, l.values), penalty)
-			for i, r := range before.Records {
-				if step := after.Records[i].Logit - r.Logit; int(m.fold[i]) == k {
-					slope += float64(r.Residual * step)
-					bend += float64(r.Curvature * step * step)
+			for i, r := range o.held {
+				if step := after.Records[i].Logit - o.logits[i][k]; int(m.fold[i]) == k {
+					slope += float64(r.residual * step)
+					bend += float64(r.curvature * step * step)
 				}
 			}
 		}

@@ -18,19 +18,27 @@ func Shown(a arrow.Array, r int) string {
 	return text
 }
 
-// AppendShown appends what Shown returns. Plain text takes no allocation.
-func AppendShown(dst []byte, a arrow.Array, r int) []byte {
-	var text []byte
-	switch a := a.(type) {
-	case *array.Binary:
-		text = a.Value(r)
-	case *array.String:
-		text = UnsafeBytes(a.Value(r))
+// ShowRows sets dst[i*stride] to what Shown returns for rows[i]. The results share one allocation.
+func ShowRows(dst []string, stride int, a arrow.Array, rows []int) {
+	joined, ends := make([]byte, 0, 2048), make([]int, 0, 128) // on the stack, unless they grow
+	if plain, ok := a.(*array.Binary); ok && plain.NullN() == 0 {
+		for _, r := range rows {
+			joined = append(append(joined, plain.Value(r)...), ' ') // or two halves of a letter could pass for one
+			ends = append(ends, len(joined))
+		}
 	}
-	if len(text) > 0 && a.IsValid(r) && utf8.Valid(text) {
-		return append(dst, text...)
+	if len(ends) == 0 || !utf8.Valid(joined) {
+		joined, ends = joined[:0], ends[:0]
+		for _, r := range rows {
+			joined = append(append(joined, Shown(a, r)...), ' ')
+			ends = append(ends, len(joined))
+		}
 	}
-	return append(dst, Shown(a, r)...)
+	all, from := string(joined), 0
+	for i, end := range ends {
+		dst[i*stride] = all[from : end-1]
+		from = end
+	}
 }
 
 // shown also reports whether the text is JSON as it stands.

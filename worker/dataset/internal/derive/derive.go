@@ -261,9 +261,17 @@ func (p *Plan) Crosses(b *block.Block) *block.Block {
 	out := &block.Block{Rows: b.Rows, Fields: len(p.Fields) - b.Fields}
 	out.Keys = make([]shard.Key, 0, out.Rows*out.Fields)
 	var row block.Batch
+	writtenOut := b.Index == nil && b.Offsets != nil && b.Weights != nil
+	if writtenOut {
+		row = block.Batch{Fields: b.Fields, Keys: b.Keys, Weights: b.Weights}
+	}
 	for r := range b.Rows {
-		block.Reset(&row, 1, b.Fields)
-		b.AppendRow(&row, r)
+		if writtenOut {
+			row.Offsets = b.Offsets[r*b.Fields:]
+		} else {
+			block.Reset(&row, 1, b.Fields)
+			b.AppendRow(&row, r)
+		}
 		for i := range p.Fields {
 			if f := &p.Fields[i]; f.From < 0 {
 				out.Keys = append(out.Keys, f.cross(&row, row.Offsets))

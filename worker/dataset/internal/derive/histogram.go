@@ -3,6 +3,7 @@ package derive
 import (
 	"cmp"
 	"math"
+	"math/bits"
 	"slices"
 )
 
@@ -40,7 +41,11 @@ func (h *Histogram) Add(x float32, times int64) {
 	h.Largest = max(h.Largest, x)
 	h.put(Cell{x, times})
 	for len(h.Cells) > h.Limit {
-		h.raise(h.Level + 1)
+		var used uint32 // whole numbers end in many bits of 0, and ignoring these merges no cells
+		for _, c := range h.Cells {
+			used |= math.Float32bits(c.Least)
+		}
+		h.raise(max(h.Level, bits.TrailingZeros32(used)) + 1)
 	}
 }
 

@@ -151,6 +151,9 @@ func (b *builder) addIndexed(labels []uint8, bad []bool, cols []Column) {
 
 // writeOut writes out the keys and weights of the rows so far, and ends the index.
 func (b *builder) writeOut() {
+	if len(b.labels) == 0 { // the memory of the last unit is used again
+		b.indexed = false
+	}
 	if b.indexed {
 		sofar := b.indexedBlock()
 		b.indexed, b.weights = false, nil // sofar has those
