@@ -19,6 +19,7 @@ const (
 	kindLarge
 	kindLargeFromScratch
 	kindSinglePass
+	kindFewEpochs
 )
 
 const (
@@ -64,6 +65,7 @@ func (j *Job) resolverFor(f Facts) resolver {
 		epochs = r.value(autoEpochs).(int)
 	}
 	add(kindSinglePass, epochs == 1)
+	add(kindFewEpochs, epochs > 1 && epochs <= fewEpochs && !r.is(kindRetrieval|kindUnvalidated))
 	return r
 }
 
@@ -89,7 +91,7 @@ type override struct {
 
 // profiles has all of them. A job can have several, and a setting follows the first of those that has a rule for it.
 var profiles = []profile{largeProfile, timeOrderProfile, asyncProfile, searchProfile, warmProfile, eventsProfile, retrievalProfile,
-	unvalidatedProfile, largeFromScratchProfile, singlePassProfile}
+	unvalidatedProfile, largeFromScratchProfile, singlePassProfile, fewEpochsProfile}
 
 var timeOrderProfile = profile{
 	kind: kindTimeOrder,
@@ -337,4 +339,20 @@ var singlePassProfile = profile{
 func (l learning) singlePassRate() override {
 	return override{l.path + autoRate, cases{{unaveraged, "0.6 of the full rate"}, {otherwise, "The full rate"}},
 		func(r resolver) any { return l.rate(r, r.unlessAveraged(0.6)) }}
+}
+
+// fewEpochs is up to how many epochs dropout slows a training down more than it helps, and fewEpochsSteps is how many steps such
+// a training needs. See "The length of a training and the pipeline depth" in e2e/measure/README.md.
+const fewEpochs, fewEpochsSteps = 12, 400
+
+var fewEpochsProfile = profile{
+	kind: kindFewEpochs,
+	name: "Few epochs",
+	when: "The job has 2 to 12 epochs, validation records, and no retrieval task.",
+	why:  "It ends before it overfits, so dropout would only slow it down.",
+	off:  []string{autoDropout},
+	rules: []override{
+		{autoBatchSize, always("As in the base, but 400 steps in all are enough"), func(r resolver) any { return r.fillingLanes(r.batchFor(fewEpochsSteps)) }},
+		{autoPerEpoch, always("As in the base, but R / 1,000,000"), func(r resolver) any { return r.validationsAfter(1_000_000) }},
+	},
 }

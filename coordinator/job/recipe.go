@@ -57,9 +57,11 @@ var versionRules = []defaultRule{
 }
 
 var lengthRules = []defaultRule{
-	{autoEpochs, always("As many as fit into 7,200 × √R records, from 1 to 30. That budget is kept between 5 and 20 million records."),
-		"A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.",
-		func(r resolver) any { return r.epochsIn(recordsToTrain(r.Records), 30) }},
+	{autoEpochs, cases{
+		{"The job has `spec.search`, `mode: async` or a retrieval task.", "As many as fit into 7,200 × √R records, from 1 to 30. That budget is kept between 5 and 20 million records."},
+		{otherwise, "36,000 / √(R × (F + 25)), for F fields up to 40. It is kept between 2 and 30, and within 20 million records, but is at least 1."},
+	}, "A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.",
+		func(r resolver) any { return r.epochsIn(min(r.recordsToTrain(), 20_000_000), 30) }},
 	{autoSearchEpochs, always("As `train.epochs`"), "The supernet needs as much training as the final model.",
 		func(r resolver) any { return r.Train.Epochs }},
 	{autoBatchSize, cases{
@@ -95,7 +97,7 @@ var stoppingRules = []defaultRule{
 	}},
 	{autoPerEpoch, always("R / 500,000, from 1 to 8, but at most 16 in all epochs together"),
 		"A long epoch shows its progress, and can return to an earlier model.",
-		func(r resolver) any { return min(int(r.Records/500_000), 8, 16/r.Train.Epochs) }},
+		func(r resolver) any { return r.validationsAfter(500_000) }},
 	sampleRule,
 	{autoMinDelta, cases{{"The job has `tasks`.", "0.00001"}, {otherwise, "0.03 % of the log loss of a constant prediction"}},
 		"Smaller gains are not worth another epoch.", func(r resolver) any {
@@ -309,11 +311,17 @@ func (r resolver) finalRate() any {
 	return 0.05
 }
 
-// recordsToTrain returns how many records a training may see in all its epochs together. More data need more steps, but fewer
-// passes. The factor lets the budget begin to grow at about 500,000 records. "The length of a training and the pipeline depth"
-// in e2e/measure/README.md has measurements on generated logs of several sizes, and says why the default has no min_gain.
-func recordsToTrain(records int64) int64 {
-	return min(max(5_000_000, int64(7200*math.Sqrt(float64(records)))), 20_000_000)
+// recordsToTrain returns how many records a training may see in all its epochs together. What a model lacks falls about as
+// 1 / epochs, so the number that is worth its time falls with the square root of an epoch's cost. "The length of a training and
+// the pipeline depth" in e2e/measure/README.md has the measurements, and says why the default has no min_gain.
+func (r resolver) recordsToTrain() int64 {
+	if r.is(kindSearch | kindAsync | kindRetrieval) { // these do not average their weights, and were not measured with less
+		return max(5_000_000, int64(7200*math.Sqrt(float64(r.Records))))
+	}
+	// A record costs as much as recordFields more fields. No large set that was measured has more than widestFields.
+	const recordFields, widestFields = 25, 40
+	cost := recordFields + min(len(r.Data.ResolvedFields()), widestFields)
+	return max(2*r.Records, int64(36_000*math.Sqrt(float64(r.Records)/float64(cost))))
 }
 
 // epochsIn returns how many epochs fit into so many records, up to most.
@@ -321,10 +329,17 @@ func (r resolver) epochsIn(records, most int64) int {
 	return max(int(min(records/r.Records, most)), 1, r.Train.Monitor.MinEpochs)
 }
 
+// validationsAfter returns how many an epoch has, if so many records are to lie between two.
+func (r resolver) validationsAfter(records int64) int {
+	return min(int(r.Records/records), 8, 16/r.Train.Epochs)
+}
+
 // batch returns the batch size that leaves enough steps.
-func (r resolver) batch() int {
+func (r resolver) batch() int { return r.batchFor(leastSteps) }
+
+func (r resolver) batchFor(steps int64) int {
 	batch := halved(max(1024, autoBatch(r.Records, leastLanes)), 32, r.Records, epochSteps)
-	return halved(batch, 256, r.Records*int64(r.Train.Epochs), leastSteps)
+	return halved(batch, 256, r.Records*int64(r.Train.Epochs), steps)
 }
 
 // fillingLanes raises a batch size until every lane has enough records.
