@@ -54,7 +54,12 @@ var Intercept = func(path string, writes bool, do func() error) error { return d
 // temporary marks files that are being written.
 const temporary = ".tmp-"
 
-func (d directory) Create(ctx context.Context, name string, write func(io.Writer) error) (err error) {
+func (d directory) Create(ctx context.Context, name string, write func(io.Writer) error) error {
+	return d.create(ctx, name, write, func() {})
+}
+
+// create is Create, and calls visible as soon as others can read the file.
+func (d directory) create(ctx context.Context, name string, write func(io.Writer) error, visible func()) (err error) {
 	path, err := d.writable(ctx, name)
 	if err != nil {
 		return err
@@ -89,6 +94,7 @@ func (d directory) Create(ctx context.Context, name string, write func(io.Writer
 	if err := Intercept(path, true, func() error { return os.Rename(f.Name(), path) }); err != nil {
 		return err
 	}
+	visible()
 	return syncDir(filepath.Dir(path))
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -17,8 +18,8 @@ import (
 const updateAttempts = 10
 
 // Update changes a small file without undoing what another process does to it at the same time. change reads what it needs
-// and may call write. In an object store that write is conditional, and change is called again if the file was replaced
-// meanwhile. A directory is locked instead.
+// and may call write once. In an object store that write is conditional, and change is called again if the file was replaced
+// meanwhile. A directory is locked instead, until the new file can be read: whoever acts on it need not wait for the disk.
 func Update(ctx context.Context, location, name string, change func(write func(text []byte) error) error) error {
 	b, err := Open(ctx, location)
 	if err != nil {
@@ -31,9 +32,10 @@ func Update(ctx context.Context, location, name string, change func(write func(t
 		if err != nil {
 			return err
 		}
-		defer dir.Close() // which unlocks it
+		unlock := sync.OnceFunc(func() { dir.Close() }) // it was only read
+		defer unlock()
 		return change(func(text []byte) error {
-			return b.Create(ctx, name, func(w io.Writer) error { _, err := w.Write(text); return err })
+			return b.(directory).create(ctx, name, func(w io.Writer) error { _, err := w.Write(text); return err }, unlock)
 		})
 	}
 	for attempt := 1; ; attempt++ {
