@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
@@ -198,39 +199,46 @@ func (a *app) printFollower(o output, f *proto.Follower) error {
 			Days []report.Day `json:"days"`
 		}{report.FollowerOf(f), days})
 	}
-	fmt.Fprintln(a.out, followLine(f))
+	out := progress.Prose(a.out)
+	fmt.Fprintln(out, followLine(f))
 	if f.GetTrouble() != "" {
-		fmt.Fprintln(a.out, "trouble: "+text.Line(f.GetTrouble()))
+		fmt.Fprintln(out, "trouble: "+text.Line(f.GetTrouble()))
 	}
-	a.printLines(report.DayLines(days))
+	table := report.DayLines
+	if isTerminal(a.out) {
+		table = report.NarrowDayLines
+	}
+	for _, line := range table(days) {
+		fmt.Fprintln(out, line)
+	}
 	if e := follow.LastRetraining(f); e.Why != "" {
-		fmt.Fprintln(a.out, e)
+		fmt.Fprintln(out, e)
 	}
 	for _, l := range f.GetLinks() {
 		switch l.GetState() {
 		case "trained":
 			if l.GetNote() != "" {
-				fmt.Fprintf(a.out, "NOTE on %s: %s\n", filesOf(l), text.Line(l.GetNote()))
+				fmt.Fprintf(out, "NOTE on %s: %s\n", filesOf(l), text.Line(l.GetNote()))
 			}
 			if l.GetWhy() != "" && l.GetWhy() != l.GetNote() {
-				fmt.Fprintln(a.out, "damage: "+text.Line(l.GetWhy()))
+				fmt.Fprintln(out, "damage: "+text.Line(l.GetWhy()))
 			}
 		case "training":
-			fmt.Fprintf(a.out, "trains on: %s (fathom watch %s)\n", filesOf(l), l.GetJob())
+			fmt.Fprintf(out, "trains on: %s (fathom watch %s)\n", filesOf(l), l.GetJob())
 		case follow.Again, follow.Aside:
-			fmt.Fprintf(a.out, "%s: %s: %s\n", map[string]string{follow.Again: "is tried again", follow.Aside: "set aside"}[l.GetState()], filesOf(l), text.Line(l.GetWhy()))
+			fmt.Fprintf(out, "%s: %s: %s\n", map[string]string{follow.Again: "is tried again", follow.Aside: "set aside"}[l.GetState()], filesOf(l), text.Line(l.GetWhy()))
 		}
 		for _, file := range l.GetFiles() {
 			if why := file.GetHeldBack(); why != "" {
-				fmt.Fprintf(a.out, "  %s: %s\n", text.Line(follow.FileName(file)), text.Line(why))
+				fmt.Fprintf(out, "  %s: %s\n", text.Line(follow.FileName(file)), text.Line(why))
 			}
 		}
 	}
 	for _, w := range f.GetWaiting() {
-		fmt.Fprintf(a.out, "waits: %s\n", text.Line(follow.FileName(w)))
+		fmt.Fprintf(out, "waits: %s\n", text.Line(follow.FileName(w)))
 	}
 	if f.GetAside() > 0 {
-		fmt.Fprintln(a.out, "A file that was set aside is tried again when it changes, or by: fathom follow retry FILE")
+		fmt.Fprintln(out, "A file that was set aside is tried again when it changes, or by: fathom follow retry FILE")
 	}
 	return nil
 }

@@ -167,6 +167,9 @@ func (a *app) predict(ctx context.Context, f *predictFlags) (err error) {
 	kept := cmp.Or(a.resident, &resident{})
 	scorer, err := predict.New(ctx, model, d, split, predict.Options{Format: f.format, Keep: f.keep,
 		Formulas: predict.Formulas{Escape: f.escapeFormulas}, Part: part, Reported: f.split, Explain: f.explain, Background: background, Log: log, Before: kept.scorer})
+	if input := new(dataset.InputError); errors.As(err, &input) && model.Members[0].Job.Spec.Data.Events != nil {
+		return fmt.Errorf("%w; this model was trained on an event log, so use fathom recommend to get items for a user", err)
+	}
 	if err != nil {
 		return err
 	}

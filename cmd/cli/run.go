@@ -245,9 +245,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	}
 	tell := func(format string, args ...any) { a.tellRun(f, format, args...) }
 	tell("%s: working in %s", j.Metadata.Name, text.Line(dir))
-	if warning := train.FitMemory(j, ps.MachineMemory(), f.insist); warning != "" {
-		tell("%s: %s", j.Metadata.Name, warning)
-	}
+	a.fitMemory(j, f, f.insist)
 	board := live.NewBoard(a.now)
 	kept, _ := a.runsDir() // without one there is nothing to compare with
 	stopPage, err := a.servePage(f, &live.Page{Board: board, Runs: kept, After: "Its report is " + filepath.Join(dir, report.PageFile) + "."})
@@ -275,7 +273,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	var models []*finish.Model
 	var times *report.Profile
 	cpu, err := a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
-		if f.verbose || !isTerminal(a.err) { // scripts read it from the log
+		if a.tellsRoutine(f) {
 			tell("%s: for fathom nodes, status and logs:\n  export %s", j.Metadata.Name, environment(c))
 		}
 		training.Cluster, training.Control = c, control
@@ -352,10 +350,21 @@ func shownPath(path string) string {
 	return path
 }
 
+// tellsRoutine reports whether a run also says what is nearly always the same. Scripts read that from the log.
+func (a *app) tellsRoutine(f *runFlags) bool { return f.verbose || !isTerminal(a.err) }
+
+// fitMemory is train.FitMemory for this machine.
+func (a *app) fitMemory(j *job.Job, f *runFlags, insist bool) {
+	said := train.FitMemory(j, ps.MachineMemory(), insist)
+	if said != "" && (a.tellsRoutine(f) || !strings.HasPrefix(said, train.Fits)) {
+		a.tellRun(f, "%s: %s", j.Metadata.Name, said)
+	}
+}
+
 // tellRun tells people, not programs, something about the run.
 func (a *app) tellRun(f *runFlags, format string, args ...any) {
 	if f.output == outputText {
-		fmt.Fprintf(a.err, format+"\n", args...)
+		fmt.Fprintf(progress.Prose(a.err), format+"\n", args...)
 	}
 }
 

@@ -18,7 +18,6 @@ import (
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
-	"github.com/fathom-train/fathom/ps"
 )
 
 // request is what a coordinator is asked to follow.
@@ -74,13 +73,13 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 	}
 	tell := func(format string, args ...any) { a.tellRun(f, format, args...) }
 	tell("%s: working in %s", j.Metadata.Name, text.Line(dir))
-	if warning := train.FitMemory(j, ps.MachineMemory(), true); warning != "" {
-		tell("%s: %s", j.Metadata.Name, warning)
-	}
+	a.fitMemory(j, f, true)
 	p := progress.New(a.err, true, a.now) // the lines of the events are enough
 	defer p.Close()
 	_, err = a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
-		tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
+		if !f.once || a.tellsRoutine(f) {
+			tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
+		}
 		if err := a.beginFollowing(ctx, control, &proto.FollowRequest{Begin: what, CatchUp: f.once}, f.output); err != nil {
 			return err
 		}
@@ -234,7 +233,7 @@ func (a *app) tellEventsUntil(ctx context.Context, c client.API, events *follow.
 				continue
 			}
 			if lines := e.String(); lines != "" {
-				fmt.Fprintln(a.out, lines)
+				fmt.Fprintln(progress.Prose(a.out), lines)
 			}
 		}
 		if done, err := ends(f); done || err != nil {

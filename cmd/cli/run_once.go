@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
@@ -71,7 +72,7 @@ func (a *app) tellCaughtUp(f *proto.Follower, j *job.Job, dir string, o output) 
 		for _, file := range up.GetGrowing() {
 			fmt.Fprintf(a.out, "%s: %s is still being written, and is left to the next run\n", f.GetName(), text.Line(file))
 		}
-		fmt.Fprintln(a.out, followLine(f))
+		fmt.Fprintln(progress.Prose(a.out), followLine(f))
 	}
 	if up.GetStuckCount() == 0 {
 		return nil

@@ -3,10 +3,13 @@ package report
 import (
 	"encoding/json"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
@@ -176,10 +179,60 @@ func dayRows(days []Day) [][]string {
 // dayLegend explains the table.
 const dayLegend = "The scores are those of the served model, before it was trained on the day. The level is its mean prediction over the label rate."
 
-// DayLines is the table of the newest days for a terminal. It is empty without any.
+// DayLines is the table of the newest days, with one line for each. It is empty without any.
 func DayLines(days []Day) []string {
 	if len(days) == 0 {
 		return nil
 	}
 	return append(show.Columns("lrrrrrll", dayRows(days)), dayLegend)
+}
+
+// NarrowDayLines is DayLines for about 80 columns. The days lose the parts of their paths that all share. Remarks stand below
+// their day, and a note only below the first day that has it.
+func NarrowDayLines(days []Day) (lines []string) {
+	if len(days) == 0 {
+		return nil
+	}
+	days = slices.Clone(days[max(0, len(days)-daysShown):])
+	shortenNames(days)
+	rows := dayRows(days)
+	for i, row := range rows {
+		rows[i] = row[:len(row)-1]
+	}
+	table := show.Columns("lrrrrrl", rows)
+	lines = append(lines, table[0])
+	noted := map[string]bool{}
+	for i, d := range days {
+		lines = append(lines, table[1+i])
+		if noted[d.Note] {
+			d.Note = ""
+		}
+		noted[d.Note] = true
+		if remarks := d.remarks(); remarks != "" {
+			lines = append(lines, "  "+text.Line(remarks))
+		}
+	}
+	return append(lines, dayLegend)
+}
+
+// shortenNames drops the name of the file and the leading folders, as far as all days have the same.
+func shortenNames(days []Day) {
+	drop := func(cut func(name, part string) (string, bool), part string) bool {
+		for _, d := range days {
+			if _, has := cut(d.Name, part); !has {
+				return false
+			}
+		}
+		for i := range days {
+			days[i].Name, _ = cut(days[i].Name, part)
+		}
+		return true
+	}
+	if first := days[0].Name; first != days[len(days)-1].Name {
+		drop(strings.CutSuffix, "/"+path.Base(first))
+		for more := true; more; {
+			folder, _, _ := strings.Cut(days[0].Name, "/")
+			more = drop(strings.CutPrefix, folder+"/")
+		}
+	}
 }

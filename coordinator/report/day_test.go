@@ -48,3 +48,14 @@ func TestAMissingCalibrationIsToldOnlyAtTheEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestTheHistoryFitsATerminal(t *testing.T) {
+	var days []Day
+	for _, date := range []string{"2026-12-16", "2026-12-17"} {
+		days = append(days, Day{Name: "s3://lake/clicks/dt=" + date + "/part-0.parquet", Records: 1_500_000, Outcome: DayPublished, Model: "000002", Note: "a change"})
+	}
+	lines := NarrowDayLines(days)
+	if len(lines) != 5 || len(lines[1]) > 80 || lines[2] != "  NOTE: a change" || !strings.HasPrefix(lines[3], "dt=2026-12-17  1,500,000") {
+		t.Errorf("the table is:\n%s", strings.Join(lines, "\n"))
+	}
+}

@@ -2,7 +2,6 @@ package follow
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/report"
@@ -81,11 +80,4 @@ func (e Event) dailyLines() (lines []string) {
 		lines = append(lines, fmt.Sprintf("%s: %s: %s", e.Job, text.Line(d.Label()), strings.Join(said, "; ")))
 	}
 	return lines
-}
-
-// routine reports whether every update of a sound log has a notice, so that people would learn to overlook the others.
-func routine(notice string) bool {
-	return slices.ContainsFunc([]string{"; that is usual for ids", "wait for late labels: keep their files"}, func(words string) bool {
-		return strings.Contains(notice, words)
-	})
 }

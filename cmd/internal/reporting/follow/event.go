@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
@@ -65,7 +66,7 @@ type Event struct {
 func (e Event) String() string {
 	var lines []string
 	for _, n := range e.Notices {
-		if !routine(n) {
+		if !progress.Routine(n) {
 			lines = append(lines, e.Job+": "+n)
 		}
 	}

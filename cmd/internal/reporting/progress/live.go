@@ -64,7 +64,9 @@ func (p *liveProgress) draw(now time.Time) {
 	var above []string
 	width := p.screen.width()
 	for _, n := range p.noticed.news(p.newest) {
-		above = append(above, show.Wrap("data: "+n.String(), width-1)...)
+		if !Routine(n.Text) {
+			above = append(above, show.Wrap("data: "+n.String(), width-1)...)
+		}
 	}
 	lines := Lines(p.newest, p.restarts, width)
 	if trouble := report.Trouble(p.newest, now); trouble != "" {

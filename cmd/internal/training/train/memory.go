@@ -11,6 +11,9 @@ import (
 // keyBytes is what a value takes in the decoded data.
 const keyBytes = 8
 
+// Fits begins what FitMemory says if there is enough memory.
+const Fits = "needs up to"
+
 // FitMemory takes fewer workers when the rows that are shuffled together do not fit into
 // the memory of all of them, unless insist says that their number was asked for, and
 // returns what to say of it before the run; "" when nobody knows how much memory there is.
@@ -36,7 +39,7 @@ func FitMemory(j *job.Job, memory uint64, insist bool) string {
 	}
 	if has() >= need {
 		if said == "" {
-			said = fmt.Sprintf("needs up to %s of memory beside the rows of the model; this machine has %s",
+			said = fmt.Sprintf(Fits+" %s of memory beside the rows of the model; this machine has %s",
 				show.Bytes(int64(plan.Need(need, c.Workers, c.PS+2))), show.Bytes(int64(memory)))
 		}
 		return said
