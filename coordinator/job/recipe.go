@@ -59,7 +59,7 @@ var versionRules = []defaultRule{
 var lengthRules = []defaultRule{
 	{autoEpochs, cases{
 		{"The job has `spec.search`, `mode: async` or a retrieval task.", "As many as fit into 7,200 × √R records, from 1 to 30. That budget is kept between 5 and 20 million records."},
-		{otherwise, "36,000 / √(R × (F + 25)), for F fields up to 40. It is kept between 2 and 30, and within 20 million records, but is at least 1."},
+		{otherwise, "The same, but the budget is the largest of 6,000 × √(R / C), 5 million / C and 2 × R, up to 20 million. C is the cost of a record: (fields + 25) / 35, for 10 to 40 fields."},
 	}, "A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.",
 		func(r resolver) any { return r.epochsIn(min(r.recordsToTrain(), 20_000_000), 30) }},
 	{autoSearchEpochs, always("As `train.epochs`"), "The supernet needs as much training as the final model.",
@@ -318,10 +318,10 @@ func (r resolver) recordsToTrain() int64 {
 	if r.is(kindSearch | kindAsync | kindRetrieval) { // these do not average their weights, and were not measured with less
 		return max(5_000_000, int64(7200*math.Sqrt(float64(r.Records))))
 	}
-	// A record costs as much as recordFields more fields. No large set that was measured has more than widestFields.
-	const recordFields, widestFields = 25, 40
-	cost := recordFields + min(len(r.Data.ResolvedFields()), widestFields)
-	return max(2*r.Records, int64(36_000*math.Sqrt(float64(r.Records)/float64(cost))))
+	// The network costs a record as much as 25 fields do. No large set that was measured has more than 40.
+	fields := min(max(len(r.Data.ResolvedFields()), 10), 40)
+	cost := float64(fields+25) / 35
+	return max(int64(6000*math.Sqrt(float64(r.Records)/cost)), int64(5_000_000/cost), 2*r.Records)
 }
 
 // epochsIn returns how many epochs fit into so many records, up to most.

@@ -24,9 +24,10 @@ import (
 const (
 	// The linear baseline is trained on between so many records, if there are as many. It takes fewer after a short training,
 	// which it is not to prolong.
-	trainMin, trainMax = 30_000, 125_000
-	// trainValuesMax bounds the values of those records, so that a wide table takes fewer.
-	trainValuesMax = 1_500_000
+	trainMin, trainMax = 30_000, 250_000
+	// trainValuesMax bounds the values of those records, so that a wide table takes fewer. Only a baseline that gets all records is
+	// an equal contest, so one that does not is bounded by sampledValuesMax.
+	trainValuesMax, sampledValuesMax = 4_000_000, 1_250_000
 	// scoredRecords is the most records of a split on which the models are compared.
 	scoredRecords = 200_000
 	// choosingRecords is the most validation records by which the baseline's penalty is chosen.
@@ -110,7 +111,12 @@ func compare(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifa
 		return nil
 	}
 	rows := int64(float64(r.Splits["train"]) / max(d.NegativeRate, 1e-9))
-	train, err := data.Sample(ctx, "train", rows, max(trainMin, min(work/2, trainMax, int64(trainValuesMax/len(d.ResolvedFields())))))
+	fields := int64(len(d.ResolvedFields()))
+	want := min(work/2, trainMax, trainValuesMax/fields)
+	if want < rows {
+		want = min(want, sampledValuesMax/fields)
+	}
+	train, err := data.Sample(ctx, "train", rows, max(trainMin, want))
 	if err != nil {
 		return err
 	}

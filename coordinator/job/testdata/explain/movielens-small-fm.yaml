@@ -78,7 +78,7 @@ spec:
 #       A step then costs only the rows that its batch reads.
 # ~ train.dense_optimizer.version: 2
 #       The moments of unused weights must not become subnormal numbers, which are slow.
-# ~ train.epochs: 7
+# ~ train.epochs: 6
 #       A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.
 # ~ train.batch_size: 8192
 #       Large batches are cheaper, but a model learns by the step.
@@ -88,7 +88,7 @@ spec:
 #       Each lane can occupy a worker, and costs one gradient of the network.
 # ~ train.monitor.metric: "log_loss"
 #       The loss is less noisy than the AUC, but with a group only the order within it counts.
-# ~ train.monitor.per_epoch: 2
+# ~ train.monitor.per_epoch: 1
 #       A long epoch shows its progress, and can return to an earlier model.
 # ~ train.monitor.min_delta: 0.00001
 #       Smaller gains are not worth another epoch.
@@ -122,7 +122,7 @@ spec:
 #       Stale gradients and momentum together make the weights oscillate.
 # ~ train.optimizer.schedule: "linear"
 #       The last steps must be small, but the newest file must still count.
-# ~ train.optimizer.decay_steps: 862
+# ~ train.optimizer.decay_steps: 739
 #       The schedule ends with the training.
 # ~ train.dense_optimizer.trust_floor: 1
 #       Weights near zero must be able to move.
@@ -138,7 +138,7 @@ spec:
 #       Stale gradients and momentum together make the weights oscillate.
 # ~ train.dense_optimizer.schedule: "linear"
 #       The last steps must be small, but the newest file must still count.
-# ~ train.dense_optimizer.decay_steps: 862
+# ~ train.dense_optimizer.decay_steps: 739
 #       The schedule ends with the training.
 # ~ train.optimizer.beta1: 0.9
 #       A row's momentum moves only when its value occurs, which may be days later.
@@ -151,4 +151,4 @@ spec:
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 2,300,000 records a second, bound by the time from pull to update; with twice the servers 2,800,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: acd5d6be2b46edb8ce7dcaa626be5c1b3915eb6d462ad9dbbae3bf6ab7754932 until the rows are counted, then that of the job with all values
+# digest: 2f5e4984b904bdf31adb94c30202ce97cdc4a155da641e59f295926465aea84f until the rows are counted, then that of the job with all values
