@@ -23,7 +23,7 @@ func TestOneSettingChangesOneThing(t *testing.T) {
 // A cluster that is launched again must notice a new setting, but not that an upgrade has changed a guess.
 func TestUnsettledJobsDifferInWhatTheyWrite(t *testing.T) {
 	before := mustParse(t, "f", bare, newest)
-	for set, want := range map[string]int{"spec.train.epochs=1": 1, "spec.model.embedding_dim=4": 1, "spec.model.dropout=0.3": 1, "spec.model.dropout=0.1": 0} {
+	for set, want := range map[string]int{"spec.train.epochs=1": 1, "spec.model.embedding_dim=4": 1, "spec.model.dropout=0.3": 1, "spec.model.dropout=0": 0} {
 		now := mustParse(t, "f", bare, newest, set)
 		if got := Differences(before, now); len(got) != want || SameModel(before, now) != (want == 0) {
 			t.Errorf("%s: %v", set, got)
@@ -110,7 +110,7 @@ func TestOnePassHasEnoughSteps(t *testing.T) {
 }
 
 func TestTheAverageIsTheModelAtEveryValidation(t *testing.T) {
-	const records = 1_600_000
+	const records = 3_200_000
 	j := mustParse(t, "f", bare, newest).ForRows(records)
 	rows, _ := j.Spec.Train.Optimizers()
 	o, err := optim.New(optim.Config{Name: optim.SGD, LearningRate: 1, AverageSteps: rows.AverageSteps, AverageStops: rows.AverageStops})
