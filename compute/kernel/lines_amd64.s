@@ -1,8 +1,8 @@
 #include "go_asm.h"
 #include "textflag.h"
 
-// CX counts the words, and R15 is the next one. R12 counts the lists, and DI points to the vector of the current one. All
-// words before R13 have AHEAD more behind them.
+// CX counts the words, and R15 has the next two. R12 counts the lists, DI points to the vector of the current one, and BP is
+// their distance. All words before R13 have AHEAD more behind them.
 #define AHEAD 24
 #define ARGUMENTS \
 	MOVQ c+0(FP), R14                  \
@@ -13,51 +13,61 @@
 	MOVQ linesCall_words(R14), R10     \
 	MOVQ linesCall_weights(R14), R11   \
 	MOVQ linesCall_n(R14), R13         \
-	MOVQ linesCall_stride(R14), AX     \
-	SHLQ $2, AX                        \
-	SUBQ AX, DI                        \
-	SUBQ $AHEAD, R13                   \
+	MOVQ linesCall_stride(R14), BP     \
+	SHLQ $2, BP                        \
+	SUBQ BP, DI                        \
+	SUBQ $(AHEAD+1), R13               \
 	MOVQ $-1, R12                      \
-	XORL CX, CX                        \
-	MOVL (R10), R15
+	XORL CX, CX
 
 // TAKE sets BX to the row of a word, DX to an eighth of the place of its vector, and AX to -1 if it begins a list or else to 0.
 #define TAKE \
-	SHRL $1, BX                     \
-	SBBQ AX, AX                     \
-	SUBQ AX, R12                    \
-	CMPQ R12, linesCall_lists(R14)  \
-	JGE  done                       \
-	CMPQ BX, linesCall_rows(R14)    \
-	JGE  done                       \
-	MOVQ linesCall_stride(R14), DX  \
-	ANDQ AX, DX                     \
-	LEAQ (DI)(DX*4), DI             \
+	SHRL $1, BX                    \
+	SBBQ AX, AX                    \
+	SUBQ AX, R12                   \
+	CMPQ R12, linesCall_lists(R14) \
+	JGE  done                      \
+	CMPQ BX, linesCall_rows(R14)   \
+	JGE  done                      \
+	MOVQ BP, DX                    \
+	ANDQ AX, DX                    \
+	ADDQ DX, DI                    \
 	LEAQ (BX*8), DX
 
-// EACH runs a body for every word. As long as it can, it prefetches the row of a later word, and reads the next word early,
-// because on some processors a load waits for the addresses of all stores before it.
-#define EACH(body, most, rest) \
-	CMPQ       CX, R13                  \
-	JGE        rest                     \
-most:                                   \
-	MOVL       R15, BX                  \
-	MOVL       4(R10)(CX*4), R15        \
+#define FETCH \
 	MOVL       (4*AHEAD)(R10)(CX*4), DX \
 	SHLQ       $5, DX                   \
-	PREFETCHT0 (SI)(DX*1)               \
-	TAKE                                \
-	body                                \
-	PREFETCHT0 1024(DI)                 \
-	INCQ       CX                       \
-	CMPQ       CX, R13                  \
-	JLT        most                     \
-rest:                                   \
-	MOVL       (R10)(CX*4), BX          \
-	TAKE                                \
-	body                                \
-	INCQ       CX                       \
-	CMPQ       CX, linesCall_n(R14)     \
+	PREFETCHT0 (SI)(DX*1)
+
+// EACH runs a body for every word. As long as it can, it prefetches the row of a later word, and reads the next words early,
+// because on some processors a load waits for the addresses of all stores before it.
+#define EACH(body, most, rest) \
+	CMPQ       CX, R13              \
+	JGE        rest                 \
+	MOVQ       (R10), R15           \
+	PCALIGN    $32                  \
+most:                               \
+	MOVL       R15, BX              \
+	SHRQ       $32, R15             \
+	FETCH                           \
+	TAKE                            \
+	body                            \
+	INCQ       CX                   \
+	MOVL       R15, BX              \
+	MOVQ       4(R10)(CX*4), R15    \
+	FETCH                           \
+	TAKE                            \
+	body                            \
+	PREFETCHT0 1024(DI)             \
+	INCQ       CX                   \
+	CMPQ       CX, R13              \
+	JLT        most                 \
+rest:                               \
+	MOVL       (R10)(CX*4), BX      \
+	TAKE                            \
+	body                            \
+	INCQ       CX                   \
+	CMPQ       CX, linesCall_n(R14) \
 	JLT        rest
 
 #define SUMWHOLE \
@@ -91,7 +101,7 @@ rest:                                   \
 	VMOVSS       X2, (R9)(R12*4)
 
 // func sumLinesVector(c *linesCall, wide bool) int
-TEXT ·sumLinesVector(SB), NOSPLIT, $0-24
+TEXT ·sumLinesVector(SB), NOSPLIT, $8-24
 	ARGUMENTS
 	VXORPS X0, X0, X0
 	VXORPS X1, X1, X1
@@ -132,7 +142,7 @@ done:
 	VMOVUPS      Y1, 32(SI)(DX*8)
 
 // func spreadLinesVector(c *linesCall, wide bool) int
-TEXT ·spreadLinesVector(SB), NOSPLIT, $0-24
+TEXT ·spreadLinesVector(SB), NOSPLIT, $8-24
 	ARGUMENTS
 	CMPB wide+8(FP), $0
 	JEQ  pair
