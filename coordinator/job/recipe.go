@@ -59,7 +59,7 @@ var versionRules = []defaultRule{
 var lengthRules = []defaultRule{
 	{autoEpochs, cases{
 		{"The job has `spec.search`, `mode: async` or a retrieval task.", "As many as fit into 7,200 × √R records, from 1 to 30. That budget is kept between 5 and 20 million records."},
-		{otherwise, "The same, but the budget is the largest of 6,000 × √(R / C), 5 million / C and 2 × R, up to 20 million. C is the cost of a record: (fields + 25) / 35, for 10 to 40 fields."},
+		{otherwise, "The same, but the budget is the largest of 6,000 × √R / C, 5 million / C and 3 × R, up to 20 million. C is the cost of a record: (fields + 25) / 35, for 10 to 40 fields."},
 	}, "A model gains most while its learning rate falls, so a short schedule beats the first epochs of a long one.",
 		func(r resolver) any { return r.epochsIn(min(r.recordsToTrain(), 20_000_000), 30) }},
 	{autoSearchEpochs, always("As `train.epochs`"), "The supernet needs as much training as the final model.",
@@ -311,8 +311,8 @@ func (r resolver) finalRate() any {
 	return 0.05
 }
 
-// recordsToTrain returns how many records a training may see in all its epochs together. What a model lacks falls about as
-// 1 / epochs, so the number that is worth its time falls with the square root of an epoch's cost. "The length of a training and
+// recordsToTrain returns how many records a training may see in all its epochs together. More data need more steps, but fewer
+// passes, and wide records get about as much time as narrow ones. "The length of a training and
 // the pipeline depth" in e2e/measure/README.md has the measurements, and says why the default has no min_gain.
 func (r resolver) recordsToTrain() int64 {
 	if r.is(kindSearch | kindAsync | kindRetrieval) { // these do not average their weights, and were not measured with less
@@ -321,7 +321,8 @@ func (r resolver) recordsToTrain() int64 {
 	// The network costs a record as much as 25 fields do. No large set that was measured has more than 40.
 	fields := min(max(len(r.Data.ResolvedFields()), 10), 40)
 	cost := float64(fields+25) / 35
-	return max(int64(6000*math.Sqrt(float64(r.Records)/cost)), int64(5_000_000/cost), 2*r.Records)
+	budget := max(5_000_000, 6000*math.Sqrt(float64(r.Records)))
+	return max(int64(budget/cost), 3*r.Records)
 }
 
 // epochsIn returns how many epochs fit into so many records, up to most.

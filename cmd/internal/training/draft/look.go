@@ -16,7 +16,7 @@ import (
 )
 
 // validRecords is the most records of the validation files that are looked at.
-const validRecords = 40_000
+const validRecords = 10_000
 
 // Look finds out how to read the data and proposes a job for them.
 func Look(ctx context.Context, o Options) (_ *Draft, err error) {
