@@ -24,7 +24,6 @@ import ranking
 import screen
 import shop
 import simulated
-import threads
 import updates
 from budgets import autoint, budgets, shapes
 from programs import Result
@@ -153,7 +152,7 @@ def require_idle_cores() -> None:
 
 
 RACES = (headline.million, headline.tail, headline.five_million, headline.kuairand, headline.movielens)
-TIMED = (*RACES, processes, threads.threads, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
+TIMED = (*RACES, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
 UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
 INPUTS = (containers.containers, new_items.new_items)
 SEARCHES = (shapes, autoint)
