@@ -52,7 +52,10 @@ func TestAMissingCalibrationIsToldOnlyAtTheEnd(t *testing.T) {
 func TestTheHistoryFitsATerminal(t *testing.T) {
 	var days []Day
 	for _, date := range []string{"2026-12-16", "2026-12-17"} {
-		days = append(days, Day{Name: "s3://lake/clicks/dt=" + date + "/part-0.parquet", Records: 1_500_000, Outcome: DayPublished, Model: "000002", Note: "a change"})
+		d := Day{Outcome: DayPublished, Model: "000002", Note: "a change"}
+		d.Name = "s3://lake/clicks/dt=" + date + "/part-0.parquet"
+		d.Records = 1_500_000
+		days = append(days, d)
 	}
 	lines := NarrowDayLines(days)
 	if len(lines) != 5 || len(lines[1]) > 80 || lines[2] != "  NOTE: a change" || !strings.HasPrefix(lines[3], "dt=2026-12-17  1,500,000") {

@@ -55,7 +55,7 @@ func TestEveryDayHasOneLine(t *testing.T) {
 func TestOnlyManyUnknownValuesAreNews(t *testing.T) {
 	for share, want := range map[float64]bool{0.02: true, 0.9: false} {
 		notice := dataset.UnknownNotices("train", []dataset.UnknownValues{{Field: "user", Split: "train", Share: share}})[0]
-		if routine(notice.String()) != want {
+		if report.Routine(notice.String()) != want {
 			t.Errorf("routine is %t for: %s", !want, notice)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
@@ -66,7 +65,7 @@ type Event struct {
 func (e Event) String() string {
 	var lines []string
 	for _, n := range e.Notices {
-		if !progress.Routine(n) {
+		if !report.Routine(n) {
 			lines = append(lines, e.Job+": "+n)
 		}
 	}

@@ -64,7 +64,7 @@ func (p *liveProgress) draw(now time.Time) {
 	var above []string
 	width := p.screen.width()
 	for _, n := range p.noticed.news(p.newest) {
-		if !Routine(n.Text) {
+		if !report.Routine(n.Text) {
 			above = append(above, show.Wrap("data: "+n.String(), width-1)...)
 		}
 	}

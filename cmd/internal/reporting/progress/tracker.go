@@ -2,7 +2,6 @@ package progress
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/report"
@@ -65,14 +64,6 @@ func (told *noticed) news(s *proto.JobStatus) []dataset.Notice {
 		}
 	}
 	return (*told)[before:]
-}
-
-// Routine reports whether most runs on sound data have a notice, so that people would learn to overlook the others. A terminal
-// shows it only with --verbose. The report has all notices.
-func Routine(notice string) bool {
-	return slices.ContainsFunc([]string{"; that is usual for ids", "wait for late labels: keep their files"}, func(words string) bool {
-		return strings.Contains(notice, words)
-	})
 }
 
 // next returns the events that the status, seen now, brings.
