@@ -43,7 +43,8 @@ func writePinnedJob(t *testing.T) string {
 }
 
 // Each line of testdata/hashes.txt has a name, a model hash and the settings that give it. Users rely on these hashes, so lines are
-// added but never changed. Unlike the pinned networks of worker/trainer, these jobs need a coordinator, which fits bins and sets budgets.
+// added but hashes never change. If a default of version 2 is improved, a line gets its earlier value as a setting.
+// Unlike the pinned networks of worker/trainer, these jobs need a coordinator, which fits bins and sets budgets.
 func TestJobsKeepTheirHashes(t *testing.T) {
 	tier.CI(t)
 	t.Parallel()

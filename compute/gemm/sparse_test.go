@@ -58,7 +58,7 @@ func checkWithoutZeros(t *testing.T, shapes [][3]int) {
 			spoil(rng, b, 1, []float32{0x1p-80, -0x1p-80})
 		}
 		inB := s == shapes[len(shapes)-1]
-		thinOut(rng, map[bool][]float32{false: a, true: b}[inB], 0.85)
+		thinOut(rng, map[bool][]float32{false: a, true: b}[inB], 0.92)
 		av, bv := view("A", transA, m, k, a, lda), view("B", transB, k, n, b, ldb)
 		if inB != turns(m, n, k, av, bv) || !inB && !skipsZeros(m, n, k, av) {
 			t.Fatalf("%v: the zeros are not left out", s)
