@@ -13,6 +13,9 @@ import (
 // folds is the number of parts of the sample in the cross-validation.
 const folds = 4
 
+// settledShare is the share of the constant's loss that a step must gain. It is far below what another field must.
+const settledShare = gainShare / 50
+
 // additive is a cross-validated linear model with one weight per target and value of each term, and an L2 penalty for each
 // term. It is fitted one term at a time, so trying another term takes one pass over the sample.
 type additive struct {
@@ -24,6 +27,7 @@ type additive struct {
 	terms   []*term
 	// constant is the summed loss of a constant prediction, for the label where that is least.
 	constant float64
+	room     room
 }
 
 type term struct {
@@ -53,6 +57,9 @@ func newAdditive(targets []*target, fold []uint8) *additive {
 		losses[t.of] += float64(t.mass * loss)
 	}
 	m.constant = slices.Min(slices.Collect(maps.Values(losses)))
+	for _, o := range m.outputs {
+		o.settled = settledShare * m.constant / float64(len(m.outputs))
+	}
 	return m
 }
 

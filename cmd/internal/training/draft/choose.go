@@ -193,8 +193,10 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 			continue
 		}
 		exact := c.s.categories(f)
-		levels := f.of.levels(c.s)
-		own, trend := levels.effects(c.s, f.of)
+		var own, trend bool
+		if f.unsure {
+			own, trend = f.of.levels(c.s).effects(c.s, f.of)
+		}
 		gain, penalty := c.model.gain(exact)
 		rare, binned := c.mostlyRare(exact), exact.values > job.DefaultBins
 		adds := gain > gainMin && !rare || gain > rareGainMin && f.unsure
@@ -202,7 +204,7 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 		silent := one.gain <= noiseMax && binned && !rare
 		category := candidate{coded: exact, of: one.of, gain: one.gain + gain, rated: c.rated(exact)}
 		switch {
-		case f.unsure && !trend && f.of.hint() != amountHint && (adds && f.beatsBins || silent || own && !binned && !levels.counted()):
+		case f.unsure && !trend && f.of.hint() != amountHint && (adds && f.beatsBins || silent || own && !binned && !f.of.levels(c.s).counted()):
 			c.fields[i], singles[k] = f.asCategory(), category
 		case adds && binned && gain > c.gainMin && (f.of.whole || gain > one.gain):
 			category.of = []int{len(c.fields)}
@@ -219,11 +221,13 @@ func (c *chooser) settleNumbers(singles []candidate) []candidate {
 	return singles
 }
 
-// mayCross reports whether a cross could earn its cost. The network learns by itself how numbers and flags interact.
-func (c *chooser) mayCross(fields []int, both coded) bool {
-	if !slices.ContainsFunc(fields, func(i int) bool { return c.fields[i].Type != typeNumeric && len(c.fields[i].of.counts) > 2 }) {
-		return false
-	}
+// needsCrosses reports whether a field is more than a number or a flag. The network learns by itself how those interact.
+func (c *chooser) needsCrosses(field int) bool {
+	return c.fields[field].Type != typeNumeric && len(c.fields[field].of.counts) > 2
+}
+
+// mayCross reports whether a cross could earn its cost.
+func (c *chooser) mayCross(both coded) bool {
 	if !c.rated(both) { // an embedding needs frequent values
 		return c.rareShare(both, rareCount) <= 0.05
 	}
@@ -250,8 +254,11 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 			of := slices.Sorted(slices.Values(slices.Concat(from.of, m.of)))
 			if key := fmt.Sprint(of); len(of) <= orderMax && !slices.Contains(from.of, m.of[0]) && !tried[key] {
 				tried[key] = true
+				if !slices.ContainsFunc(of, c.needsCrosses) {
+					continue
+				}
 				both := from.with(m.coded)
-				if 100*both.values <= 103*max(from.values, m.values) || !c.mayCross(of, both) { // a field that the others nearly determine adds nothing
+				if 100*both.values <= 103*max(from.values, m.values) || !c.mayCross(both) { // a field that the others nearly determine adds nothing
 					continue
 				}
 				if gain, _ := c.model.gain(both); gain > gainMin {

@@ -30,21 +30,21 @@ func codedBy[T comparable](n int, value func(i int) T) coded {
 	return c
 }
 
-// renumbered is codedBy for values below a bound. A slice is much faster than a map.
-func renumbered(n, bound int, value func(i int) int) coded {
-	if bound > 16*n {
-		return hashed(n, value)
-	}
-	c, known := coded{codes: make([]int32, n)}, make([]int32, bound)
-	for i := range n {
-		code := &known[value(i)]
-		if *code == 0 {
-			c.values++
-			*code = int32(c.values)
+// sparseMax is how many possible values a record may have before hashing is faster than a slice of them all.
+const sparseMax = 4
+
+// recoded is codedBy for values below a bound, which it overwrites. A slice is much faster than a map.
+func recoded(values []int32, bound int) coded {
+	known := make([]int32, bound) // the codes plus 1
+	var count int32
+	for i, v := range values {
+		if known[v] == 0 {
+			count++
+			known[v] = count
 		}
-		c.codes[i] = *code - 1
+		values[i] = known[v] - 1
 	}
-	return c
+	return coded{values, int(count)}
 }
 
 // hashed is codedBy for whole numbers, most of which may differ. Unlike a map, its table never has to grow.
@@ -108,26 +108,37 @@ func (a codedNumbers) binned(edges []float32, bins int) coded {
 
 // binned cuts numbers into bins as a cross does that has so many: by merging those of the field.
 func binned(numbers []float64, edges []float32, bins int) coded {
-	return renumbered(len(numbers), bins+1, func(i int) int {
-		if math.IsNaN(numbers[i]) {
-			return bins
+	values := make([]int32, len(numbers))
+	for i, x := range numbers {
+		if math.IsNaN(x) {
+			values[i] = int32(bins)
+			continue
 		}
-		at, found := slices.BinarySearch(edges, float32(numbers[i]))
+		at, found := slices.BinarySearch(edges, float32(x))
 		if !found {
 			at = max(0, at-1)
 		}
-		return at * min(bins, len(edges)) / len(edges)
-	})
+		values[i] = int32(at * min(bins, len(edges)) / len(edges))
+	}
+	return recoded(values, bins+1)
 }
 
 // with codes the combinations of two values.
 func (a coded) with(b coded) coded {
-	return renumbered(len(a.codes), a.values*b.values, func(i int) int { return int(a.codes[i])*b.values + int(b.codes[i]) })
+	n := len(a.codes)
+	if a.values*b.values > sparseMax*n {
+		return hashed(n, func(i int) int { return int(a.codes[i])*b.values + int(b.codes[i]) })
+	}
+	both := make([]int32, n)
+	for i, other := range b.codes[:n] {
+		both[i] = a.codes[i]*int32(b.values) + other
+	}
+	return recoded(both, a.values*b.values)
 }
 
 // at codes some of the records.
 func (a coded) at(rows []int) coded {
-	return renumbered(len(rows), a.values, func(i int) int { return int(a.codes[rows[i]]) })
+	return recoded(pick(a.codes, rows), a.values)
 }
 
 // sizes counts the records of each value.

@@ -45,23 +45,6 @@ var missing = append(job.MissingTexts(), "")
 // oddMissing are texts that mean a missing number in some files only.
 var oddMissing = []string{"NA", "na", "?", "-", "--", ".", "none", "nil", "undefined", "unknown", "Unknown", "UNKNOWN", "missing", "Missing", "N.A.", "Null", "(null)", "#VALUE!", "#DIV/0!"}
 
-// joinedTexts has those of a column side by side. Within their records, each would cost a cache miss in every pass.
-type joinedTexts struct {
-	all  strings.Builder
-	ends []int
-}
-
-func (j *joinedTexts) split() []string {
-	texts := make([]string, len(j.ends))
-	all := j.all.String()
-	from := 0
-	for r, end := range j.ends {
-		texts[r] = all[from:end]
-		from = end
-	}
-	return texts
-}
-
 // newColumn takes texts without surrounding white space.
 func newColumn(name, stored string, texts []string) *column {
 	c := &column{name: name, stored: stored, texts: texts}
@@ -138,6 +121,9 @@ func mapped[T any](c *column, rows []int, f func(text string) T) []T {
 
 // number takes in a text that occurs n times.
 func (c *column) number(t string, n int) {
+	if t[0] > '9' { // spares most texts the allocation of an error
+		return
+	}
 	v, err := strconv.ParseFloat(t, 64)
 	if err != nil || math.IsInf(v, 0) || math.IsNaN(v) {
 		return

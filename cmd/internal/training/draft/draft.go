@@ -60,21 +60,19 @@ type Draft struct {
 
 func columnsOf(t *dataset.Table, format string) []*column {
 	columns := make([]*column, len(t.Columns))
-	texts := make([]joinedTexts, len(t.Columns))
-	for i := range texts {
-		texts[i].ends = make([]int, len(t.Rows))
-	}
-	for r, row := range t.Rows {
+	texts := make([][]string, len(t.Columns))
+	for rows := range slices.Chunk(t.Rows, 128) { // so many stay in a near cache while their columns are read
 		for i := range texts {
-			of := &texts[i]
-			of.all.WriteString(strings.TrimSpace(row[i]))
-			of.ends[r] = of.all.Len()
+			texts[i] = slices.Grow(texts[i], len(t.Rows)-len(texts[i]))
+			for _, row := range rows {
+				texts[i] = append(texts[i], strings.TrimSpace(row[i]))
+			}
 		}
 	}
 	var all sync.WaitGroup
 	for i, name := range t.Columns {
 		all.Go(func() {
-			columns[i] = newColumn(name, t.Stored[i], texts[i].split())
+			columns[i] = newColumn(name, t.Stored[i], texts[i])
 			columns[i].json, columns[i].records = format == job.FormatJSONL, t.Estimated
 		})
 	}

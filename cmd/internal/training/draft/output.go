@@ -24,6 +24,23 @@ type output struct {
 	logits  []byFold
 	trained [][folds]derivatives
 	held    []derivatives
+
+	room *room
+	// settled is the gain below which a step is not worth a pass over the records.
+	settled float64
+}
+
+// room is memory by value that the outputs of a model use in turn. New memory would cost more than the sums in it.
+type room struct {
+	trained, held [][folds]derivatives
+	steps         []byFold
+}
+
+// zeroed returns n zeros in some memory, which grows if it must.
+func zeroed[T any](memory *[]T, n int) []T {
+	*memory = slices.Grow((*memory)[:0], n)[:n]
+	clear(*memory)
+	return *memory
 }
 
 // derivedAtOnce is how many records stay in the nearest cache between the passes over them.
@@ -33,6 +50,7 @@ const derivedAtOnce = 128
 func newOutput(of *label, t linear.Target, logit float32, m *additive) *output {
 	n := len(t.Labels)
 	o := &output{of: of, target: t, fold: m.fold, logits: make([]byFold, n), trained: make([][folds]derivatives, n), held: make([]derivatives, n)}
+	o.room = &m.room
 	for own := range o.trains {
 		for k := range uint8(folds) {
 			o.trains[own][k] = float32(indicator(m.trains(k, uint8(own))))
@@ -47,16 +65,16 @@ func floatsOf[Row byFold | [folds]derivatives](rows []Row) []float32 {
 	return unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(rows))), uintptr(len(rows))*unsafe.Sizeof(rows[0])/4)
 }
 
-// sumTrained adds up, for each value and regression, the records that it is trained on.
+// sumTrained adds up, for each value and regression, the records that it is trained on. The next call replaces the result.
 func (o *output) sumTrained(c coded) [][folds]derivatives {
-	sums := make([][folds]derivatives, c.values)
+	sums := zeroed(&o.room.trained, c.values)
 	kernel.ScatterRows(floatsOf(sums), 2*folds, floatsOf(o.trained[:len(c.codes)]), 2*folds, c.codes)
 	return sums
 }
 
 // sumHeld adds up the records that it predicts.
 func (o *output) sumHeld(c coded) [][folds]derivatives {
-	sums := make([][folds]derivatives, c.values)
+	sums := zeroed(&o.room.held, c.values)
 	fold, held := o.fold[:len(c.codes)], o.held[:len(c.codes)]
 	for i, v := range c.codes {
 		if k := fold[i]; k < folds {
@@ -66,27 +84,33 @@ func (o *output) sumHeld(c coded) [][folds]derivatives {
 	return sums
 }
 
-// step is linear.Regression.Step for features of which each record has exactly one.
+// step is linear.Regression.Step for features of which each record has exactly one. It leaves weights that have settled.
 func (o *output) step(codes []int32, weights []byFold, penalty float32) {
-	steps := make([]byFold, len(weights))
+	steps := zeroed(&o.room.steps, len(weights))
+	gain := 0.0
 	sums := o.sumTrained(coded{codes, len(weights)})
 	for v := range sums {
 		for k, sum := range &sums[v] {
-			step := (sum.residual - float32(penalty*weights[v][k])) / (sum.curvature + penalty)
+			slope := sum.residual - float32(penalty*weights[v][k])
+			step := slope / (sum.curvature + penalty)
 			if step == step { // the sums of huge values overflow
 				steps[v][k] = min(max(step, -1), 1)
-				weights[v][k] += steps[v][k]
+				gain += float64(float32(steps[v][k] * slope / 2))
 			}
 		}
 	}
+	if gain/folds < o.settled {
+		return
+	}
+	kernel.Add(floatsOf(weights), floatsOf(steps))
 	o.move(codes, steps)
 }
 
 // move adds the step of its value to the logits of each record, and computes the derivatives.
 func (o *output) move(codes []int32, steps []byFold) {
-	var room [derivedAtOnce]byFold
-	for lo := 0; lo < len(codes); lo += len(room) {
-		some := room[:min(len(room), len(codes)-lo)]
+	var piece [derivedAtOnce]byFold
+	for lo := 0; lo < len(codes); lo += len(piece) {
+		some := piece[:min(len(piece), len(codes)-lo)]
 		for i, v := range codes[lo:][:len(some)] {
 			some[i] = steps[v]
 		}

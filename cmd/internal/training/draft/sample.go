@@ -42,15 +42,17 @@ func (s *sample) categories(f field) coded {
 	if known, ok := s.coded[key]; ok {
 		return known
 	}
-	code := func(i int) int { return int(c.codes[s.rows[i]]) }
+	codes := pick(c.codes, s.rows)
 	if slices.ContainsFunc(c.distinct, func(t string) bool { return f.text(t) != t }) {
 		values := codedBy(len(c.distinct), func(i int) string { return f.text(c.distinct[i]) })
-		code = func(i int) int { return int(values.codes[c.codes[s.rows[i]]]) }
+		for i, code := range codes {
+			codes[i] = values.codes[code]
+		}
 	}
 	if s.coded == nil {
 		s.coded = map[reading]coded{}
 	}
-	s.coded[key] = renumbered(len(s.rows), len(c.distinct), code)
+	s.coded[key] = recoded(codes, len(c.distinct))
 	return s.coded[key]
 }
 

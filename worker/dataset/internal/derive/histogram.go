@@ -93,16 +93,18 @@ func (h *Histogram) Edges(bins int) []float32 {
 	h = h.joined()
 	cells := slices.Clone(h.Cells)
 	var light int64 // the count of the numbers that share bins
-	for _, c := range cells {
+	counts := make([]int64, len(cells))
+	for i, c := range cells {
+		counts[i] = c.Count
 		light += c.Count
 	}
-	slices.SortFunc(cells, func(a, b Cell) int { return cmp.Compare(b.Count, a.Count) })
+	slices.Sort(counts)
 	left := int64(bins)
-	for _, c := range cells {
-		if left == 1 || c.Count*left < light {
+	for _, count := range slices.Backward(counts) {
+		if left == 1 || count*left < light {
 			break
 		}
-		light, left = light-c.Count, left-1
+		light, left = light-count, left-1
 	}
 	slices.SortFunc(cells, func(a, b Cell) int { return cmp.Compare(a.Least, b.Least) })
 	var edges []float32
