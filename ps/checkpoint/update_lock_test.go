@@ -1,8 +1,11 @@
 package checkpoint
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 )
 
@@ -19,5 +22,31 @@ func TestAProcessThatStallsAfterItsWriteHoldsNoLock(t *testing.T) {
 	}
 	if text, err := os.ReadFile(filepath.Join(dir, "file")); string(text) != "second" {
 		t.Errorf("the file has %q: %v", text, err)
+	}
+}
+
+func TestUpdatesApartLoseNothingAndLeaveOtherFilesFree(t *testing.T) {
+	ctx, dir := t.Context(), t.TempDir()
+	var all sync.WaitGroup
+	for range 8 {
+		all.Go(func() {
+			err := UpdateApart(ctx, dir, "history", func(write func([]byte) error) error {
+				text, err := ReadFile(ctx, dir, "history")
+				if err == nil {
+					err = Update(ctx, dir, "newest", func(write func([]byte) error) error { return write(text) })
+				}
+				if err != nil && !errors.Is(err, fs.ErrNotExist) {
+					return err
+				}
+				return write(append(text, 'x'))
+			})
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	if text, err := ReadFile(ctx, dir, "history"); len(text) != 8 {
+		t.Errorf("8 updates have left %q: %v", text, err)
 	}
 }

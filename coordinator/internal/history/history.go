@@ -57,7 +57,7 @@ func Of(ctx context.Context, order continuous.HistoryOrder) (h continuous.Histor
 		return write(text)
 	}
 	if order.Store {
-		err = checkpoint.Update(ctx, order.Models, fileName, change)
+		err = checkpoint.UpdateApart(ctx, order.Models, fileName, change) // a rollback must not wait for this
 	} else {
 		err = change(func([]byte) error { return nil })
 	}
