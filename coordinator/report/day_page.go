@@ -30,8 +30,9 @@ func newDaysSection(days []Day) *daysSection {
 	if len(days) == 0 {
 		return nil
 	}
+	days = withNotesOnce(days)
 	rows := dayRows(days)
-	s := &daysSection{Plots: dayPlots(days), Heads: rows[0], Legend: dayLegend}
+	s := &daysSection{Plots: dayPlots(days), Heads: rows[0][:len(rows[0])-1], Legend: dayLegend}
 	shown := days[len(days)-len(rows[1:]):]
 	for i, row := range slices.Backward(rows[1:]) {
 		last := len(row) - 1
@@ -39,6 +40,20 @@ func newDaysSection(days []Day) *daysSection {
 		s.Rows = append(s.Rows, dayRow{Name: row[0], Figures: row[1 : last-1], Outcome: row[last-1], Remarks: row[last], Odd: odd})
 	}
 	return s
+}
+
+// withNotesOnce leaves the note on a training only to the newest of its days.
+func withNotesOnce(days []Day) []Day {
+	days = slices.Clone(days)
+	told := map[uint64]string{}
+	for i, d := range slices.Backward(days) {
+		if d.Note == told[d.Link] {
+			days[i].Note = ""
+		} else if d.Note != "" {
+			told[d.Link] = d.Note
+		}
+	}
+	return days
 }
 
 // dayPlots has a diagram for each figure that varies between the days. A figure is NaN where a day lacks it.

@@ -62,3 +62,11 @@ func TestTheHistoryFitsATerminal(t *testing.T) {
 		t.Errorf("the table is:\n%s", strings.Join(lines, "\n"))
 	}
 }
+
+func TestAPageHasTheNoteOnATrainingOnce(t *testing.T) {
+	noted := Day{Link: 2, Outcome: DayPublished, Note: "a change"}
+	rows := newDaysSection([]Day{noted, {Link: 1, Outcome: DayHeldBack}, noted}).Rows
+	if rows[0].Remarks != "NOTE: a change" || rows[2].Remarks != "" || rows[2].Odd {
+		t.Errorf("the rows are %+v", rows)
+	}
+}
