@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
@@ -71,6 +72,7 @@ func tellError(w io.Writer, err error) {
 	if err == nil {
 		return
 	}
+	w = progress.Prose(w)
 	for line := range strings.Lines(errorText(err)) {
 		if line = strings.TrimSpace(line); line != "" {
 			fmt.Fprintln(w, "fathom: "+line)

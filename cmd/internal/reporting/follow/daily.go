@@ -40,6 +40,9 @@ func publishedDays(f *proto.Follower, history []report.Day, after, newest uint64
 
 // asideDays returns the days that a file stands for, with the outcome of an event that sets it aside.
 func asideDays(history []report.Day, e Event) (days []report.Day) {
+	if e.Job == "" { // a changed file is checked without a job, and the history has the figures of its old version
+		return nil
+	}
 	for _, d := range history {
 		if d.File != gate.Name(e.File) || d.Records == 0 {
 			continue

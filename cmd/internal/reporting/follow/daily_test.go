@@ -25,6 +25,7 @@ func TestEveryDayHasOneLine(t *testing.T) {
 		{Number: 1, State: "trained", Job: "c-1", Model: "000001", Files: []*proto.FollowedFile{{Name: "monday.csv"}}},
 		{Number: 2, State: Aside, Job: "c-2", Files: []*proto.FollowedFile{{Name: "tuesday/a.csv", HeldBack: "no clicks"}, {Name: "tuesday/b.csv", HeldBack: "no clicks"}}},
 		{Number: 3, State: "trained", Job: "c-3", Model: "000003", Why: note, Note: note, Files: []*proto.FollowedFile{{Name: "friday.csv"}}},
+		{Number: 4, State: Aside, Why: "it was changed", Files: []*proto.FollowedFile{{Name: "monday.csv"}}},
 	}}
 	var events Events
 	events.Since(new(proto.Follower))
@@ -42,6 +43,7 @@ func TestEveryDayHasOneLine(t *testing.T) {
 			"  to train on it and publish anyway: fathom follow retry tuesday/a.csv",
 		"c-3: NOTE: " + note,
 		"c-3: trains on friday.csv, 0 B",
+		"monday.csv is set aside: it was changed\n  a changed file is tried again by itself, this one by: fathom follow retry monday.csv",
 		"c-3: monday.csv" + figures + "published as model 000001\nc-3: friday.csv" + figures + "published as model 000003",
 	}
 	if !slices.Equal(got, want) {
