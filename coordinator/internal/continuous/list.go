@@ -119,9 +119,9 @@ func (m *Manager) saveList(ctx context.Context) error {
 	m.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	// The conditional write lets only one of two followers take a number.
+	// The conditional write lets only one of two followers take a number. A rollback must not wait for it.
 	var taken error
-	err := checkpoint.Update(ctx, f.record.Models, ListName, func(write func([]byte) error) error {
+	err := checkpoint.UpdateApart(ctx, f.record.Models, ListName, func(write func([]byte) error) error {
 		if _, taken = m.ownList(ctx, f); taken != nil {
 			return taken
 		}
