@@ -64,6 +64,9 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 		if levels {
 			blocks.KeepSlope()
 		}
+		if j.Spec.Defaults >= 2 && j.Spec.From != nil && !j.Spec.From.NewLayers {
+			blocks.TrustSlope()
+		}
 		if head := j.Head(); !head.Plain {
 			c := &proto.Calibration{}
 			for _, t := range head.Calibrated(blocks, result) {

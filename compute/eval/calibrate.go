@@ -2,6 +2,7 @@ package eval
 
 import (
 	"cmp"
+	"math"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -44,6 +45,27 @@ func (c *Collector) KeepSlope() {
 	}
 }
 
+// slopeDrift is the standard deviation of the slope that a calibrated model needs after an update.
+const slopeDrift = 0.1
+
+// TrustSlope tells Platt that the scores have inherited a calibration. It then changes the slope only as far as is likely
+// by slopeDrift. Otherwise a small holdout would pass Shrink by chance on one day in six, and all later models would inherit that.
+func (c *Collector) TrustSlope() {
+	c.trustsSlope = true
+	for _, part := range c.parts {
+		part.TrustSlope()
+	}
+}
+
+// shrinkSlope returns as much of a change of the slope as is believed.
+func (c *Collector) shrinkSlope(change, variance float64) float64 {
+	shrunk := Shrink(change, variance)
+	if likely := change / (1 + variance/(slopeDrift*slopeDrift)); c.trustsSlope && math.Abs(likely) < math.Abs(shrunk) {
+		return likely
+	}
+	return shrunk
+}
+
 // KeepsSlope reports whether KeepSlope was called.
 func (c *Collector) KeepsSlope() bool { return c.keepsSlope }
 
@@ -64,7 +86,7 @@ func (c *Collector) PlattAtRate(was, rate float64) (slope, offset float64, ok bo
 	}
 	was = cmp.Or(was, 1)
 	slope = root(min(1, SlopeMin/was), SlopeMax/was, func(slope float64) float64 { return sums(bins, slope, offsetFor(slope, positives)).gradient })
-	slope = 1 + Shrink(slope-1, c.unit/sums(bins, slope, offsetFor(slope, positives)).information)
+	slope = 1 + c.shrinkSlope(slope-1, c.unit/sums(bins, slope, offsetFor(slope, positives)).information)
 	if c.keepsSlope {
 		return 1, offsetFor(1, cmp.Or(float64(rate*samples), positives)), true
 	}

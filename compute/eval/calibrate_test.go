@@ -101,3 +101,23 @@ func TestAKnownRateCorrectsTheMeanWithLessNoise(t *testing.T) {
 		t.Errorf("the squared error of the mean score is %.4f with the rate, and %.4f without", fromRate, fromLabels)
 	}
 }
+
+func TestASmallHoldoutHardlyMovesAnInheritedSlope(t *testing.T) {
+	var free, trusted float64
+	for seed := range uint64(100) {
+		c, _ := collect(planted(seed, 60, 1, 0))
+		slope, _, _ := c.Platt(0)
+		free = max(free, math.Abs(slope-1))
+		c.TrustSlope()
+		slope, _, _ = c.Platt(0)
+		trusted = max(trusted, math.Abs(slope-1))
+	}
+	if free < 0.3 || trusted > 0.15 {
+		t.Errorf("chance moves a right slope by up to %.2f, and an inherited one by %.2f", free, trusted)
+	}
+	c, _ := collect(planted(0, 20_000, 0.6, 0))
+	c.TrustSlope()
+	if slope, _, _ := c.Platt(0); math.Abs(slope-0.6) > 0.04 {
+		t.Errorf("a large holdout finds the slope %.2f, want 0.6", slope)
+	}
+}

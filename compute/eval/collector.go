@@ -38,7 +38,8 @@ type Collector struct {
 	bins             []logitBin
 	unit             float64 // the weight of one effective sample
 
-	keepsSlope bool
+	keepsSlope  bool
+	trustsSlope bool
 }
 
 // Add takes a block, unless it has one of that number.
