@@ -50,10 +50,14 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 		return nil, nil, errors.New("the workers have not fitted the transforms of the fields: they must run the coordinator's version of fathom")
 	}
 	var ids int64
+	var empty []string
 	values, rare := map[string]int64{}, map[string][]int64{}
 	for _, f := range data.GetFields() {
 		ids, values[f.GetName()] = ids+int64(f.GetValues()), int64(f.GetValues())
 		rare[f.GetName()] = f.GetRare()
+		if f.GetMissing() == 1 {
+			empty = append(empty, f.GetName())
+		}
 	}
 	if full, err = full.ForIDs(ids); err != nil {
 		return nil, nil, err
@@ -66,7 +70,7 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 		}
 	}
 	full = full.Resolve(job.Facts{Records: rows, Valid: valid, Merged: int64(train.GetMerged()), Positives: train.GetPositives(), Parts: len(data.GetParts()), Values: values, Rare: rare,
-		Resampled: monitor.Resampled(full, data.GetSplits())})
+		Empty: empty, Resampled: monitor.Resampled(full, data.GetSplits())})
 	if err := full.Validate(); err != nil {
 		return nil, nil, fmt.Errorf("with what follows from %d training rows: %w", rows, err)
 	}

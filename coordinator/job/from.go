@@ -36,6 +36,9 @@ type From struct {
 	Sifted bool `json:"sifted,omitempty"`
 	// LogOdds are those of the positives that the earlier job has trained on, if they are known. Filled in like the hash.
 	LogOdds *float32 `json:"log_odds,omitempty"`
+	// Absent names the fields whose columns have no value in the training records: see RestingFields. It is filled in once
+	// the data are read. The pointer keeps From comparable.
+	Absent *[]string `json:"absent,omitempty"`
 	// Records is there if the rows settle: see Train.SettledRateFactor. Filled in like the hash.
 	Records *EarlierRecords `json:"records,omitempty"`
 	// Schedule says where the schedule of the learning rates begins.

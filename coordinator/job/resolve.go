@@ -29,6 +29,8 @@ type Facts struct {
 	// Rare has, by field, about how many values occur exactly once, twice and so on, up to RareCounts times, and then 5 to 8
 	// times, 9 to 16 times and so on: see CountClass. It is empty for a field whose occurrences were not counted.
 	Rare map[string][]int64
+	// Empty names the fields that no training record has a value of.
+	Empty []string
 }
 
 // RareCounts is the most occurrences of a rare value.
@@ -150,6 +152,10 @@ func (j *Job) Resolve(f Facts) *Job {
 	}
 	if len(j.Spec.Auto) > 0 && len(f.Rare) > 0 { // a job that has begun keeps its way of counting
 		s.Spec.Embedding.Sketches = s.sketchesFor(f)
+	}
+	if len(j.Spec.Auto) > 0 && j.Spec.From != nil {
+		s.Spec.From = new(*s.Spec.From)
+		s.Spec.From.Absent = s.absentFields(f.Empty)
 	}
 	return s
 }

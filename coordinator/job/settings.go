@@ -254,6 +254,7 @@ var settings = map[string]setting{
 	"spec.from.search_rows":   {writer: byFathom},
 	"spec.from.search_steps":  {writer: byFathom},
 	"spec.from.log_odds":      {writer: byFathom, digest: neverCounts},
+	"spec.from.absent":        {writer: byFathom},
 	"spec.from.sifted":        {writer: byFathom},
 	"spec.from.state_hash":    {writer: byEither},
 	"spec.from.zero_rows":     {writer: byFathom},

@@ -3,7 +3,11 @@
 package invariants
 
 import (
+	"fmt"
 	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/fathom-train/fathom/e2e/internal/tier"
@@ -34,4 +38,67 @@ func TestAnUpdateHasTheLevelOfItsWholeDay(t *testing.T) {
 			t.Errorf("day %d has %.0f clicks, and the update predicts %.1f", day, clicks, predicted)
 		}
 	}
+}
+
+// The rate falls while a column is absent. Its missing value must not take that change away when the column comes back.
+func TestTheLevelStaysWhenAColumnComesBack(t *testing.T) {
+	tier.CI(t)
+	t.Parallel()
+	dir, r := t.TempDir(), rand.New(rand.NewPCG(1, 2))
+	write := func(name string, logit float64, topics bool) string {
+		text := []byte("label,site,topic\n")
+		for range 6000 {
+			site, topic := r.IntN(8), r.IntN(12)
+			label := 0
+			if r.Float64() < 1/(1+math.Exp(-logit-0.3*float64((site+topic)%3-1)-0.1*float64(site))) {
+				label = 1
+			}
+			text = fmt.Appendf(text, "%d,s%d,", label, site)
+			if topics {
+				text = fmt.Appendf(text, "t%d", topic)
+			}
+			text = append(text, '\n')
+		}
+		return writeIn(t, dir, name, text)
+	}
+	job := writeIn(t, dir, "job.yaml", []byte(`apiVersion: fathom.dev/v1alpha1
+kind: TrainingJob
+metadata: {name: topics}
+spec:
+  defaults: 2
+  data:
+    format: csv
+    train: [first.csv]
+    holdout: {valid: 0.1}
+    fields: [{name: site}, {name: topic}, {name: rate, cross: [site, topic], statistic: target}]
+  model: {name: deepfm}
+  train: {epochs: 4, final_stage: {}}
+  gate: {enabled: false}
+`))
+	write("first.csv", -1, true)
+	first := process.StartRun(t, nil, "run", job)
+	first.Result(process.Limit)
+	without, with := write("without.csv", -2.2, false), write("with.csv", -2.2, true)
+	update := process.StartRun(t, nil, "run", job, "--from", first.Workdir, "--set", "data.train=[without.csv]")
+	update.Result(process.Limit)
+	clicks := func(model, file string) (sum float64) {
+		for _, p := range predict(t, model, file) {
+			sum += p
+		}
+		return sum
+	}
+	before := clicks(first.Workdir, with) / clicks(first.Workdir, without)
+	after := clicks(update.Workdir, with) / clicks(update.Workdir, without)
+	t.Logf("the column multiplies the predictions by %.2f before the update, and by %.2f after it", before, after)
+	if math.Abs(after/before-1) > 0.15 {
+		t.Error("the missing value has taken a part of the change")
+	}
+}
+
+func writeIn(t *testing.T, dir, name string, text []byte) string {
+	path := filepath.Join(dir, name)
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }

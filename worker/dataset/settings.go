@@ -156,6 +156,8 @@ func (s *Set) settingNotices() (all []Notice) {
 		case f.records == 0 || s.teacher != nil:
 		case f.missing == f.records && f.Key != "":
 			note("no training record has the key %q in column %q: check the key, or remove the field", f.Key, f.Column)
+		case f.missing == f.records && s.schema.Tolerance == schema.AnyFormat:
+			note("no training record has a value in column %q: check the column, and remove the field only if it is gone for good", f.Column)
 		case f.missing == f.records:
 			note("no training record has a value in column %q: check the column, or remove the field", f.Column)
 		case len(s.found.Hints.Digits[f.Name]) > 0:

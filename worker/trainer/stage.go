@@ -29,6 +29,7 @@ func (t *Trainer) scatter(s *slot) {
 	for i := len(t.ofInput) - 1; i >= 0; i-- {
 		t.ofInput[i].gradient(s, t.dInput)
 	}
+	t.restGradients()
 	t.scatterRows(s)
 	for i := len(t.ofRows) - 1; i >= 0; i-- {
 		t.ofRows[i].gradient(s, nil)

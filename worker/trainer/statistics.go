@@ -118,6 +118,7 @@ func (t *Trainer) tally(s *slot) {
 	} else if c.counts {
 		t.plan.Tally(planned(c.counters), c.read, s.data.Labels, c.folds)
 	}
+	t.restCounters(c)
 }
 
 // pushed appends what tally has set; first is the id of the first counter table.

@@ -1432,6 +1432,13 @@ spec:
                 description: 'Warm start: initializes the training from an earlier
                   model. The flag `--from` sets it. See incremental training.'
                 properties:
+                  absent:
+                    description: The fields whose columns are absent from the training
+                      records. They and their crosses get no gradient, and are not
+                      counted. fathom fills them in.
+                    items:
+                      type: string
+                    type: array
                   cuts:
                     description: Filled in by fathom for `spec.budget.keep_shape`.
                       It names the shape that the earlier model is cut to.
