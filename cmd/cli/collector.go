@@ -25,6 +25,9 @@ const (
 	// garbageMax is how much garbage a large heap may gather, unless that is less than leastGarbagePercent of it.
 	garbageMax          = 128 << 20
 	leastGarbagePercent = 10
+	// A small heap may gather garbageMin, up to mostGarbagePercent of it, because every collection has a fixed cost.
+	garbageMin         = 24 << 20
+	mostGarbagePercent = 400
 )
 
 // boundGarbage keeps the heap near what it uses. By default Go lets it grow to twice that, and so pays for all decoded
@@ -46,5 +49,6 @@ func adjustCollector() {
 
 // garbagePercent is the setting of the collector for a heap of which so many bytes are in use.
 func garbagePercent(live uint64) int {
-	return int(min(max(100*garbageMax/max(live, 1), leastGarbagePercent), 100))
+	garbage := min(max(live, garbageMin), garbageMax)
+	return int(min(max(100*garbage/max(live, 1), leastGarbagePercent), mostGarbagePercent))
 }

@@ -124,7 +124,7 @@ func (a *Accumulator) Reset() {
 // of samples with groups by these first.
 func (a *Accumulator) sort() {
 	if !a.sorted {
-		slices.Sort(a.pairs)
+		sortPairs(a.pairs)
 		slices.SortFunc(a.grouped, member.before)
 		a.sorted = true
 	}

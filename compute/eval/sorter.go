@@ -21,7 +21,7 @@ type order[T any] struct {
 }
 
 var (
-	pairOrder = order[pair]{cmp.Compare[pair], slices.Sort[[]pair], 8, pair.weighted, appendPair, readPair}
+	pairOrder = order[pair]{cmp.Compare[pair], sortPairs, 8, pair.weighted, appendPair, readPair}
 
 	memberOrder = order[member]{member.before, func(all []member) { slices.SortFunc(all, member.before) }, 17, func(m member) bool { return m.pair.weighted() },
 		func(b []byte, m member) []byte {

@@ -15,7 +15,10 @@ import (
 // RawSample reads up to so many runs of rows, spread over the split. The batches have no crosses, and their numbers are neither
 // binned nor standardized.
 func (p *Split) RawSample(ctx context.Context, runs, rows int64) (sample []*Batch, err error) {
-	for lo := int64(0); lo < p.Rows(); lo += max(rows, (p.Rows()+runs-1)/runs) {
+	pieces := (p.Rows() + rows - 1) / rows
+	runs = min(runs, pieces)
+	for i := range runs {
+		lo := i * pieces / runs * rows // as in the gate's other sample, so that both decode the same units
 		b := new(Batch)
 		if err := p.readRaw(ctx, b, lo, min(lo+rows, p.Rows())); err != nil {
 			return nil, err

@@ -61,10 +61,11 @@ func (s *Set) index(ctx context.Context, name string, sources []source.Source, b
 		}
 	}
 	s.noteStructs(sources)
-	if !s.recall(sources, units) {
-		if err := s.indexUnits(ctx, units, &faultLog{set: s, max: badMax}); err != nil {
-			return err
-		}
+	if s.recall(sources, units) {
+		return s.checkSplit(name, divided(units), sources)
+	}
+	if err := s.indexUnits(ctx, units, &faultLog{set: s, max: badMax}); err != nil {
+		return err
 	}
 	if name == "train" && s.mustRetry(&s.found.Survey) {
 		return errNatural

@@ -113,3 +113,29 @@ func (s *Set) recall(files []source.Source, units []*unit) bool {
 	s.found.Labelled, s.recalled = true, true
 	return true
 }
+
+const (
+	// excerptRows is how many records in a row the gate reads.
+	excerptRows = source.BlockRows / 4
+	// dividedMax bounds the units that are divided. Beside the training on more, the gate's time does not count.
+	dividedMax = 1 << 12
+)
+
+// divided cuts recalled units into excerpts where it can, so that a sample decodes little more than it reads.
+func divided(units []*unit) (all []*unit) {
+	if len(units) > dividedMax {
+		return units
+	}
+	for _, u := range units {
+		if u.rows != u.Records || u.Excerpt(0, excerptRows) == nil {
+			u.number = len(all)
+			all = append(all, u)
+			continue
+		}
+		for first := 0; first < u.Records; first += excerptRows {
+			part := u.Excerpt(first, excerptRows)
+			all = append(all, &unit{Unit: part, split: u.split, number: len(all), fileRecords: u.fileRecords, rows: part.Records})
+		}
+	}
+	return all
+}

@@ -9,6 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/block"
+	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
+	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 )
 
 func TestTheFirstPassCountsWhatASecondOneWould(t *testing.T) {
@@ -124,5 +128,35 @@ func TestAnExcerptReadsAPartOfLargeDataOnly(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestAPartOfAUnitHasTheRecordsOfTheWhole(t *testing.T) {
+	d := filesOf(t, "csv", map[string]string{"train.csv": "label,a,b\n" + lines(10_000, func(i int) string {
+		return fmt.Sprintf("%d,u%d,%s\n", i%2, i, []string{"v", "\"two\nlines\"", "before a gap\n"}[i%3])
+	})})
+	s, err := Open(t.Context(), d, quiet())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	var want Batch
+	if err := s.splits["train"].Read(t.Context(), &want, 0, 10_000); err != nil {
+		t.Fatal(err)
+	}
+	var got block.Batch
+	block.Reset(&got, want.N, want.Fields)
+	parts := divided(s.splits["train"].units)
+	for _, u := range parts {
+		b, err := s.load(t.Context(), u, func(*encode.Encoder, []fault.Record, *cells.Records) {})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for r := range b.Rows {
+			b.AppendRow(&got, r)
+		}
+	}
+	if len(parts) != 5 || !cmp.Equal(got.Keys, want.Keys) {
+		t.Errorf("%d parts have %d values, which are not the %d of the file", len(parts), len(got.Keys), len(want.Keys))
 	}
 }

@@ -250,7 +250,7 @@ func peek(ctx context.Context, f source.File, d job.Data) (p peeked, err error) 
 	if err != nil || len(units) == 0 {
 		return p, err
 	}
-	err = eachRecordOf(ctx, units[0], func(r *cells.Records, n int, bad bool) bool {
+	err = eachRecordOf(ctx, cmp.Or(units[0].Excerpt(0, peekRows), units[0]), func(r *cells.Records, n int, bad bool) bool {
 		if bad {
 			p.broken, p.first = p.broken+1, cmp.Or(p.first, firstBroken(r))
 		}

@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/random"
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
@@ -83,16 +85,26 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 	keep := share * float64(len(units)) / float64(taken)
 
 	out := &Sample{set: s.set, Whole: rows <= want}
-	block.Reset(&out.raw, int(min(rows, want+want/16)), fields)
-	out.raw.N = 0
+	block.Reset(&out.raw, 0, fields)
 	for i := range taken {
 		at := (2*i + 1) * len(units) / (2 * taken)
-		b, err := s.set.load(ctx, &unit{Unit: units[at], split: split, number: at}, func(*encode.Encoder, []fault.Record, *cells.Records) {})
+		u := units[at]
+		// Of large data, only the records that are kept are decoded. A random holdout may depend on their places.
+		if taken < len(units) && !s.data.Holdout.Random() {
+			u = cmp.Or(u.Excerpt(0, int(math.Ceil(keep*float64(u.Records)))), u)
+		}
+		ofDecoded := keep * (float64(units[at].Records) / float64(u.Records))
+		b, err := s.set.load(ctx, &unit{Unit: u, split: split, number: at}, func(*encode.Encoder, []fault.Record, *cells.Records) {})
 		if err != nil {
 			return nil, err
 		}
+		if out.raw.N == 0 {
+			n := int(min(rows, want+want/16))
+			reserve(&out.raw, n, max(len(b.Keys), b.Rows*fields), b.Rows)
+			block.Reset(&out.raw, n, fields)
+		}
 		for r := range b.Rows {
-			if random.Unit64(random.Word(uint64(at), uint64(r))) < keep {
+			if random.Unit64(random.Word(uint64(at), uint64(r))) < ofDecoded {
 				b.AppendRow(&out.raw, r)
 			}
 		}
@@ -190,6 +202,9 @@ func (s *Sample) Pieces() iter.Seq[*Batch] {
 	}
 }
 
+// Subset returns a sample of some of the records. They lie close together in it, so it is quicker to read many times.
+func (s *Sample) Subset(rows []int) *Sample { return &Sample{set: s.set, raw: *s.pick(rows, nil, "")} }
+
 // Batch returns some of the records as the model sees them.
 func (s *Sample) Batch(rows []int) *Batch { return s.Mixed(rows, nil, "") }
 
@@ -204,6 +219,7 @@ func (s *Sample) Mixed(rows, donors []int, column string) *Batch {
 
 func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 	from, to := (*Batch)(&s.raw), new(block.Batch)
+	reserve(to, len(rows), len(from.Keys), from.N)
 	block.Reset(to, len(rows), from.Fields)
 	var donated []int
 	for f := range from.Fields {
@@ -224,4 +240,12 @@ func (s *Sample) pick(rows, donors []int, column string) *block.Batch {
 		}
 	}
 	return to
+}
+
+// reserve makes room in an empty batch for n records like some that have so many values. With lists, it would grow several times.
+func reserve(b *block.Batch, n, values, records int) {
+	most := min(n*values/max(1, records), sampleValues)
+	most += most / 32
+	b.Keys = make([]shard.Key, 0, most)
+	b.Weights = make([]float32, 0, most)
 }

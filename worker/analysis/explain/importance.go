@@ -31,13 +31,15 @@ func importance(ctx context.Context, m *probe.Model, split string, s *dataset.Sa
 		return nil, nil
 	}
 	rows := balanced(labels, int(min(max(min(work/workShare, scoredMax)/int64(len(columns)+1), permutedMin), permutedMax)))
+	n := len(rows)
+	for i := range n { // the donors are from all records, so that values are as frequent as in the split
+		rows = append(rows, int(random.Permute(1, uint64(len(labels)), uint64(i))))
+	}
+	s = s.Subset(rows)
+	rows, donors := first(n), first(2 * n)[n:]
 	before, err := probe.ScoreOf(ctx, m.Job, m.Artifact, m.Dense, mixed(s, rows, rows, ""))
 	if err != nil {
 		return nil, err
-	}
-	donors := make([]int, len(rows)) // from all records, so that values are as frequent as in the split
-	for i := range donors {
-		donors[i] = int(random.Permute(1, uint64(len(labels)), uint64(i)))
 	}
 	all := &report.Importance{Method: "permutation", Metric: before.Metric(), Split: split, Samples: uint64(len(rows))}
 	all.Features, err = probe.Importances(ctx, m, m.Artifact, len(columns), runtime.GOMAXPROCS(0),

@@ -7,7 +7,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/compute/kernel"
-	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/internal/numbering"
 	"github.com/fathom-train/fathom/worker/analysis/linear"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -25,50 +25,15 @@ const (
 // baseline is a logistic regression with one weight per key. Unknown keys have the first one, which stays 0.
 type baseline struct {
 	*linear.Regression
-	feature       numbering
+	feature       numbering.Keys
 	keys, ones    linear.Features
 	weights, bias []float32
 }
 
-// numbering numbers keys from 1. It is several times as fast as a map, because keys are hashes already.
-type numbering struct {
-	slots []numbered // at most half full
-	n     int
-}
-
-type numbered struct {
-	key    shard.Key
-	number int32 // 0 in a free slot
-}
-
-func (m *numbering) find(k shard.Key) *numbered {
-	for at := int(k); ; at++ {
-		if s := &m.slots[at&(len(m.slots)-1)]; s.key == k || s.number == 0 {
-			return s
-		}
-	}
-}
-
-func (m *numbering) add(k shard.Key) int32 {
-	if m.n++; 2*m.n > len(m.slots) {
-		before := m.slots
-		m.slots = make([]numbered, 4*len(before))
-		for _, s := range before {
-			if s.number != 0 {
-				*m.find(s.key) = s
-			}
-		}
-	}
-	*m.find(k) = numbered{k, int32(m.n)}
-	return int32(m.n)
-}
-
 func newBaseline(b *dataset.Batch) *baseline {
-	l, codes := &baseline{feature: numbering{slots: make([]numbered, 1<<10)}}, make([]int32, len(b.Keys))
+	l, codes := &baseline{}, make([]int32, len(b.Keys))
 	for i, k := range b.Keys {
-		if codes[i] = l.feature.find(k).number; codes[i] == 0 {
-			codes[i] = l.feature.add(k)
-		}
+		codes[i] = 1 + l.feature.Add(k)
 	}
 	var positives, total float64
 	starts, counts := make([]int32, b.N+1), make([]float32, b.N)
@@ -78,7 +43,8 @@ func newBaseline(b *dataset.Batch) *baseline {
 	for r := range counts { // with a mean of 1, as the penalties expect
 		counts[r] = float32(float64(b.Weight(r)) * float64(b.N) / max(total, 1e-30))
 	}
-	l.keys, l.weights = linear.NewFeatures(l.feature.n+1, codes, starts, b.Weights), make([]float32, l.feature.n+1)
+	features := 1 + len(l.feature.All)
+	l.keys, l.weights = linear.NewFeatures(features, codes, starts, b.Weights), make([]float32, features)
 	l.ones, l.bias = linear.NewFeatures(1, make([]int32, b.N), nil, nil), []float32{float32(kernel.Ln(positives / (float64(b.N) - positives)))}
 	l.Regression = linear.New(linear.Target{Labels: b.Labels, Weights: counts}, l.bias[0], nil)
 	return l
@@ -100,7 +66,7 @@ func (l *baseline) fit(ctx context.Context, valid func() eval.Result) (penalty f
 			for _, r := range l.Records {
 				curvature += float64(r.Curvature)
 			}
-			if l.Step(l.ones, l.bias, 0)+l.Step(l.keys, l.weights, float32(p)) < settled*curvature {
+			if l.Move(l.ones, l.bias, 0)+l.Step(l.keys, l.weights, float32(p)) < settled*curvature {
 				break
 			}
 		}
@@ -144,7 +110,7 @@ func (l *baseline) scoreAll(s *dataset.Sample) eval.Result {
 func (l *baseline) codesOf(codes []int32, b *dataset.Batch) []int32 {
 	codes = slices.Grow(codes[:0], len(b.Keys))[:len(b.Keys)]
 	for i, k := range b.Keys {
-		codes[i] = l.feature.find(k).number
+		codes[i] = 1 + l.feature.Find(k)
 	}
 	return codes
 }

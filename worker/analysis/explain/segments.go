@@ -80,16 +80,18 @@ func (g *Segments) Add(scores []float32, b *dataset.Batch) {
 	}
 }
 
+// found is a segment with the place of its field, and the key of its value unless it has many.
+type found struct {
+	report.Segment
+	field int
+	key   *shard.Key
+}
+
 // Worst returns the large segments of so many labelled records with the clearest errors.
 func (g *Segments) Worst(ctx context.Context, labelled uint64) (worst []report.Segment, err error) {
 	all := float64(labelled)
 	large := func(t *eval.Means) bool {
 		return float64(t.Samples) >= max(segmentShare*all, segmentRecords) && float64(t.Samples) < all
-	}
-	type found struct {
-		report.Segment
-		field int
-		key   *shard.Key
 	}
 	var list []found
 	for i, s := range g.fields {
@@ -107,49 +109,83 @@ func (g *Segments) Worst(ctx context.Context, labelled uint64) (worst []report.S
 		}
 	}
 	slices.SortStableFunc(list, func(a, b found) int { return cmp.Compare(b.Errors(), a.Errors()) })
-	for _, f := range list[:min(len(list), segmentsShown)] {
-		if f.key != nil {
-			if f.Value, err = g.textOf(ctx, g.Unknown.Fields()[f.field], *f.key, f.Value); err != nil {
-				return nil, err
-			}
-		}
+	list = list[:min(len(list), segmentsShown)]
+	if err := g.name(ctx, list); err != nil {
+		return nil, err
+	}
+	for _, f := range list {
 		worst = append(worst, f.Segment)
 	}
 	return worst, nil
 }
 
-// textOf looks for the text that has a key, which batches do not keep.
-func (g *Segments) textOf(ctx context.Context, f job.Field, key shard.Key, otherwise string) (string, error) {
+// nameless is a segment whose text is looked for, with the place of its column among those that are read.
+type nameless struct {
+	*found
+	column int
+	reader *dataset.Values
+}
+
+// name looks for the texts that have the segments' keys, which batches do not keep.
+func (g *Segments) name(ctx context.Context, list []found) error {
 	d := g.Data
-	if !slices.Contains(job.FormatNames(func(f job.Format) bool { return f.Columns }), d.Format) {
-		return otherwise, nil
-	}
 	if files := map[string][]string{"valid": d.Valid, "test": d.Test}[g.Split]; len(files) > 0 {
 		d.Test = files
 	} else {
 		d.Test = d.Train
 	}
-	one := d
-	one.Fields = []job.Field{{Name: cmp.Or(f.Share, f.Name), Column: f.Column, Weights: f.Weights, Separator: f.Separator, Part: f.Part, TimeFormat: f.TimeFormat}}
-	reader, err := dataset.NewValues(one)
-	if err != nil {
-		return "", err
-	}
-	var read dataset.Records
-	left := namingRecords
-	for row, err := range g.inventory.Texts(ctx, d, []string{f.Column}) {
-		if left--; err != nil || left < 0 {
-			break // the name is a comfort: a record that the job may skip must not fail the scores
-		}
-		reader.Reset()
-		if reader.Add(0, dataset.Text([]byte(row[0]))) != nil {
+	var open []nameless
+	var columns []string
+	for i, s := range list {
+		if s.key == nil || !slices.Contains(job.FormatNames(func(f job.Format) bool { return f.Columns }), d.Format) {
 			continue
 		}
-		if reader.Take(&read, 1); len(read.Keys) == 1 && read.Keys[0] == key {
-			return cmp.Or(dataset.PartText(f, row[0], d.DateOrder), "(missing)"), nil
+		f, one := g.Unknown.Fields()[s.field], d
+		one.Fields = []job.Field{{Name: cmp.Or(f.Share, f.Name), Column: f.Column, Weights: f.Weights, Separator: f.Separator, Part: f.Part, TimeFormat: f.TimeFormat}}
+		reader, err := dataset.NewValues(one)
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(columns, f.Column) {
+			columns = append(columns, f.Column)
+		}
+		open = append(open, nameless{&list[i], slices.Index(columns, f.Column), reader})
+	}
+	if len(open) == 0 || g.findTexts(ctx, d, columns, slices.Clone(open)) {
+		return nil
+	}
+	for _, s := range open { // a column that a file lacks must not cost the others their names
+		g.findTexts(ctx, d, columns[s.column:][:1], []nameless{{s.found, 0, s.reader}})
+	}
+	return nil
+}
+
+// findTexts names segments in one pass over the first records, and reports whether it could read them. The names are a comfort: a
+// record that the job may skip must not fail the scores.
+func (g *Segments) findTexts(ctx context.Context, d job.Data, columns []string, open []nameless) bool {
+	var read dataset.Records
+	left := namingRecords
+	for row, err := range g.inventory.Texts(ctx, d, columns) {
+		if err != nil {
+			return false
+		}
+		open = slices.DeleteFunc(open, func(s nameless) bool {
+			s.reader.Reset()
+			if s.reader.Add(0, dataset.Text([]byte(row[s.column]))) != nil {
+				return false
+			}
+			s.reader.Take(&read, 1)
+			if len(read.Keys) != 1 || read.Keys[0] != *s.key {
+				return false
+			}
+			s.Value = cmp.Or(dataset.PartText(g.Unknown.Fields()[s.field], row[s.column], d.DateOrder), "(missing)")
+			return true
+		})
+		if left--; left == 0 || len(open) == 0 {
+			break
 		}
 	}
-	return otherwise, nil
+	return true
 }
 
 // addSegments adds the calibration by segment to a result. j is the job of the exported model.

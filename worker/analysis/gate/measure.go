@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
-	"maps"
 	"math"
 	"reflect"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/analysis/internal/numbering"
 	"github.com/fathom-train/fathom/worker/analysis/probe"
 	"github.com/fathom-train/fathom/worker/dataset"
 )
@@ -210,14 +210,14 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
 	m.otherCardinality = map[string]float64{}
 	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
-	places := map[shard.Key]int32{}                                     // in seen
+	var places numbering.Keys                                           // in seen
 	var seen []tally
 	for f, absent := range missingKeys(fields) {
 		field := &fields[f]
 		if field.ExpectsNewValues() { // a file has one month or two
 			continue
 		}
-		clear(places)
+		places.Reset()
 		seen = seen[:0]
 		numeric := field.Type == "numeric"
 		var equalPairs tally
@@ -230,10 +230,8 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 					if numeric && b.Weights[i] != 0 { // keys are hashes, so this is no other key
 						value ^= shard.Key(math.Float32bits(b.Weights[i]))
 					}
-					v, known := places[value]
-					if !known {
-						v = int32(len(seen))
-						places[value] = v
+					v := places.Add(value)
+					if int(v) == len(seen) {
 						seen = append(seen, tally{})
 					}
 					same := seen[v]
@@ -287,28 +285,34 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 	if e.current == nil && len(e.recent) == 0 {
 		half = sample.N / 2
 	}
-	early, times := map[shard.Key]bool{}, map[shard.Key]float64{}
+	var early, late numbering.Keys
+	var times []float64 // of the late ones
 	for f, absent := range missingKeys(fields) {
 		if !by.Plan.Tells(by.Job.Spec.Embedding, f) || fields[f].ExpectsNewValues() {
 			continue
 		}
-		clear(early)
-		clear(times)
+		early.Reset()
+		late.Reset()
+		times = times[:0]
 		var record int64
 		for _, b := range sample.Pieces {
 			for r := range b.N {
 				for _, k := range b.Values(r, f) {
 					if record < half {
-						early[k] = true
+						early.Add(k)
 					} else if k != absent {
-						times[k] += float64(b.Weight(r))
+						at := late.Add(k)
+						if int(at) == len(times) {
+							times = append(times, 0)
+						}
+						times[at] += float64(b.Weight(r))
 					}
 				}
 				record++
 			}
 		}
-		keys := slices.Sorted(maps.Keys(times))
-		m.values = slices.AppendSeq(append(m.values, keys...), maps.Keys(early))
+		keys := slices.Sorted(slices.Values(late.All))
+		m.values = append(append(m.values, keys...), early.All...)
 		if len(keys) < 2 { // a number, or something like the date that is new in every file
 			continue
 		}
@@ -318,9 +322,10 @@ func (e *examination) countUnknown(m *measured, by *model, sample *probe.Records
 		}
 		var all, unknown, squares float64
 		for i, k := range keys {
-			all, squares = all+times[k], squares+float64(times[k]*times[k])
-			if !known[i] && !early[k] && !e.recent.has(k) {
-				unknown += times[k]
+			n := times[late.Find(k)]
+			all, squares = all+n, squares+float64(n*n)
+			if !known[i] && early.Find(k) < 0 && !e.recent.has(k) {
+				unknown += n
 			}
 		}
 		m.Unknown[fields[f].Name] = unknown / all

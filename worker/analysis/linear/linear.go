@@ -83,6 +83,13 @@ func New(t Target, logit float32, heldOut func(record int) bool) *Regression {
 // Step makes one Newton step for the weight of each feature in turn. The objective is the summed loss plus penalty times half the
 // squared weights, and Step returns about how much it has fallen.
 func (r *Regression) Step(x Features, weights []float32, penalty float32) (gain float64) {
+	gain = r.Move(x, weights, penalty)
+	r.derive()
+	return gain
+}
+
+// Move is Step, but leaves the residuals as the quadratic approximation has them. A Step must follow.
+func (r *Regression) Move(x Features, weights []float32, penalty float32) (gain float64) {
 	records := r.Records
 	for f, entries := range x.entries {
 		var slope, curvature float32
@@ -103,7 +110,6 @@ func (r *Regression) Step(x Features, weights []float32, penalty float32) (gain 
 			of.Logit, of.Residual = of.Logit+move, of.Residual-float32(move*of.Curvature)
 		}
 	}
-	r.derive()
 	return gain
 }
 

@@ -104,6 +104,16 @@ func (c *Column) Finish(f *schema.Field, from int) {
 	c.Ends = append(c.Ends, int32(len(c.Keys)))
 }
 
+// repeat adds a row with the values of one that Finish has ended.
+func (c *Column) repeat(row int) {
+	lo, hi := c.Span(row)
+	for at := lo; at < hi; at++ {
+		c.Keys = append(c.Keys, c.Keys[at])
+		c.Weights = append(c.Weights, c.Weights[at])
+	}
+	c.Ends = append(c.Ends, int32(len(c.Keys)))
+}
+
 // settle drops what a column with several values per row turned out not to
 // need.
 func (c *Column) settle() {

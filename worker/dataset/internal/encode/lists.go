@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
+	"github.com/zeebo/xxh3"
 
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -155,13 +157,27 @@ func (e *Encoder) encodeSplit(i int, f *schema.Field, c *Column, a arrow.Array, 
 	if at == nil {
 		return fmt.Errorf("type %s cannot be split by %q, only text can", a.DataType(), f.Separator)
 	}
-	c.Weights = make([]float32, 0, a.Len())
+	c.Weights = make([]float32, 0, max(a.Len(), cap(c.Keys)))
+	var recent [1 << 9]int32      // by the hash of a text, 1 + a row whose values may be copied
+	_, stays := a.(*array.Binary) // at may reuse its memory for other types
 	for r := range a.Len() {
 		from := len(c.Keys)
-		if a.IsValid(r) {
-			add(r, i, f, c, cells.UnsafeString(at(r)))
+		if a.IsNull(r) {
+			c.Finish(f, from)
+			continue
 		}
+		text := at(r)
+		slot := &recent[xxh3.Hash(text)%uint64(len(recent))]
+		if same := int(*slot - 1); same >= 0 && bytes.Equal(text, at(same)) {
+			c.repeat(same)
+			continue
+		}
+		remarks := len(e.Faults) + len(e.Events)
+		add(r, i, f, c, cells.UnsafeString(text))
 		c.Finish(f, from)
+		if stays && remarks == len(e.Faults)+len(e.Events) {
+			*slot = int32(r + 1)
+		}
 	}
 	c.settle()
 	return nil

@@ -72,6 +72,9 @@ type Unit struct {
 	Torn []int64
 	// text is the unit's bytes while Cut has them.
 	text []byte
+	// excerpt says that it has only some records of its bytes, from the one with the number first on.
+	excerpt bool
+	first   int
 	// Records counts rows including bad ones.
 	Records int
 }

@@ -108,7 +108,9 @@ func (t *textFile) Scan(ctx context.Context) ([]*Unit, error) {
 		}
 		skipped := s.skips(record)
 		u.take(w, from, skipped)
-		t.look(record, line, w.line-line, skipped)
+		if skipped || !w.plain {
+			t.look(record, line, w.line-line, skipped)
+		}
 	}
 }
 
@@ -140,7 +142,11 @@ func (t *textFile) Load(ctx context.Context, u *Unit, consume func(*cells.Record
 	l.at, l.on = l.at[:0], l.on[:0]
 	l.dec.reset()
 	var broken []fault.Record
-	for i, line := 0, 0; i < len(l.buf); {
+	i, line, err := t.passOver(l, u)
+	if err != nil {
+		return err
+	}
+	for i < len(l.buf) && (!u.excerpt || len(l.at) < u.Records) {
 		size, torn := t.sizeAt(l, u, i)
 		if size < 0 {
 			return fmt.Errorf("%s: %w", t.Path, fault.ErrChanged)

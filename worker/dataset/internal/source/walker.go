@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"unicode/utf8"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 )
@@ -244,6 +245,8 @@ type walker struct {
 	pos  int64 // of buf[at] in the file
 	line int   // of the next record, from 1
 	torn bool  // about the record returned last
+	// plain says that the whole lines in buf are UTF-8 without quotes, which saves looking at each.
+	plain bool
 	// until, unless it is 0, is about where the reader will stop: little is read beyond it.
 	until int64
 }
@@ -254,6 +257,9 @@ func (w *walker) next() ([]byte, error) {
 	for {
 		if w.eof && w.at == len(w.buf) {
 			return nil, nil
+		}
+		if record := w.plainLine(); record != nil {
+			return record, nil
 		}
 		size, torn, more := w.s.end(w.buf[w.at:], w.eof)
 		if size < 0 {
@@ -271,6 +277,24 @@ func (w *walker) next() ([]byte, error) {
 			return nil, err
 		}
 	}
+}
+
+// plainLine is next for a whole line of a plain buffer. After the last of those, it returns nil.
+func (w *walker) plainLine() []byte {
+	if !w.plain {
+		return nil
+	}
+	rest := w.buf[w.at:]
+	size := bytes.IndexByte(rest, '\n') + 1
+	if size == 0 || size > RecordBytesMax {
+		w.plain = false
+		return nil
+	}
+	w.at += size
+	w.pos += int64(size)
+	w.line++
+	w.torn = false
+	return rest[:size]
 }
 
 // nextRecord is next without the lines that are no records.
@@ -304,6 +328,8 @@ func (w *walker) fill() error {
 	}
 	got, err := io.ReadFull(w.in, room)
 	w.buf = w.buf[:n+got]
+	lines := w.buf[:bytes.LastIndexByte(w.buf, '\n')+1]
+	w.plain = !w.s.returns && !hasQuote(lines) && utf8.Valid(lines)
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		w.eof, err = true, nil
 	}
