@@ -56,6 +56,9 @@ type chooser struct {
 	model *additive
 	// gainMin is what a cross or a statistic must gain.
 	gainMin float64
+	// sizes counts the records of each value for the codes that begin at sized. A candidate is asked for them several times.
+	sizes []int32
+	sized *int32
 }
 
 // choose settles the columns that could be numbers or categories, and adds the crosses and target statistics that a
@@ -299,7 +302,14 @@ func (c *chooser) findCrosses(singles []candidate) (chosen []candidate) {
 // rareShare estimates the share of the training records whose value occurs at most so many times.
 func (c *chooser) rareShare(of coded, times int64) float64 {
 	sampled, rare := int64(len(of.codes)), int64(0)
-	for _, size := range of.sizes() {
+	if sampled > 0 && c.sized != &of.codes[0] {
+		c.sized = &of.codes[0]
+		sizes := zeroed(&c.sizes, of.values)
+		for _, v := range of.codes {
+			sizes[v]++
+		}
+	}
+	for _, size := range c.sizes {
 		if n := int64(size); n == 1 || n*c.s.records <= times*sampled {
 			rare += n
 		}

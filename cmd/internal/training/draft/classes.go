@@ -34,6 +34,9 @@ func (c *column) spellClasses(kind string) {
 	if c.strays != nil && (kind == typeCategorical || c.classCodes()) {
 		words, c.odd, c.strays = c.odd, nil, nil
 	}
+	if c.marks == nil && len(first) == len(spelling) { // nothing would change
+		return
+	}
 	for r, t := range c.texts {
 		if c.texts[r] = spelling[t]; c.marks != nil && (c.meansClass(c.marks[r], kind) || slices.Contains(words, c.marks[r])) {
 			c.texts[r], c.marks[r] = c.marks[r], ""

@@ -33,9 +33,19 @@ func codedBy[T comparable](n int, value func(i int) T) coded {
 // sparseMax is how many possible values a record may have before hashing is faster than a slice of them all.
 const sparseMax = 4
 
+// codeTable is the memory in which values get their codes. Hundreds are coded, and new memory would cost more than that.
+type codeTable struct {
+	slots  []int32 // the codes plus 1
+	values []int
+}
+
+var codeTables = sync.Pool{New: func() any { return new(codeTable) }}
+
 // recoded is codedBy for values below a bound, which it overwrites. A slice is much faster than a map.
 func recoded(values []int32, bound int) coded {
-	known := make([]int32, bound) // the codes plus 1
+	table := codeTables.Get().(*codeTable)
+	defer codeTables.Put(table)
+	known := zeroed(&table.slots, bound)
 	var count int32
 	for i, v := range values {
 		if known[v] == 0 {
@@ -49,8 +59,11 @@ func recoded(values []int32, bound int) coded {
 
 // hashed is codedBy for whole numbers, most of which may differ. Unlike a map, its table never has to grow.
 func hashed(n int, value func(i int) int) coded {
-	c, values := coded{codes: make([]int32, n)}, make([]int, 0, n)
-	slots := make([]int32, 2<<bits.Len(uint(n))) // the codes plus 1
+	table := codeTables.Get().(*codeTable)
+	defer codeTables.Put(table)
+	table.values = slices.Grow(table.values, n)
+	c, values := coded{codes: make([]int32, n)}, table.values
+	slots := zeroed(&table.slots, 2<<bits.Len(uint(n)))
 	for i := range n {
 		v := value(i)
 		at := int(uint64(v)*0x9e3779b97f4a7c15>>32) & (len(slots) - 1)

@@ -58,13 +58,20 @@ func newColumn(name, stored string, texts []string) *column {
 // count derives all figures from the texts.
 func (c *column) count() {
 	c.counts, c.distinct, c.codes = make(map[string]int, expectedValues(c.texts)), nil, make([]int32, len(c.texts))
+	var recent shortCodes
 	for r, t := range c.texts { // counts has the codes at first
+		slot, word := recent.slot(t)
+		if word != 0 && slot.word == word {
+			c.codes[r] = slot.code
+			continue
+		}
 		code, ok := c.counts[t]
 		if !ok {
 			code = len(c.distinct)
 			c.counts[t], c.distinct = code, append(c.distinct, t)
 		}
 		c.codes[r] = int32(code)
+		*slot = shortCode{word, int32(code)}
 	}
 	delete(c.counts, "")
 	c.coded.values, c.present, c.bytes, c.numbers = len(c.distinct), 0, 0, 0
@@ -75,6 +82,29 @@ func (c *column) count() {
 			c.number(t, n)
 		}
 	}
+}
+
+// shortCodes keeps the codes of recent texts of a few bytes, which spares most records the map.
+type shortCodes [1 << 12]shortCode
+
+type shortCode struct {
+	word uint64
+	code int32
+}
+
+// slot returns the place of a text, and a word that no other text has. The word is 0 if the text is too long for that.
+func (s *shortCodes) slot(text string) (_ *shortCode, word uint64) {
+	if len(text) > 9 {
+		return &s[0], 0
+	}
+	word = 1
+	for _, b := range []byte(text) {
+		if b >= 1<<7 {
+			return &s[0], 0
+		}
+		word = word<<7 | uint64(b)
+	}
+	return &s[word*0x9e3779b97f4a7c15>>52], word
 }
 
 // expectedValues guesses how many different texts there are, which spares a map most of its growing.

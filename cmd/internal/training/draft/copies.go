@@ -1,7 +1,6 @@
 package draft
 
 import (
-	"hash/maphash"
 	"slices"
 )
 
@@ -11,7 +10,7 @@ func (d *Draft) dropCopies(s *sample) {
 	if len(s.rows) < enough { // columns agree by chance
 		return
 	}
-	seed, originals := maphash.MakeSeed(), map[uint64][]field{}
+	originals := map[uint64][]field{}
 	for _, ids := range []bool{true, false} {
 		for i, f := range d.fields {
 			if f.left || f.several() || f.Part != "" || ids != (f.of.hint() == idHint) {
@@ -20,7 +19,7 @@ func (d *Draft) dropCopies(s *sample) {
 			var pattern uint64
 			codes := s.categories(f).codes // numbered as they first occur, whatever their names
 			for _, code := range codes {
-				pattern = maphash.Comparable(seed, pattern+uint64(code))
+				pattern = pattern*0x9e3779b97f4a7c15 + uint64(code)
 			}
 			at := slices.IndexFunc(originals[pattern], func(other field) bool {
 				if f.Type == typeNumeric {

@@ -61,9 +61,11 @@ type Draft struct {
 func columnsOf(t *dataset.Table, format string) []*column {
 	columns := make([]*column, len(t.Columns))
 	texts := make([][]string, len(t.Columns))
+	for i := range texts {
+		texts[i] = make([]string, 0, len(t.Rows))
+	}
 	for rows := range slices.Chunk(t.Rows, 128) { // so many stay in a near cache while their columns are read
 		for i := range texts {
-			texts[i] = slices.Grow(texts[i], len(t.Rows)-len(texts[i]))
 			for _, row := range rows {
 				texts[i] = append(texts[i], strings.TrimSpace(row[i]))
 			}
@@ -234,7 +236,7 @@ func (d *Draft) findFields(columns []*column, t *dataset.Table, o Options, s *sa
 // divide decides the holdout. It returns the records that training will see and, by column, the values of those that
 // validate. There are none of the latter if they are held out at random.
 func (d *Draft) divide(columns []*column, tables Tables, o Options) (s *sample, later map[string]*column, err error) {
-	s, later = &sample{rows: []int{}}, map[string]*column{}
+	s, later = &sample{rows: make([]int, 0, len(d.label.texts))}, map[string]*column{}
 	others := d.validationColumns(tables.Valid)
 	clock, err := d.clockOf(columns, others, o)
 	if err != nil {

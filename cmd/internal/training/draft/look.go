@@ -20,6 +20,10 @@ const validRecords = 10_000
 
 // Look finds out how to read the data and proposes a job for them.
 func Look(ctx context.Context, o Options) (_ *Draft, err error) {
+	if os.Getenv("GOGC") == "" { // the sample has millions of strings, which every collection visits
+		defer debug.SetGCPercent(debug.SetGCPercent(250))
+		defer runtime.KeepAlive(ballast())
+	}
 	if o.Data, err = dataset.Recognise(ctx, o.Data); err != nil {
 		return nil, err
 	}
@@ -60,11 +64,6 @@ func look(ctx context.Context, o Options) (_ *Draft, err error) {
 	if job.FormatNamed(d.Format).Sparse() && !o.Events {
 		return lookSparse(ctx, o)
 	}
-	if os.Getenv("GOGC") == "" { // the sample has millions of strings, which every collection visits
-		defer debug.SetGCPercent(debug.SetGCPercent(250))
-		// The collector counts this memory, and so runs seldom. It is never touched, so the system does not.
-		defer runtime.KeepAlive(make([]byte, 96<<20))
-	}
 	var t Tables
 	t.Train, err = dataset.LookAt(ctx, d, "train", sampleRecords)
 	if err == nil && len(d.Valid) > 0 {
@@ -97,6 +96,16 @@ func look(ctx context.Context, o Options) (_ *Draft, err error) {
 		}
 	}
 	return made, nil
+}
+
+// ballast returns memory that the collector counts, so that it runs seldom. It is never touched, so the system does not count it.
+// It comes in pieces, because Go clears a whole allocation if any of its pages has been used before.
+func ballast() (pieces [][]byte) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	for range 48 {
+		pieces = append(pieces, make([]byte, 2<<20))
+	}
+	return pieces
 }
 
 // WriteIn makes the draft find its files, whose names start at the current directory, from a job file in dir.

@@ -102,11 +102,12 @@ func (d *Draft) skipDuplicates(columns []*column, types map[string]string) {
 			features = append(features, c.coded)
 		}
 	}
-	content, outcome := combined(n, features), combined(n, labels)
+	content := combined(n, features)
 	equal := n - content.values
 	if equal < max(often, n/100) {
 		return
 	}
+	outcome := combined(n, labels)
 	whole, differing := content.with(outcome), 1.0
 	for _, count := range outcome.sizes() {
 		differing -= float64(count) * float64(count) / float64(n) / float64(n)
