@@ -10,7 +10,6 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
-	"github.com/zeebo/xxh3"
 
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
@@ -167,7 +166,7 @@ func (e *Encoder) encodeSplit(i int, f *schema.Field, c *Column, a arrow.Array, 
 			continue
 		}
 		text := at(r)
-		slot := &recent[xxh3.Hash(text)%uint64(len(recent))]
+		slot := &recent[uint64(f.Hash.Bytes(text))%uint64(len(recent))]
 		if same := int(*slot - 1); same >= 0 && bytes.Equal(text, at(same)) {
 			c.repeat(same)
 			continue
