@@ -70,10 +70,10 @@ func TestTheLinearBaselineReachesTheMinimum(t *testing.T) {
 		for r, label := range b.Labels {
 			z, lo, hi := l.bias[0], b.Offsets[r*b.Fields], b.Offsets[(r+1)*b.Fields]
 			for i := lo; i < hi; i++ {
-				z += l.weights[l.feature.find(b.Keys[i]).number] * b.Weights[i]
+				z += l.weights[1+l.feature.Find(b.Keys[i])] * b.Weights[i]
 			}
 			for i := lo; i < hi; i++ {
-				f, p, x := l.feature.find(b.Keys[i]).number, sigmoid(float64(z)), float64(b.Weights[i])
+				f, p, x := 1+l.feature.Find(b.Keys[i]), sigmoid(float64(z)), float64(b.Weights[i])
 				slopes[f], curvatures[f] = slopes[f]+x*(p-float64(label)), curvatures[f]+x*x*p*(1-p)
 			}
 		}
