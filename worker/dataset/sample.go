@@ -98,7 +98,7 @@ func (s *Sampler) Sample(ctx context.Context, split string, rows, want int64) (*
 		if err != nil {
 			return nil, err
 		}
-		if out.raw.N == 0 {
+		if out.raw.N == 0 && b.Rows > 0 { // with a holdout by time, many units have no rows
 			n := int(min(rows, want+want/16))
 			reserve(&out.raw, n, max(len(b.Keys), b.Rows*fields), b.Rows)
 			block.Reset(&out.raw, n, fields)
