@@ -361,11 +361,21 @@ func (c *cluster) settle(version uint64, shards int) {
 			return
 		}
 		if time.Since(begin) > limit {
-			c.wrong.Errorf("not settled %v after the end: %s; %v", limit, behind, served)
+			c.wrong.Errorf("not settled %v after the end: %s; %v\n%s", limit, behind, served, lastReports(c.calls.replicas(version)))
 			return
 		}
 		<-time.After(100 * time.Millisecond)
 	}
+}
+
+// lastReports shows who leads and who is a member. A replay may take another course, so a failure must tell that itself.
+func lastReports(replicas map[replicaKey]*proto.GroupReport) string {
+	var lines []string
+	for k, g := range replicas {
+		lines = append(lines, fmt.Sprintf("shard %d on %s: %v", k.shard, k.node, g))
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
 }
 
 // lockedSource is a source of random numbers for several goroutines.

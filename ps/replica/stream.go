@@ -45,9 +45,9 @@ func (l *layer) Accept() (net.Conn, error) {
 	}
 	t, err := l.track(conn)
 	if err != nil {
-		return nil, err // not a nil *tracked
+		return nil, err
 	}
-	return t, nil
+	return &accepted{Conn: t}, nil
 }
 
 // errUnknownReplica answers a dial to a replica that is not assigned to a server any more.
