@@ -349,10 +349,21 @@ var fewEpochsProfile = profile{
 	kind: kindFewEpochs,
 	name: "Few epochs",
 	when: "The job has 2 to 12 epochs, validation records, and no retrieval task.",
-	why:  "It ends before it overfits, so dropout would only slow it down.",
+	why:  "It ends before it overfits, so its embeddings must learn quickly, and dropout would only slow it down.",
 	off:  []string{autoDropout},
 	rules: []override{
 		{autoBatchSize, always("As in the base, but 400 steps in all are enough"), func(r resolver) any { return r.fillingLanes(r.batchFor(fewEpochsSteps)) }},
 		{autoPerEpoch, always("As in the base, but R / 1,000,000"), func(r resolver) any { return r.validationsAfter(1_000_000) }},
+		// With fewer records, the higher factor overfits, and the lower momentum gains nothing.
+		{autoFMScale, cases{{enoughForAllPairs, "As in the base, but 27 / √P in place of 18 / √P"}, {otherwise, "As in the base"}}, func(r resolver) any {
+			if r.learnsAllPairs() {
+				return r.fmScale(1.5 * pairScale)
+			}
+			return r.fmScale(pairScale)
+		}},
+		{rowOptimizer + autoBeta1, cases{{enoughForAllPairs + " There are two ids or more, and `average_weights` is on.", "0.7"}},
+			func(r resolver) any {
+				return only(r.learnsAllPairs() && r.job.averages() && r.tunes(&r.Train.Optimizer), 0.7)
+			}},
 	},
 }

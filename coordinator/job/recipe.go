@@ -36,6 +36,8 @@ const (
 	startSteps = 64
 	// fullRateBatch is the least batch size that gets the full learning rate.
 	fullRateBatch = 512
+	// pairScale is the factor of a factorization machine with one pair of fields, under weight decay.
+	pairScale = 18
 )
 
 // More settings for Spec.Auto, which only the defaults of version 2 leave open.
@@ -125,7 +127,7 @@ var networkRules = []defaultRule{
 	byProfile(autoFixedNorm, "One day's records must not replace the statistics of all days."),
 	{autoFMFields, cases{
 		{"There are fewer than two ids.", "All fields"},
-		{"R is at least 500,000, and at least 1,000 for each pair of fields.", "All fields"},
+		{enoughForAllPairs, "All fields"},
 		{otherwise, "The ids"},
 	}, "The hidden layers learn how numbers and flags interact, but hardly how ids do. More pairs need more records.", func(r resolver) any {
 		ids := r.ids()
@@ -177,22 +179,7 @@ var regularizationRules = []defaultRule{
 		{"There are fewer than two ids.", "1 / P, for P pairs of fields"},
 		{"`every_row` is on.", "18 / √P"},
 		{otherwise, "4 / √P"},
-	}, "The sum must not grow with the number of fields, and must make up for the weight decay.", func(r resolver) any {
-		n := len(r.Model.FMFields)
-		if n == 0 && r.learnsAllPairs() {
-			n = len(r.Data.Fields)
-		}
-		switch {
-		case r.Model.Name != "deepfm":
-			return nil
-		case n == 0:
-			return round(1 / pairs(len(r.Data.Fields)))
-		case r.Train.Optimizer.EveryRow:
-			return round(18 / math.Sqrt(pairs(n)))
-		default:
-			return round(4 / math.Sqrt(pairs(n)))
-		}
-	}},
+	}, "The sum must not grow with the number of fields, and must make up for the weight decay.", func(r resolver) any { return r.fmScale(pairScale) }},
 	{autoAverage, cases{{"`every_row` is on, and the job sets neither `freeze` nor `batch_doublings`.", "`true`"}},
 		"The average removes the noise of a high learning rate. In a single pass, the model still improves too fast for that.",
 		func(r resolver) any {
@@ -279,7 +266,7 @@ func (l learning) rate(r resolver, share float64) any {
 
 var lastRules = []defaultRule{
 	byProfile(autoLinearRate, "A new id must get its own level within one file, while its embedding would overfit at that pace."),
-	byProfile(rowOptimizer+autoBeta1, "A row's momentum moves only when its value occurs, which may be days later."),
+	byProfile(rowOptimizer+autoBeta1, "With less momentum, a row responds sooner. In a warm start, its momentum moves only when its value occurs, which may be days later."),
 	{autoFrequent, cases{{"The optimizer is LAMB or Adam.", "4 divided by the number of fields, but at most 1"}},
 		"The rows that most records read would all correct the same error, and overshoot together.",
 		func(r resolver) any { return only(r.tunes(&r.Train.Optimizer), r.job.frequentShare()) }},
@@ -385,7 +372,27 @@ func (r resolver) manyIDs() bool {
 	return ids > packedIDs && r.tunes(o) && o.Version >= 2 && !r.is(kindSearch) && r.Embedding.Method == embedding.Rows
 }
 
+// fmScale returns the factor of the factorization machine. decayed is that of a single pair of fields under weight decay.
+func (r resolver) fmScale(decayed float64) any {
+	n := len(r.Model.FMFields)
+	if n == 0 && r.learnsAllPairs() {
+		n = len(r.Data.Fields)
+	}
+	switch {
+	case r.Model.Name != "deepfm":
+		return nil
+	case n == 0:
+		return round(1 / pairs(len(r.Data.Fields)))
+	case r.Train.Optimizer.EveryRow:
+		return round(decayed / math.Sqrt(pairs(n)))
+	default:
+		return round(4 / math.Sqrt(pairs(n)))
+	}
+}
+
 func pairs(fields int) float64 { return float64(max(1, fields*(fields-1)/2)) }
+
+const enoughForAllPairs = "R is at least 500,000, and at least 1,000 for each pair of fields."
 
 // learnsAllPairs reports whether there are enough records to factorize the interactions of all fields, and not only of the ids.
 func (r resolver) learnsAllPairs() bool {

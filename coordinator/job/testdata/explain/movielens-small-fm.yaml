@@ -140,8 +140,8 @@ spec:
 #       The last steps must be small, but the newest file must still count.
 # ~ train.dense_optimizer.decay_steps: 739
 #       The schedule ends with the training.
-# ~ train.optimizer.beta1: 0.9
-#       A row's momentum moves only when its value occurs, which may be days later.
+# ~ train.optimizer.beta1: 0.7
+#       With less momentum, a row responds sooner. In a warm start, its momentum moves only when its value occurs, which may be days later.
 # ~ train.frequent_share: 1
 #       The rows that most records read would all correct the same error, and overshoot together.
 # steps: known once the rows are counted, as are the settings above that depend on them; --train-rows N shows what they will be
@@ -151,4 +151,4 @@ spec:
 # speed, estimated for machines of 16 cores and 10 Gbit/s: at most 2,300,000 records a second, bound by the time from pull to update; with twice the servers 2,800,000
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: 2f5e4984b904bdf31adb94c30202ce97cdc4a155da641e59f295926465aea84f until the rows are counted, then that of the job with all values
+# digest: edba13b1152e78ff50f0f53850bb682df57d64da653b7403d2416eb5ae963510 until the rows are counted, then that of the job with all values

@@ -214,7 +214,7 @@ spec:
 #   train.dense_optimizer.decay_steps: 734
 #       The schedule ends with the training.
 #   train.optimizer.beta1: 0.9
-#       A row's momentum moves only when its value occurs, which may be days later.
+#       With less momentum, a row responds sooner. In a warm start, its momentum moves only when its value occurs, which may be days later.
 #   train.frequent_share: 0.1
 #       The rows that most records read would all correct the same error, and overshoot together.
 # steps: 733 per epoch, 733 in all; 1,500,000 rows in batches of 2,048, each in 4 lanes
