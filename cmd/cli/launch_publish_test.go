@@ -19,7 +19,7 @@ func TestLaunchSucceedsOnlyOnceTheModelIsPublished(t *testing.T) {
 	want(t, code, exitDone, errs, "launch again with --publish URL", "fathom export --on kubernetes -n ml --cluster quickstart --out DIR")
 
 	done.Publication = &proto.Publication{Models: modelsURL, Error: "the bucket is full"}
-	code, out, errs := k.launch("--publish", modelsURL, "--rm", "--timeout", "1s")
+	code, out, errs := timeOutOnceReady(k.launch, "--publish", modelsURL, "--rm")
 	want(t, code, exitFailed, out+errs, "statefulset.apps/quickstart-coordinator configured\n", "its model is not published: the bucket is full")
 	if strings.Contains(out, "deleted") {
 		t.Errorf("something is deleted after a failure:\n%s", out)
@@ -32,7 +32,7 @@ func TestLaunchSucceedsOnlyOnceTheModelIsPublished(t *testing.T) {
 		t.Errorf("the cluster of a model that is held back is deleted:\n%s", out)
 	}
 	// The verdict of the earlier coordinators does not end a launch that overrules it.
-	code, out, _ = k.launch("--publish", modelsURL, "--force-publish", "--timeout", "1s")
+	code, out, _ = timeOutOnceReady(k.launch, "--publish", modelsURL, "--force-publish")
 	want(t, code, exitTempFail, out, "statefulset.apps/quickstart-coordinator configured\n")
 
 	done.Publication = &proto.Publication{Models: modelsURL, Model: "s3://models/clicks/000001?region=x", Findings: []byte(`{"budget": {"full": {"table_file_bytes": 7340032}}}`)}

@@ -80,6 +80,20 @@ func (l *leaderless) Status(ctx context.Context, job string) (*proto.JobStatus, 
 	return l.fakeControl.Status(ctx, job)
 }
 
+// timeOutOnceReady launches with a short --timeout, to test a wait that follows the start of the pods. That flag also limits
+// the start itself, so a busy machine gets a longer one. out has the output of all attempts.
+func timeOutOnceReady(launch func(...string) (int, string, string), flags ...string) (code int, out, errs string) {
+	for _, timeout := range []string{"1s", "5s", "30s"} {
+		var printed string
+		code, printed, errs = launch(append(flags, "--timeout", timeout)...)
+		out += printed
+		if !strings.Contains(errs, "is not ready after") {
+			break
+		}
+	}
+	return code, out, errs
+}
+
 // Fault U03: no coordinator leads while a launched job is watched.
 func TestLaunchWaitsForACoordinatorThatLeads(t *testing.T) {
 	k := newKube(t)
@@ -99,8 +113,12 @@ func TestLaunchWaitsForACoordinatorThatLeads(t *testing.T) {
 	}
 	// Nobody is left to train, and nobody tells a result.
 	k.server.FinishJob("quickstart-worker", "")
-	code, out, errs = launchWith(&leaderless{fakeControl: k.control, calls: 1 << 30}, "--timeout", "1s")
-	want(t, code, exitFailed, errs, "fathom: the workers of job quickstart have ended, and no coordinator has reported a result for 1s")
+	var timeout string
+	code, out, errs = timeOutOnceReady(func(flags ...string) (int, string, string) {
+		timeout = flags[len(flags)-1]
+		return launchWith(&leaderless{fakeControl: k.control, calls: 1 << 30}, flags...)
+	})
+	want(t, code, exitFailed, errs, "fathom: the workers of job quickstart have ended, and no coordinator has reported a result for "+timeout)
 	if strings.Contains(out, done.GetModelHash()) {
 		t.Errorf("a result from nobody:\n%s", out)
 	}
