@@ -59,7 +59,7 @@ type failure struct {
 // noteFailure takes the work from a worker that has failed at it. The job fails if no other worker could do better.
 func (l *leader) noteFailure(r *run, n *node, f *proto.Failure, now time.Time) {
 	if !f.GetLocal() {
-		r.fail(f.GetInput(), "%s: %s", n.name, f.GetMessage())
+		r.failAs(n.name, f)
 	} else if !n.unfit(now) {
 		r.failures.of[n.name] = failure{f, now, r.position.digest}
 		l.avoid(n, f.GetMessage(), true, now)
@@ -97,7 +97,14 @@ func (l *leader) judgeFailures(r *run, now time.Time) {
 	case 2*failed <= len(workers) || r.position.digest != "" || !r.firstInspected.IsZero() || now.Sub(r.failures.advanced) < silentInspection:
 		return
 	}
-	r.fail(last.GetInput(), "%s: %s", name, last.GetMessage())
+	r.failAs(name, last.Failure)
+}
+
+// failAs is fail for the failure of a worker.
+func (r *run) failAs(worker string, f *proto.Failure) {
+	if r.fault == nil && !r.ended() {
+		r.fault = &fault{message: worker + ": " + f.GetMessage(), input: f.GetInput(), cause: f.GetCause(), file: f.GetFile()}
+	}
 }
 
 // silentInspection is how long the other workers may show no progress with data that most have refused.

@@ -42,6 +42,8 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 	}
 	s.Checkpoints, s.RestoredFrom, s.CheckpointError = nil, "", ""
 	s.Error, s.ErrorIsInput, s.Detail, s.ModelHash = "", false, "", ""
+	s.ErrorCause = ""
+	s.ErrorFile = ""
 	s.Spec, s.Tables, s.Usage, s.Resharding, s.Parts = nil, nil, nil, nil, nil // the workers tell the parts again
 	p.then, p.origin, p.generation, p.pinned, p.cpu = nil, nil, 0, nil, nil
 	p.placed = false

@@ -29,6 +29,8 @@ func (l *leader) decide(now time.Time) *write {
 	if r.fault != nil {
 		return l.end(r, now, proto.Phase_PHASE_FAILED, func(p *position) {
 			p.status.Error, p.status.ErrorIsInput, p.status.Outage = r.fault.message, r.fault.input, r.fault.outage
+			p.status.ErrorCause = r.fault.cause
+			p.status.ErrorFile = r.fault.file
 			if mixed := l.mixed(now); mixed != "" && !r.fault.input {
 				p.status.Error += "; " + mixed
 			}

@@ -77,6 +77,8 @@ type fault struct {
 	message string
 	input   bool   // the spec or the data is at fault
 	outage  string // the fault of storage that has outlasted the deadline
+	// cause and file are those of a worker's failure.
+	cause, file string
 }
 
 // shardState is what the members of one shard have reported since this leader

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 
 	"github.com/fathom-train/fathom/compute/gemm"
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
 	shards "github.com/fathom-train/fathom/ps/client"
@@ -288,8 +290,22 @@ func (a *Agent) fail(err error) {
 	a.log.Error("task failed", "error", err)
 	a.mu.Lock()
 	a.report.Failure = &proto.Failure{Message: err.Error(), Input: errors.As(err, &input), Local: !fatal}
+	a.report.Failure.Cause, a.report.Failure.File = causeOf(err)
 	a.mu.Unlock()
 	a.session.Poke()
+}
+
+// causeOf returns one of the causes of package job, or none, and the file whose content is at fault.
+func causeOf(err error) (cause, file string) {
+	var caused interface{ JobCause() string }
+	var input *dataset.InputError
+	switch {
+	case errors.As(err, &caused):
+		return caused.JobCause(), ""
+	case errors.As(err, &input) && input.File != "":
+		return job.CauseContent, strings.ToValidUTF8(input.File, "?")
+	}
+	return "", ""
 }
 
 func (a *Agent) reportData(d *proto.DataReport) {

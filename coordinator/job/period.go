@@ -56,7 +56,9 @@ func (s Span) WholeDays() Span {
 }
 
 const (
-	yearPattern = `((?:19|20)\d\d)`
+	// nullPartition is where Hive, Spark and Trino put the records without a value in a partition's column.
+	nullPartition = "=__HIVE_DEFAULT_PARTITION__/"
+	yearPattern   = `((?:19|20)\d\d)`
 	// Only partitions and hours may lie between a folder with a date and its files. Otherwise the date may be that of a project.
 	belowPattern = `((?:/[^/=]+=[^/]*|/\d\d)*)$`
 )
@@ -74,7 +76,11 @@ var (
 	// also those of people's daily files, so they count only in a partition.
 	partNumber = regexp.MustCompile(`^(?:part-\d{5}|data_\d+|\d{6}_\d+)`)
 	shortPart  = regexp.MustCompile(`^part[-.]\d`)
-	urlQuery   = regexp.MustCompile(`\?[A-Za-z][A-Za-z0-9_]*=`)
+	// shardNumber is how BigQuery numbers them, anywhere in the name.
+	shardNumber = regexp.MustCompile(`(^|\D)000000\d{6}(\D|$)`)
+	// queryID begins the names of the files that Trino and Athena write. Its date is the query's, not that of the records.
+	queryID  = regexp.MustCompile(`^\d{8}_\d{6}_\d{5}_[a-z0-9]{5}`)
+	urlQuery = regexp.MustCompile(`\?[A-Za-z][A-Za-z0-9_]*=`)
 )
 
 // BareName is a file's name without the settings of its store. They say how it is reached, not which file it is.
@@ -106,7 +112,7 @@ func NameSpan(name string) Span { return dayOf(nameDate.FindStringSubmatch(path.
 // FolderSpan returns the day or the hour that a file's folders stand for, as dt=2026-03-01 does. A file with a date in its own
 // name has none, because its folder may be that of an export.
 func FolderSpan(name string) Span {
-	if NameSpan(name).Dated() {
+	if NameSpan(name).Dated() && !queryID.MatchString(path.Base(BareName(name))) {
 		return Span{}
 	}
 	for _, form := range folderDates {
@@ -140,20 +146,28 @@ func exportOf(name string) string {
 	if IsPart(name) {
 		return folder
 	}
-	return folder + partNumber.ReplaceAllString(base, "*")
+	return folder + shardNumber.ReplaceAllString(partNumber.ReplaceAllString(base, "*"), "$1*$2")
 }
 
 // Periods groups files, of which describe returns the names and the spans. The files of a period keep their order. The periods
-// come in order of time, after those without one.
+// come in order of time, after those without one. Files of the partition for records without a date join the newest period.
 func Periods[F any](files []F, describe func(F) (string, Span)) [][]F {
 	spans := make([]Span, len(files))
-	var dated []int
+	var dated, dateless []int
+	anyDated := slices.ContainsFunc(files, func(f F) bool {
+		_, span := describe(f)
+		return span.Dated()
+	})
 	var groups [][]int
 	exports := map[string]int{}
 	for i, f := range files {
 		var name string
 		if name, spans[i] = describe(f); spans[i].Dated() {
 			dated = append(dated, i)
+			continue
+		}
+		if anyDated && strings.Contains(name, nullPartition) {
+			dateless = append(dateless, i)
 			continue
 		}
 		export := exportOf(name)
@@ -173,6 +187,9 @@ func Periods[F any](files []F, describe func(F) (string, Span)) [][]F {
 			groups = append(groups, nil)
 		}
 		groups[len(groups)-1] = append(groups[len(groups)-1], i)
+	}
+	if len(dateless) > 0 {
+		groups[len(groups)-1] = append(groups[len(groups)-1], dateless...)
 	}
 	periods := make([][]F, len(groups))
 	for p, group := range groups {

@@ -15,6 +15,7 @@ func TestDatesInTheNamesOfFiles(t *testing.T) {
 		"t/2026/03/01/07/a.csv":                          hour,
 		"t/year=2026/month=3/day=1/hour=7/a.csv":         hour,
 		"s3://b/t/dt=2026-03-01/a.csv?endpoint=http://x": day,
+		"t/dt=2026-03-01/20260507_021500_00007_x7k2p_0":  day,
 		"t/year=2026/month=12/a.csv":                     "",
 		"t/dt=2026-13-01/a.csv":                          "",
 		"/data/2026-03-01/clicks/a.csv":                  "",
@@ -45,6 +46,16 @@ func TestFilesFormPeriods(t *testing.T) {
 	files := []string{"next", "long-rest", "evening", "a.csv", "x/part-00000-u1.csv", "night", "x/part-00001-u1.csv", "x/part-00000-u2.csv", "b.csv", "long-half"}
 	got := fmt.Sprint(Periods(files, func(name string) (string, Span) { return name, spans[name] }))
 	const want = "[[a.csv] [x/part-00000-u1.csv x/part-00001-u1.csv] [x/part-00000-u2.csv] [b.csv] [evening night] [next] [long-rest long-half]]"
+	if got != want {
+		t.Errorf("the periods are\n%s, want\n%s", got, want)
+	}
+}
+
+func TestShardsAndRecordsWithoutADateJoinTheirPeriods(t *testing.T) {
+	const null = "dt=__HIVE_DEFAULT_PARTITION__/a"
+	files := []string{"dt=2026-03-01/a", "dt=2026-03-02/a", null, "x-000000000000.csv", "x-000000000001.csv", "x-120000000001.csv"}
+	got := fmt.Sprint(Periods(files, func(name string) (string, Span) { return name, FolderSpan(name) }))
+	const want = "[[x-000000000000.csv x-000000000001.csv] [x-120000000001.csv] [dt=2026-03-01/a] [dt=2026-03-02/a " + null + "]]"
 	if got != want {
 		t.Errorf("the periods are\n%s, want\n%s", got, want)
 	}

@@ -50,6 +50,7 @@ const (
 	DayPublished  DayOutcome = "published"
 	DayWaiting    DayOutcome = "waiting"
 	DayHeldBack   DayOutcome = "held_back"
+	DayUnusual    DayOutcome = "unusual"
 	DaySetAside   DayOutcome = "set_aside"
 	DayLeftOut    DayOutcome = "left_out"
 	DayRolledBack DayOutcome = "rolled_back"

@@ -127,6 +127,10 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 	earlier = slices.DeleteFunc(earlier, func(old timedFile) bool {
 		return slices.ContainsFunc(files, func(f timedFile) bool { return f.location == old.location })
 	})
+	if exportedAgain(earlier, files) {
+		earlier = nil
+		w.Late = nil
+	}
 	w.Earlier = nil
 	for i, f := range slices.Concat(earlier, files) {
 		if i < len(earlier) {
@@ -138,6 +142,30 @@ func findWindow(ctx context.Context, d job.Data) (job.DelayWindow, error) {
 		}
 	}
 	return w, nil
+}
+
+// exportedAgain reports whether some files are a new export of all waiting ones: they have their days, and lie in another table.
+// In the same table, they would be more records of those days.
+func exportedAgain(waiting, files []timedFile) bool {
+	for _, old := range waiting {
+		covers := func(f timedFile) bool { return f.span().Overlaps(old.span()) }
+		beside := func(f timedFile) bool { return f.table() == old.table() }
+		if !slices.ContainsFunc(files, covers) || slices.ContainsFunc(files, beside) {
+			return false
+		}
+	}
+	return len(waiting) > 0
+}
+
+func (f timedFile) span() job.Span { return job.Span{Oldest: f.oldest, Newest: f.newest} }
+
+// table returns the folder above the file's partitions.
+func (f timedFile) table() string {
+	name := f.location
+	for job.InPartition(name) || job.FolderSpan(path.Dir(name)+"/file").Dated() {
+		name = path.Dir(name)
+	}
+	return path.Dir(name)
 }
 
 // presentNames returns the files that now have the records of some earlier ones, and the names of those whose records are lost.

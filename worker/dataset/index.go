@@ -115,6 +115,7 @@ func (s *Set) addSplit(name string, units []*unit) *Split {
 
 // checkSplit adds a split whose units are indexed, and refuses one that is of no use.
 func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) error {
+	read := slices.ContainsFunc(units, func(u *unit) bool { return u.Records > 0 })
 	p := s.addSplit(name, units)
 	if len(p.units) == 0 {
 		msg := fmt.Sprintf("data.%s has no rows in %d files", name, len(sources))
@@ -136,12 +137,23 @@ func (s *Set) checkSplit(name string, units []*unit, sources []source.Source) er
 		if s.schema.Weight != nil && !s.schema.Scoring {
 			msg += "; records of weight 0 do not count"
 		}
-		return &InputError{Msg: msg}
+		return fault.Caused{Err: &InputError{Msg: msg}, Cause: s.causeOfEmptySplit(read)}
 	}
 	if name == "train" && s.schema.Positive != nil && p.positives == 0 {
 		return &InputError{Msg: fmt.Sprintf("no label of data.train is 1 by data.positive_label, %q (there are: %s)", s.schema.Positive.Text, strings.Join(s.found.Others, ", "))}
 	}
 	return nil
+}
+
+// causeOfEmptySplit returns one of the causes of package job, or none. read says that the files have any records.
+func (s *Set) causeOfEmptySplit(read bool) string {
+	switch held := s.schema.Held; {
+	case read && (s.schema.Delayed != nil || held != nil && held.Random()):
+		return job.CauseTooFew
+	case read && held != nil:
+		return job.CauseEmptySplit
+	}
+	return ""
 }
 
 // unitsRun bounds the units that one goroutine decodes one after the other: pages of Parquet

@@ -31,7 +31,9 @@ type NumberCheck struct {
 // NumberChecks returns those of a trained model's data. missing has the share of missing values in training by field, and may be nil.
 func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 	const rescale = "set mean and deviation in the job, or train from scratch"
+	time := (&job.Job{Spec: job.Spec{Data: d}}).TimeColumn()
 	for i, f := range slices.DeleteFunc(slices.Clone(d.Fields), job.Field.Crossed) {
+		f.Clock = f.Clock || f.Part == "" && cmp.Or(f.Column, f.Name) == time
 		if f.Type != "numeric" || f.Sequence != "" || f.Clock && f.Unused {
 			continue
 		}

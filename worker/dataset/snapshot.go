@@ -67,6 +67,9 @@ func Select(ctx context.Context, d job.Data, names []string) (patterns []string,
 	}
 	encoded, err := snapshot.Encode()
 	if len(encoded) > snapshotBytesMax {
+		encoded, err = snapshot.Shortened().Encode()
+	}
+	if len(encoded) > snapshotBytesMax {
 		return nil, nil, &InputError{Msg: fmt.Sprintf("%d files are too many for one job: compact them, or lower spec.updates.expire_days", len(names))}
 	}
 	return patterns, encoded, err

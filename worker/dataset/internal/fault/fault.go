@@ -52,6 +52,19 @@ func (e *InputError) As(target any) bool {
 	return true
 }
 
+// Caused is an InputError that is not about the content of a file. Cause is one of those in package job.
+type Caused struct {
+	Err   error
+	Cause string
+}
+
+func (c Caused) Error() string { return c.Err.Error() }
+
+func (c Caused) Unwrap() error { return c.Err }
+
+// JobCause is for the worker, which cannot import this package.
+func (c Caused) JobCause() string { return c.Cause }
+
 // Record is one bad record of a record batch.
 type Record struct {
 	Row int

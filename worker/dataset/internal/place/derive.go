@@ -95,9 +95,9 @@ func (f *Files) writePlain(ctx context.Context, out io.Writer, file *File, text 
 	case w.err != nil:
 		err = fmt.Errorf("write to the cache of data: %w", w.err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		err = &Fault{file.Name, fmt.Sprintf("the file is cut off: its %s data do not end (%d bytes were in it)", name, w.written)}
+		err = Damaged{&Fault{file.Name, fmt.Sprintf("the file is cut off: its %s data do not end (%d bytes were in it)", name, w.written)}}
 	default:
-		err = &Fault{file.Name, fmt.Sprintf("its %s data are damaged after %d bytes: %v", name, w.written, err)}
+		err = Damaged{&Fault{file.Name, fmt.Sprintf("its %s data are damaged after %d bytes: %v", name, w.written, err)}}
 	}
 	c.Size = w.written
 	return c.fileName(), err
@@ -122,7 +122,7 @@ const (
 func (w *bounded) Write(b []byte) (int, error) {
 	total := w.written + int64(len(b))
 	if total > freeBytes && total/ratioMax > w.file.Size {
-		return 0, &Fault{w.file.Name, fmt.Sprintf("it holds more than %d times its own size of %d bytes, as no table does: is it damaged? Decompress it if it is right", ratioMax, w.file.Size)}
+		return 0, Damaged{&Fault{w.file.Name, fmt.Sprintf("it holds more than %d times its own size of %d bytes, as no table does: is it damaged? Decompress it if it is right", ratioMax, w.file.Size)}}
 	}
 	for total > w.allowed {
 		step := min(max(roomStepMin, w.written), roomStepMax)

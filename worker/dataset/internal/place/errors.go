@@ -23,3 +23,8 @@ func (f *Fault) Error() string {
 type None struct{ *Fault }
 
 func (n None) Unwrap() error { return n.Fault }
+
+// Damaged is the fault of a file that was reached, and cannot be decompressed.
+type Damaged struct{ *Fault }
+
+func (d Damaged) Unwrap() error { return d.Fault }

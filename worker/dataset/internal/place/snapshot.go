@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
@@ -37,6 +39,26 @@ func Entries(files []File, root, name string) []Entry {
 		entries[i] = Entry{string([]rune(f.NameIn(root, name))), f.Size, crc32.ChecksumIEEE(fmt.Append(nil, f.Version, vector))}
 	}
 	return entries
+}
+
+// shortNames is the entry under Selection that marks a snapshot of Shortened.
+const shortNames = "sha256"
+
+// Shortened returns a selection that has only 48 bits of the hash of each name, for one with too many files.
+func (s Snapshot) Shortened() Snapshot {
+	short := Snapshot{Selection: {{Name: shortNames}}}
+	for pattern, entries := range s {
+		for _, e := range entries {
+			short[pattern] = append(short[pattern], e.shortened())
+		}
+		slices.SortFunc(short[pattern], func(a, b Entry) int { return strings.Compare(a.Name, b.Name) }) // which compresses better
+	}
+	return short
+}
+
+func (e Entry) shortened() Entry {
+	sum := sha256.Sum256([]byte(e.Name))
+	return Entry{Name: base64.RawURLEncoding.EncodeToString(sum[:6])}
 }
 
 // Encode returns the snapshot as gzipped JSON.
@@ -102,6 +124,9 @@ func pinned(ctx context.Context, files []File, root, name string) ([]File, error
 	var kept []File
 	var d difference
 	for i, is := range Entries(files, root, name) {
+		if len(snapshot[Selection]) > 0 {
+			is = is.shortened()
+		}
 		was, ok := unseen[is.Name]
 		if !ok {
 			continue
@@ -118,6 +143,10 @@ func pinned(ctx context.Context, files []File, root, name string) ([]File, error
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.differences[name] = d
+	if len(snapshot[Selection]) > 0 && len(d.gone) > 0 {
+		delete(p.differences, name) // hashes tell nobody anything
+		return nil, &Fault{File: name, Msg: fmt.Sprintf("%d of the files that the job began with are gone", len(d.gone))}
+	}
 	if _, selected := snapshot[Selection]; selected && len(d.gone) > 0 {
 		return nil, &Fault{File: d.gone[0], Msg: "no such file"}
 	}

@@ -156,7 +156,7 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 			if !filepath.IsAbs(p) && !strings.Contains(p, "://") {
 				where = fmt.Sprintf(" in data.root %q (another directory: --root DIR, or for a training --set spec.data.root=DIR)", d.Root)
 			}
-			return nil, &fault.InputError{Msg: fmt.Sprintf("%s: %s: %q%s", name, what, p, where)}
+			return nil, FaultOf(&place.Fault{Msg: fmt.Sprintf("%s: %q%s", what, p, where)}, name+": ")
 		}
 		for _, f := range found {
 			if named[f.Name] {
@@ -226,10 +226,14 @@ func FaultOf(err error, about string) error {
 	if !errors.As(err, &f) {
 		return err
 	}
+	input := &fault.InputError{File: f.File, Msg: f.Msg}
 	if f.File == "" {
-		return &fault.InputError{Msg: about + f.Msg}
+		input.Msg = about + f.Msg
 	}
-	return &fault.InputError{File: f.File, Msg: f.Msg}
+	if errors.As(err, new(place.Damaged)) {
+		return input
+	}
+	return fault.Caused{Err: input, Cause: job.CauseUnreachable}
 }
 
 // checkParts refuses more files than there can be parts.
