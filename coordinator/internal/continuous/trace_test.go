@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/tracetest"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -25,8 +26,7 @@ import (
 // and each warning. A line with => is what fathom follow would show, whenever that changes.
 func TestTraces(t *testing.T) {
 	tracetest.Each(t, "testdata/traces", func(t *testing.T, script *tracetest.Script) {
-		w := &tracedWorld{t: t, script: script, keep: 7, models: map[string]*tracedModel{}, held: map[string]bool{}}
-		w.newCluster(nil)
+		w := newTracedWorld(t, script)
 		defer w.close()
 		script.Play(tracetest.Commands{
 			// The user.
@@ -44,6 +44,10 @@ func TestTraces(t *testing.T) {
 			"delete": w.remove,
 			"arrive": w.arrive,
 			"days":   w.days,
+			// A table.
+			"history": w.history,
+			"write":   w.write,
+			"night":   w.night,
 			// The cluster.
 			"finish":      w.finish,
 			"fail":        w.fail,
@@ -55,6 +59,8 @@ func TestTraces(t *testing.T) {
 			"matures-badly": func(args []string) {
 				w.matured = append(w.matured, FollowedFile{Name: args[0], HeldBack: "it has no clicks"})
 			},
+			"verdict": w.verdict,
+			"reviews": func(args []string) { w.unreadable = args[0] == "fail" },
 			"referee": func(args []string) { w.retrainedWins = args[0] == "prefers-retrained" },
 			// The model store.
 			"withdraw": func(args []string) { w.models[args[0]].withdrawn = true },
@@ -64,6 +70,13 @@ func TestTraces(t *testing.T) {
 			"store":    func(args []string) { w.away = args[0] == "away" },
 		}, w.react)
 	})
+}
+
+func newTracedWorld(t *testing.T, script *tracetest.Script) *tracedWorld {
+	w := &tracedWorld{t: t, script: script, keep: 7, models: map[string]*tracedModel{}, held: map[string]bool{}}
+	w.tracedTable = tracedTable{records: map[string]map[int]int{}, verdicts: map[int]string{}}
+	w.newCluster(nil)
+	return w
 }
 
 const tracedJob = `{apiVersion: fathom.dev/v1alpha1, kind: TrainingJob, metadata: {name: m},
@@ -89,8 +102,11 @@ func (w *tracedWorld) pass(d time.Duration) {
 	synctest.Wait()
 }
 
-// react gives the follower the time to look for files, and to do all that follows.
+// react gives the follower the time to look for files, and to do all that follows. In the trace of a table, only nights do.
 func (w *tracedWorld) react() {
+	if w.brief {
+		return
+	}
 	w.pass(3 * lookPause)
 	w.printDisk()
 	told, err := w.manager.Following()
@@ -199,13 +215,20 @@ func (w *tracedWorld) finish(args []string) {
 	e.ModelHash = fmt.Sprintf("%032x", e.Number)
 }
 
-// fail is "fail input MESSAGE" or "fail cluster MESSAGE": the job under way fails through the fault of either, and leaves a checkpoint.
+// fail is "fail CAUSE MESSAGE": the job under way fails, and leaves a checkpoint. The cause is cluster, input or one of package job.
+// The message of the cause content begins with a file and a colon.
 func (w *tracedWorld) fail(args []string) {
 	e := w.active()
 	w.writeCheckpoint(e, 1)
 	e.Phase = proto.Phase_PHASE_FAILED
-	e.ErrorIsInput = args[0] == "input"
+	e.ErrorIsInput = args[0] != "cluster"
 	e.Error = strings.Join(args[1:], " ")
+	if e.ErrorIsInput && args[0] != "input" {
+		e.ErrorCause = args[0]
+	}
+	if args[0] == job.CauseContent {
+		e.ErrorFile, _, _ = strings.Cut(e.Error, ":")
+	}
 }
 
 // damage is "damage model NAME", or "damage checkpoint" for the last one that was written.
@@ -254,8 +277,8 @@ func (w *tracedWorld) newCluster([]string) {
 	w.etcd = store.NewMemory().Open()
 	w.identity += "i"
 	w.jobs = nil
-	w.records = tracetest.Records{Script: w.script, Prefix: "c/follow/", Hidden: []string{"text", "sets", "size", "adopted", "number", "state_hash"}}
-	w.records.JSON = func(_ string, value []byte) []byte { return []byte(short(string(value))) }
+	w.etcdRecords = tracetest.Records{Script: w.script, Prefix: "c/follow/", Hidden: []string{"text", "sets", "size", "table", "accepts", "adopted", "number", "state_hash"}}
+	w.etcdRecords.JSON = func(_ string, value []byte) []byte { return []byte(short(string(value))) }
 	var err error
 	w.rights, err = w.etcd.Campaign(w.t.Context(), "c/leader", store.Candidate{Node: "c"})
 	w.must(err)

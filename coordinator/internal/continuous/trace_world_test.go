@@ -24,9 +24,10 @@ import (
 // tracedWorld is the Cluster and the Surroundings of a trace, and prints what the follower does to them. Checkpoints and the list
 // of files are real files. Commands change it only while the follower sleeps, so it needs no lock.
 type tracedWorld struct {
-	t       *testing.T
-	script  *tracetest.Script
-	records tracetest.Records
+	t           *testing.T
+	script      *tracetest.Script
+	etcdRecords tracetest.Records
+	tracedTable
 	manager *Manager
 	stop    func() // ends Manager.Run
 
@@ -64,6 +65,9 @@ func (w *tracedWorld) say(format string, a ...any) {
 
 // printDisk prints what the follower has done to the disk since the last line.
 func (w *tracedWorld) printDisk() {
+	if w.brief {
+		return
+	}
 	manifests, err := filepath.Glob(w.checkpoints() + "/*/*/manifest.json")
 	w.must(err)
 	for _, was := range w.onDisk {
@@ -112,7 +116,9 @@ type warnings struct {
 func (warnings) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
 
 func (h warnings) Handle(_ context.Context, r slog.Record) error {
-	h.w.say("log: %s", r.Message)
+	if !h.w.brief {
+		h.w.say("log: %s", r.Message)
+	}
 	return nil
 }
 
@@ -130,7 +136,9 @@ func (w *tracedWorld) Commit(ctx context.Context, decide func(Jobs) (*Write, err
 		}
 	}
 	entries, err := w.etcd.Range(ctx, "c/follow/")
-	w.records.Print(entries)
+	if !w.brief {
+		w.etcdRecords.Print(entries)
+	}
 	write.Apply()
 	return err
 }
@@ -145,6 +153,9 @@ func (w *tracedWorld) Admit(_ context.Context, j *job.Job, _ []byte) (*Admission
 	}
 	if delay := j.Spec.Data.LabelDelay; delay != nil && len(delay.Window.Without) > 0 {
 		line += fmt.Sprintf(" without=%v", delay.Window.Without)
+	}
+	if delay := j.Spec.Data.LabelDelay; delay != nil && !delay.Waits() {
+		line += fmt.Sprintf(" since=%d", delay.Window.From/tracedDay-dayZero)
 	}
 	e := &Job{Number: uint64(len(w.jobs) + 1), JobStatus: &proto.JobStatus{Job: j.Metadata.Name, Phase: proto.Phase_PHASE_TRAINING, Spec: j.JSON()}}
 	e.Runs = func() []string { return []string{e.Job + "-" + tracedRun} }
@@ -289,20 +300,20 @@ func (w *tracedWorld) Judge(_ context.Context, s *proto.JobStatus, _ string) (*R
 	if err != nil {
 		return nil, err
 	}
-	reasons := map[string]string{}
+	r := &Rejection{Files: map[string]string{}, Matured: w.matured, Short: map[string]bool{}, Plausible: map[string]bool{}}
+	w.matured = nil
 	for _, name := range j.Spec.Data.Train {
 		if w.held[name] {
-			reasons[name] = "it has no clicks"
+			r.Files[name] = "it has no clicks"
 		}
 	}
-	matured := w.matured
-	w.matured = nil
-	if len(reasons)+len(matured) == 0 {
+	w.judgeDays(j, r)
+	if len(r.Files)+len(r.Matured) == 0 {
 		w.say("gate: %s passes", s.GetJob())
 		return nil, nil
 	}
 	w.say("gate: %s fails", s.GetJob())
-	return &Rejection{Files: reasons, Matured: matured}, nil
+	return r, nil
 }
 
 func (w *tracedWorld) Compare(_ context.Context, _ string, update *job.Job, location string) (bool, string, error) {
@@ -325,7 +336,9 @@ func (w *tracedWorld) Merge(_ context.Context, order MergeOrder) (changed bool, 
 func (w *tracedWorld) Observe(*proto.JobStatus) {}
 
 func (w *tracedWorld) Report(_ context.Context, e *proto.Errand) error {
-	w.say("store: report on %s", e.GetName())
+	if !w.brief {
+		w.say("store: report on %s", e.GetName())
+	}
 	return nil
 }
 
