@@ -14,19 +14,40 @@ type standing struct {
 	at   time.Time
 }
 
-// Still returns those of the files found now that have not changed for the settling time.
+// Still returns those of the files found now that have not changed for the settling time. The time before the first look
+// counts too. A second look must still confirm it, because a file server's clock may be behind.
 func (s *Settling) Still(found []File, now time.Time) (still []File) {
 	since := make(map[string]standing, len(found))
+	written := now
+	if s.since == nil {
+		written = lastWrite(found, now)
+	}
 	for _, f := range found {
 		was, ok := s.since[f.Name]
-		if !ok || !same(was.file, f) {
-			was = standing{f, now}
+		unchanged := ok && same(was.file, f)
+		if !unchanged {
+			was = standing{f, written}
 		}
 		since[f.Name] = was
-		if f.Whole || now.Sub(was.at) >= s.Time {
+		if f.Whole || unchanged && now.Sub(was.at) >= s.Time {
 			still = append(still, f)
 		}
 	}
 	s.since = since // files that vanished are forgotten
 	return still
+}
+
+// lastWrite is one time for all files, so that those which were written together stay in one job. The version of a file on disk
+// is the time of its last write.
+func lastWrite(found []File, now time.Time) (last time.Time) {
+	for _, f := range found {
+		at, err := time.Parse(time.RFC3339Nano, f.Version)
+		if !f.Whole && (err != nil || at.After(now)) {
+			return now
+		}
+		if at.After(last) {
+			last = at
+		}
+	}
+	return last
 }
