@@ -8,7 +8,11 @@
 #       model:
 #         modelFormat: {name: fathom}
 #         protocolVersion: v2
-#         storageUri: s3://bucket/models/000012
+#         storageUri: s3://bucket/exports/clicks
+#
+# KServe copies only that folder, and a model in a store may need files of the models before it. So name the result of
+#
+#   fathom export --model s3://bucket/models --out s3://bucket/exports/clicks
 #
 # For gRPC, write protocolVersion: grpc-v2. It has a runtime of its own, because Knative routes to only one port of a
 # container, and sends gRPC only to a port named h2c.

@@ -46,7 +46,7 @@ func (a *app) newFollow() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printFollower(f.output, told)
+			return a.printFollower(f.output, told, optional(args))
 		},
 	}
 	f.add(cmd)
@@ -65,18 +65,17 @@ came after it.
 
 The publishing gate holds back a day that differs too much from the earlier ones,
 or that makes the model worse. "retry FILE" releases it. The name of a day's folder
-stands for all its files.`
+stands for all its files. With --workdir, "retry" and "leave-out" need no running
+cluster either: the follower carries them out when it runs next.`
 	cmd.AddCommand(
-		a.followCommand("leave-out FILE...", "Exclude a file: roll back to the model before it, and retrain the later files", cobra.MinimumNArgs(1),
-			func(_ *proto.Follower, args []string) (*proto.FollowRequest, error) {
-				return &proto.FollowRequest{LeaveOut: args}, nil
-			}),
-		a.followCommand("retry [FILE...]", "Train on files that were set aside; naming a file also overrules the publishing gate", cobra.ArbitraryArgs,
-			func(_ *proto.Follower, args []string) (*proto.FollowRequest, error) {
+		a.correctionCommand("leave-out FILE...", "Exclude a file: roll back to the model before it, and retrain the later files", cobra.MinimumNArgs(1),
+			func(args []string) *proto.FollowRequest { return &proto.FollowRequest{LeaveOut: args} }),
+		a.correctionCommand("retry [FILE...]", "Train on files that were set aside; naming a file also overrules the publishing gate", cobra.ArbitraryArgs,
+			func(args []string) *proto.FollowRequest {
 				if len(args) == 0 {
 					args = []string{"*"}
 				}
-				return &proto.FollowRequest{Retry: args}, nil
+				return &proto.FollowRequest{Retry: args}
 			}),
 		a.followCommand("back [MODEL]", "Roll back to an earlier model (default: the previous one)", cobra.MaximumNArgs(1),
 			func(f *proto.Follower, args []string) (*proto.FollowRequest, error) {
@@ -112,7 +111,7 @@ func (a *app) followCommand(use, short string, args cobra.PositionalArgs, reques
 					_, err := fmt.Fprintf(a.err, "the files of %s are no longer followed\n", told.GetName())
 					return err
 				}
-				return a.printFollower(f.output, told)
+				return a.printFollower(f.output, told, "")
 			})
 		},
 	}
@@ -187,8 +186,8 @@ func writeFollowerPage(path string, f *proto.Follower) error {
 	return page.WriteFile(path)
 }
 
-// printFollower prints the recent days and the state of the files.
-func (a *app) printFollower(o output, f *proto.Follower) error {
+// printFollower prints the recent days and the state of the files. workdir is empty if a cluster has told them.
+func (a *app) printFollower(o output, f *proto.Follower, workdir string) error {
 	days, err := report.DaysOf(f)
 	if err != nil {
 		return err
@@ -238,7 +237,7 @@ func (a *app) printFollower(o output, f *proto.Follower) error {
 		fmt.Fprintf(out, "waits: %s\n", text.Line(follow.FileName(w)))
 	}
 	if f.GetAside() > 0 {
-		fmt.Fprintln(out, "A file that was set aside is tried again when it changes, or by: fathom follow retry FILE")
+		fmt.Fprintln(out, "A file that was set aside is tried again when it changes, or by: "+follow.RetryCommand(workdir, "FILE"))
 	}
 	return nil
 }

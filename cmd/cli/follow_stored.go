@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/spf13/cobra"
+
 	"github.com/fathom-train/fathom/cmd/internal/training/shortjob"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/publish"
@@ -14,6 +16,35 @@ import (
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/ps/bucket"
 )
+
+// correctionCommand is followCommand for a request that can also wait in the model store.
+func (a *app) correctionCommand(use, short string, args cobra.PositionalArgs, request func([]string) *proto.FollowRequest) *cobra.Command {
+	cmd := a.followCommand(use, short, args, func(_ *proto.Follower, args []string) (*proto.FollowRequest, error) { return request(args), nil })
+	workdir := cmd.Flags().String("workdir", "", "working directory or model store of the follower, which then need not be running")
+	cmd.MarkFlagsMutuallyExclusive("workdir", "coordinator")
+	askCluster := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !cmd.Flags().Changed("workdir") {
+			return askCluster(cmd, args)
+		}
+		f, err := storedFollower(cmd.Context(), *workdir)
+		if err != nil {
+			return err
+		}
+		if err := publish.Correct(cmd.Context(), f.GetModels(), request(args)); err != nil {
+			return err
+		}
+		fmt.Fprintf(a.err, "%s: noted in %s; the follower carries it out when it runs next, or now if it is running\n", f.GetName(), text.Line(f.GetModels()))
+		if cmd.Flag("output").Value.String() != string(outputJSON) {
+			return nil
+		}
+		if f, err = storedFollower(cmd.Context(), *workdir); err != nil {
+			return err
+		}
+		return a.printFollower(outputJSON, f, *workdir)
+	}
+	return cmd
+}
 
 // storedFollower reads a follower from its model store, which is named by itself or by the working directory.
 func storedFollower(ctx context.Context, location string) (*proto.Follower, error) {
@@ -45,7 +76,8 @@ func storesAt(location string) (stores []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if started.Publish != "" {
+	// The store of a copy is its own, and not the original's.
+	if started.Publish != "" && !(started.Moved() && started.Publish == filepath.Join(started.Dir, train.ModelsDir)) {
 		stores = append(stores, started.Publish)
 	}
 	return append(stores, filepath.Join(dir, train.ModelsDir), dir), nil

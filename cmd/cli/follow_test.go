@@ -62,6 +62,20 @@ func TestFollowReadsAStoreWithoutACluster(t *testing.T) {
 	want(t, code, exitInput, errs, "nor one of the commands")
 }
 
+func TestCorrectionsNeedNoCluster(t *testing.T) {
+	store := t.TempDir()
+	const list = `{"format": 1, "job": "clicks", "links": [{"number": 1, "state": "aside", "job": "clicks-000001", "files": [{"name": "days/monday.csv", "held_back": "no clicks"}]}]}`
+	if err := os.WriteFile(filepath.Join(store, "files.json"), []byte(list), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, _, errs := command(t, nil, "follow", "retry", "--workdir", store, "sunday.csv")
+	want(t, code, exitInput, errs, "there is no file sunday.csv")
+	code, _, errs = command(t, nil, "follow", "leave-out", "--workdir", store, "monday.csv")
+	want(t, code, exitDone, errs, "when it runs next")
+	code, out, _ := command(t, nil, "follow", store)
+	want(t, code, exitDone, out, "has not run since leave-out monday.csv", "fathom follow retry --workdir "+store)
+}
+
 func TestFlagsThatMeanNothingWithoutFollow(t *testing.T) {
 	for _, args := range []string{"run job.yaml --publish models", "run --resume --workdir run --new-only", "submit job.yaml --keep-models 3"} {
 		if code, _, errs := command(t, nil, strings.Fields(args)...); code != 64 || !strings.Contains(errs, "is for --follow") {

@@ -351,7 +351,7 @@ func shownPath(path string) string {
 }
 
 // tellsRoutine reports whether a run also says what is nearly always the same. Scripts read that from the log.
-func (a *app) tellsRoutine(f *runFlags) bool { return f.verbose || !isTerminal(a.err) }
+func (a *app) tellsRoutine(f *runFlags) bool { return f.verbose || !f.once && !isTerminal(a.err) }
 
 // fitMemory is train.FitMemory for this machine.
 func (a *app) fitMemory(j *job.Job, f *runFlags, insist bool) {

@@ -72,16 +72,22 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 		}
 	}
 	tell := func(format string, args ...any) { a.tellRun(f, format, args...) }
-	tell("%s: working in %s", j.Metadata.Name, text.Line(dir))
+	if !f.brief() {
+		tell("%s: working in %s", j.Metadata.Name, text.Line(dir))
+	}
 	a.fitMemory(j, f, true)
 	p := progress.New(a.err, true, a.now) // the lines of the events are enough
 	defer p.Close()
 	_, err = a.onLocalCluster(ctx, j, dir, a.clusterOptions(j, f), p.Restarted, func(ctx context.Context, c train.Cluster, control client.API) (err error) {
-		if !f.once || a.tellsRoutine(f) {
+		if !f.brief() {
 			tell("%s: for fathom follow, status and logs:\n  export %s", j.Metadata.Name, environment(c))
 		}
-		if err := a.beginFollowing(ctx, control, &proto.FollowRequest{Begin: what, CatchUp: f.once}, f.output); err != nil {
+		begun, err := control.Follow(ctx, &proto.FollowRequest{Begin: what, CatchUp: f.once})
+		if err != nil {
 			return err
+		}
+		if !f.brief() {
+			tell("%s", followLine(begun))
 		}
 		stopPage, err := a.showFollower(ctx, control, dir, f)
 		if err != nil {
@@ -91,7 +97,7 @@ func (a *app) runFollowing(ctx context.Context, path string, sets []string, f *r
 		if f.once {
 			return a.catchUp(ctx, control, j, dir, f.output)
 		}
-		return a.whileServing(ctx, control, j, dir, f, func(ctx context.Context) error { return a.tellEvents(ctx, control, new(follow.Events), f.output) })
+		return a.whileServing(ctx, control, j, dir, f, func(ctx context.Context) error { return a.keepFollowing(ctx, control, dir, f.output) })
 	})
 	err = a.explainFailure(err, dir)
 	if exitCode(err) == exitInterrupted && f.once {
@@ -143,6 +149,9 @@ func (a *app) resumeFollowing(dir string, f *runFlags) (*proto.FollowJob, *job.J
 	if err != nil {
 		return nil, nil, err
 	}
+	if stored.Moved() {
+		return nil, nil, fault.Input(fmt.Errorf("%s has moved since its last run: repeat the follower's first command once, which tells where the data are now", text.Line(dir)))
+	}
 	whole, edited := stored.Resumed()
 	if !edited {
 		return nil, j, nil
@@ -170,6 +179,12 @@ func (a *app) storeFollowed(stored *shortjob.Followed, path string, s shortjob.W
 	if err := train.PrepareFollowing(j, dir); err != nil {
 		return nil, nil, err
 	}
+	if stored.Moved() {
+		if err := train.ForgetCluster(dir); err != nil {
+			return nil, nil, err
+		}
+		a.tellRun(f, "%s: the working directory has moved, so a new cluster continues from the model store", j.Metadata.Name)
+	}
 	stored.Publish = what.GetModels()
 	stored.Keep = f.job.keep
 	moved, err := stored.Store(path, s)
@@ -190,18 +205,6 @@ func (a *app) tellEdited(f *runFlags, file, what string) error {
 
 // followPause is the interval at which a follower's state is polled.
 const followPause = time.Second
-
-// beginFollowing starts or resumes a follower.
-func (a *app) beginFollowing(ctx context.Context, c client.API, r *proto.FollowRequest, o output) error {
-	f, err := c.Follow(ctx, r)
-	if err != nil {
-		return err
-	}
-	if o == outputText {
-		fmt.Fprintln(a.err, followLine(f))
-	}
-	return nil
-}
 
 // tellEvents prints the follower's events that have not been printed yet, and then each new one.
 func (a *app) tellEvents(ctx context.Context, c client.API, events *follow.Events, o output) error {

@@ -30,15 +30,20 @@ type caughtUpEvent struct {
 	Newest  string   `json:"newest,omitempty"`
 	Stuck   []string `json:"stuck,omitempty"`
 	Growing []string `json:"growing,omitempty"`
+	// NewestDay is the time of the newest records that a published model has.
+	NewestDay time.Time `json:"newest_day,omitzero"`
 }
+
+// brief reports whether a run leaves out the lines that are the same every night.
+func (f *runFlags) brief() bool { return f.once && !f.verbose }
 
 // catchUp prints the events of a follower until it has caught up, or until its trouble has lasted too long.
 func (a *app) catchUp(ctx context.Context, c client.API, j *job.Job, dir string, o output) error {
 	patience := min(troublePatience, j.Spec.Cluster.OutageLimit())
 	untroubled := a.now()
-	return a.tellEventsUntil(ctx, c, new(follow.Events), o, func(f *proto.Follower) (bool, error) {
+	return a.tellEventsUntil(ctx, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
 		if f.GetCaughtUp() != nil {
-			return true, a.tellCaughtUp(f, j, dir, o)
+			return true, a.tellCaughtUp(ctx, f, j, dir, o)
 		}
 		if f.GetTrouble() == "" {
 			untroubled = a.now()
@@ -59,20 +64,21 @@ func (a *app) catchUp(ctx context.Context, c client.API, j *job.Job, dir string,
 }
 
 // tellCaughtUp prints where an idle follower stands. It fails if a person is needed.
-func (a *app) tellCaughtUp(f *proto.Follower, j *job.Job, dir string, o output) error {
+func (a *app) tellCaughtUp(ctx context.Context, f *proto.Follower, j *job.Job, dir string, o output) error {
 	up := f.GetCaughtUp()
 	if f.GetNewest() == "" && f.GetAside() == 0 && len(up.GetGrowing()) == 0 {
 		return fault.Input(fmt.Errorf("there is no model yet, and no file to train on in %s", strings.Join(j.Spec.Data.Train, ", ")))
 	}
+	stands := a.keepStanding(ctx, f)
 	if o == outputJSON {
-		if err := writeLine(a.out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing()}); err != nil {
+		if err := writeLine(a.out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing(), stands.NewestDay}); err != nil {
 			return err
 		}
 	} else {
 		for _, file := range up.GetGrowing() {
 			fmt.Fprintf(a.out, "%s: %s is still being written, and is left to the next run\n", f.GetName(), text.Line(file))
 		}
-		fmt.Fprintln(progress.Prose(a.out), followLine(f))
+		fmt.Fprintln(progress.Prose(a.out), followLine(f)+ageOf(stands.NewestDay, a.now()))
 	}
 	if up.GetStuckCount() == 0 {
 		return nil
@@ -84,6 +90,7 @@ func (a *app) tellCaughtUp(f *proto.Follower, j *job.Job, dir string, o output) 
 	if more := up.GetStuckCount() - uint64(len(up.GetStuck())); more > 0 {
 		lines = append(lines, fmt.Sprintf("and %s more", show.Grouped(more)))
 	}
-	lines = append(lines, "repair or delete them; or run this command without --once, and then fathom follow retry FILE or fathom follow leave-out FILE")
+	where := "--workdir " + text.Shell(shownPath(dir))
+	lines = append(lines, fmt.Sprintf("repair or delete them, or decide with fathom follow retry %s FILE or fathom follow leave-out %[1]s FILE", where))
 	return codedError{errors.New(strings.Join(lines, "\n")), exitGate}
 }

@@ -86,7 +86,7 @@ func (a *app) submitFollowing(ctx context.Context, path string, sets []string, f
 		if err != nil {
 			return err
 		}
-		return a.printFollower(f.output, told)
+		return a.printFollower(f.output, told, "")
 	})
 }
 

@@ -2,10 +2,18 @@ package publish
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/internal/corrections"
 	"github.com/fathom-train/fathom/coordinator/internal/history"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/fault"
+	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/export"
 )
 
 // History implements continuous.Historian.
@@ -15,5 +23,48 @@ func (*Publisher) History(ctx context.Context, order continuous.HistoryOrder) (c
 
 // Followed returns what a model store tells of its follower without a cluster, or nil if it has no follower.
 func Followed(ctx context.Context, models string) (*proto.Follower, error) {
-	return continuous.Stored(ctx, new(Publisher), models)
+	f, err := continuous.Stored(ctx, new(Publisher), models)
+	if f == nil {
+		return nil, err
+	}
+	waiting, err := corrections.Waiting(ctx, models)
+	if len(waiting) > 0 {
+		f.Trouble = fmt.Sprintf("the follower has not run since %s", waiting[0])
+	}
+	return f, err
+}
+
+// Correct leaves a request to retry or to leave out some files in a model store, for its follower.
+func Correct(ctx context.Context, models string, r *proto.FollowRequest) error {
+	j, err := newestJob(ctx, models)
+	if err != nil {
+		return err
+	}
+	return corrections.Add(ctx, models, corrections.Correction{LeaveOut: r.GetLeaveOut(), Retry: r.GetRetry()}, func(all []corrections.Correction) error {
+		if err := continuous.CheckCorrections(ctx, models, j, all); err != nil {
+			return fault.Input(err)
+		}
+		return nil
+	})
+}
+
+// newestJob returns the job of a store's current model as a training from scratch, which tells whether its follower retrains.
+func newestJob(ctx context.Context, models string) (*job.Job, error) {
+	name, err := export.Newest(ctx, models)
+	if errors.Is(err, fs.ErrNotExist) {
+		return new(job.Job), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	m, err := export.ManifestAt(ctx, checkpoint.Join(models, name))
+	if err != nil {
+		return nil, err
+	}
+	j, err := job.FromJSON(m.Job)
+	if err != nil {
+		return nil, err
+	}
+	j.Spec.From = nil
+	return j, nil
 }

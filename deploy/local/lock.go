@@ -29,7 +29,7 @@ func lockDir(dir string) (*os.File, error) {
 		if pid, err := strconv.Atoi(strings.TrimSpace(string(holder))); err == nil {
 			by = fmt.Sprintf("process %d", pid)
 		}
-		return nil, fmt.Errorf("%w: %s runs a cluster in %s; choose another directory or stop it", ErrWorkDirInUse, by, dir)
+		return nil, fmt.Errorf("%w: %s runs a cluster in %s; if an earlier run is still at work there, wait for it or stop it", ErrWorkDirInUse, by, dir)
 	}
 	if err := errors.Join(f.Truncate(0), writePID(f)); err != nil {
 		f.Close() // gives the lock back

@@ -66,7 +66,10 @@ groups:
           summary: The disk of {{ $labels.instance }} will be full within 4 hours.
           action: Make room, or add servers.
       - alert: FathomDamagedData
-        expr: increase(fathom_replica_crc_errors_total[1h]) > 0
+        # A replica finds damage as it starts, so the counter of a new pod is born above 0, which increase does not see.
+        expr: >-
+          increase(fathom_replica_crc_errors_total[1h]) > 0
+          or (fathom_replica_crc_errors_total > 0 unless fathom_replica_crc_errors_total offset 1h)
         labels: {severity: warning}
         annotations:
           summary: Damaged entries or snapshots were found on the disk of {{ $labels.instance }}. They were replaced from other replicas.
@@ -126,6 +129,22 @@ groups:
         annotations:
           summary: Model {{ $labels.model }} was published {{ $value | humanizeDuration }} ago.
           action: fathom follow shows whether new files arrive and are trained on. fathom store list shows rollbacks.
+      # The inference servers export these two for the follower of their store, so they also cover one that runs from cron.
+      - alert: FathomNewestDayIsOld
+        # Three days suit a table that gains a day every night.
+        expr: min by (cluster, namespace, fathom_cluster, model) (fathom_serve_follower_newest_day_age_seconds) > 3 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The newest records that model {{ $labels.model }} has learned are {{ $value | humanizeDuration }} old.
+          action: Check that the table still grows, and that the nightly command runs. fathom follow WORKDIR shows its days.
+      - alert: FathomDaysNeedAPerson
+        expr: max by (cluster, namespace, fathom_cluster, model) (fathom_serve_follower_stuck_periods) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Days or files that model {{ $labels.model }} lacks until somebody acts: {{ $value }}."
+          action: fathom follow WORKDIR shows the reasons. Repair or delete them, or use retry or leave-out (docs/guides/every-night.md).
       - alert: FathomFilesWait
         expr: max by (cluster, namespace, fathom_cluster) (fathom_follow_files_waiting) > 0
         for: 6h

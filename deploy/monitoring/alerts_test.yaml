@@ -186,6 +186,44 @@ tests:
               summary: A server cannot exchange events or load its changed catalog, so its lists are out of date.
               action: Its log says why.
 
+  - name: a new pod finds damage as it starts
+    interval: 5m
+    input_series:
+      - {series: 'fathom_replica_crc_errors_total{instance="new"}', values: '_x20 2x30'}
+    alert_rule_test:
+      - eval_time: 2h
+        alertname: FathomDamagedData
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: new}
+            exp_annotations:
+              summary: Damaged entries or snapshots were found on the disk of new. They were replaced from other replicas.
+              action: Check that disk.
+      - {eval_time: 3h, alertname: FathomDamagedData, exp_alerts: []}
+
+  - name: a table stops growing, and a nightly run holds a day back
+    interval: 5m
+    input_series:
+      - {series: 'fathom_serve_follower_newest_day_age_seconds{instance="a",model="daily"}', values: '10800+300x287 10800+300x287 10800+300x287 10800+300x40'}
+      - {series: 'fathom_serve_follower_newest_day_age_seconds{instance="a",model="stopped"}', values: '0+300x900'}
+      - {series: 'fathom_serve_follower_stuck_periods{instance="a",model="daily"}', values: '0 1x10 0x10'}
+    alert_rule_test:
+      - {eval_time: 71h, alertname: FathomNewestDayIsOld, exp_alerts: []}
+      - eval_time: 73h
+        alertname: FathomNewestDayIsOld
+        exp_alerts:
+          - exp_labels: {severity: warning, model: stopped}
+            exp_annotations:
+              summary: The newest records that model stopped has learned are 3d 1h 0m 0s old.
+              action: Check that the table still grows, and that the nightly command runs. fathom follow WORKDIR shows its days.
+      - eval_time: 30m
+        alertname: FathomDaysNeedAPerson
+        exp_alerts:
+          - exp_labels: {severity: warning, model: daily}
+            exp_annotations:
+              summary: "Days or files that model daily lacks until somebody acts: 1."
+              action: fathom follow WORKDIR shows the reasons. Repair or delete them, or use retry or leave-out (docs/guides/every-night.md).
+      - {eval_time: 90m, alertname: FathomDaysNeedAPerson, exp_alerts: []}
+
   - name: a daily model is not published any more, and files pile up
     interval: 5m
     input_series:

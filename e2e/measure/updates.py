@@ -107,7 +107,7 @@ class Month:
                         self.write("log", day, day)
                     deadline = time.monotonic() + PATIENCE
                     while not (self.sh.work / f"log-run/models/{number:06}/result.json").exists():
-                        if follower.poll() is not None or "is set aside" in output.read_text() or time.monotonic() > deadline:
+                        if follower.poll() is not None or "fathom follow retry" in output.read_text() or time.monotonic() > deadline:
                             raise SystemExit(f"the follower has published no model of day {day}:\n{output.read_text()}")
                         time.sleep(0.2)
             finally:

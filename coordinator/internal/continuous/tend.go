@@ -60,8 +60,9 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 		m.judge,
 		m.keepHistory,
 		m.recordOutcome,
-		// Both may give the newest model up. It must not be published if it descends from a withdrawn one, or if its checkpoint is lost.
+		// These may give the newest model up. It must not be published if it descends from a withdrawn one, or if its checkpoint is lost.
 		m.leaveWithdrawn,
+		m.carryOutCorrections,
 		m.verify,
 		// The list must never be behind the models, or a new cluster could not continue from them.
 		func(ctx context.Context, _ *follower) error { return m.saveList(ctx) },

@@ -97,7 +97,7 @@ var layers = map[string][]string{
 
 	"coordinator/internal/stored":     {"ps/checkpoint"},
 	"coordinator/internal/tracetest":  {"coordinator/store"},
-	"coordinator/internal/continuous": {"proto/fault", "coordinator/internal/tracetest", "coordinator/frontier", "proto/text/show", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
+	"coordinator/internal/continuous": {"coordinator/internal/corrections", "proto/fault", "coordinator/internal/tracetest", "coordinator/frontier", "proto/text/show", "ps/export", "ps/bucket", "proto", "coordinator/client", "coordinator/internal/chain", "coordinator/internal/stored", "coordinator/job", "coordinator/store", "ps/checkpoint"},
 	"coordinator": {"coordinator/internal/tracetest", "coordinator/frontier", "proto/version", "ps/bucket", "shard", "coordinator/search", "compute/random", "compute/optim", "compute/model", "compute/embedding", "compute/eval", "proto", "proto/identity",
 		"coordinator/job", "coordinator/task", "coordinator/placement", "coordinator/internal/monitor", "coordinator/internal/continuous", "coordinator/internal/stored", "coordinator/store", "coordinator/client", "ps/checkpoint", "ps/newfile",
 		"coordinator/internal/firstpass",
@@ -214,7 +214,7 @@ var layers = map[string][]string{
 	"worker/scoring/internal/mapped":      {"proto/text/show"},
 	"cmd/internal/inference/intake":       {"worker/scoring/engine", "worker/dataset", "coordinator/job", "ps/checkpoint", "proto/fault"},
 	"cmd/internal/inference/serve/triton": {},
-	"cmd/internal/inference/serve":        {"cmd/internal/inference/intake", "compute/random", "coordinator/job", "compute/model", "worker/artifact", "worker/scoring/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
+	"cmd/internal/inference/serve":        {"cmd/internal/reporting/caughtup", "cmd/internal/inference/intake", "compute/random", "coordinator/job", "compute/model", "worker/artifact", "worker/scoring/engine", "cmd/internal/inference/serve/triton", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "proto/fault", "proto/text/show", "proto/version", "compute/embedding", "proto", "proto/identity", "worker/dataset"},
 	// train is a job's way on a cluster of this machine: what run, chaos and bench cluster share.
 	"cmd/internal/training/train": {"worker/finish", "proto/text", "worker/analysis/budget", "worker/artifact", "proto/fault", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "proto/text/show", "coordinator/client", "coordinator/job",
 		"deploy/local", "deploy/plan", "proto", "proto/identity", "ps", "ps/bucket", "ps/checkpoint", "ps/export", "ps/newfile", "worker/dataset", "compute/embedding", "coordinator/search"},
@@ -234,7 +234,9 @@ var layers = map[string][]string{
 	// history is a follower's history of quality, in its model store.
 	"coordinator/internal/history": {"compute/eval", "coordinator/internal/chain", "coordinator/internal/continuous", "coordinator/report", "proto", "proto/text/show",
 		"ps/checkpoint", "ps/export", "worker/analysis/gate"},
-	"coordinator/publish": {"coordinator/internal/history", "coordinator/internal/chain", "ps/bucket", "coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
+	"coordinator/internal/corrections": {"proto", "ps/checkpoint"},
+	"cmd/internal/reporting/caughtup":  {"ps/checkpoint"},
+	"coordinator/publish": {"coordinator/internal/corrections", "proto/fault", "coordinator/internal/history", "coordinator/internal/chain", "ps/bucket", "coordinator", "coordinator/internal/continuous", "coordinator/job", "coordinator/report", "proto", "proto/text/show",
 		"ps/bucket", "ps/checkpoint", "ps/export", "worker/analysis/gate", "worker/artifact", "worker/dataset", "worker/finish"},
 	"cmd/internal/reporting/follow": {"worker/dataset", "coordinator/job", "coordinator/report", "proto", "proto/text", "proto/text/show",
 		"ps/checkpoint", "ps/export", "worker/analysis/gate"},
@@ -243,7 +245,7 @@ var layers = map[string][]string{
 	"cmd/internal/platform/embedded": {"coordinator", "coordinator/store", "deploy/certs", "proto/identity"},
 	"cmd/fathom":                     {"cmd/cli"},
 	// Flags, calls and what is printed; jobtest and launchtest are for its tests.
-	"cmd/cli": {"deploy/plan", "cmd/internal/platform/launcher", "cmd/internal/inference/intake", "cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
+	"cmd/cli": {"cmd/internal/reporting/caughtup", "deploy/plan", "cmd/internal/platform/launcher", "cmd/internal/inference/intake", "cmd/internal/platform/operator", "cmd/internal/platform/operator/manager", "coordinator/frontier", "worker/finish", "cmd/internal/reporting/follow", "worker/scoring/engine",
 		"worker/artifact", "cmd/internal/analysis/bench", "worker/analysis/budget", "cmd/internal/training/chaos", "cmd/internal/analysis/diagnose", "worker/analysis/explain", "worker/analysis/probe", "cmd/internal/analysis/quantize", "cmd/internal/training/draft", "cmd/internal/platform/embedded", "proto/fault", "coordinator/publish", "worker/analysis/gate", "cmd/internal/training/hashes",
 		"coordinator/report/jobtest", "cmd/internal/platform/licenses", "cmd/internal/reporting/live", "cmd/internal/reporting/logs", "cmd/internal/inference/onnx", "cmd/internal/inference/predict", "cmd/internal/platform/process", "cmd/internal/reporting/profile", "cmd/internal/reporting/progress", "coordinator/report", "cmd/internal/inference/scheduling",
 		"cmd/internal/reporting/runs", "cmd/internal/inference/serve", "proto/text/show", "cmd/internal/reporting/tensorboard", "cmd/internal/training/shortjob", "cmd/internal/training/train", "cmd/internal/training/tune", "worker/artifact/untrained", "proto/version",

@@ -31,7 +31,7 @@ var (
 type drift map[string]*followed
 
 func (drift) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{ageMetric, infoMetric, scoreMetric, outputMetric, missingMetric, recordsMetric, unknownMetric, valuesMetric, driftedMetric, trainingMissingMetric, trainingUnknownMetric} {
+	for _, d := range []*prometheus.Desc{ageMetric, stuckMetric, newestDayMetric, infoMetric, scoreMetric, outputMetric, missingMetric, recordsMetric, unknownMetric, valuesMetric, driftedMetric, trainingMissingMetric, trainingUnknownMetric} {
 		to <- d
 	}
 }
@@ -40,6 +40,7 @@ func (d drift) Collect(to chan<- prometheus.Metric) {
 	for model, f := range d {
 		is, seen := f.standing.Load(), map[string]bool{}
 		send(to, ageMetric, prometheus.GaugeValue, max(0, time.Since(is.current.published).Seconds()), model)
+		f.collectFollower(to, model)
 		for _, v := range is.all() {
 			if id := v.id(); !seen[id] { // Outside a store, two versions may have the same step for a moment.
 				seen[id] = true

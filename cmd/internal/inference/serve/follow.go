@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/cmd/internal/inference/intake"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/caughtup"
 	"github.com/fathom-train/fathom/worker/artifact"
 	"github.com/fathom-train/fathom/worker/scoring/engine"
 )
@@ -43,6 +44,8 @@ type followed struct {
 	catalogError atomic.Pointer[string]
 	// pointed is the model that the store has last named as current.
 	pointed atomic.Pointer[ref]
+	// follower is where the store's follower stood when it last caught up, or nil.
+	follower atomic.Pointer[caughtup.Standing]
 
 	// taking is held while versions are loaded, which may take minutes.
 	taking sync.Mutex

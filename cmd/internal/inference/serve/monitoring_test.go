@@ -5,9 +5,11 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/fathom-train/fathom/cmd/internal/reporting/caughtup"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 )
 
@@ -16,7 +18,8 @@ func TestMonitoringAsksForMetricsThatExist(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	model := described(t, checkpoint.Field{Name: "user", Unknown: new(0.5)})
-	serving(t, Config{Models: []Source{{Location: model}}, Registry: registry})
+	s, _ := serving(t, Config{Models: []Source{{Location: model}}, Registry: registry})
+	s.models["clicks"].follower.Store(&caughtup.Standing{NewestDay: time.Now()})
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -185,6 +185,9 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	var following sync.WaitGroup
 	for _, m := range s.models {
 		following.Go(func() { m.follow(follow) })
+		if m.store.pointer != nil {
+			following.Go(func() { m.watchFollower(follow) })
+		}
 		if len(s.Catalog) > 0 && m.standing.Load().current.model.CurrentCatalog() != nil {
 			following.Go(func() { m.followCatalog(follow) })
 		}

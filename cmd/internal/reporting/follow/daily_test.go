@@ -39,7 +39,7 @@ func TestEveryDayHasOneLine(t *testing.T) {
 	want := []string{
 		"c-1: trains on monday.csv, 0 B",
 		"c-2: trains on tuesday/a.csv (and 1 more)",
-		"c-2: tuesday" + figures + "not published\ntuesday/a.csv (and 1 more) is set aside: held back by the publishing gate, because no clicks\n" +
+		"c-2: tuesday" + figures + "not published\ntuesday/a.csv (and 1 more) is held back by the publishing gate, because no clicks\n" +
 			"  to train on it and publish anyway: fathom follow retry tuesday/a.csv",
 		"c-3: NOTE: " + note,
 		"c-3: trains on friday.csv, 0 B",
@@ -51,6 +51,15 @@ func TestEveryDayHasOneLine(t *testing.T) {
 	}
 	if again := events.Since(f); len(again) > 0 {
 		t.Errorf("it tells again %v", again)
+	}
+}
+
+func TestTheGateAnswersTheQuestionOfSpelling(t *testing.T) {
+	notice := dataset.UnknownNotices("valid", []dataset.UnknownValues{{Field: "user", Split: "valid", Share: 0.9}})[0].String()
+	for _, compared := range []bool{false, true} {
+		if said := (Event{Notices: []string{notice}, compared: compared, joined: true}).String(); (said == "") != compared {
+			t.Errorf("with the gate's comparison %t, it says %q", compared, said)
+		}
 	}
 }
 

@@ -56,6 +56,9 @@ type Event struct {
 	// HeldBack: the publishing gate has set the file aside.
 	HeldBack bool `json:"held_back,omitempty"`
 	bytes    uint64
+	// workdir is that of Events. compared says that the gate compares the job's files with earlier ones.
+	workdir  string
+	compared bool
 	// For people, the event of a file also stands for so many more of its link, whose own events are joined to it.
 	more   uint64
 	joined bool
@@ -65,7 +68,8 @@ type Event struct {
 func (e Event) String() string {
 	var lines []string
 	for _, n := range e.Notices {
-		if !report.Routine(n) {
+		// The gate knows the usual share of unknown values, so nobody has to be asked about them.
+		if !report.Routine(n) && !(e.compared && strings.Contains(n, "spelled alike?")) {
 			lines = append(lines, e.Job+": "+n)
 		}
 	}
@@ -120,15 +124,26 @@ func (e Event) what() string {
 		return fmt.Sprintf("%s failed, and its files are tried again: %s", e.Job, text.Line(e.Why))
 	case Aside:
 		if e.HeldBack {
-			return fmt.Sprintf("%s is set aside: held back by the publishing gate, because %s\n  to train on it and publish anyway: fathom follow retry %s", e.files(), text.Line(e.Why), text.Shell(e.File))
+			return fmt.Sprintf("%s is held back by the publishing gate, because %s\n  to train on it and publish anyway: %s", e.files(), text.Line(e.Why), RetryCommand(e.workdir, e.File))
 		}
-		return fmt.Sprintf("%s is set aside: %s\n  a changed file is tried again by itself, this one by: fathom follow retry %s", e.files(), text.Line(e.Why), text.Shell(e.File))
+		return fmt.Sprintf("%s is set aside: %s\n  a changed file is tried again by itself, this one by: %s", e.files(), text.Line(e.Why), RetryCommand(e.workdir, e.File))
 	}
 	return "waits: " + text.Line(e.Why)
 }
 
+// RetryCommand is the command that releases a file. With a working directory, it needs no running follower.
+func RetryCommand(workdir, file string) string {
+	if workdir == "" {
+		return "fathom follow retry " + text.Shell(file)
+	}
+	return "fathom follow retry --workdir " + text.Shell(workdir) + " " + text.Shell(file)
+}
+
 // Events finds out what has happened since a follower was looked at last.
 type Events struct {
+	// Workdir is that of a follower on this machine, or empty.
+	Workdir string
+
 	known   map[uint64]string // states of the links
 	earlier map[uint64]bool   // links that were trained at the first look
 	newest  string
@@ -154,6 +169,9 @@ func (s *Events) Describe(e *Event, of *proto.JobStatus) {
 		} else if r != nil {
 			e.Recommender, e.Notices = r, append(e.Notices, r.Warnings()...)
 		}
+	}
+	if j, err := job.FromJSON(of.GetSpec()); err == nil {
+		e.compared = j.Spec.From != nil && j.Gated()
 	}
 	if s.noticing != e.Job {
 		s.noticing, s.noticed = e.Job, 0
@@ -243,6 +261,9 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 		if s.trouble = f.GetTrouble(); s.trouble != "" {
 			all = append(all, Event{Kind: Trouble, Why: s.trouble})
 		}
+	}
+	for i := range all {
+		all[i].workdir = s.Workdir
 	}
 	return all
 }

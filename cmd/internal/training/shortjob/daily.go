@@ -85,12 +85,23 @@ func (w *Whole) proposeOnce(ctx context.Context, given *job.Job, o Options) erro
 	if err != nil {
 		return err
 	}
-	if w.Proposal, err = storedGuesses(ctx, o.Publish, headers); w.Proposal != nil || err != nil {
+	stored, err := checkpoint.ReadFile(ctx, o.Publish, guessesFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = w.propose(ctx, given, o)
+		w.unstored = append(headers[0], w.Proposal...)
 		return err
 	}
-	err = w.propose(ctx, given, o)
-	w.unstored = append(headers[0], w.Proposal...)
-	return err
+	if err != nil {
+		return err
+	}
+	if w.Proposal = behind(stored, headers); w.Proposal != nil {
+		return nil
+	}
+	if w.Proposal, err = movedGuesses(stored, given.Spec.Data, o.Flags); w.Proposal != nil || err != nil {
+		return err
+	}
+	return fault.Input(fmt.Errorf("the follower began with other files or another label: repeat its first command, "+
+		"start over with an empty model store, or edit a copy of %s and name that", text.Line(checkpoint.Join(o.Publish, guessesFile))))
 }
 
 // guessesHeaders are the first lines of guessesFile that tell that its proposal was made for a short job. The first is the one to
@@ -120,21 +131,36 @@ func guessesHeaders(given job.Data, flags *Flags) (headers [][]byte, err error) 
 
 func isRelative(file string) bool { return !filepath.IsAbs(file) && !bucket.IsURL(file) }
 
-// storedGuesses returns the proposal that a model store has behind one of some headers, or nil if it has none yet.
-func storedGuesses(ctx context.Context, store string, headers [][]byte) ([]byte, error) {
-	stored, err := checkpoint.ReadFile(ctx, store, guessesFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
+// behind returns the proposal that follows one of some headers, or nil.
+func behind(stored []byte, headers [][]byte) []byte {
 	for _, header := range headers {
 		if proposal, same := bytes.CutPrefix(stored, header); same {
-			return proposal, nil
+			return proposal
 		}
 	}
-	return nil, fault.Input(fmt.Errorf("the follower began with other files or another label, or in another directory: repeat its first command, "+
-		"start over with an empty model store, or edit a copy of %s and name that", text.Line(checkpoint.Join(store, guessesFile))))
+	return nil
+}
+
+// movedGuesses returns the stored proposal with the given root, or nil if more than the root has changed.
+func movedGuesses(stored []byte, given job.Data, flags *Flags) ([]byte, error) {
+	root, err := bucket.Absolute(given.Root)
+	if err != nil {
+		return nil, err
+	}
+	source, err := job.NewSource(guessesFile, stored, nil)
+	if err != nil {
+		return nil, err
+	}
+	was, err := source.Job()
+	if err != nil {
+		return nil, err
+	}
+	given.Root = was.Spec.Data.Root
+	headers, err := guessesHeaders(given, flags)
+	if behind(stored, headers) == nil || !slices.ContainsFunc(was.Spec.Data.Train, isRelative) {
+		return nil, err
+	}
+	return source.Standalone(root, "")
 }
 
 // KeepGuesses writes the proposal of a new follower into its model store.

@@ -2,6 +2,7 @@ package shortjob
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -11,7 +12,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 
+	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/ps/newfile"
 )
 
@@ -36,6 +39,9 @@ type Start struct {
 	// Publish and Keep are the flags about the model store.
 	Publish string `json:"publish"`
 	Keep    uint   `json:"keep_models,omitempty"`
+	// Dir is where the working directory was, and Root the root of the data that fathom wrote into the job file.
+	Dir  string `json:"dir,omitempty"`
+	Root string `json:"root,omitempty"`
 }
 
 // Followed is the job file of a follower's working directory.
@@ -64,6 +70,26 @@ func ReadFollowed(dir string) (*Followed, error) {
 }
 
 func (f *Followed) beside(name string) string { return filepath.Join(filepath.Dir(f.Path), name) }
+
+// Moved reports whether the working directory was somewhere else at its last start. One of an earlier release tells that only
+// by its store.
+func (f *Followed) Moved() bool {
+	if f.Dir != "" {
+		return f.Dir != filepath.Dir(f.Path) && !sameFile(f.Dir, filepath.Dir(f.Path))
+	}
+	_, gone := os.Stat(f.Publish)
+	_, here := os.Stat(f.beside(train.ModelsDir))
+	return filepath.IsAbs(f.Publish) && filepath.Base(f.Publish) == train.ModelsDir && errors.Is(gone, fs.ErrNotExist) && here == nil
+}
+
+// rootOf returns the root of a job's data.
+func (w Whole) rootOf(path string) (string, error) {
+	j, _, err := train.ResolveJob(path, w.Text, w.Sets)
+	if err != nil {
+		return "", err
+	}
+	return j.Spec.Data.Root, nil
+}
 
 func digestOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
 
@@ -97,7 +123,27 @@ func (f *Followed) Choose(path string, named Whole) (string, Whole, error) {
 		return path, named, nil
 	}
 	f.Sets = slices.DeleteFunc(slices.Clone(named.Sets), func(set string) bool { return slices.Contains(f.Written, set) })
+	if err := f.followRoot(path, named); err != nil {
+		return "", Whole{}, err
+	}
 	return f.Path, Whole{Text: f.text, Sets: f.Sets}, nil
+}
+
+// followRoot lets an edited job read the data where the command now names them, unless the root is among the edits.
+func (f *Followed) followRoot(path string, named Whole) error {
+	now, err := named.rootOf(path)
+	if err != nil {
+		return err
+	}
+	edited, err := Whole{Text: f.text, Sets: f.Sets}.rootOf(f.Path)
+	if err != nil {
+		return err
+	}
+	f.Root = cmp.Or(f.Root, now)
+	if edited == f.Root && now != f.Root {
+		f.Sets = append(f.Sets, "spec.data.root="+strconv.Quote(now))
+	}
+	return nil
 }
 
 // Store notes the start with the job that was chosen, and writes that job unless the file is the user's. A directory of an earlier
@@ -119,7 +165,11 @@ func (f *Followed) Store(path string, w Whole) (moved string, err error) {
 		}
 		f.Digest = digestOf(whole)
 		f.Written = w.Sets
+		if f.Root, err = w.rootOf(path); err != nil {
+			return "", err
+		}
 	}
+	f.Dir = filepath.Dir(f.Path)
 	start, err := json.Marshal(f.Start)
 	if err != nil {
 		return "", err

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto/fault"
@@ -18,6 +19,8 @@ const (
 	followedFile = artifact.FollowedFile
 	// ModelsDir is where its models go unless it is told otherwise.
 	ModelsDir = artifact.StoreDir
+	// listFile is in every follower's model store, and a local cluster holds lockFile while it runs.
+	listFile, lockFile = "files.json", "lock"
 )
 
 // Followed is the job of a working directory in which files are followed; nil: it is none.
@@ -43,12 +46,28 @@ func PrepareFollowing(j *job.Job, dir string) error {
 	if err != nil {
 		return err
 	}
-	if was == nil {
+	if was != nil {
+		if c := was.Spec.Cluster; c != j.Like(was).Spec.Cluster {
+			return fault.Input(fmt.Errorf("the cluster in %s keeps the sizes that it began with: %d workers, %d servers, %d replicas, %d shards", dir, c.Workers, c.PS, c.Replicas, c.Shards))
+		}
+	} else if _, err := os.Stat(filepath.Join(dir, ModelsDir, listFile)); err != nil { // else the store is restored from a backup
 		if _, err := MakeWorkdir(dir); err != nil {
 			return err
 		}
-	} else if c := was.Spec.Cluster; c != j.Like(was).Spec.Cluster {
-		return fault.Input(fmt.Errorf("the cluster in %s keeps the sizes that it began with: %d workers, %d servers, %d replicas, %d shards", dir, c.Workers, c.PS, c.Replicas, c.Shards))
 	}
 	return storeAs(j, filepath.Join(dir, followedFile))
+}
+
+// ForgetCluster deletes the state of a follower's cluster, so that a new one continues from the model store. That state names
+// checkpoints by their absolute paths, and after a copy it would write and delete in the original.
+func ForgetCluster(dir string) error {
+	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return fmt.Errorf("lock working directory: %w", err)
+	}
+	defer lock.Close() // gives the lock back
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return fmt.Errorf("%s has moved while a follower runs in it: stop that first: %w", dir, err)
+	}
+	return os.RemoveAll(filepath.Join(dir, DataDir))
 }

@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/fathom-train/fathom/cmd/internal/reporting/caughtup"
+	"github.com/fathom-train/fathom/cmd/internal/reporting/follow"
+	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto"
+)
+
+// standingPatience bounds the write of a follower's standing.
+const standingPatience = time.Minute
+
+// keepFollowing prints the events of a local follower, and stores its standing whenever that changes.
+func (a *app) keepFollowing(ctx context.Context, c client.API, dir string, o output) error {
+	var kept caughtup.Standing
+	return a.tellEventsUntil(ctx, c, &follow.Events{Workdir: shownPath(dir)}, o, func(f *proto.Follower) (bool, error) {
+		if f.GetCaughtUp() != nil && (kept.Of != f.GetNewest() || kept.Stuck != f.GetCaughtUp().GetStuckCount()) {
+			kept = a.keepStanding(ctx, f)
+		}
+		return false, nil
+	})
+}
+
+// keepStanding stores where a follower stands that has caught up. No model depends on that, so a failure is only a warning.
+func (a *app) keepStanding(ctx context.Context, f *proto.Follower) caughtup.Standing {
+	s := caughtup.Standing{Of: f.GetNewest(), Stuck: f.GetCaughtUp().GetStuckCount()}
+	days, err := report.DaysOf(f)
+	for _, d := range days {
+		if d.Outcome == report.DayPublished && d.Time.After(s.NewestDay) {
+			s.NewestDay = d.Time
+		}
+	}
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, standingPatience)
+		defer cancel()
+		err = s.Write(ctx, f.GetModels())
+	}
+	if err != nil {
+		a.warnOf(fmt.Sprintf("the servers' metrics of this follower are not up to date: %v", err))
+	}
+	return s
+}
+
+// ageOf continues followLine with the age of the newest day, if the records have times.
+func ageOf(newest, now time.Time) string {
+	if newest.IsZero() {
+		return ""
+	}
+	said := "; its newest day is " + newest.Format(time.DateOnly)
+	// The date of a partition stands for its last second, so at night yesterday has an age of hours.
+	switch age := now.Sub(newest); {
+	case age >= 48*time.Hour:
+		return fmt.Sprintf("%s, %d days old", said, age/(24*time.Hour))
+	case age >= 0:
+		return fmt.Sprintf("%s, %d h old", said, age/time.Hour)
+	}
+	return said
+}
