@@ -2,7 +2,7 @@
 
 import re
 import subprocess
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 
@@ -30,10 +30,12 @@ class Job:
     settings: str = ""
     # Whether validation and test have small files of their own. Otherwise init holds out a tenth of the records for each.
     split: bool = True
+    # The job whose data and job file it shares, if any.
+    shares: str = ""
 
     def prepare(self, binary: Path, cache: Path) -> Path:
         """Return the job file. It is written once, so that all binaries get the same job and data."""
-        folder = cache / self.name
+        folder = cache / (self.shares or self.name)
         file = folder / "job.yaml"
         if not file.exists():
             folder.mkdir(parents=True, exist_ok=True)
@@ -47,10 +49,9 @@ class Job:
         return file
 
     def sets(self, on: Cluster) -> list[str]:
-        """A job with settings of its own stands for a larger one, which would have a shard for each server."""
+        """Each server gets a shard, as on a standing cluster. A local run would keep a single one on up to three servers."""
         sizes = [f"cluster.workers={on.workers}", f"cluster.ps={on.servers}", f"cluster.replicas={on.replicas}"]
-        shards = [f"cluster.shards={on.servers}"] if self.settings else []
-        return ["train.epochs=1", *self.settings.split(), *sizes, *shards]
+        return ["train.epochs=1", "train.monitor.per_epoch=1", *self.settings.split(), *sizes, f"cluster.shards={on.servers}"]
 
     def estimate(self, binary: Path, file: Path, on: Cluster) -> float:
         """Return the records a second that `fathom job explain` promises for machines of one core."""
@@ -68,15 +69,29 @@ def fathom(binary: Path, folder: Path, *arguments: str) -> str:
     return done.stdout
 
 
+# These are the defaults of the unedited job of a million records. With train.epochs=1 alone, it would take smaller batches.
+UNEDITED = "train.batch_size=8192 train.pipeline_depth=0 train.average_weights=true"
 ONLY_STEPS = "train.average_weights=false train.batch_doublings=0 train.final_stage=null train.restore_best=false"
 # These are the defaults for 100 million records.
 LARGE = f"train.batch_size=65536 train.lanes=32 train.pipeline_depth=2 train.transfer=bf16-rows {ONLY_STEPS}"
 
+MILLION = Job("million", 1_100_000, ids=10, numbers=2, vocabulary=1_000_000, window=(6, 60), settings=UNEDITED, split=False)
+
+
+def variant(name: str, last_step: int, settings: str) -> Job:
+    return replace(MILLION, name=name, shares=MILLION.name, window=(6, last_step), settings=f"{settings} {ONLY_STEPS}")
+
+
 JOBS = {
     job.name: job
     for job in (
-        Job("million", 1_100_000, ids=10, numbers=2, vocabulary=1_000_000, window=(6, 60), split=False),
+        MILLION,
         Job("large", 34 * 65536, ids=12, numbers=6, vocabulary=1_000_000, window=(6, 30), settings=LARGE),
         Job("small", 100_000, ids=5, numbers=1, vocabulary=100_000, window=(6, 24), split=False),
+        # These two tell the cost of the network and of calls from that of rows.
+        variant("wide", 50, "train.batch_size=4096 model.hidden=[512,256] model.embedding_dim=32"),
+        variant("narrow", 400, "train.batch_size=1024 model.hidden=[32] model.embedding_dim=4"),
+        # The estimate is checked on this one, and never fitted to it.
+        Job("other", 500_000, ids=26, numbers=13, vocabulary=50_000, window=(6, 50), settings=f"train.batch_size=4096 {ONLY_STEPS}"),
     )
 }

@@ -124,13 +124,13 @@ def value(metrics: str, name: str) -> float:
 
 
 @contextlib.contextmanager
-def running(t: Trial, *flags: str) -> Iterator[Run]:
-    """Every run has an empty disk cache, so that none finds the first pass of another."""
+def running(t: Trial, *flags: str, cache: Path | None = None) -> Iterator[Run]:
+    """Unless it is given one, a run has an empty disk cache, so that it does not find the first pass of another."""
     with contextlib.ExitStack() as stack:
         work = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=t.file.parent)))
         shares = stack.enter_context(cgroups.shares(t.share, t.cgroup)) if t.share else None
         output = stack.enter_context((work / "output.txt").open("w"))
-        env = os.environ | {"FATHOM_RUNS": str(work / "runs"), "FATHOM_DATA_CACHE": str(work / "cache")}
+        env = os.environ | {"FATHOM_RUNS": str(work / "runs"), "FATHOM_DATA_CACHE": str(cache or work / "cache")}
         sets = [f"--set={one}" for one in t.job.sets(t.cluster)]
         words: list[str | Path] = [t.binary, "run", t.file, "--workdir=run", "--page=off", *sets, *flags]
         command = subprocess.Popen(words, cwd=work, env=env, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
@@ -153,7 +153,7 @@ def steps(t: Trial) -> dict[str, Any]:
     first, last = t.job.window
     seen: list[int] = []
     times: list[list[float]] = []
-    with running(t) as run:
+    with running(t, cache=t.file.parent / f"cache-{t.binary.name}") as run:
         while not seen or seen[-1] < last:
             if not run.goes_on():
                 raise run.failure(f"has ended before step {last}")
