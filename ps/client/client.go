@@ -109,20 +109,21 @@ type Client struct {
 	mu     sync.RWMutex
 	routes []Route
 
-	buffers sync.Pool // *request
+	pulls  sync.Pool // *request
+	pushes sync.Pool // *wire.PushBuilder
 }
 
-// request is what one call to one shard needs, reused.
+// request is what one pull from one shard needs, reused.
 type request struct {
-	body   []byte // of a pull
+	body   []byte
 	floats int    // of its answer
 	reply  []byte // memory for the answer, where the transport has a use for it
-	push   *wire.PushBuilder
 }
 
 func newClient(run uint64, t transport) *Client {
 	c := &Client{run: run, transport: t}
-	c.buffers.New = func() any { return &request{} }
+	c.pulls.New = func() any { return &request{} }
+	c.pushes.New = func() any { return new(wire.PushBuilder) }
 	return c
 }
 
@@ -192,34 +193,30 @@ func cutGradients(routes []Route, grads *Gradients) (bounds [][]int) {
 }
 
 func (c *Client) pushShard(ctx context.Context, i int, route Route, id wire.PushID, grads *Gradients, bounds [][]int) error {
-	buf := c.buffers.Get().(*request)
-	if buf.push == nil {
-		buf.push = wire.NewPush(id)
-	} else {
-		buf.push.Reset(id)
-	}
+	push := c.pushes.Get().(*wire.PushBuilder)
+	push.Reset(id)
 	for t, r := range grads.Rows {
 		lo, hi := bounds[t][i], bounds[t][i+1]
-		buf.push.Rows(r.Table, r.Width, r.Keys[lo:hi], r.Counts[lo:hi], r.Values[lo*r.Width:hi*r.Width])
+		push.Rows(r.Table, r.Width, r.Keys[lo:hi], r.Counts[lo:hi], r.Values[lo*r.Width:hi*r.Width])
 	}
 	for _, d := range route.Dense {
 		switch {
 		case grads.Dense == nil:
 		case slices.Contains(grads.BF16, d):
-			buf.push.DenseBF16(d, grads.Dense[d])
+			push.DenseBF16(d, grads.Dense[d])
 		default:
-			buf.push.Dense(d, grads.Dense[d])
+			push.Dense(d, grads.Dense[d])
 		}
 	}
-	parts := buf.push.Bodies(wire.PushHeader{Run: c.run, Shard: uint32(route.Shard)}, pushPart)
+	parts := push.Bodies(wire.PushHeader{Run: c.run, Shard: uint32(route.Shard)}, pushPart)
 	kept, err := c.transport.push(ctx, i, parts, id.Attempt != 0)
 	if err != nil {
 		return fmt.Errorf("push step %d lane %d to shard %d: %w", id.Step, id.Lane, route.Shard, err)
 	}
 	if kept && len(parts) == 1 {
-		buf.push.Leave()
+		push.Leave()
 	}
-	c.buffers.Put(buf) // only now: a call that failed may still be sending it
+	c.pushes.Put(push) // only now: a call that failed may still be sending it
 	return nil
 }
 

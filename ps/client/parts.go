@@ -84,14 +84,14 @@ func (c *Client) pullShard(ctx context.Context, i int, reads []*read, bf16 bool)
 }
 
 func (c *Client) read(ctx context.Context, i int, r *read) error {
-	buf := c.buffers.Get().(*request)
+	buf := c.pulls.Get().(*request)
 	buf.body, buf.floats = r.req.Append(buf.body[:0]), r.floats
 	reply, reuse, err := c.transport.pull(ctx, i, buf)
 	if err != nil {
 		return err
 	}
 	if reuse {
-		defer c.buffers.Put(buf) // not before: a call that failed may still be sending it
+		defer c.pulls.Put(buf) // not before: a call that failed may still be sending it
 	}
 	got, err := wire.ReadPullReply(reply, &r.req, r.to)
 	if err != nil {

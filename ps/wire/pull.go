@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"slices"
 	"unsafe"
 
 	"github.com/fathom-train/fathom/shard"
@@ -45,6 +46,11 @@ func (r *PullRequest) Append(dst []byte) []byte {
 	if len(r.Tables) > math.MaxUint16 || len(r.Dense) > math.MaxUint16 {
 		panic(fmt.Sprintf("ps/wire: BUG: pull of %d tables and %d dense tensors", len(r.Tables), len(r.Dense)))
 	}
+	size := envelopeSize + pullHeaderSize + pad8(2*len(r.Dense))
+	for _, t := range r.Tables {
+		size += tableHeaderSize + 8*len(t.Keys)
+	}
+	dst = slices.Grow(dst, size)
 	start := len(dst)
 	dst = append(dst, make([]byte, envelopeSize)...)
 	dst = le.AppendUint64(dst, r.Run)

@@ -24,7 +24,7 @@ type adder struct {
 	branch map[int]int
 
 	// sums is memory for added.rows. Few slots need it at a time, and it is larger than their own rows.
-	sums spares[[]client.RowGradients]
+	sums *spares[[]client.RowGradients]
 
 	mu sync.Mutex
 	// waiting are the slots whose neighbours are still to come.
@@ -38,8 +38,8 @@ type place struct {
 }
 
 // newAdder takes the lanes that are computed in every step, in their order.
-func newAdder(lanes []int, may bool) *adder {
-	a := &adder{branch: make(map[int]int, len(lanes)), waiting: map[place]*slot{}}
+func newAdder(lanes []int, may bool, sums *spares[[]client.RowGradients]) *adder {
+	a := &adder{branch: make(map[int]int, len(lanes)), sums: sums, waiting: map[place]*slot{}}
 	for _, l := range lanes {
 		a.branch[l] = 1
 	}

@@ -44,12 +44,12 @@ func padEmpty(b *dataset.Batch) {
 }
 
 // numberEvents appends the words of the events.
-func (x *index) numberEvents(events *embedding.Events, f *fieldTables) {
+func (x *index) numberEvents(n *numbering, events *embedding.Events, f *fieldTables) {
 	for i, track := range f.tracks {
 		for keys := range slices.Chunk(events.TrackKeys(i), minSlots) {
-			x.reserve(len(keys))
+			n.reserve(len(keys))
 			for _, k := range keys {
-				x.words = append(x.words, x.of(value{k, int32(track.Field)})<<1)
+				x.words = append(x.words, n.of(value{k, int32(track.Field)})<<1)
 			}
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // index has the samples of a slot as numbers of values. The values ascend by table and key, and have the keys of their rows.
 // Their weights are those of the slot's data.
 type index struct {
-	numbering
+	values []value
 	// words has for each occurrence twice the number of its value, plus 1 if it is the first of its field in the sample.
 	// The events of histories follow the samples (events.go).
 	words []uint32
@@ -31,18 +31,29 @@ type index struct {
 	// rowless are the numbers of the values that have no row.
 	rowless []int32
 
-	ranks      []uint32 // scratch of build
-	commonRows []int    // scratch of readCommon, by field
+	commonRows []int // scratch of readCommon, by field
 }
 
-// sorters is scratch memory, which stays in a near cache if the slots share it.
-var sorters = sync.Pool{New: func() any { return new(valueSorter) }}
+// indexer is the scratch memory of build, which stays in a near cache because the slots share it.
+type indexer struct {
+	numbering
+	valueSorter
+	// ranks has the number in the index for each of the numbering.
+	ranks []uint32
+	// kept are the values that may have a row, and keptRanks their places once they are sorted.
+	kept      []value
+	keptRanks []uint32
+}
+
+var indexers = sync.Pool{New: func() any { return new(indexer) }}
 
 // build numbers the values of samples, all of whose fields have at least one. known may be nil.
 func (x *index) build(s embedding.Samples, f *fieldTables, known *admitted) {
+	n := indexers.Get().(*indexer)
+	defer indexers.Put(n)
 	fields := len(f.plan.Fields)
-	x.values = x.values[:0]
-	clear(x.slots)
+	n.values = n.values[:0]
+	clear(n.slots)
 	x.words = grow(x.words, int(s.Offsets[s.N*fields]))
 	clear(x.words)
 	for _, first := range s.Offsets[:s.N*fields] {
@@ -52,22 +63,24 @@ func (x *index) build(s embedding.Samples, f *fieldTables, known *admitted) {
 	for i := range s.N {
 		lo, hi := s.Offsets[i*fields], s.Offsets[(i+1)*fields]
 		x.starts = append(x.starts, hi)
-		x.reserve(int(hi - lo))
-		x.numberSample(x.words[lo:hi], s.Keys[lo:hi])
+		n.reserve(int(hi - lo))
+		n.numberSample(x.words[lo:hi], s.Keys[lo:hi])
 	}
-	x.numberEvents(&s.Events, f)
-	for i := range x.values {
-		v := &x.values[i]
+	x.numberEvents(&n.numbering, &s.Events, f)
+	for i := range n.values {
+		v := &n.values[i]
 		if v.key == emptyKey && f.plan.HasSequences() {
 			v.field += f.empty
 		} else if parts := f.plan.Fields[v.field]; len(parts) > 0 {
 			v.key = parts[0].Key.Row(v.key)
 		}
 	}
-	x.sort(f, known)
+	sorted := n.sorted(f, known)
+	x.values = grow(x.values, len(sorted))
+	copy(x.values, sorted)
 	x.counts = grow(x.counts, len(x.values))
 	clear(x.counts)
-	counts, ranks, words := x.counts, x.ranks, x.words
+	counts, ranks, words := x.counts, n.ranks, x.words
 	for o, w := range words {
 		rank := ranks[w>>1]
 		counts[rank]++
@@ -75,40 +88,37 @@ func (x *index) build(s embedding.Samples, f *fieldTables, known *admitted) {
 	}
 }
 
-// sort adds the common values, takes out those that are known to have no row, and sorts the rest. It leaves in ranks the new
-// number for each old one.
-func (x *index) sort(f *fieldTables, known *admitted) {
-	sorter := sorters.Get().(*valueSorter)
-	defer sorters.Put(sorter)
+// sorted returns the values with the common ones, and without those that are known to have no row. It sets ranks.
+func (n *indexer) sorted(f *fieldTables, known *admitted) []value {
 	if known == nil {
-		x.values = append(x.values, f.common...)
-		x.ranks = sorter.sort(x.ranks, x.values, f)
-		return
+		n.values = append(n.values, f.common...)
+		n.ranks = n.sort(n.ranks, n.values, f)
+		return n.values
 	}
-	x.ranks = grow(x.ranks, len(x.values))
-	kept := append(sorter.kept[:0], f.common...)
-	for i, v := range x.values {
+	n.ranks = grow(n.ranks, len(n.values))
+	kept := append(n.kept[:0], f.common...)
+	for i, v := range n.values {
 		if known.fold(v, f) == v {
-			x.ranks[i] = uint32(len(kept))
+			n.ranks[i] = uint32(len(kept))
 			kept = append(kept, v)
 		} else {
-			x.ranks[i] = f.commonAt[v.field]
+			n.ranks[i] = f.commonAt[v.field]
 		}
 	}
-	sorter.kept = kept
-	sorter.ranks = sorter.sort(sorter.ranks, kept, f)
-	for i, at := range x.ranks {
-		x.ranks[i] = sorter.ranks[at]
+	n.kept = kept
+	n.keptRanks = n.sort(n.keptRanks, kept, f)
+	for i, at := range n.ranks {
+		n.ranks[i] = n.keptRanks[at]
 	}
-	x.values = append(x.values[:0], kept...)
+	return kept
 }
 
 // numberSample completes words that have only their marks.
-func (x *index) numberSample(words []uint32, keys []shard.Key) {
+func (n *numbering) numberSample(words []uint32, keys []shard.Key) {
 	field := int32(-1)
 	for o, k := range keys {
 		field += int32(words[o])
-		words[o] |= x.of(value{k, field}) << 1
+		words[o] |= n.of(value{k, field}) << 1
 	}
 }
 

@@ -43,6 +43,7 @@ type keptSplit struct {
 	places []recordPlace
 	lanes  []*keptLane
 	numbering
+	ofLane []uint32 // scratch of numberInSplit
 	// folds says that values without a row are replaced by common ones, which is right only after the first epoch.
 	folds bool
 	sorting
@@ -95,9 +96,9 @@ const openBytes = int64(unsafe.Sizeof(value{}))
 // slabBytes is enough for most of a slab to lie in huge pages.
 const slabBytes = 32 << 20
 
-// of returns the part of a Trainer's run, or nil without a cache.
+// of returns the part of a Trainer's run, or nil unless there is a cache and the training records are indexed.
 func (c *RecordCache) of(t *Trainer) *runCache {
-	if c == nil {
+	if c == nil || t.lines == nil || t.steps == nil || t.cfg.HeldOut {
 		return nil
 	}
 	c.mu.Lock()
@@ -108,12 +109,21 @@ func (c *RecordCache) of(t *Trainer) *runCache {
 	return c.last
 }
 
-// runCache returns the cache if the records are indexed and come again, or else nil.
+// runCache returns the cache if the records come again, or else nil.
 func (t *Trainer) runCache() *runCache {
-	if t.lines == nil || t.steps == nil || t.cfg.HeldOut || t.cfg.Job.Spec.Train.Epochs < 2 {
+	if t.cfg.Job.Spec.Train.Epochs < 2 {
 		return nil
 	}
 	return t.cfg.Statistics.of(t)
+}
+
+// keptBuffers returns those that the run's earlier Trainers have left, or new ones. They are tens of megabytes, and each
+// page of new memory costs a fault.
+func (t *Trainer) keptBuffers() *buffers {
+	if cache := t.cfg.Statistics.of(t); cache != nil {
+		return &cache.buffers
+	}
+	return new(buffers)
 }
 
 // recordCache is runCache if records that are read at a version stay as they are, and else nil.
@@ -236,8 +246,8 @@ func (t *Trainer) numberInSplit(s *slot, split *keptSplit, kept *keptLane) []uin
 		kept.open = make([]value, 0, len(x.rowless))
 	}
 	split.reserve(len(x.values))
-	x.ranks = grow(x.ranks, len(x.values))
-	numbers := x.ranks
+	split.ofLane = grow(split.ofLane, len(x.values))
+	numbers := split.ofLane
 	rowless := x.rowless
 	for i, v := range x.values {
 		folds := false

@@ -75,9 +75,6 @@ func (f *fieldTables) commonOf(v value) value {
 type valueSorter struct {
 	byTable [][]entry
 	keys    keySorter
-	// kept and ranks are scratch of index.sort.
-	kept  []value
-	ranks []uint32
 }
 
 // sort sorts the values, and returns the new place of each in the memory of ranks.
