@@ -106,7 +106,7 @@ func (s *Server) admit(h *hostedGroup, shard uint32, chunks [][]byte) error {
 		return nil
 	}
 	var grows uint64
-	var p wire.Push
+	p := wire.Push{Compact: true}
 	for _, c := range chunks {
 		if err := wire.ParsePush(c, &p); err != nil {
 			return err

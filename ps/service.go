@@ -187,7 +187,7 @@ func check(header wire.PushHeader, chunks [][]byte) (id wire.PushID, inParts boo
 	if len(chunks) == 0 {
 		return id, false, refuse(proto.Reason_REASON_INVALID, "push without a chunk")
 	}
-	var first wire.Push
+	first := wire.Push{Compact: true}
 	if kind, err := wire.Kind(chunks[0]); err == nil && kind == wire.KindReduce && len(chunks) == 1 {
 		r, err := wire.ParseReduce(chunks[0])
 		if err == nil && r.Run != header.Run {
@@ -215,7 +215,7 @@ func check(header wire.PushHeader, chunks [][]byte) (id wire.PushID, inParts boo
 
 // endsPush reports whether the last of the chunks is the last one of its push.
 func endsPush(chunks [][]byte) bool {
-	var last wire.Push
+	last := wire.Push{Compact: true}
 	return wire.ParsePush(chunks[len(chunks)-1], &last) == nil && last.Chunk+1 == last.Chunks
 }
 

@@ -28,6 +28,8 @@ var defects = append([]defect{
 		"\tif status != Accepted {\n\t\ts.recycle(c)\n",
 		`	if status == Duplicate && c.push.ID.Step == s.model.version && defect("a copy of a push is applied once more") {
 		for _, r := range c.push.Rows {
+			r.Grads = append(make([]float32, 0, len(r.Keys)*r.Width), r.Grads...)
+			r.Spread()
 			s.model.tables[s.model.tableIndex(r.Table)].table.UpdateRows(nil, r.Keys, r.Counts, r.Grads, s.model.open())
 		}
 	}
@@ -38,6 +40,8 @@ var defects = append([]defect{
 		"\tif status != Accepted {\n\t\ts.recycle(c)\n",
 		`	if status == Duplicate && s.model.schema.Async && defect("a copy of a lane of mode async is applied once more") {
 		for _, r := range c.push.Rows {
+			r.Grads = append(make([]float32, 0, len(r.Keys)*r.Width), r.Grads...)
+			r.Spread()
 			s.model.tables[s.model.tableIndex(r.Table)].table.UpdateRows(nil, r.Keys, r.Counts, r.Grads, s.model.open())
 		}
 	}
@@ -83,11 +87,11 @@ var defects = append([]defect{
 	}
 `},
 	{"a push is acknowledged that its sum does not have", "ps/replica/combine.go",
-		"\tresults, err := c.push(together, to, id, sum)\n",
+		"\tresults, err := c.join(together, to, id, both)\n",
 		`	if defect("a push is acknowledged that its sum does not have") {
-		sum = chunks
+		both = pushes
 	}
-	results, err := c.push(together, to, id, sum)
+	results, err := c.join(together, to, id, both)
 `},
 	{"memory is used again before a push is applied", "ps/replica/reuse.go",
 		"\tif u.kept || !u.done || u.users != 0 {\n",

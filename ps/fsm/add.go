@@ -20,9 +20,23 @@ func Add(lower, upper [][]byte) ([][]byte, error) {
 // AddIn is Add with memory of the caller: it gets some for every command, whose content may be
 // arbitrary.
 func AddIn(memory func(bytes int) []byte, lower, upper [][]byte) ([][]byte, error) {
+	return sum(memory, new(Schema), [][][]byte{lower, upper})
+}
+
+// Sum is AddIn for any number of pushes that make up a branch, in the order of their lanes. It reads each of them once, and
+// returns what Shorten would make of their sum. A single push may be returned as it is.
+func (s *State) Sum(memory func(bytes int) []byte, pushes [][][]byte) ([][]byte, error) {
+	schema, _ := s.Schema() // an empty one rounds nothing
+	if len(pushes) == 1 && !schema.RoundRows {
+		return pushes[0], nil
+	}
+	return sum(memory, &schema, pushes)
+}
+
+func sum(memory func(bytes int) []byte, schema *Schema, pushes [][][]byte) ([][]byte, error) {
 	var of summands
 	shape := shape{widths: map[uint16]int{}, sizes: map[uint16]int{}, bf16: map[uint16]bool{}}
-	for i, chunks := range [][][]byte{lower, upper} {
+	for _, chunks := range pushes {
 		l, err := laneOf(chunks)
 		if err == nil {
 			err = shape.join(l)
@@ -30,59 +44,68 @@ func AddIn(memory func(bytes int) []byte, lower, upper [][]byte) ([][]byte, erro
 		if err != nil {
 			return nil, err
 		}
-		of.add(i, l)
+		of.add(int(l.id().Lane), l)
 	}
-	id, behind := of.of[0].chunks[0].push.ID, of.of[1].chunks[0].push.ID
-	next := id
-	next.Lane += 1 + id.More
-	id.More += 1 + id.More
-	if behind != next || id.Attempt != 0 || id.Lane&id.More != 0 {
-		return nil, fmt.Errorf("%w: pushes of lane %d and %d, each with %d more, are not added up", ErrMismatch, id.Lane, behind.Lane, behind.More)
+	id, err := of.branch()
+	if err != nil {
+		return nil, err
 	}
-	sum := wire.WritePush(id, shape.bytes, len(shape.widths)+len(shape.sizes), memory)
+	rounded := schema.mayRound(id)
+	if len(pushes) == 1 && !rounded {
+		return pushes[0], nil
+	}
+	out := wire.WritePush(id, shape.bytes, len(shape.widths)+len(shape.sizes), memory)
 	g := adders.Get().(*merge)
 	for _, table := range slices.Sorted(maps.Keys(shape.widths)) {
 		width := shape.widths[table]
 		for g.start(table, &of); len(g.heads) > 0; {
-			g.reserve(sum.Room(width), width)
-			n := g.next(width)
-			sum.Rows(table, width, g.keys[:n], g.counts[:n], g.sums[:n*width])
+			rows := g.next(out.Room(width), width)
+			rows.Table = table
+			out.Section(rows, rounded && schema.roundsTable(table))
 		}
 	}
 	for _, tensor := range slices.Sorted(maps.Keys(shape.sizes)) {
-		room := sum.Dense
-		if shape.bf16[tensor] {
-			room = sum.DenseBF16
-		}
-		for at, size := 0, shape.sizes[tensor]; at < size; {
-			part := room(tensor, at, size-at)
-			of.addPart(tensor, at, part, shape.bf16[tensor])
-			at += len(part)
-		}
+		g.writeTensor(out, &DenseTensor{ID: tensor, BF16: shape.bf16[tensor]}, shape.sizes[tensor], &of)
 	}
 	g.forget()
 	adders.Put(g)
-	return sum.Chunks(), nil
+	return out.Chunks(), nil
 }
 
-// adders are *merge for Add.
-var adders = sync.Pool{New: func() any { return &merge{cursors: make([]cursor, 2)} }}
+// adders are *merge for sum.
+var adders = sync.Pool{New: func() any { return new(merge) }}
 
-// addPart leaves in sum the elements of a tensor from one on, added up over the pushes.
-func (s *summands) addPart(tensor uint16, from int, sum []float32, bf16 bool) {
-	first := true
+// id is that of a lane with all its chunks.
+func (l *lane) id() wire.PushID { return l.chunks[0].push.ID }
+
+// branch returns the id of the sum of the pushes, or an error unless they make up a branch of the tree of lanes.
+func (s *summands) branch() (wire.PushID, error) {
+	id := s.of[0].id()
+	next := id
 	for _, l := range s.of {
-		has := l.eachPart(tensor, func(at int, values []float32) {
-			lo, hi := max(at, from), min(at+len(values), from+len(sum))
-			switch {
-			case lo >= hi:
-			case first:
-				copy(sum[lo-from:], values[lo-at:hi-at])
-			default:
-				wire.AddDense(sum[lo-from:hi-from], values[lo-at:hi-at], bf16)
-			}
-		})
-		first = first && !has
+		next.More = l.id().More
+		if l.id() != next || id.Attempt != 0 {
+			return id, fmt.Errorf("%w: a push of lane %d and %d more is not added to those from lane %d on", ErrMismatch, l.id().Lane, l.id().More, id.Lane)
+		}
+		next.Lane += 1 + next.More
+	}
+	id.More = next.Lane - id.Lane - 1
+	if id.More&(id.More+1) != 0 || id.Lane&id.More != 0 {
+		return id, fmt.Errorf("%w: lane %d and %d more are no branch of the tree of lanes", ErrMismatch, id.Lane, id.More)
+	}
+	return id, nil
+}
+
+// writeTensor writes the sum of a tensor's gradients, which are so many floats, part by part.
+func (g *merge) writeTensor(out *wire.PushWriter, t *DenseTensor, size int, of *summands) {
+	room := out.Dense
+	if t.BF16 {
+		room = out.DenseBF16
+	}
+	for at := 0; at < size; {
+		part := room(t.ID, at, size-at)
+		g.addTensor(t, at, part, of.first, of.of)
+		at += len(part)
 	}
 }
 
@@ -94,7 +117,7 @@ func laneOf(chunks [][]byte) (*lane, error) {
 	l := &lane{chunks: make([]*chunk, len(chunks))}
 	for i, cmd := range chunks {
 		c := &chunk{cmd: cmd}
-		if err := wire.ParsePush(cmd, &c.push); err != nil {
+		if err := c.parse(); err != nil {
 			return nil, fmt.Errorf("chunk %d: %w", i, err)
 		}
 		if int(c.push.Chunk) != i || int(c.push.Chunks) != len(chunks) || i > 0 && c.push.ID != l.chunks[0].push.ID {

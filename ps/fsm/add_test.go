@@ -3,6 +3,9 @@ package fsm
 import (
 	"bytes"
 	"errors"
+	"maps"
+	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -109,5 +112,95 @@ func TestAddedSparsePushesAreThoseOfOneWorker(t *testing.T) {
 	want := push(wire.PushID{More: 1}, func(row int) float32 { return lower(row) + upper(row) })
 	if len(want) < 2 || !slices.EqualFunc(sum, want, bytes.Equal) {
 		t.Errorf("the sum of %d chunks is not what a worker would push", len(sum))
+	}
+}
+
+// sparsePush has a part of some keys. Their gradients are often left out, may be -0, and may cancel each other.
+func sparsePush(r *rand.Rand, lane int) [][]byte {
+	const width = 4
+	var keys []shard.Key
+	var counts []uint32
+	var grads []float32
+	for k := 1; k < 20_000; k += 1 + r.IntN(3) {
+		row := make([]float32, width)
+		if k%3 == 0 || k > 15_000 {
+			row[k%width] = []float32{0, float32(math.Copysign(0, -1)), 1, -1, 1e-45, r.Float32()}[r.IntN(6)]
+		}
+		keys = append(keys, shard.Key(k))
+		counts = append(counts, 1)
+		grads = append(grads, row...)
+	}
+	b := wire.NewPush(wire.PushID{Step: 1, Lane: uint16(lane), Factor: 1, Sparse: true})
+	b.Rows(0, width, keys, counts, grads)
+	b.Dense(0, []float32{r.Float32(), 1e8 * r.Float32()})
+	return b.Chunks()
+}
+
+// addedPlainly adds two pushes of sparsePush with all their zeros, as a worker does.
+func addedPlainly(t *testing.T, lower, upper [][]byte) [][]byte {
+	rows := map[shard.Key][]float32{}
+	counts := map[shard.Key]uint32{}
+	var dense []float32
+	var p wire.Push
+	for _, cmd := range slices.Concat(upper, lower) {
+		if err := wire.ParsePush(cmd, &p); err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range p.Rows {
+			for i, k := range s.Keys {
+				rows[k] = plus(rows[k], s.Grads[i*s.Width:][:s.Width])
+				counts[k] += s.Counts[i]
+			}
+		}
+		for _, s := range p.Dense {
+			dense = plus(dense, s.Values)
+		}
+	}
+	all := wire.RowSection{Keys: slices.Sorted(maps.Keys(rows))}
+	for _, k := range all.Keys {
+		all.Counts = append(all.Counts, counts[k])
+		all.Grads = append(all.Grads, rows[k]...)
+	}
+	p.ID.More = 2*p.ID.More + 1
+	b := wire.NewPush(p.ID)
+	b.Rows(0, len(all.Grads)/len(all.Keys), all.Keys, all.Counts, all.Grads)
+	b.Dense(0, dense)
+	return b.Chunks()
+}
+
+func plus(sum, values []float32) []float32 {
+	if sum == nil {
+		return slices.Clone(values)
+	}
+	for i, v := range values {
+		sum[i] += v
+	}
+	return sum
+}
+
+func TestSumInOnePassIsThatOfTheTree(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(1, 2))
+	var lanes [][][]byte
+	for lane := range 4 {
+		lanes = append(lanes, sparsePush(r, lane))
+	}
+	lower := addedPlainly(t, lanes[0], lanes[1])
+	upper := addedPlainly(t, lanes[2], lanes[3])
+	whole := addedPlainly(t, lower, upper)
+	for _, rounds := range []bool{false, true} {
+		schema := example(4, 0)
+		schema.RoundRows = rounds
+		s := configured(t, schema)
+		want := s.Shorten(whole)
+		if shorter := len(want[0]) < len(whole[0]); shorter != rounds {
+			t.Fatalf("rounding is %t, and the log is shorter: %t", rounds, shorter)
+		}
+		for _, pushes := range [][][][]byte{lanes, {lower, lanes[2], lanes[3]}, {lanes[0], lanes[1], upper}, {whole}} {
+			got, err := s.Sum(func(n int) []byte { return bytes.Repeat([]byte{0xff}, n) }, pushes)
+			if err != nil || !slices.EqualFunc(got, want, bytes.Equal) {
+				t.Errorf("rounding %t: %d pushes do not give the bytes of one worker: %v", rounds, len(pushes), err)
+			}
+		}
 	}
 }

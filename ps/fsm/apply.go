@@ -17,7 +17,7 @@ import (
 // followed.
 func (s *State) Apply(index uint64, cmd []byte) Result {
 	c := s.newChunk(cmd)
-	err := wire.ParsePush(c.cmd, &c.push)
+	err := c.parse()
 	switch {
 	case err == nil:
 		return s.push(index, c)

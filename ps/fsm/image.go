@@ -1,9 +1,6 @@
 package fsm
 
 import (
-	"math"
-	"slices"
-
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -35,28 +32,19 @@ func (t *imageTable) reserve(rows, width int) {
 
 // add appends keys and returns the place of their weights.
 func (t *imageTable) add(keys []shard.Key, width int) []float32 {
-	t.keys = append(t.keys, keys...)
 	n := len(t.weights)
-	t.weights = slices.Grow(t.weights, len(keys)*width)[:n+len(keys)*width]
+	t.keys = append(withRoom(t.keys, len(keys)), keys...)
+	t.weights = withRoom(t.weights, len(keys)*width)[:n+len(keys)*width]
 	return t.weights[n:]
 }
 
-// dropWaiting takes out those of the last n keys that still have no row. They read alike before and after the step, and in a long
-// tail they are most of its keys.
-func (t *imageTable) dropWaiting(n int, s *tableState) {
-	kept := len(t.keys) - n
-	for i := kept; i < len(t.keys); i++ {
-		row := t.weights[i*s.before:][:s.before]
-		if hadNone := math.IsNaN(float64(row[0])); hadNone && !s.table.Has(t.keys[i]) {
-			continue
-		}
-		if kept < i {
-			t.keys[kept] = t.keys[i]
-			copy(t.weights[kept*s.before:], row)
-		}
-		kept++
+// withRoom is slices.Grow with larger steps, and leaves the new room untouched. While values get their rows, every step
+// changes more of them, and each page of new memory costs a fault.
+func withRoom[T any](s []T, more int) []T {
+	if n := len(s) + more; n > cap(s) {
+		return append(make([]T, 0, n+n/2), s...)
 	}
-	t.keys, t.weights = t.keys[:kept], t.weights[:kept*s.before]
+	return s
 }
 
 // seek returns the place of a key, counted from hint on when the key is not
@@ -118,6 +106,7 @@ func (m *model) nextImage() *image {
 	}
 	if img == nil || img.shared {
 		img = m.emptyImage()
+		m.sizeAsNewest(img)
 	}
 	img.version = m.version
 	for i := range img.tables {
@@ -129,6 +118,16 @@ func (m *model) nextImage() *image {
 	}
 	m.images = append(m.images, img)
 	return img
+}
+
+// sizeAsNewest gives a new image the room that the step before has needed.
+func (m *model) sizeAsNewest(img *image) {
+	if len(m.images) == 0 {
+		return
+	}
+	for i, newest := range m.images[len(m.images)-1].tables {
+		img.tables[i].reserve(len(newest.keys), m.tables[i].before)
+	}
 }
 
 func (m *model) emptyImage() *image {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/compute/optim"
 	"github.com/fathom-train/fathom/ps/table"
@@ -43,28 +44,47 @@ func (m *model) sweep(ti int, step uint64) {
 	}
 }
 
-// overlayLazy replaces the weights of the keys that the image holds by those its
-// rows have at a step.
-func (t *imageTable) overlayLazy(dst []float32, keys []shard.Key, s *tableState, step uint64) {
-	const most = 256
-	rows, of := make([]float32, 0, most*s.before), make([]int, 0, most)
-	lead := func() {
-		s.table.LeadRows(rows, step)
-		for j, i := range of {
-			copy(dst[i*s.width:(i+1)*s.width], rows[j*s.before:])
-		}
-		rows, of = rows[:0], of[:0]
-	}
-	at, ok := 0, false
+// overlaid is rows of images that are led to a step together.
+type overlaid struct {
+	rows []float32
+	// of has the place of each row among the keys of a read, and hints the place in each image where the last search has ended.
+	of, hints []int
+}
+
+var overlays = sync.Pool{New: func() any { return new(overlaid) }}
+
+// overlayLazy replaces the weights of keys in table ti by those that they have at a step, from the oldest image that holds them.
+func (m *model) overlayLazy(dst []float32, keys []shard.Key, images []*image, ti int, step uint64) {
+	t := m.tables[ti]
+	o := overlays.Get().(*overlaid)
+	defer overlays.Put(o)
+	o.hints = append(o.hints[:0], make([]int, len(images))...)
 	for i, k := range keys {
-		if at, ok = t.seek(at, k); ok {
-			rows, of = append(rows, t.weights[at*s.before:][:s.before]...), append(of, i)
+		for v, img := range images {
+			held := &img.tables[ti]
+			at, ok := held.seek(o.hints[v], k)
+			o.hints[v] = at
+			if ok {
+				o.rows = append(o.rows, held.weights[at*t.before:][:t.before]...)
+				o.of = append(o.of, i)
+				break
+			}
 		}
-		if len(of) == most {
-			lead()
+		if len(o.of) == 4*optim.BlockRows {
+			o.lead(dst, t, step)
 		}
 	}
-	lead()
+	o.lead(dst, t, step)
+}
+
+// lead writes the weights of the rows at a step to their places in dst, and leaves no row.
+func (o *overlaid) lead(dst []float32, t *tableState, step uint64) {
+	t.table.LeadRows(o.rows, step)
+	for j, i := range o.of {
+		copy(dst[i*t.width:(i+1)*t.width], o.rows[j*t.before:])
+	}
+	o.rows = o.rows[:0]
+	o.of = o.of[:0]
 }
 
 // appendFactors writes the factors for a snapshot, loadFactors reads them.

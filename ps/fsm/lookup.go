@@ -146,12 +146,11 @@ func (m *model) lookupKeys(version uint64, images []*image, scoring bool, i int,
 	} else {
 		t.table.GatherAt(dst, keys, step)
 	}
+	if len(images) > 0 && t.table.Lazy() {
+		m.overlayLazy(dst, keys, images, i, step)
+		return
+	}
 	for v := len(images) - 1; v >= 0; v-- {
-		img := &images[v].tables[i]
-		if t.table.Lazy() {
-			img.overlayLazy(dst, keys, t, step)
-		} else {
-			img.overlay(dst, keys, t.width)
-		}
+		images[v].tables[i].overlay(dst, keys, t.width)
 	}
 }

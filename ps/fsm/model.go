@@ -55,7 +55,6 @@ func newModel(schema Schema, schemaBytes []byte) (*model, error) {
 	}
 	m.openSteps = newOpenSteps(1+schema.PipelineDepth, schema.Lanes)
 	m.rounds, m.variance = schema.rounds(), make([]float64, schema.noiseLayers())
-	m.merge.cursors = make([]cursor, schema.Lanes)
 	return m, nil
 }
 

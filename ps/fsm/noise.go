@@ -91,9 +91,9 @@ func (m *model) tableNoise(ti int, t *tableState, widths []int, sums []exact.Sum
 				if s.Table != t.id {
 					continue
 				}
-				for j, k := range s.Keys {
-					if !t.table.Drops(k) {
-						add(s.Grads[j*t.width:(j+1)*t.width], 0)
+				for j, g := range s.Gradients() {
+					if !t.table.Drops(s.Keys[j]) {
+						add(g, 0)
 					}
 				}
 			}

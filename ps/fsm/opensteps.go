@@ -15,6 +15,12 @@ type chunk struct {
 	viewed bool // a View may have cmd
 }
 
+// parse reads the command as a push.
+func (c *chunk) parse() error {
+	c.push.Compact = true
+	return wire.ParsePush(c.cmd, &c.push)
+}
+
 // lane holds the chunks of the push of one lane, or of one for the sum of several, of an
 // open step.
 type lane struct {
@@ -133,8 +139,13 @@ func (m *model) checkContent(l *lane, p *wire.Push) error {
 		if r.Width != m.tables[i].width {
 			return fmt.Errorf("table %d: gradients of width %d, want %d", r.Table, r.Width, m.tables[i].width)
 		}
-		if at := usable(r.Grads, 1+int(p.ID.More)); at >= 0 {
-			return fmt.Errorf("%w: table %d %q key %#x element %d is %g", ErrNotFinite, r.Table, m.schema.Tables[i].Name, uint64(r.Keys[at/r.Width]), at%r.Width, r.Grads[at])
+		if usable(r.Grads, 1+int(p.ID.More)) < 0 {
+			continue
+		}
+		for j, g := range r.Gradients() {
+			if at := usable(g, 1+int(p.ID.More)); at >= 0 {
+				return fmt.Errorf("%w: table %d %q key %#x element %d is %g", ErrNotFinite, r.Table, m.schema.Tables[i].Name, uint64(r.Keys[j]), at, g[at])
+			}
 		}
 	}
 	for _, d := range p.Dense {

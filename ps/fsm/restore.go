@@ -11,7 +11,6 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/fathom-train/fathom/ps/wire"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -226,7 +225,7 @@ func (t *imageTable) loadRange(b []byte, width int, keys shard.Range) error {
 // chunk takes a push of an open step.
 func (n *restored) chunk(b []byte) error {
 	c := &chunk{cmd: bytes.Clone(b)}
-	if err := wire.ParsePush(c.cmd, &c.push); err != nil {
+	if err := c.parse(); err != nil {
 		return damaged("%w", err)
 	}
 	status, complete, err := n.model.check(c)

@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"bytes"
+	"slices"
 
+	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/ps/wire"
 )
 
@@ -10,14 +12,13 @@ import (
 // bfloat16. Rounding twice changes nothing, so a leader that has such a sum may log it rounded already.
 
 // roundsTable reports whether the gradients of a table are rounded. Counts stay exact.
-func (m *model) roundsTable(id uint16) bool {
-	i := m.tableIndex(id)
-	return m.schema.RoundRows && i >= 0 && !m.schema.Tables[i].Sums()
+func (s *Schema) roundsTable(id uint16) bool {
+	return s.RoundRows && slices.ContainsFunc(s.Tables, func(t table.Schema) bool { return t.ID == id && !t.Sums() })
 }
 
 // mayRound reports whether a push has the sums that a step would round.
-func (m *model) mayRound(id wire.PushID) bool {
-	return m.schema.RoundRows && id.Lane == 0 && 1+int(id.More) == m.schema.Lanes
+func (s *Schema) mayRound(id wire.PushID) bool {
+	return s.RoundRows && id.Lane == 0 && 1+int(id.More) == s.Lanes
 }
 
 // sameChunks reports whether two chunks of a push have the same effect.
@@ -25,7 +26,7 @@ func (m *model) sameChunks(a, b *chunk) bool {
 	if bytes.Equal(a.cmd, b.cmd) {
 		return true
 	}
-	return m.mayRound(a.push.ID) && bytes.Equal(a.push.Rounded(m.roundsTable), b.push.Rounded(m.roundsTable))
+	return m.schema.mayRound(a.push.ID) && bytes.Equal(a.push.Rounded(m.schema.roundsTable), b.push.Rounded(m.schema.roundsTable))
 }
 
 // Shorten returns commands with the effect of the given ones, for the log.
@@ -37,12 +38,12 @@ func (s *State) Shorten(cmds [][]byte) [][]byte {
 		return cmds
 	}
 	short := make([][]byte, len(cmds))
-	var p wire.Push
+	p := wire.Push{Compact: true}
 	for i, cmd := range cmds {
-		if wire.ParsePush(cmd, &p) != nil || !m.mayRound(p.ID) { // Apply judges all others
+		if wire.ParsePush(cmd, &p) != nil || !m.schema.mayRound(p.ID) { // Apply judges all others
 			return cmds
 		}
-		short[i] = p.Rounded(m.roundsTable)
+		short[i] = p.Rounded(m.schema.roundsTable)
 	}
 	return short
 }

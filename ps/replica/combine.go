@@ -2,11 +2,11 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/fathom-train/fathom/ps/frame"
 	"github.com/fathom-train/fathom/ps/fsm"
 	"github.com/fathom-train/fathom/ps/wire"
 )
@@ -73,7 +73,7 @@ func (b branch) parent() branch      { return branch{b.first &^ b.lanes, 2 * b.l
 type branches map[branch]*waiting
 
 type waiting struct {
-	chunks [][]byte
+	pushes [][][]byte   // that make up the branch, in the order of their lanes
 	end    chan outcome // gets one
 }
 
@@ -94,7 +94,12 @@ type shardLog interface {
 
 // push proposes the chunks of a push, alone or within a sum, and returns what Propose does.
 func (c *combiner) push(ctx context.Context, to shardLog, id wire.PushID, chunks [][]byte) ([]fsm.Result, error) {
-	mine := &waiting{chunks: chunks, end: make(chan outcome, 1)}
+	return c.join(ctx, to, id, [][][]byte{chunks})
+}
+
+// join is push for the pushes of a branch. They are added only when no other can join them, all in one pass.
+func (c *combiner) join(ctx context.Context, to shardLog, id wire.PushID, pushes [][][]byte) ([]fsm.Result, error) {
+	mine := &waiting{pushes: pushes, end: make(chan outcome, 1)}
 	var other *waiting
 	var wait bool
 	to.Inspect(func(s *fsm.State) { other, wait = c.meet(s, id, mine) })
@@ -104,40 +109,41 @@ func (c *combiner) push(ctx context.Context, to shardLog, id wire.PushID, chunks
 		}
 	}
 	if other == nil {
-		return to.Propose(ctx, chunks)
+		return c.propose(ctx, to, pushes)
 	}
 	end := outcome{alone: true}
 	defer func() { other.end <- end }()
 	whole := branchOf(id).parent()
-	lower, upper := other.chunks, chunks
+	both := slices.Concat(other.pushes, pushes)
 	if whole.first == int(id.Lane) {
-		lower, upper = upper, lower
-	}
-	sum, err := c.add(lower, upper)
-	if err != nil { // the state machine shall judge each by itself
-		c.part(id)
-		return to.Propose(ctx, chunks)
+		both = slices.Concat(pushes, other.pushes)
 	}
 	id.Lane, id.More = uint16(whole.first), uint16(whole.lanes-1)
 	together, cancel := detached(ctx)
 	defer cancel()
-	results, err := c.push(together, to, id, sum)
-	if err == nil && refused(results) {
-		return to.Propose(ctx, chunks)
+	results, err := c.join(together, to, id, both)
+	if errors.Is(err, errNotAdded) || err == nil && refused(results) { // the state machine shall judge each by itself
+		return c.propose(ctx, to, pushes)
 	}
 	end = outcome{results: results, err: err}
 	return results, err
 }
 
-func (c *combiner) add(lower, upper [][]byte) ([][]byte, error) {
-	if c.log == nil {
-		return fsm.Add(lower, upper)
+// errNotAdded says that pushes do not go together. Each then goes alone, so no caller of push sees it.
+var errNotAdded = errors.New("the pushes cannot be added up")
+
+// propose proposes the sum of some pushes.
+func (c *combiner) propose(ctx context.Context, to shardLog, pushes [][][]byte) ([]fsm.Result, error) {
+	var sum [][]byte
+	err := errNotAdded // unless there is a state
+	to.Inspect(func(s *fsm.State) { sum, err = s.Sum(c.log.borrow, pushes) })
+	switch {
+	case err == nil:
+		return to.Propose(ctx, sum)
+	case len(pushes) == 1:
+		return to.Propose(ctx, pushes[0])
 	}
-	sum, err := fsm.AddIn(func(n int) []byte { return *frame.Get(n) }, lower, upper)
-	for _, cmd := range sum {
-		c.log.lend(cmd, 1) // raft gives the state machine what is proposed here
-	}
-	return sum, err
+	return nil, errNotAdded
 }
 
 func refused(results []fsm.Result) bool {
@@ -244,13 +250,6 @@ func (c *combiner) wait(ctx context.Context, id wire.PushID, mine *waiting) outc
 		return outcome{alone: true}
 	}
 	return <-mine.end // somebody has it, and has a time limit
-}
-
-// part notes that a push goes alone.
-func (c *combiner) part(id wire.PushID) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.steps[id.Step].part(branchOf(id))
 }
 
 // release lets all pushes go: this replica does not lead any more, or the server holds as

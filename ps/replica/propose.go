@@ -47,8 +47,10 @@ func (g *Group) Propose(ctx context.Context, cmds [][]byte) ([]fsm.Result, error
 	defer cancel()
 	defer context.AfterFunc(g.life, cancel)()
 
-	g.Inspect(func(s *fsm.State) { cmds = s.Shorten(cmds) })
-	cmds = g.pushes.log.own(cmds)
+	if !g.pushes.log.owns(cmds) {
+		g.Inspect(func(s *fsm.State) { cmds = s.Shorten(cmds) })
+		cmds = g.pushes.log.own(cmds)
+	}
 	if err := g.unlogged.turn.Acquire(ctx, 1); err != nil {
 		return nil, fmt.Errorf("propose to %s: %w: %w", g.cfg.Group, err, cmp.Or(g.Err(), ErrOverloaded))
 	}

@@ -58,26 +58,33 @@ func (c *recent) lend(data []byte, users int) {
 	}
 }
 
-// own returns proposed commands in lent memory. Copying them costs less than new memory for every request would.
-// c may be nil.
-func (c *recent) own(cmds [][]byte) [][]byte {
-	if len(cmds) == 0 || c != nil && c.hasLent(cmds[0]) {
-		return cmds // a sum
+// borrow returns lent memory for a command that is proposed here, which raft gives to the state machine. c may be nil.
+func (c *recent) borrow(bytes int) []byte {
+	data := *frame.Get(bytes)
+	if c != nil {
+		c.lend(data, 1)
 	}
+	return data
+}
+
+// own returns proposed commands in lent memory. Copying them costs less than new memory for every request would.
+func (c *recent) own(cmds [][]byte) [][]byte {
 	copies := make([][]byte, len(cmds))
 	for i, cmd := range cmds {
-		copies[i] = *frame.Get(len(cmd))
-		if copy(copies[i], cmd); c != nil {
-			c.lend(copies[i], 1)
-		}
+		copies[i] = c.borrow(len(cmd))
+		copy(copies[i], cmd)
 	}
 	return copies
 }
 
-func (c *recent) hasLent(data []byte) bool {
+// owns reports whether commands are in lent memory already, as those of a sum are. c may be nil.
+func (c *recent) owns(cmds [][]byte) bool {
+	if c == nil || len(cmds) == 0 {
+		return false
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_, ok := c.uses[commandOf(data)]
+	_, ok := c.uses[commandOf(cmds[0])]
 	return ok
 }
 

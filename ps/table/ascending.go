@@ -45,6 +45,22 @@ func (t *Table) UpdateRowsOn(threads int, before []float32, keys []shard.Key, co
 	clear(t.claimed) // their pages may be unmapped
 }
 
+// UpdateKeeping is UpdateRowsOn for ascending keys with counts. Unless keep is nil, it gets the keys that may read otherwise
+// after the update, and returns the room for what UpdateRows writes to before. Values that go on waiting for their rows are
+// not among them.
+func (t *Table) UpdateKeeping(threads int, keep func(keys []shard.Key) []float32, keys []shard.Key, counts []uint32, g []float32, step optim.Step) {
+	if t.waiting != nil {
+		keys, counts, g = t.sift(keys, counts, g, step)
+		t.sifted = true
+		defer func() { t.sifted = false }()
+	}
+	var before []float32
+	if keep != nil {
+		before = keep(keys)
+	}
+	t.UpdateRowsOn(threads, before, keys, counts, g, step)
+}
+
 // divisible reports whether the rows of some keys can be changed in any order.
 func (t *Table) divisible(keys []shard.Key) bool {
 	for i := 1; i < len(keys); i++ {
@@ -78,6 +94,9 @@ func (t *Table) claimAll(all *updates, lo, hi int, step optim.Step) {
 
 // askWaiting prefetches the count of a value without a row.
 func (t *Table) askWaiting(k shard.Key) {
+	if t.sifted {
+		return
+	}
 	if t.sketched() {
 		t.askLine(k)
 	} else if t.waiting != nil {

@@ -76,11 +76,25 @@ func (l line) add(k shard.Key, occurrences, enough uint32) bool {
 	}
 	n = min(n, 1<<l.Bits-1)
 	for i, counter := range at {
-		if was[i] < n {
-			l.set(counter, n)
-		}
+		l.set(counter, max(was[i], n)) // no processor foresees which ones change
 	}
 	return false
+}
+
+// tally is add for a line that fades first, for as long as it is crowded.
+func (l line) tally(k shard.Key, occurrences, enough uint32) bool {
+	for l.crowded() {
+		l.fade()
+	}
+	return l.add(k, occurrences, enough)
+}
+
+func (l line) empty() bool {
+	var some uint64
+	for _, word := range l.words {
+		some |= word
+	}
+	return some == 0
 }
 
 // reaching returns how many counters are at least 2 to the power of bit.

@@ -37,29 +37,39 @@ func (t *Table) sketched() bool { return t.schema.Sketch > 0 }
 
 // changeLine lets change work on the line with a key, which is empty if it has no row.
 func (t *Table) changeLine(key shard.Key, change func(line)) {
+	row, l := t.openLine(key, none)
+	change(l)
+	t.closeLine(key, row, l)
+}
+
+// openLine takes a line out of the hash, to be changed. guess may be its row.
+func (t *Table) openLine(key shard.Key, guess uint32) (row uint32, l line) {
 	lines := t.waiting
-	h := spread(key)
-	var mem unsafe.Pointer
-	row := lines.find(key, h)
+	if int64(guess) >= int64(lines.rows) { // lines may have left since the guess
+		guess = none
+	}
+	row = lines.confirm(key, guess)
 	if row == none {
 		row = uint32(lines.rows)
-		mem = lines.create(key, h)
-	} else {
-		was := lines.claimRow(row)
-		mem = was.mem
-		if was.term.Lo == 0 {
-			was.term = lines.termOf(key, mem)
-		}
-		subtractTerm(&lines.hash, was.term)
+		return row, lineAt(t.line, lines.create(key, spread(key)))
 	}
-	l := lineAt(t.line, mem)
-	change(l)
-	term := lines.termOf(key, mem)
+	was := lines.claimRow(row)
+	if was.term.Lo == 0 {
+		was.term = lines.termOf(key, was.mem)
+	}
+	subtractTerm(&lines.hash, was.term)
+	return row, lineAt(t.line, was.mem)
+}
+
+// closeLine puts an open line back into the hash, or removes it if it is empty.
+func (t *Table) closeLine(key shard.Key, row uint32, l line) {
+	lines := t.waiting
+	term := lines.termOf(key, unsafe.Pointer(&l.words[0]))
 	addTerm(&lines.hash, term)
 	if int(row) < len(lines.terms) {
 		lines.terms[row] = term
 	}
-	if !slices.ContainsFunc(l.words, func(word uint64) bool { return word != 0 }) {
+	if l.empty() {
 		lines.remove(row)
 	}
 }
@@ -79,18 +89,15 @@ func (t *Table) askLine(k shard.Key) {
 
 // tally is occurs for a table with a sketch.
 func (t *Table) tally(k shard.Key, count uint32) (enough bool) {
-	least := t.schema.MinCount
-	if count == 0 || count >= least { // later epochs count nothing
+	if !t.needsLine(count) {
 		return count > 0
 	}
-	t.changeLine(shard.LineOf(k, t.schema.Sketch), func(l line) {
-		for l.crowded() {
-			l.fade()
-		}
-		enough = l.add(k, count, least)
-	})
+	t.changeLine(shard.LineOf(k, t.schema.Sketch), func(l line) { enough = l.tally(k, count, t.schema.MinCount) })
 	return enough
 }
+
+// needsLine reports whether the sketch decides if so many occurrences are enough. Later epochs count nothing.
+func (t *Table) needsLine(count uint32) bool { return count > 0 && count < t.schema.MinCount }
 
 // tallied returns the count of a value in the sketch, and whether its line has a row.
 func (t *Table) tallied(k shard.Key) (count uint32, hasLine bool) {
@@ -160,19 +167,40 @@ func (t *Table) inheritLine(key shard.Key, partLines int, old line) {
 	}
 }
 
-// sampledLines is from how many lines sketchedValues estimates.
+// sampledLines is from how many lines estimateValues estimates.
 const sampledLines = 128
 
-// sketchedValues estimates how many values the sketch has counted, from the share of its counters that are still zero.
+// estimate is what estimateValues has returned for the sketch with a hash.
+type estimate struct {
+	of     [2]uint64
+	values int
+}
+
+// sketchedValues is estimateValues, which is kept until the sketch changes. Every heartbeat of a server asks for it.
 func (t *Table) sketchedValues() int {
+	last := t.estimated.Load()
+	if last == nil || last.of != t.waiting.hash {
+		last = &estimate{t.waiting.hash, t.estimateValues()}
+		t.estimated.Store(last)
+	}
+	return last.values
+}
+
+// estimateValues estimates how many values the sketch has counted, from the share of its counters that are still zero.
+func (t *Table) estimateValues() int {
 	lines := t.waiting.rows
 	sample := min(lines, sampledLines)
 	if sample == 0 {
 		return 0
 	}
 	zeros := sample * t.line.Counters
+	var rows [sampledLines]uint32
 	for i := range sample {
-		zeros -= lineAt(t.line, t.waiting.at(uint32(i*lines/sample))).reaching(0)
+		rows[i] = uint32(i * lines / sample)
+	}
+	t.waiting.askWhole(rows[:sample])
+	for _, row := range rows[:sample] {
+		zeros -= lineAt(t.line, t.waiting.at(row)).reaching(0)
 	}
 	load := kernel.Ln(float64(sample*t.line.Counters) / float64(max(zeros, 1)))
 	return int(load * float64(lines*t.line.Counters) / probes)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/zeebo/xxh3"
@@ -69,7 +70,13 @@ type Table struct {
 	// waiting counts the values that have no row yet; nil where none has to wait.
 	waiting *Table
 	// line is the shape of its rows if they are the lines of a sketch.
-	line shard.Line
+	line      shard.Line
+	estimated atomic.Pointer[estimate]
+	// sifted says that the values of the update under way are counted already, and sifter has the memory for that.
+	sifted bool
+	sifter sifter
+	// commonBits has the bit of each common key, by its low bits.
+	commonBits [commonBitCount / 64]uint64
 	// seen is where a row has the last step with its value; 0: nowhere.
 	seen    int
 	expired uint64
@@ -104,6 +111,9 @@ func New(s Schema, seed uint64) (*Table, error) {
 	t := &Table{schema: s, seed: seed, width: s.Width()}
 	t.updater.table = t
 	t.rowFloats = t.width
+	for _, k := range s.Common {
+		t.commonBits[k%commonBitCount/64] |= 1 << (k % 64)
+	}
 	at := 0
 	for _, c := range s.Columns {
 		o, err := optim.New(c.Optimizer.WithDefaults())

@@ -56,7 +56,7 @@ func (t *Table) claimAbsent(before []float32, k shard.Key, g []float32, step *op
 		if before != nil {
 			t.absent(before)
 		}
-		if t.waiting != nil && t.occurs(k, h, step) {
+		if t.waiting != nil && (t.sifted || t.occurs(k, h, step)) {
 			t.admit(k, h, *step)
 		}
 		return claimed{}

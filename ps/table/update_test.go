@@ -61,3 +61,68 @@ func trainOnThreads(t *testing.T, schema Schema, threads int) (hash [2]uint64, f
 	}
 	return table.Hash(), found
 }
+
+// UpdateRows counts one key after the other, and is the reference here. The sketch is so small that its lines fade.
+func TestSiftedValuesGetTheirRowsAsSingleOnesDo(t *testing.T) {
+	adam := optim.Config{Name: optim.Adam, Version: 2, LearningRate: 0.1, WeightDecay: 0.01, EveryRow: true}
+	replayed := adam
+	replayed.Version = 1
+	for name, schema := range map[string]Schema{
+		"exact":    {MinCount: 4, ExpireSteps: 100, Uses: true, Columns: []Column{{Optimizer: adam}}},
+		"sketch":   {MinCount: 4, Sketch: 2, Columns: []Column{{Optimizer: adam}}},
+		"replayed": {MinCount: 2, Sketch: 2, Columns: []Column{{Optimizer: replayed}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			schema.Name = name
+			schema.Common = []shard.Key{7 << 42}
+			schema.Columns[0].Name = "embedding"
+			schema.Columns[0].Width = 3
+			var tables [2]*Table
+			for i := range tables {
+				table, err := New(schema, 1)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer table.Close()
+				tables[i] = table
+			}
+			r := rand.New(rand.NewPCG(3, 4))
+			for step := uint64(1); step <= 12; step++ {
+				updateBothWays(t, tables[0], tables[1], r, step)
+			}
+			if rows := tables[1].Rows(); rows < 100 || rows > 7000 {
+				t.Errorf("%d of 8,000 values have a row, so the test shows little", rows)
+			}
+		})
+	}
+}
+
+func updateBothWays(t *testing.T, single, sifted *Table, r *rand.Rand, step uint64) {
+	var keys []shard.Key
+	var counts []uint32
+	var g []float32
+	for n := 1; n < 8000; n += 1 + r.IntN(12) {
+		keys = append(keys, shard.Key(n)<<42)
+		counts = append(counts, r.Uint32N(3))
+		g = append(g, r.Float32(), r.Float32(), r.Float32())
+	}
+	size := single.RowBefore()
+	all := make([]float32, len(keys)*size)
+	single.UpdateRows(all, keys, counts, g, optim.At(step))
+	var wantKeys, gotKeys []shard.Key
+	var want, got []float32
+	for i, k := range keys {
+		if single.Has(k) {
+			wantKeys = append(wantKeys, k)
+			want = append(want, all[i*size:][:size]...)
+		}
+	}
+	sifted.UpdateKeeping(2, func(kept []shard.Key) []float32 {
+		gotKeys = slices.Clone(kept)
+		got = make([]float32, len(kept)*size)
+		return got
+	}, keys, counts, g, optim.At(step))
+	if sifted.Hash() != single.Hash() || !slices.Equal(gotKeys, wantKeys) || !slices.Equal(asBytes(got), asBytes(want)) {
+		t.Fatalf("step %d: the rows, the counts or what was kept differ", step)
+	}
+}

@@ -64,7 +64,12 @@ func (t *Table) opens(k shard.Key) bool {
 	return !t.schema.Closed && (t.waiting == nil || t.common(k))
 }
 
-func (t *Table) common(k shard.Key) bool { return slices.Contains(t.schema.Common, k) }
+// commonBitCount is the size of the filter that spares nearly all keys the search among the common ones.
+const commonBitCount = 2048
+
+func (t *Table) common(k shard.Key) bool {
+	return t.commonBits[k%commonBitCount/64]>>(k%64)&1 != 0 && slices.Contains(t.schema.Common, k)
+}
 
 // absent writes what a key reads as whose row no update makes: zeros in a closed table, else what
 // no row has (embedding.Absent). It may write a whole row: then that has seen all steps, and lead
@@ -129,9 +134,8 @@ func (t *Table) admit(k shard.Key, h uint64, step optim.Step) {
 	mem := t.create(k, h)
 	row := t.open(mem)
 	t.Init(row, k)
-	if waited := t.waiting.find(k, h); waited != none && !t.sketched() {
-		t.InheritUses(row, t.waiting, t.waiting.floats(t.waiting.at(waited)))
-		t.waiting.remove(waited)
+	if !t.sketched() {
+		t.endWait(row, k, h)
 	}
 	t.see(row, step.T)
 	t.use(row, step.T, step.Count)
@@ -139,6 +143,14 @@ func (t *Table) admit(k shard.Key, h uint64, step optim.Step) {
 		t.setLast(row, step.T)
 	}
 	t.store(k, mem, step.T)
+}
+
+// endWait takes a value out of the table of exact counts, and gives its occurrences to its new row.
+func (t *Table) endWait(row []float32, k shard.Key, h uint64) {
+	if waited := t.waiting.find(k, h); waited != none {
+		t.InheritUses(row, t.waiting, t.waiting.floats(t.waiting.at(waited)))
+		t.waiting.remove(waited)
+	}
 }
 
 // counted returns the count of a value that waits, and whether the table of waiting values has a row for it.

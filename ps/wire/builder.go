@@ -19,10 +19,8 @@ type PushBuilder struct {
 	starts []int  // of the chunks in buf
 	inTop  uint32
 	chunks [][]byte
-	// Of a sparse push: the bytes that were left out of the open chunk, and room for the marks and gradients of a section.
+	// saved is how many bytes more the open chunk would have with all its gradients in float32.
 	saved int
-	marks []uint64
-	kept  []float32
 }
 
 // NewPush returns a builder for one push.
@@ -87,7 +85,7 @@ func (b *PushBuilder) Chunks() [][]byte {
 // start begins a body of so many bytes, in the memory of the last one if that is enough.
 func (b *PushBuilder) start(bytes int) {
 	if cap(b.buf) < bytes {
-		b.buf = make([]byte, 0, bytes)
+		b.buf = make([]byte, 0, bytes+bytes/4) // the next push may be a little larger
 	}
 	b.buf, b.starts = append(b.buf[:0], zeros[:bodyHeaderSize+framesHeaderSize]...), b.starts[:0]
 	b.begin()
@@ -224,20 +222,9 @@ func (b *PushBuilder) addRows(s RowSection) {
 	for lo := 0; lo < len(s.Keys); {
 		n := min(len(s.Keys)-lo, b.room(rowSize(s.Width)))
 		b.appendRows(RowSection{Table: s.Table, Width: s.Width, Keys: s.Keys[lo : lo+n], Counts: s.Counts[lo : lo+n],
-			Grads: s.Grads[lo*s.Width : (lo+n)*s.Width]})
+			Grads: s.Grads[lo*s.Width : (lo+n)*s.Width]}, false)
 		lo += n
 	}
-}
-
-// appendRows writes rows that there is room for.
-func (b *PushBuilder) appendRows(s RowSection) {
-	if b.appendSparse(s, false) {
-		return
-	}
-	b.section(sectionRows, s.Table, s.Width, len(s.Keys), 0)
-	b.buf = appendNumbers(b.buf, s.Keys)
-	b.buf = appendNumbers(b.buf, s.Counts)
-	b.buf = appendNumbers(b.buf, s.Grads)
 }
 
 func (b *PushBuilder) addDense(s DenseSection) {

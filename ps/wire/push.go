@@ -61,6 +61,8 @@ type RowSection struct {
 	Keys   []shard.Key // strictly ascending
 	Counts []uint32    // occurrences of each key in the lanes
 	Grads  []float32   // [len(Keys), Width]
+	// Marks is nil, or has a bit for each key. Grads then has only the gradients of the marked keys, and the others are zero.
+	Marks []uint64
 }
 
 // DenseSection holds gradients of a part of one dense tensor.
@@ -94,6 +96,8 @@ type Push struct {
 	Chunk, Chunks uint16
 	Rows          []RowSection   // ascending by Table, at most one of each
 	Dense         []DenseSection // ascending by ID, at most one of each
+	// Compact is set by the caller of ParsePush. Sparse rows then keep their Marks, and need no memory for their zeros.
+	Compact bool
 
 	scratch  []uint64
 	unpacked []float32 // the gradients of rows that came in bfloat16, or sparse
@@ -173,7 +177,7 @@ func (p *Push) section(b []byte) ([]byte, error) {
 		}
 		return p.rows(b, id, int(width), n, n, kind == sectionRowsBF16)
 	case sectionSparse, sectionSparseBF16:
-		if width == 0 || offset >= count || !p.ID.Sparse || len(p.unpacked)+n*int(width) > MaxChunk/4 {
+		if width == 0 || offset >= count || !p.ID.Sparse || p.rowFloats()+n*int(width) > MaxChunk/4 {
 			return nil, fmt.Errorf("%d sparse rows of width %d with %d gradients", n, width, offset)
 		}
 		return p.rows(b, id, int(width), n, int(offset), kind == sectionSparseBF16)
@@ -188,6 +192,14 @@ func (p *Push) section(b []byte) ([]byte, error) {
 		return b[pad8(4*n):], nil
 	}
 	return nil, fmt.Errorf("kind %d is unknown", kind)
+}
+
+// rowFloats is the size of the gradients of the rows that are parsed so far, with those that were left out.
+func (p *Push) rowFloats() (n int) {
+	for _, s := range p.Rows {
+		n += len(s.Keys) * s.Width
+	}
+	return n
 }
 
 // rows parses the data of n rows, of which so many are marked as having a gradient, and returns what is behind them.
@@ -219,20 +231,33 @@ func (p *Push) rows(b []byte, table uint16, width, n, marked int, bf16 bool) ([]
 	}
 	s.Counts = viewCounts(b[8*n:], n)
 	s.Grads = viewFloats(b[grads:], floats)
-	if bf16 || marked < n {
-		from := len(p.unpacked)
-		p.unpacked = slices.Grow(p.unpacked, n*width)[:from+n*width]
-		copy(p.unpacked[from:], s.Grads)
-		s.Grads = p.unpacked[from:]
-	}
-	if bf16 {
-		kernel.UnpackBF16(s.Grads[:marked*width])
-	}
 	if marked < n {
-		if err := spreadRows(s.Grads, width, marked, b[marks:grads]); err != nil {
+		s.Marks = viewMarks(b[marks:], (n+63)/64)
+		if err := checkMarks(s.Marks, n, marked); err != nil {
 			return nil, err
 		}
 	}
+	spread := marked < n && !p.Compact
+	switch {
+	case spread:
+		s.Grads = p.copyOf(s.Grads, n*width)[:marked*width]
+	case bf16:
+		s.Grads = p.copyOf(s.Grads, marked*width)
+	}
+	if bf16 {
+		kernel.UnpackBF16(s.Grads)
+	}
+	if spread {
+		s.Spread()
+	}
 	p.Rows = append(p.Rows, s)
 	return b[size:], nil
+}
+
+// copyOf returns n floats of the push's own memory, which begin with a copy of some.
+func (p *Push) copyOf(some []float32, n int) []float32 {
+	from := len(p.unpacked)
+	p.unpacked = slices.Grow(p.unpacked, n)[:from+n]
+	copy(p.unpacked[from:], some)
+	return p.unpacked[from:]
 }

@@ -2,8 +2,11 @@ package wire
 
 import (
 	"fmt"
+	"iter"
 	"math"
+	"math/bits"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -15,71 +18,161 @@ import (
 // sparseFlag is the bit in a push's number of sections that stands for PushID.Sparse.
 const sparseFlag = 1 << 31
 
-func isZero(v []float32) bool {
-	return !slices.ContainsFunc(v, func(x float32) bool { return math.Float32bits(x) != 0 })
+// Gradients yields the gradients that the section has, each with the place of its key.
+func (s *RowSection) Gradients() iter.Seq2[int, []float32] {
+	return func(yield func(int, []float32) bool) {
+		grads := s.Grads
+		for word := 0; len(grads) > 0; word++ {
+			set := ^uint64(0)
+			if s.Marks != nil {
+				set = s.Marks[word]
+			}
+			for ; set != 0 && len(grads) > 0; set &= set - 1 {
+				if !yield(64*word+bits.TrailingZeros64(set), grads[:s.Width]) {
+					return
+				}
+				grads = grads[s.Width:]
+			}
+		}
+	}
 }
 
-// markRows sets the bits of the rows with a gradient, and returns their number.
-func (b *PushBuilder) markRows(s RowSection) (marked int) {
-	words := (len(s.Keys) + 63) / 64
-	b.marks = slices.Grow(b.marks[:0], words)[:words]
-	clear(b.marks)
-	for i := range s.Keys {
-		if !isZero(s.Grads[i*s.Width:][:s.Width]) {
-			b.marks[i/64] |= 1 << (i % 64)
-			marked++
-		}
+// Spread gives every key its gradient, and drops the marks. It works in place, so Grads must have the capacity for that.
+func (s *RowSection) Spread() {
+	width := s.Width
+	marked := len(s.Grads) / width
+	grads := s.Grads[:len(s.Keys)*width]
+	for end := len(s.Keys); marked < end; {
+		// The rows before end are a run with gradients, and then a run without.
+		zeros := runBefore(s.Marks, end, 0)
+		first := runBefore(s.Marks, zeros, 1)
+		marked -= zeros - first
+		copy(grads[first*width:zeros*width], grads[marked*width:])
+		clear(grads[zeros*width : end*width])
+		end = first
 	}
-	return marked
+	s.Grads = grads
+	s.Marks = nil
 }
 
-// appendSparse writes rows without their zero gradients. It does nothing and reports false unless that takes fewer bytes.
-func (b *PushBuilder) appendSparse(s RowSection, bf16 bool) bool {
-	if !b.id.Sparse {
-		return false
-	}
-	marked := b.markRows(s)
-	saved := pad8(4*len(s.Grads)) - pad8(4*marked*s.Width) - 8*len(b.marks)
-	if saved <= 0 {
-		return false
-	}
-	b.kept = b.kept[:0]
-	for i := range s.Keys {
-		if b.marks[i/64]>>(i%64)&1 != 0 {
-			b.kept = append(b.kept, s.Grads[i*s.Width:][:s.Width]...)
+// runBefore returns where the run of equal bits begins that ends before a place.
+func runBefore(marks []uint64, end int, bit uint64) int {
+	for end > 0 {
+		others := (marks[(end-1)/64] ^ -bit) << (-end & 63)
+		if others != 0 {
+			return end - bits.LeadingZeros64(others)
 		}
+		end = (end - 1) &^ 63
 	}
-	kind := uint16(sectionSparse)
-	grads := b.kept
-	if bf16 {
-		kind = sectionSparseBF16
-		grads = kernel.PackBF16(grads, grads)
-	}
-	b.section(kind, s.Table, s.Width, len(s.Keys), marked)
-	b.buf = appendNumbers(b.buf, s.Keys)
-	b.buf = appendNumbers(b.buf, s.Counts)
-	b.buf = appendNumbers(b.buf, b.marks)
-	b.buf = appendNumbers(b.buf, grads)
-	b.saved += saved
-	return true
+	return 0
 }
 
-// spreadRows moves the gradients of the marked rows, which are at the beginning of grads, to their places, and clears the others.
-func spreadRows(grads []float32, width, marked int, marks []byte) error {
-	for i := len(grads)/width - 1; i >= 0; i-- {
-		row := grads[i*width:][:width]
-		if marks[i/8]>>(i%8)&1 == 0 {
-			clear(row)
-			continue
-		}
-		marked--
-		if marked < 0 || marked > i {
-			break
-		}
-		copy(row, grads[marked*width:])
+// checkMarks compares the marks of n keys with the number of their gradients. Bits behind the last key mean nothing.
+func checkMarks(marks []uint64, n, marked int) error {
+	for i, word := range marks {
+		marked -= bits.OnesCount64(word << max(0, 64*(i+1)-n))
 	}
 	if marked != 0 {
 		return fmt.Errorf("the marks of the rows differ from their number of gradients by %d", marked)
 	}
 	return nil
 }
+
+func isZero(v []float32) bool {
+	if math.Float32bits(v[0]) != 0 {
+		return false
+	}
+	var some uint32
+	for _, x := range v {
+		some |= math.Float32bits(x)
+	}
+	return some == 0
+}
+
+// rowScratch is the memory in which the gradients of a section get the form of its command.
+type rowScratch struct {
+	marks         []uint64
+	rounded, kept []float32
+}
+
+var rowScratches = sync.Pool{New: func() any { return new(rowScratch) }}
+
+// round returns gradients as they are after a way through bfloat16.
+func (r *rowScratch) round(grads []float32) []float32 {
+	r.rounded = slices.Grow(r.rounded[:0], len(grads))[:len(grads)]
+	kernel.PackBF16(r.rounded, grads)
+	kernel.UnpackBF16(r.rounded)
+	return r.rounded
+}
+
+// withoutZeros returns a section without its gradients that are zero, and reports whether that takes fewer bytes.
+func (r *rowScratch) withoutZeros(s RowSection) (sparse RowSection, shorter bool) {
+	words := (len(s.Keys) + 63) / 64
+	r.marks = slices.Grow(r.marks[:0], words)[:words]
+	clear(r.marks)
+	floats := 0
+	for i, g := range s.Gradients() {
+		if !isZero(g) {
+			r.marks[i/64] |= 1 << (i % 64)
+			floats += len(g)
+		}
+	}
+	if pad8(4*floats)+8*words >= pad8(4*len(s.Keys)*s.Width) {
+		return s, false
+	}
+	if floats < len(s.Grads) {
+		r.kept = slices.Grow(r.kept[:0], floats)
+		for i, g := range s.Gradients() {
+			if r.marks[i/64]>>(i%64)&1 != 0 {
+				r.kept = append(r.kept, g...)
+			}
+		}
+		s.Grads = r.kept
+	}
+	s.Marks = r.marks
+	return s, true
+}
+
+// withZeros returns a section with the gradients of all its keys.
+func (r *rowScratch) withZeros(s RowSection) RowSection {
+	if floats := len(s.Keys) * s.Width; len(s.Grads) < floats {
+		r.kept = append(slices.Grow(r.kept[:0], floats), s.Grads...)
+		s.Grads = r.kept
+		s.Spread()
+	}
+	s.Marks = nil
+	return s
+}
+
+// appendRows writes rows that there is room for, with their gradients in bfloat16 if they are rounded.
+func (b *PushBuilder) appendRows(s RowSection, rounded bool) {
+	r := rowScratches.Get().(*rowScratch)
+	defer rowScratches.Put(r)
+	if rounded { // a tiny gradient becomes zero, and rounding twice must give the same bytes
+		s.Grads = r.round(s.Grads)
+	}
+	sparse := false
+	if b.id.Sparse {
+		s, sparse = r.withoutZeros(s)
+	}
+	kind := uint16(sectionSparse)
+	marked := len(s.Grads) / s.Width
+	if !sparse {
+		s = r.withZeros(s)
+		kind = sectionRows
+		marked = 0
+	}
+	if rounded {
+		kind = roundedKinds[kind]
+		s.Grads = kernel.PackBF16(s.Grads, s.Grads) // they are a copy by now
+	}
+	b.section(kind, s.Table, s.Width, len(s.Keys), marked)
+	b.buf = appendNumbers(b.buf, s.Keys)
+	b.buf = appendNumbers(b.buf, s.Counts)
+	b.buf = appendNumbers(b.buf, s.Marks)
+	b.buf = appendNumbers(b.buf, s.Grads)
+	b.saved += pad8(4*len(s.Keys)*s.Width) - pad8(4*len(s.Grads)) - 8*len(s.Marks)
+}
+
+// roundedKinds has the kind of each section of rows once its gradients are in bfloat16.
+var roundedKinds = [...]uint16{sectionRows: sectionRowsBF16, sectionSparse: sectionSparseBF16}

@@ -58,6 +58,10 @@ func TestSparsePushHasTheSameGradients(t *testing.T) {
 				t.Fatalf("chunk %d differs, or has %d bytes instead of %d", i, len(sparse[i]), len(whole[i]))
 			}
 			rounded := got.Rounded(all)
+			compact := Push{Compact: true}
+			if err := ParsePush(sparse[i], &compact); err != nil || !bytes.Equal(compact.Rounded(all), rounded) {
+				t.Fatalf("chunk %d differs if its zeros stay out: %v", i, err)
+			}
 			again := parsed(t, rounded)
 			if !slices.EqualFunc(again.Rows, parsed(t, want.Rounded(all)).Rows, sameRows) || !bytes.Equal(again.Rounded(all), rounded) {
 				t.Fatalf("chunk %d differs once it is rounded, or twice", i)

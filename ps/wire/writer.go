@@ -33,7 +33,7 @@ func (w *PushWriter) begin() {
 func (w *PushWriter) end() {
 	le.PutUint32(w.b.buf[envelopeSize+28:], w.b.inTop)
 	w.chunks = append(w.chunks, w.b.buf)
-	w.left -= len(w.b.buf)
+	w.left -= len(w.b.buf) + w.b.saved
 }
 
 func (w *PushWriter) room(size int) int {
@@ -52,8 +52,11 @@ func (w *PushWriter) Room(width int) int { return w.room(rowSize(width)) }
 
 // Rows appends as many rows of a table as Room said, or the last ones of it.
 func (w *PushWriter) Rows(table uint16, width int, keys []shard.Key, counts []uint32, grads []float32) {
-	w.b.appendRows(RowSection{Table: table, Width: width, Keys: keys, Counts: counts, Grads: grads})
+	w.Section(RowSection{Table: table, Width: width, Keys: keys, Counts: counts, Grads: grads}, false)
 }
+
+// Section is Rows for rows that may have marks. With rounded, they get the bytes that Push.Rounded gives them.
+func (w *PushWriter) Section(s RowSection, rounded bool) { w.b.appendRows(s, rounded) }
 
 // Dense appends elements of a tensor from offset on, left of them or as many as there is
 // room for, and returns their memory. Its content is arbitrary: the caller fills it before
