@@ -223,7 +223,7 @@ func TestAFollowerPublishesNoBadFile(t *testing.T) {
 	if out := r.cli("follow"); !strings.Contains(out, "day3.csv: its label rate is 0 %") {
 		t.Errorf("the reason is not shown:\n%s", out)
 	}
-	r.cli("follow", "retry", "day6.csv")
+	r.cli("follow", "retry", "day6.csv", "day7.csv")
 	await(r, "12567", "34")
 }
 

@@ -127,7 +127,7 @@ func TestTheCutIntoFilesDoesNotMatter(t *testing.T) {
 	for _, d := range want[history:] {
 		outcomes = append(outcomes, d.Outcome)
 	}
-	if got := strings.Join(outcomes, " "); got != "published held_back held_back held_back published" {
+	if got := strings.Join(outcomes, " "); got != "published held_back held_back unusual published" {
 		t.Fatalf("the outcomes are %s", got)
 	}
 	for _, workdir := range workdirs[1:] {

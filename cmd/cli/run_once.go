@@ -83,7 +83,7 @@ func (a *app) tellCaughtUp(ctx context.Context, f *proto.Follower, j *job.Job, d
 	if up.GetStuckCount() == 0 {
 		return nil
 	}
-	lines := []string{"these files are not trained on:"}
+	lines := []string{"the served model lacks these files:"}
 	for _, stuck := range up.GetStuck() {
 		lines = append(lines, text.Line(stuck))
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -151,10 +152,24 @@ func mainMetric(days []Day) string {
 	return metric
 }
 
+// meanLabel is that of the scored records if the first task is a regression, and otherwise nil.
+func (d Day) meanLabel() *float64 {
+	if d.Quality == nil || d.LabelRate != nil || len(d.Tasks) == 0 {
+		return nil
+	}
+	if _, regression := d.Tasks[0].Values[eval.RMSE]; !regression {
+		return nil
+	}
+	return d.Tasks[0].MeanLabel
+}
+
 // dayRows is a table of the newest days, with a head.
 func dayRows(days []Day) [][]string {
 	metric := mainMetric(days)
 	rows := [][]string{{"day", "records", "label rate", metric, "log loss", "level", "outcome", ""}}
+	if slices.ContainsFunc(days, func(d Day) bool { return d.meanLabel() != nil }) {
+		rows[0][2], rows[0][4] = "mean label", "loss"
+	}
 	for _, d := range days[max(0, len(days)-daysShown):] {
 		row := []string{d.Label(), "-", "-", "-", "-", "-", d.outcome(), d.remarks()}
 		if d.Records > 0 {
@@ -162,6 +177,9 @@ func dayRows(days []Day) [][]string {
 		}
 		if d.LabelRate != nil {
 			row[2] = fmt.Sprintf("%.4f", *d.LabelRate)
+		}
+		if mean := d.meanLabel(); mean != nil {
+			row[2] = fmt.Sprintf("%.5g", *mean)
 		}
 		if d.Quality != nil {
 			row[3] = d.Cell(metric)

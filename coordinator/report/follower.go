@@ -43,6 +43,8 @@ type FollowedFile struct {
 	Late  bool   `json:"late,omitempty"`
 	// HeldBack is why the publishing gate holds the file back.
 	HeldBack string `json:"held_back,omitempty"`
+	// Standing says what has become of it, as in learned, unusual or left_out.
+	Standing string `json:"standing,omitempty"`
 }
 
 // FollowerOf is a follower as the coordinator reports it.
@@ -60,7 +62,7 @@ func FollowerOf(f *proto.Follower) Follower {
 func followedFiles(all []*proto.FollowedFile) []FollowedFile {
 	files := []FollowedFile{}
 	for _, f := range all {
-		files = append(files, FollowedFile{f.GetName(), f.GetBytes(), f.GetLate(), f.GetHeldBack()})
+		files = append(files, FollowedFile{f.GetName(), f.GetBytes(), f.GetLate(), f.GetHeldBack(), f.GetStanding()})
 	}
 	return files
 }

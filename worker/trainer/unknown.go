@@ -1,6 +1,7 @@
 package trainer
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -187,5 +188,16 @@ func (t *Trainer) NewValues(ctx context.Context) ([]dataset.Notice, error) {
 		}
 	}
 	raw, err := t.train.RawSample(ctx, unknownRuns, unknownRun)
-	return append(m.Notices(), t.train.Drift(t.cfg.Job.Spec.Data, raw)...), err
+	return append(m.Notices(), t.train.Drift(withClock(t.cfg.Job), raw)...), err
+}
+
+// withClock returns a job's data with its time column marked, which outgrows its bins every day. An update has given up the holdout
+// that names it.
+func withClock(j *job.Job) job.Data {
+	d := j.Spec.Data
+	d.Fields = slices.Clone(d.Fields)
+	for i, f := range d.Fields {
+		d.Fields[i].Clock = f.Clock || cmp.Or(f.Column, f.Name) == j.TimeColumn()
+	}
+	return d
 }

@@ -36,10 +36,10 @@ type File struct {
 	// Records and Digest identify the records of the period that it is the first file of, whatever files they are in.
 	Records int64  `json:"records,omitempty"`
 	Digest  string `json:"digest,omitempty"`
-	// Short: the gate holds it back only because its period has too few records. Plausible: it may begin a lasting change.
+	// Plausible: the gate has found it unusual, but not damaged. Short: it may pass once the rest of its period has come.
 	Short     bool `json:"short,omitempty"`
 	Plausible bool `json:"plausible,omitempty"`
-	// Rechecked: it has had its second check, against the periods after it.
+	// Rechecked was set by release 0.7, and means nothing now.
 	Rechecked bool `json:"rechecked,omitempty"`
 	// Replaces counts the learned files of its period that were gone when it was taken or held back.
 	Replaces int `json:"replaces,omitempty"`
@@ -61,7 +61,7 @@ const (
 	Trained = "trained"
 	// Again: its job failed, and parts of its files are tried one after the other.
 	Again = "again"
-	// Aside: its files are not trained until somebody says so, they change, or they are Due.
+	// Aside: its files are not trained until somebody says so, they change, or they are due for another try.
 	Aside = "aside"
 )
 
@@ -82,6 +82,8 @@ type Link struct {
 	Note string `json:"note,omitempty"`
 	// Once: a job of these files failed for a reason that need not be theirs.
 	Once bool `json:"failed_once,omitempty"`
+	// LeftOut: somebody has taken its files out for good.
+	LeftOut bool `json:"left_out,omitempty"`
 	// Early: its files are aside only until the next ones come. See TooEarly.
 	Early bool `json:"early,omitempty"`
 	// Failures is how often its file was set aside for reasons other than its content. If not 0, it is tried again.
@@ -115,6 +117,8 @@ type Link struct {
 	// Contest says whether it continues from a retrained model, and why. Fresh is the retraining that follows it, if any.
 	Contest string `json:"contest,omitempty"`
 	Fresh   *Fresh `json:"fresh,omitempty"`
+	// Dropped: the model before it was retrained, and it does not continue from that.
+	Dropped bool `json:"dropped,omitempty"`
 }
 
 // Chain is all links, by ascending numbers. Its methods return the links that change, whole, and
@@ -200,7 +204,8 @@ func (l Link) without(names ...string) Link {
 	return l
 }
 
-func same(a, b File) bool { return a.Size == b.Size && a.Version == b.Version }
+// Same reports whether two states of a file are one version.
+func Same(a, b File) bool { return a.Size == b.Size && a.Version == b.Version }
 
 // Done is the link under way with its model, and with what the gate has found about its periods.
 func (c Chain) Done(hash, checkpoint string, found ...Finding) []Link {
@@ -226,10 +231,10 @@ func (c Chain) Failed(why string, files bool) []Link {
 	return []Link{*l}
 }
 
-// Blamed is Failed if the error names one of the files of a period. Halves would tear the period apart.
-func (c Chain) Blamed(why string) []Link {
+// Blamed is Failed if the content of a file is at fault. Halves would tear its period apart.
+func (c Chain) Blamed(why, file string) []Link {
 	l := c.Active()
-	named := slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return !strings.Contains(why, bare(f.Name)) })
+	named := slices.DeleteFunc(slices.Clone(l.Files), func(f File) bool { return !strings.Contains(file, bare(f.Name)) })
 	if len(named) != 1 || len(l.Periods()) == len(l.Files) {
 		return c.Failed(why, true)
 	}
@@ -241,7 +246,7 @@ func (c Chain) Blamed(why string) []Link {
 // there are as new. It returns nil for any other link.
 func (c Chain) Overtaken(present []File) []Link {
 	l := c.Active()
-	if !l.Table || len(l.Files) == 1 || len(present) == 0 || len(Among(l.Files, present)) == len(l.Files) {
+	if !l.Table || len(l.Files) == 1 || len(present) == 0 || len(among(l.Files, present)) == len(l.Files) {
 		return nil
 	}
 	return []Link{l.released()}
@@ -269,8 +274,9 @@ func (c Chain) Cancelled() []Link {
 	return []Link{*l}
 }
 
-// Check refuses a link that this version does not understand.
+// Check refuses a link that this version does not understand, and completes one of an earlier release.
 func (l *Link) Check() error {
+	l.LeftOut = l.LeftOut || l.Job == "" && l.Why == "left out" // up to 0.7, only these words said so
 	if l.Number == 0 || !slices.Contains([]string{Training, Trained, Again, Aside}, l.State) {
 		return fmt.Errorf("link %d has the unknown state %q", l.Number, l.State)
 	}

@@ -16,6 +16,10 @@ func files(names ...string) (all []File) {
 	return all
 }
 
+// Take and Waiting are for a list of files.
+func (c Chain) Take(seen []File) []Link    { return c.Decide(Table{Settled: seen}).Take() }
+func (c Chain) Waiting(seen []File) []File { return c.Decide(Table{Settled: seen}).With(Update) }
+
 // trained is the chain behind a job for each group of names.
 func trained(groups ...string) (c Chain) {
 	for _, g := range groups {
@@ -56,7 +60,8 @@ func TestTake(t *testing.T) {
 		"a late one":             {trained("b"), files("a", "b", "c"), "trained b; training a(late) c"},
 		"changed after it":       {trained("a"), changed, "trained a; training b c"},
 		"aside":                  {Chain{{Number: 1, State: Aside, Files: files("a")}}, files("a"), "aside a"},
-		"mended":                 {Chain{{Number: 1, State: Aside, Files: files("a", "b")}}, changed, "aside b; training a c"},
+		"mended":                 {Chain{{Number: 1, State: Aside, Job: "m", Files: files("a", "b")}}, changed, "aside b; training a c"},
+		"skipped and touched":    {Chain{{Number: 1, State: Aside, Files: files("a", "b")}}, changed, "aside a b; training c"},
 		"one at a time":          {Chain{{Number: 1, State: Training, Files: files("a")}}, files("a", "b"), "training a"},
 		"half of those failed":   {Chain{{Number: 1, State: Again, Files: files("a", "b", "c")}}, files("a", "b", "c", "d"), "again c; training a b"},
 		"not the files' fault":   {Chain{{Number: 1, State: Again, Files: files("a", "b"), Once: true}}, files("a", "b"), "aside; training a b"},

@@ -32,13 +32,10 @@ func (c Chain) BackTo(number uint64) ([]Link, error) {
 	return changed, nil
 }
 
-// leftOut is the Why of a link that LeaveOut makes.
-const leftOut = "left out"
-
 // LeaveOut sets some files aside for good. If a model has one, the chain goes back to the model before, and the other files since
 // then are as new. If that model is not kept, the next retraining goes without them. retrains says that there are retrainings.
 func (c Chain) LeaveOut(retrains bool, files ...File) ([]Link, error) {
-	out := Link{Number: c.next(), State: Aside, Why: leftOut}
+	out := Link{Number: c.next(), State: Aside, Why: "left out", LeftOut: true}
 	var names []string
 	for _, f := range files {
 		names = append(names, f.Name)
@@ -48,8 +45,8 @@ func (c Chain) LeaveOut(retrains bool, files ...File) ([]Link, error) {
 	folded := false
 	for i, k := range c.places(files) {
 		f := files[i]
-		if same(k.file, f) {
-			f.Late = k.file.Late
+		if Same(k.file, f) {
+			f.Late, f.Records, f.Digest = k.file.Late, k.file.Records, k.file.Digest
 		}
 		f.HeldBack, f.Short, f.Plausible = "", false, false
 		out.Files = append(out.Files, f)

@@ -10,12 +10,11 @@ import (
 
 // With a label delay, a job trains on records of earlier files, and the records of its own files wait.
 
-const tooEarly = "too few records are old enough for data.label_delay, so these files go with the next ones"
-
-// TooEarly is the link under way after its job has found too few records that are old enough. Its files go with the next ones.
-func (c Chain) TooEarly() []Link {
+// TooEarly is the link under way after its job has found too few records for a split. That is no fault of any file, so none is
+// sought. They go with the next ones.
+func (c Chain) TooEarly(why string) []Link {
 	l := c.Active()
-	l.State, l.Why = Aside, tooEarly
+	l.State, l.Why = Aside, why
 	l.Early, l.Once, l.Failures = true, false, 0
 	return []Link{*l}
 }
@@ -24,7 +23,7 @@ func (c Chain) TooEarly() []Link {
 // the model that the chain began with has them.
 func (c Chain) Barred() (names []string) {
 	for _, l := range c {
-		if l.State != Aside || !l.tried() && l.Why != leftOut {
+		if l.State != Aside || !l.tried() && !l.LeftOut {
 			continue
 		}
 		for _, f := range l.Files {
@@ -51,7 +50,7 @@ func (c Chain) Superseded(present []File, skipped ...string) func(name string) b
 // Replacements names the files that have replaced those with waiting records, within a delay of the newest.
 func (c Chain) Replacements(delay time.Duration) (names []string) {
 	learned := c.learned()
-	from := newestOf(learned) - int64(delay.Seconds()) - daySeconds
+	from := spanOf(filesOf(learned)).Newest - int64(delay.Seconds()) - daySeconds
 	for _, k := range learned {
 		if k.file.Waits && (k.file.Newest >= from || !k.file.Dated()) {
 			names = append(names, k.file.Name)

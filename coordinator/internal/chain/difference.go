@@ -21,132 +21,32 @@ type Difference struct {
 	// added are those of the files that the model lacks, and learned the files that it has of these periods.
 	added   map[string]File
 	learned []place
+	// resting is the period that they are compared with instead, or nil.
+	resting *gonePeriod
 }
 
-// table is what the files that are there tell about those that were learned.
-type table struct {
-	learned []place
-	present map[string]File
-	newest  int64
-	// gone are the periods of the learned files that are no longer as they were.
-	gone []gonePeriod
-	// oldest is the earliest end of a learned file that is still there, or 0.
-	oldest int64
-}
-
-type gonePeriod struct {
-	span  job.Span
-	files map[string]File
-	// folder is that of the first.
-	folder string
-}
-
-func (c Chain) table(present []File) *table {
-	t := &table{learned: c.learned(), present: byName(present)}
-	t.newest = newestOf(t.learned)
-	var gone []File
-	for _, k := range t.learned {
-		if !t.has(k.file) {
-			gone = append(gone, k.file)
-		} else if k.file.Dated() {
-			t.oldest = min(cmp.Or(t.oldest, k.file.Newest), k.file.Newest)
-		}
+// Differences returns those that the gate is to review. They wait while a job is under way.
+func (p *Plan) Differences() (all []Difference) {
+	c := p.chain
+	if c.Active() != nil || c.last(Again) != nil {
+		return nil
 	}
-	for _, p := range periods(gone) {
-		t.gone = append(t.gone, gonePeriod{spanOf(p), byName(p), path.Dir(bare(p[0].Name))})
-	}
-	return t
-}
-
-// has reports whether a file is there as it was.
-func (t *table) has(f File) bool {
-	now, there := t.present[bare(f.Name)]
-	return there && same(now, f)
-}
-
-// replaces counts the learned files that are gone, and whose records a file may have.
-func (t *table) replaces(f File) (files int) {
-	// Where files are deleted soon after they were read, the next piece of the newest day replaces nothing.
-	inbox := f.Dated() && f.Oldest >= t.newest-daySeconds && (t.oldest == 0 || t.oldest >= f.Oldest)
-	// Without times, only a table's log or a partition says that.
-	rewritten := !f.Dated() && (f.Rewritten || job.IsPart(f.Name))
-	for _, p := range t.gone {
-		if p.files[bare(f.Name)].Name != "" || !inbox && p.span.Overlaps(f.Span) || rewritten && p.folder == path.Dir(bare(f.Name)) {
-			files += len(p.files)
-		}
-	}
-	return files
-}
-
-// withoutRepeated lets a link's job pass over the learned records in files that replace earlier ones and bring new days.
-func (c Chain) withoutRepeated(l Link, seen []File) Link {
-	t := c.table(seen)
-	var added float64
-	for i, f := range l.Files {
-		l.Files[i].Replaces = t.replaces(f)
-		share := 1.0
-		if l.Files[i].Replaces > 0 && beyond(f, t.newest) && f.Oldest <= t.newest {
-			l.Since = t.newest + 1
-			share = float64(f.Newest-t.newest) / float64(f.Seconds())
-		}
-		added += float64(share * float64(f.Size))
-	}
-	if l.Since > 0 {
-		l.Bytes = int64(added) + 1
-	}
-	return l
-}
-
-// unlearnable returns the files that the model lacks and that give no update.
-func (c Chain) unlearnable(t *table, seen []File) (files []File) {
-	waits := map[string]waiting{}
-	stale := map[string]bool{} // by the period, because the bound may lie between the parts of one day
-	for _, p := range job.Periods(c.waiting(seen), func(w waiting) (string, job.Span) { return w.Name, w.Span }) {
-		recent := slices.ContainsFunc(p, func(w waiting) bool { return !old(w.File, t.newest) })
-		for _, w := range p {
-			waits[bare(w.Name)] = w
-			stale[bare(w.Name)] = !recent
-		}
-	}
-	for i, k := range c.places(seen) {
-		f := seen[i]
-		w, waiting := waits[bare(f.Name)]
-		changed := k.trained() && !same(k.file, f)
-		held := k.link != nil && k.link.State == Aside && k.file.HeldBack != ""
-		if !waiting && !changed && !held || w.Quiet || isServed(f) || beyond(f, t.newest) {
+	entries := slices.Clone(p.known.learned)
+	changed := map[string]bool{} // also those that only a digest stands for
+	for _, d := range p.Decisions {
+		if d.Action != Review {
 			continue
 		}
-		f.Released, f.Replaces = w.Released, t.replaces(f)
-		switch {
-		case !waiting && !changed: // a compaction is held back as a duplicate for as long as its parts are still there
-			if f.Replaces > 0 && f.Replaces != k.file.Replaces {
-				files = append(files, f)
-			}
-		case changed, f.Replaces > 0, w.checked && k.link.Reviewed, !w.checked && stale[bare(f.Name)]:
-			files = append(files, f)
+		if d.resting != nil {
+			return []Difference{p.againstResting(d.resting)}
+		}
+		for i, f := range d.Files {
+			entries = append(entries, place{file: f})
+			changed[bare(f.Name)] = d.places[i].trained()
 		}
 	}
-	return files
-}
-
-// Differences returns those between the files that are there and the newest model. seen are the present files that no longer grow.
-func (c Chain) Differences(seen, present []File) (all []Difference) {
-	if c.Head() == nil || c.Active() != nil || c.last(Again) != nil {
+	if len(changed) == 0 { // as at nearly every look
 		return nil
-	}
-	if len(c.Recent(seen, 0)) == len(seen) { // as at nearly every look
-		return nil
-	}
-	t := c.table(present)
-	added := c.unlearnable(t, seen)
-	if len(added) == 0 {
-		return nil
-	}
-	entries := slices.Clone(t.learned)
-	changed := map[string]bool{} // also those that only a digest stands for
-	for i, k := range c.places(added) {
-		entries = append(entries, place{file: added[i]})
-		changed[bare(added[i].Name)] = k.trained()
 	}
 	for _, group := range related(entries) {
 		d := Difference{Backfill: true, added: map[string]File{}}
@@ -157,7 +57,7 @@ func (c Chain) Differences(seen, present []File) (all []Difference) {
 				d.added[bare(k.file.Name)] = k.file
 				d.Backfill = d.Backfill && !changed[bare(k.file.Name)]
 				now = append(now, k.file)
-			case t.has(k.file):
+			case p.known.has(k.file):
 				now = append(now, k.file)
 				d.learned = append(d.learned, k)
 			default:
@@ -166,12 +66,27 @@ func (c Chain) Differences(seen, present []File) (all []Difference) {
 			}
 		}
 		if len(d.added) > 0 {
-			slices.SortStableFunc(now, func(a, b File) int { return cmp.Compare(a.Name, b.Name) })
-			d.Periods = periods(slices.CompactFunc(now, func(a, b File) bool { return a.Name == b.Name }))
+			d.Periods = periodsByName(now)
 			all = append(all, d)
 		}
 	}
 	return all
+}
+
+// againstResting returns the difference between a resting period and the files that may have its records now.
+func (p *Plan) againstResting(resting *gonePeriod) Difference {
+	now := slices.DeleteFunc(slices.Clone(resting.files), func(f File) bool { return !p.known.has(f) })
+	for _, d := range p.Decisions {
+		if d.resting == resting {
+			now = append(now, d.Files...)
+		}
+	}
+	return Difference{Periods: periodsByName(now), resting: resting}
+}
+
+func periodsByName(files []File) [][]File {
+	slices.SortStableFunc(files, func(a, b File) int { return cmp.Compare(a.Name, b.Name) })
+	return periods(slices.CompactFunc(files, func(a, b File) bool { return a.Name == b.Name }))
 }
 
 // related groups files that may have each other's records: those of a period, of periods that overlap, and of one name.

@@ -144,7 +144,7 @@ func TestFoldedFilesOfATableAreStillKnown(t *testing.T) {
 	l.folder = slices.Concat(away, l.folder)
 	l.folder[5].Size++
 	var changed []File
-	for _, d := range l.Differences(l.folder, l.folder) {
+	for _, d := range l.decide(l.folder, 0).Differences() {
 		changed = append(changed, d.Added()...)
 	}
 	if size := l.check(); size > 12_000 || l.Take(l.folder) != nil || !slices.Equal(changed, l.folder[5:6]) {

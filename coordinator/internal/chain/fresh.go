@@ -22,15 +22,18 @@ type Fresh struct {
 func (f *Fresh) Pending() bool { return f != nil && f.Checkpoint == "" && f.Why == "" }
 
 // Recent returns those of the files that are there whose records the newest model stands for, and that are less than so many
-// seconds older than its newest ones, or all with 0. A file that has changed since is not among them.
+// seconds older than its newest ones, or all with 0. So are the unusual ones that it has passed by. A file that has
+// changed since is not.
 func (c Chain) Recent(present []File, seconds int64) (files []File) {
 	first := c[len(c)-c.RecentLinks(seconds)].Number
+	head := c.Head()
 	for i, k := range c.places(present) {
-		if k.trained() && k.link.Number >= first && same(k.file, present[i]) {
+		sound := k.trained() || k.standing().In(Unusual, Unfinished) && k.link.Number < head.Number
+		if sound && k.link.Number >= first && Same(k.file, present[i]) {
 			files = append(files, present[i])
 		}
 	}
-	return files
+	return files[max(0, len(files)-jobFilesMax):]
 }
 
 // RecentLinks is how many of the newest links have the Recent files.

@@ -5,6 +5,9 @@ import "slices"
 // heldBack is the Why of a link whose files the publishing gate has stopped; each file has its own reason.
 const heldBack = "held back by the publishing gate"
 
+// unusual replaces it if none of them is damaged.
+const unusual = "unusual, and left to the next retraining"
+
 // Rejection is why the publishing gate has stopped a job.
 type Rejection struct {
 	// Files has the reasons of the files that have failed, by name. Model counts only if there are none.
@@ -34,7 +37,9 @@ type Finding struct {
 func identified(files []File, found []Finding) []File {
 	first := map[string]Finding{}
 	for _, f := range found {
-		first[bare(f.File)] = f
+		if f.Records > 0 { // the check of matured labels counts only some
+			first[bare(f.File)] = f
+		}
 	}
 	files = slices.Clone(files)
 	for i, f := range files {
@@ -49,33 +54,32 @@ func (l *Link) Overruled() bool { return len(l.Files) > 0 && l.Files[0].Released
 // Rejected is the link under way after the gate has stopped its model. Files that have failed are held back, and the
 // others are as new. If only the model has failed, halves of the files are tried until one period is to blame. Those of
 // servers are not halved, because small parts of anything would pass.
-func (c Chain) Rejected(r Rejection) []Link {
+func (c Chain) Rejected(r Rejection, present []File, found ...Finding) []Link {
 	l := c.Active()
 	var held []File
-	for _, f := range l.Files {
-		if f.HeldBack = r.Files[f.Name]; f.HeldBack != "" {
+	for _, p := range (&Link{Table: l.Table, Files: identified(l.Files, found)}).Periods() {
+		moved := c.moved(p, present)
+		for _, f := range p {
+			f.HeldBack = r.Files[f.Name]
 			f.Released = false // or it would be taken again at once
-			held = append(held, f)
+			f.Short, f.Plausible = r.Short[f.Name], r.Plausible[f.Name] || moved
+			if f.HeldBack != "" && f.Dated() == spanOf(p).Dated() { // a repair of the day does not touch the records without a date
+				held = append(held, f)
+			}
 		}
-	}
-	var matured []string
-	for _, f := range r.Matured {
-		matured = append(matured, f.Name)
 	}
 	var sources Chain // the links that give the matured files up
 	for i, k := range c.places(r.Matured) {
-		if k.link != nil && k.link.State == Aside && k.file.HeldBack != "" && same(k.file, r.Matured[i]) {
+		if k.link != nil && k.link.State == Aside && k.file.HeldBack != "" && Same(k.file, r.Matured[i]) {
 			r.Model = bare(k.file.Name) + " was read with it: " + k.file.HeldBack
 			continue // holding it back once more would change nothing, and the same job would fail for ever
 		}
 		if k.link != nil && k.link.Number != l.Number {
-			sources = sources.Apply([]Link{k.link.without(matured...)})
+			sources = sources.Apply([]Link{k.link.without(namesOf(r.Matured)...)})
 		}
-		r.Matured[i].Span, r.Matured[i].Rechecked = k.file.Span, k.file.Rechecked
-		held = append(held, r.Matured[i])
-	}
-	for i, f := range held {
-		held[i].Short, held[i].Plausible = r.Short[f.Name], r.Plausible[f.Name]
+		f := r.Matured[i]
+		f.Span, f.Plausible = k.file.Span, r.Plausible[f.Name]
+		held = append(held, f)
 	}
 	if len(held) == 0 {
 		if len(l.Periods()) > 1 && !l.live() {
@@ -88,21 +92,15 @@ func (c Chain) Rejected(r Rejection) []Link {
 		}
 	}
 	l.State, l.Why, l.Files, l.Once, l.Failures = Aside, heldBack, held, false, 0
+	if l.CountOf(HeldBack) == 0 {
+		l.Why = unusual
+	}
 	return append([]Link{*l}, sources...)
 }
 
-// HeldBack counts the link's files that wait for a person, because the gate has stopped them or their job has failed.
-func (l *Link) HeldBack() (files int) {
-	if l.State != Aside || !l.tried() || l.Hash != "" || l.Why == tooEarly {
-		return 0
-	}
-	for _, f := range l.Files {
-		if f.HeldBack == "" || !f.Released {
-			files++
-		}
-	}
-	return files
+// moved reports whether a period has the records of a learned one that is gone, as after the repair of a wrong date. It is no duplicate.
+func (c Chain) moved(period, present []File) bool {
+	return slices.ContainsFunc(c.learned(), func(k place) bool {
+		return k.file.Records > 0 && sameRecords([]File{k.file}, period) && len(among([]File{k.file}, present)) == 0
+	})
 }
-
-// tried reports whether a job or the gate has looked at the link's files.
-func (l *Link) tried() bool { return l.Job != "" || l.Reviewed }

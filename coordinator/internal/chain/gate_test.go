@@ -8,8 +8,9 @@ import (
 // step takes the next job and ends it: with a rejection, or with a model if there is none.
 func (c Chain) step(seen []File, r *Rejection) Chain {
 	c = c.Apply(c.Take(seen))
+	c[len(c)-1].Job = "m"
 	if r != nil {
-		return c.Apply(c.Rejected(*r))
+		return c.Apply(c.Rejected(*r, nil))
 	}
 	return c.Apply(c.Done("hash", "place"))
 }
@@ -22,7 +23,7 @@ func bad(names ...string) *Rejection {
 	return r
 }
 
-func TestAReleasedFileIsTrainedAloneAndLaterOnesAreCheckedAgain(t *testing.T) {
+func TestAReleasedFileIsTrainedAlone(t *testing.T) {
 	seen := files("a", "b", "c", "d", "e")
 	c := trained("a").step(seen[:4], bad("b", "c", "d"))
 	if got := c.Waiting(seen[:4]); got != nil {
@@ -36,9 +37,9 @@ func TestAReleasedFileIsTrainedAloneAndLaterOnesAreCheckedAgain(t *testing.T) {
 	if next := c.Apply(c.Take(seen)); !next.Active().Overruled() || next.show() != "trained a; aside b d; training c" {
 		t.Errorf("after the release: %s", next.show())
 	}
-	c = c.step(seen, nil).step(seen, bad("d")).step(seen, nil)
-	if want := "trained a; aside b; trained c; aside d; trained e"; c.show() != want || c.Take(seen) != nil {
-		t.Errorf("%s, then %v; want %s, and no third check of d", c.show(), c.Take(seen), want)
+	c = c.step(seen, nil).step(seen, nil)
+	if want := "trained a; aside b d; trained c; trained e"; c.show() != want || c.Take(seen) != nil {
+		t.Errorf("%s, then %v; want %s", c.show(), c.Take(seen), want)
 	}
 }
 
@@ -71,8 +72,7 @@ func TestManyFilesThatAreCheckedAgainFitIntoOneWrite(t *testing.T) {
 		seen = append(seen, files(fmt.Sprintf("%03d", day))...)
 		c = c.step(seen, bad(seen[day].Name))
 	}
-	released, _ := c.Retry("000")
-	if changed := c.Apply(released).step(seen, nil).Take(seen); len(changed) != sourcesMax+1 {
+	if changed := c.Decide(Table{Settled: seen, Edited: 300}).Take(); len(changed) != sourcesMax+1 {
 		t.Errorf("one write changes %d links", len(changed))
 	}
 }

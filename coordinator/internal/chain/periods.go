@@ -7,15 +7,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 )
 
-const (
-	daySeconds = 24 * 60 * 60
-	// lateSeconds is how far records may lie before the newest ones and still give an update. That covers a Friday's file that is
-	// repaired on Monday. Older ones would set the level of today's predictions to that of their day.
-	lateSeconds = 3 * daySeconds
-	// jumpSeconds is the pause after which the times of a period are trusted only once a later one follows it.
-	jumpSeconds = 30 * daySeconds
-)
-
 func periods(files []File) [][]File {
 	return job.Periods(files, func(f File) (string, job.Span) { return f.Name, f.Span })
 }
@@ -69,24 +60,11 @@ func (c Chain) learned() (all []place) {
 
 func spanInName(name string) job.Span { return cmp.Or(job.FolderSpan(name), job.NameSpan(name)) }
 
-// newestOf returns the time of the newest records, or 0. One period with a wrong clock must not make all later ones old.
-func newestOf(learned []place) (newest int64) {
-	var doubted int64
-	for len(learned) > 0 {
-		var files []File
-		for link := learned[0].link; len(learned) > 0 && learned[0].link == link; learned = learned[1:] {
-			files = append(files, learned[0].file)
-		}
-		for _, p := range periods(files) {
-			span := spanOf(p)
-			if newest > 0 && span.Oldest > newest+jumpSeconds && (doubted == 0 || span.Newest <= doubted) {
-				doubted = span.Newest
-			} else if span.Newest > newest {
-				newest, doubted = span.Newest, 0
-			}
-		}
+func filesOf(places []place) (files []File) {
+	for _, k := range places {
+		files = append(files, k.file)
 	}
-	return newest
+	return files
 }
 
 // beyond reports whether a file has records that are newer than some time. Times are those of a sample, so a little is not enough.
@@ -94,16 +72,11 @@ func beyond(f File, newest int64) bool {
 	return newest > 0 && f.Newest > newest+min(f.Seconds()/24, daySeconds/2)
 }
 
-// old reports whether a file's records are too far before some time for an update.
-func old(f File, newest int64) bool {
-	return f.Dated() && f.Newest < newest-max(lateSeconds, f.Seconds()/16)
-}
-
 // Dated gives the files that a link has as they are the times that it knows, and returns the places of all others.
 func (c Chain) Dated(files []File) (unknown []int) {
 	for i, k := range c.places(files) {
 		switch {
-		case k.link == nil || !same(k.file, files[i]):
+		case k.link == nil || !Same(k.file, files[i]):
 			unknown = append(unknown, i)
 		case k.file.Dated() || k.link.Table:
 			files[i].Span = k.file.Span
@@ -114,8 +87,8 @@ func (c Chain) Dated(files []File) (unknown []int) {
 	return unknown
 }
 
-// Among returns those of some files whose names are among others.
-func Among(files, others []File) []File {
+// among returns those of some files whose names are among others.
+func among(files, others []File) []File {
 	there := byName(others)
 	return slices.DeleteFunc(slices.Clone(files), func(f File) bool { return there[bare(f.Name)].Name == "" })
 }

@@ -6,13 +6,10 @@ import (
 	"time"
 )
 
-// Without a success in between, the first retry comes after retryPause, and later ones at least every retryPauseMax.
-const retryPause, retryPauseMax = time.Minute, 24 * time.Hour
-
 // Base is the last element of the file's name.
 func (f File) Base() string { return path.Base(bare(f.Name)) }
 
-// Interrupted is Failed for a reason other than the content of the files. One that ends up aside becomes Due.
+// Interrupted is Failed for a reason other than the content of the files. One that ends up aside becomes due.
 // With lasting, trying the same files again at once is of no use.
 func (c Chain) Interrupted(why string, lasting bool) []Link {
 	changed := c.Failed(why, lasting)
@@ -22,29 +19,15 @@ func (c Chain) Interrupted(why string, lasting bool) []Link {
 	return changed
 }
 
-// Due returns an interrupted link whose file is to be tried again, in a job of its own: after a success, or when no
-// job has failed for a while (calm). Both waits double with each failure, so a hopeless file costs little.
-func (c Chain) Due(seen []File, calm time.Duration) (due []Link) {
-	if c.Active() != nil || c.last(Again) != nil {
-		return nil
+// due reports whether the file of an interrupted link is to be tried again: after a success, or when no job has failed for a while.
+// Both waits double with each failure, so a hopeless file costs little.
+func (p *Plan) due(l *Link) bool {
+	if l.Failures == 0 {
+		return false
 	}
-	successes := 0
-	for _, l := range slices.Backward(c) {
-		if l.State == Trained {
-			successes++
-		}
-		if l.State != Aside || l.Failures <= 0 || len(l.Files) != 1 {
-			continue
-		}
-		file, wait := l.Files[0], 1<<min(l.Failures-1, 20)
-		if (successes >= wait || calm >= min(time.Duration(wait)*retryPause, retryPauseMax)) &&
-			slices.ContainsFunc(seen, func(f File) bool { return bare(f.Name) == bare(file.Name) && same(f, file) }) {
-			file.Late = file.Late || successes > 0
-			l.State, l.Once, l.Files = Again, true, []File{file}
-			due = []Link{l} // the oldest is found last
-		}
-	}
-	return due
+	later := slices.DeleteFunc(slices.Clone(p.chain), func(other Link) bool { return other.Number < l.Number || other.State != Trained })
+	wait := 1 << min(l.Failures-1, 20)
+	return len(later) >= wait || p.Calm >= min(time.Duration(wait)*retryPause, retryPauseMax)
 }
 
 // Retrain gives up the head if it has that number and the model before is still kept. Its files are trained on again.
@@ -56,22 +39,4 @@ func (c Chain) Retrain(number uint64, why string) []Link {
 	}
 	l.State, l.Once, l.Why = Again, true, why
 	return []Link{*l}
-}
-
-// Unsplit is the first link after its job has found a split without records. That is no fault of any file, so none is sought. They
-// are tried again with the next ones, or with a changed job.
-func (c Chain) Unsplit(why string) []Link {
-	changed := c.TooEarly()
-	changed[0].Why = why
-	return changed
-}
-
-// RetryUnsplit lets those files be trained.
-func (c Chain) RetryUnsplit() (changed []Link) {
-	for _, l := range c {
-		if l.State == Aside && l.Early && l.Why != tooEarly && len(l.Files) > 0 {
-			changed = append(changed, l.released())
-		}
-	}
-	return changed
 }

@@ -2,6 +2,7 @@ package chain
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -15,6 +16,8 @@ type Revision struct {
 	What string `json:"what"`
 	// From is the number of the first model whose retraining reads them.
 	From uint64 `json:"from"`
+	// Accepted says that somebody wants the retrained model even if it is the weaker one.
+	Accepted bool `json:"accepted,omitempty"`
 }
 
 // revised returns a link with a revision, which the next retraining that begins will read.
@@ -27,40 +30,63 @@ func (c Chain) revised(l Link, what string) Link {
 	return l
 }
 
-// Unread reports whether a link has a revision that no retraining has begun to read.
-func (c Chain) Unread(l Link) bool {
-	return l.State == Trained && l.Revision != nil && !slices.ContainsFunc(c, func(r Link) bool {
-		return r.State == Trained && r.Number >= l.Revision.From && r.Fresh != nil && r.Fresh.Why == ""
-	})
+// Progress is how far a revision has come.
+type Progress struct {
+	// Read says that a retrained model has it, and Served that the newest model descends from one that has.
+	Read, Served bool
+	// Refused is why the last retraining that read it has not been used.
+	Refused string
+}
+
+// Progress returns that of a link's revision. A link without one counts as served.
+func (c Chain) Progress(of Link) (p Progress) {
+	if of.State != Trained || of.Revision == nil {
+		return Progress{Read: true, Served: true}
+	}
+	for _, l := range c {
+		if l.State != Trained || l.Number < of.Revision.From {
+			continue
+		}
+		if p.Read && !l.Dropped {
+			return Progress{Read: true, Served: true}
+		}
+		if p.Read {
+			p.Refused = cmp.Or(l.Contest, "the retrained model is not used")
+		}
+		p.Read = l.Fresh != nil && l.Fresh.Why == ""
+		if l.Fresh != nil && !p.Read {
+			p.Refused = "the retraining has failed: " + l.Fresh.Why
+		}
+	}
+	return p
 }
 
 // Revised reports whether a retraining of the newest model would be the first to read a revision of its recent links.
 func (c Chain) Revised(seconds int64) bool {
 	head := c.Head()
-	return slices.ContainsFunc(c[len(c)-c.RecentLinks(seconds):], func(l Link) bool { return c.Unread(l) && l.Revision.From <= head.Number })
+	return slices.ContainsFunc(c[len(c)-c.RecentLinks(seconds):], func(l Link) bool { return !c.Progress(l).Read && l.Revision.From <= head.Number })
 }
 
-// At most correctionsMax retrainings read revisions within correctionsSpan models and as many days. A table that is revised every
-// night so costs a fifth of a daily training from scratch, and a single correction waits for nothing.
-const correctionsMax, correctionsSpan = 2, 10
+// Refused returns the recent links with a revision that the newest model lacks, although a retraining has tried to bring it in.
+func (c Chain) Refused(seconds int64) []Link {
+	return slices.DeleteFunc(slices.Clone(c[len(c)-c.RecentLinks(seconds):]), func(l Link) bool { return c.Progress(l).Refused == "" })
+}
 
-// MayCorrect reports whether another retraining may be spent on revisions.
-func (c Chain) MayCorrect() bool {
-	from := newestOf(c.learned()) - correctionsSpan*daySeconds
-	models, corrections := 0, 0
-	for _, l := range slices.Backward(c) {
-		if l.State != Trained {
-			continue
-		}
-		if span := spanOf(l.Files); models >= correctionsSpan && (!span.Dated() || span.Newest <= from) {
-			break
-		}
-		models++
-		if l.Fresh != nil && l.Fresh.Corrects {
-			corrections++
-		}
+// AcceptRetrained lets the next retrained model win, because it has the revisions that were refused.
+func (c Chain) AcceptRetrained() ([]Link, error) {
+	changed := c.Refused(0)
+	for i, l := range changed {
+		changed[i].Revision = &Revision{What: l.Revision.What, From: c.Head().Number, Accepted: true}
 	}
-	return corrections < correctionsMax
+	if len(changed) == 0 {
+		return nil, errors.New("no retrained model with a change of the table has been refused")
+	}
+	return changed, nil
+}
+
+// Accepted reports whether that is still to happen.
+func (c Chain) Accepted() bool {
+	return slices.ContainsFunc(c, func(l Link) bool { return !c.Progress(l).Served && l.Revision.Accepted })
 }
 
 // Added returns the files of the difference that the model lacks.
@@ -83,13 +109,17 @@ func (c Chain) hold(l Link) []Link {
 }
 
 // letGo returns the links that have some files aside, without those.
-func (c Chain) letGo(files []File) (changed Chain) {
-	for _, k := range c.places(files) {
-		if k.link == nil || k.link.State != Aside {
-			continue
-		}
+func (c Chain) letGo(files []File) Chain {
+	aside := slices.DeleteFunc(c.places(files), func(k place) bool { return k.link == nil || k.link.State != Aside })
+	return c.each(aside, func(l Link) Link { return l.without(namesOf(files)...) })
+}
+
+// each returns the links of some places after a change, each once. It goes by the chain as it is now, which earlier differences may
+// have changed.
+func (c Chain) each(places []place, change func(Link) Link) (changed Chain) {
+	for _, k := range places {
 		if _, done := changed.find(k.link.Number); !done {
-			changed = changed.Apply([]Link{k.link.without(namesOf(files)...)})
+			changed = changed.Apply([]Link{change(c.current(k.link))})
 		}
 	}
 	return changed
@@ -108,22 +138,17 @@ func (c Chain) Skip(d Difference) []Link {
 // Revise settles a difference, and returns the links that change. The first is the one that counts, and the others only forget
 // files. found has what the gate says of each period, and is empty if there is no gate.
 func (c Chain) Revise(d Difference, found []Finding) []Link {
+	if d.resting != nil {
+		return []Link{c.rested(d, found)}
+	}
 	if broken := d.broken(found); len(broken) > 0 {
 		return append(c.hold(Link{Why: heldBack, Files: broken, Reviewed: true}), c.missing(d, broken)...)
 	}
 	added := d.Added()
 	now := slices.Concat(d.Periods...)
-	var before []File
-	for _, k := range d.learned {
-		before = append(before, k.file)
-	}
+	before := filesOf(d.learned)
 	replaced := namesOf(slices.Concat(before, now))
-	changed := Chain{}
-	for _, k := range d.learned {
-		if _, done := changed.find(k.link.Number); !done {
-			changed = changed.Apply([]Link{c.current(k.link).withBytes().without(replaced...)})
-		}
-	}
+	changed := c.each(d.learned, func(l Link) Link { return l.withBytes().without(replaced...) })
 	home := c.current(c.homeOf(d)).withBytes().without(replaced...)
 	now = identified(now, found)
 	waits := len(found) > 0 && !slices.ContainsFunc(found, func(f Finding) bool { return !f.Waits })
@@ -142,32 +167,34 @@ func (c Chain) Revise(d Difference, found []Finding) []Link {
 		}
 	}
 	home.Files = append(home.Files, now...)
-	if !home.fits() {
-		const why = "its model has too many files for more: compact them"
-		for i := range added {
-			added[i].HeldBack = why
-		}
-		return c.hold(Link{Why: why, Files: added, Reviewed: true})
-	}
 	rest := slices.DeleteFunc(changed.Apply(c.letGo(added)), func(l Link) bool { return l.Number == home.Number })
 	return append([]Link{home}, rest...)
 }
 
+// rested returns the link of a resting period. The same records stay as they are, under their new names. Other records are new, so the
+// link only forgets which ones it had.
+func (c Chain) rested(d Difference, found []Finding) Link {
+	before := d.resting.files
+	now := identified(slices.Concat(d.Periods...), found)
+	if !sameRecords(before, now) {
+		now = identified(before, nil)
+	}
+	for i := range now {
+		now[i].HeldBack, now[i].Plausible = before[0].HeldBack, before[0].Plausible
+	}
+	l := c.current(d.resting.link).without(namesOf(before)...)
+	l.Files = append(l.Files, now...)
+	return l
+}
+
 // missing returns the links with the files that broken ones have replaced, marked as deleted. Retrainings now lack their records.
-func (c Chain) missing(d Difference, broken []File) (changed Chain) {
+func (c Chain) missing(d Difference, broken []File) Chain {
 	span := spanOf(broken)
 	now := byName(slices.Concat(d.Periods...))
-	for _, k := range d.learned {
-		if same(now[bare(k.file.Name)], k.file) || span.Dated() && !span.Overlaps(k.file.Span) {
-			continue
-		}
-		l := c.current(k.link)
-		if at, ok := changed.find(l.Number); ok {
-			l = changed[at]
-		}
-		changed = changed.Apply([]Link{l.withDeleted([]File{k.file})})
-	}
-	return changed
+	lost := slices.DeleteFunc(slices.Clone(d.learned), func(k place) bool {
+		return Same(now[bare(k.file.Name)], k.file) || span.Dated() && !span.Overlaps(k.file.Span)
+	})
+	return c.each(lost, func(l Link) Link { return l.withDeleted(filesOf(lost)) })
 }
 
 func (l Link) withDeleted(files []File) Link {
@@ -179,7 +206,6 @@ func (l Link) withDeleted(files []File) Link {
 	return l
 }
 
-// current returns a link as the chain has it now. Earlier differences may have changed it.
 func (c Chain) current(l *Link) Link {
 	at, _ := c.find(l.Number)
 	return c[at]
@@ -219,18 +245,19 @@ func (c Chain) homeOf(d Difference) *Link {
 	return c.Head()
 }
 
-// sameRecords reports whether the gate has found the same records in both. The digests of periods add up.
-func sameRecords(a, b []File) bool {
-	sum := func(files []File) (records int64, digest uint64) {
-		for _, f := range files {
-			part, _ := strconv.ParseUint(f.Digest, 16, 64) // 0 for all but the first file of a period
-			records += f.Records
-			digest += part
-		}
-		return records, digest
+// identity returns the number and the digest of the records that the gate has found in some periods. Both add up.
+func identity(files []File) (records int64, digest uint64) {
+	for _, f := range files {
+		part, _ := strconv.ParseUint(f.Digest, 16, 64) // 0 for all but the first file of a period
+		records += f.Records
+		digest += part
 	}
-	recordsA, digestA := sum(a)
-	recordsB, digestB := sum(b)
+	return records, digest
+}
+
+func sameRecords(a, b []File) bool {
+	recordsA, digestA := identity(a)
+	recordsB, digestB := identity(b)
 	return recordsA > 0 && recordsA == recordsB && digestA == digestB
 }
 
@@ -256,35 +283,29 @@ func Called(files []File) string {
 	return fmt.Sprintf("%s (and %d more)", name, len(files)-1)
 }
 
-// Deleted returns a link whose files have been deleted while older ones are still there, with that noted, or nil. The oldest
-// files leave by a rule of retention, which corrects nothing.
-func (c Chain) Deleted(present []File) []Link {
-	if c.Head() == nil || c.Active() != nil {
+// Deleted returns a link whose files have been deleted while older ones are still there, with that noted, or nil. The oldest files
+// leave by a rule of retention, which corrects nothing. A partition is deleted before it is written again, so a deletion counts only
+// when the next period arrives.
+func (p *Plan) Deleted() []Link {
+	c, t := p.chain, p.known
+	if t.oldest == 0 || c.Active() != nil || p.With(Update) == nil {
 		return nil
 	}
-	t := c.table(present)
-	var unlearned []File
-	for i, k := range c.places(present) {
-		if !k.trained() || !same(k.file, present[i]) {
-			unlearned = append(unlearned, present[i])
+	deleted := slices.DeleteFunc(slices.Clone(t.learned), func(k place) bool {
+		replaced := func(d Decision) bool { return spanOf(d.Files).Overlaps(k.file.Span) }
+		return k.file.Deleted || t.present[bare(k.file.Name)].Name != "" || t.oldest >= k.file.Oldest || slices.ContainsFunc(p.Decisions, replaced)
+	})
+	return c.each(deleted, func(l Link) Link {
+		own := among(filesOf(deleted), l.Files)
+		l = c.revised(l.withDeleted(own), Called(own)+" has been deleted")
+		// A date after the newest was wrong, so the real day of that date will replace nothing. The next update may bring the
+		// same records under their right date, on which no contest with the model that has learned them would be fair.
+		for i, f := range l.Files {
+			if f.Deleted && f.Oldest > t.newest {
+				l.Files[i].Span = job.Span{}
+				l.Revision.From = c.Head().Number + 1
+			}
 		}
-	}
-	successors := periods(unlearned)
-	var l Link
-	var deleted []File
-	for _, k := range t.learned {
-		f := k.file
-		replaced := func(p []File) bool { return spanOf(p).Overlaps(f.Span) }
-		if f.Deleted || t.present[bare(f.Name)].Name != "" || t.oldest == 0 || t.oldest >= f.Oldest || slices.ContainsFunc(successors, replaced) {
-			continue
-		}
-		if k.link.Number == cmp.Or(l.Number, k.link.Number) {
-			l = *k.link
-			deleted = append(deleted, f)
-		}
-	}
-	if len(deleted) == 0 {
-		return nil
-	}
-	return []Link{c.revised(l.withDeleted(deleted), Called(deleted)+" has been deleted")}
+		return l
+	})
 }

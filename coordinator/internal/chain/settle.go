@@ -24,7 +24,7 @@ func (s *Settling) Still(found []File, now time.Time) (still []File) {
 	}
 	for _, f := range found {
 		was, ok := s.since[f.Name]
-		unchanged := ok && same(was.file, f)
+		unchanged := ok && Same(was.file, f)
 		if !unchanged {
 			was = standing{f, written}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/job"
 )
 
 const (
@@ -24,7 +25,7 @@ type arrivals struct {
 	settling chain.Settling
 	// next is when the next look is due.
 	next time.Time
-	// all has the files that are there, and settled those of them that no longer grow. Only Run uses all.
+	// all has the files that are there, and settled those of them that no longer grow.
 	all, settled []chain.File
 	// dated has the settled files of a table by name, with the times of their records.
 	dated map[string]chain.File
@@ -66,6 +67,7 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	f.arrivals.all = found
 	f.arrivals.settled = settled
 	f.arrivals.unhandled = true
+	f.decided = decided{}
 	f.arrivals.growingSince = cmp.Or(f.arrivals.growingSince, now)
 	if len(settled) == len(found) {
 		f.arrivals.growingSince = time.Time{}
@@ -74,17 +76,34 @@ func (m *Manager) lookForFiles(ctx context.Context, f *follower) error {
 	return nil
 }
 
+// decided is the plan for one version of the follower and one look.
+type decided struct {
+	*chain.Plan
+	version int
+}
+
+// plan says what becomes of the files as of the last look. The caller holds mu.
+func (f *follower) plan() *chain.Plan {
+	if f.decided.Plan == nil || f.decided.version != f.version {
+		t := chain.Table{Settled: f.arrivals.settled, Present: f.arrivals.all, Periods: f.arrivals.dated != nil,
+			Delay: f.delay(), Calm: time.Since(f.intake.lastFailure), Edited: f.record.Edited}
+		f.decided = decided{f.chain.Decide(t), f.version}
+	}
+	return f.decided.Plan
+}
+
+// delay is how long the job's records wait for their labels.
+func (f *follower) delay() time.Duration {
+	return time.Duration(cmp.Or(f.job.Spec.Data.LabelDelay, &job.LabelDelay{}).Days * float64(24*time.Hour))
+}
+
 // countBacklog notes how many files wait and how many are held back, for the metrics. While something is wrong, files that
 // have a job but no published model wait, too. The caller holds mu.
 func (f *follower) countBacklog() {
-	f.backlog.waiting = len(f.chain.Waiting(f.arrivals.settled))
-	f.backlog.heldBack = 0
+	f.backlog.waiting = len(f.plan().With(chain.Update, chain.Review))
+	f.backlog.heldBack = len(f.plan().With(chain.Hold))
 	head := f.chain.Head()
 	for _, link := range f.chain {
-		if link.HeldBack() > 0 && link.Table { // a repaired day may have come back under other names
-			link.Files = chain.Among(link.Files, f.arrivals.all)
-		}
-		f.backlog.heldBack += link.HeldBack()
 		unpublished := link.State == chain.Training || head != nil && link.Number == head.Number && link.Number != f.published
 		if link.State == chain.Again || unpublished && (f.trouble != "" || f.backlog.queued != nil) {
 			f.backlog.waiting += len(link.Files)

@@ -70,18 +70,14 @@ func (m *Manager) beginFollowing(ctx context.Context, r *proto.FollowJob) error 
 		if old != nil && old.job.Spec.Cluster.Shards == f.job.Spec.Cluster.Shards {
 			f.record.Shards = old.record.Shards // the file says nothing new about them
 		}
-		ops := []store.Op{store.Put(m.keys.followJob(), encode(f.record)), store.Put(m.keys.followed(), nil)}
-		var unsplit []chain.Link // the job may have another holdout now
 		if old != nil {
-			unsplit = old.chain.RetryUnsplit()
-		}
-		for _, link := range unsplit {
-			ops = append(ops, m.keys.link(link))
-		}
-		return &Write{Ops: ops, Apply: func() {
-			if old != nil {
-				f.chain = old.chain.Apply(unsplit)
+			f.chain, f.record.Edited = old.chain, old.record.Edited
+			if n := len(f.chain); n > 0 && !bytes.Equal(old.job.JSON(), f.job.JSON()) {
+				f.record.Edited = f.chain[n-1].Number
 			}
+		}
+		ops := []store.Op{store.Put(m.keys.followJob(), encode(f.record)), store.Put(m.keys.followed(), nil)}
+		return &Write{Ops: ops, Apply: func() {
 			m.setFollower(f)
 			m.begun.Store(true)
 			m.Log.Info("files are followed", "job", f.job.Metadata.Name, "models", f.record.Models)
@@ -134,24 +130,15 @@ func (m *Manager) checkMove(ctx context.Context, models string) error {
 	return err
 }
 
-// storeChain writes the links of a follower that begins. They may need several writes, and count only
-// once the follower's job is stored, too.
+// storeChain writes the links of a follower that begins, one by one. They count only once the follower's job is stored, too.
 func (m *Manager) storeChain(ctx context.Context, links chain.Chain) error {
-	writes := [][]store.Op{{store.DeleteAll(m.keys.followLink())}} // of an attempt that was interrupted
-	size := 0
-	for i, link := range links {
-		op := m.keys.link(link)
-		if size += op.Bytes(); i == 0 || len(writes[len(writes)-1]) == store.OpsMax || size > store.ValueBytesMax {
-			writes, size = append(writes, nil), op.Bytes()
-		}
-		writes[len(writes)-1] = append(writes[len(writes)-1], op)
+	err := m.commit(ctx, func(Jobs) (*Write, error) { // of an attempt that was interrupted
+		return &Write{Ops: []store.Op{store.DeleteAll(m.keys.followLink())}, Apply: func() {}}, nil
+	})
+	for i := 0; i < len(links) && err == nil; i++ {
+		err = m.commit(ctx, func(Jobs) (*Write, error) { return m.putLinks(links[i : i+1]), nil })
 	}
-	for _, ops := range writes {
-		if err := m.commit(ctx, func(Jobs) (*Write, error) { return &Write{Ops: ops, Apply: func() {}}, nil }); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 // ApplyFile follows the job file that the coordinator was started with, if that is new or has changed, and reports

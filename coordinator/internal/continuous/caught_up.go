@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
@@ -58,13 +57,14 @@ func (f *follower) noteIdle(now time.Time) {
 	if growing && now.Sub(f.catchingUp.idleSince) < growingPatience {
 		return
 	}
-	told := f.stuckFiles()
-	if growing {
-		settled := namesOf(f.arrivals.settled)
-		for _, file := range f.arrivals.all {
-			if !settled[withoutSettings(file)] && len(told.Growing) < namedMax {
-				told.Growing = append(told.Growing, file.Name)
-			}
+	stuck := f.stuck()
+	told := &proto.CaughtUp{Stuck: stuck[:min(len(stuck), namedMax)], StuckCount: uint64(len(stuck))}
+	settled := f.arrivals.settled // in the same order
+	for _, file := range f.arrivals.all {
+		if len(settled) > 0 && settled[0].Name == file.Name {
+			settled = settled[1:]
+		} else if len(told.Growing) < namedMax {
+			told.Growing = append(told.Growing, file.Name)
 		}
 	}
 	f.catchingUp.told = told
@@ -80,44 +80,27 @@ func (f *follower) busy() bool {
 	if slices.ContainsFunc(f.chain, func(l chain.Link) bool { return l.Fresh.Pending() && l.Fresh.JobNumber > 0 }) {
 		return true
 	}
-	next := f.take(f.chain)
+	next := f.plan().Take()
 	return next != nil && !f.waitsForInterval(next)
 }
 
-// stuckFiles returns the periods that wait for a person. A file that was deleted waits for nobody.
-func (f *follower) stuckFiles() *proto.CaughtUp {
-	told := new(proto.CaughtUp)
-	var present map[string]bool
-	for _, link := range f.chain {
-		if link.HeldBack() == 0 {
-			continue
-		}
-		if present == nil {
-			present = namesOf(f.arrivals.all)
-		}
-		link.Files = slices.DeleteFunc(slices.Clone(link.Files), func(file chain.File) bool { return !present[withoutSettings(file)] })
-		for _, period := range link.Periods() {
-			told.StuckCount++
-			if len(told.Stuck) < namedMax {
-				told.Stuck = append(told.Stuck, chain.Called(period)+": "+cmp.Or(period[0].HeldBack, link.Why))
-			}
+// stuck names all that an idle follower's newest model lacks, and that a person should know of. A deleted file waits for nobody.
+func (f *follower) stuck() (all []string) {
+	for _, d := range f.plan().Decisions {
+		switch d.Action {
+		case chain.Hold:
+			all = append(all, chain.Called(d.Files)+": "+d.Reason)
+		case chain.Review:
+			all = append(all, chain.Called(d.Files)+": "+d.Reason+", and cannot be checked until the next model is there")
 		}
 	}
-	return told
-}
-
-func namesOf(files []chain.File) map[string]bool {
-	names := map[string]bool{}
-	for _, file := range files {
-		names[withoutSettings(file)] = true
+	if !f.retrains(f.chain) {
+		return all
 	}
-	return names
-}
-
-// withoutSettings is a file's name without the query of its URL, which may have changed since the file was taken.
-func withoutSettings(file chain.File) string {
-	name, _, _ := strings.Cut(file.Name, "?")
-	return name
+	for _, link := range f.chain.Refused(f.updates(f.chain.Head()).ExpireSeconds()) {
+		all = append(all, f.revisionNote(link))
+	}
+	return all
 }
 
 // caughtUp is what people are told, or nil. The caller holds mu.
@@ -145,7 +128,7 @@ func (m *Manager) beginCatchingUp(ctx context.Context, begin *proto.FollowJob) e
 			return nil, ErrNoFollower
 		}
 		f.catchingUp = catchingUp{}
-		f.retries.lastFailure = time.Time{} // the cluster will not run for as long as a file waits after an interrupted job
+		f.intake.lastFailure = time.Time{} // the cluster will not run for as long as a file waits after an interrupted job
 		link := f.chain.Active()
 		if old == nil || link == nil || link.Orphan() || old.job.Digest() == f.job.Digest() {
 			return nil, nil

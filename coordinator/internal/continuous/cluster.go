@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -91,6 +92,8 @@ type Admission struct {
 type Write struct {
 	Ops   []store.Op
 	Apply func()
+	// parts are those of its large links. Manager.commit stores them first.
+	parts map[string][]byte
 }
 
 // and joins two writes.
@@ -98,7 +101,10 @@ func (w *Write) and(more *Write) *Write {
 	if more == nil {
 		return w
 	}
-	return &Write{Ops: slices.Concat(w.Ops, more.Ops), Apply: func() { w.Apply(); more.Apply() }}
+	both := &Write{Ops: slices.Concat(w.Ops, more.Ops), Apply: func() { w.Apply(); more.Apply() }, parts: map[string][]byte{}}
+	maps.Copy(both.parts, w.parts)
+	maps.Copy(both.parts, more.parts)
+	return both
 }
 
 func encode(v any) []byte {

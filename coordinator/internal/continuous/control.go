@@ -65,7 +65,10 @@ func (m *Manager) stopFollowing(ctx context.Context) (told *proto.Follower, err 
 			return nil, ErrNoFollower
 		}
 		told = m.follower.tell()
-		return &Write{Ops: []store.Op{store.DeleteAll(m.keys.follow())}, Apply: func() { m.setFollower(nil) }}, nil
+		return &Write{Ops: []store.Op{store.DeleteAll(m.keys.follow())}, Apply: func() {
+			m.setFollower(nil)
+			clear(m.parts)
+		}}, nil
 	})
 	return told, err
 }
@@ -106,6 +109,9 @@ func (m *Manager) correctFollower(ctx context.Context, r *proto.FollowRequest) (
 	return told, more, err
 }
 
+// retrainedWord is what retry takes in place of a file, to accept a retrained model that has lost its contest.
+const retrainedWord = "retrained"
+
 // correct returns the links that a request changes.
 func (f *follower) correct(r *proto.FollowRequest) ([]chain.Link, error) {
 	all := f.chain
@@ -129,11 +135,16 @@ func (f *follower) correct(r *proto.FollowRequest) ([]chain.Link, error) {
 		}
 	}
 	for _, name := range r.GetRetry() {
-		if name == "*" {
-			change(all.RetryAll(), nil)
-			continue
+		var files []chain.File
+		var err error
+		switch name {
+		case "*":
+			err = change(all.RetryAll(), nil)
+		case retrainedWord:
+			err = change(all.AcceptRetrained())
+		default:
+			files, err = all.FindAll(name, nil)
 		}
-		files, err := all.FindAll(name, nil)
 		for i := 0; i < len(files) && err == nil; i++ {
 			err = change(all.Retry(files[i].Name))
 		}
@@ -159,21 +170,23 @@ func (f *follower) tell() *proto.Follower {
 		return told
 	}
 	told.Name = f.job.Metadata.Name
-	told.Waiting = tellFiles(slices.Concat(f.backlog.queued, f.chain.Waiting(f.arrivals.settled)))
+	told.Waiting = tellFiles(nil, slices.Concat(f.backlog.queued, f.plan().With(chain.Update, chain.Review)))
+	head := f.chain.Head()
 	for _, link := range slices.Backward(f.chain) {
+		files := tellFiles(&link, link.Files)
 		switch {
-		case link.Early && link.HeldBack() == 0: // nobody has to do anything about it
+		case link.Early && head != nil: // nobody has to do anything about it
 			link.State = chain.Again
 		case link.State == chain.Trained:
 			told.Files += uint64(link.Count())
 		case link.State != chain.Training:
-			told.Aside += uint64(len(link.Files))
+			told.Aside += uint64(len(link.Files) - link.CountOf(chain.Unusual, chain.Unfinished))
 		}
-		if len(link.Files) == 0 && link.State != chain.Trained || len(told.Links) >= linksTold && link.HeldBack() == 0 || len(told.Links) == 2*linksTold {
+		if len(link.Files) == 0 && link.State != chain.Trained || len(told.Links) >= linksTold && link.CountOf(chain.HeldBack, chain.Failed) == 0 || len(told.Links) == 2*linksTold {
 			continue
 		}
 		one := &proto.FollowLink{Number: link.Number, State: link.State, Why: link.Why, Job: link.Job, StateHash: link.Hash,
-			Count: uint64(link.Count()), Files: tellFiles(link.Files), Contest: link.Contest, Note: f.noteOf(link)}
+			Count: uint64(link.Count()), Files: files, Contest: link.Contest, Note: f.noteOf(link)}
 		if len(one.Files) == 0 { // clients call a link by its first file
 			one.Files = []*proto.FollowedFile{{Name: "(an old file)"}}
 		}
@@ -191,15 +204,15 @@ func (f *follower) tell() *proto.Follower {
 		told.Links = append(told.Links, one)
 	}
 	slices.Reverse(told.Links)
-	if head := f.chain.Head(); head != nil && head.Number == f.published {
+	if head != nil && head.Number == f.published {
 		told.Newest = head.Name()
 	}
 	return told
 }
 
-func tellFiles(files []chain.File) (told []*proto.FollowedFile) {
+func tellFiles(of *chain.Link, files []chain.File) (told []*proto.FollowedFile) {
 	for _, file := range files[:min(len(files), filesTold)] {
-		one := &proto.FollowedFile{Name: file.Name, Bytes: uint64(file.Size), Late: file.Late}
+		one := &proto.FollowedFile{Name: file.Name, Bytes: uint64(file.Size), Late: file.Late, Standing: string(of.Standing(file))}
 		if !file.Released {
 			one.HeldBack = file.HeldBack
 		}

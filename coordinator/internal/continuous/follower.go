@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -49,6 +50,8 @@ type record struct {
 	Keep   int    `json:"keep"`
 	// Adopted is the digest of the list that another cluster had left there, which this one may replace.
 	Adopted string `json:"adopted,omitempty"`
+	// Edited is the number of the last link that was made under another job. Its failures say nothing about this one.
+	Edited uint64 `json:"edited,omitempty"`
 	// Shards replaces the job file's number since a job was resharded; 0: none was. The manager's mutex guards it.
 	Shards int `json:"shards,omitempty"`
 }
@@ -78,10 +81,10 @@ type follower struct {
 	history    historyKept
 	integrity  integrity
 	arrivals   arrivals
+	decided    decided
 	comparison comparison
 	backlog    backlog
 	served     servedFiles
-	retries    retries
 	retraining retraining
 	intake     intake
 	repairs    repairs
@@ -102,16 +105,22 @@ func (k keys) jobFile() string    { return k.cluster + "/followed-file" }
 func (k keys) follow() string     { return k.cluster + "/follow/" }
 func (k keys) followJob() string  { return k.follow() + "job" }
 func (k keys) followLink() string { return k.follow() + "links/" }
+func (k keys) followPart() string { return k.follow() + "parts/" }
 
 func (k keys) linkKey(l chain.Link) string { return fmt.Sprintf("%s%016d", k.followLink(), l.Number) }
-
-func (k keys) link(l chain.Link) store.Op { return store.Put(k.linkKey(l), l.Encode()) }
 
 // loadFollower reads what is followed; nil: nothing is.
 func (m *Manager) loadFollower(ctx context.Context, s store.Store) (*follower, error) {
 	stored, err := s.Range(ctx, m.keys.follow())
 	if err != nil {
 		return nil, fmt.Errorf("load what is followed: %w", err)
+	}
+	parts := map[string][]byte{}
+	for _, e := range stored {
+		if name, ok := strings.CutPrefix(e.Key, m.keys.followPart()); ok {
+			parts[name] = e.Value
+			m.parts[name] = true
+		}
 	}
 	at := slices.IndexFunc(stored, func(e store.Entry) bool { return e.Key == m.keys.followJob() })
 	if at < 0 {
@@ -124,7 +133,7 @@ func (m *Manager) loadFollower(ctx context.Context, s store.Store) (*follower, e
 		if !strings.HasPrefix(e.Key, m.keys.followLink()) {
 			continue
 		}
-		link, err := chain.Decode(e.Value)
+		link, err := chain.Decode(e.Value, parts)
 		if err != nil && f.aside == nil {
 			f.aside = fmt.Errorf("record %s: %w", e.Key, err)
 		}
@@ -143,7 +152,7 @@ func (f *follower) decode(value []byte) error {
 	}
 	f.arrivals.settling.Time = settlingTime
 	f.oldModels.inUse = map[uint64]uint64{}
-	f.retries.lastFailure = time.Now()
+	f.intake.lastFailure = time.Now()
 	return f.readJob()
 }
 
@@ -165,14 +174,24 @@ func (m *Manager) setLinks(f *follower, changed []chain.Link) *Write {
 	return m.changeLinks(f, changed, nil)
 }
 
+// amend changes the link with a number as it is now, unless that or the follower has gone.
+func (m *Manager) amend(ctx context.Context, f *follower, number uint64, change func(*chain.Link)) error {
+	return m.commit(ctx, func(Jobs) (*Write, error) {
+		at := slices.IndexFunc(f.chain, func(l chain.Link) bool { return l.Number == number })
+		if f != m.follower || at < 0 {
+			return nil, nil
+		}
+		link := f.chain[at]
+		change(&link)
+		return m.setLinks(f, []chain.Link{link}), nil
+	})
+}
+
 // changeLinks is setLinks that also removes some.
 func (m *Manager) changeLinks(f *follower, changed, removed []chain.Link) *Write {
-	w := &Write{}
+	w := m.putLinks(changed)
 	for _, link := range removed {
 		w.Ops = append(w.Ops, store.Delete(m.keys.linkKey(link)))
-	}
-	for _, link := range changed {
-		w.Ops = append(w.Ops, m.keys.link(link))
 	}
 	w.Apply = func() {
 		f.chain = f.chain.Apply(changed).Without(removed)
@@ -180,6 +199,17 @@ func (m *Manager) changeLinks(f *follower, changed, removed []chain.Link) *Write
 		f.listed = false
 		f.arrivals.unhandled = true
 		f.oldModels.done = false
+	}
+	return w
+}
+
+// putLinks is the write that only stores some links.
+func (m *Manager) putLinks(links []chain.Link) *Write {
+	w := &Write{Apply: func() {}, parts: map[string][]byte{}}
+	for _, link := range links {
+		record, parts := link.Encode()
+		w.Ops = append(w.Ops, store.Put(m.keys.linkKey(link), record))
+		maps.Copy(w.parts, parts)
 	}
 	return w
 }

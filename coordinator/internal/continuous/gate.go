@@ -38,10 +38,12 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 	var link *chain.Link
 	var s *proto.JobStatus
 	var location string
+	var accepted bool
 	err := m.commit(ctx, func(jobs Jobs) (_ *Write, err error) {
 		if link = f.chain.Active(); link != nil && !link.Orphan() && f.judgement.job != link.JobNumber {
 			if e := jobs.Numbered(link.JobNumber); e != nil && e.GetPhase() == proto.Phase_PHASE_DONE && e.Checkpoint != "" {
 				location = e.Checkpoint
+				accepted = f.chain.Accepted() && f.chain.Head().Fresh != nil && !link.Dropped
 				s, err = jobs.Status(e.Number)
 			} else {
 				err = observe(m.reporter, jobs, e)
@@ -71,14 +73,15 @@ func (m *Manager) judge(ctx context.Context, f *follower) error {
 		if err != nil && damage == nil {
 			return err
 		}
-		if link.Overruled() {
+		// Whoever has accepted a weaker model knows that it is weaker.
+		if link.Overruled() || accepted && rejection != nil && len(rejection.Files)+len(rejection.Matured) == 0 {
 			rejection = nil
 		} else if rejection, err = m.rejectChanged(ctx, f, link, rejection); err != nil {
 			return err
 		}
 	}
 	var found []chain.Finding
-	if link.Table && m.tables != nil && f.job.Gated() && damage == nil && rejection == nil {
+	if link.Table && m.tables != nil && f.job.Gated() && damage == nil {
 		if found, err = m.tables.Periods(ctx, location); err != nil {
 			return err
 		}
@@ -110,7 +113,7 @@ func (m *Manager) rejectChanged(ctx context.Context, f *follower, link *chain.Li
 	}
 	reasons := map[string]string{}
 	for _, was := range link.Files {
-		if is, there := present[was.Name]; there && (is.Size != was.Size || is.Version != was.Version) {
+		if is, there := present[was.Name]; there && !chain.Same(is, was) {
 			reasons[was.Name] = "it changed while it was trained on"
 		}
 	}

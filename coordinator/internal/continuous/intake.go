@@ -15,6 +15,8 @@ import (
 type intake struct {
 	// last is when this leader last began one, and notBefore when the next may begin after a failure.
 	last, notBefore time.Time
+	// lastFailure is when a job last came to no model, or when this leader took over.
+	lastFailure time.Time
 }
 
 // beginJob begins a retraining if one is due, and otherwise the job on new files, which waits for any retraining.
@@ -35,14 +37,6 @@ func (f *follower) waitsForInterval(changed []chain.Link) bool {
 	return time.Since(f.intake.last) < time.Duration(e.Interval)*time.Second
 }
 
-// take is the next link of a chain, and the links that it changes. The caller holds mu.
-func (f *follower) take(all chain.Chain) []chain.Link {
-	if f.arrivals.dated != nil {
-		return all.TakePeriods(f.arrivals.settled)
-	}
-	return all.Take(f.arrivals.settled)
-}
-
 // takeFiles begins the next job: its record and which files it has are one write.
 func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	m.mu.Lock()
@@ -51,7 +45,7 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 		return nil
 	}
 	all, before := f.chain, f.version
-	changed := f.take(all)
+	changed := f.plan().Take()
 	head := all.Head()
 	if f.waitsForInterval(changed) || head != nil && f.retraining.notDue != before+1 || f.comparison.doneAt != before+1 {
 		changed = nil // until the next look
@@ -83,17 +77,17 @@ func (m *Manager) takeFiles(ctx context.Context, f *follower) error {
 	}
 	if delay := j.Spec.Data.LabelDelay; delay.Waits() {
 		delay.Window.Without = all.Barred()
-		wait := time.Duration(delay.Days * float64(24*time.Hour))
 		var skipped []string
 		if f.retrains(all) {
-			skipped = all.BeforeChange(link, wait)
+			skipped = all.BeforeChange(link, f.delay())
 		}
 		delay.Window.Superseded = all.Superseded(f.arrivals.all, skipped...)
-		delay.Window.With = all.Replacements(wait)
+		delay.Window.With = all.Replacements(f.delay())
 	}
-	if link.Contest, err = m.contest(ctx, f, head, j, files); err != nil {
+	if link.Contest, err = m.contest(ctx, f, all, j, files); err != nil {
 		return err
 	}
+	link.Dropped = head != nil && head.Fresh != nil && j.Spec.From.Replaces == ""
 	a, err := m.admit(ctx, f, j, files.snapshot)
 	if err != nil {
 		return fmt.Errorf("the job for new files: %w", err)

@@ -3,6 +3,8 @@ package continuous
 import (
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -40,11 +42,13 @@ type Manager struct {
 
 	mu       sync.Mutex
 	follower *follower // nil: no files are followed
+	// parts names the stored parts of large links.
+	parts map[string]bool
 }
 
 // Load reads what a cluster follows.
 func Load(ctx context.Context, cfg Config, s store.Store) (*Manager, error) {
-	m := &Manager{Config: cfg, optional: optionalOf(cfg.Surroundings), keys: keys{cfg.Prefix}}
+	m := &Manager{Config: cfg, optional: optionalOf(cfg.Surroundings), keys: keys{cfg.Prefix}, parts: map[string]bool{}}
 	f, err := m.loadFollower(ctx, s)
 	m.setFollower(f)
 	return m, err
@@ -88,14 +92,33 @@ func (m *Manager) SetShards(shards int) *Write {
 	}})
 }
 
-// commit is Cluster.Commit with mu held while the write is decided, and while it is applied.
+// commit is Cluster.Commit with mu held while the write is decided, and while it is applied. If the write needs parts that are not
+// stored yet, each gets a transaction of its own, and it is then decided again.
 func (m *Manager) commit(ctx context.Context, decide func(Jobs) (*Write, error)) error {
-	return m.Cluster.Commit(ctx, func(jobs Jobs) (*Write, error) {
+	var missing map[string][]byte
+	err := m.Cluster.Commit(ctx, func(jobs Jobs) (*Write, error) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		w, err := decide(jobs)
+		if w != nil {
+			missing = w.parts
+			maps.DeleteFunc(missing, func(name string, _ []byte) bool { return m.parts[name] })
+		}
+		if len(missing) > 0 {
+			return nil, err
+		}
 		return m.locked(w), err
 	})
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(missing)) {
+		w := &Write{Ops: []store.Op{store.Put(m.keys.followPart()+name, missing[name])}, Apply: func() { m.parts[name] = true }}
+		if err := m.commit(ctx, func(Jobs) (*Write, error) { return w, nil }); err != nil {
+			return err
+		}
+	}
+	return m.commit(ctx, decide)
 }
 
 func (m *Manager) locked(w *Write) *Write {

@@ -111,6 +111,9 @@ func (w *world) Commit(ctx context.Context, decide func(Jobs) (*Write, error)) e
 func (w *world) Admit(ctx context.Context, j *job.Job, _ []byte) (*Admission, error) {
 	e := &Job{Number: uint64(len(w.jobs) + 1), Runs: func() []string { return nil },
 		JobStatus: &proto.JobStatus{Job: j.Metadata.Name, Phase: proto.Phase_PHASE_FAILED, Error: w.failure, ErrorIsInput: true}}
+	if file, _, content := strings.Cut(w.failure, ":7:"); content {
+		e.ErrorCause, e.ErrorFile = job.CauseContent, file
+	}
 	run := func() {
 		w.jobs, w.specs, w.forgotten = append(w.jobs, e), append(w.specs, j), false
 		if w.failure == "" {
@@ -186,7 +189,7 @@ func TestAMissingVolumeIsNotWrittenTo(t *testing.T) {
 }
 
 func TestOnlyItsContentKeepsAFileAside(t *testing.T) {
-	for failure, aside := range map[string]uint64{"2.csv:7: bad label": 1, "2.csv: no such file": 0, "valid.csv:7: bad label": 0} {
+	for failure, aside := range map[string]uint64{"2.csv:7: not found": 1, "2.csv: no such file": 0, "valid.csv:7: bad label": 0} {
 		for _, then := range []func(*world) *proto.Follower{
 			func(w *world) *proto.Follower { return w.arrive("3.csv") },
 			func(w *world) *proto.Follower { return w.pass(time.Hour) },

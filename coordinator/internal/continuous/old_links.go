@@ -2,8 +2,11 @@ package continuous
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
+	"github.com/fathom-train/fathom/coordinator/store"
 )
 
 // oldLinks is what foldOldLinks remembers. Only Run uses it.
@@ -38,7 +41,7 @@ func (m *Manager) foldOldLinks(ctx context.Context, f *follower) (err error) {
 			changed, removed := f.chain.Fold(f.arrivals.all, f.record.Keep, f.wholeLinks(head))
 			if len(changed)+len(removed) == 0 {
 				f.oldLinks.doneFor = head.Number
-				return nil, nil
+				return m.deleteUnusedParts(f), nil
 			}
 			more = true
 			w := m.changeLinks(f, changed, removed)
@@ -54,4 +57,18 @@ func (m *Manager) foldOldLinks(ctx context.Context, f *follower) (err error) {
 		})
 	}
 	return err
+}
+
+// deleteUnusedParts is the write that deletes the parts of large links that have changed since, or nil. The next model has the rest.
+func (m *Manager) deleteUnusedParts(f *follower) *Write {
+	if len(m.parts) == 0 {
+		return nil
+	}
+	used := m.putLinks(f.chain).parts
+	unused := slices.DeleteFunc(slices.Sorted(maps.Keys(m.parts)), func(name string) bool { return used[name] != nil })
+	var w *Write
+	for _, name := range unused[:min(len(unused), store.OpsMax)] {
+		w = (&Write{Ops: []store.Op{store.Delete(m.keys.followPart() + name)}, Apply: func() { delete(m.parts, name) }}).and(w)
+	}
+	return w
 }

@@ -52,11 +52,19 @@ func (m *Manager) deleteModelsAndLeftovers(ctx context.Context, f *follower) err
 		}
 	}
 	for _, s := range left {
-		if err := m.removeLeftover(ctx, f, s); err != nil {
-			return fmt.Errorf("delete the checkpoints of %s: %w", s.link.Job, err)
+		if err := m.removeLeftover(ctx, f, s, s.link.Job, func(l *chain.Link) { l.JobNumber = 0 }); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// removeLeftover deletes what a job has left, and notes that in its link.
+func (m *Manager) removeLeftover(ctx context.Context, f *follower, s leftover, job string, note func(*chain.Link)) error {
+	if err := f.removeRuns(ctx, f.job.Spec.Checkpoint.Dir, job, s.runs); err != nil {
+		return fmt.Errorf("delete the checkpoints of %s: %w", job, err)
+	}
+	return m.amend(ctx, f, s.link.Number, note)
 }
 
 // needed reports whether a waiting job continues from the model of a name, or from its checkpoint.
@@ -85,15 +93,7 @@ func (m *Manager) removeModel(ctx context.Context, f *follower, link chain.Link)
 		return err
 	}
 	m.Log.Info("an old model is deleted", "name", link.Name())
-	return m.commit(ctx, func(Jobs) (*Write, error) {
-		for _, now := range f.chain.Unkept(f.record.Keep) {
-			if now.Number == link.Number && f == m.follower {
-				now.Checkpoint = ""
-				return m.setLinks(f, []chain.Link{now}), nil
-			}
-		}
-		return nil, nil
-	})
+	return m.amend(ctx, f, link.Number, func(l *chain.Link) { l.Checkpoint = "" })
 }
 
 // leftover is what a job without a model has left: the folders of its runs.
@@ -116,22 +116,6 @@ func (f *follower) leftovers(jobs Jobs) (all []leftover, rest bool) {
 		all = append(all, s)
 	}
 	return all, rest
-}
-
-// removeLeftover deletes what a job has left, and notes it.
-func (m *Manager) removeLeftover(ctx context.Context, f *follower, s leftover) error {
-	if err := f.removeRuns(ctx, f.job.Spec.Checkpoint.Dir, s.link.Job, s.runs); err != nil {
-		return err
-	}
-	return m.commit(ctx, func(Jobs) (*Write, error) {
-		for _, now := range f.chain.Scrap() {
-			if now.Number == s.link.Number && f == m.follower {
-				now.JobNumber = 0
-				return m.setLinks(f, []chain.Link{now}), nil
-			}
-		}
-		return nil, nil
-	})
 }
 
 // removeRuns deletes all checkpoints of a job's runs, but for the files that others build on. In the model store,

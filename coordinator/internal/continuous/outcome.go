@@ -2,6 +2,8 @@ package continuous
 
 import (
 	"context"
+	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,9 +11,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
-
-// emptySplit is part of the error of a job whose holdout leaves a split without records.
-const emptySplit = "by data.holdout, which divides them into the splits"
 
 // recordOutcome stores what has become of the link under way, once its job has ended.
 func (m *Manager) recordOutcome(ctx context.Context, f *follower) error {
@@ -43,16 +42,10 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 		changed = f.chain.Interrupted("its job is gone", false)
 	case e.GetPhase() == proto.Phase_PHASE_CANCELLED:
 		changed = f.chain.Cancelled()
-	case e.GetPhase() == proto.Phase_PHASE_FAILED && f.chain.Head() != nil && strings.Contains(e.GetError(), job.NoneMatured):
-		return m.setLinks(f, f.chain.TooEarly())
-	case e.GetErrorIsInput() && f.chain.Head() == nil && link.Table && e.says(emptySplit):
-		changed = f.chain.Unsplit(e.GetError())
-	case e.GetPhase() == proto.Phase_PHASE_FAILED && f.chain.Overtaken(f.arrivals.all) != nil:
-		return m.setLinks(f, f.chain.Overtaken(f.arrivals.all))
-	case e.GetPhase() == proto.Phase_PHASE_FAILED && faultsContent(e, link.Files):
-		changed = f.chain.Blamed(e.GetError())
+	case e.GetErrorCause() == job.CauseTooFew && f.chain.Head() != nil:
+		return m.setLinks(f, f.chain.TooEarly(f.tooFew()))
 	case e.GetPhase() == proto.Phase_PHASE_FAILED:
-		changed = f.chain.Interrupted(e.GetError(), e.GetErrorIsInput())
+		changed = f.failed(link, e)
 	case e.Checkpoint == "":
 		changed = f.chain.Interrupted("its job has made no checkpoint of the model", false)
 	case f.judgement.job != link.JobNumber:
@@ -60,9 +53,9 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 	case f.judgement.damage != nil:
 		changed = f.chain.Interrupted(f.judgement.damage.Error(), false)
 	case f.judgement.rejection != nil:
-		changed = f.chain.Rejected(*f.judgement.rejection)
+		changed = f.chain.Rejected(*f.judgement.rejection, f.arrivals.all, f.judgement.found...)
 		for _, file := range changed[0].Files[:min(len(changed[0].Files), filesTold)] {
-			if file.HeldBack != "" {
+			if changed[0].Standing(file) == chain.HeldBack {
 				m.Log.Error("the publishing gate holds a file back", "file", file.Name, "job", link.Job, "reason", file.HeldBack)
 			}
 		}
@@ -74,11 +67,39 @@ func (m *Manager) ended(f *follower, jobs Jobs) *Write {
 		}
 	}
 	if to := changed[0]; to.State != chain.Trained {
-		f.retries.lastFailure = time.Now()
+		f.intake.lastFailure = time.Now()
 		if to.Once {
 			f.intake.notBefore = time.Now().Add(TroublePause) // what was missing may come back
 		}
-		m.Log.Error("files are not trained on", "job", link.Job, "files", len(link.Files), "now", to.State, "error", to.Why)
+		level := slog.LevelError
+		if to.CountOf(chain.Unusual, chain.Unfinished) == len(to.Files) { // nothing has gone wrong
+			level = slog.LevelInfo
+		}
+		m.Log.Log(context.Background(), level, "files are not trained on", "job", link.Job, "files", len(link.Files), "now", to.State, "error", to.Why)
 	}
 	return m.setLinks(f, changed)
+}
+
+// failed returns the link under way after its job has failed. It goes by the cause, because the text of an error quotes the data.
+func (f *follower) failed(link *chain.Link, e *Job) []chain.Link {
+	overtaken := f.chain.Overtaken(f.arrivals.all)
+	// Bad content may also be that of a validation file.
+	own := slices.ContainsFunc(link.Files, func(file chain.File) bool { return strings.Contains(e.GetErrorFile(), file.Base()) })
+	switch cause := e.GetErrorCause(); {
+	case (cause == job.CauseTooFew || cause == job.CauseEmptySplit) && f.chain.Head() == nil && link.Table:
+		return f.chain.TooEarly(e.GetError())
+	case overtaken != nil:
+		return overtaken
+	case cause == job.CauseContent && own:
+		return f.chain.Blamed(e.GetError(), e.GetErrorFile())
+	}
+	return f.chain.Interrupted(e.GetError(), e.GetErrorIsInput())
+}
+
+// tooFew says why some files give no update yet.
+func (f *follower) tooFew() string {
+	if f.delay() > 0 {
+		return "too few records are old enough for data.label_delay, so these files go with the next ones"
+	}
+	return "these files have too few records for an update, so they go with the next ones"
 }

@@ -109,7 +109,7 @@ func (m *Manager) tendFresh(f *follower, jobs Jobs) (_ *Write, busy bool) {
 		return nil, true
 	case e.GetPhase() == proto.Phase_PHASE_CANCELLED:
 		fresh.Why = "its job was cancelled"
-	case e.GetErrorIsInput() && !lostFiles(e):
+	case e.GetErrorIsInput() && e.GetErrorCause() != job.CauseUnreachable:
 		fresh.Why = e.GetError()
 	case e.GetPhase() == proto.Phase_PHASE_FAILED || e.Checkpoint == "":
 		fresh = failedOnce(fresh, cmp.Or(e.GetError(), "its job has made no checkpoint"))
@@ -157,7 +157,7 @@ func (f *follower) due(all chain.Chain) bool {
 	}
 	head := all.Head()
 	window := f.updates(head).ExpireSeconds()
-	return head.Fresh.Pending() || all.Outdated(window, f.retrainShare(head)) || head.Fresh == nil && all.Revised(window) && all.MayCorrect()
+	return head.Fresh.Pending() || all.Outdated(window, f.retrainShare(head)) || head.Fresh == nil && all.Revised(window)
 }
 
 // admitFresh checks the job of a retraining. If some recent files are gone, the contest shows whether the others are enough.
@@ -184,7 +184,8 @@ type Referee interface {
 }
 
 // contest lets an update continue from the head's retrained model, if that is the better one. It returns the outcome in words.
-func (m *Manager) contest(ctx context.Context, f *follower, head *chain.Link, update *job.Job, files named) (string, error) {
+func (m *Manager) contest(ctx context.Context, f *follower, all chain.Chain, update *job.Job, files named) (string, error) {
+	head := all.Head()
 	if m.referee == nil || head == nil || head.Fresh == nil || head.Fresh.Checkpoint == "" || f.retrainShare(head) == 0 || update.Spec.From.Model != head.Checkpoint {
 		return "", nil
 	}
@@ -192,15 +193,15 @@ func (m *Manager) contest(ctx context.Context, f *follower, head *chain.Link, up
 	defer cancel()
 	fresh := *head.Fresh
 	if damage := m.check(ctx, f, fresh.Checkpoint); checkpoint.Lost(damage) {
-		err := m.commit(ctx, func(Jobs) (*Write, error) {
-			if now := f.chain.Head(); f == m.follower && now != nil && now.Number == head.Number {
-				return m.setFresh(f, *now, failedOnce(fresh, damage.Error())), nil
-			}
-			return nil, nil
-		})
+		err := m.amend(ctx, f, head.Number, func(l *chain.Link) { l.Fresh = new(failedOnce(fresh, damage.Error())) })
 		return "", cmp.Or(err, fmt.Errorf("the retrained model is lost: %w", damage))
 	} else if damage != nil {
 		return "", damage
+	}
+	from := &job.From{Model: fresh.Checkpoint, StateHash: fresh.Hash, Schedule: update.Spec.From.Schedule, Replaces: head.Checkpoint, ReplacesHash: head.Hash}
+	if all.Accepted() {
+		update.Spec.From = from
+		return "continues from the retrained model, which somebody has accepted", nil
 	}
 	const dropped = "the retrained model is not used: "
 	if why, err := outgrows(ctx, update.Spec.Budget, head); why != "" || err != nil {
@@ -218,6 +219,6 @@ func (m *Manager) contest(ctx context.Context, f *follower, head *chain.Link, up
 	if !wins || err != nil {
 		return dropped + scores, err
 	}
-	update.Spec.From = &job.From{Model: fresh.Checkpoint, StateHash: fresh.Hash, Schedule: update.Spec.From.Schedule, Replaces: head.Checkpoint, ReplacesHash: head.Hash}
+	update.Spec.From = from
 	return continues + scores, nil
 }

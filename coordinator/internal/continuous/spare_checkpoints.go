@@ -41,18 +41,9 @@ func (m *Manager) deleteSpareCheckpoints(ctx context.Context, f *follower) error
 		}
 	}
 	for _, s := range spent {
-		if err := f.removeRuns(ctx, folder, s.link.Fresh.Job, s.runs); err != nil {
-			return fmt.Errorf("delete the checkpoints of %s: %w", s.link.Fresh.Job, err)
-		}
-		err := m.commit(ctx, func(Jobs) (*Write, error) {
-			at := slices.IndexFunc(f.chain, func(l chain.Link) bool { return l.Number == s.link.Number })
-			if f != m.follower {
-				return nil, nil
-			}
-			// After a rollback to this link, it is trained again.
-			return m.setFresh(f, f.chain[at], chain.Fresh{Job: s.link.Fresh.Job, Why: s.link.Fresh.Why}), nil
-		})
-		if err != nil {
+		was := s.link.Fresh // after a rollback to this link, it is trained again
+		forget := func(l *chain.Link) { l.Fresh = &chain.Fresh{Job: was.Job, Why: was.Why, Corrects: was.Corrects} }
+		if err := m.removeLeftover(ctx, f, s, was.Job, forget); err != nil {
 			return err
 		}
 	}

@@ -40,7 +40,7 @@ func (m *Manager) date(ctx context.Context, f *follower, files []chain.File) (er
 	dated := map[string]chain.File{}
 	for _, i := range all.Dated(files) {
 		file := &files[i]
-		if was := before[file.Name]; was.Name != "" && was.Size == file.Size && was.Version == file.Version {
+		if was, known := before[file.Name]; known && chain.Same(was, *file) {
 			file.Span = was.Span
 		} else if file.Span, err = m.tables.Span(ctx, f.job, *file); err != nil {
 			return err
@@ -84,37 +84,36 @@ type comparison struct {
 	// doneAt is one more than the version of the follower at which nothing differed, as of the look before next.
 	doneAt int
 	next   time.Time
+	// unread is the same for the last version whose newest model could not be read.
+	unread int
 }
 
 // compare settles the differences between the table and what the newest model has learned, other than new periods.
 func (m *Manager) compare(ctx context.Context, f *follower) error {
 	m.mu.Lock()
 	all, version, now := f.chain, f.version, f.arrivals
+	plan := f.plan()
 	m.mu.Unlock()
 	if f.comparison.doneAt == version+1 && f.comparison.next.Equal(now.next) {
 		return nil
 	}
-	f.comparison = comparison{}
-	var differences []chain.Difference
-	var deleted []chain.Link
-	if now.dated != nil {
-		differences = all.Differences(now.settled, now.all)
-		// A partition is deleted before it is written again. So a deletion counts only when the next period arrives.
-		if len(differences) == 0 && len(all.Waiting(now.settled)) > 0 {
-			deleted = all.Deleted(now.all)
-		}
-	}
-	if len(differences)+len(deleted) == 0 {
-		f.comparison = comparison{version + 1, now.next}
-		return nil
-	}
-	if len(deleted) > 0 {
-		_, err := m.revise(ctx, f, version, deleted)
-		return err
-	}
+	f.comparison.doneAt = 0
+	differences := plan.Differences()
 	found, err := m.review(ctx, f, all, differences)
-	if err != nil {
+	if checkpoint.Lost(err) || fault.IsInput(err) { // the update that could mend the checkpoint waits for this step
+		if f.comparison.unread != version+1 {
+			m.Log.Warn("files of earlier days wait for the next model, because the newest one cannot check them", "error", err)
+		}
+		f.comparison.unread = version + 1
+	} else if err != nil {
 		return fmt.Errorf("check the files of earlier days: %w", err)
+	}
+	if len(found) == 0 {
+		if deleted := plan.Deleted(); deleted != nil {
+			_, err := m.revise(ctx, f, version, deleted)
+			return err
+		}
+		f.comparison.doneAt, f.comparison.next = version+1, now.next
 	}
 	for i, d := range differences[:len(found)] {
 		changed := all.Revise(d, found[i])
@@ -158,14 +157,13 @@ func (m *Manager) review(ctx context.Context, f *follower, all chain.Chain, diff
 	ctx, cancel := context.WithTimeout(m.Errands.offer(ctx), publishTimeout)
 	defer cancel()
 	found, err := m.tables.Review(ctx, f.record.Models, f.job, periods, all.Head().Checkpoint)
-	if checkpoint.Lost(err) || fault.IsInput(err) { // the update that could mend the checkpoint waits for this step
-		m.Log.Warn("files of earlier days are not checked, because the newest model cannot be read", "error", err)
-		return each, nil
+	if err != nil {
+		return nil, err
 	}
-	for i := 0; i < len(counts) && err == nil; i++ {
-		each[i], found = found[:counts[i]], found[counts[i]:]
+	for i, count := range counts {
+		each[i], found = found[:count], found[count:]
 	}
-	return each, err
+	return each, nil
 }
 
 // linksPerRevision is how many links one write changes. Each may be large.
@@ -192,12 +190,22 @@ func (m *Manager) revise(ctx context.Context, f *follower, version int, changed 
 
 // noteOf tells people what the follower has decided by itself about the files of a link. The caller holds mu.
 func (f *follower) noteOf(l chain.Link) string {
-	if l.Revision == nil || l.State != chain.Trained {
-		return l.Note
-	}
-	then := "which makes a retraining due"
 	switch {
-	case !f.chain.Unread(l):
+	case l.Revision == nil || l.State != chain.Trained:
+		return l.Note
+	case l.Note != "":
+		return l.Note + "; " + f.revisionNote(l)
+	}
+	return f.revisionNote(l)
+}
+
+// revisionNote says what has changed in the periods of a link, and what follows from that.
+func (f *follower) revisionNote(l chain.Link) string {
+	then := "which makes a retraining due"
+	switch p := f.chain.Progress(l); {
+	case p.Refused != "":
+		then = "and the served model lacks that, because " + p.Refused + "; to accept the next retrained model anyway: fathom follow retry " + retrainedWord
+	case p.Read:
 	case f.source == nil: // only the model store has been read
 		then = "and no retraining has read that yet"
 	case !f.retrains(f.chain):
@@ -205,9 +213,5 @@ func (f *follower) noteOf(l chain.Link) string {
 	case l.Number < f.chain[len(f.chain)-f.chain.RecentLinks(f.updates(f.chain.Head()).ExpireSeconds())].Number:
 		then = "and no retraining reads records that old"
 	}
-	note := l.Revision.What + ", " + then
-	if l.Note != "" {
-		return l.Note + "; " + note
-	}
-	return note
+	return l.Revision.What + ", " + then
 }

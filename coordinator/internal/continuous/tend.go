@@ -75,8 +75,6 @@ func (m *Manager) tendFollower(ctx context.Context, f *follower) error {
 		m.mergeServedFiles,
 		// Files of days that have been learned give no update. They take the place of the earlier ones, for the next retraining.
 		m.compare,
-		// A file that is due for another try gets a job of its own, ahead of the new files.
-		m.retry,
 		m.beginJob,
 	}
 	for _, step := range steps {

@@ -197,6 +197,7 @@ func TestRandomLivesOfATable(t *testing.T) {
 			w := newTracedWorld(t, &tracetest.Script{Dir: t.TempDir()})
 			defer w.close()
 			w.retrainedWins = true
+			w.set([]string{"spec.updates={retrain_share: 0.9}"})
 			w.history([]string{"5"})
 			r := rand.New(rand.NewPCG(seed, 0))
 			for today := 6; today < 20; today++ {
@@ -257,4 +258,25 @@ func (w *tracedWorld) checkNight(today int, before *proto.Follower) {
 			updated[day] = link.Job
 		}
 	}
+}
+
+// A table has more files than one write can name. They outlive a restart, and parts that no link needs any more are deleted.
+func TestALargeLinkIsStoredInParts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTracedWorld(t, &tracetest.Script{Dir: t.TempDir()})
+		defer w.close()
+		for part := range chain.FilesMax + 1 {
+			w.files = append(w.files, FollowedFile{Name: fmt.Sprintf("d=0/%d", part), Whole: true})
+		}
+		w.history([]string{"1"})
+		w.restart(nil)
+		w.write([]string{"d=1/a", "11"})
+		w.write([]string{"d=2/a"})
+		w.night(nil)
+		parts, err := w.etcd.Range(t.Context(), w.manager.keys.followPart())
+		w.must(err)
+		if got := w.manager.follower.chain.Recent(w.files, 0); len(got) != len(w.files) || len(parts) != 2 {
+			t.Errorf("the model stands for %d of %d files, and %d parts are stored", len(got), len(w.files), len(parts))
+		}
+	})
 }

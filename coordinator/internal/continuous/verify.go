@@ -115,12 +115,7 @@ func (m *Manager) secureHead(ctx context.Context, f *follower, head *chain.Link)
 		return err
 	}
 	head.Checkpoint = location
-	return m.commit(ctx, func(Jobs) (*Write, error) {
-		if now := f.chain.Head(); f != m.follower || now == nil || now.Number != head.Number {
-			return nil, nil
-		}
-		return m.setLinks(f, []chain.Link{*head}), nil
-	})
+	return m.amend(ctx, f, head.Number, func(l *chain.Link) { l.Checkpoint = location })
 }
 
 // verify is the periodic check. If the checkpoint is lost that the job under way began with, the job goes on in

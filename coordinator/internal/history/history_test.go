@@ -90,7 +90,7 @@ func (w *world) point(model string) {
 }
 
 func (w *world) take() chain.Link {
-	links := w.links.Take(w.present)
+	links := w.links.Decide(chain.Table{Settled: w.present}).Take()
 	links[len(links)-1].Job = "clicks"
 	w.change(links, nil)
 	return *w.links.Active()
@@ -115,7 +115,7 @@ func (w *world) train(periods []report.FileStats, held ...string) {
 		reasons[name] = "too few clicks"
 	}
 	w.must(os.RemoveAll(at))
-	w.change(w.links.Rejected(chain.Rejection{Files: reasons}), nil)
+	w.change(w.links.Rejected(chain.Rejection{Files: reasons}, nil), nil)
 }
 
 // day lets a file with the name of a day arrive, and trains on it.

@@ -2,18 +2,24 @@ package history
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/internal/chain"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/worker/analysis/gate"
 )
 
-// leftOut is the Why of a link that chain.LeaveOut makes.
-const leftOut = "left out"
-
 // skipped reports whether a link only says where a chain began. That changes nothing about the days of an earlier chain.
-func skipped(l chain.Link) bool {
-	return l.State == chain.Aside && l.Job == "" && l.Why != leftOut && l.Note == ""
+func skipped(l chain.Link) bool { return l.State == chain.Aside && l.Job == "" && !l.LeftOut }
+
+// outcomes has that of each standing. Any other is waiting.
+var outcomes = map[chain.Standing]report.DayOutcome{
+	chain.Learned:    report.DayPublished,
+	chain.Unusual:    report.DayUnusual,
+	chain.HeldBack:   report.DayHeldBack,
+	chain.Failed:     report.DaySetAside,
+	chain.RolledBack: report.DayRolledBack,
+	chain.LeftOut:    report.DayLeftOut,
 }
 
 // setOutcomes derives what has become of each day. One of which the chain knows nothing any more stays as it was.
@@ -43,35 +49,27 @@ func setOutcomes(days []report.Day, links chain.Chain, newest uint64, withdrawn 
 		}
 		// Old links keep no names. Any other link that lacks the file has let it go, to be trained on again.
 		letGo := !named && l.State != chain.Trained && len(l.Digests) == 0 && (d.File != "" || len(l.Files) == 0)
-		if letGo && (d.Outcome == report.DayHeldBack || d.Outcome == report.DaySetAside) {
-			continue // that holds until the next verdict, which never comes if the file was deleted
+		judged := slices.Contains([]report.DayOutcome{report.DayHeldBack, report.DaySetAside, report.DayUnusual}, d.Outcome)
+		if letGo && (judged || len(l.Files) > 0 && d.Outcome != report.DayPublished) {
+			continue // that holds until the next verdict, which never comes if the file was deleted or has only got another name
 		}
-		d.Link = l.Number
-		d.Model = ""
-		d.Why = ""
-		d.Note = l.Note
+		standing := l.Standing(at.file)
 		switch {
-		case letGo || l.State == chain.Training || at.file.Released && l.State == chain.Aside && at.file.HeldBack != "":
-			d.Outcome = report.DayWaiting
-		case l.State == chain.Trained && l.Number <= newest:
-			d.Outcome = report.DayPublished
+		case withdrawn[l.Number]:
+			standing = chain.RolledBack
+		case letGo || standing == chain.Learned && l.Number > newest:
+			standing = chain.New
+		}
+		d.Link, d.Note = l.Number, l.Note
+		d.Outcome = cmp.Or(outcomes[standing], report.DayWaiting)
+		d.Model, d.Why = "", ""
+		switch {
+		case standing == chain.Learned:
 			d.Model = l.Name()
-		case l.State == chain.Trained && !withdrawn[l.Number]:
-			d.Outcome = report.DayWaiting
-		case l.State == chain.Again || l.Early:
-			d.Outcome = report.DayWaiting
-			d.Why = l.Why
-		case l.Hash != "":
-			d.Outcome = report.DayRolledBack
+		case standing == chain.RolledBack:
 			d.Why = "model " + l.Name() + " was given up"
-		case at.file.HeldBack != "":
-			d.Outcome = report.DayHeldBack
-			d.Why = at.file.HeldBack
-		case l.Why == leftOut:
-			d.Outcome = report.DayLeftOut
-		default:
-			d.Outcome = report.DaySetAside
-			d.Why = l.Why
+		case !standing.In(chain.New, chain.Released, chain.LeftOut):
+			d.Why = cmp.Or(at.file.HeldBack, l.Why)
 		}
 	}
 }

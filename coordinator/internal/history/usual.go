@@ -8,7 +8,6 @@ import (
 	"github.com/fathom-train/fathom/compute/eval"
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/proto/text/show"
 )
 
 const (
@@ -34,19 +33,6 @@ func reference(d report.Day, before []report.Day) (days []report.Day) {
 	return days
 }
 
-// usual returns the median of a figure, and the median distance from that.
-func usual(days []report.Day, of func(report.Day) float64) (middle, spread float64) {
-	var values []float64
-	for _, d := range days {
-		values = append(values, of(d))
-	}
-	middle = median(values)
-	for i, v := range values {
-		values[i] = math.Abs(v - middle)
-	}
-	return middle, median(values)
-}
-
 func median(values []float64) float64 {
 	values = slices.Sorted(slices.Values(values))
 	return float64((values[(len(values)-1)/2] + values[len(values)/2]) / 2)
@@ -54,15 +40,22 @@ func median(values []float64) float64 {
 
 // usualAUC returns the median, and the lowest AUC of a day that neither the variation of the days nor chance explains.
 func usualAUC(d report.Day, days []report.Day) (middle, floor float64) {
-	middle, spread := usual(days, func(b report.Day) float64 { return float64(b.AUC) })
+	var values []float64
+	for _, b := range days {
+		values = append(values, float64(b.AUC))
+	}
+	middle = median(values)
+	for i, v := range values {
+		values[i] = math.Abs(v - middle)
+	}
 	var chance float64
 	if rate := d.MeanLabel; rate != nil && d.Samples > 0 && *rate > 0 && *rate < 1 {
 		chance = 1 / math.Sqrt(12*float64(d.Samples)*(*rate)*(1-*rate))
 	}
-	return middle, middle - max(0.01, wide*spread, 3*chance)
+	return middle, middle - max(0.01, wide*median(values), 3*chance)
 }
 
-// unusual compares a day with those before it. Small steps and what varies anyway are no news.
+// unusual remarks on a drop of the AUC that is too small for the gate, which judges all else.
 func unusual(d report.Day, before []report.Day) (all []string) {
 	if d.Quality == nil {
 		return nil
@@ -71,19 +64,11 @@ func unusual(d report.Day, before []report.Day) (all []string) {
 		all = append(all, "all labels are equal")
 	}
 	days := reference(d, before)
-	if days == nil {
+	if metric, _ := d.Headline(); days == nil || metric != eval.AUC {
 		return all
-	}
-	records, _ := usual(days, func(b report.Day) float64 { return float64(b.Records) })
-	if float64(d.Records) < records/2 || float64(d.Records) > 2*records {
-		all = append(all, fmt.Sprintf("usually %s records", show.Grouped(uint64(records))))
 	}
 	if auc, floor := usualAUC(d, days); float64(d.AUC) < floor {
 		all = append(all, fmt.Sprintf("AUC usually %.4f", auc))
-	}
-	loss, spread := usual(days, func(b report.Day) float64 { return b.LogLoss })
-	if loss > 0 && d.LogLoss > loss+max(0.1*loss, wide*spread) {
-		all = append(all, fmt.Sprintf("log loss usually %.4f", loss))
 	}
 	return all
 }

@@ -2,7 +2,6 @@ package gate
 
 import (
 	"math"
-	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
@@ -11,13 +10,7 @@ import (
 
 // The check of the number of records. Files may bring a whole day, several days, or a day piece by piece.
 
-const (
-	daySeconds = 24 * 60 * 60
-	// shortDay is the least that the records of a whole day span.
-	shortDay = 20 * 60 * 60
-	// piecesLeast is how many recent periods must continue a day for days to be known to come in pieces.
-	piecesLeast = 3
-)
+const daySeconds = 24 * 60 * 60
 
 // amount is a number of records with the sum of their weights.
 type amount struct{ records, weight float64 }
@@ -126,9 +119,4 @@ func (c checks) records(m *measured, h history) {
 	m.few = own.records < least.records
 	c.fail(report.GateFailure{Check: job.CheckRecords, File: m.Name}, "it has %s %s, and recent files had %s",
 		show.Grouped(m.Records), c.unit(), span(whole(least.records), whole(most.records)))
-}
-
-// failuresOf returns those of the period with a name.
-func (c checks) failuresOf(name string) []report.GateFailure {
-	return slices.DeleteFunc(slices.Clone(c.verdict.Failures), func(f report.GateFailure) bool { return f.File != name })
 }

@@ -7,9 +7,6 @@ import (
 	"github.com/fathom-train/fathom/coordinator/report"
 )
 
-// leastNumbers is how many numbers it takes to trust their standard deviation.
-const leastNumbers = 10
-
 // sigmasFor is how many standard errors any of so many differences must exceed to be as unlikely as sigmas is for one.
 func sigmasFor(differences int) float64 {
 	return math.Sqrt(sigmas*sigmas + float64(2*kernel.Ln(float64(differences))))

@@ -12,25 +12,42 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
-// A check fails only if a difference is both beyond its threshold and too large to be chance. Most checks compare
-// with the whole range of the recent files. What has been accepted once, such as a weekend or a click rate that has
-// halved, is therefore accepted again, and so are the ordinary days after a holiday.
+// Most checks compare with the whole range of the recent files. What has been accepted once, such as a weekend or a click rate that
+// has halved, is therefore accepted again, and so are the ordinary days after a holiday.
 
-const (
-	// window is how many recent periods are the reference: two weeks of days.
-	window = 14
-	// sigmas is how many standard errors a difference must exceed. Chance does that once in 30,000 checks.
-	sigmas = 4
-	// leastDrop is the least change of a share that counts, so that fields which are nearly always missing or
-	// unknown raise no alarm.
-	leastDrop = 0.05
-	// leastAUCDrop does the same for a model that is only slightly better than guessing.
-	leastAUCDrop = 0.07
-	// leastLabels is how many equal labels are suspicious when there is nothing to compare with.
-	leastLabels = 1000
-	// guessing is the highest AUC that may count as no better than guessing.
-	guessing = 0.55
-)
+// periodCheck compares a period with the recent ones.
+type periodCheck struct {
+	name string
+	// labels says that it needs complete labels. damage says that no real change explains a failure, if a rate has changed by lostRatio.
+	labels, damage bool
+	run            func(checks, *measured, history)
+}
+
+var periodChecks = []periodCheck{
+	{name: job.CheckRecords, run: checks.records},
+	{name: job.CheckLabelRate, labels: true, damage: true, run: checks.labels},
+	{name: job.CheckDuplicates, damage: true, run: checks.duplicates},
+	{name: job.CheckMissing, run: byField(checks.missing, func(m *measured) map[string]float64 { return m.Missing })},
+	{name: job.CheckUnknown, run: byField(checks.unknown, func(m *measured) map[string]float64 { return m.Unknown })},
+	{name: job.CheckCardinality, run: byField(checks.cardinality, func(m *measured) map[string]float64 { return m.Cardinality })},
+	{name: job.CheckFileAUC, labels: true, damage: true, run: checks.quality},
+}
+
+func byField(check func(checks, *measured, history, string), of func(*measured) map[string]float64) func(checks, *measured, history) {
+	return func(c checks, m *measured, h history) {
+		for _, field := range slices.Sorted(maps.Keys(of(m))) {
+			check(c, m, h, field)
+		}
+	}
+}
+
+// selection picks some of the checks.
+type selection func(periodCheck) bool
+
+// ofNewPeriods selects all checks, or those that need no labels if these are not complete yet.
+func ofNewPeriods(delayed bool) selection {
+	return func(k periodCheck) bool { return !k.labels || !delayed }
+}
 
 // history is what a new file is compared with.
 type history struct {
@@ -75,8 +92,6 @@ type checks struct {
 	task string
 	// retrieval says that only positives are read.
 	retrieval bool
-	// delayed says that the labels of a new file are not complete yet. checkMatured checks them later.
-	delayed bool
 	// live says that servers have written all files. An unusual day is no broken export, so only the lists can fail.
 	live bool
 	// otherClasses are the tasks whose list of classes is not the current model's.
@@ -105,29 +120,23 @@ func (c checks) note(format string, args ...any) {
 	}
 }
 
-// file reports whether a file passes all checks.
-func (c checks) file(m *measured, h history) bool {
-	before := len(c.verdict.Failures)
-	c.records(m, h)
-	if m.Records > 0 {
-		if !c.delayed {
-			c.labels(m, h)
-		}
-		c.duplicates(m, h)
-		for _, field := range slices.Sorted(maps.Keys(m.Missing)) {
-			c.missing(m, h, field)
-		}
-		for _, field := range slices.Sorted(maps.Keys(m.Unknown)) {
-			c.unknown(m, h, field)
-		}
-		for _, field := range slices.Sorted(maps.Keys(m.Cardinality)) {
-			c.cardinality(m, h, field)
-		}
-		if !c.delayed {
-			c.quality(m, h)
+// failures returns those of a period in some checks. The verdict gets only their notes.
+func (c checks) failures(m *measured, h history, selected selection) []report.GateFailure {
+	before := c.verdict.Failures
+	c.verdict.Failures = nil
+	defer func() { c.verdict.Failures = before }()
+	for _, k := range periodChecks {
+		if selected(k) && (m.Records > 0 || k.name == job.CheckRecords) {
+			k.run(c, m, h)
 		}
 	}
-	return len(c.verdict.Failures) == before
+	return c.verdict.Failures
+}
+
+// damage returns those of the failures that no real change explains: labels that have vanished or are scrambled, and duplicates.
+func (c checks) damage(m *measured, h history, selected selection) []report.GateFailure {
+	c.LabelRateRatio = max(c.LabelRateRatio, lostRatio)
+	return c.failures(m, h, func(k periodCheck) bool { return k.damage && selected(k) })
 }
 
 // size, rateSize and weight stand in for what older records lack.
@@ -218,10 +227,8 @@ func (c checks) cardinality(m *measured, h history, field string) {
 	now, lo, hi := m.Cardinality[field], least.Cardinality[field], most.Cardinality[field]
 	// A number that was constant, or that older records counted as its last edge, may begin to vary.
 	rises := cmp.Or(m.leastCardinality[field], now) > hi*c.CardinalityRatio && (hi >= 2 || !m.fitted[field])
-	falls := now*c.CardinalityRatio < lo
-	if c.Accepts() && m.otherCardinality[field]*c.CardinalityRatio >= lo { // one very active user is no broken export
-		falls = false
-	}
+	// An hour has fewer users than a day, and one of them may be very active. So a follower minds only a column that is constant.
+	falls := now*c.CardinalityRatio < lo && (now < 2 || !c.Accepts())
 	// A day may well have fewer values than a long history.
 	if ok && (rises || falls && !(least.First && len(h.files) == 1)) {
 		c.fail(report.GateFailure{Check: job.CheckCardinality, File: m.Name, Field: field}, "the effective number of values of %s is %s, and was %s in recent files",

@@ -13,7 +13,7 @@ import (
 
 // day returns the statistics of an ordinary file after some changes.
 func day(changes ...func(*measured)) *measured {
-	m := &measured{independent: map[string]float64{"user": 500}, FileStats: report.FileStats{Name: "day", Records: 10000, LabelRate: 0.3,
+	m := &measured{files: []string{"day"}, independent: map[string]float64{"user": 500}, FileStats: report.FileStats{Name: "day", Records: 10000, LabelRate: 0.3,
 		Missing: map[string]float64{"user": 0.1}, Unknown: map[string]float64{"user": 0.1}, Cardinality: map[string]float64{"user": 500}, AUC: new(0.8)}}
 	for _, change := range changes {
 		change(m)
@@ -39,7 +39,7 @@ func failed(g *job.Gate, m *measured, before ...*measured) string {
 		b.Digest = "another"
 		h.add(b.FileStats)
 	}
-	c.file(m, h)
+	c.verdict.Failures = c.failures(m, h, ofNewPeriods(false))
 	return failures(c)
 }
 

@@ -16,12 +16,6 @@ type Contest struct {
 	Close bool `json:"close,omitempty"`
 }
 
-// contestRecords is how many records it takes to replace a model.
-const contestRecords = 200
-
-// A model is clearly worse if it loses more than closeAUC, or if its loss is higher by the fraction closeLoss, beyond chance.
-const closeAUC, closeLoss = 0.01, 0.02
-
 // Compare scores the training files of an update with the model that it continues, and with the retrained one in a checkpoint.
 // The outcome is stored there, so another node can compute it. elsewhere is as in Candidate.
 func Compare(ctx context.Context, update *job.Job, retrained string, elsewhere bool) (c Contest, err error) {
@@ -61,7 +55,7 @@ func compare(ctx context.Context, update *job.Job, retrained string) (c Contest,
 
 // outcome prefers the AUC to the loss, because the update sets the level of the predictions anew.
 func outcome(was, now *scored) Contest {
-	if n := len(now.Losses); n < contestRecords {
+	if n := len(now.Losses); n < leastRecords {
 		return Contest{Close: true, Scores: fmt.Sprintf("%d new records are too few to compare it on", n)}
 	}
 	const scores = "its %s on the new records is %.4f, and that of the current model %.4f"

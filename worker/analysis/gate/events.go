@@ -15,17 +15,6 @@ import (
 
 // The files of an event log are checked together: by their times, and by the records of their newest choices.
 
-const (
-	// outsideShare is how many of an update's events may have wrong times, which do no harm unless they are many.
-	outsideShare = 0.05
-	// A pause before or within an update is suspicious if it is longer than this share of the log, and than a week in microseconds.
-	pauseShare, pauseLeast = 0.25, 7 * 86_400 * 1_000_000
-	// fewChoices is the least number of new ones whose records are compared with other files.
-	fewChoices = 200
-	// listsDrop is the fraction of the reported recall that the finished model may lack.
-	listsDrop = 0.3
-)
-
 // eventLog is that of a candidate.
 type eventLog struct {
 	files  []dataset.Arrived
@@ -61,7 +50,7 @@ func (l eventLog) irregular() bool {
 
 // few reports whether an update is too small for statistics.
 func (l eventLog) few() bool {
-	return l.job != nil && l.job.Spec.From != nil && l.folder.Update != nil && l.folder.Update.Choices < fewChoices
+	return l.job != nil && l.job.Spec.From != nil && l.folder.Update != nil && l.folder.Update.Choices < leastRecords
 }
 
 // name is how verdicts call the files. A follower tries halves of several.
@@ -81,7 +70,7 @@ func (e *examination) checkTimes(ctx context.Context) error {
 		return err
 	}
 	failure := report.GateFailure{Check: job.CheckTimes, File: e.log.name(), Field: e.columns.Time}
-	if float64(u.Outside) > outsideShare*float64(u.Events) && (u.Outside >= fewChoices/10 || u.Outside == u.Events) {
+	if float64(u.Outside) > outsideShare*float64(u.Events) && (u.Outside >= leastRecords/10 || u.Outside == u.Events) {
 		e.fail(failure, "column %s has a time far outside the log's span in %s of its %s events, such as %s",
 			e.columns.Time, show.Grouped(u.Outside), show.Grouped(u.Events), span.Show(u.Example))
 	}

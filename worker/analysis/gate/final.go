@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
-	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // hasSeen reports whether the new model has trained on a held-out split, in its final stage.
@@ -42,14 +41,10 @@ func (e *examination) checkValidation(ctx context.Context, measureOnly bool) err
 		return nil
 	}
 	d.Train, d.Valid, d.Test = d.Valid, nil, nil
-	files, err := dataset.Arrivals(ctx, d)
-	if err != nil {
-		return err
+	selected := func(k periodCheck) bool {
+		return ofNewPeriods(d.LabelDelay.Waits())(k) && k.name != job.CheckRecords && k.name != job.CheckDuplicates
 	}
-	skipped := e.Skip
-	defer func() { e.Skip = skipped }()
-	e.Skip = append(slices.Clip(skipped), job.CheckRecords, job.CheckDuplicates)
-	periods, err := e.periodsOf(ctx, files)
+	periods, err := e.periodsIn(ctx, d)
 	if err != nil {
 		return err
 	}
@@ -61,7 +56,7 @@ func (e *examination) checkValidation(ctx context.Context, measureOnly bool) err
 		} else if err != nil {
 			return err
 		}
-		e.file(m, e.history)
+		e.verdict.Failures = append(e.verdict.Failures, e.failures(m, e.history, selected)...)
 	}
 	return nil
 }

@@ -94,7 +94,6 @@ type examination struct {
 
 func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, error) {
 	e := &examination{Candidate: c, checks: checks{Gate: c.Job.Spec.Gate.Filled(), verdict: &report.Verdict{}, retrieval: c.Job.Spec.Data.Retrieval() != nil}}
-	e.delayed = c.Job.Spec.Data.LabelDelay.Waits()
 	if c.Job.Spec.Data.Events != nil {
 		if err := e.openLog(ctx); err != nil {
 			return nil, err
@@ -160,7 +159,7 @@ func (c Candidate) examine(ctx context.Context, measureOnly bool) (*record, erro
 		return nil, fmt.Errorf("publishing gate: %s", e.verdict.Failures[i])
 	}
 	if e.log.few() {
-		e.note("the update has fewer than %d new positive interactions, so its events are not compared with those of other files", fewChoices)
+		e.note("the update has fewer than %d new positive interactions, so its events are not compared with those of other files", leastRecords)
 	}
 	e.verdict.Passed = len(e.verdict.Failures) == 0
 	all := slices.Concat(before.Files, e.verdict.Files)

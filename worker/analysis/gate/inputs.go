@@ -35,10 +35,6 @@ func mostlyMore(now, was map[string]float64) bool {
 	return false
 }
 
-// dependentSigmas is lower than sigmas, because small days need the power. Labels that are scrambled on the very day on which the
-// model lacks an input then pass about once in 200 times.
-const dependentSigmas = 2.5
-
 // setDependent tests each task's labels against each field.
 func (m *measured) setDependent(raw []*dataset.Batch, d job.Data) {
 	m.dependent = map[string]bool{}

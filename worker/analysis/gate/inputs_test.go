@@ -33,7 +33,6 @@ func TestOnlyLabelsThatAreNotScrambledDependOnAField(t *testing.T) {
 
 func TestAModelThatLacksItsInputsMayGuess(t *testing.T) {
 	sound := func(m *measured) { m.dependent = map[string]bool{"": true} }
-	active := func(m *measured) { m.otherCardinality = map[string]float64{"user": 400} }
 	for name, c := range map[string]struct {
 		period *measured
 		want   string
@@ -43,8 +42,8 @@ func TestAModelThatLacksItsInputsMayGuess(t *testing.T) {
 		"scrambled labels too":   {day(missing(1), auc(0.5)), "missing file_auc"},
 		"inverted labels too":    {day(missing(1), auc(0.3), sound), "missing file_auc"},
 		"another column's label": {day(auc(0.5), sound), "file_auc"},
-		"one very active user":   {day(values(20), active), ""},
-		"few users":              {day(values(20)), "cardinality"},
+		"one very active user":   {day(values(20)), ""},
+		"a placeholder":          {day(values(1.5)), "cardinality"},
 	} {
 		if got := failed(&job.Gate{AcceptLasting: new(true)}, c.period, day(), day()); got != c.want {
 			t.Errorf("a day with %s fails %q, want %q", name, got, c.want)

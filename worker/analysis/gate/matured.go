@@ -6,7 +6,6 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
-	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // With a label delay, a job trains on records of earlier files, whose labels were not complete when those files were checked.
@@ -14,12 +13,6 @@ import (
 
 func onlyMatured(d job.Data) bool {
 	return d.LabelDelay != nil && d.LabelDelay.Window.Checked == job.MaturedRecords
-}
-
-// maturedPeriod is a period with the statistics of its matured records.
-type maturedPeriod struct {
-	period
-	*measured
 }
 
 // checkMatured checks the labels of the records that the job has trained on, period by period. It returns the reference for the next job.
@@ -35,35 +28,28 @@ func (e *examination) checkMatured(ctx context.Context, before []report.FileStat
 }
 
 // judgeMatured is checkMatured for periods that have been measured.
-func (e *examination) judgeMatured(all []maturedPeriod, before []report.FileStats, measureOnly bool) []report.FileStats {
+func (e *examination) judgeMatured(all []*measured, before []report.FileStats, measureOnly bool) []report.FileStats {
 	var most int64
 	for _, m := range all {
 		most = max(most, m.Records)
 	}
 	// The window has only grazed a small period, and the chance of so few labels would widen the usual range. But a lasting
 	// change may well make the days smaller.
-	accepted := map[*measured]bool{}
-	counts := func(m *measured) bool { return 2*m.Records >= most || accepted[m] }
-	passed := history{files: slices.Clone(before), modelAUC: e.history.modelAUC, heldOut: e.history.heldOut}
-	change := lastingChange{check: checks.outcomes}
+	counts := func(m *measured) bool { return 2*m.Records >= most || m.accepted != "" }
+	reference := history{files: slices.Clone(before), modelAUC: e.history.modelAUC, heldOut: e.history.heldOut}
+	w := &walk{examination: e, selected: func(k periodCheck) bool { return k.labels }, reference: &reference}
 	for _, m := range all {
-		failures := len(e.verdict.Failures)
-		if !measureOnly {
-			e.outcomes(m.measured, passed)
-		}
-		m.Failed = len(e.verdict.Failures) > failures
-		m.Cardinality = nil
-		joined := e.follow(&change, m.period, m.measured, passed)
-		for _, p := range joined {
-			accepted[p] = len(joined) > 1
-			if counts(p) {
-				passed.add(p.FileStats)
+		m.trusted, m.Cardinality = measureOnly, nil
+		for _, passed := range w.step(m) {
+			if counts(passed) {
+				reference.add(passed.FileStats)
 			}
 		}
 	}
+	e.enter(all, false)
 	next := history{files: slices.Clone(before)}
 	for _, m := range all {
-		if counts(m.measured) {
+		if counts(m) {
 			next.add(m.FileStats) // a model that has failed is continued only if somebody has released it
 		}
 	}
@@ -71,14 +57,10 @@ func (e *examination) judgeMatured(all []maturedPeriod, before []report.FileStat
 }
 
 // measureMatured measures the periods with matured records, oldest first. Of a history from scratch, it takes only the last ones.
-func (e *examination) measureMatured(ctx context.Context) (all []maturedPeriod, err error) {
+func (e *examination) measureMatured(ctx context.Context) (all []*measured, err error) {
 	d := e.Job.Spec.Data.Checking(job.MaturedRecords)
 	d.Train = slices.Concat(d.LabelDelay.Window.Earlier, d.Train)
-	files, err := dataset.Arrivals(ctx, d)
-	if err != nil {
-		return nil, err
-	}
-	periods, err := e.periodsOf(ctx, files)
+	periods, err := e.periodsIn(ctx, d)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +78,7 @@ func (e *examination) measureMatured(ctx context.Context) (all []maturedPeriod, 
 			return nil, err
 		}
 		if m.Records > 0 {
-			all = append(all, maturedPeriod{p, m})
+			all = append(all, m)
 		}
 	}
 	slices.Reverse(all)

@@ -31,8 +31,6 @@ type measured struct {
 	errors byTask
 	// leastCardinality is Cardinality if weights are counts of equal records. It is empty if all weights are equal.
 	leastCardinality map[string]float64
-	// otherCardinality is Cardinality without the most frequent value, for fields in which that is rarer than activeShare.
-	otherCardinality map[string]float64
 	// dependent marks the tasks whose labels depend on some field, beyond chance. A job without tasks has the key "".
 	dependent map[string]bool
 	// unprepared says that the model lacks inputs here which it had on all recent files.
@@ -47,6 +45,16 @@ type measured struct {
 	short func() bool
 	// few says that it has failed for too few records.
 	few bool
+
+	// What a walk needs and finds.
+
+	files []string
+	// trusted says that it needs no check, and partial that it has failed one and spans only a part of a day.
+	trusted, partial bool
+	failures         []report.GateFailure
+	// plausible and accepted are as in Finding.
+	plausible bool
+	accepted  string
 }
 
 // setAUC notes the AUC on so many of the file's records, with its standard error for a model that guesses.
@@ -94,7 +102,7 @@ func (m *measured) forgetAUC() {
 
 // measure reads a period of some data, and if score is set, scores a sample of it.
 func (e *examination) measure(ctx context.Context, of job.Data, p period, score bool) (*measured, error) {
-	m := &measured{FileStats: p.stats()}
+	m := &measured{FileStats: p.stats(), files: p.files}
 	d, by := asTest(of, p.files...), cmp.Or(e.current, e.trained)
 	var known dataset.Inventory
 	if of.Weight == e.Job.Spec.Data.Weight && !onlyMatured(d) { // the first pass has counted all records, with the job's weights
@@ -121,7 +129,7 @@ func (e *examination) measure(ctx context.Context, of job.Data, p period, score 
 	}
 	var beside sync.WaitGroup
 	defer beside.Wait()
-	beside.Go(func() { m.setCardinalities(raw, d.ResolvedFields()) })
+	beside.Go(func() { m.setCardinalities(raw, d.ResolvedFields(), e.Job.TimeColumn()) })
 	if e.Accepts() && e.current != nil {
 		beside.Go(func() { m.setDependent(raw, d) })
 	}
@@ -197,31 +205,26 @@ func sameLabels(a, b *probe.Records) bool {
 	})
 }
 
-// leastPairs is how many pairs of equal values, and how many values, it takes to estimate a cardinality.
-const leastPairs = 100
-
-// activeShare bounds the records that one user or item may have. A value with more is more likely a placeholder.
-const activeShare = 1.0 / 3
-
 // setCardinalities measures the inverse of Simpson's index for each field. Unlike a count of the different values, it
 // does not grow with the sample. The numbers are raw, because all that are beyond the last edge would look alike.
-func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
+func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field, timeColumn string) {
 	type tally struct{ records, weight float64 }
 	m.Cardinality, m.leastCardinality, m.fitted = map[string]float64{}, map[string]float64{}, map[string]bool{}
-	m.otherCardinality = map[string]float64{}
 	fields = slices.DeleteFunc(slices.Clone(fields), job.Field.Crossed) // their members are checked
 	var places numbering.Keys                                           // in seen
 	var seen []tally
 	for f, absent := range missingKeys(fields) {
 		field := &fields[f]
-		if field.ExpectsNewValues() { // a file has one month or two
+		// The values of a time, or of a partition such as hour=7, tell only how long the period is.
+		column := cmp.Or(field.Column, field.Name)
+		if field.ExpectsNewValues() || column == timeColumn || strings.Contains("/"+m.files[0], "/"+column+"=") {
 			continue
 		}
 		places.Reset()
 		seen = seen[:0]
 		numeric := field.Type == "numeric"
 		var equalPairs tally
-		var all, pairs, squares, top float64
+		var all, pairs, squares float64
 		for _, b := range raw {
 			for r := range b.N {
 				w := float64(b.Weight(r))
@@ -237,7 +240,6 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 					same := seen[v]
 					pairs, equalPairs = pairs+float64(w*all), tally{equalPairs.records + same.records, equalPairs.weight + float64(w*same.weight)}
 					all, seen[v], squares = all+w, tally{same.records + 1, same.weight + w}, squares+float64(w*w)
-					top = max(top, same.weight+w)
 				}
 			}
 		}
@@ -245,10 +247,6 @@ func (m *measured) setCardinalities(raw []*dataset.Batch, fields []job.Field) {
 			continue
 		}
 		m.Cardinality[field.Name], m.fitted[field.Name] = pairs/equalPairs.weight, len(field.Edges) > 0 || field.Deviation != 0
-		if top < activeShare*all {
-			others := all - top
-			m.otherCardinality[field.Name] = others * others / (float64(2*equalPairs.weight) + squares - float64(top*top))
-		}
 		if m.Size < 0.99*float64(m.Records) {
 			m.leastCardinality[field.Name] = all * all / (float64(2*equalPairs.weight) + squares)
 		}

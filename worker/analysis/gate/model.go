@@ -35,12 +35,12 @@ func (c Candidate) withModel(ctx context.Context, location string, do func(*mode
 		}
 		return do(&model{m})
 	}
-	open := func(location string) error {
-		a, j, err := artifact.OpenSingle(ctx, location)
+	withOwn := func(a *export.Artifact) error {
+		j, err := artifact.JobOf(a)
 		if err != nil {
-			return err
+			return fault.Input(err)
 		}
-		return errors.Join(with(a, j), a.Close())
+		return with(a, j)
 	}
 	var source *checkpoint.Source
 	err := artifact.WithBucket(ctx, location, func(b checkpoint.Bucket) (err error) {
@@ -53,7 +53,11 @@ func (c Candidate) withModel(ctx context.Context, location string, do func(*mode
 	case err != nil: // it is gone or damaged
 		return fault.Input(fmt.Errorf("%s: %w", Name(location), err))
 	case source.Artifact:
-		return open(location)
+		a, j, err := artifact.OpenSingle(ctx, location)
+		if err != nil {
+			return err
+		}
+		return errors.Join(with(a, j), a.Close())
 	}
 	if c.Open != nil {
 		a, err := c.Open(ctx, location)
@@ -61,11 +65,7 @@ func (c Candidate) withModel(ctx context.Context, location string, do func(*mode
 			return err
 		}
 		if a != nil {
-			j, err := artifact.JobOf(a)
-			if err != nil {
-				return fault.Input(err)
-			}
-			return with(a, j)
+			return withOwn(a)
 		}
 	}
 	return artifact.InScratch(func(dir string) error {
@@ -76,11 +76,7 @@ func (c Candidate) withModel(ctx context.Context, location string, do func(*mode
 		if err != nil {
 			return err
 		}
-		j, err := artifact.JobOf(a)
-		if err == nil {
-			err = with(a, j)
-		}
-		return errors.Join(err, a.Close())
+		return errors.Join(withOwn(a), a.Close())
 	})
 }
 
@@ -188,10 +184,14 @@ func (e *examination) scoreBoth(ctx context.Context, trained *model, d job.Data,
 	return was, now, err
 }
 
+func comparison(was, now *scored, split string) *report.ModelComparison {
+	return &report.ModelComparison{Split: split, Records: int64(len(now.Losses)),
+		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
+}
+
 // models checks the new model's metrics against the current model's, on the same records.
 func (c checks) models(was, now *scored, split string, h history) {
-	c.verdict.Models = &report.ModelComparison{Split: split, Records: int64(len(now.Losses)),
-		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
+	c.verdict.Models = comparison(was, now, split)
 	ranking := func(metric string, was, now, noise float64) {
 		// With too few records of a label the standard error is NaN, and the comparison false.
 		if was-now > max(c.ModelAUCDrop, sigmas*noise) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path"
 	"slices"
+	"sync"
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -28,6 +29,15 @@ func (p period) stats() report.FileStats {
 		stats.Files = len(p.files)
 	}
 	return stats
+}
+
+// periodsIn groups the training files of some data.
+func (e *examination) periodsIn(ctx context.Context, d job.Data) ([]period, error) {
+	files, err := dataset.Arrivals(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	return e.periodsOf(ctx, files)
 }
 
 // periodsOf groups some files of the job.
@@ -79,7 +89,7 @@ type Finding struct {
 	// Records and Digest tell whether other files have the same records. They are empty for the check of matured labels.
 	Records int64  `json:"records,omitempty"`
 	Digest  string `json:"digest,omitempty"`
-	// Short says that it has failed only for too few records, and Plausible that it may be the start of a lasting change.
+	// Plausible says that it is unusual, but not damaged. Short says that it may pass once the rest of its period has come.
 	Short     bool `json:"short,omitempty"`
 	Plausible bool `json:"plausible,omitempty"`
 	// Accepted is why it would have failed, had it not been part of a lasting change.
@@ -131,14 +141,14 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		begin = firstMeasured(periods)
 	}
 	var all []*measured
-	change := lastingChange{check: checks.file, counted: true}
+	w := &walk{examination: e, selected: ofNewPeriods(e.Job.Spec.Data.LabelDelay.Waits()), reference: &e.history}
 	repeated := 0
 	for i := begin; i < len(periods); i++ {
 		p := periods[i]
 		// In time order, a later period has been scored by a model that knew the files before it, as if they had come
 		// one by one. That score means nothing once the model has learned from a bad file.
 		part := slices.IndexFunc(files, func(f dataset.Arrived) bool { return f.Name == p.files[0] })
-		sound := measureOnly || len(e.verdict.Failures) == 0
+		sound := measureOnly || len(e.verdict.Failures) == 0 && !slices.ContainsFunc(all, func(m *measured) bool { return m.failures != nil })
 		progressive := inOrder && part > 0 && len(p.files) == 1 && (sound || !e.Accepts())
 		m, err := e.measure(ctx, e.Job.Spec.Data, p, !progressive)
 		if isInput(err) {
@@ -170,18 +180,13 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 		case e.current == nil && inOrder:
 			m.forgetAUC() // it would be compared with scores on new records
 		}
-		if !measureOnly {
-			if err := e.check(ctx, m, p, !progressive); err != nil {
-				return err
-			}
-		}
-		for _, passed := range e.follow(&change, p, m, e.history) {
-			e.history.add(passed.FileStats)
-			e.recent.add(passed.values)
-			passed.values = nil
+		m.trusted = measureOnly
+		if err := w.check(ctx, m, p, !progressive); err != nil {
+			return err
 		}
 		all = append(all, m)
 	}
+	e.enter(all, true)
 	for _, m := range all {
 		if e.current == nil && !inOrder {
 			m.forgetAUC() // on training records it is too high a reference for later jobs
@@ -202,32 +207,40 @@ func (e *examination) checkFiles(ctx context.Context, measureOnly bool) error {
 	return nil
 }
 
-// check sets m.Failed. Older records were measured without sample weights, so while the reference has such, a period also passes
-// if it resembles them without its weights, and the newer ones with them.
-func (e *examination) check(ctx context.Context, m *measured, p period, score bool) (err error) {
-	before, old, d := len(e.verdict.Failures), e.history, e.Job.Spec.Data
-	m.short = func() bool {
+// check is step for a period of the training files.
+func (w *walk) check(ctx context.Context, m *measured, p period, score bool) (err error) {
+	m.short = sync.OnceValue(func() bool {
 		span := p.span
 		if span.Seconds() >= shortDay && job.FolderSpan(p.files[0]).Dated() {
-			span, err = e.inventory.RecordSpan(ctx, e.Job, p.files)
+			span, err = w.inventory.RecordSpan(ctx, w.Job, p.files)
 		}
 		return span.Dated() && span.Seconds() < shortDay
+	})
+	if !m.trusted && w.Job.Spec.Data.Weight != "" {
+		trusted, failed := w.passesUnweighted(ctx, m, p, score)
+		if m.trusted = trusted; failed != nil {
+			return failed
+		}
 	}
-	m.Failed = !e.file(m, e.history)
-	m.short = nil
+	for _, passed := range w.step(m) {
+		w.history.add(passed.FileStats)
+		w.recent.add(passed.values)
+		passed.values = nil
+	}
+	m.partial = m.plausible && m.short()
+	return err
+}
+
+// passesUnweighted is for a reference with records of earlier releases, which were measured without sample weights. A period passes
+// if it resembles them without its weights, and the newer ones with them.
+func (w *walk) passesUnweighted(ctx context.Context, m *measured, p period, score bool) (bool, error) {
+	old, newer, d := w.history, w.history, w.Job.Spec.Data
 	old.files = slices.DeleteFunc(slices.Clone(old.files), func(f report.FileStats) bool { return f.Weight > 0 || f.Records == 0 })
-	if err != nil || !m.Failed || d.Weight == "" || len(old.files) == 0 {
-		return err
+	newer.files = slices.DeleteFunc(slices.Clone(newer.files), func(f report.FileStats) bool { return f.Weight == 0 })
+	if len(old.files) == 0 {
+		return false, nil
 	}
 	d.Weight = ""
-	plain, err := e.measure(ctx, d, p, score)
-	if err != nil {
-		return err
-	}
-	apart, newer := e.apart(), e.history
-	newer.files = slices.DeleteFunc(slices.Clone(newer.files), func(f report.FileStats) bool { return f.Weight == 0 })
-	if apart.file(plain, old) && apart.file(m, newer) {
-		m.Failed, e.verdict.Failures = false, e.verdict.Failures[:before]
-	}
-	return nil
+	plain, err := w.measure(ctx, d, p, score)
+	return err == nil && len(w.failures(plain, old, w.selected))+len(w.failures(m, newer, w.selected)) == 0, err
 }

@@ -52,6 +52,41 @@ func TestTheNumberOfRecordsGoesByDays(t *testing.T) {
 	}
 }
 
+// walked judges some days after a usual one, and names those that fail. The damaged ones have an exclamation mark.
+func walked(firstJob bool, days ...func(*measured)) string {
+	e := &examination{checks: checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}}
+	e.Followed = firstJob
+	e.history.add(day(func(m *measured) { m.Digest = "usual" }).FileStats)
+	w := &walk{examination: e, selected: ofNewPeriods(false), reference: &e.history}
+	var all []*measured
+	for i, differs := range days {
+		all = append(all, day(differs, func(m *measured) { m.Name, m.Digest = fmt.Sprint(i), fmt.Sprint(i) }))
+		for _, passed := range w.step(all[i]) {
+			e.history.add(passed.FileStats)
+		}
+	}
+	e.enter(all, true)
+	var failed []string
+	for i, f := range e.findings {
+		if all[i].Failed {
+			failed = append(failed, f.Name+map[bool]string{false: "!"}[f.Plausible])
+		}
+	}
+	return strings.Join(failed, " ")
+}
+
+func TestAFirstJobIsCheckedOnlyForDamage(t *testing.T) {
+	if got := walked(true, records(1200), rate(0.1), rate(0), missing(1), auc(0.8)); got != "2!" {
+		t.Errorf("the days %q fail", got)
+	}
+}
+
+func TestAFollowerMindsOnlyAColumnThatIsConstant(t *testing.T) {
+	if got := walked(false, values(1), values(30)); got != "0" {
+		t.Errorf("the days %q fail", got)
+	}
+}
+
 func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 	half, none, scrambled := rate(0.15), rate(0), auc(0.5)
 	twice := func(m *measured) { m.Duplicates = 0.5 }
@@ -63,31 +98,15 @@ func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 		"two days":              {[]func(*measured){half, half}, "0 1"},
 		"three days":            {[]func(*measured){half, half, half, half}, ""},
 		"an empty column":       {[]func(*measured){missing(1), missing(1), missing(1)}, ""},
-		"around a broken day":   {[]func(*measured){half, none, half, half}, "1"},
+		"around a broken day":   {[]func(*measured){half, none, half, half}, "1!"},
 		"around a usual day":    {[]func(*measured){half, half, usual, half}, "0 1 3"},
 		"three different ways":  {[]func(*measured){half, rate(0.6), half}, "0 1 2"},
-		"no positives":          {[]func(*measured){none, none, none}, "0 1 2"},
-		"hardly any positives":  {[]func(*measured){rate(0.01), rate(0.01), rate(0.01)}, "0 1 2"},
-		"scrambled labels":      {[]func(*measured){scrambled, scrambled, scrambled}, "0 1 2"},
-		"every record repeated": {[]func(*measured){twice, twice, twice}, "0 1 2"},
+		"no positives":          {[]func(*measured){none, none, none}, "0! 1! 2!"},
+		"hardly any positives":  {[]func(*measured){rate(0.01), rate(0.01), rate(0.01)}, "0! 1! 2!"},
+		"scrambled labels":      {[]func(*measured){scrambled, scrambled, scrambled}, "0! 1! 2!"},
+		"every record repeated": {[]func(*measured){twice, twice, twice}, "0! 1! 2!"},
 	} {
-		e := &examination{checks: checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}}
-		e.history.add(day(func(m *measured) { m.Digest = "usual" }).FileStats)
-		change := lastingChange{check: checks.file, counted: true}
-		for i, differs := range c.days {
-			m := day(differs, func(m *measured) { m.Name, m.Digest = fmt.Sprint(i), fmt.Sprint(i) })
-			m.Failed = !e.file(m, e.history)
-			for _, passed := range e.follow(&change, period{files: []string{m.Name}}, m, e.history) {
-				e.history.add(passed.FileStats)
-			}
-		}
-		var held []string
-		for i := range c.days {
-			if len(e.failuresOf(fmt.Sprint(i))) > 0 {
-				held = append(held, fmt.Sprint(i))
-			}
-		}
-		if got := strings.Join(held, " "); got != c.held {
+		if got := walked(false, c.days...); got != c.held {
 			t.Errorf("with %s, the days %q are held back, want %q", name, got, c.held)
 		}
 	}
@@ -95,12 +114,11 @@ func TestALastingChangeIsAcceptedAndNoBrokenDay(t *testing.T) {
 
 func TestSmallerDaysOfALastingChangeBecomeTheReferenceForLateLabels(t *testing.T) {
 	e := &examination{checks: checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}}
-	changed := func(name string) maturedPeriod {
-		return maturedPeriod{period{files: []string{name}}, day(rate(0.15), records(3000), func(m *measured) { m.Name, m.Digest = name, name })}
+	changed := func(name string) *measured {
+		return day(rate(0.15), records(3000), func(m *measured) { m.Name, m.Digest = name, name })
 	}
-	usual := maturedPeriod{period{files: []string{"day"}}, day()}
-	reference := e.judgeMatured([]maturedPeriod{usual, changed("1"), changed("2"), changed("3")}, []report.FileStats{day().FileStats}, false)
-	e.judgeMatured([]maturedPeriod{changed("4")}, reference, false)
+	reference := e.judgeMatured([]*measured{day(), changed("1"), changed("2"), changed("3")}, []report.FileStats{day().FileStats}, false)
+	e.judgeMatured([]*measured{changed("4")}, reference, false)
 	if len(e.verdict.Failures) > 0 {
 		t.Errorf("the failures are %v", e.verdict.Failures)
 	}

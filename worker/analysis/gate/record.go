@@ -92,6 +92,13 @@ func Stored(ctx context.Context, model string) (*report.Verdict, error) {
 	return cmp.Or(r, &record{}).Verdict, err
 }
 
+// Findings is Stored, and also returns the statistics of the recent records whose labels have matured, oldest first.
+func Findings(ctx context.Context, model string) (_ *report.Verdict, matured []report.FileStats, _ error) {
+	r, err := load(ctx, model)
+	r = cmp.Or(r, &record{})
+	return r.Verdict, r.Matured, err
+}
+
 // Periods returns what was found about the periods of the job whose model lies at a location.
 func Periods(ctx context.Context, model string) ([]Finding, error) {
 	r, err := load(ctx, model)

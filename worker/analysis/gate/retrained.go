@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"slices"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -42,40 +41,27 @@ func (e *examination) compareFiles(reference history) {
 		if file.Records == 0 || slices.ContainsFunc(reference.files, func(f report.FileStats) bool { return sameRecords(f, file) }) {
 			continue
 		}
-		m := &measured{FileStats: file}
-		e.labels(m, reference)
-		for _, field := range slices.Sorted(maps.Keys(file.Missing)) {
-			e.missing(m, reference, field)
-		}
+		found := e.failures(&measured{FileStats: file}, reference, func(k periodCheck) bool { return k.name == job.CheckLabelRate || k.name == job.CheckMissing })
+		e.verdict.Failures = append(e.verdict.Failures, found...)
 	}
 }
 
 // compareWithReported compares the AUCs of the two models. The current one may have trained on the held-out records, and its
 // own job may have had easier ones. So the new model fails only if it is worse than both figures.
 func (e *examination) compareWithReported(ctx context.Context, trained *model, split string) error {
-	d := e.Job.Spec.Data
-	sample, err := e.readSample(ctx, d, split)
-	if err != nil {
-		return err
-	}
-	now, err := e.score(ctx, trained, sample)
-	if err != nil {
-		return err
-	}
 	reported, err := reportedAUC(ctx, e.Replaces)
 	if err != nil {
 		return err
 	}
-	if sample, err = e.readFor(ctx, e.current, d, split, sample); sample == nil || reported == 0 {
-		e.note("the current model has no AUC to compare with: it held out no records, or cannot read the new ones")
-		return err
-	}
-	was, err := e.score(ctx, e.current, sample)
+	was, now, err := e.scoreBoth(ctx, trained, e.Job.Spec.Data, split)
 	if err != nil {
 		return err
 	}
-	e.verdict.Models = &report.ModelComparison{Split: split, Records: int64(len(now.Losses)),
-		CurrentAUC: report.Measure(was.AUC), NewAUC: report.Measure(now.AUC), CurrentLogLoss: was.LogLoss, NewLogLoss: now.LogLoss}
+	if was == nil || reported == 0 {
+		e.note("the current model has no AUC to compare with: it held out no records, or cannot read the new ones")
+		return nil
+	}
+	e.verdict.Models = comparison(was, now, split)
 	// With too few records of a label the standard error is NaN, and the comparisons are false.
 	chance := float64(sigmas * was.AUCError(now.Score))
 	if min(was.AUC, reported)-now.AUC > max(e.ModelAUCDrop, chance) {

@@ -93,7 +93,7 @@ func (e *examination) review(ctx context.Context, files []string) (Finding, erro
 		return finding, err
 	}
 	var reasons []string
-	for _, f := range e.damage(m, e.history, !finding.Waits) {
+	for _, f := range e.damage(m, e.history, ofNewPeriods(finding.Waits)) {
 		reasons = append(reasons, f.Reason)
 	}
 	finding.Records, finding.Digest, finding.Why = m.Records, m.Digest, strings.Join(reasons, "; ")

@@ -273,9 +273,6 @@ func metricName(key string) string {
 // byTask has figures by task and metric.
 type byTask map[string]map[string]float64
 
-// noiseMax is the largest standard error of a metric that is worth keeping. It takes about eight records of a class.
-const noiseMax = 0.1
-
 // rankings returns how well each task and class is ranked, and the standard errors.
 func (s *scored) rankings() (metrics, errors byTask) {
 	metrics, errors = byTask{}, byTask{}

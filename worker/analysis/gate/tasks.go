@@ -14,13 +14,6 @@ import (
 // In a job with tasks, the checks of the labels run once for each task, and for each class. A mean over them could hide that one
 // is broken.
 
-const (
-	// leastShareChange is the least change of a class's share that counts: among many rare classes, some always gain or lose.
-	leastShareChange = 0.02
-	// lostRatio is the factor by which a share must change for less than that to count.
-	lostRatio = 10
-)
-
 // task returns the statistics of a task in the recent files that have labels for it.
 func (h history) task(name string) (all []report.TaskStats) {
 	for _, f := range h.files {

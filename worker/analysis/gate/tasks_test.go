@@ -138,14 +138,15 @@ func (w world) check(h *history, r *rand.Rand, n int, edits ...edit) []report.Ga
 		all.count(float64(w))
 	}
 	setCounts(&m.FileStats, j.Spec.Data, &dataset.Counts{Digest: rand.Uint64(), All: dataset.Tally{Records: float64(b.N), Weight: all[0], Squares: all[3]}}, []labelCounts{labels})
-	m.setCardinalities([]*dataset.Batch{b}, j.Spec.Data.Fields)
+	m.files = []string{m.Name}
+	m.setCardinalities([]*dataset.Batch{b}, j.Spec.Data.Fields, "")
 	if m.First = len(h.files) == 0; m.First {
 		h.heldOut = s.lowerBounds()
 	} else {
 		m.setScores(s)
 	}
 	c := checks{Gate: new(job.Gate).Filled(), verdict: &report.Verdict{}}
-	c.file(m, *h)
+	c.verdict.Failures = c.failures(m, *h, ofNewPeriods(false))
 	h.add(m.FileStats)
 	return c.verdict.Failures
 }

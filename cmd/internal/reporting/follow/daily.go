@@ -47,9 +47,15 @@ func asideDays(history []report.Day, e Event) (days []report.Day) {
 		if d.File != gate.Name(e.File) || d.Records == 0 {
 			continue
 		}
-		d.Outcome = report.DaySetAside
-		if e.HeldBack {
+		switch {
+		case e.Standing == unusual:
+			d.Outcome = report.DayUnusual
+		case e.Standing == unfinished:
+			d.Outcome = report.DayWaiting
+		case e.HeldBack:
 			d.Outcome = report.DayHeldBack
+		default:
+			d.Outcome = report.DaySetAside
 		}
 		d.Model = ""
 		d.Why = e.Why

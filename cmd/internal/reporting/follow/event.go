@@ -29,6 +29,13 @@ const (
 	Trouble = "trouble" // the chain waits
 )
 
+// The standings of files that are no fault of anybody.
+const (
+	tooFew     = "too_few"
+	unusual    = "unusual"
+	unfinished = "unfinished"
+)
+
 // Event is something that people or programs are told.
 type Event struct {
 	Kind string `json:"event"`
@@ -55,6 +62,8 @@ type Event struct {
 	Why     string   `json:"why,omitempty"`
 	// HeldBack: the publishing gate has set the file aside.
 	HeldBack bool `json:"held_back,omitempty"`
+	// Standing is that of its files, as in unusual or too_few.
+	Standing string `json:"standing,omitempty"`
 	bytes    uint64
 	// workdir is that of Events. compared says that the gate compares the job's files with earlier ones.
 	workdir  string
@@ -118,12 +127,17 @@ func (e Event) what() string {
 	case Damage, Retrain:
 		return e.Job + ": " + text.Line(e.Why)
 	case Again:
-		if strings.Contains(e.Why, "data.label_delay, so") { // nothing has gone wrong
+		if e.Standing == tooFew {
 			return e.Job + ": " + text.Line(e.Why)
 		}
 		return fmt.Sprintf("%s failed, and its files are tried again: %s", e.Job, text.Line(e.Why))
 	case Aside:
-		if e.HeldBack {
+		switch {
+		case e.Standing == unfinished:
+			return fmt.Sprintf("%s has only a part of its day, and waits for the rest, because %s", e.files(), text.Line(e.Why))
+		case e.Standing == unusual:
+			return fmt.Sprintf("%s is unusual and gives no update, because %s\n  to train on it now: %s", e.files(), text.Line(e.Why), RetryCommand(e.workdir, e.File))
+		case e.HeldBack:
 			return fmt.Sprintf("%s is held back by the publishing gate, because %s\n  to train on it and publish anyway: %s", e.files(), text.Line(e.Why), RetryCommand(e.workdir, e.File))
 		}
 		return fmt.Sprintf("%s is set aside: %s\n  a changed file is tried again by itself, this one by: %s", e.files(), text.Line(e.Why), RetryCommand(e.workdir, e.File))
@@ -235,7 +249,7 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 			all = append(all, fileEvents(Aside, l, history)...)
 		}
 		if l.GetState() == Again {
-			all = append(all, Event{Kind: Again, Job: l.GetJob(), Files: l.GetCount(), Why: l.GetWhy()})
+			all = append(all, Event{Kind: Again, Job: l.GetJob(), Files: l.GetCount(), Why: l.GetWhy(), Standing: standingOf(l)})
 		}
 	}
 	if f.GetNewest() != s.newest {
@@ -268,6 +282,14 @@ func (s *Events) Since(f *proto.Follower) (all []Event) {
 	return all
 }
 
+// standingOf returns that of a link's first file.
+func standingOf(l *proto.FollowLink) string {
+	if len(l.GetFiles()) == 0 {
+		return ""
+	}
+	return l.GetFiles()[0].GetStanding()
+}
+
 // fileEvents has an event of the kind Taken or Aside for each file of a link. Neighbors with the same reason are joined.
 func fileEvents(kind string, l *proto.FollowLink, history []report.Day) (all []Event) {
 	lead := 0
@@ -276,6 +298,7 @@ func fileEvents(kind string, l *proto.FollowLink, history []report.Day) (all []E
 		if kind == Aside {
 			e.Why = cmp.Or(file.GetHeldBack(), l.GetWhy())
 			e.HeldBack = file.GetHeldBack() != ""
+			e.Standing = file.GetStanding()
 			e.Days = asideDays(history, e)
 		}
 		if e.joined = i > 0 && e.Why == all[lead].Why && len(e.Days) == 0; e.joined {
