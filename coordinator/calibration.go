@@ -26,16 +26,14 @@ func (r *run) levelSplit() string {
 	switch d := &r.measured.Spec.Data; {
 	case len(d.FixedColumns()) > 0: // the final stage cannot train through the calibration
 		return splitValid
+	case r.position.smoothing != nil:
+		return job.SplitLearned
 	case r.measured.Spec.From != nil && d.Holdout.Random() && d.Holdout.Validates() && len(d.Tasks) == 0 && r.rarerLabels() >= levelLabels:
 		// The calibration and the final stage have seen only a sample of the day, whose chance would set the level.
 		return job.SplitLearned
 	}
 	return ""
 }
-
-// levelLabels is how often the rarer label must occur for a day to set the level exactly. From there on, the output bias follows
-// the day's rate anyway. With fewer, the bound on its steps keeps some of the earlier level, which is the better estimate.
-const levelLabels = 40
 
 // rarerLabels counts the training records with the rarer of two labels.
 func (r *run) rarerLabels() float64 {
@@ -60,6 +58,11 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 	}
 	j := r.job
 	rate := r.sampledRate()
+	if s := r.position.smoothing; levels && s != nil {
+		return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
+			return s.fit(j, blocks, result, rate)
+		}
+	}
 	return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
 		if levels {
 			blocks.KeepSlope()
@@ -68,11 +71,7 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 			blocks.TrustSlope()
 		}
 		if head := j.Head(); !head.Plain {
-			c := &proto.Calibration{}
-			for _, t := range head.Calibrated(blocks, result) {
-				c.Tasks = append(c.Tasks, &proto.Calibration{Slope: t.Slope, Offset: t.Offset})
-			}
-			return c
+			return calibrationOf(head.Calibrated(blocks, result))
 		}
 		slope, offset, ok := blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), rate)
 		if !ok && !levels {

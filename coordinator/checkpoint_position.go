@@ -53,6 +53,9 @@ func (r *run) positionAt(step uint64) (*position, *searchRecord) {
 
 // trainingAt takes a position back to the training behind a step.
 func (r *run) trainingAt(p *position, step uint64) {
+	if p.stage() == stageScoringServed { // no step has been made
+		return
+	}
 	s := p.status
 	stageTraining.enter(p)
 	r.trainTo(p, uint64(r.sequence().Stop(int64(max(step-p.start, 1))-1)))

@@ -50,7 +50,7 @@ func (l *leader) decide(now time.Time) *write {
 			return nil
 		}
 		return l.next(r, now, nil)
-	case stageScoringFile, stageValidating, stageRevalidating, stageTesting, stageFittingLevel, stageFinalTesting:
+	case stageScoringServed, stageScoringFile, stageValidating, stageRevalidating, stageTesting, stageFittingLevel, stageFinalTesting:
 		return l.evaluated(r, now)
 	case stageFittingBlend:
 		return l.blended(r, now)
@@ -74,6 +74,9 @@ func (l *leader) next(r *run, now time.Time, score *proto.Score) *write {
 		}
 	}
 	switch r.position.stage() {
+	case stageScoringServed:
+		smoothing := r.position.smoothing.after(*r.evaluation.result())
+		return l.move(r, now, func(p *position) { p.smoothing = smoothing }, r.goOn)
 	case stageScoringFile:
 		return l.move(r, now, keep, r.train)
 	case stageTraining:
@@ -227,6 +230,11 @@ func (p *position) pin(step uint64) {
 func (r *run) goOn(p *position) {
 	if e := r.job.Spec.Data.Events; e != nil && e.Continues {
 		stageFittingBlend.enter(p)
+		return
+	}
+	if p.awaitsServed() {
+		r.locate(p, p.lastStep+1)
+		stageScoringServed.enter(p)
 		return
 	}
 	if !r.job.Spec.Data.InTime() {

@@ -105,6 +105,8 @@ type position struct {
 	pinned []uint64
 	// marks are checksums of the records of the final stage: see job.Data.Learned.
 	marks []string
+	// smoothing is nil unless the job smooths its level: see level.go.
+	smoothing *smoothing
 	// resumes: the job has yet to look for a checkpoint of its own; see checkpoint_resume.go.
 	resumes bool
 	// placed says that an earlier generation has had groups, to which the model of the job before has given way.
@@ -131,6 +133,7 @@ type positionRecord struct {
 	Then        *target         `json:"then,omitempty"`
 	Pinned      []uint64        `json:"pinned,omitempty"`
 	Marks       []string        `json:"marks,omitempty"`
+	Smoothing   *smoothing      `json:"smoothing,omitempty"`
 	Resumes     bool            `json:"resumes,omitempty"`
 	Placed      bool            `json:"placed,omitempty"`
 	Turn        uint64          `json:"turn,omitempty"`
@@ -275,7 +278,7 @@ func (p *position) record() (positionRecord, error) {
 	}
 	return positionRecord{Status: status, Split: p.split, LastStep: p.lastStep, Factor: p.factor,
 		Digest: p.digest, EnteredNano: p.enteredNano, Stage: p.searchModel, Start: p.start,
-		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Resumes: p.resumes, Placed: p.placed, Turn: p.turn, Kept: p.kept, CPU: p.cpu}, nil
+		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Smoothing: p.smoothing, Resumes: p.resumes, Placed: p.placed, Turn: p.turn, Kept: p.kept, CPU: p.cpu}, nil
 }
 
 func decodePosition(b []byte) (*position, error) {
@@ -288,7 +291,7 @@ func decodePosition(b []byte) (*position, error) {
 		return nil, err
 	}
 	p := &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, enteredNano: r.EnteredNano, searchModel: r.Stage, start: r.Start,
-		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, kept: r.Kept, cpu: r.CPU}
+		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, smoothing: r.Smoothing, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, kept: r.Kept, cpu: r.CPU}
 	if p.stage() == stageUnknown || status.GetJob() == "" {
 		return nil, errors.New("its job or phase is missing or unknown")
 	}

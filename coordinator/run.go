@@ -174,6 +174,8 @@ func (r *run) beginPhase() {
 		r.evaluation = r.newEvaluation(splitSurvey, 0, n, &rowCounts{shards: make([]*search.Survey, n)})
 	case stageFittingBlend:
 		r.evaluation = r.newEvaluation(job.SplitBlend, 0, 1, &fittedBlend{})
+	case stageScoringServed:
+		r.evaluation = r.newSampledScoring(splitTrain, 0)
 	case stageScoringFile:
 		r.evaluation = r.newScoring(splitTrain, 0)
 	case stageValidating:
@@ -216,11 +218,11 @@ func blocks(rows int64) int {
 
 // scored returns the rows [lo, hi) of a split that are evaluated: of the training split those of the next file, and else all.
 func (r *run) scored(split string) (lo, hi int64) {
-	switch split {
-	case splitTrain:
-		return r.sequence().Part(int(r.position.status.GetPart()))
-	case job.SplitLearned:
+	switch {
+	case split == job.SplitLearned || r.position.stage() == stageScoringServed:
 		return 0, r.rows(splitTrain)
+	case split == splitTrain:
+		return r.sequence().Part(int(r.position.status.GetPart()))
 	}
 	return 0, r.rows(split)
 }

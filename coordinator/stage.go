@@ -17,6 +17,9 @@ const (
 	// stageStarting has the data read and the tables formed. A job returns to it whenever its tables are formed anew.
 	stageStarting stage = "starting"
 
+	// stageScoringServed scores the training records of a follower's update with the model that it continues: see level.go.
+	stageScoringServed stage = "scoringServed"
+
 	// The loop of training. With spec.search, the supernet and then the winner go through it.
 
 	// stageScoringFile scores the next training file before it is trained on, in the order of time.
@@ -64,6 +67,7 @@ const (
 const (
 	splitCalibrated = "calibrated"
 	splitLevel      = "level"
+	splitServed     = "served"
 	splitSurvey     = "survey"
 )
 
@@ -83,6 +87,8 @@ func (p *position) stage() stage {
 		switch p.split {
 		case splitTrain:
 			return stageScoringFile
+		case splitServed:
+			return stageScoringServed
 		case splitValid:
 			return stageValidating
 		case splitCalibrated:
@@ -122,6 +128,8 @@ func (s stage) stored() (phase proto.Phase, split string) {
 		return proto.Phase_PHASE_PENDING, ""
 	case stageStarting:
 		return proto.Phase_PHASE_STARTING, ""
+	case stageScoringServed:
+		return proto.Phase_PHASE_EVALUATING, splitServed
 	case stageScoringFile:
 		return proto.Phase_PHASE_EVALUATING, splitTrain
 	case stageTraining, stageFinalTraining:

@@ -192,6 +192,9 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 		if fields := agreed.GetFields(); len(fields) <= fieldsMax {
 			p.status.Fields = fields
 		}
+		if r.submitted.Follows && p.then == nil { // else it has begun already
+			p.smoothing = smoothingOf(stage, agreed)
+		}
 		p.status.Parts = agreed.GetParts()
 		p.status.Steps = p.start + uint64(p.sequence(stage).Steps())
 		if full != nil {

@@ -160,6 +160,9 @@ func (l *leader) does(r *run, now time.Time) string {
 	if e.split == job.SplitLearned {
 		what = "scores the training records"
 	}
+	if r.position.stage() == stageScoringServed {
+		what = "scores the new records with the earlier model"
+	}
 	if r.position.stage() == stageScoringFile {
 		what = "scores it before it trains on it"
 	}

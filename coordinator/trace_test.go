@@ -135,7 +135,8 @@ func (c *tracedCluster) submit(args []string) {
 	c.must(l.commit(c.t.Context(), func(now time.Time) (*write, error) { return l.submit(a, now) }))
 }
 
-// read is "read SPLIT=ROWS ...": the worker has read the data. The name "part" stands for a training file in the order of time.
+// read is "read SPLIT=ROWS ...": the worker has read the data. The name "part" stands for a training file in the order of time,
+// and "days" for the span of the records.
 func (c *tracedCluster) read(args []string) {
 	data := &proto.DataReport{Digest: "d"}
 	data.Fits = []*proto.FieldFit{{Events: strings.Repeat("e", 32)}, {Field: "next", Deviation: 1}} // only the event log, with its task "next", needs these
@@ -143,6 +144,8 @@ func (c *tracedCluster) read(args []string) {
 		name, rows, _ := strings.Cut(arg, "=")
 		if name == "part" {
 			data.Parts = append(data.Parts, &proto.Part{Name: fmt.Sprint("day-", len(data.Parts)+1), Rows: c.number(rows)})
+		} else if name == "days" {
+			data.NewestUnix = int64(c.number(rows)) * 24 * 60 * 60
 		} else {
 			data.Splits = append(data.Splits, &proto.SplitInfo{Split: name, Rows: c.number(rows), Positives: 0.5})
 		}

@@ -1,0 +1,105 @@
+package coordinator
+
+import (
+	"cmp"
+
+	"github.com/fathom-train/fathom/compute/eval"
+	"github.com/fathom-train/fathom/compute/model"
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+)
+
+// Much of what a model misses on one day is that day's chance, such as its weather. So a follower's update first scores its
+// records with the model that it continues, and at its end sets its level between those predictions and the labels. Over many
+// updates that is exponential smoothing of the errors, which needs no earlier records.
+
+const (
+	// earlierDays is how many days of records the earlier level counts for.
+	earlierDays = 1
+	// levelLabels is the number of records with the rarer label at which a day's rate is about as uncertain as its level. Such a
+	// day counts half. An update that is not smoothed sets the level exactly from there on, and else keeps that of its output bias.
+	levelLabels = 40
+	// jumpRatio is the factor from which on an error is taken for a change, and followed at once.
+	jumpRatio = 1.5
+)
+
+// smoothing is part of the position of an update that smooths its level. It is replaced as a whole.
+type smoothing struct {
+	// Days is how long its records span.
+	Days float64 `json:"days"`
+	// Kept is by how much the mean prediction of each output is to exceed the mean label. It is nil until stageScoringServed is done.
+	Kept []float64 `json:"kept,omitempty"`
+}
+
+// smoothingOf returns nil unless a follower's job is an update with times that fits its level on its training records.
+func smoothingOf(j *job.Job, data *proto.DataReport) *smoothing {
+	d := &j.Spec.Data
+	fits := j.Spec.Calibration.Method == job.CalibrationPlatt && len(j.FinalSplits()) > 0 && d.Holdout.Random() && d.Holdout.Validates()
+	if !fits || j.Spec.Defaults < 2 || j.Spec.From == nil || j.Spec.From.NewLayers || data.GetNewestUnix() == 0 || len(d.FixedColumns()) > 0 || d.Retrieval() != nil {
+		return nil
+	}
+	// An hour counts as a day, because the next one resembles it as much.
+	return &smoothing{Days: max(1, float64(data.GetNewestUnix()-data.GetOldestUnix())/(24*60*60))}
+}
+
+// awaitsServed reports whether stageScoringServed is still to be done.
+func (p *position) awaitsServed() bool { return p.smoothing != nil && p.smoothing.Kept == nil }
+
+// outputsOf returns the result of each output.
+func outputsOf(r eval.Result) []eval.Result {
+	if len(r.Parts) == 0 {
+		return []eval.Result{r}
+	}
+	return r.Parts
+}
+
+// after returns the smoothing with what it keeps of the earlier model's errors.
+func (s smoothing) after(served eval.Result) *smoothing {
+	for _, r := range outputsOf(served) {
+		s.Kept = append(s.Kept, float64(s.keptShare(r)*(r.MeanScore-r.MeanLabel)))
+	}
+	return &s
+}
+
+// keptShare is the weight of the earlier level.
+func (s smoothing) keptShare(r eval.Result) float64 {
+	labels, label, predicted := float64(r.Samples), r.MeanLabel, r.MeanScore
+	if r.Type == "" || r.Type == model.Binary {
+		if label > 0.5 {
+			label = 1 - label
+			predicted = 1 - predicted
+		}
+		labels = float64(labels * label)
+	}
+	if ratio := predicted / label; labels >= levelLabels && (ratio > jumpRatio || ratio < 1/jumpRatio) {
+		return 0
+	}
+	return earlierDays / (earlierDays + s.Days*labels/(labels+levelLabels))
+}
+
+// fit returns the calibration with which the learned records get the smoothed level. rate is that of sampledRate.
+func (s smoothing) fit(j *job.Job, blocks *eval.Collector, learned eval.Result, rate float64) *proto.Calibration {
+	blocks.KeepSlope()
+	head := j.Head()
+	if head.Plain {
+		offset := 0.0
+		if mean := cmp.Or(rate, learned.MeanLabel) + s.Kept[0]; 0 < mean && mean < 1 {
+			_, offset, _ = blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), mean)
+		}
+		c := j.Recalibrated(1, offset)
+		return &proto.Calibration{Slope: c.Slope, Offset: c.Offset}
+	}
+	var means []float64
+	for k, r := range learned.Parts {
+		means = append(means, r.MeanLabel+s.Kept[k])
+	}
+	return calibrationOf(head.Levelled(blocks, learned, means))
+}
+
+func calibrationOf(tasks []model.Task) *proto.Calibration {
+	c := &proto.Calibration{}
+	for _, t := range tasks {
+		c.Tasks = append(c.Tasks, &proto.Calibration{Slope: t.Slope, Offset: t.Offset})
+	}
+	return c
+}
