@@ -30,7 +30,7 @@ func Memory() uint64 {
 // control group and of all groups above it, in both versions of control groups. In a
 // container the root is the container's own.
 func memoryLimitFiles() []string {
-	files := []string{"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"}
+	files := []string{"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory.high", "/sys/fs/cgroup/memory/memory.limit_in_bytes"}
 	groups, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
 		return files
@@ -40,14 +40,16 @@ func memoryLimitFiles() []string {
 		if len(parts) != 3 {
 			continue
 		}
-		root, name := "/sys/fs/cgroup", "memory.max"
+		root, names := "/sys/fs/cgroup", []string{"memory.max", "memory.high"} // systemd's MemoryHigh sets the second
 		if parts[1] == "memory" {
-			root, name = "/sys/fs/cgroup/memory", "memory.limit_in_bytes"
+			root, names = "/sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
 		} else if parts[1] != "" {
 			continue
 		}
 		for at := path.Clean("/" + parts[2]); at != "/"; at = path.Dir(at) {
-			files = append(files, path.Join(root, at, name))
+			for _, name := range names {
+				files = append(files, path.Join(root, at, name))
+			}
 		}
 	}
 	return files
