@@ -145,7 +145,8 @@ class Replay:
     def predict(self, model: str, start: pd.Timestamp, records: pd.DataFrame) -> np.ndarray:
         partitions = dict(part.split("=") for part in self.log.folder(start).split("/"))
         records.assign(**partitions).to_parquet(self.sh.work / "next.parquet", index=False)
-        return self.sh.predictions(model, Path("next.parquet"))
+        self.sh(f"fathom predict --model {model} --data next.parquet --out scores.csv")
+        return np.asarray(pd.read_csv(self.sh.work / "scores.csv").iloc[:, 0])  # a regression's column has the name of its label
 
     def score(self, learned: pd.DataFrame, start: pd.Timestamp, later: pd.DataFrame, compare: bool) -> None:
         p = self.predict("days-run/models", start, later)
