@@ -37,6 +37,14 @@ type firstPass struct {
 	// rounds counts those that have begun; index is nil until they are over.
 	rounds int
 	index  []byte
+	// moved is closed, and made anew, when a worker has answered.
+	moved chan struct{}
+}
+
+// advance wakes the workers that wait for a step.
+func (p *firstPass) advance() {
+	close(p.moved)
+	p.moved = make(chan struct{})
 }
 
 // indexStep is a step for a worker, and what receives its answer.
@@ -90,6 +98,9 @@ func (x *indexing) Share(stream grpc.BidiStreamingServer[proto.IndexMessage, pro
 	}
 	look := time.Tick(tick)
 	for stored == nil {
+		l.mu.Lock()
+		moved := pass.moved
+		l.mu.Unlock()
 		var step *indexStep
 		if step, stored = l.nextIndexStep(r, pass, join, x.service); step != nil {
 			if err := l.sendIndexStep(r, stream, step); err != nil {
@@ -98,8 +109,12 @@ func (x *indexing) Share(stream grpc.BidiStreamingServer[proto.IndexMessage, pro
 			if err := step.take(ctx, stream); err != nil {
 				return err
 			}
+			l.mu.Lock()
+			pass.advance()
+			l.mu.Unlock()
 		} else if stored == nil {
 			select {
+			case <-moved:
 			case <-look:
 			case <-ctx.Done():
 				return ctx.Err()
@@ -169,7 +184,7 @@ func (l *leader) joinPass(join *proto.IndexMessage) (*run, *firstPass, string) {
 	}
 	// A worker with other files may have made an index that is not the job's. Whoever comes later need not have those.
 	if pass := all.byShape[join.GetShape()]; pass == nil || pass.index != nil && r.position.digest != "" {
-		all.byShape[join.GetShape()] = &firstPass{round: firstpass.NewRound(nil, nil)}
+		all.byShape[join.GetShape()] = &firstPass{round: firstpass.NewRound(nil, nil), moved: make(chan struct{})}
 	}
 	all.shapes[join.GetNode()] = join.GetShape()
 	return r, all.byShape[join.GetShape()], r.position.digest

@@ -132,7 +132,8 @@ const inspectionPatience = 20 * time.Second
 // have found the same. One that is late is compared with that when it is done.
 func (l *leader) inspected(r *run, now time.Time) *write {
 	live := l.live(roleWorker, now)
-	workers := slices.DeleteFunc(slices.Clone(live), func(n *node) bool { return n.worker(r.id()).GetData().GetDigest() == "" })
+	// One that joined while the job had a digest has only confirmed that. A job that resumes asks again.
+	workers := slices.DeleteFunc(slices.Clone(live), func(n *node) bool { return len(n.worker(r.id()).GetData().GetSplits()) == 0 })
 	if len(workers) == 0 {
 		return nil
 	}

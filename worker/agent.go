@@ -314,3 +314,13 @@ func (a *Agent) reportData(d *proto.DataReport) {
 	a.mu.Unlock()
 	a.session.Poke()
 }
+
+// confirmData reports that the data have a digest, unless the report says so already.
+func (a *Agent) confirmData(digest string) {
+	a.mu.Lock()
+	if a.report.Data.GetDigest() != digest {
+		a.report.Data = &proto.DataReport{Digest: digest}
+	}
+	a.mu.Unlock()
+	a.session.Poke()
+}

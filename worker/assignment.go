@@ -125,20 +125,7 @@ func (s *assignment) stop() {
 // run makes one attempt at the task, with the data open.
 func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 	if s.order.GetTask() == proto.Task_TASK_INSPECT {
-		r := describe(s.data.Set, spec)
-		r.Difference = s.data.difference
-		if s.data.events != nil {
-			s.data.describeEvents(r, spec.Spec.Data)
-		}
-		if err := s.data.describeMarks(ctx, r, spec); err != nil {
-			return err
-		}
-		if err := s.data.describeTimes(ctx, r, spec); err != nil {
-			return err
-		}
-		s.agent.describeColumns(ctx, r, spec, s.data.settings)
-		s.agent.reportData(r)
-		return nil
+		return s.inspect(ctx, spec)
 	}
 	if c := s.order.GetCalibration(); c != nil {
 		spec = spec.WithCalibration(c.Of)
@@ -185,6 +172,29 @@ func (s *assignment) run(ctx context.Context, spec *job.Job) error {
 		return err
 	}
 	s.agent.session.Poke()
+	return nil
+}
+
+// inspect reports what the data have. Once the coordinator has stored that, it needs only their digest.
+func (s *assignment) inspect(ctx context.Context, spec *job.Job) error {
+	a := s.agent
+	if digest := s.order.GetDataDigest(); digest != "" {
+		a.confirmData(digest)
+		return nil
+	}
+	a.reportData(nil) // only workers without a report get a share of the marks
+	r := describe(s.data.Set, spec)
+	r.Difference = s.data.difference
+	if s.data.events != nil {
+		s.data.describeEvents(r, spec.Spec.Data)
+	} else if err := s.describeMarks(ctx, r, spec); err != nil {
+		return err
+	}
+	if err := s.data.describeTimes(ctx, r, spec); err != nil {
+		return err
+	}
+	a.describeColumns(ctx, r, spec, s.data.settings)
+	a.reportData(r)
 	return nil
 }
 

@@ -26,6 +26,8 @@ type openData struct {
 	settings   job.Data
 	unregister func()
 	records    trainer.RecordCache
+	// shared says that the workers have divided the first pass.
+	shared bool
 	// events is the folder of an event log, or nil.
 	events *events.Folder
 	// difference says how the files differed from the job's snapshot when they were opened.
@@ -72,7 +74,7 @@ func (a *Agent) open(ctx context.Context, id string, j *job.Job) (*openData, err
 	if err != nil {
 		return nil, err
 	}
-	o := &openData{Set: set, settings: d, events: folder, unregister: func() {}}
+	o := &openData{Set: set, settings: d, shared: pass != nil, events: folder, unregister: func() {}}
 	if a.cfg.Registerer != nil {
 		if o.unregister, err = set.Register(a.cfg.Registerer); err != nil {
 			return nil, errors.Join(err, set.Close())
@@ -182,38 +184,4 @@ func (o *openData) describeEvents(r *proto.DataReport, d job.Data) {
 	for _, text := range o.events.Notices {
 		r.Notices = append(r.Notices, &proto.Notice{Text: text})
 	}
-}
-
-// describeMarks adds to a report which held-out splits an earlier model has trained on, and how a later job can tell the same.
-func (o *openData) describeMarks(ctx context.Context, r *proto.DataReport, j *job.Job) error {
-	for _, info := range r.Splits[1:] {
-		split, ok := o.Split(info.Split)
-		if !ok || o.events != nil {
-			continue
-		}
-		found, err := split.FindMarks(ctx, j.Spec.Data.Learned)
-		if err != nil {
-			return err
-		}
-		if r.Marks, info.Seen = append(r.Marks, found...), len(found) > 0; info.Seen {
-			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
-				"the earlier model has trained on records of the %s split in its final stage, so this job does not score it: hold out newer records", info.Split)})
-		} else if share := o.LearnedShare(info.Split, j.Spec.Data.Learned); share > 0 {
-			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
-				"the earlier model has trained on about %.0f%% of the records of the %s split, so its scores are too good: hold out newer records", 100*share, info.Split)})
-		}
-		if slices.Contains(j.FinalSplits(), info.Split) {
-			own, err := split.Marks(ctx)
-			if err != nil {
-				return err
-			}
-			r.Marks = append(r.Marks, own...)
-		}
-	}
-	if o.events == nil {
-		r.Marks = append(r.Marks, o.LearnedBy(j)...)
-	}
-	slices.Sort(r.Marks)
-	r.Marks = slices.Compact(r.Marks)
-	return nil
 }

@@ -106,10 +106,22 @@ func (c *cache) load(ctx context.Context, u *unit, done chan struct{}) (b *block
 func (c *cache) offer(u *unit, b *block.Block) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if u.entry.block == nil && c.reserved+c.used+b.Bytes() <= c.capacity {
+	if c.lacks(u, b.Bytes()) {
 		c.insert(u, b)
 	}
 	return u.entry.block != nil
+}
+
+// wants reports whether offer would take the block of an indexed unit.
+func (c *cache) wants(u *unit) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lacks(u, u.bytes)
+}
+
+// lacks reports whether a unit is neither cached nor being decoded, and so many bytes are free. mu is held.
+func (c *cache) lacks(u *unit, bytes int64) bool {
+	return u.entry.block == nil && u.entry.loading == nil && c.reserved+c.used+bytes <= c.capacity
 }
 
 // insert links a block as the one used last and makes room for it. A block
@@ -156,6 +168,8 @@ type unit struct {
 	// split and number name the unit: the number-th of its split.
 	split  string
 	number int
+	// sibling has the same records' rows of the other held-out split, or is nil. One decoding yields both.
+	sibling *unit
 	// fileRecords are those of its file. census is set while it is counted, and counted are the Rows of that.
 	fileRecords int64
 	census      *encode.Census

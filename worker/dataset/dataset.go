@@ -305,8 +305,20 @@ func (s *Set) load(ctx context.Context, u *unit, found func(*encode.Encoder, []f
 			held, e.Also = append(held, split), append(e.Also, other)
 		}
 	}
+	var sibling *encode.Encoder
+	if u.sibling != nil && s.cache.wants(u.sibling) {
+		sibling = s.encoders.Get().(*encode.Encoder)
+		defer s.encoders.Put(sibling)
+		sibling.Begin(u.sibling.split, u.number, u.Records)
+		e.Also = append(e.Also, sibling)
+	}
 	if err := encodeUnit(ctx, e, u.Unit, found); err != nil {
 		return nil, err
+	}
+	if sibling != nil {
+		if b := sibling.Out.Block(); b.Sum() == u.sibling.sum { // else whoever needs it finds that the file has changed
+			s.cache.offer(u.sibling, b)
+		}
 	}
 	for i, split := range held {
 		b := e.Also[i].Out.Block()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/random"
 )
@@ -23,39 +24,74 @@ const (
 
 // Marks returns some that are spread evenly over the split.
 func (p *Split) Marks(ctx context.Context) (marks []string, err error) {
-	for lo := int64(0); lo < p.Rows() && err == nil; lo += max(markRecords, (p.Rows()+marksEach-1)/marksEach) {
-		err = p.eachMark(ctx, lo, lo+markRun, func(sum uint64) bool {
-			marks = append(marks, markOf(sum))
-			return false
-		})
+	return p.PartOfMarks(ctx, 0, 1)
+}
+
+// PartOfMarks does one of so many equal parts of the work of Marks.
+func (p *Split) PartOfMarks(ctx context.Context, part, parts int) (marks []string, err error) {
+	for _, lo := range startsIn(p.Rows(), max(markRecords, (p.Rows()+marksEach-1)/marksEach), part, parts) {
+		before := len(marks)
+		// The first records nearly always have both labels, and a whole run of a random holdout lies in many units.
+		for rows := int64(2 * markRecords); rows <= markRun && len(marks) == before; rows *= 2 {
+			err := p.eachMark(ctx, lo, lo+rows, func(sum uint64) bool {
+				marks = append(marks, markOf(sum))
+				return false
+			})
+			if err != nil {
+				return nil, err
+			}
+		}
 	}
-	return marks, err
+	return marks, nil
 }
 
 // FindMarks returns those of some marks whose records the split has.
 func (p *Split) FindMarks(ctx context.Context, marks []string) (found []string, err error) {
+	return p.FindMarksInPart(ctx, marks, 0, 1)
+}
+
+// FindMarksInPart does one of so many equal parts of the work of FindMarks.
+func (p *Split) FindMarksInPart(ctx context.Context, marks []string, part, parts int) (found []string, err error) {
 	wanted := map[string]bool{}
 	for _, mark := range marks {
-		wanted[mark] = true
+		if strings.HasPrefix(mark, markPrefix) { // the others are samples
+			wanted[mark] = true
+		}
 	}
-	for lo := int64(0); lo < min(p.Rows(), markSearched) && len(marks) > 0 && err == nil; lo += markRun {
-		err = p.eachMark(ctx, lo, lo+markRun+markRecords-1, func(sum uint64) bool {
+	if len(wanted) == 0 {
+		return nil, nil
+	}
+	for _, lo := range startsIn(min(p.Rows(), markSearched), markRun, part, parts) {
+		err := p.eachMark(ctx, lo, lo+markRun+markRecords-1, func(sum uint64) bool {
 			if mark := markOf(sum); wanted[mark] {
 				found = append(found, mark)
 			}
 			return true
 		})
+		if err != nil {
+			return nil, err
+		}
 	}
-	return found, err
+	return found, nil
 }
 
-func markOf(sum uint64) string { return fmt.Sprintf("x%012x", sum>>16) }
+// startsIn returns one of so many consecutive parts of the multiples of a stride below end.
+func startsIn(end, stride int64, part, parts int) (starts []int64) {
+	for lo := int64(0); lo < end; lo += stride {
+		starts = append(starts, lo)
+	}
+	return starts[part*len(starts)/parts : (part+1)*len(starts)/parts]
+}
+
+const markPrefix = "x"
+
+func markOf(sum uint64) string { return fmt.Sprintf("%s%012x", markPrefix, sum>>16) }
 
 // eachMark calls f with the checksums within the rows [lo, hi), until it returns false. It passes over records that all have
 // one label, because daily files may list the same users in the same order.
 func (p *Split) eachMark(ctx context.Context, lo, hi int64, f func(sum uint64) bool) error {
 	var b Batch
-	if err := p.Read(ctx, &b, lo, min(hi, p.Rows())); err != nil {
+	if err := p.readBy(ctx, p.alone, &b, lo, min(hi, p.Rows())); err != nil {
 		return err
 	}
 	labels, records := make([]uint32, b.N), make([]uint64, b.N)

@@ -286,9 +286,17 @@ func (p *Pass) Open(ctx context.Context, encoded []byte) (*Set, error) {
 func (p *Pass) units(entries []unitEntry) (all [len(schema.SplitNames)][]*unit) {
 	for _, e := range entries {
 		of := e.unit(p.files[e.File].Lazy)
+		var held []*unit
 		for _, o := range e.Of {
-			all[o.Split] = append(all[o.Split], &unit{Unit: of, split: schema.SplitNames[o.Split], number: len(all[o.Split]),
-				rows: o.Rows, positives: o.Positives, bytes: o.Bytes, sum: o.Sum, marks: o.Marks})
+			u := &unit{Unit: of, split: schema.SplitNames[o.Split], number: len(all[o.Split]),
+				rows: o.Rows, positives: o.Positives, bytes: o.Bytes, sum: o.Sum, marks: o.Marks}
+			all[o.Split] = append(all[o.Split], u)
+			if o.Split > 0 && o.Rows > 0 {
+				held = append(held, u)
+			}
+		}
+		if len(held) == 2 {
+			held[0].sibling, held[1].sibling = held[1], held[0]
 		}
 	}
 	return all

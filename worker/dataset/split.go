@@ -75,7 +75,19 @@ func (p *Split) Positives() (int64, bool) {
 
 // Read fills dst with the rows [lo, hi) in the order of the files. They are for scoring, so a field with a scoring value has that.
 func (p *Split) Read(ctx context.Context, dst *Batch, lo, hi int64) error {
-	if err := p.readRaw(ctx, dst, lo, hi); err != nil {
+	return p.readBy(ctx, p.inOrder, dst, lo, hi)
+}
+
+// fetcher returns the block of a split's unit.
+type fetcher func(ctx context.Context, unit int) (*block.Block, error)
+
+// alone is the fetcher for a reader that does not go on to the next unit.
+func (p *Split) alone(ctx context.Context, unit int) (*block.Block, error) {
+	return p.set.cache.get(ctx, p.units[unit])
+}
+
+func (p *Split) readBy(ctx context.Context, fetch fetcher, dst *Batch, lo, hi int64) error {
+	if err := p.readRawBy(ctx, fetch, dst, lo, hi); err != nil {
 		return err
 	}
 	p.set.fixed.apply(dst)
@@ -83,12 +95,16 @@ func (p *Split) Read(ctx context.Context, dst *Batch, lo, hi int64) error {
 }
 
 func (p *Split) readRaw(ctx context.Context, dst *Batch, lo, hi int64) error {
+	return p.readRawBy(ctx, p.inOrder, dst, lo, hi)
+}
+
+func (p *Split) readRawBy(ctx context.Context, fetch fetcher, dst *Batch, lo, hi int64) error {
 	if err := p.check(lo, hi); err != nil {
 		return err
 	}
 	block.Reset((*block.Batch)(dst), int(hi-lo), len(p.set.schema.Fields))
 	for i := sort.Search(len(p.units), func(i int) bool { return p.start[i+1] > lo }); lo < hi; i++ {
-		b, err := p.inOrder(ctx, i)
+		b, err := fetch(ctx, i)
 		if err != nil {
 			return fmt.Errorf("read rows of %s: %w", p.name, err)
 		}
@@ -212,13 +228,13 @@ func (g *gather) fetch(ctx context.Context, p *Split, order *order.Shuffle) erro
 // decode is the part of fetch that is needed when blocks are absent.
 func (g *gather) decode(ctx context.Context, p *Split, order *order.Shuffle) error {
 	e, ctx := errgroup.WithContext(ctx)
-	// In runs in the order of the files, so that readers go on where they are.
-	unit := func(i int32) int32 { return order.Units[g.first+int(i)] }
-	slices.SortFunc(g.absent, func(a, b int32) int { return int(unit(a) - unit(b)) })
+	// In runs in the order of the files, so that readers go on where they are, and siblings follow each other.
+	unit := func(i int32) *unit { return p.units[order.Units[g.first+int(i)]] }
+	slices.SortFunc(g.absent, func(a, b int32) int { return unit(a).number - unit(b).number })
 	for run := range slices.Chunk(g.absent, (len(g.absent)-1)/runtime.GOMAXPROCS(0)+1) {
 		e.Go(func() (err error) {
 			for _, i := range run {
-				if g.blocks[i], err = p.set.cache.get(ctx, p.units[unit(i)]); err != nil {
+				if g.blocks[i], err = p.set.cache.get(ctx, unit(i)); err != nil {
 					break
 				}
 			}

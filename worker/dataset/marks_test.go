@@ -1,0 +1,53 @@
+package dataset
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/source"
+)
+
+func TestHeldOutRecordsAreDecodedSparingly(t *testing.T) {
+	t.Parallel()
+	const units, parts = 40, 4
+	text := "label,a,b\n" + lines(units*source.BlockRows, func(i int) string { return fmt.Sprintf("%d,%d,x\n", uint32(i*2654435761)>>31, i) })
+	d := filesOf(t, "csv", map[string]string{"train.csv": text})
+	d.Holdout = &job.Holdout{Valid: 0.1, Test: 0.1}
+	alone := open(t, d)
+	want, err := alone.splits["valid"].Marks(t.Context())
+	if err != nil || len(want) != marksEach {
+		t.Fatalf("the marks are %v: %v", want, err)
+	}
+	s, err := openShared(t, d, 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	valid := s.splits["valid"]
+	var marks, found []string
+	for part := range parts {
+		some, err := valid.PartOfMarks(t.Context(), part, parts)
+		if decoded := s.cache.misses.Load(); err != nil || decoded > int64(len(marks)+2*len(some)) {
+			t.Errorf("%d units are decoded after part %d of the marks: %v", decoded, part, err)
+		}
+		marks = append(marks, some...)
+	}
+	for part := range parts {
+		some, err := valid.FindMarksInPart(t.Context(), want, part, parts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		found = append(found, some...)
+	}
+	if !slices.Equal(marks, want) || !slices.Equal(found, want) {
+		t.Errorf("the parts have the marks %v and find %v, want %v", marks, found, want)
+	}
+	if !same(all(t, alone, "test"), all(t, s, "test")) {
+		t.Error("the test records differ")
+	}
+	if decoded := s.cache.misses.Load(); decoded != units {
+		t.Errorf("%d units are decoded for both splits, want %d", decoded, units)
+	}
+}

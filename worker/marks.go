@@ -1,0 +1,124 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// marks are checksums of held-out records: see job.Data.Learned.
+type marks struct {
+	// Found has, by split, those that an earlier model has trained on.
+	Found map[string][]string
+	// Own has, by split, those that this job's final stage will train on.
+	Own map[string][]string
+}
+
+func noMarks() marks { return marks{map[string][]string{}, map[string][]string{}} }
+
+// markPass is the round in which the workers divide the reading of the marks. They depend on the fitted features, so it
+// follows the first pass.
+type markPass struct {
+	data *dataset.Set
+	job  *job.Job
+}
+
+// markPiece is one of so many equal parts of that work.
+type markPiece struct{ Part, Parts int }
+
+func (p markPass) read(ctx context.Context, piece markPiece) (m marks, err error) {
+	m = noMarks()
+	for _, name := range []string{"valid", "test"} {
+		split, ok := p.data.Split(name)
+		if !ok {
+			continue
+		}
+		if m.Found[name], err = split.FindMarksInPart(ctx, p.job.Spec.Data.Learned, piece.Part, piece.Parts); err != nil {
+			return m, err
+		}
+		if slices.Contains(p.job.FinalSplits(), name) {
+			if m.Own[name], err = split.PartOfMarks(ctx, piece.Part, piece.Parts); err != nil {
+				return m, err
+			}
+		}
+	}
+	return m, nil
+}
+
+// Piece implements rounds.
+func (p markPass) Piece(ctx context.Context, work []byte) (found []byte, failed bool, err error) {
+	var piece markPiece
+	if err := json.Unmarshal(work, &piece); err != nil {
+		return nil, false, err
+	}
+	m, err := p.read(ctx, piece)
+	if err != nil {
+		return nil, false, err
+	}
+	found, err = json.Marshal(m)
+	return found, false, err
+}
+
+// Merge implements rounds. The index has the marks of all pieces.
+func (p markPass) Merge(_ context.Context, _ []byte, results [][]byte, workers int) (next dataset.Round, err error) {
+	if len(results) == 0 {
+		next.Pieces = make([][]byte, max(1, workers))
+		for i := 0; i < len(next.Pieces) && err == nil; i++ {
+			next.Pieces[i], err = json.Marshal(markPiece{i, len(next.Pieces)})
+		}
+		return next, err
+	}
+	all := noMarks()
+	for _, text := range results {
+		var some marks
+		if err := json.Unmarshal(text, &some); err != nil {
+			return next, err
+		}
+		for split := range some.Found {
+			all.Found[split] = append(all.Found[split], some.Found[split]...)
+			all.Own[split] = append(all.Own[split], some.Own[split]...)
+		}
+	}
+	next.Index, err = json.Marshal(all)
+	return next, err
+}
+
+// readMarks returns those of a job. If the workers have divided the first pass, they divide this too.
+func (s *assignment) readMarks(ctx context.Context, j *job.Job) (m marks, err error) {
+	pass := markPass{s.data.Set, j}
+	if !s.data.shared || len(j.FinalSplits())+len(j.Spec.Data.Learned) == 0 {
+		return pass.read(ctx, markPiece{0, 1})
+	}
+	text, err := s.agent.takePart(ctx, s.order.GetJob(), "", "marks of "+s.data.Digest(), pass)
+	if err == nil {
+		err = json.Unmarshal(text, &m)
+	}
+	return m, err
+}
+
+// describeMarks adds to a report which held-out splits an earlier model has trained on, and how a later job can tell the same.
+func (s *assignment) describeMarks(ctx context.Context, r *proto.DataReport, j *job.Job) error {
+	m, err := s.readMarks(ctx, j)
+	if err != nil {
+		return err
+	}
+	r.Marks = s.data.LearnedBy(j)
+	for _, info := range r.Splits[1:] {
+		r.Marks = slices.Concat(r.Marks, m.Found[info.Split], m.Own[info.Split])
+		if info.Seen = len(m.Found[info.Split]) > 0; info.Seen {
+			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
+				"the earlier model has trained on records of the %s split in its final stage, so this job does not score it: hold out newer records", info.Split)})
+		} else if share := s.data.LearnedShare(info.Split, j.Spec.Data.Learned); share > 0 {
+			r.Notices = append(r.Notices, &proto.Notice{Split: info.Split, Text: fmt.Sprintf(
+				"the earlier model has trained on about %.0f%% of the records of the %s split, so its scores are too good: hold out newer records", 100*share, info.Split)})
+		}
+	}
+	slices.Sort(r.Marks)
+	r.Marks = slices.Compact(r.Marks)
+	return nil
+}
