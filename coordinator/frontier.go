@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
+	"github.com/fathom-train/fathom/coordinator/internal/continuous"
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
@@ -55,21 +56,23 @@ func (l *leader) tendFrontier(ctx context.Context) {
 		}
 	case s.cancel == nil:
 		ctx, s.cancel = context.WithCancel(s.run.confined(ctx))
-		budget, patience := s.run.job.Spec.Budget, time.Duration(s.run.position.status.GetTrainSeconds())*time.Second
+		j, trained := s.run.job, time.Duration(s.run.position.status.GetTrainSeconds())*time.Second
 		l.side.Go(func() {
+			team := l.errands.NewTeam(ctx, s.location, trained)
 			var found []byte
 			err := stored.With(ctx, s.location, func(b checkpoint.Bucket) error {
 				m, err := checkpoint.ReadManifest(ctx, b, "")
 				if err != nil {
 					return err
 				}
-				compute := frontier.Divide(m, func(all []frontier.Task) error { return l.share(ctx, s, all, patience) })
-				f, err := frontier.Search(budget, frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: s.hash}.Scorer(ctx, compute))
+				compute := frontier.Divide(m, func(all []frontier.Task) error { return l.share(s, team, all) })
+				f, err := frontier.SearchAhead(j, frontier.Store{Buckets: []checkpoint.Bucket{b}, Hash: s.hash}.Scorer(ctx, compute), team.Expect)
 				if err == nil {
 					found, err = json.Marshal(f.Brief())
 				}
 				return err
 			})
+			team.Close()
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			s.result = func(p *position) {
@@ -84,19 +87,11 @@ func (l *leader) tendFrontier(ctx context.Context) {
 }
 
 // share has the workers do some tasks of the search.
-func (l *leader) share(ctx context.Context, s *frontierSearch, all []frontier.Task, patience time.Duration) error {
-	var orders []*proto.Errand
-	for _, t := range all {
-		text, err := json.Marshal(t)
-		if err != nil {
-			return err
-		}
-		orders = append(orders, &proto.Errand{Checkpoint: s.location, Candidate: text})
-	}
+func (l *leader) share(s *frontierSearch, team *continuous.Team, all []frontier.Task) error {
 	l.mu.Lock()
 	s.pass, s.ranges, s.rangesDone = all[0].Pass, len(all), 0
 	l.mu.Unlock()
-	return l.errands.Score(ctx, orders, patience, func() {
+	return team.Do(all, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if s.pass == "" {

@@ -37,6 +37,8 @@ const (
 type search struct {
 	budget job.Budget
 	scorer Scorer
+	// ahead is told what is likely to be scored next. It may be nil.
+	ahead func([]Candidate)
 	// err is the scorer's first one. After it, all candidates are refused.
 	err    error
 	scored map[Candidate]Point
@@ -53,7 +55,14 @@ func Search(budget job.Budget, scorer Scorer) (*Frontier, error) { return Search
 
 // SearchFor is Search that also has the point with a number encoded, if the frontier has one.
 func SearchFor(budget job.Budget, scorer Scorer, number int) (*Frontier, error) {
-	s := &search{budget: budget, scorer: scorer, scored: map[Candidate]Point{}, encoded: map[Candidate]Point{}}
+	return newSearch(budget, scorer).run(number)
+}
+
+func newSearch(budget job.Budget, scorer Scorer) *search {
+	return &search{budget: budget, scorer: scorer, scored: map[Candidate]Point{}, encoded: map[Candidate]Point{}}
+}
+
+func (s *search) run(number int) (*Frontier, error) {
 	if s.shapes = s.score(Candidate{}, Candidate{Method: Full})[:1]; s.err != nil {
 		return nil, s.err
 	}
@@ -61,23 +70,21 @@ func SearchFor(budget job.Budget, scorer Scorer, number int) (*Frontier, error) 
 		return f, s.err
 	}
 	s.shrink()
-	s.score(Candidate{Cuts: string(Uniform)}) // now, because only the worker that has made the cuts has read the training records
-	s.plain = s.score(Candidate{Method: TablesOnly, Budget: budget.Serving, TableLoss: levels[1]})[0]
-	var planned []Candidate
-	for _, level := range levels {
-		planned = append(planned, s.at(level))
-	}
-	shown := s.score(planned...)
-	like := Candidate{Budget: budget.Serving}
-	if budget.Serving == job.AutoBudget {
-		like.TableLoss = s.refine(shown)
+	s.expect(s.early(levels))
+	s.score(Candidate{Cuts: string(Uniform)}) // now, because a worker that has made cuts has read the training records
+	s.plain = s.score(s.baselines(levels[1])[0])[0]
+	s.expect(s.later())
+	shown := s.score(s.planned(levels)...)
+	level := 0.0
+	if s.budget.Serving == job.AutoBudget {
+		level = s.refine(shown)
 	} else {
 		s.fill(shown)
 	}
-	plain, uniform := like, like
-	plain.Method, uniform.Method, uniform.Cuts = TablesOnly, OneWidth, string(Uniform)
-	shown = append(shown, s.score(plain, uniform)...)
-	s.fold()
+	s.expect(s.folded())
+	shown = append(shown, s.score(s.baselines(level)...)...)
+	s.expect()
+	s.score(s.folded()...)
 	f := s.frontier(shown)
 	if number > 0 && number <= len(f.Points) {
 		f.Points[number-1] = s.encode(f.Points[number-1])
@@ -111,6 +118,22 @@ func (s *search) score(all ...Candidate) (points []Point) {
 	return points
 }
 
+// baselines are the two simpler models that compete with those of the supernet. With a level of 0 they fill the budget.
+func (s *search) baselines(level float64) []Candidate {
+	return []Candidate{
+		{Method: TablesOnly, Budget: s.budget.Serving, TableLoss: level},
+		{Method: OneWidth, Cuts: string(Uniform), Budget: s.budget.Serving, TableLoss: level},
+	}
+}
+
+// planned is at for each of some levels.
+func (s *search) planned(levels []float64) (all []Candidate) {
+	for _, level := range levels {
+		all = append(all, s.at(level))
+	}
+	return all
+}
+
 // burden weighs the size of a shape, its memory on the servers and its cost alike.
 func burden(p Point) float64 {
 	return kernel.Ln(float64(p.Bytes)*float64(p.ServerBytes)*float64(p.Cost)) / 3
@@ -129,6 +152,7 @@ func (s *search) shrink() {
 		if last.ShapeLoss > slices.Max(levels)/2 && s.quick(last) && (!sized || 2*uint64(last.Bytes) < limit) {
 			return
 		}
+		s.expectBesideCut(last, kind, kinds, prices)
 		next := s.score(Candidate{Cuts: last.Cuts + string(kind)})[0]
 		if prices[kind] = math.Inf(1); next.Refused != "" || burden(next) >= burden(last) {
 			continue
@@ -183,7 +207,13 @@ func (s *search) refine(planned []Point) float64 {
 		return smaller > 0 && larger > 2*smaller
 	}
 	for i := 0; i < refinements || i < refinementsMax && far(); i++ {
-		if level := math.Sqrt(low * high); s.score(s.at(level))[0].Shortfall <= 1 {
+		level := math.Sqrt(low * high)
+		if i+1 < refinements {
+			s.expect(s.planned([]float64{math.Sqrt(low * level), math.Sqrt(level * high)}), s.baselines(level))
+		} else {
+			s.expect(s.baselines(level), s.baselines(low))
+		}
+		if s.score(s.at(level))[0].Shortfall <= 1 {
 			low = level
 		} else {
 			high = level
@@ -209,16 +239,16 @@ func (s *search) fill(planned []Point) {
 	s.score(all...)
 }
 
-// fold lets the best model so far compete with its statistics folded. That takes some accuracy, which finer rows may make up for.
-func (s *search) fold() {
+// folded proposes the best model so far with its statistics folded. That takes some accuracy, which finer rows may make up for.
+func (s *search) folded() []Candidate {
 	best, ok := s.choose()
 	if !ok || !best.Foldable || best.Method == Full {
-		return
+		return nil
 	}
 	folded := Candidate{Method: Supernet, Cuts: best.Cuts + string(Folded), Budget: best.Budget, TableLoss: best.TableLoss}
 	finer := folded
 	finer.TableLoss /= 3
-	s.score(folded, finer)
+	return []Candidate{folded, finer}
 }
 
 // choose returns the smallest model within the ceilings that is as good as the best one there.

@@ -63,7 +63,9 @@ type Set struct {
 	// counted, unless it is nil, gets the counts of the files that are indexed, and entries their units.
 	counted *censuses
 	entries map[string][]unitEntry
-	// held has, by unitName, the held-out rows of units that were counted, so that they are not decoded again to be indexed.
+	// held has, by unitName, the held-out rows of training units, so that they are not decoded again to be indexed. holds says
+	// that the training split is being indexed.
+	holds     bool
 	held      sync.Map
 	heldBytes atomic.Int64
 	// inventory saves the scans, and recalled says that it has saved the decoding, too.
@@ -298,7 +300,7 @@ func (s *Set) load(ctx context.Context, u *unit, found func(*encode.Encoder, []f
 	var held []string
 	defer func() { e.Also = nil }()
 	for _, split := range schema.SplitNames[1:] {
-		if u.census != nil && s.schema.HeldOut(split) && s.heldBytes.Load() < s.cache.capacity/4 {
+		if s.holds && s.schema.HeldOut(split) && s.heldBytes.Load() < s.cache.capacity/4 {
 			other := s.encoders.Get().(*encode.Encoder)
 			defer s.encoders.Put(other)
 			other.Begin(split, u.number, u.Records)

@@ -25,10 +25,14 @@ func (s *Set) indexAll(ctx context.Context, sources map[string][]source.Source, 
 		return &InputError{Msg: "data.train names no files"}
 	}
 	for _, name := range schema.SplitNames {
-		if len(sources[name]) > 0 {
-			if err := s.index(ctx, name, sources[name], badMax); err != nil {
-				return err
-			}
+		if len(sources[name]) == 0 {
+			continue
+		}
+		s.holds = name == "train"
+		err := s.index(ctx, name, sources[name], badMax)
+		s.holds = false
+		if err != nil {
+			return err
 		}
 	}
 	if s.enough > 0 { // the training has checked all records

@@ -109,19 +109,6 @@ func ExplainElsewhere(ctx context.Context, order *proto.Errand) error {
 	return elsewhere(ctx, order, patience, "no node has explained the model")
 }
 
-// Score has workers do tasks of a serving budget's search, each of which may take as long as the training did. done is called
-// after each.
-func (e *Errands) Score(ctx context.Context, orders []*proto.Errand, trained time.Duration, done func()) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	defer func(took time.Duration) { e.took = took }(e.took) // which is about exports
-	err := e.runAll(ctx, orders, errandPatience+time.Minute+trained, done)
-	if err != nil && ctx.Err() == nil {
-		e.Log.Warn("no worker has scored a candidate", "error", err)
-	}
-	return err
-}
-
 var errNoRunner = errors.New("no worker or server can do it")
 
 // elsewhere runs an errand other than an export, and logs a warning if it fails.
@@ -166,18 +153,14 @@ func (e *Errands) delegate(ctx context.Context, order *proto.Errand) error {
 	return e.run(ctx, order, patience)
 }
 
-// runner gives an errand to an idle node: rather one that has not failed at it, rather the last one, which has the current model
-// open, and rather a worker, whose memory holds no shards. It has no name if there is none. With queue, it waits for as long
-// as nodes are busy with other errands.
-func (e *Errands) runner(ctx context.Context, order *proto.Errand, failed []Runner, queue bool) (found Runner) {
-	e.ended.Lock()
-	last := e.last
-	e.ended.Unlock()
+// runner gives an errand to an idle node: rather one that has not failed at it, rather the favorite, and rather a worker, whose
+// memory holds no shards. It has no name if there is none. With queue, it waits for as long as nodes are busy with other errands.
+func (e *Errands) runner(ctx context.Context, order *proto.Errand, favorite string, failed []Runner, queue bool) (found Runner) {
 	rank := func(n Runner) int {
 		switch {
 		case n.Avoided, slices.ContainsFunc(failed, func(f Runner) bool { return f.Name == n.Name }):
 			return 3
-		case n.Name == last:
+		case n.Name == favorite:
 			return 0
 		case n.Worker && !slices.ContainsFunc(failed, func(f Runner) bool { return f.Worker }):
 			return 1
@@ -233,8 +216,22 @@ func (e *Errands) runAll(ctx context.Context, orders []*proto.Errand, patience t
 	return all.Wait()
 }
 
-// run orders a node to do an errand, and another one whenever it fails or is late. It returns when one of them has done it.
-func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Duration) (err error) {
+// run is runOn with the node that has done the last errand as the favorite, because it has the current model open.
+func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Duration) error {
+	e.ended.Lock()
+	last := e.last
+	e.ended.Unlock()
+	node, took, err := e.runOn(ctx, order, last, patience)
+	if err == nil {
+		e.ended.Lock()
+		e.last, e.took = node, took
+		e.ended.Unlock()
+	}
+	return err
+}
+
+// runOn orders a node to do an errand, and another one whenever it fails or is late. It returns the one that has done it.
+func (e *Errands) runOn(ctx context.Context, order *proto.Errand, favorite string, patience time.Duration) (node string, took time.Duration, err error) {
 	var asked []Runner
 	working := map[Runner]time.Time{} // since when
 	defer func() {
@@ -243,7 +240,7 @@ func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Du
 		}
 	}()
 	for ; len(asked) < errandTries && ctx.Err() == nil; patience *= 2 {
-		n := e.runner(ctx, order, asked, len(working) == 0)
+		n := e.runner(ctx, order, favorite, asked, len(working) == 0)
 		if n.Name == "" && len(working) == 0 {
 			break
 		}
@@ -253,7 +250,7 @@ func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Du
 				e.Ordered()
 			}
 		}
-		done, late := false, time.Now().Add(patience)
+		late := time.Now().Add(patience)
 		await(ctx, func() bool {
 			for n, since := range working {
 				ended, failure := e.outcome(n)
@@ -262,22 +259,20 @@ func (e *Errands) run(ctx context.Context, order *proto.Errand, patience time.Du
 					delete(working, n)
 					e.orders.Delete(n.Name)
 				} else if ended {
-					e.ended.Lock()
-					done, e.last, e.took = true, n.Name, time.Since(since)
-					e.ended.Unlock()
+					node, took = n.Name, time.Since(since)
 				}
 			}
-			return done || len(working) == 0 || time.Now().After(late)
+			return node != "" || len(working) == 0 || time.Now().After(late)
 		})
-		if done {
-			return nil
+		if node != "" {
+			return node, took, nil
 		}
 		if len(working) > 0 && ctx.Err() == nil {
 			err = errors.New("the nodes that were asked are late")
 			e.Log.Warn("an errand is late and goes to another node as well", "checkpoint", order.GetCheckpoint(), "after", patience)
 		}
 	}
-	return cmp.Or(ctx.Err(), err, errNoRunner)
+	return "", 0, cmp.Or(ctx.Err(), err, errNoRunner)
 }
 
 // outcome says what has become of a node's errand.

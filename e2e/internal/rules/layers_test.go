@@ -196,7 +196,7 @@ var layers = map[string][]string{
 	"worker/analysis/linear":             {"compute/kernel"},
 	"worker/analysis/internal/numbering": {"shard"},
 	// probe scores records with changed models, for diagnose and for quantize, which stores embeddings in fewer bits.
-	"worker/analysis/probe": {"worker/internal/parallel", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"worker/analysis/probe": {"worker/analysis/internal/numbering", "worker/internal/parallel", "compute/embedding", "compute/eval", "compute/gemm", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	// explain adds the linear baseline and the feature importance to the result of a run.
 	"worker/analysis/explain": {"worker/analysis/internal/numbering", "proto/text/show", "ps/newfile", "compute/model", "coordinator/client", "worker/analysis/linear", "compute/gemm", "worker/trainer", "ps/export", "worker/analysis/probe", "worker/artifact", "coordinator/report", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "shard", "worker/dataset"},
 	"worker/analysis/budget": {"coordinator/client", "ps/bucket", "worker/internal/blend", "ps/fsm", "worker/internal/parallel", "worker/artifact/untrained", "worker/analysis/internal/distill", "ps/table", "coordinator/frontier", "compute/eval", "proto", "worker/analysis/matrix", "worker/analysis/probe", "worker/artifact", "proto/fault", "proto/text/show", "coordinator/report",

@@ -145,40 +145,61 @@ func (c *candidates) shape(ctx context.Context, cuts string) (n *distill.Net, er
 	return n, c.searchStore().PutShape(ctx, cuts, n.Shape)
 }
 
+// teach prepares the teacher of the cuts. The final one reads the same data, so they are opened once.
 func (c *candidates) teach(ctx context.Context) error {
 	if c.teacher != nil {
 		return nil
 	}
-	var err error
-	if c.teacher, err = c.newTeacher(ctx, c.full); err != nil || !c.judgesFinal() {
-		return err
-	}
-	c.teacher.Final, err = c.teachFinal(ctx)
-	return err
-}
-
-func (c *candidates) newTeacher(ctx context.Context, m *full) (*distill.Teacher, error) {
 	recalled, err := c.full.newRecall(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return m.newTeacher(ctx, m == c.final, recalled)
+	return c.full.withData(ctx, func(data *dataset.Set) error {
+		teacher, err := c.full.teacherOn(ctx, data, false, recalled)
+		if err != nil {
+			return err
+		}
+		if c.judgesFinal() {
+			if c.finalTeacher == nil {
+				if c.finalTeacher, err = c.final.teacherOn(ctx, data, true, recalled); err != nil {
+					return err
+				}
+			}
+			teacher.Final = c.finalTeacher
+		}
+		c.teacher = teacher // only now, because a task may be given up at any time
+		return nil
+	})
 }
 
-// newTeacher reads the lessons of the measured model, or those of the final one, which are the records of its final stage.
-func (m *full) newTeacher(ctx context.Context, final bool, recalled *recall) (t *distill.Teacher, err error) {
+// withData opens the data that the model was trained on.
+func (m *full) withData(ctx context.Context, do func(*dataset.Set) error) error {
 	data, err := m.excerpt(ctx).Open(dataset.Proven(ctx), m.data, quiet)
 	if err != nil {
-		return nil, fmt.Errorf("the search of a budget reads the job's data: %w", err)
+		return fmt.Errorf("the search of a budget reads the job's data: %w", err)
 	}
+	return errors.Join(do(data), data.Close())
+}
+
+// newTeacher is teacherOn for the model's data.
+func (m *full) newTeacher(ctx context.Context, final bool, recalled *recall) (t *distill.Teacher, err error) {
+	err = m.withData(ctx, func(data *dataset.Set) (err error) {
+		t, err = m.teacherOn(ctx, data, final, recalled)
+		return err
+	})
+	return t, err
+}
+
+// teacherOn reads the lessons of the measured model, or those of the final one. These are the records of its final stage, which
+// then remain the training split of the data.
+func (m *full) teacherOn(ctx context.Context, data *dataset.Set, final bool, recalled *recall) (*distill.Teacher, error) {
 	if final {
-		err = data.TrainOnHeldOut(ctx, m.Job)
+		if err := data.TrainOnHeldOut(ctx, m.Job); err != nil {
+			return nil, err
+		}
 	}
-	if err == nil {
-		t, err = distill.NewTeacher(ctx, m.Model, data, distill.Lessons{Seen: final || !m.has("valid"), Change: recalled.into})
-	}
-	m.Rows.Forget() // the teacher has those of its lessons
-	return t, errors.Join(err, data.Close())
+	defer m.Rows.Forget() // the teacher has those of its lessons
+	return distill.NewTeacher(ctx, m.Model, data, distill.Lessons{Seen: final || !m.has("valid"), Change: recalled.into})
 }
 
 func (c *candidates) point(ctx context.Context, one frontier.Candidate) (p frontier.Point, err error) {
@@ -266,15 +287,40 @@ func (c *candidates) probe(ctx context.Context, cuts string, m *full) (*probed, 
 			return nil, err
 		}
 	}
-	for i := 0; i < len(tables) && cuts != ""; i++ {
+	if cuts == "" {
+		err = keep(ctx, c.store, frontier.Candidate{}, leftOutFile, leftOutOf(tables))
+	} else {
+		err = c.leaveOutAsInFull(ctx, m, tables)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.probed[cuts] = &probed{m, tables, logLoss, map[float64]choice{}}
+	return c.probed[cuts], nil
+}
+
+// leftOutFile has table.leftOut of the full model's tables, so that only one worker probes those.
+const leftOutFile = "left-out"
+
+func leftOutOf(tables []*table) (reasons []string) {
+	for _, t := range tables {
+		reasons = append(reasons, t.leftOut)
+	}
+	return reasons
+}
+
+func (c *candidates) leaveOutAsInFull(ctx context.Context, m *full, tables []*table) error {
+	reasons, err := kept(ctx, c.store, frontier.Candidate{}, leftOutFile, func() ([]string, error) {
 		whole, err := c.probe(ctx, "", c.full)
 		if err != nil {
 			return nil, err
 		}
-		tables[i].leftOut = whole.tables[m.net.Sources[i]].leftOut
+		return leftOutOf(whole.tables), nil
+	})
+	for i := 0; i < len(tables) && err == nil; i++ {
+		tables[i].leftOut = reasons[m.net.Sources[i]]
 	}
-	c.probed[cuts] = &probed{m, tables, logLoss, map[float64]choice{}}
-	return c.probed[cuts], nil
+	return err
 }
 
 // An artifact takes about so many bytes beside its weights: once, and for each table.

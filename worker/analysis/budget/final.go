@@ -67,9 +67,13 @@ func (c *candidates) searchStore() frontier.Store {
 	return frontier.Store{Buckets: c.store.Buckets, Hash: c.full.Artifact.Manifest.StateHash}
 }
 
-func (c *candidates) teachFinal(ctx context.Context) (_ *distill.Teacher, err error) {
-	if c.finalTeacher == nil {
-		c.finalTeacher, err = c.newTeacher(ctx, c.final)
+func (c *candidates) teachFinal(ctx context.Context) (*distill.Teacher, error) {
+	if c.finalTeacher != nil {
+		return c.finalTeacher, nil
+	}
+	recalled, err := c.full.newRecall(ctx)
+	if err == nil {
+		c.finalTeacher, err = c.final.newTeacher(ctx, true, recalled)
 	}
 	return c.finalTeacher, err
 }

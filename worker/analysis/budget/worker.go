@@ -53,6 +53,9 @@ func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error 
 		if one.Pass != "" {
 			return w.open.pass(ctx, one, location, root, b, from)
 		}
+		if point, err := w.open.store.Get(ctx, one.Candidate, frontier.PointFile); point != nil || err != nil {
+			return err // it was expected, and has been scored before
+		}
 		return w.open.score(ctx, []frontier.Candidate{one.Candidate})
 	})
 }
