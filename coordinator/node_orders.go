@@ -198,6 +198,9 @@ func (l *leader) workerOrder(r *run, n *node, routes []*proto.ShardRoute) *proto
 		}
 		w.Blocks = e.blocksOf(n.name)
 	default:
+		if then := r.position.then; r.position.inFinalStage() && then != nil && then.Phase == proto.Phase_PHASE_TRAINING {
+			w.Split = job.SplitNewest // the worker reads these records ahead
+		}
 		return w
 	}
 	w.Start = r.position.start

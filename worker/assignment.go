@@ -180,6 +180,9 @@ func (s *assignment) inspect(ctx context.Context, spec *job.Job) error {
 	a := s.agent
 	if digest := s.order.GetDataDigest(); digest != "" {
 		a.confirmData(digest)
+		if s.order.GetSplit() == job.SplitNewest { // the servers form the tables of the final stage meanwhile
+			return s.data.ReadFinalStageAhead(ctx, spec)
+		}
 		return nil
 	}
 	a.reportData(nil) // only workers without a report get a share of the marks

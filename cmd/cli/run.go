@@ -265,6 +265,8 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 	}
 	training := train.Session{Begin: train.Beginning{Resume: f.resume, Restore: restore, Tell: tell}, Progress: p, ProfileDir: f.profile, Verbose: f.verbose}
 	training.Export, training.DataRoot = a.exportServers, f.dataRoot
+	training.Explains = !f.noExport
+	defer training.Close()
 	if !f.noExport {
 		training.ExportDir = filepath.Join(dir, train.ArtifactDir)
 	} else if f.compare { // which scores the model
@@ -305,7 +307,7 @@ func (a *app) run(ctx context.Context, j *job.Job, dir, restore string, f *runFl
 		return a.explainFailure(err, dir)
 	}
 	var results []*report.Result
-	for _, m := range models { // only now, so that it has the memory of the cluster
+	for _, m := range models { // without a final stage it begins only now, and has the memory of the cluster
 		m.Explain(ctx)
 		results = append(results, m.Result)
 	}

@@ -50,4 +50,14 @@ func TestHeldOutRecordsAreDecodedSparingly(t *testing.T) {
 	if decoded := s.cache.misses.Load(); decoded != units {
 		t.Errorf("%d units are decoded for both splits, want %d", decoded, units)
 	}
+
+	s.cache.drop()
+	j := &job.Job{Spec: job.Spec{Data: d, Train: job.Train{FinalStage: &job.FinalStage{}}}}
+	if err := s.ReadFinalStageAhead(t.Context(), j); err != nil || s.cache.misses.Load() != units {
+		t.Errorf("a final stage of several windows is read ahead: %v", err)
+	}
+	s.windowRows = s.final.Rows()
+	if err := s.ReadFinalStageAhead(t.Context(), j); err != nil || s.cache.used != s.final.bytes || s.cache.misses.Load() != 2*units {
+		t.Errorf("%d of %d bytes of the final stage are cached, after %d decodings: %v", s.cache.used, s.final.bytes, s.cache.misses.Load(), err)
+	}
 }

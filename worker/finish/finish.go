@@ -26,6 +26,8 @@ import (
 type Model struct {
 	Result *report.Result
 	gate.Candidate
+	// Early is the explanation that was begun during the final stage, or nil.
+	Early *EarlyExplanation
 	// snapshot keeps files that have arrived since the job began out of all steps.
 	snapshot dataset.Snapshot
 }
@@ -49,7 +51,7 @@ func New(s *proto.JobStatus, dataRoot string) (*Model, error) {
 	if err == nil {
 		c.Recommender = r.Recommender
 	}
-	return &Model{r, c, s.GetSnapshot()}, err
+	return &Model{Result: r, Candidate: c, snapshot: s.GetSnapshot()}, err
 }
 
 // Export writes the model to dir. One with a serving budget comes from its checkpoint, which tells how often values occur,
@@ -91,7 +93,7 @@ func (m *Model) Explainable() bool {
 // Explain adds what is measured with the data and the exported model, or with the model before its final stage. The model
 // does not depend on it, so a failure is a warning.
 func (m *Model) Explain(ctx context.Context) {
-	if m.Result.Artifact == nil || !m.Explainable() {
+	if m.Result.Artifact == nil || !m.Explainable() || m.Early.addTo(ctx, m) {
 		return
 	}
 	m.Unexplained(withArtifact(ctx, m.Result.Artifact.Dir, func(a *export.Artifact) error { return m.explain(ctx, a) }))

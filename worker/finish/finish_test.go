@@ -79,6 +79,30 @@ func TestLostDataCostTheExplanationAndNotTheModel(t *testing.T) {
 	}
 }
 
+func TestAnEarlyExplanationCountsOnlyIfItHasSucceeded(t *testing.T) {
+	m := done(t)
+	if err := m.exportUntrained(t, budget.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	s := &proto.JobStatus{Job: "tiny", Spec: m.Job.JSON()}
+	if ExplainEarly(t.Context(), s, "") != nil {
+		t.Error("a job is explained before its final stage")
+	}
+	m.Measured = filepath.Join(t.TempDir(), "gone")
+	s.FinalStage = &proto.FinalStage{Measured: m.Measured}
+	m.Early = ExplainEarly(t.Context(), s, "")
+	defer m.Early.Stop()
+	m.Explain(t.Context())
+	if w := m.Result.Warnings; len(w) != 1 || !strings.Contains(w[0], "gone") {
+		t.Errorf("without the checkpoint, the warnings are %q", w)
+	}
+	m.Early.found = &report.Result{Importance: &report.Importance{Split: "valid"}, Warnings: []string{"early"}}
+	m.Explain(t.Context())
+	if w := m.Result.Warnings; len(w) != 2 || w[1] != "early" || m.Result.Importance != m.Early.found.Importance {
+		t.Errorf("the result has %q and %+v", w, m.Result.Importance)
+	}
+}
+
 func TestAWarmStartThatCannotBeCheckedHasNotPassed(t *testing.T) {
 	m := done(t, "from.model="+t.TempDir())
 	err := errors.Join(m.exportUntrained(t, budget.Options{}), m.Judge(t.Context()))

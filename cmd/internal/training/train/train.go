@@ -42,6 +42,10 @@ type Session struct {
 	ProfileDir string
 	// Verbose also tells what is routine.
 	Verbose bool
+	// Explains says that the caller explains the models of Seeds. That then begins during their final stages, until Close.
+	Explains bool
+
+	early []*finish.EarlyExplanation
 }
 
 // Train begins the job and follows it to its end. When ctx ends first, the job stays
@@ -62,7 +66,7 @@ func (s *Session) Train(ctx context.Context, j *job.Job) (*proto.JobStatus, erro
 func (s *Session) Seeds(ctx context.Context, j *job.Job) (models []*finish.Model, times *report.Profile, err error) {
 	var trainSeconds float64
 	for _, one := range j.PerSeed() {
-		last, err := s.Train(ctx, one)
+		last, early, err := s.trainExplaining(ctx, one)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -74,6 +78,7 @@ func (s *Session) Seeds(ctx context.Context, j *job.Job) (models []*finish.Model
 		if err != nil {
 			return nil, nil, err
 		}
+		m.Early = early
 		models = append(models, m)
 		trainSeconds += last.GetTrainSeconds()
 	}

@@ -1,0 +1,78 @@
+package finish
+
+import (
+	"context"
+
+	"github.com/fathom-train/fathom/coordinator/report"
+	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/worker/artifact"
+	"github.com/fathom-train/fathom/worker/dataset"
+)
+
+// EarlyExplanation explains the model from before a job's final stage while that stage trains, so that Model.Explain has little
+// left to wait for. It only saves time: if it fails, Explain begins anew.
+type EarlyExplanation struct {
+	measured string
+	cancel   context.CancelFunc
+	// done is closed when it has ended. found is nil after a failure, and has only the warnings of the explanation.
+	done  chan struct{}
+	found *report.Result
+}
+
+// ExplainEarly begins that of a job, and returns nil unless the status has all that it needs. dataRoot is as for New. The
+// explanation outlasts ctx, so the caller stops it.
+func ExplainEarly(ctx context.Context, s *proto.JobStatus, dataRoot string) *EarlyExplanation {
+	measured := s.GetFinalStage().GetMeasured()
+	if measured == "" || len(s.GetSearch()) > 0 { // the older searches add to their own report
+		return nil
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	e := &EarlyExplanation{measured: measured, cancel: cancel, done: make(chan struct{})}
+	m, err := New(s, dataRoot)
+	go func() {
+		defer close(e.done)
+		if err == nil && m.explainMeasured(ctx) == nil {
+			e.found = m.Result
+		}
+	}()
+	return e
+}
+
+// explainMeasured explains a job that is not done, whose status lacks the snapshot of its files.
+func (m *Model) explainMeasured(ctx context.Context) error {
+	from, _, err := artifact.NewestCheckpoint(ctx, m.Measured)
+	if err != nil {
+		return err
+	}
+	m.snapshot = dataset.Snapshot(from.Snapshot)
+	m.Result.Warnings = nil
+	if !m.Explainable() {
+		return nil
+	}
+	return m.explain(ctx, nil)
+}
+
+// Stop ends it, and waits until its scratch files are gone.
+func (e *EarlyExplanation) Stop() {
+	e.cancel()
+	<-e.done
+}
+
+// addTo waits for the explanation, and reports whether it is that of a model. It may be called on nil.
+func (e *EarlyExplanation) addTo(ctx context.Context, m *Model) bool {
+	if e == nil {
+		return false
+	}
+	defer context.AfterFunc(ctx, e.cancel)()
+	<-e.done
+	if e.found == nil || e.measured != m.Measured {
+		return false
+	}
+	r := m.Result
+	r.Importance, r.Linear, r.Compared = e.found.Importance, e.found.Linear, e.found.Compared
+	r.Warnings = append(r.Warnings, e.found.Warnings...)
+	if r.Calibration != nil && e.found.Calibration != nil {
+		r.Calibration.Segments = e.found.Calibration.Segments
+	}
+	return true
+}
