@@ -111,6 +111,20 @@ func TestEmptyTrainingSplitFailsTheJob(t *testing.T) {
 	})
 }
 
+func TestAConfirmedDigestIsNotTakenForADescriptionOfTheData(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		c.coordinator("c0")
+		c.servers("c0")
+		c.worker("worker-0", simWorker{digest: "d", confirms: true}, "c0")
+		c.worker("worker-1", simWorker{digest: "d", trainOnly: true}, "c0")
+		ctl := c.control("c0")
+		s := await(t, ctl, submit(t, ctl, spec(t, "late", nil)), inPhase(proto.Phase_PHASE_DONE))
+		if len(s.GetSplits()) != 1 || s.GetStep() != 20 {
+			t.Errorf("final %v", s)
+		}
+	})
+}
+
 func TestJobWithoutValidAndTestEndsAfterTraining(t *testing.T) {
 	inBubble(t, func(t *testing.T, c *cluster) {
 		c.coordinator("c0")

@@ -452,8 +452,10 @@ type simWorker struct {
 	loss    float64        // of every sample of a lane and step; default 0.5
 	// Splits of the data: none has rows, only train has, test has none; default: all have.
 	empty, trainOnly, noTest bool
-	validRows                int64    // default simValidRows
-	parts                    []uint64 // rows of the training files, in the order of time
+	// confirms makes it report only the digest, as a worker does that has joined a job under way.
+	confirms  bool
+	validRows int64    // default simValidRows
+	parts     []uint64 // rows of the training files, in the order of time
 }
 
 const (
@@ -493,7 +495,9 @@ func (c *cluster) worker(name string, w simWorker, coordinators ...string) *simN
 		}
 		switch {
 		case w.empty:
-			r.Worker.Data.Splits = nil
+			r.Worker.Data.Splits = []*proto.SplitInfo{{Split: "train"}}
+		case w.confirms:
+			r.Worker.Data = &proto.DataReport{Digest: w.digest}
 		case w.trainOnly:
 			r.Worker.Data.Splits = r.Worker.Data.Splits[:1]
 		case w.noTest:
