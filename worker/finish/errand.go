@@ -68,6 +68,7 @@ func (h *Shelf) Errand(ctx context.Context, e *proto.Errand) error {
 	if kind == searchBudget {
 		return h.search.Score(ctx, e, h.DataRoot)
 	}
+	h.search.Free()
 	// The node's role may not allow it to write.
 	err := artifact.WithBucket(ctx, e.GetModels(), func(b checkpoint.Bucket) error { return checkpoint.Try(ctx, b) })
 	if err != nil {

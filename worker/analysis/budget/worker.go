@@ -20,10 +20,13 @@ type Worker struct {
 	open     *candidates
 	location string
 	idle     *time.Timer
+	// busy is how long it has worked on the open model.
+	busy time.Duration
 }
 
-// idleTime is after how long without a candidate a Worker frees its memory.
-const idleTime = 10 * time.Second
+// A Worker frees its memory when it has been idle for as long as it has worked, within these bounds. It may have to wait for the
+// candidates of other workers, and would then prepare everything again.
+const idleMin, idleMax = 10 * time.Second, 2 * time.Minute
 
 // Score adds the files of an errand's frontier.Task to its checkpoint. root is as in Options.
 func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error {
@@ -36,12 +39,10 @@ func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error 
 	if w.idle != nil {
 		w.idle.Stop()
 	}
+	began := time.Now()
 	defer func() {
-		w.idle = time.AfterFunc(idleTime, func() {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			w.free()
-		})
+		w.busy += time.Since(began)
+		w.idle = time.AfterFunc(min(max(w.busy, idleMin), idleMax), w.Free)
 	}()
 	return artifact.WithCheckpoint(ctx, e.GetCheckpoint(), func(location string, b checkpoint.Bucket, from *checkpoint.Manifest) error {
 		ctx := dataset.Snapshot(from.Snapshot).Pin(ctx)
@@ -60,6 +61,13 @@ func (w *Worker) Score(ctx context.Context, e *proto.Errand, root string) error 
 	})
 }
 
+// Free releases the model of the last search, before other work needs the memory.
+func (w *Worker) Free() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.free()
+}
+
 func (w *Worker) free() {
 	if w.open == nil {
 		return
@@ -67,5 +75,5 @@ func (w *Worker) free() {
 	if err := w.open.close(); err != nil {
 		slog.Warn("the model of a search could not be closed", "checkpoint", w.location, "error", err)
 	}
-	w.open = nil
+	w.open, w.busy = nil, 0
 }

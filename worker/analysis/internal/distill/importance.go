@@ -12,26 +12,44 @@ import (
 type moments struct {
 	dim int
 	n   float32
-	// xx, gg and gx are sums of outer products.
+	// products is the sum of the outer products of the rows [x, g, 1]. One matrix product costs far less than five narrow ones.
+	products []float32
+	// These are parts of it, which complete fills in: the sums of the vectors, and of their outer products.
 	x, g, xx, gg, gx []float32
 }
 
 func newMoments(dim int) *moments {
-	zeros := func(n int) []float32 { return make([]float32, n) }
-	return &moments{dim: dim, x: zeros(dim), g: zeros(dim), xx: zeros(dim * dim), gg: zeros(dim * dim), gx: zeros(dim * dim)}
+	return &moments{dim: dim, products: make([]float32, (2*dim+1)*(2*dim+1))}
 }
 
-// add takes n vectors that are a stride apart.
-func (m *moments) add(x, g []float32, n, stride int) {
+// add takes n vectors that are a stride apart. It returns its scratch memory for the next call.
+func (m *moments) add(x, g []float32, n, stride int, rows []float32) []float32 {
 	if m.n += float32(n); n == 0 || m.dim == 0 {
-		return
+		return rows
 	}
-	ones := slices.Repeat([]float32{1}, n)
-	gemm.Gemm(false, false, 1, m.dim, n, ones, n, x, stride, m.x, m.dim, true)
-	gemm.Gemm(false, false, 1, m.dim, n, ones, n, g, stride, m.g, m.dim, true)
-	gemm.Gemm(true, false, m.dim, m.dim, n, x, stride, x, stride, m.xx, m.dim, true)
-	gemm.Gemm(true, false, m.dim, m.dim, n, g, stride, g, stride, m.gg, m.dim, true)
-	gemm.Gemm(true, false, m.dim, m.dim, n, g, stride, x, stride, m.gx, m.dim, true)
+	width := 2*m.dim + 1
+	rows = resized(rows, n*width)
+	for i := range n {
+		row := rows[i*width:][:width]
+		copy(row[:m.dim], x[i*stride:])
+		copy(row[m.dim:2*m.dim], g[i*stride:])
+		row[2*m.dim] = 1
+	}
+	gemm.Gemm(true, false, width, width, n, rows, width, rows, width, m.products, width, true)
+	return rows
+}
+
+// complete follows the last add.
+func (m *moments) complete() {
+	d := m.dim
+	block := func(row, rows, column int) (part []float32) {
+		for i := range rows {
+			part = append(part, m.products[(row+i)*(2*d+1)+column:][:d]...)
+		}
+		return part
+	}
+	m.x, m.g = block(2*d, 1, 0), block(2*d, 1, d)
+	m.xx, m.gg, m.gx = block(0, d, 0), block(d, d, d), block(d, d, 0)
 }
 
 // covariance is that of two numbers of x.
@@ -60,6 +78,7 @@ func (t *Teacher) importance(n *Net) (tables [][]*moments, total float64) {
 		}
 	}
 	histories, pooled := model.Histories(n.network)
+	var scratch []float32
 	for _, b := range t.exams {
 		_, gradient := t.labelled(b, n.forward(b))
 		kernel.Scale(float32(float64(b.N)/max(b.weight(), tiny)), gradient)
@@ -67,7 +86,7 @@ func (t *Teacher) importance(n *Net) (tables [][]*moments, total float64) {
 		add := func(field, column, matrix, at, fields int) {
 			parts, width := n.Plan.Fields[field], n.Plan.Columns[column].Width
 			if x := n.columns[matrix]; len(parts) > 0 && tables[parts[0].Table] != nil && len(x) > 0 {
-				tables[parts[0].Table][column].add(x[at*width:], n.dColumns[matrix][at*width:], len(x)/fields/width, fields*width)
+				scratch = tables[parts[0].Table][column].add(x[at*width:], n.dColumns[matrix][at*width:], len(x)/fields/width, fields*width, scratch)
 			}
 		}
 		for f := range n.Plan.Fields {
@@ -81,6 +100,9 @@ func (t *Teacher) importance(n *Net) (tables [][]*moments, total float64) {
 			}
 		}
 		total += float64(t.unit * float64(b.N))
+	}
+	for _, m := range slices.Concat(tables...) {
+		m.complete()
 	}
 	return tables, total
 }
