@@ -218,9 +218,10 @@ func (w *walk) check(ctx context.Context, m *measured, p period, score bool) (er
 	})
 	if !m.trusted && w.Job.Spec.Data.Weight != "" {
 		trusted, failed := w.passesUnweighted(ctx, m, p, score)
-		if m.trusted = trusted; failed != nil {
+		if failed != nil {
 			return failed
 		}
+		m.trusted = trusted
 	}
 	for _, passed := range w.step(m) {
 		w.history.add(passed.FileStats)
