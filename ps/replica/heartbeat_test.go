@@ -50,3 +50,24 @@ func TestHeartbeatsOfAllGroupsGoTogether(t *testing.T) {
 		}
 	})
 }
+
+func TestAFollowerAnswersHeartbeatsWhileItWrites(t *testing.T) {
+	t.Parallel()
+	const term = 7
+	from := make(chan raft.RPC)
+	in := newInbound(from, nil, func() uint64 { return term })
+	defer in.close()
+	go in.run()
+	in.turn <- struct{}{} // as by entries that raft is appending
+
+	answers := make(chan raft.RPCResponse, 1)
+	from <- raft.RPC{Command: &raft.AppendEntriesRequest{Term: term}, RespChan: answers}
+	if a := (<-answers).Response.(*raft.AppendEntriesResponse); !a.Success || a.Term != term {
+		t.Errorf("the answer is %+v", a)
+	}
+	for _, q := range []*raft.AppendEntriesRequest{{Term: term - 1}, {Term: term + 1}, {Term: term, LeaderCommitIndex: 1}} {
+		if _, answered := in.answerAside(raft.RPC{Command: q}); answered {
+			t.Errorf("%+v is answered without raft", q)
+		}
+	}
+}

@@ -37,6 +37,7 @@ type inbound struct {
 	from <-chan raft.RPC
 	to   chan raft.RPC
 	held held
+	term func() uint64 // the current one of raft
 	turn chan struct{} // one message at a time; capacity 1
 	done chan struct{}
 	once sync.Once
@@ -44,8 +45,8 @@ type inbound struct {
 	firstCommit atomic.Uint64
 }
 
-func newInbound(from <-chan raft.RPC, h held) *inbound {
-	return &inbound{from: from, to: make(chan raft.RPC), held: h, turn: make(chan struct{}, 1), done: make(chan struct{})}
+func newInbound(from <-chan raft.RPC, h held, term func() uint64) *inbound {
+	return &inbound{from: from, to: make(chan raft.RPC), held: h, term: term, turn: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
 func (b *inbound) close() { b.once.Do(func() { close(b.done) }) }
@@ -89,6 +90,9 @@ func (b *inbound) ask(rpc raft.RPC) (answer raft.RPCResponse, ok bool) {
 		case <-b.done:
 			return answer, false
 		}
+	}
+	if answer, ok = b.answerAside(rpc); ok {
+		return answer, true
 	}
 	select {
 	case b.turn <- struct{}{}:

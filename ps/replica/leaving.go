@@ -27,18 +27,40 @@ func (g *Group) watchLeaving() {
 		case <-g.life.Done():
 			return
 		}
-		if _, leader := g.raft.LeaderWithID(); leader != "" || g.raft.State() != raft.Follower {
-			continue
-		}
-		if others, leaves := g.leaves(); leaves && g.wouldBeElected(others) {
+		if g.mustStand() {
 			g.cfg.Logger.Info("stands for election on the way out, the others have no leader", "group", g.cfg.Group)
 			g.stand()
 		}
 	}
 }
 
-// leaves reports whether the log's newest configuration lacks this replica; others are its voters. Whether that is
-// committed cannot be told after a restart, so it is left to wouldBeElected.
+// mustStand reports whether the others may need this replica to commit its own removal. If that is committed, they can
+// elect one of their own. This one would win all the same, and then stay: raft steps down only in the moment of the commit.
+func (g *Group) mustStand() bool {
+	if _, leader := g.raft.LeaderWithID(); leader != "" || g.raft.State() != raft.Follower {
+		return false
+	}
+	others, leaves := g.leaves()
+	return leaves && g.changePending() && g.wouldBeElected(others)
+}
+
+// changePending reports whether the log has a change of members that is not known to be committed. After a restart,
+// that is known only of what a snapshot has; raft then takes the change for a new one, and steps down when it commits it.
+func (g *Group) changePending() bool {
+	last, _, _ := g.lastEntry()
+	for index := last; index > max(g.raft.CommitIndex(), g.raft.AppliedIndex()); index-- {
+		var l raft.Log
+		if g.store.read(index, &l) != nil {
+			return false // the log is being closed, or cut by a leader
+		}
+		if l.Type == raft.LogConfiguration {
+			return true
+		}
+	}
+	return false
+}
+
+// leaves reports whether the log's newest configuration lacks this replica; others are its voters.
 func (g *Group) leaves() (others []raft.Server, leaves bool) {
 	self := g.cfg.self().ID()
 	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
@@ -53,8 +75,8 @@ func (g *Group) leaves() (others []raft.Server, leaves bool) {
 }
 
 // wouldBeElected asks the voters as a candidate does before it begins a term: those
-// that have a leader or a longer log, or know of the removal, say no. So a replica
-// whose removal is committed disturbs nobody.
+// that have another leader or a longer log say no. Whether they know of the removal
+// makes no difference, because inbound lets them judge a candidate by its log alone.
 func (g *Group) wouldBeElected(voters []raft.Server) bool {
 	last, term, ok := g.lastEntry()
 	if !ok {

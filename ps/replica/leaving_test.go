@@ -76,9 +76,30 @@ func removedByItsOwnWord(t *testing.T, rows int) *cluster {
 	return nil
 }
 
-// One that was removed and does not know it disturbs nobody: the others have a
-// leader.
-func TestRemovedMemberDoesNotStand(t *testing.T) {
+// After a leader has committed its own removal, all logs are equal and nobody else leads yet, so it would win an election.
+func TestALeaderThatHasLeftStaysOut(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.heartbeat = calm // the others do not stand meanwhile
+	c.memory()
+	c.elect(0)
+	c.push([][]byte{configureCommand()})
+	c.train(1, 3, 10)
+	g := c.groups[0]
+	if err := g.raft.RemoveServer("n0", 0, enqueueTimeout).Error(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "n0 has stepped down, and would be elected", func() bool {
+		others, leaves := g.leaves()
+		return leaves && g.raft.State() == raft.Follower && g.wouldBeElected(others)
+	})
+	if g.mustStand() {
+		t.Error("n0 stands for election although its removal is committed")
+	}
+}
+
+// A member that was removed and does not know of the commit disturbs nobody while the others have a leader.
+func TestAMemberThatLeavesIsNotElectedBesideALeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.heartbeat = calm // there is a leader at all times
@@ -86,14 +107,10 @@ func TestRemovedMemberDoesNotStand(t *testing.T) {
 	c.elect(0)
 	c.push([][]byte{configureCommand()})
 	c.train(1, 3, 10)
-	const follower = 1
-	var voters []raft.Server
-	for i, m := range c.members {
-		if i != follower {
-			voters = append(voters, raft.Server{ID: raft.ServerID(m.ID()), Address: raft.ServerAddress(m.Address)})
-		}
+	if err := c.groups[0].raft.RemoveServer("n1", 0, enqueueTimeout).Error(); err != nil {
+		t.Fatal(err)
 	}
-	if c.groups[follower].wouldBeElected(voters) {
+	if c.groups[1].wouldBeElected(c.groups[0].raft.GetConfiguration().Configuration().Servers) {
 		t.Error("a replica would be elected although there is a leader")
 	}
 }

@@ -275,7 +275,7 @@ func newTransport(c carrier) *transport {
 
 // Consumer returns what peers send. Raft calls it once, when it is created.
 func (t *transport) Consumer() <-chan raft.RPC {
-	in := newInbound(t.carrier.Consumer(), t.held)
+	in := newInbound(t.carrier.Consumer(), t.held, t.term)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.inbound = in
