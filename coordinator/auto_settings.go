@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/monitor"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -16,12 +17,12 @@ import (
 // not formed before: widths and optimizers are part of them.
 func (r *run) open() bool {
 	d := &r.job.Spec.Data
-	return len(r.job.Spec.Auto) > 0 || d.VectorsOpen() || d.NeedsFit() || d.Holdout.AwaitsBound() || d.LabelDelay.Open() || r.job.AwaitsTimes()
+	return len(r.job.Spec.Auto) > 0 || d.VectorsOpen() || d.NeedsFit() || d.Holdout.AwaitsBound() || d.LabelDelay.Open() || r.job.AwaitsTimes() || r.awaitsSizes()
 }
 
 // settled is the submitted job with what it left open worked out for the training
-// split and the vectors that were found, and the job of its first stage.
-func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, stage *job.Job, err error) {
+// split, the vectors that were found and the cluster, and the job of its first stage.
+func (l *leader) settled(r *run, train *proto.SplitInfo, data *proto.DataReport, now time.Time) (full, stage *job.Job, err error) {
 	if full, err = job.FromJSON(r.spec); err != nil {
 		return nil, nil, err
 	}
@@ -59,9 +60,10 @@ func (r *run) settled(train *proto.SplitInfo, data *proto.DataReport) (full, sta
 			empty = append(empty, f.GetName())
 		}
 	}
-	if full, err = full.ForIDs(ids); err != nil {
+	if full, err = l.sized(full, r.submitted.Open, now).ForIDs(ids); err != nil {
 		return nil, nil, err
 	}
+	full = evenShards(full, r.submitted.Open)
 	rows := int64(train.GetRows())
 	var valid int64
 	for _, s := range data.GetSplits() {
@@ -90,7 +92,7 @@ func (l *leader) withSpec(r *run, w *write, j *job.Job) *write {
 	w.ops = append(w.ops, store.Put(l.keys.spec(r.number), record))
 	install := w.apply
 	w.apply = func() {
-		r.entry.spec = spec
+		r.entry.spec, r.entry.asked = spec, j.Spec.Cluster
 		install()
 		r.setShards(j)
 		r.lanes = task.NewLanes(j.Spec.Train.Lanes)

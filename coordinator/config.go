@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/fathom-train/fathom/coordinator/internal/stored"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/identity"
@@ -60,12 +61,17 @@ type Config struct {
 	Surroundings Surroundings
 	// ChainedRows is the number of rows from which a follower's checkpoints are incremental (default 50,000).
 	ChainedRows uint64
+	// Relays decides whether a job's dense tensors, which have these sizes, go through the relays (default job.Job.Relays).
+	Relays func(j *job.Job, sizes []int) bool
 	// Listener is used instead of Listen.
 	Listener net.Listener
 }
 
 func (c Config) withDefaults() Config {
 	c.Cluster = cmp.Or(c.Cluster, "fathom")
+	if c.Relays == nil {
+		c.Relays = (*job.Job).Relays
+	}
 	c.ReplaceAfter = cmp.Or(c.ReplaceAfter, time.Minute)
 	c.ChainedRows = cmp.Or(c.ChainedRows, chainedRowsDefault)
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))

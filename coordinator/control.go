@@ -113,6 +113,13 @@ func (l *leader) admitRequested(ctx context.Context, j *job.Job, r *proto.Submit
 	}
 	asked := submission{Publish: r.GetPublish(), Owner: callerOf(ctx).Name, Fence: confined.fence()}
 	ctx = bucket.Confine(ctx, asked.Fence)
+	var err error
+	if asked.Open, err = openSizesOf(r.GetSpec()); err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	j = l.sized(j, asked.Open, time.Now())
+	l.mu.Unlock()
 	if asked.Publish != "" {
 		if l.publisher == nil {
 			return nil, errors.New("this coordinator cannot publish models")

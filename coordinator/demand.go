@@ -63,6 +63,9 @@ func (l *leader) demand(now time.Time) Demand {
 	}
 	if r != nil {
 		d.Job, d.Run, d.Active, d.Workers = r.name, r.id(), true, r.job.Spec.Cluster.Workers
+		if r.submitted.Open.Workers { // the job has only counted those that were there
+			d.Workers = usual.Workers
+		}
 		return d
 	}
 	for _, e := range l.entries {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 )
@@ -51,6 +52,8 @@ type leader struct {
 	checkpointDir string // likewise
 	allowed       Places // likewise
 	keepJobs      int    // likewise
+	// relays is Config.Relays.
+	relays func(*job.Job, []int) bool
 	// outage is the wait for storage outside of a job.
 	outage outage
 	// unfinished is the job that the coordinator was started with, if an outage had ended it before this leader began.
@@ -114,6 +117,7 @@ func newLeader(ctx context.Context, s *Service, rights store.Leadership) (*leade
 	if err := l.identify(ctx, s.store); err != nil {
 		return nil, err
 	}
+	l.relays = s.relays
 	l.replaceAfter, l.oneVersion, l.metricsAddress, l.draining = s.replaceAfter, s.oneVersion, s.metricsAddress, make(map[string]bool)
 	l.publisher = s.publisher
 	l.checkpointDir = s.checkpointDir

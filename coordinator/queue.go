@@ -40,21 +40,29 @@ func (e *entry) unsaved() bool {
 	return e.phase() == proto.Phase_PHASE_DONE && e.finalCheckpoint() == ""
 }
 
-// serversAsked is the job's spec.cluster.ps.
-func (e *entry) serversAsked() int {
-	if e.servers == 0 {
-		e.servers = 1 // a job that cannot be read is set aside when its turn comes
+// serversAsked is the job's spec.cluster.ps, or what that would be if the job began now.
+func (l *leader) serversAsked(e *entry, now time.Time) int {
+	if e.asked.PS == 0 {
+		e.asked.PS = 1 // a job that cannot be read is set aside when its turn comes
 		if j, err := job.FromJSON(e.spec); err == nil {
-			e.servers = j.Spec.Cluster.PS
+			e.asked = j.Spec.Cluster
 		}
 	}
-	return e.servers
+	open := e.submitted.Open
+	if !open.Servers || !e.awaitsSizes() {
+		return e.asked.PS
+	}
+	servers, _ := l.serversThere(now)
+	if open.Replicas {
+		return servers
+	}
+	return max(servers, e.asked.Replicas)
 }
 
 // placeable reports whether the cluster has a majority of the servers that a job asks for.
 func (l *leader) placeable(e *entry, now time.Time) bool {
 	takers, _ := l.takers(now)
-	return len(takers) > e.serversAsked()/2
+	return len(takers) > l.serversAsked(e, now)/2
 }
 
 // queue lists the jobs that wait, in their order.
@@ -207,13 +215,16 @@ func (l *leader) pendingDetail(e *entry, now time.Time) string {
 func (l *leader) lacksServers(e *entry, now time.Time) string {
 	takers, _ := l.takers(now)
 	return fmt.Sprintf("waits for parameter servers, and lets other jobs pass: it asks for %d (spec.cluster.ps) and needs a majority of them, but the cluster has %d",
-		e.serversAsked(), len(takers))
+		l.serversAsked(e, now), len(takers))
 }
 
 // warnings are what the submitter of a job should know before it begins.
 func (l *leader) warnings(e *entry, j *job.Job, now time.Time) (all []string) {
 	if !l.placeable(e, now) {
 		all = append(all, "the job "+l.lacksServers(e, now))
+	}
+	if warning := singleReplica(j, e.submitted.Open); warning != "" {
+		all = append(all, warning)
 	}
 	for _, owner := range l.namesakes(e.name, e.submitted.Owner) {
 		all = append(all, fmt.Sprintf("%s has a job of the same name, which you now reach as %s/%s", owner, owner, e.name))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/client"
 	"github.com/fathom-train/fathom/coordinator/internal/continuous"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/store"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/shard"
@@ -69,6 +70,8 @@ type submission struct {
 	// Publish is the store that the model goes to, and Written the job's continuous.Written.
 	Publish string `json:"publish,omitempty"`
 	Written string `json:"written,omitempty"`
+	// Open are the sizes that follow from the cluster: see cluster_size.go.
+	Open openSizes `json:"open,omitzero"`
 	// Follows marks the job of a follower, which goes before the others.
 	Follows bool `json:"follows,omitempty"`
 	// Files are those of a job that 0.6 has interrupted: see proto.DataReport.
@@ -217,8 +220,8 @@ type entry struct {
 	// aside is why the job cannot be gone on with here; nil: it can. See set_aside.go.
 	aside     error
 	submitted submission
-	// servers caches spec.cluster.ps. publication is set while the model is on its way to submitted.Publish.
-	servers     int
+	// asked caches spec.cluster. publication is set while the model is on its way to submitted.Publish.
+	asked       job.Cluster
 	publication *continuous.Publication
 }
 

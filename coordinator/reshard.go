@@ -220,7 +220,7 @@ func (l *leader) serversAwaited(r *run, now time.Time) int {
 	k := r.job.Spec.Cluster
 	switch {
 	case !r.reshardingIs(proto.Resharding_STATE_FORMING):
-		return l.serversNeeded(k.PS, now)
+		return l.serversNeeded(l.serversAsked(r.entry, now), now)
 	case r.reshard.forming.IsZero():
 		r.reshard.forming = now
 	case now.Sub(r.reshard.forming) > l.replaceAfter:

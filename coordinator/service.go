@@ -90,7 +90,8 @@ type Service struct {
 	metricsAddress string
 	surroundings   Surroundings // see Config
 	chainedRows    uint64
-	publisher      Publisher // see Config
+	relays         func(*job.Job, []int) bool // see Config
+	publisher      Publisher                  // see Config
 	// publishedJob is the name of the initial job if its model goes to the store at models.
 	publishedJob, models string
 	written              string // see continuous.Written
@@ -118,6 +119,7 @@ func New(cfg Config) (*Service, error) {
 	}
 	cfg = cfg.withDefaults()
 	s := &Service{keys: keys{cfg.Cluster}, identity: cfg.Identity, log: cfg.Logger, initial: cfg.Submit, follows: cfg.Follow, store: cfg.Store, listener: cfg.Listener, replaceAfter: cfg.ReplaceAfter, oneVersion: cfg.OneVersion, metricsAddress: cfg.MetricsAddress, surroundings: cfg.Surroundings, publisher: cfg.Publisher, chainedRows: cfg.ChainedRows}
+	s.relays = cfg.Relays
 	s.checkpointDir = cfg.CheckpointDir
 	s.allowed = cfg.Allowed
 	s.keepJobs = cfg.KeepJobs

@@ -102,7 +102,7 @@ func (l *leader) placeShards(r *run, now time.Time) *write {
 		l.log.Warn("the job begins without some of its servers", "job", r.name, "servers", len(names), "of", cluster.PS, "replicas", cluster.Replicas)
 	}
 	placed = l.stayPut(r, placed, names)
-	p := &place{MapVersion: 1, Dense: shard.PlaceDense(r.layout.sizes, cluster.Shards), Relayed: r.job.Relays(r.layout.sizes)}
+	p := &place{MapVersion: 1, Dense: shard.PlaceDense(r.layout.sizes, cluster.Shards), Relayed: l.relayed(r, len(names), now)}
 	for i, s := range r.job.ShardMap().Shards {
 		sp := shardPlace{ID: s.ID, Lo: uint64(s.Range.Lo), Hi: uint64(s.Range.Hi)}
 		for _, name := range placed[i] {
@@ -172,10 +172,13 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 		r.fail(true, "the training split has no rows")
 		return nil
 	}
+	if _, known := l.serversThere(now); r.submitted.Open.Servers && !known {
+		return nil
+	}
 	stage, full := r.job, (*job.Job)(nil)
 	if r.open() || !slices.Equal(seenSplits(agreed), r.job.Spec.Data.Seen) {
 		var err error
-		if full, stage, err = r.settled(train, agreed); err != nil {
+		if full, stage, err = l.settled(r, train, agreed, now); err != nil {
 			r.fail(true, "%v", err)
 			return nil
 		}

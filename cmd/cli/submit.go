@@ -51,7 +51,7 @@ func (a *app) newSubmit() *cobra.Command {
 			a.tellOf(j, train.ClusterNotices(j, given, flags.publish != ""))
 			return a.withControl(&f, func(c client.API) error {
 				for _, one := range j.PerSeed() {
-					if err := a.submit(cmd.Context(), c, one, flags.publish, f.output); err != nil {
+					if err := a.submit(cmd.Context(), c, train.OnStandingCluster(one, given), flags.publish, f.output); err != nil {
 						return err
 					}
 				}

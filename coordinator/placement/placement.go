@@ -65,6 +65,7 @@ func PlaceOver(pools map[string][]string, domains map[string]Domain, shards, rep
 			s++
 		}
 		circles[name].even(placed[first:s])
+		evenFirsts(placed[first:s])
 	}
 	return placed, nil
 }
@@ -143,6 +144,19 @@ func (c *circle) even(placed [][]string) {
 	for m, ok := Next(nodes, shards); ok; m, ok = Next(nodes, shards) {
 		r := slices.Index(placed[m.Shard], m.From)
 		placed[m.Shard][r], shards[m.Shard].Replicas[r].Node = m.To, m.To
+	}
+}
+
+// evenFirsts makes the hand-overs that Leaders would make at once.
+func evenFirsts(placed [][]string) {
+	shards := make([]Led, len(placed))
+	for i, members := range placed {
+		shards[i] = Led{Leader: members[0], Candidates: members}
+	}
+	for i, to := range Leaders(shards) {
+		if r := slices.Index(placed[i], to); r > 0 {
+			placed[i][0], placed[i][r] = to, placed[i][0]
+		}
 	}
 }
 

@@ -30,6 +30,39 @@ func TestPlaceSpreadsShardsAndLeaders(t *testing.T) {
 	}
 }
 
+func TestEveryServerLeadsAsManyShardsAsTheOthers(t *testing.T) {
+	nodes := []string{"ps-0", "ps-1"}
+	for len(nodes) < 32 {
+		nodes = append(nodes, fmt.Sprint("ps-", len(nodes)))
+		for _, each := range []int{1, 2, 4} {
+			placed, err := Place(one(nodes...), each*len(nodes), 3)
+			if err != nil {
+				t.Fatal(err)
+			}
+			leads, holds := map[string]int{}, map[string]int{}
+			for _, members := range placed {
+				leads[members[0]]++
+				for _, node := range members {
+					holds[node]++
+				}
+			}
+			for _, node := range nodes {
+				if leads[node] != each || holds[node] != 3*each {
+					t.Fatalf("of %d shards on %d servers, %s leads %d and holds %d", len(placed), len(nodes), node, leads[node], holds[node])
+				}
+			}
+		}
+	}
+}
+
+// The node without a leadership has no replica of the shards of the node with two.
+func TestLeadershipsMoveByWayOfAThirdNode(t *testing.T) {
+	got := Leaders([]Led{{"a", []string{"a", "b"}}, {"a", []string{"a", "b"}}, {"b", []string{"b", "c"}}})
+	if d := cmp.Diff([]string{"b", "", "c"}, got); d != "" {
+		t.Error(d)
+	}
+}
+
 func TestPlaceSaysHowManyNodesAreMissing(t *testing.T) {
 	_, err := Place(one("ps-1"), 2, 3)
 	if !errors.Is(err, ErrNotEnoughNodes) || !strings.Contains(err.Error(), "2 missing (have ps-1)") {

@@ -114,7 +114,7 @@ type Table struct {
 	StateBytes uint64 `json:"state_bytes"` // with the optimizer's slots, and the counts of values without a row
 }
 
-// Cluster is the size of the cluster that the job asked for.
+// Cluster is the size of the cluster that the job asked for, or that it found where it did not ask.
 type Cluster struct {
 	Workers  int `json:"workers"`
 	PS       int `json:"ps"`

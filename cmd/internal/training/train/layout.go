@@ -20,6 +20,23 @@ func OneServer(j *job.Job, given job.Given) bool {
 	return true
 }
 
+// OnStandingCluster returns the job with 0 for the numbers of processes that it does not give. The coordinator then
+// counts its nodes, and one of an earlier release takes the defaults.
+func OnStandingCluster(j *job.Job, given job.Given) *job.Job {
+	open := *j
+	k := &open.Spec.Cluster
+	if !given["spec.cluster.workers"] {
+		k.Workers = 0
+	}
+	if !given["spec.cluster.ps"] {
+		k.PS = 0
+		if !given["spec.cluster.replicas"] {
+			k.Replicas = 0
+		}
+	}
+	return &open
+}
+
 // processorsOfOne is up to how many processors one worker and one shard keep busy by themselves.
 const processorsOfOne = 32
 
