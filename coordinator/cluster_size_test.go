@@ -19,9 +19,9 @@ func unsized(t *testing.T) []byte {
 
 func TestAJobUsesTheClusterThatIsThere(t *testing.T) {
 	for _, want := range []job.Cluster{
-		{Workers: 1, PS: 1, Replicas: 1, Shards: 4},
+		{Workers: 3, PS: 1, Replicas: 1, Shards: 4},
 		{Workers: 1, PS: 3, Replicas: 3, Shards: 3},
-		{Workers: 3, PS: 13, Replicas: 3, Shards: 13},
+		{Workers: 1, PS: 13, Replicas: 3, Shards: 13},
 	} {
 		t.Run(fmt.Sprint(want.PS, " servers"), func(t *testing.T) {
 			inBubble(t, func(t *testing.T, c *cluster) {

@@ -50,22 +50,26 @@ position in the file.`,
 
 func (a *app) newJobExplain() *cobra.Command {
 	var (
-		sets    []string
-		size    job.Size
-		cpu     int
-		network bool
-		o       output
+		sets      []string
+		size      job.Size
+		cpu       int
+		serverCPU int
+		network   bool
+		o         output
 	)
 	cmd := &cobra.Command{
 		Use:   "explain JOB.yaml",
 		Short: "Print a job with all defaults, and estimate its steps, its parameters and the cluster it needs",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if o == outputJSON && (network || size != job.Size{} || cpu != 0) {
-				return fault.Input(errors.New("-o json prints only the job: leave out --network, --rows, --waiting, --train-rows and --worker-cpu"))
+			if o == outputJSON && (network || size != job.Size{} || cpu != 0 || serverCPU != 0) {
+				return fault.Input(errors.New("-o json prints only the job: leave out --network, --rows, --waiting, --train-rows, --worker-cpu and --server-cpu"))
 			}
 			if cpu < 0 {
 				return fault.Input(fmt.Errorf("--worker-cpu %d: must not be negative", cpu))
+			}
+			if serverCPU < 0 {
+				return fault.Input(fmt.Errorf("--server-cpu %d: must not be negative", serverCPU))
 			}
 			if err := launcher.CheckSize(size); err != nil {
 				return err
@@ -80,7 +84,7 @@ func (a *app) newJobExplain() *cobra.Command {
 			if network {
 				return j.ExplainNetwork(a.out, size.Records)
 			}
-			if size.Cores, err = launcher.WorkerCores(j, size, cpu); err != nil {
+			if size, err = launcher.WithCores(j, size, cpu, serverCPU); err != nil {
 				return err
 			}
 			return j.ExplainFor(a.out, given, size)
@@ -92,6 +96,7 @@ func (a *app) newJobExplain() *cobra.Command {
 	cmd.Flags().Int64Var(&size.IDs, "rows", 0, "number of embedding rows, if known (fathom data inspect counts them)")
 	cmd.Flags().Int64Var(&size.Waiting, "waiting", 0, "number of values that min_count leaves without a row, if known (fathom data inspect counts them)")
 	cmd.Flags().IntVar(&cpu, "worker-cpu", 0, "CPU of a worker for the estimates of time, in thousandths of a processor (default what fathom launch requests)")
+	cmd.Flags().IntVar(&serverCPU, "server-cpu", 0, "the same for a parameter server")
 	o.add(cmd)
 	return cmd
 }

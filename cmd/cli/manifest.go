@@ -51,7 +51,7 @@ func (f *manifestFlags) add(cmd *cobra.Command) {
 	flags.IntVar(&l.CoordinatorScratch, "coordinator-scratch", 0, "temporary space of a coordinator in GiB, requested and enforced (default a request of what evaluations need)")
 	flags.IntVar(&l.ServerScratch, "server-scratch", 0, "temporary space of a server in GiB, requested and enforced (default a request of what the export of --publish needs)")
 	flags.IntVar(&l.WorkerScratch, "worker-scratch", 0, "temporary space of a worker in GiB, requested and enforced (default a request of what the exports of --follow need)")
-	flags.IntVar(&l.ServerCPU, "server-cpu", 0, "CPU request of a server, in thousandths of a processor (default 250 to 2000, by the size of the model)")
+	flags.IntVar(&l.ServerCPU, "server-cpu", 0, "CPU request of a server, in thousandths of a processor (default 250 to 2000 by the size of the model, or as many as keep the workers busy)")
 	flags.IntVar(&l.WorkerCPU, "worker-cpu", 0, "CPU request of a worker, in thousandths of a processor (default 250 to 15000, by the size of the model and by --train-rows)")
 	flags.BoolVar(&l.ReplaceLostNodes, "replace-lost-nodes", false, "let the coordinators delete the pods and volume claims of a lost node, so that they are made again elsewhere")
 	f.site.add(cmd, &l.CASecret)

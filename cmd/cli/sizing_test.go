@@ -170,6 +170,27 @@ func TestLaunchingAgainKeepsVolumesAndShards(t *testing.T) {
 	want(t, code, exitDone, out+errs, "statefulset.apps/criteo-terabyte-ps unchanged\n", "20 of the 32 servers would idle")
 }
 
+func TestServersRequestTheCoresThatKeepTheWorkersBusy(t *testing.T) {
+	size := []string{"--rows", "800000000", "--train-rows", "4200000000", "--set", "spec.model.hidden=[64]", "--server-memory", "1024"}
+	cores := func(flags ...string) int64 {
+		sets, _, _ := pods(t, append(flags, size...)...)
+		return sets["ps"].Template.Spec.Containers[0].Resources.Requests.Cpu().Value()
+	}
+	got := cores()
+	if got <= 2 || got > 15 {
+		t.Errorf("beside workers of 15 cores, a server requests %d", got)
+	}
+	if others := cores("--set", "spec.cluster.workers=8", "--set", "spec.cluster.ps=40"); others != got {
+		t.Errorf("a server requests %d cores, and %d in a cluster of another size, so a change of that would restart it", got, others)
+	}
+	explain := append([]string{"job", "explain", terabyte}, size[:6]...)
+	if _, explained, _ := command(t, nil, explain...); !strings.Contains(explained, fmt.Sprintf("servers of %d cores", got)) {
+		t.Errorf("a server requests %d cores, which are not those in\n%s", got, explained)
+	}
+	_, explained, _ := command(t, nil, append(explain, "--server-cpu", "1000")...)
+	want(t, 0, 0, explained, "bound by the servers' processors", "twice a server's cores")
+}
+
 func TestWorkersRequestTheCoresThatTheEstimateAssumes(t *testing.T) {
 	for records, want := range map[string]int64{"1000000": 2, "60000000": 7, "4200000000": 15} {
 		size := []string{"--rows", "800000000", "--train-rows", records}

@@ -60,9 +60,13 @@ func (j *Job) costs(workers, servers, shards int) (cost.Job, error) {
 		}
 		c.Weights, c.DenseBytes, bytes[home] = c.Weights+sizes[i], c.DenseBytes+4*words, bytes[home]+4*words
 	}
-	on := *j
-	on.Spec.Cluster.Workers, on.Spec.Cluster.PS, on.Spec.Cluster.Shards = workers, servers, shards
-	c.ShardBytes, c.Relayed = slices.Max(bytes), on.Relays(sizes)
+	for _, f := range j.Spec.Data.ResolvedFields() {
+		if f.Type == "numeric" {
+			c.Numbers++
+		}
+	}
+	c.ShardBytes = slices.Max(bytes)
 	c.Unlogged = shards == 1 && c.Replicas == 1 && !j.Async()
+	c.Relayed = relaysGain(c, workers, servers)
 	return c, nil
 }

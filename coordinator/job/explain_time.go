@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -14,27 +15,12 @@ const usefulGain = 1.25
 // explainTime reports how fast the job would train, how many workers are of use, and how long it all takes. sized says
 // that the rows of the tables are known.
 func (j *Job) explainTime(w io.Writer, size Size, sized bool) error {
-	k := j.Spec.Cluster
 	m := cost.Typical()
-	if size.Cores > 0 {
-		m.Cores = size.Cores
-	}
-	speed, err := j.CostOn(m, k.Workers, k.PS, k.Shards)
-	if err != nil {
+	m.Cores = cmp.Or(size.Cores, m.Cores)
+	m.ServerCores = cmp.Or(size.ServerCores, m.Cores)
+	if err := j.explainSpeed(w, m); err != nil {
 		return err
 	}
-	doubled, err := j.CostOn(m, k.Workers, 2*k.PS, max(k.Shards, 2*k.PS))
-	if err != nil {
-		return err
-	}
-	perSecond := func(s StepCost) string { return group(int64(round(s.RecordsPerSecond))) }
-	cores := fmt.Sprint(m.Cores, " cores")
-	if m.Cores == 1 {
-		cores = "1 core"
-	}
-	fmt.Fprintf(w, "# speed, estimated for machines of %s and 10 Gbit/s: at most %s records a second, bound by %s; with twice the servers %s\n",
-		cores, perSecond(speed), speed.Bound, perSecond(doubled))
-	m.Slowdown = cost.VirtualSlowdown // the speed is a limit, but times are what to expect
 	if err := j.explainWorkers(w, m, size.Records); err != nil || size.Records <= 0 {
 		return err
 	}

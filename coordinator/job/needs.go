@@ -11,8 +11,8 @@ type Size struct {
 	Records int64 // of the training split
 	IDs     int64 // rows of all embedding tables
 	Waiting int64 // values that min_count leaves without a row
-	// Cores is the number of a worker's cores, for the estimate of time.
-	Cores int
+	// Cores and ServerCores are those of a worker and of a server, for the estimate of time.
+	Cores, ServerCores int
 }
 
 // Needs is what the processes of a job are predicted to need beside the servers' memory, in bytes. Like Memory it is

@@ -1,20 +1,19 @@
 package job
 
-// Below these sizes the two hops through the relays cost more than a busy server does.
-const (
-	relayWords   = 16 << 10 // of all dense tensors
-	relayWorkers = 4
-	// relayLanes are so many that the job is likely to get more workers than it asks for.
-	relayLanes = 16
-)
+import "github.com/fathom-train/fathom/coordinator/internal/cost"
 
-// Relays reports whether dense tensors of these sizes are added up and served by all servers, and not each by its shard.
-// It does not change the model.
+// Relays reports whether the job's dense tensors, which have these sizes, are added up and served by all servers, and not each
+// by its shard. It does not change the model.
 func (j *Job) Relays(sizes []int) bool {
-	words := 0
-	for _, n := range sizes {
-		words += n
-	}
-	c, lanes := j.Spec.Cluster, j.Spec.Train.Lanes
-	return j.AddsLanes() && words >= relayWords && min(c.PS, c.Shards) > 1 && (min(c.Workers, lanes) >= relayWorkers || lanes >= relayLanes)
+	k := j.Spec.Cluster
+	c, err := j.costs(k.Workers, k.PS, k.Shards)
+	return len(sizes) > 0 && err == nil && c.Relayed // a job whose tables cannot be formed fails elsewhere
+}
+
+// relaysGain reports whether relays shorten the step on typical machines.
+func relaysGain(c cost.Job, workers, servers int) bool {
+	direct, relayed := c, c
+	direct.Relayed, relayed.Relayed = false, true
+	m := cost.Typical()
+	return !c.Apart && cost.Estimate(relayed, m, workers, servers).Seconds < cost.Estimate(direct, m, workers, servers).Seconds
 }

@@ -111,6 +111,7 @@ func (r *Result) effortLines() []string {
 		fmt.Sprintf("cluster  workers %d, servers %d, shards %d, replicas %d", r.Cluster.Workers, r.Cluster.PS, r.Cluster.Shards, r.Cluster.Replicas),
 	}
 	lines = append(lines, usageLines(r.CPUSeconds, r.Restarts)...)
+	lines = append(lines, r.boundLines()...)
 	lines = append(lines, "model    "+r.ModelHash)
 	if r.Artifact != nil {
 		lines = append(lines, "exported "+filepath.Base(r.Artifact.Dir)+"/: "+r.Artifact.Sizes())

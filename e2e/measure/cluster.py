@@ -12,6 +12,7 @@ from statistics import median
 from typing import Any
 
 import cgroups
+import cluster_fit
 import cluster_runs
 from cluster_jobs import JOBS, Cluster, fathom
 from cluster_runs import Trial
@@ -63,7 +64,7 @@ def cluster(text: str) -> Cluster:
 
 def arguments() -> argparse.Namespace:
     p = argparse.ArgumentParser(description=__doc__)
-    p.add_argument("tables", nargs="+", choices=TABLES, help="e2e/measure/README.md describes them")
+    p.add_argument("tables", nargs="+", choices=[*TABLES, "fit"], help="e2e/measure/README.md describes them")
     p.add_argument("--fathom", type=Path, default=ROOT / "bin/fathom", help="the binary")
     p.add_argument("--reference", type=Path, help="another binary, which runs before the first one on every cluster in every round")
     p.add_argument("--reference-alone", action="store_true", help="to save time, run the reference only on the first cluster")
@@ -162,7 +163,10 @@ def main() -> None:
     args = arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the run ends and its cgroups go
     for name in args.tables:
-        if args.store:
+        if name == "fit":
+            cluster_fit.measure(args.fathom.resolve(), args.cache.resolve(), args.clusters or cluster_fit.CLUSTERS, args.rounds)
+            cluster_fit.fit()
+        elif args.store:
             store(args, name, TABLES[name])
         else:
             show(name, measured(args, TABLES[name]))

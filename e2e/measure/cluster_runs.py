@@ -113,6 +113,9 @@ class Run:
 
     def counters(self) -> dict[str, float]:
         texts = [self.metrics(server) for server in self.of_role("ps")]
+        for server in self.of_role("ps"):
+            if server.connection:
+                server.connection.close()  # the server would close it before the next request
         return {name: sum(value(text, metric) for text in texts) for name, metric in COUNTERS.items()}
 
     def failure(self, what: str) -> SystemExit:

@@ -23,7 +23,6 @@ import race
 import ranking
 import screen
 import shop
-import simulated
 import updates
 from budgets import autoint, budgets, shapes
 from programs import Result
@@ -153,7 +152,7 @@ def require_idle_cores() -> None:
 
 RACES = (headline.million, headline.tail, headline.five_million, headline.kuairand, headline.movielens)
 TIMED = (*RACES, processes, onnxruntime, serving, failures, large.large, screen.screen, shop.shop)
-UNTIMED = (budgets, sizes, published, batches, simulated.throughput, simulated.accuracy, logs.logs, ranking.ranking, updates.updates)
+UNTIMED = (budgets, sizes, published, batches, logs.logs, ranking.ranking, updates.updates)
 INPUTS = (containers.containers, new_items.new_items)
 SEARCHES = (shapes, autoint)
 LONG = (life.life, long_tail.ten_million, long_tail.hundred_million)

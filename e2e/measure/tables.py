@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable
 from statistics import mean
 
+import cluster
 from figures import FIGURES
 from programs import Result
 from suite import GROUPS, HELD_OUT, TUNING, DataSet
@@ -120,6 +121,9 @@ def _headline(results: list[Result], figures: list[Result]) -> str:
             "",
         ],
     ]
+    for row in [row for row in rows.get("cluster busiest", []) if row["replicas"] == 3][-1:]:
+        name = f"speed that the busiest of {row['workers']} workers and {row['servers']} servers with three replicas allows"
+        table.append([f"[{name}](docs/scaling.md#measured-speed)", "one of each", f"{row['speed-up']:.1f}", "1.0"])
     for row in rows["failures"]:
         pause = row["longest pause, s"]
         fault = f"a leader {row['the leader of a shard']} (n = {row['faults']})"
@@ -140,5 +144,6 @@ def manual(page: str, results: list[Result], figures: list[Result]) -> str:
         "wins": _wins(results),
         "headline": _headline(results, figures),
     }
-    made |= dict.fromkeys(FIGURES, "No measurement is stored.\n") | {one["table"]: figure(one) for one in figures}
+    made |= dict.fromkeys([*FIGURES, *(f"cluster {name}" for name in cluster.TABLES)], "No measurement is stored.\n")
+    made |= {one["table"]: figure(one) for one in figures}
     return re.sub(r"(<!-- table: (.*?) -->\n).*?(<!-- end -->)", lambda m: m[1] + made[m[2]] + m[3], page, flags=re.DOTALL)

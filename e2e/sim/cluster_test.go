@@ -68,6 +68,8 @@ type cluster struct {
 	configure   func(*coordinator.Config)
 	chainedRows uint64
 	errands     func(context.Context, *proto.Errand) error // of the workers
+	// relays decides in place of the estimate, for which the jobs of a simulation are too small.
+	relays atomic.Bool
 	// timing, unless nil, gives links, disks and processors a speed.
 	timing *timing
 	// worker and server, if set, change what such a process is started with.
@@ -225,6 +227,7 @@ func (c *cluster) component(n *node, p *process) (run func(context.Context) erro
 		p.store = &storeClient{Store: c.memory.Open()}
 		cfg := coordinator.Config{Node: n.name, Advertise: n.addr, Store: p.store, Logger: log,
 			Registerer: prometheus.NewRegistry(), Listener: p.host, ReplaceAfter: c.replaceAfter, Surroundings: c.surroundings, ChainedRows: c.chainedRows}
+		cfg.Relays = func(*job.Job, []int) bool { return c.relays.Load() }
 		if c.configure != nil {
 			c.configure(&cfg)
 		}

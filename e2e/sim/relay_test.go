@@ -21,6 +21,7 @@ var largeSeeds = flag.Int("sim.large", 1, "schedules to run on 64 workers and 32
 // relayed makes the job one whose dense tensors go through the relays: a larger network, and a lane for every worker and one more.
 func relayed(more func(*job.Job)) func(*cluster) {
 	return func(c *cluster) {
+		c.relays.Store(c.size.workers >= 4)
 		c.change = func(j *job.Job) {
 			j.Spec.Model.Hidden, j.Spec.Train.Lanes = []int{128, 127}, c.size.workers+1
 			more(j)

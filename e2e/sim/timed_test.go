@@ -44,7 +44,6 @@ func typical() scenario {
 // stepTime is the outcome of a scenario, for steps of the job's full batch.
 type stepTime struct {
 	Batch, Lanes         int
-	Stages               []job.BatchStage
 	Bound                string
 	Simulated, Estimated float64 // seconds
 }
@@ -95,7 +94,10 @@ func (s scenario) run(t *testing.T) stepTime {
 	synctest.Test(t, func(t *testing.T) {
 		v, z := &verdict{}, size{servers: s.Servers, workers: s.Workers, replicas: full.Spec.Cluster.Replicas}
 		c := newCluster(v, rand.New(&lockedSource{src: rand.NewPCG(1, 1)}), dir, slog.New(slog.DiscardHandler), newTruth(), schedule{size: z},
-			func(c *cluster) { c.timing, c.net.timing = m, m })
+			func(c *cluster) {
+				c.timing, c.net.timing = m, m
+				c.relays.Store(estimate.Relayed)
+			})
 		defer c.stop()
 		c.change = func(j *job.Job) {
 			j.Spec.Data = job.Data{Root: dir, Format: "csv", Train: []string{"train.csv"}, Fields: fields}
@@ -117,7 +119,7 @@ func (s scenario) run(t *testing.T) stepTime {
 		}
 	})
 	took := m.began[uint64(to)][lanes-1].Sub(m.began[uint64(from)][lanes-1])
-	return stepTime{train.BatchSize, train.Lanes, full.BatchStages(s.Records), estimate.Bound, took.Seconds() / float64(to-from), estimate.Seconds}
+	return stepTime{train.BatchSize, train.Lanes, estimate.Bound, took.Seconds() / float64(to-from), estimate.Seconds}
 }
 
 func within(share, a, b float64) bool { return math.Max(a, b) <= (1+share)*math.Min(a, b) }
@@ -133,12 +135,16 @@ func TestTimed(t *testing.T) {
 		return
 	}
 	for bound, change := range map[string]func(*scenario){
-		"the workers' processors": func(s *scenario) { s.Cores = 2 },
+		"the workers' processors": func(s *scenario) { s.Cores, s.ServerCores = 2, 16 },
+		"the servers' processors": func(s *scenario) { s.ServerCores = 1 },
 		"the servers' disks": func(s *scenario) {
 			s.Disk = 50e6
 			s.Steps = 30 // enough for the coordinator to blame one of the equal disks, which would cost seconds
 		},
-		"the time from pull to update": func(s *scenario) { s.Set += " train.pipeline_depth=0" },
+		"the time from pull to update": func(s *scenario) {
+			s.Set += " train.pipeline_depth=0"
+			s.Link = 200e6
+		},
 	} {
 		s := typical()
 		s.Workers, s.Servers, s.Shards, s.Set = 8, 4, 4, "train.batch_size=16384"

@@ -23,21 +23,11 @@ import (
 	"github.com/fathom-train/fathom/worker/dataset"
 )
 
-// What one core takes, in seconds, by profiles of `fathom bench cluster`.
-const (
-	perCall   = 50e-6       // one side of a remote call
-	perByte   = 1e-9        // of a call, on one side, with TLS
-	perAdded  = 1 / 3e9     // adding one byte of two pushes
-	perRead   = 0.1e-6      // looking up a row
-	perUpdate = 0.3e-6 / 17 // updating one weight of a row
-	perDense  = 4e-9        // updating one dense weight
+// tick is the grain of the simulated clock: every moment that it visits costs real time.
+const tick = 20 * time.Microsecond
 
-	coreShare = 0.7 // of a machine's cores are of use when all work together
-	// tick is the grain of the simulated clock: every moment that it visits costs real time.
-	tick = 20 * time.Microsecond
-)
-
-// timing makes links, disks and processors take time. Each serves its users in the order of their coming.
+// timing makes links, disks and processors take time. Each serves its users in the order of their coming. The prices of the
+// processors' work are those of the estimate.
 type timing struct {
 	scenario
 	records int     // of a worker in a step
@@ -72,11 +62,11 @@ func later(a, b time.Time) time.Time {
 
 // whole is what a number of bytes, rows or weights stands for.
 func (m *timing) whole(n int) float64 { return float64(n * m.Shrink) }
-func (m *timing) cores() float64      { return max(1, coreShare*float64(m.Cores)) }
 
-// work spends seconds on one of a server's cores.
+// work spends CPU seconds on a server's cores.
 func (m *timing) work(node string, seconds float64) {
-	sleepUntil(later(m.use("cores", node, seconds/m.cores()), time.Now().Add(duration(seconds))))
+	_, cores := m.Usable()
+	sleepUntil(m.use("cores", node, seconds/cores))
 }
 
 // write sends piece by piece, so that connections share a link evenly, as those of TCP do.
@@ -100,23 +90,21 @@ func (m *timing) write(s *stream, b []byte) (int, error) {
 // callCost is what one side spends on a request or a reply.
 func (m *timing) callCost(message any) float64 {
 	of, _ := message.(pb.Message)
-	return perCall/2 + m.whole(pb.Size(of))*perByte
+	return m.Prices().Call/2 + m.whole(pb.Size(of))*m.Prices().Byte
 }
 
 func (m *timing) server(cfg *ps.Config, d *disk) {
+	price := m.Prices()
 	cfg.SnapshotBytes, cfg.DiskTimeout = math.MaxInt32, time.Minute
 	cfg.ServerOptions = append(cfg.ServerOptions, grpc.ChainUnaryInterceptor(
 		func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 			before, after := m.callCost(req), 0.0
 			if f, ok := req.(*proto.Frame); ok {
-				rows, pushes := m.rowsOf(f)
-				after = m.whole(rows) * perRead
-				m.work(cfg.Node, before+2*pushes*perAdded)
-				// The last push to come is added on every level of the tree, to sums that grow by 70 % a level.
-				sleepUntil(time.Now().Add(duration(2 * pushes * perAdded * (math.Pow(1.7, math.Log2(float64(m.lanes))) - 1) / 0.7)))
-			} else {
-				m.work(cfg.Node, before)
+				pulled, pushed := m.rowsOf(f)
+				before += pushed * (price.Added + price.Merged*math.Log2(float64(m.lanes)))
+				after = m.whole(pulled) * price.Read
 			}
+			m.work(cfg.Node, before)
 			reply, err := handle(ctx, req)
 			m.work(cfg.Node, after+m.callCost(reply))
 			return reply, err
@@ -125,13 +113,13 @@ func (m *timing) server(cfg *ps.Config, d *disk) {
 		r.Files, r.SegmentBytes = d, 256<<10
 		r.Wrap = func(log replica.Disk) replica.Disk { return timedLog{d.wrap(log).(*gated), m, cfg.Node} }
 		r.OnApply = func(_, _ uint64, data []byte) {
-			rows, dense := weightsOf(data)
-			m.work(cfg.Node, m.whole(rows)*perUpdate+m.whole(dense)*perDense)
+			rows, weights, dense := weightsOf(data)
+			m.work(cfg.Node, m.whole(rows)*price.Row+m.whole(weights)*price.Update+m.whole(dense)*price.Dense+m.whole(len(data))*price.Logged)
 		}
 	}
 }
 
-// rowsOf returns the rows that a call pulls, or the bytes of those that it pushes.
+// rowsOf returns the rows that a call pulls, or the bytes that it pushes.
 func (m *timing) rowsOf(f *proto.Frame) (pulled int, pushed float64) {
 	var pull wire.PullRequest
 	if wire.ParsePullRequest(f.GetBody(), &pull) == nil {
@@ -140,28 +128,28 @@ func (m *timing) rowsOf(f *proto.Frame) (pulled int, pushed float64) {
 		}
 	} else if _, chunks, err := wire.ParsePushBody(f.GetBody()); err == nil {
 		for _, c := range chunks {
-			rows, _ := weightsOf(c)
-			pushed += m.whole(4 * rows)
+			pushed += m.whole(len(c))
 		}
 	}
 	return pulled, pushed
 }
 
-// weightsOf counts the weights that a command has gradients for.
-func weightsOf(command []byte) (rows, dense int) {
+// weightsOf counts the rows, their weights and the dense weights that a command has gradients for.
+func weightsOf(command []byte) (rows, weights, dense int) {
 	var p wire.Push
 	if wire.ParsePush(command, &p) != nil {
-		return 0, 0
+		return 0, 0, 0
 	}
 	for _, r := range p.Rows {
-		rows += len(r.Keys) * r.Width
+		rows += len(r.Keys)
+		weights += len(r.Keys) * r.Width
 	}
 	for _, d := range p.Dense {
 		if dense += len(d.Values); d.BF16 {
 			dense += len(d.Values)
 		}
 	}
-	return rows, dense
+	return rows, weights, dense
 }
 
 // timedLog adds the time of writing to that of the sync.
@@ -194,9 +182,7 @@ func (m *timing) worker(cfg *worker.Config) {
 	cfg.DialOptions = append(cfg.DialOptions, grpc.WithUnaryInterceptor(
 		func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 			err := invoke(ctx, method, req, reply, cc, opts...)
-			cost := duration(m.callCost(req) + m.callCost(reply))
-			w.calls.Add(int64(cost))
-			sleepUntil(time.Now().Add(cost))
+			w.calls.Add(int64(duration(m.callCost(req) + m.callCost(reply))))
 			return err
 		}))
 }
@@ -225,7 +211,8 @@ func (w *standIn) Compute(step uint64, lane int) {
 	w.mu.Lock()
 	w.began[step] = append(w.began[step], time.Now())
 	w.mu.Unlock()
-	seconds := w.compute + time.Duration(w.calls.Swap(0)).Seconds()/w.cores()
+	cores, _ := w.Usable()
+	seconds := w.compute + time.Duration(w.calls.Swap(0)).Seconds()/cores
 	seconds *= 1 + w.Jitter*(rand.New(rand.NewPCG(uint64(lane), step)).ExpFloat64()-1)
 	if lane == w.lanes-1 {
 		seconds *= w.Slowest

@@ -190,6 +190,7 @@ func (j *Job) Serving(namespace string) (*manifest.Serving, error) {
 		return nil, nil
 	}
 	p.ServerMemory, p.o.ServerCPU = 0, 0 // the model's size counts, not what its training is given
+	p.o.WorkerCPU = smallCPU             // there are no workers to keep up with
 	if l.Rows == 0 {
 		p.ServerMemory = l.ServerMemory
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 
@@ -29,8 +30,8 @@ const (
 )
 
 // sized returns the options with the resources that no flag gave. They grow with the model,
-// up to 8 GiB of tables or two million weights in the network, and a worker's cores also with the records. They do not
-// depend on the number of servers, so that adding one restarts no others.
+// up to 8 GiB of tables or two million weights in the network, and a worker's cores also with the records. A server's
+// cores follow those of a worker. They do not depend on the number of servers or workers, so that adding one restarts no others.
 func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 	o := f.o
 	size, err := modelMemory(j, f.Size(), o.ServerMemory)
@@ -45,8 +46,12 @@ func (f *planner) sized(j *job.Job) (manifest.Options, error) {
 		return o, err
 	}
 	workerCPU := max(cpu, cpuForRecords(j, f.TrainRows))
-	o.ServerCPU = cmp.Or(o.ServerCPU, cpu)
 	o.WorkerCPU = cmp.Or(o.WorkerCPU, workerCPU)
+	keepsUp, err := cpuToKeepUp(j, f.TrainRows, o.WorkerCPU)
+	if err != nil {
+		return o, err
+	}
+	o.ServerCPU = cmp.Or(o.ServerCPU, max(cpu, keepsUp))
 	o.Requests.ControlCPU = max(100, cpu/4)
 	o.Requests.ControlMemory = max(256*mib, 512*mib*int64(cpu)/largeCPU)
 	o.WorkerMemory = int64(f.WorkerMemory) * gib
@@ -94,15 +99,37 @@ func cpuForRecords(j *job.Job, records int64) int {
 	return 0
 }
 
-// WorkerCores is with how many threads a worker computes whose pod requests so many thousandths of a processor, or with 0
-// the default for data of a size.
-func WorkerCores(j *job.Job, size job.Size, request int) (int, error) {
+// cpuToKeepUp is the request with which the servers of a default cluster keep its workers busy, by the estimate of a step. It is
+// in whole cores and at most that of a worker, so that a server fits the same machines. It is 0 beside a worker of one thread.
+func cpuToKeepUp(j *job.Job, records int64, workerCPU int) (int, error) {
+	cores := workerCPU / 1000
+	if cores < 2 {
+		return 0, nil
+	}
+	if records > 0 {
+		j = j.ForRows(records)
+	}
+	usual := (&job.Job{}).WithDefaults().Spec.Cluster
+	step, err := j.CostOn(job.Machines{Cores: cores}, usual.Workers, usual.PS, usual.Shards)
+	return 1000 * min(cores, int(math.Ceil(step.CoresToKeepUp()))), err
+}
+
+// WithCores returns the size with the cores of a worker and of a server whose pods request so many thousandths of a
+// processor, or with 0 the default for data of that size.
+func WithCores(j *job.Job, size job.Size, workerCPU, serverCPU int) (job.Size, error) {
 	memory, err := modelMemory(j, size, 0)
 	if err != nil {
-		return 0, err
+		return size, err
 	}
 	cpu, err := cpuForModel(j, memory)
-	return max(1, cmp.Or(request, max(cpu, cpuForRecords(j, size.Records)))/1000), err
+	if err != nil {
+		return size, err
+	}
+	workerCPU = cmp.Or(workerCPU, max(cpu, cpuForRecords(j, size.Records)))
+	keepsUp, err := cpuToKeepUp(j, size.Records, workerCPU)
+	size.Cores = max(1, workerCPU/1000)
+	size.ServerCores = max(1, cmp.Or(serverCPU, max(cpu, keepsUp))/1000)
+	return size, err
 }
 
 // planSpace gives the options the volumes, the temporary space and the coordinators' memory that no flag gave.

@@ -1,0 +1,52 @@
+package cost
+
+// Work has a number for each kind of work: how much of it a process does in a step, or the seconds that a core takes for one unit.
+type Work struct {
+	// A worker does these.
+	Weight   float64 // the matrix products of one record, for one dense weight
+	Value    float64 // the rest of the model, for one value that a record reads
+	Field    float64 // decoding one field of a record, and finding its row
+	Pulled   float64 // asking for one row, and taking it from the answer
+	Gradient float64 // collecting one weight of the gradient of a lane
+
+	// A server does these.
+	Read    float64 // looking up one row for a pull
+	Added   float64 // adding one byte of a push to the others
+	Merged  float64 // the same, for each level of the tree of lanes that the pushes span
+	Row     float64 // finding one row for its update, or counting its value
+	Update  float64 // updating one weight of a row
+	Dense   float64 // updating one dense weight
+	Logged  float64 // one byte of a Raft log
+	Replica float64 // what Raft does for one replica in a step, whatever its size
+
+	// Both do these.
+	Call float64 // one side of a remote call
+	Byte float64 // sending or receiving one byte, with TLS
+}
+
+// At returns the seconds that the work takes at these prices.
+func (w Work) At(p Work) float64 {
+	worker := w.Weight*p.Weight + w.Value*p.Value + w.Field*p.Field + w.Pulled*p.Pulled + w.Gradient*p.Gradient
+	server := w.Read*p.Read + w.Added*p.Added + w.Merged*p.Merged + w.Row*p.Row + w.Update*p.Update + w.Dense*p.Dense + w.Logged*p.Logged + w.Replica*p.Replica
+	return worker + server + w.Call*p.Call + w.Byte*p.Byte
+}
+
+// Prices are the seconds that a core takes, before the Slowdown.
+func (Machines) Prices() Work { return fitted }
+
+// coreShare is how much of a machine's cores is of use when all work together.
+const coreShare = 0.7
+
+// Usable is how many of a worker's and of a server's cores are of use together.
+func (m Machines) Usable() (worker, server float64) {
+	servers := m.ServerCores
+	if servers == 0 {
+		servers = m.Cores
+	}
+	return max(1, coreShare*float64(m.Cores)), max(1, coreShare*float64(servers))
+}
+
+func (m Machines) slowdown() float64 { return max(1, m.Slowdown) }
+
+// CoresToKeepUp is how many cores a server needs so that its processor takes no longer than that of a worker.
+func (s Step) CoresToKeepUp() float64 { return s.ServerCPU / s.working / coreShare }

@@ -1,0 +1,15 @@
+package report
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTheSummaryNamesTheBusierRole(t *testing.T) {
+	for want, workers := range map[string]int{"add workers": 1, "give the servers more cores": 4} {
+		r := Result{Cluster: Cluster{Workers: workers, PS: 3}, CPUSeconds: map[string]float64{"worker": 80, "ps": 90}}
+		if got := strings.Join(r.effortLines(), "\n"); !strings.Contains(got, want) {
+			t.Errorf("with %d workers, want %q in\n%s", workers, want, got)
+		}
+	}
+}
