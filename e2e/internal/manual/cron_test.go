@@ -58,7 +58,8 @@ func export(t *testing.T, home string, day int, clicks float64) {
 	r := rand.New(rand.NewPCG(uint64(day), 0))
 	records := []byte("item,clicked\n")
 	for range 1000 {
-		item, clicked := r.IntN(20), 0
+		item := r.IntN(20)
+		clicked := 0
 		if r.Float64() < clicks*float64(item)/40 {
 			clicked = 1
 		}
