@@ -5,9 +5,9 @@ The served model is compared with a fresh training on the table as it then is. R
 
 import argparse
 import contextlib
+import itertools
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -37,6 +37,12 @@ PERSON = 65
 # What a life must reach: the mean of the next day's AUC minus a fresh model's, and the days until the level follows a lasting change.
 AUC_FLOOR = -0.004
 LEVEL_DAYS = 5
+# From then on, the level is watched for so many days.
+STEADY_DAYS = 14
+# Each day has a few records of a user of its own, whose id is the day plus SOUND, or plus BROKEN while it is damaged. The served model's
+# score for that user shows whether it has learned the day, whatever fathom says about itself.
+SOUND, BROKEN, NOBODY = 7_000_000, 8_000_000, 9_000_000
+MARKED = 30
 
 
 @dataclass
@@ -46,10 +52,11 @@ class Log:
     days: Callable[[Places, int], list[pd.DataFrame]]
     # The column that goes away for a while.
     passing: str
+    user: str
 
 
 def _feed(_: Places, days: int) -> list[pd.DataFrame]:
-    table = generated.feed(np.random.default_rng(1), days * 3000, days).drop(columns=generated.TRUTH)
+    table = generated.feed(np.random.default_rng(1), days * 3000, days)
     return [day for _, day in table.groupby(table["time"].str[:10])]
 
 
@@ -61,11 +68,17 @@ def _ratings(places: Places, days: int) -> list[pd.DataFrame]:
     return [day for _, day in table.groupby(table["time"].str[:10])]
 
 
-LOGS = {log.name: log for log in (Log("generated", _feed, "topic"), Log("ratings", _ratings, "brand"))}
+LOGS = {log.name: log for log in (Log("generated", _feed, "topic", "user"), Log("ratings", _ratings, "brand", "user_id"))}
 
 
 def date(day: int) -> str:
     return f"{START + pd.Timedelta(days=day):%Y-%m-%d}"
+
+
+def marked(records: pd.DataFrame, column: str, user: int) -> pd.DataFrame:
+    users = records[column].copy()
+    users.iloc[:: len(users) // MARKED] = user if pd.api.types.is_integer_dtype(users) else str(user)
+    return records.assign(**{column: users})
 
 
 Damage = Callable[[np.random.Generator, pd.DataFrame], pd.DataFrame]
@@ -95,10 +108,13 @@ class Table:
     changes: list[int] = field(default_factory=list)
     withheld: set[int] = field(default_factory=set)
     slow: set[int] = field(default_factory=set)
+    # misdated has the days that the table has under a wrong date, with that date.
+    misdated: dict[int, int] = field(default_factory=dict)
     tonight: int = 0
 
     def visible(self, records: pd.DataFrame, day: int) -> pd.DataFrame:
         """Return the records as tonight's export has them. With late labels, a positive takes half a day on average."""
+        records = records.drop(columns=generated.TRUTH, errors="ignore")
         if self.late:
             arrives = np.minimum(np.random.default_rng(day).exponential(0.5, len(records)), DELAY)
             age = (START + pd.Timedelta(days=self.tonight + 1) - pd.to_datetime(records["time"])) / pd.Timedelta(days=1)
@@ -117,8 +133,23 @@ class Table:
         """The day comes broken. Somebody repairs it some nights later."""
         self.withheld.add(day)
         self.due[day].append(lambda: self.broken.update({day: kind}))
-        self.due[day].append(lambda: self.put(day, DAMAGES[kind](self.rng, self.days[day])))
+        self.due[day].append(lambda: self.put(day, DAMAGES[kind](self.rng, marked(self.days[day], self.log.user, BROKEN + day))))
         self.due[day + DELAY * self.late + int(self.rng.integers(1, 6))].append(partial(self.repair, day))
+
+    def misdate(self, day: int) -> None:
+        """The day comes with a date twelve days ahead. The next night's export puts that right."""
+        self.withheld.add(day)
+        wrong = day + 12
+
+        def ahead() -> None:
+            self.misdated[day] = wrong
+            records = self.visible(self.days[day], day)
+            times = pd.to_datetime(records["time"]) + pd.Timedelta(days=wrong - day)
+            self.writer.overwrite(date(wrong), records.assign(time=times.dt.strftime("%Y-%m-%d %H:%M:%S")), 2)
+
+        self.due[day].append(ahead)
+        self.due[day + 1].append(lambda: self.writer.delete(date(self.misdated.pop(day))))
+        self.due[day + 1].append(partial(self.repair, day))
 
     def write_slowly(self, day: int) -> None:
         """The night's run finds only a share of the day's parts."""
@@ -182,11 +213,14 @@ class Table:
         kept = (1 - rate) / (2 - rate)
         for later in range(day, len(self.days)):
             records = self.days[later]
+            if generated.TRUTH in records:
+                p = records[generated.TRUTH]
+                records = records.assign(**{generated.TRUTH: p * kept / (p * kept + 1 - p)})
             self.days[later] = records[(records["label"] == 0) | (self.rng.random(len(records)) < kept)]
 
     def schedule(self) -> None:
         """Give every kind of event its nights, in a random order. A long life has each of the small ones twice, and its quiet nights."""
-        small: list[Callable[[int], None]] = [*(partial(self.damage, kind) for kind in DAMAGES), self.write_slowly]
+        small: list[Callable[[int], None]] = [*(partial(self.damage, kind) for kind in DAMAGES), self.write_slowly, self.misdate]
         nights = len(self.days) - 1 - self.first
         events = [(event, 1) for event in small * (1 + nights // 60)] + [(self.halve_rate, 3), (self.drop_column, 3)]
         slack = max(0, nights - 3 - sum(length for _, length in events))
@@ -213,9 +247,14 @@ class Table:
         if self.stored.pop(expired, None) is not None:
             self.writer.delete(date(expired))
 
-    def excused(self, day: int) -> bool:
-        """Report whether the night's run may ask for a person, because it cannot know yet that all is well."""
-        return bool(self.broken) or day in self.slow or any(0 <= day - change < LEVEL_DAYS for change in self.changes)
+    def changing(self, day: int) -> bool:
+        return any(0 <= day - change < LEVEL_DAYS for change in self.changes)
+
+    def excuses(self, night: int) -> list[str]:
+        """Return the dates and the files of the days that a night's run may name, as they are broken, incomplete or changed."""
+        changed = [day for change in self.changes if night - change < LEVEL_DAYS for day in range(change, night + 1)]
+        days = {*self.broken, *self.misdated.values(), *(self.slow & {night}), *changed}
+        return [name for day in days for name in (date(day), *(file.name for file in self.writer.files(date(day))))]
 
 
 @dataclass
@@ -235,6 +274,8 @@ class Life:
     # By the day: the error of the served model's level, its AUC minus a fresh model's, and the CPU seconds of that training.
     levels: dict[int, float] = field(default_factory=dict)
     gaps: dict[int, float] = field(default_factory=dict)
+    # The AUC minus that of a new follower's first model, which has the features of time that only a follower gets.
+    gaps_to_new: dict[int, float] = field(default_factory=dict)
     costs: dict[int, float] = field(default_factory=dict)
 
     def run(self, workdir: str, seconds: float | None = None) -> subprocess.CompletedProcess[str]:
@@ -262,38 +303,57 @@ class Life:
             said.write(f"== {date(day)}, broken: {self.table.broken}\n{done.stdout}{done.stderr}")
         if done.returncode not in (0, PERSON):
             raise SystemExit(f"the run of {date(day)} has failed:\n{done.stderr}")
-        if done.returncode == PERSON and not self.table.excused(day):
+        if done.returncode == PERSON and not self.is_excused(day, done.stderr):
             self.commands += 1
             self.faults.append(f"the run of {date(day)} asks for a person: {done.stderr[done.stderr.find('fathom: ') :]}")
 
-    def check_broken(self, night: int) -> None:
-        """No model may stand for a broken day, once the job takes its labels for complete. Until then it only lists the files."""
-        guess = re.search(r"label_delay: \{days: ([\d.]+)", (self.sh.work / "night/job.yaml").read_text())
-        delay = float(guess[1]) if guess else 0
-        links = json.loads((self.sh.work / "night/models/files.json").read_text())["links"]
-        learned = {Path(file["name"].split("?")[0]).name for link in links if link["state"] == "trained" for file in link.get("files", [])}
-        for day, kind in self.table.broken.items():
-            complete = night - day >= delay
-            if complete and day not in self.reached and learned & {file.name for file in self.table.writer.files(date(day))}:
-                self.reached.add(day)
-                self.faults.append(f"{date(day)} has reached the server, with {kind}")
+    def is_excused(self, night: int, said: str) -> bool:
+        """A run ends with a heading, a line for each period that needs a person, and its advice."""
+        named = [line.split(": ")[1] for line in said.splitlines() if line.startswith("fathom: ")][1:-1]
+        excuses = self.table.excuses(night)
+        return bool(named) and all(any(excuse in period for excuse in excuses) for period in named)
+
+    def knows(self, users: list[int]) -> list[bool]:
+        """Report for each user whether the served model scores them otherwise than a user who is in no record."""
+        asked = pd.concat([self.table.days[0][:1]] * (1 + len(users))).drop(columns=generated.TRUTH, errors="ignore")
+        asked.assign(dt=date(0), **{self.table.log.user: [NOBODY, *users]}).to_csv(self.sh.work / "test.csv", index=False)
+        unknown, *others = self.sh.predictions("night/models")
+        return [bool(p != unknown) for p in others]
+
+    def check_served(self, night: int) -> None:
+        """The served model must have an ordinary day in that day's night, and no broken day whose labels are complete."""
+        t = self.table
+        broken = [day for day in t.broken if night - day >= DELAY * t.late and day not in self.reached]
+        learned, *spoiled = self.knows([SOUND + night, *(BROKEN + day for day in broken)])
+        if not learned and not t.late and night not in t.withheld and not t.changing(night):
+            self.faults.append(f"{date(night)} is sound, and has given no model")
+        for day in itertools.compress(broken, spoiled):
+            self.reached.add(day)
+            self.faults.append(f"{date(day)} has reached the server, with {t.broken[day]}")
 
     def score(self, model: str, day: int) -> tuple[float, float]:
-        """Return the AUC of a model on the day after `day`, and the error of its level there."""
+        """Return the AUC of a model on the day after `day`, and the error of its level there, against the true rate if that is known."""
         later = self.table.days[day + 1]
         absent = [column for column in self.table.days[0] if column not in later]
-        later.assign(dt=date(day + 1), **dict.fromkeys(absent, "")).to_csv(self.sh.work / "test.csv", index=False)
+        records = later.drop(columns=generated.TRUTH, errors="ignore")
+        records.assign(dt=date(day + 1), **dict.fromkeys(absent, "")).to_csv(self.sh.work / "test.csv", index=False)
         p = self.sh.predictions(model)
-        return float(roc_auc_score(later["label"], p)), float(p.mean() / later["label"].mean() - 1)
+        return float(roc_auc_score(later["label"], p)), float(p.mean() / later.get(generated.TRUTH, later["label"]).mean() - 1)
 
     def compare(self, day: int) -> None:
         workdir = f"fresh{day}"
         self.costs[day] = self.sh.cpu_seconds(f"fathom run '{self.data}' --workdir={workdir} --set=train.seed={self.seed} {SMALL}")
-        self.gaps[day] = self.score("night/models", day)[0] - self.score(f"{workdir}/artifact", day)[0]
+        served = self.score("night/models", day)[0]
+        self.gaps[day] = served - self.score(f"{workdir}/artifact", day)[0]
+        shutil.rmtree(self.sh.work / workdir)
+        if (begun := self.run(workdir)).returncode not in (0, PERSON):
+            raise SystemExit(f"a new follower has failed on {date(day)}:\n{begun.stderr}")
+        self.gaps_to_new[day] = served - self.score(f"{workdir}/models", day)[0]
         shutil.rmtree(self.sh.work / workdir)
 
     def live(self, comparisons: int) -> None:
         t = self.table
+        t.days = [marked(records, t.log.user, SOUND + day) for day, records in enumerate(t.days)]
         t.schedule()
         last = len(t.days) - 2
         points = list(np.linspace(t.first, last, comparisons + 1).round()[1:])
@@ -302,8 +362,8 @@ class Life:
             if day < t.first - 1:
                 continue
             self.follow(day)
-            self.check_broken(day)
-            if 0 <= day - t.changes[0] < 2 * LEVEL_DAYS:
+            self.check_served(day)
+            if 0 <= day - t.changes[0] < LEVEL_DAYS + STEADY_DAYS:
                 self.levels[day] = self.score("night/models", day)[1]
             if points and day >= points[0] and (not t.broken or day == last):  # a broken day would spoil the fresh model
                 points.pop(0)
@@ -317,6 +377,10 @@ class Life:
         """Count the days with the new rate that had come when the level was first within 10 %."""
         near = [day for day, error in self.levels.items() if abs(error) <= 0.1]
         return min(near, default=len(self.table.days)) - self.table.changes[0] + 1
+
+    def later_level(self) -> float:
+        """Return the worst error of the level once it has had its days to follow."""
+        return max((abs(error) for day, error in self.levels.items() if day - self.table.changes[0] >= LEVEL_DAYS - 1), default=0)
 
     def cost(self) -> float:
         """What a fresh training would cost on the other days is read from the curve through those that were measured, and through zero."""
@@ -338,7 +402,9 @@ def summary(name: str, lives: list[Life]) -> Result:
         "broken days served": sum(len(one.reached) for one in lives),
         "AUC minus fresh": float(np.mean(gaps)),
         "AUC minus fresh, worst seed": min(gaps),
+        "AUC minus a new follower's": float(np.mean([gap for one in lives for gap in one.gaps_to_new.values()])),
         "days to the new level, worst seed": max(one.days_to_level() for one in lives),
+        "worst level after that, %": 100 * max(one.later_level() for one in lives),
         "CPU time / daily fresh training": float(np.mean([one.cost() for one in lives])),
     }
 
@@ -374,6 +440,7 @@ def main() -> None:
     parser.add_argument("--kills", action="store_true", help="compare with a second follower that is killed every night")
     parser.add_argument("--comparisons", type=int, default=4, help="the number of fresh trainings")
     parser.add_argument("--auc-floor", type=float, default=AUC_FLOOR, help="a few comparisons on small days need room for chance")
+    parser.add_argument("--level-bound", type=float, default=np.inf, help="the worst error in the two weeks after a change, such as 0.15")
     parser.add_argument("--work", type=Path, help="an empty folder that is kept, in which the table is WORK/table")
     parser.add_argument("--url", default="table", help="how fathom names the table, if a server offers WORK as a bucket")
     args = parser.parse_args()
@@ -385,10 +452,12 @@ def main() -> None:
         lived.live(args.comparisons)
     result = summary(args.log, [lived])
     print(json.dumps(result))
-    if result["AUC minus fresh"] < args.auc_floor:
+    if min(result["AUC minus fresh"], result["AUC minus a new follower's"]) < args.auc_floor:
         lived.faults.append("the served models are worse than fresh ones")
     if lived.days_to_level() > LEVEL_DAYS:
         lived.faults.append("the level follows the lasting change too late")
+    if lived.later_level() > args.level_bound:
+        lived.faults.append("the level does not stay with the lasting change")
     if lived.faults:
         raise SystemExit("\n".join(lived.faults))
 
