@@ -2,6 +2,7 @@ package continuous
 
 import (
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync"
@@ -74,21 +75,34 @@ func TestIdleWorkersScoreWhatTheSearchExpects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		team, w := newSlowTeam(t, "a", "b", "c", "avoided")
 		defer team.Close()
-		l, f, d, vain := pointOf("l", 1), pointOf("f", 1), pointOf("d", 1), pointOf("u", 1)
+		l := pointOf("l", 1)
+		f := pointOf("f", 1)
 		secondsFor(t, team, []frontier.Task{l}, f)
 		if len(w.begun[f]) != 1 || w.begun[f][0] == "avoided" {
 			t.Errorf("the expected point has gone to %v", w.begun[f])
 		}
+		synctest.Wait() // both points end at the same instant
 		finer := []frontier.Task{pointOf("f", 2), pointOf("l", 2)}
 		secondsFor(t, team, finer)
 		if w.begun[finer[0]][0] != w.begun[f][0] || w.begun[finer[1]][0] != w.begun[l][0] {
 			t.Errorf("the points of a shape do not stay on its worker: %v", w.begun)
 		}
 		secondsFor(t, team, []frontier.Task{pointOf("l", 3)}, pointOf("bad", 1)) // which fails no search
-		team.Expect([]frontier.Candidate{vain.Candidate, d.Candidate})
 		if err := team.Do([]frontier.Task{pointOf("bad", 2)}, func() {}); err == nil || !strings.Contains(err.Error(), "it is bad") {
 			t.Errorf("a needed task has failed with %v", err)
 		}
+	})
+}
+
+func TestAPointThatWasExpectedInVainIsGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		team, w := newSlowTeam(t, "a", "b", "c", "d")
+		defer team.Close()
+		d := pointOf("d", 1)
+		if err := errors.Join(team.begin(pointOf("u", 1), "a"), team.begin(d, "b")); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
 		if took := secondsFor(t, team, []frontier.Task{d, pointOf("dd", 1), pointOf("ddd", 1), pointOf("dddd", 1)}); took != 1 || len(w.begun[d]) != 1 {
 			t.Errorf("four workers take %d seconds for four points, after one was expected in vain: %v", took, w.begun)
 		}
