@@ -75,6 +75,7 @@ func (t *Table) divisible(keys []shard.Key) bool {
 func (t *Table) claimAll(all *updates, lo, hi int, step optim.Step) {
 	var found [ledRows]uint32
 	t.findAll(found[:hi-lo], all.keys[lo:hi])
+	t.askTerms(found[:hi-lo])
 	absent := make([]int, 0, ledRows)
 	for i, row := range found[:hi-lo] {
 		if row == none {
@@ -89,6 +90,21 @@ func (t *Table) claimAll(all *updates, lo, hi int, step optim.Step) {
 		}
 		step.Count = all.counts[i]
 		all.rows[i] = t.claimAbsent(all.before[i*all.size:][:all.size], all.keys[i], all.g[i*t.width:][:t.width], &step)
+	}
+}
+
+// askTerms prefetches the hashes that the table has kept of some rows.
+func (t *Table) askTerms(rows []uint32) {
+	var at [group]unsafe.Pointer
+	for lo := 0; lo < len(rows); lo += group {
+		n := 0
+		for _, row := range rows[lo:min(lo+group, len(rows))] {
+			if uint64(row) < uint64(len(t.terms)) {
+				at[n] = unsafe.Pointer(&t.terms[row])
+				n++
+			}
+		}
+		prefetch(&at, n, 1)
 	}
 }
 

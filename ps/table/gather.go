@@ -79,15 +79,15 @@ func (t *Table) ask(at *[group]unsafe.Pointer, rows []uint32, lines int) int {
 func (t *Table) findAll(rows []uint32, keys []shard.Key) {
 	t.index.guessAll(rows, keys)
 	var at [group]unsafe.Pointer
-	for lo := 0; lo < len(rows) && t.rows > nearRows; lo += group {
-		n := 0
-		for _, row := range rows[lo:min(lo+group, len(rows))] {
+	for lo := 0; lo < len(rows); lo += group {
+		some := rows[lo:min(lo+group, len(rows))]
+		for i, row := range some {
+			at[i] = nil
 			if row != none {
-				at[n] = unsafe.Pointer(t.key(row))
-				n++
+				at[i] = unsafe.Pointer(t.key(row))
 			}
 		}
-		prefetch(&at, n, 1)
+		prefetch(&at, len(some), 1)
 	}
 	for i, row := range rows {
 		if k := keys[i]; row != none && *t.key(row) != k {
@@ -95,6 +95,3 @@ func (t *Table) findAll(rows []uint32, keys []shard.Key) {
 		}
 	}
 }
-
-// nearRows is up to how many rows the keys of a table are in a cache, so that prefetching them does not pay.
-const nearRows = 1 << 15

@@ -69,17 +69,36 @@ func (l line) setCount(k shard.Key, n uint32) {
 // add counts occurrences of a value as setCount would, unless they make it reach a count. It reports whether they do.
 func (l line) add(k shard.Key, occurrences, enough uint32) bool {
 	at := l.places(k)
-	was := [probes]uint32{l.get(at[0]), l.get(at[1]), l.get(at[2])}
-	n := min(was[0], was[1], was[2]) + occurrences
-	if n >= enough {
+	a, b, c := l.group(at[0]), l.group(at[1]), l.group(at[2])
+	bitA, bitB, bitC := uint64(1)<<(at[0]&63), uint64(1)<<(at[1]&63), uint64(1)<<(at[2]&63)
+	b, c = b[:len(a)], c[:len(a)]
+	var wasA, wasB, wasC uint64
+	for i := len(a) - 1; i >= 0; i-- {
+		wasA = 2*wasA + isSet(a[i], bitA)
+		wasB = 2*wasB + isSet(b[i], bitB)
+		wasC = 2*wasC + isSet(c[i], bitC)
+	}
+	n := min(wasA, wasB, wasC) + uint64(occurrences)
+	if n >= uint64(enough) {
 		return true
 	}
 	n = min(n, 1<<l.Bits-1)
-	for i, counter := range at {
-		l.set(counter, max(was[i], n)) // no processor foresees which ones change
+	// Counters that are high enough are masked out, because no processor foresees a branch on that.
+	bitA &= -((wasA - n) >> 63)
+	bitB &= -((wasB - n) >> 63)
+	bitC &= -((wasC - n) >> 63)
+	for i := range a {
+		ones := -(n & 1)
+		a[i] ^= (a[i] ^ ones) & bitA
+		b[i] ^= (b[i] ^ ones) & bitB
+		c[i] ^= (c[i] ^ ones) & bitC
+		n >>= 1
 	}
 	return false
 }
+
+// isSet returns 1 if a word has a bit, and else 0.
+func isSet(word, bit uint64) uint64 { return -(word & bit) >> 63 }
 
 // tally is add for a line that fades first, for as long as it is crowded.
 func (l line) tally(k shard.Key, occurrences, enough uint32) bool {
@@ -99,12 +118,17 @@ func (l line) empty() bool {
 
 // reaching returns how many counters are at least 2 to the power of bit.
 func (l line) reaching(bit int) (n int) {
-	for first := 0; first < len(l.words); first += l.Bits {
-		var some uint64
-		for _, word := range l.words[first+bit : first+l.Bits] {
-			some |= word
+	for rest := l.words; len(rest) > 0; rest = rest[4*l.Bits:] { // four groups at a time, which any line has
+		a := rest[bit:l.Bits]
+		b, c, d := rest[bit+l.Bits:][:len(a)], rest[bit+2*l.Bits:][:len(a)], rest[bit+3*l.Bits:][:len(a)]
+		var inA, inB, inC, inD uint64
+		for i := range a {
+			inA |= a[i]
+			inB |= b[i]
+			inC |= c[i]
+			inD |= d[i]
 		}
-		n += bits.OnesCount64(some)
+		n += bits.OnesCount64(inA) + bits.OnesCount64(inB) + bits.OnesCount64(inC) + bits.OnesCount64(inD)
 	}
 	return n
 }

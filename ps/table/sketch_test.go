@@ -60,6 +60,19 @@ func TestLineAgreesWithPlainCounters(t *testing.T) {
 				}
 			}
 		}
+		for range rapid.IntRange(0, 400).Draw(t, "values") {
+			k, times := shard.Key(rapid.Uint64Range(0, 200).Draw(t, "key")), rapid.Uint32Range(1, 9).Draw(t, "occurrences")
+			at := l.places(k)
+			n := min(plain[at[0]], plain[at[1]], plain[at[2]]) + times
+			if enough := l.add(k, times, 40); enough != (n >= 40) {
+				t.Fatalf("a count of %d is enough for 40: %v", n, enough)
+			}
+			for _, counter := range at {
+				if n < 40 {
+					plain[counter] = max(plain[counter], min(n, 1<<shape.Bits-1))
+				}
+			}
+		}
 		used := 0
 		for i, n := range plain {
 			if l.get(i) != n {
