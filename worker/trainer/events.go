@@ -44,13 +44,11 @@ func padEmpty(b *dataset.Batch) {
 }
 
 // numberEvents appends the words of the events.
-func (x *index) numberEvents(n *numbering, events *embedding.Events, f *fieldTables) {
+func (x *index) numberEvents(n *indexer, events *embedding.Events, f *fieldTables) {
 	for i, track := range f.tracks {
-		for keys := range slices.Chunk(events.TrackKeys(i), minSlots) {
-			n.reserve(len(keys))
-			for _, k := range keys {
-				x.words = append(x.words, n.of(value{k, int32(track.Field)})<<1)
-			}
+		numbers, offset := n.number(events.TrackKeys(i), track.Field)
+		for _, number := range numbers {
+			x.words = append(x.words, uint32(number+offset)<<1)
 		}
 	}
 }

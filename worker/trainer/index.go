@@ -36,9 +36,14 @@ type index struct {
 
 // indexer is the scratch memory of build, which stays in a near cache because the slots share it.
 type indexer struct {
-	numbering
 	valueSorter
-	// ranks has the number in the index for each of the numbering.
+	// values are numbered field by field, so that the hash table of a field stays in the nearest cache. keys are those of
+	// one field, and places says where each occurs.
+	values []value
+	field  dedup
+	keys   []shard.Key
+	places []int32
+	// ranks has the number in the index for each of the values.
 	ranks []uint32
 	// kept are the values that may have a row, and keptRanks their places once they are sorted.
 	kept      []value
@@ -53,20 +58,18 @@ func (x *index) build(s embedding.Samples, f *fieldTables, known *admitted) {
 	defer indexers.Put(n)
 	fields := len(f.plan.Fields)
 	n.values = n.values[:0]
-	clear(n.slots)
 	x.words = grow(x.words, int(s.Offsets[s.N*fields]))
-	clear(x.words)
+	for field := range fields {
+		n.numberField(x.words, &s, field, fields)
+	}
 	for _, first := range s.Offsets[:s.N*fields] {
-		x.words[first] = 1
+		x.words[first] |= 1
 	}
-	x.starts = append(x.starts[:0], 0)
-	for i := range s.N {
-		lo, hi := s.Offsets[i*fields], s.Offsets[(i+1)*fields]
-		x.starts = append(x.starts, hi)
-		n.reserve(int(hi - lo))
-		n.numberSample(x.words[lo:hi], s.Keys[lo:hi])
+	x.starts = x.starts[:0]
+	for i := range s.N + 1 {
+		x.starts = append(x.starts, s.Offsets[i*fields])
 	}
-	x.numberEvents(&n.numbering, &s.Events, f)
+	x.numberEvents(n, &s.Events, f)
 	for i := range n.values {
 		v := &n.values[i]
 		if v.key == emptyKey && f.plan.HasSequences() {
@@ -113,13 +116,30 @@ func (n *indexer) sorted(f *fieldTables, known *admitted) []value {
 	return kept
 }
 
-// numberSample completes words that have only their marks.
-func (n *numbering) numberSample(words []uint32, keys []shard.Key) {
-	field := int32(-1)
-	for o, k := range keys {
-		field += int32(words[o])
-		words[o] |= n.of(value{k, field}) << 1
+// numberField sets the words of one field of all samples, without their marks.
+func (n *indexer) numberField(words []uint32, s *embedding.Samples, field, fields int) {
+	keys, places := n.keys[:0], n.places[:0]
+	for entry := field; entry < s.N*fields; entry += fields {
+		for o := s.Offsets[entry]; o < s.Offsets[entry+1]; o++ {
+			keys = append(keys, s.Keys[o])
+			places = append(places, o)
+		}
 	}
+	n.keys, n.places = keys, places
+	numbers, offset := n.number(keys, field)
+	for i, o := range places {
+		words[o] = uint32(numbers[i]+offset) << 1
+	}
+}
+
+// number appends the different values among some keys of a field. A key's place among all values is its number plus the offset.
+func (n *indexer) number(keys []shard.Key, field int) (numbers []int32, offset int32) {
+	offset = int32(len(n.values)) - 1
+	n.field.collect(keys)
+	for _, k := range n.field.first[1:] {
+		n.values = append(n.values, value{k, int32(field)})
+	}
+	return n.field.Index, offset
 }
 
 // findRows sets the keys and the occurrences of each table's rows, and the line of each value.

@@ -20,7 +20,7 @@ import (
 // of a long-tailed log. So a worker asks once which keys have a row, and later epochs neither pull nor push the others. The
 // model does not depend on whether it has asked.
 
-// admittedMax bounds the keys that a worker asks for, which take up to 32 bytes each.
+// admittedMax bounds the keys that a worker asks for, which take up to 36 bytes each.
 const admittedMax = 1 << 22
 
 // admitted has the keys with a row, by table. A set is empty if its table does not settle or is too large.
@@ -28,14 +28,33 @@ type admitted struct{ tables []keySet }
 
 // fold returns what a value reads: itself, or the common value of its field if it is known to have no row.
 func (a *admitted) fold(v value, fields *fieldTables) value {
-	if set := &a.tables[fields.of[v.field]]; len(set.slots) > 0 && *set.slot(v.key) != v.key {
+	if set := &a.tables[fields.of[v.field]]; len(set.slots) > 0 && !set.has(v.key) {
 		return fields.commonOf(v)
 	}
 	return v
 }
 
 // keySet is a hash table that is at most half full. 0 marks a free slot.
-type keySet struct{ slots []shard.Key }
+type keySet struct {
+	slots []shard.Key
+	// filter has a byte for each slot, and in it a bit for each key that belongs there. It answers for most absent keys
+	// from an eighth of the memory.
+	filter []uint8
+}
+
+func newKeySet(keys []shard.Key) keySet {
+	size := 2 << bits.Len(uint(len(keys)))
+	s := keySet{make([]shard.Key, size), make([]uint8, size)}
+	for _, k := range keys {
+		*s.slot(k) = k
+		s.filter[slotOf(k)&uint64(size-1)] |= 1 << (k % 8)
+	}
+	return s
+}
+
+func (s *keySet) has(k shard.Key) bool {
+	return s.filter[slotOf(k)&uint64(len(s.filter)-1)]>>(k%8)&1 != 0 && *s.slot(k) == k
+}
 
 func (s *keySet) slot(k shard.Key) *shard.Key {
 	for at := slotOf(k); ; at++ {
@@ -97,10 +116,7 @@ func (t *Trainer) readKeys(ctx context.Context, version uint64, table int, most 
 			return nil
 		})
 	})
-	set.slots = make([]shard.Key, 2<<bits.Len(uint(len(keys))))
-	for _, k := range keys {
-		*set.slot(k) = k
-	}
+	*set = newKeySet(keys)
 	return rows.Load(), err
 }
 
