@@ -56,7 +56,8 @@ func (l *leader) tendFrontier(ctx context.Context) {
 		}
 	case s.cancel == nil:
 		ctx, s.cancel = context.WithCancel(s.run.confined(ctx))
-		j, trained := s.run.job, time.Duration(s.run.position.status.GetTrainSeconds())*time.Second
+		j := cmp.Or(s.run.measured, s.run.job) // that of a final stage would pass for a warm start
+		trained := time.Duration(s.run.position.status.GetTrainSeconds()) * time.Second
 		l.side.Go(func() {
 			team := l.errands.NewTeam(ctx, s.location, trained)
 			var found []byte

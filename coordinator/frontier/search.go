@@ -211,7 +211,7 @@ func (s *search) refine(planned []Point) float64 {
 		if i+1 < refinements {
 			s.expect(s.planned([]float64{math.Sqrt(low * level), math.Sqrt(level * high)}), s.baselines(level))
 		} else {
-			s.expect(s.baselines(level), s.baselines(low))
+			s.expect(s.folded(), s.baselines(level), s.baselines(low))
 		}
 		if s.score(s.at(level))[0].Shortfall <= 1 {
 			low = level

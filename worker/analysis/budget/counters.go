@@ -22,6 +22,8 @@ type counters struct {
 	total      tally
 	// kinds are the different tallies, with the number of rows that have them.
 	kinds []kind
+	// roundings has, by their significant bits, the different rounded tallies and the total, ascending.
+	roundings [bf16Bits + 1][]tally
 }
 
 // tally is the negatives and the positives of a value.
@@ -29,7 +31,9 @@ type tally [2]float32
 
 type kind struct {
 	tally
-	rows float64
+	rows, weight float64
+	// places has its place in each of the roundings.
+	places [bf16Bits + 1]int32
 	// losses is the loss of one row, by the significant bits that it keeps. With none, it is dropped.
 	losses [bf16Bits + 1]float64
 }
@@ -91,13 +95,31 @@ func (c *counters) features(t tally) (all []float32) {
 func (c *counters) prepare() {
 	for i := range c.kinds {
 		k := &c.kinds[i]
+		k.weight = c.classes[k.class()].weight
 		exact := c.features(k.tally)
 		for bits := range k.losses {
 			e := c.features(k.rounded(bits))
 			kernel.Axpy(-1, exact, e)
-			k.losses[bits] = c.classes[k.class()].weight * c.loss(e)
+			k.losses[bits] = k.weight * c.loss(e)
 		}
 	}
+	for bits := range c.roundings {
+		all := []tally{c.total}
+		for i := range c.kinds {
+			all = append(all, c.kinds[i].rounded(bits))
+		}
+		slices.SortFunc(all, tally.compare)
+		c.roundings[bits] = slices.Compact(all)
+		for i := range c.kinds {
+			c.kinds[i].places[bits] = c.place(c.kinds[i].rounded(bits), bits)
+		}
+	}
+}
+
+// place finds a tally among those that are rounded to so many bits.
+func (c *counters) place(t tally, bits int) int32 {
+	at, _ := slices.BinarySearchFunc(c.roundings[bits], t, tally.compare)
+	return int32(at)
 }
 
 // tallyFormBits is what a form takes in the header.
@@ -119,7 +141,10 @@ func (c *counters) plan(price float64) (best *plan) {
 
 // planWith rounds the tallies to so many significant bits, for keys that take about so many bits more than their number needs.
 func (c *counters) planWith(price float64, bits int, fingerprint float64) *plan {
-	p, rows := &plan{}, map[tally]float64{c.total: 1}
+	p := &plan{}
+	rows := make([]float64, len(c.roundings[bits]))
+	total := c.place(c.total, bits)
+	rows[total] = 1
 	// A kind has many rows, so it must fade out, or the size would jump with the price.
 	keptShare := func(k *kind) float64 {
 		return min(1, max(0, float64(4*((k.losses[0]-k.losses[bits])/(price*(fingerprint+keyOverhead+formGuess))))-3.5))
@@ -127,32 +152,51 @@ func (c *counters) planWith(price float64, bits int, fingerprint float64) *plan 
 	var kept keptRows
 	for i := range c.kinds {
 		k := &c.kinds[i]
-		n, weight := float64(k.rows*keptShare(k)), c.classes[k.class()].weight
+		n := float64(k.rows * keptShare(k))
 		if n > 0 {
-			rows[k.rounded(bits)] += n
-			kept.add(n, k.losses[0], weight)
+			rows[k.places[bits]] += n
+			kept.add(n, k.losses[0], k.weight)
 		}
-		kept.missed += float64((k.rows - n) * weight)
+		kept.missed += float64((k.rows - n) * k.weight)
 		p.loss += float64(n*k.losses[bits]) + float64((k.rows-n)*k.losses[0])
 	}
-	formOf, counts := map[tally]int{}, []float64{}
-	for i, t := range slices.SortedFunc(maps.Keys(rows), func(a, b tally) int { return cmp.Or(cmp.Compare(rows[b], rows[a]), a.compare(b)) }) {
-		formOf[t], counts = i, append(counts, rows[t])
-		p.Forms = append(p.Forms, []export.Component{{Low: t[0]}, {Low: t[1]}})
+	used := byRows(rows)
+	counts := make([]float64, len(used))
+	components := make([]export.Component, 0, 2*len(used))
+	for i, place := range used {
+		t := c.roundings[bits][place]
+		counts[i] = rows[place]
+		components = append(components, export.Component{Low: t[0]}, export.Component{Low: t[1]})
 	}
+	p.Forms = slices.Collect(slices.Chunk(components, 2))
 	p.bits = float64(tallyFormBits * len(counts))
 	p.addKeys(price, kept, c.unknown, counts)
 	p.rule = func() rule {
-		r := tallyRule{formOf[c.total], map[tally]tallyCode{}}
+		formOf := make([]int, len(c.roundings[bits]))
+		for form, place := range used {
+			formOf[place] = form
+		}
+		r := tallyRule{formOf[total], map[tally]tallyCode{}}
 		for i := range c.kinds {
 			k := &c.kinds[i]
 			if share := keptShare(k); share > 0 {
-				r.Codes[k.tally] = tallyCode{formOf[k.rounded(bits)], share, k.losses[0]}
+				r.Codes[k.tally] = tallyCode{formOf[k.places[bits]], share, k.losses[0]}
 			}
 		}
 		return r
 	}
 	return p
+}
+
+// byRows returns the places that have rows, those with the most first.
+func byRows(rows []float64) (used []int32) {
+	for place, n := range rows {
+		if n > 0 {
+			used = append(used, int32(place))
+		}
+	}
+	slices.SortFunc(used, func(a, b int32) int { return cmp.Or(cmp.Compare(rows[b], rows[a]), int(a-b)) })
+	return used
 }
 
 // tallyRule has the form of the row with the total, and the code of each tally that is kept.

@@ -26,6 +26,8 @@ type fitting struct {
 	forms   [][]export.Component
 	// chosen is the form of each sampled row.
 	chosen []int
+	// allCosts is the memory of choose.
+	allCosts []float64
 }
 
 const fittingRounds = 3
@@ -87,7 +89,10 @@ func (f *fitting) setFallback() {
 // nearest returns the code of a component that is nearest to x, and its squared error.
 func nearest(c export.Component, x float32) (code uint16, squared float64) {
 	if c.Bits > 0 {
-		code = uint16(min(max((x-c.Low)/c.Step+0.5, 0), float32(int(1)<<c.Bits-1)))
+		// The bits of positive numbers have their order, and compare several times as fast.
+		bits := int32(math.Float32bits((x-c.Low)/c.Step + 0.5))
+		top := int32(math.Float32bits(float32(int(1)<<(c.Bits&31) - 1)))
+		code = uint16(math.Float32frombits(uint32(min(max(bits, 0), top))))
 	}
 	return code, square(float64(x - c.Low - float32(float32(code)*c.Step)))
 }
@@ -181,23 +186,31 @@ func levels(bits int, low, high float64) export.Component {
 	return c
 }
 
-// costs writes what a row costs when it is dropped, and then in each form.
-func (f *fitting) costs(dst []float64, z []float32, weight float64) []float64 {
-	without := weight * f.errorIn(nil, z, nil)
-	dst = append(dst[:0], without)
+// keepingCosts returns what the bits of a row cost in each form.
+func (f *fitting) keepingCosts() (costs []float64) {
 	for _, form := range f.forms {
-		cost := float64(f.price * (f.rowBits + float64(codeBits(form))))
+		costs = append(costs, f.price*(f.rowBits+float64(codeBits(form))))
+	}
+	return costs
+}
+
+// costs appends what a row costs when it is dropped, and then in each form.
+func (f *fitting) costs(dst, keeping []float64, z []float32, weight float64) []float64 {
+	without := weight * f.errorIn(nil, z, nil)
+	dst = append(dst, without)
+	for i, cost := range keeping {
 		if cost < without {
-			cost += float64(weight * f.errorIn(form, z, nil))
+			cost += float64(weight * f.errorIn(f.forms[i], z, nil))
 		}
 		dst = append(dst, cost)
 	}
 	return dst
 }
 
-// cheapest returns the form of the least of costs, and by how much it beats the next.
-func cheapest(costs []float64) (form int, lead float64) {
-	at, second := 0, math.Inf(1)
+// cheapest returns the form of the least of costs, and the next higher cost.
+func cheapest(costs []float64) (form int, second float64) {
+	at := 0
+	second = math.Inf(1)
 	for i := 1; i < len(costs); i++ {
 		if c := costs[i]; c < costs[at] {
 			at, second = i, costs[at]
@@ -205,21 +218,25 @@ func cheapest(costs []float64) (form int, lead float64) {
 			second = c
 		}
 	}
-	return at - 1, second - costs[at]
+	return at - 1, second
 }
 
 // choose gives every sampled row its form. Forms that do not pay for their place in the header are left without rows, one by one.
 func (f *fitting) choose() {
-	costs := make([][]float64, len(f.sample))
+	keeping := f.keepingCosts()
+	size := 1 + len(f.forms)
+	f.allCosts = slices.Grow(f.allCosts[:0], size*len(f.sample))
+	seconds := make([]float64, len(f.sample))
 	for i, s := range f.sample {
-		costs[i] = f.costs(make([]float64, 0, 1+len(f.forms)), f.offsets[i], s.weight)
+		f.allCosts = f.costs(f.allCosts, keeping, f.offsets[i], s.weight)
+		f.chosen[i], seconds[i] = cheapest(f.allCosts[i*size:])
 	}
 	for {
 		gains := make([]float64, len(f.forms))
-		for i, s := range f.sample {
-			form, lead := cheapest(costs[i])
-			if f.chosen[i] = form; form != dropped {
-				gains[form] += float64(s.copies() * (lead - float64(f.price*crowding)))
+		for i, form := range f.chosen {
+			if form != dropped {
+				lead := seconds[i] - f.allCosts[i*size+1+form]
+				gains[form] += float64(f.sample[i].copies() * (lead - float64(f.price*crowding)))
 			}
 		}
 		worst, least := dropped, 0.0
@@ -231,8 +248,16 @@ func (f *fitting) choose() {
 		if worst == dropped {
 			return
 		}
-		for i := range costs {
-			costs[i][1+worst] = math.Inf(1)
+		for i, form := range f.chosen {
+			if form == dropped { // it stays so, as forms only get dearer
+				continue
+			}
+			costs := f.allCosts[i*size:][:size]
+			mattered := costs[1+worst] <= seconds[i]
+			costs[1+worst] = math.Inf(1)
+			if mattered {
+				f.chosen[i], seconds[i] = cheapest(costs)
+			}
 		}
 	}
 }
@@ -289,6 +314,7 @@ func (r vectorRule) encoder(forms [][]export.Component) encoder {
 	f := &fitting{frame: &frame{into: r.Into, scales: r.Scales}, price: r.Price, rowBits: r.RowBits, forms: forms}
 	var z []float32
 	var costs []float64
+	keeping := f.keepingCosts()
 	codes := make([]uint16, len(r.Scales))
 	return func(k shard.Key, row []float32, frequency float32) encoded {
 		weight, known := r.Weights[octave(frequency)]
@@ -297,7 +323,7 @@ func (r vectorRule) encoder(forms [][]export.Component) encoder {
 		}
 		z = f.frame.components(z, row)
 		kernel.Axpy(-1, r.Origin, z)
-		costs = f.costs(costs, z, weight)
+		costs = f.costs(costs[:0], keeping, z, weight)
 		form, _ := cheapest(costs)
 		if form == dropped {
 			return encoded{form: dropped}
