@@ -3,6 +3,7 @@
 import contextlib
 import os
 import signal
+import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -53,7 +54,7 @@ class Shares:
 def shares(share: float, parent: Path | None) -> Iterator[Shares]:
     """The cgroups are made below `parent`, or else below the root of version 2 or of the CPU controller of version 1."""
     parent = parent or (MOUNT if (MOUNT / "cgroup.controllers").exists() else MOUNT / "cpu")
-    made = Shares(parent / f"fathom-measure-{os.getpid()}", share)
+    made = Shares(parent / f"fathom-measure-{threading.get_native_id()}", share)
     advice = "run as root, or name with --cgroup one that you may write to and that passes the cpu controller on"
     try:
         made.folder.mkdir()

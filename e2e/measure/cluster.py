@@ -6,6 +6,7 @@ import os
 import signal
 import sys
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
 from statistics import median
@@ -18,6 +19,7 @@ from cluster_jobs import JOBS, Cluster, fathom
 from cluster_runs import Trial
 
 ROOT = Path(__file__).resolve().parents[2]
+CORES = len(os.sched_getaffinity(0))
 Result = dict[str, Any]
 
 
@@ -53,7 +55,7 @@ def clock_of_search(r: Result) -> dict[str, float]:
 TABLES = {
     "busiest": Table("large", "1,1,1 2,2,1 4,4,3 8,8,3 8,8,1", 0, cluster_runs.steps, cpu_of_step, estimated=True),
     "steps": Table("million", "1,1,1 4,1,1 4,3,3 4,6,3", 0.15, cluster_runs.steps, clock_of_step, estimated=True),
-    "whole": Table("million", "1,1,1 4,3,3", 0.2, cluster_runs.whole, clock_of_job),
+    "whole": Table("million", "1,1,1 4,3,3", 0.25, cluster_runs.whole, clock_of_job),
     "search": Table("small", "1,1,1 4,1,1", 0.4, cluster_runs.search, clock_of_search),
 }
 
@@ -66,7 +68,7 @@ def arguments() -> argparse.Namespace:
     p = argparse.ArgumentParser(description=__doc__)
     p.add_argument("tables", nargs="+", choices=[*TABLES, "fit"], help="e2e/measure/README.md describes them")
     p.add_argument("--fathom", type=Path, default=ROOT / "bin/fathom", help="the binary")
-    p.add_argument("--reference", type=Path, help="another binary, which runs before the first one on every cluster in every round")
+    p.add_argument("--reference", type=Path, help="another binary, which is paired with the first one on every cluster in every round")
     p.add_argument("--reference-alone", action="store_true", help="to save time, run the reference only on the first cluster")
     p.add_argument("--rounds", type=int, default=3, help="the figures are the medians of so many runs")
     p.add_argument("--clusters", type=cluster, nargs="+", metavar="WORKERS,SERVERS,REPLICAS", help="instead of those of the table")
@@ -85,6 +87,10 @@ def arguments() -> argparse.Namespace:
     return args
 
 
+def cores_of(t: Trial) -> float:
+    return t.share * (t.cluster.workers + t.cluster.servers)
+
+
 def trials(args: argparse.Namespace, table: Table) -> list[Trial]:
     job = JOBS[args.job or table.job]
     file = job.prepare(args.fathom.resolve(), args.cache.resolve())
@@ -92,23 +98,26 @@ def trials(args: argparse.Namespace, table: Table) -> list[Trial]:
     clusters = args.clusters or map(cluster, table.clusters.split())
     planned = [Trial(args.fathom.resolve(), job, file, one, share, args.cgroup) for one in clusters]
     for t in planned:
-        if share * (t.cluster.workers + t.cluster.servers) > len(os.sched_getaffinity(0)):
+        if cores_of(t) > CORES:
             raise SystemExit(f"this machine has too few cores to give {share} to each process of {t.cluster}: lower --share")
     return planned
 
 
 def measured(args: argparse.Namespace, table: Table) -> list[Result]:
-    """The clusters and the binaries of a round run in turn, so that a slow spell of the machine hits them alike."""
+    """The clusters of a round run in turn, so that a slow spell of the machine hits them alike.
+
+    Limited processes leave cores idle, so the two binaries run side by side if there is room for all their shares.
+    """
     planned = trials(args, table)
     paired = (planned[:1] if args.reference_alone else planned) if args.reference else []
     references = {t: replace(t, binary=args.reference.resolve()) for t in paired}
-    in_turn = [one for t in planned for one in (references.get(t), t) if one]
     runs: dict[Trial, list[Result]] = {}
-    for _ in range(args.rounds):
-        for t in in_turn:
-            result = table.measure(t)
-            runs.setdefault(t, []).append(result)
-            print(t.binary.name, t.job.name, t.cluster, json.dumps(result), file=sys.stderr, flush=True)
+    for t in planned * args.rounds:
+        pair = [one for one in (references.get(t), t) if one]
+        with ThreadPoolExecutor(len(pair) if 0 < len(pair) * cores_of(t) <= CORES else 1) as pool:
+            for one, result in zip(pair, pool.map(table.measure, pair), strict=True):
+                runs.setdefault(one, []).append(result)
+                print(one.binary.name, one.job.name, one.cluster, json.dumps(result), file=sys.stderr, flush=True)
     if len(hashes := {r.get("hash") for t in planned for r in runs[t]}) > 1:
         raise SystemExit(f"the runs of one job have trained different models: {hashes}")
 
@@ -153,7 +162,7 @@ def store(args: argparse.Namespace, name: str, table: Table) -> None:
     show(name, rows)
     require_idle_cores()
     simd = json.loads(fathom(args.fathom.resolve(), ROOT, "version", "-o", "json"))["cpu"]
-    machine = quality.origin() | {"cores": len(os.sched_getaffinity(0)), "simd": simd}
+    machine = quality.origin() | {"cores": CORES, "simd": simd}
     quality.store(quality.FIGURE_RESULTS, {"table": f"cluster {name}", "rows": rows} | machine, "table")
     for page in quality.GENERATED:
         page.write_text(quality.current(page))
