@@ -58,7 +58,8 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 	}
 	j := r.job
 	rate := r.sampledRate()
-	if s := r.position.smoothing; levels && s != nil {
+	s := r.position.smoothing
+	if levels && s != nil {
 		return func(blocks *eval.Collector, result eval.Result) *proto.Calibration {
 			return s.fit(j, blocks, result, rate)
 		}
@@ -73,7 +74,11 @@ func (r *run) fitter() func(*eval.Collector, eval.Result) *proto.Calibration {
 		if head := j.Head(); !head.Plain {
 			return calibrationOf(head.Calibrated(blocks, result))
 		}
-		slope, offset, ok := blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), rate)
+		mean := rate
+		if s != nil { // its level is set at the end, where a small day would keep the chance of this sample
+			mean = result.MeanScore
+		}
+		slope, offset, ok := blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), mean)
 		if !ok && !levels {
 			return nil
 		}

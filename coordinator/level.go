@@ -14,13 +14,13 @@ import (
 // updates that is exponential smoothing of the errors, which needs no earlier records.
 
 const (
-	// earlierDays is how many days of records the earlier level counts for.
-	earlierDays = 1
+	// dayWeight is how many times as much a day's labels count as the earlier level. It must not be small: the level is set on learned
+	// records, which score a little higher than the next day's, and whatever is kept of that error adds up from night to night.
+	dayWeight = 2
 	// levelLabels is the number of records with the rarer label at which a day's rate is about as uncertain as its level. Such a
-	// day counts half. An update that is not smoothed sets the level exactly from there on, and else keeps that of its output bias.
+	// day moves the offset half of the way. An update that is not smoothed sets the level exactly from there on, and else keeps that
+	// of its output bias.
 	levelLabels = 40
-	// jumpRatio is the factor from which on an error is taken for a change, and followed at once.
-	jumpRatio = 1.5
 )
 
 // smoothing is part of the position of an update that smooths its level. It is replaced as a whole.
@@ -56,25 +56,20 @@ func outputsOf(r eval.Result) []eval.Result {
 // after returns the smoothing with what it keeps of the earlier model's errors.
 func (s smoothing) after(served eval.Result) *smoothing {
 	for _, r := range outputsOf(served) {
-		s.Kept = append(s.Kept, float64(s.keptShare(r)*(r.MeanScore-r.MeanLabel)))
+		s.Kept = append(s.Kept, (r.MeanScore-r.MeanLabel)/(1+float64(dayWeight*s.Days)))
 	}
 	return &s
 }
 
-// keptShare is the weight of the earlier level.
-func (s smoothing) keptShare(r eval.Result) float64 {
-	labels, label, predicted := float64(r.Samples), r.MeanLabel, r.MeanScore
-	if r.Type == "" || r.Type == model.Binary {
-		if label > 0.5 {
-			label = 1 - label
-			predicted = 1 - predicted
-		}
-		labels = float64(labels * label)
+// wanted returns the mean prediction that the learned records of an output are to get. With few labels it stays near the one that
+// training has left, which follows the rate slowly but without a bias.
+func (s smoothing) wanted(output int, learned eval.Result) float64 {
+	labels := float64(learned.Samples)
+	if learned.Type == "" || learned.Type == model.Binary {
+		labels = float64(labels * min(learned.MeanLabel, 1-learned.MeanLabel))
 	}
-	if ratio := predicted / label; labels >= levelLabels && (ratio > jumpRatio || ratio < 1/jumpRatio) {
-		return 0
-	}
-	return earlierDays / (earlierDays + s.Days*labels/(labels+levelLabels))
+	off := learned.MeanLabel + s.Kept[output] - learned.MeanScore
+	return learned.MeanScore + off*labels/(labels+levelLabels)
 }
 
 // fit returns the calibration with which the learned records get the smoothed level. rate is that of sampledRate.
@@ -83,7 +78,8 @@ func (s smoothing) fit(j *job.Job, blocks *eval.Collector, learned eval.Result, 
 	head := j.Head()
 	if head.Plain {
 		offset := 0.0
-		if mean := cmp.Or(rate, learned.MeanLabel) + s.Kept[0]; 0 < mean && mean < 1 {
+		learned.MeanLabel = cmp.Or(rate, learned.MeanLabel)
+		if mean := s.wanted(0, learned); 0 < mean && mean < 1 {
 			_, offset, _ = blocks.PlattAtRate(float64(j.Spec.Calibration.Slope), mean)
 		}
 		c := j.Recalibrated(1, offset)
@@ -91,7 +87,7 @@ func (s smoothing) fit(j *job.Job, blocks *eval.Collector, learned eval.Result, 
 	}
 	var means []float64
 	for k, r := range learned.Parts {
-		means = append(means, r.MeanLabel+s.Kept[k])
+		means = append(means, s.wanted(k, r))
 	}
 	return calibrationOf(head.Levelled(blocks, learned, means))
 }

@@ -15,18 +15,34 @@ func TestOneDayMovesTheLevelOnlyPartly(t *testing.T) {
 		served eval.Result
 		want   float64
 	}{
-		{"a busy day", 1, eval.Result{Samples: 1e6, MeanScore: 0.2, MeanLabel: 0.25}, 0.225},
-		{"a week", 7, eval.Result{Samples: 1e6, MeanScore: 0.2, MeanLabel: 0.25}, 0.2437},
-		{"a halved rate", 1, eval.Result{Samples: 1000, MeanScore: 0.2, MeanLabel: 0.1}, 0.1},
-		{"a halved rate of negatives", 1, eval.Result{Samples: 1000, MeanScore: 0.8, MeanLabel: 0.9}, 0.9},
-		{"three records", 1, eval.Result{Samples: 3, MeanScore: 0.2, MeanLabel: 2.0 / 3}, 0.2111},
+		{"a busy day", 1, eval.Result{Samples: 1e6, MeanScore: 0.2, MeanLabel: 0.26}, 0.24},
+		{"a week", 7, eval.Result{Samples: 1e6, MeanScore: 0.2, MeanLabel: 0.26}, 0.256},
+		{"40 negatives", 1, eval.Result{Samples: 400, MeanScore: 0.84, MeanLabel: 0.9}, 0.86},
+		{"three records", 1, eval.Result{Samples: 3, MeanScore: 0.2, MeanLabel: 2.0 / 3}, 0.2076},
 		{"no positive", 1, eval.Result{Samples: 30, MeanScore: 0.2}, 0.2},
-		{"a regression", 1, eval.Result{Type: model.Regression, Samples: 1e6, MeanScore: 10, MeanLabel: 12}, 11},
+		{"a regression", 1, eval.Result{Type: model.Regression, Samples: 1e6, MeanScore: 10, MeanLabel: 13}, 12},
 		{"a regression around 0", 1, eval.Result{Type: model.Regression, Samples: 1e6}, 0},
 	} {
-		got := c.served.MeanLabel + smoothing{Days: c.days}.after(c.served).Kept[0]
+		got := smoothing{Days: c.days}.after(c.served).wanted(0, c.served) // as if training had changed nothing
 		if !(math.Abs(got-c.want) < 0.001) {
 			t.Errorf("after %s the level is %.4f, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+// A model scores the records that it has learned higher than the next day's. On real ratings with 45 records a day, that error once
+// added up until the level was a third too low.
+func TestTheErrorOfLearnedRecordsDoesNotAddUp(t *testing.T) {
+	const rate, higher = 0.86, 0.04
+	for _, records := range []uint64{45, 1e3, 1e6} {
+		served := eval.Result{Samples: records, MeanScore: rate, MeanLabel: rate}
+		for range 100 {
+			learned := served
+			learned.MeanScore = rate + higher // training makes the level of the next day right
+			served.MeanScore = smoothing{Days: 1}.after(served).wanted(0, learned) - higher
+		}
+		if off := rate - served.MeanScore; off > 1.51*higher {
+			t.Errorf("with %d records a day, the level ends %.3f too low", records, off)
 		}
 	}
 }
