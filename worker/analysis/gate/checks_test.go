@@ -140,6 +140,24 @@ func TestModelChecks(t *testing.T) {
 	}
 }
 
+// On a real log of bookings, 27 held-out records with many copies once held a sound day back for good.
+func TestAFollowerComparesModelsOnlyOnAHoldoutThatIsLargeEnough(t *testing.T) {
+	scores := func(records int, p float32) *scored {
+		return newScored(new(job.Job).Head(), slices.Repeat([]float32{p}, records), slices.Repeat([]float32{1}, records), nil)
+	}
+	for _, c := range []struct {
+		split   string
+		records int
+		fails   bool
+	}{{"valid", 27, false}, {"valid", 270, true}, {"train", 27, true}} {
+		gate := checks{Gate: (&job.Gate{AcceptLasting: new(true)}).Filled(), verdict: &report.Verdict{}}
+		gate.models(scores(c.records, 0.95), scores(c.records, 0.7), c.split, history{})
+		if fails := len(gate.verdict.Failures) > 0; fails != c.fails || fails != (gate.verdict.Models != nil) {
+			t.Errorf("on %d records of the %s split, the verdict is %+v", c.records, c.split, gate.verdict)
+		}
+	}
+}
+
 func TestListsFailOnlyBeyondChance(t *testing.T) {
 	reported := report.LastStep{Events: 500, Recall: 0.5, GuestRecall: 0.3}
 	for found, want := range map[report.LastStep]int{

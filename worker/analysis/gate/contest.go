@@ -55,9 +55,6 @@ func compare(ctx context.Context, update *job.Job, retrained string) (c Contest,
 
 // outcome prefers the AUC to the loss, because the update sets the level of the predictions anew.
 func outcome(was, now *scored) Contest {
-	if n := len(now.Losses); n < leastRecords {
-		return Contest{Close: true, Scores: fmt.Sprintf("%d new records are too few to compare it on", n)}
-	}
 	const scores = "its %s on the new records is %.4f, and that of the current model %.4f"
 	if now.head.Plain && !math.IsNaN(now.AUC) {
 		worse := was.AUC-now.AUC > max(closeAUC, sigmas*was.AUCError(now.Score))

@@ -146,7 +146,7 @@ func (e *examination) compareModels(ctx context.Context) error {
 		if err := e.compareHeldOut(ctx, d, split); err != nil || e.verdict.Models != nil {
 			return err
 		}
-		why = "the current model's fields give other held-out records"
+		why = "the held-out records are too few, or the current model's fields give others"
 	}
 	if err := e.compareOn(ctx, e.trained, asTest(d, d.Train...), "test", "train"); err != nil {
 		return err
@@ -191,6 +191,10 @@ func comparison(was, now *scored, split string) *report.ModelComparison {
 
 // models checks the new model's metrics against the current model's, on the same records.
 func (c checks) models(was, now *scored, split string, h history) {
+	// A few held-out records may mostly be copies of one, such as the bookings of a group, and chance would then hold a sound day back.
+	if c.Accepts() && split != "train" && len(now.Losses) < leastRecords {
+		return
+	}
 	c.verdict.Models = comparison(was, now, split)
 	ranking := func(metric string, was, now, noise float64) {
 		// With too few records of a label the standard error is NaN, and the comparison false.

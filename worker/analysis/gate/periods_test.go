@@ -124,6 +124,15 @@ func TestSmallerDaysOfALastingChangeBecomeTheReferenceForLateLabels(t *testing.T
 	}
 }
 
+func TestARetrainedModelCanWinOnASmallDay(t *testing.T) {
+	labels := slices.Repeat([]float32{0, 1}, 20)
+	guessing := newScored(new(job.Job).Head(), slices.Repeat([]float32{0.5}, 40), labels, nil)
+	knowing := newScored(new(job.Job).Head(), slices.Repeat([]float32{0.2, 0.8}, 20), labels, nil)
+	if !outcome(guessing, knowing).Wins || outcome(knowing, guessing).Wins {
+		t.Errorf("the outcomes are %+v and %+v", outcome(guessing, knowing), outcome(knowing, guessing))
+	}
+}
+
 func TestADayWithoutPositivesDropsNoCorrection(t *testing.T) {
 	scores := func(level float32) *scored {
 		return newScored(new(job.Job).Head(), slices.Repeat([]float32{level}, 1000), make([]float32, 1000), nil)

@@ -25,7 +25,7 @@ const (
 	leastLabels = 1000
 	// It takes leastNumbers numbers to trust their deviation, and leastPairs pairs of equal values to estimate a cardinality.
 	leastNumbers, leastPairs = 10, 100
-	// leastRecords is how many records it takes to replace a model, and to compare the events of a log with earlier ones.
+	// leastRecords is how many records it takes to compare a follower's models on a holdout, and the events of a log with earlier ones.
 	leastRecords = 200
 
 	// shortDay is the least number of seconds that the records of a whole day span.
