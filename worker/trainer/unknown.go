@@ -188,7 +188,11 @@ func (t *Trainer) NewValues(ctx context.Context) ([]dataset.Notice, error) {
 		}
 	}
 	raw, err := t.train.RawSample(ctx, unknownRuns, unknownRun)
-	return append(m.Notices(), t.train.Drift(withClock(t.cfg.Job), raw)...), err
+	drift := t.train.Drift(withClock(t.cfg.Job), raw)
+	if gate := t.cfg.Job.Spec.Gate.Filled(); t.cfg.Job.Gated() && gate.Accepts() && !gate.Skips(job.CheckUnknown) {
+		return drift, err // a follower's gate knows the usual share of new values, so nobody has to be asked about them
+	}
+	return append(m.Notices(), drift...), err
 }
 
 // withClock returns a job's data with its time column marked, which outgrows its bins every day. An update has given up the holdout

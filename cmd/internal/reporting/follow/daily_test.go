@@ -54,15 +54,6 @@ func TestEveryDayHasOneLine(t *testing.T) {
 	}
 }
 
-func TestTheGateAnswersTheQuestionOfSpelling(t *testing.T) {
-	notice := dataset.UnknownNotices("valid", []dataset.UnknownValues{{Field: "user", Split: "valid", Share: 0.9}})[0].String()
-	for _, compared := range []bool{false, true} {
-		if said := (Event{Notices: []string{notice}, compared: compared, joined: true}).String(); (said == "") != compared {
-			t.Errorf("with the gate's comparison %t, it says %q", compared, said)
-		}
-	}
-}
-
 func TestOnlyManyUnknownValuesAreNews(t *testing.T) {
 	for share, want := range map[float64]bool{0.02: true, 0.9: false} {
 		notice := dataset.UnknownNotices("train", []dataset.UnknownValues{{Field: "user", Split: "train", Share: share}})[0]

@@ -65,9 +65,8 @@ type Event struct {
 	// Standing is that of its files, as in unusual or too_few.
 	Standing string `json:"standing,omitempty"`
 	bytes    uint64
-	// workdir is that of Events. compared says that the gate compares the job's files with earlier ones.
-	workdir  string
-	compared bool
+	// workdir is that of Events.
+	workdir string
 	// For people, the event of a file also stands for so many more of its link, whose own events are joined to it.
 	more   uint64
 	joined bool
@@ -77,8 +76,7 @@ type Event struct {
 func (e Event) String() string {
 	var lines []string
 	for _, n := range e.Notices {
-		// The gate knows the usual share of unknown values, so nobody has to be asked about them.
-		if !report.Routine(n) && !(e.compared && strings.Contains(n, "spelled alike?")) {
+		if !report.Routine(n) {
 			lines = append(lines, e.Job+": "+n)
 		}
 	}
@@ -183,9 +181,6 @@ func (s *Events) Describe(e *Event, of *proto.JobStatus) {
 		} else if r != nil {
 			e.Recommender, e.Notices = r, append(e.Notices, r.Warnings()...)
 		}
-	}
-	if j, err := job.FromJSON(of.GetSpec()); err == nil {
-		e.compared = j.Spec.From != nil && j.Gated()
 	}
 	if s.noticing != e.Job {
 		s.noticing, s.noticed = e.Job, 0
