@@ -166,9 +166,7 @@ func readLines(ctx context.Context, d job.Data) (labels, queries, features *colu
 	return labels, newColumn(cmp.Or(d.Group, job.QueryColumn), "", second), features, nil
 }
 
-// NewSparse proposes a job for libsvm or libffm files, whose features have no names.
-func NewSparse(fields []job.Field, o Options) *Draft { return newSparse(fields, o, 0) }
-
+// newSparse proposes a job for libsvm or libffm files, whose features have no names.
 func newSparse(fields []job.Field, o Options, records int64, group ...*column) *Draft {
 	d := &Draft{data: o.Data}
 	for _, f := range fields {
