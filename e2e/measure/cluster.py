@@ -163,7 +163,7 @@ def store(args: argparse.Namespace, name: str, table: Table) -> None:
     require_idle_cores()
     simd = json.loads(fathom(args.fathom.resolve(), ROOT, "version", "-o", "json"))["cpu"]
     machine = quality.origin() | {"cores": CORES, "simd": simd}
-    quality.store(quality.FIGURE_RESULTS, {"table": f"cluster {name}", "rows": rows} | machine, "table")
+    quality.store(quality.FIGURE_RESULTS, {"table": f"cluster {name}", "rows": rows, "rounds": args.rounds} | machine, "table")
     for page in quality.GENERATED:
         page.write_text(quality.current(page))
 

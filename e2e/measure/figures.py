@@ -21,6 +21,7 @@ import loop
 import new_items
 import race
 import ranking
+import replay
 import screen
 import shop
 import updates
@@ -155,5 +156,5 @@ TIMED = (*RACES, processes, onnxruntime, serving, failures, large.large, screen.
 UNTIMED = (budgets, sizes, published, batches, logs.logs, ranking.ranking, updates.updates)
 INPUTS = (containers.containers, new_items.new_items)
 SEARCHES = (shapes, autoint)
-LONG = (life.life, long_tail.ten_million, long_tail.hundred_million)
+LONG = (life.life, replay.nights, long_tail.ten_million, long_tail.hundred_million)
 FIGURES = {measure.__name__: measure for measure in (*UNTIMED, *INPUTS, *SEARCHES, *LONG, loop.news, loop.age, *TIMED)}

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -26,6 +26,7 @@ from suite import ALL, Places
 SMALL = "--label=label --workers=1 --shards=1"
 # The mean of a smaller period is mostly chance, so no model is scored on it. It is still delivered.
 SCORED_FROM = 30
+COMPARISONS = 4
 
 
 @dataclass
@@ -170,7 +171,8 @@ class Replay:
                 self.follow(start)
             if i in scored:
                 self.score(pd.concat(periods[one] for one in starts[: i + 1]), starts[i + 1], periods[starts[i + 1]], i in points)
-        figures = f"level {np.round(self.levels, 2).tolist()}, AUC minus fresh {np.round(self.gaps, 4).tolist()}"
+        levels = f"level {np.round(self.levels, 2).tolist()}, LightGBM's {np.round(self.levels_of_trees, 2).tolist()}"
+        figures = f"{levels}, AUC minus fresh {np.round(self.gaps, 4).tolist()}"
         print(f"{self.log.name}: statuses {self.statuses}, {figures}", file=sys.stderr)
         return {
             "log": self.log.name,
@@ -178,8 +180,13 @@ class Replay:
             "nights with a status other than 0": sum(map(bool, self.statuses)),
             "level off by, %": 100 * root_mean_square(self.levels),
             "LightGBM's level off by, %": 100 * root_mean_square(self.levels_of_trees),
-            "AUC minus fresh": float(np.mean(self.gaps)) if self.gaps else None,
+            "AUC minus fresh": float(np.mean(self.gaps)) if self.gaps else "",
         }
+
+
+def nights(sh: Shell) -> Iterator[Result]:
+    for name, log in LOGS.items():
+        yield Replay(Shell(sh.places, sh.work / name), log).play(COMPARISONS)
 
 
 def main() -> None:
@@ -187,7 +194,7 @@ def main() -> None:
     parser.add_argument("--fathom", type=Path, required=True, help="the binary")
     parser.add_argument("--data", type=Path, action="append", required=True, help="a folder with real data sets")
     parser.add_argument("--logs", nargs="+", choices=LOGS, default=list(LOGS))
-    parser.add_argument("--comparisons", type=int, default=6, help="the number of fresh trainings on each log")
+    parser.add_argument("--comparisons", type=int, default=COMPARISONS, help="the number of fresh trainings on each log")
     parser.add_argument("--work", type=Path, help="an empty folder that is kept, with the output of all nights in LOG/nights.txt")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory() as scratch:

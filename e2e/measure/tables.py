@@ -67,7 +67,8 @@ def figure(stored: Result) -> str:
     texts = [first, *described]
     columns = texts + numbers
     table = _markdown([columns, *([cell(column, row[column]) for column in columns] for row in stored["rows"])], len(texts))
-    return table + "\nMeasured at commit {commit}, on {cores} cores ({processor}, {simd}).\n".format_map(stored)
+    runs = {None: "", 1: " Each row is a single run."}.get(stored.get("rounds"), " Each row is the median of {rounds} runs.")
+    return table + ("\nMeasured at commit {commit}, on {cores} cores ({processor}, {simd})." + runs + "\n").format_map(stored)
 
 
 def _leads(sets: list[DataSet], results: list[Result], peer: str) -> list[float]:
