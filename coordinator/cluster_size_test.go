@@ -65,3 +65,22 @@ func TestAJobKeepsASingleReplicaOnlyIfTheClusterHasNoMoreServers(t *testing.T) {
 		})
 	}
 }
+
+func TestAJobShowsItsStepsBeforeAnyServerHasJoined(t *testing.T) {
+	inBubble(t, func(t *testing.T, c *cluster) {
+		c.coordinator("c0")
+		ctl := c.control("c0")
+		c.worker("worker-0", simWorker{digest: "d"}, "c0")
+		name := submit(t, ctl, unsized(t))
+		early := await(t, ctl, name, func(s *proto.JobStatus) bool { return s.GetSteps() > 0 })
+		c.server("ps-0", nil, "c0")
+		done := await(t, ctl, name, inPhase(proto.Phase_PHASE_DONE))
+		trained, err := job.FromJSON(done.GetSpec())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if trained.Spec.Cluster.PS != 1 || done.GetSteps() != early.GetSteps() {
+			t.Errorf("after showing %d steps, the job has trained %d on %+v", early.GetSteps(), done.GetSteps(), trained.Spec.Cluster)
+		}
+	})
+}

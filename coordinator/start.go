@@ -172,7 +172,9 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 		r.fail(true, "the training split has no rows")
 		return nil
 	}
-	if _, known := l.serversThere(now); r.submitted.Open.Servers && !known {
+	_, known := l.serversThere(now)
+	awaitsServers := r.submitted.Open.Servers && !known
+	if awaitsServers && r.position.status.GetSteps() > 0 {
 		return nil
 	}
 	stage, full := r.job, (*job.Job)(nil)
@@ -187,6 +189,12 @@ func (l *leader) inspected(r *run, now time.Time) *write {
 	if err := steps.Check(); err != nil {
 		r.fail(true, "%v", err)
 		return nil
+	}
+	if awaitsServers { // these do not depend on the cluster, and show that the data are read
+		return l.setPosition(r.entry, now, func(p *position) {
+			p.status.Splits = agreed.GetSplits()
+			p.status.Steps = p.start + uint64(steps.Steps())
+		})
 	}
 	w := l.setPosition(r.entry, now, func(p *position) {
 		l.note(r, p, now)
