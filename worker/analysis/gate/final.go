@@ -29,6 +29,9 @@ func (e *examination) compareHeldOut(ctx context.Context, d job.Data, split stri
 	if err := e.compareOn(ctx, e.trained, d, split, split); err != nil || !e.hasSeen(split) || len(e.verdict.Failures) > failures {
 		return err
 	}
+	if e.verdict.Models == nil { // the split was of no use, so it is of none for the measured model either
+		return nil
+	}
 	e.note("the models are compared before the final stage, in which the new one has trained on the %s split", split)
 	return e.withUnseeing(ctx, split, func(m *model) error { return e.compareOn(ctx, m, d, split, split) })
 }
