@@ -26,7 +26,7 @@ from suite import ALL, Places
 SMALL = "--label=label --workers=1 --shards=1"
 # The mean of a smaller period is mostly chance, so no model is scored on it. It is still delivered.
 SCORED_FROM = 30
-COMPARISONS = 4
+COMPARISONS = 6
 
 
 @dataclass
