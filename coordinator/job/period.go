@@ -74,10 +74,10 @@ var (
 	nameDate   = regexp.MustCompile(`(?:^|[^0-9A-Fa-f])` + yearPattern + `-?(\d\d)-?(\d\d)(?:[^0-9A-Fa-f]|$)`)
 	// partNumber is how Spark, Hive and DuckDB number the files of one export. Shorter numbers, as Arrow and Dask have them, are
 	// also those of people's daily files, so they count only in a partition.
-	partNumber = regexp.MustCompile(`^(?:part-\d{5}|data_\d+|\d{6}_\d+)`)
+	partNumber = regexp.MustCompile(`^(?:part-\d{5}|data(?:_\d+)+|\d{6}_\d+)`)
 	shortPart  = regexp.MustCompile(`^part[-.]\d`)
-	// shardNumber is how BigQuery numbers them, anywhere in the name.
-	shardNumber = regexp.MustCompile(`(^|\D)000000\d{6}(\D|$)`)
+	// shardNumber is how BigQuery, Beam, Ray and Redshift number them, anywhere in the name. People do not pad that far.
+	shardNumber = regexp.MustCompile(`(^|\D)(?:00\d{3,}|\d{4}_part)(?:_\d+)*(\D|$)`)
 	// queryID begins the names of the files that Trino and Athena write. Its date is the query's, not that of the records.
 	queryID  = regexp.MustCompile(`^\d{8}_\d{6}_\d{5}_[a-z0-9]{5}`)
 	urlQuery = regexp.MustCompile(`\?[A-Za-z][A-Za-z0-9_]*=`)

@@ -60,3 +60,19 @@ func TestShardsAndRecordsWithoutADateJoinTheirPeriods(t *testing.T) {
 		t.Errorf("the periods are\n%s, want\n%s", got, want)
 	}
 }
+
+func TestTheShardsOfAnyExportAreOnePeriod(t *testing.T) {
+	for files, want := range map[[2]string]int{
+		{"out-00000-of-00002.csv", "out-00001-of-00002.csv"}:   1,
+		{"x0000_part_00", "x0001_part_01"}:                     1,
+		{"data_0_0_0.csv.gz", "data_0_1_0.csv.gz"}:             1,
+		{"7_000000_000000.parquet", "7_000001_000000.parquet"}: 1,
+		{"7_000000_000000.parquet", "8_000000_000000.parquet"}: 2,
+		{"a/out-00000.csv", "b/out-00001.csv"}:                 2,
+		{"day001.csv", "day002.csv"}:                           2,
+	} {
+		if got := Periods(files[:], func(name string) (string, Span) { return name, Span{} }); len(got) != want {
+			t.Errorf("the periods are %v", got)
+		}
+	}
+}
