@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // troublePatience is how long --once lets a follower try to get past its trouble. The next run goes on from there.
@@ -30,6 +31,8 @@ type caughtUpEvent struct {
 	Newest  string   `json:"newest,omitempty"`
 	Stuck   []string `json:"stuck,omitempty"`
 	Growing []string `json:"growing,omitempty"`
+	// Abandoned names the working folders of jobs that have died while they wrote to the table.
+	Abandoned []string `json:"abandoned,omitempty"`
 	// NewestDay is the time of the newest records that a published model has.
 	NewestDay time.Time `json:"newest_day,omitzero"`
 }
@@ -70,13 +73,21 @@ func (a *app) tellCaughtUp(ctx context.Context, f *proto.Follower, j *job.Job, d
 		return fault.Input(fmt.Errorf("there is no model yet, and no file to train on in %s", strings.Join(j.Spec.Data.Train, ", ")))
 	}
 	stands := a.keepStanding(ctx, f)
+	table, err := dataset.TakeSurvey(ctx, j.Spec.Data)
+	if err != nil {
+		return err
+	}
 	if o == outputJSON {
-		if err := writeLine(a.out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing(), stands.NewestDay}); err != nil {
+		if err := writeLine(a.out, caughtUpEvent{"caught_up", dir, f.GetModels(), f.GetNewest(), up.GetStuck(), up.GetGrowing(), table.Abandoned, stands.NewestDay}); err != nil {
 			return err
 		}
 	} else {
 		for _, file := range up.GetGrowing() {
 			fmt.Fprintf(a.out, "%s: %s is still being written, and is left to the next run\n", f.GetName(), text.Line(file))
+		}
+		for _, folder := range table.Abandoned {
+			fmt.Fprintf(a.out, "%s: the job that wrote %s has died without a commit, so the files beside it count as they are: write them again, and delete that folder\n",
+				f.GetName(), text.Line(folder))
 		}
 		fmt.Fprintln(progress.Prose(a.out), followLine(f)+ageOf(stands.NewestDay, a.now()))
 	}

@@ -32,6 +32,8 @@ type Publisher struct {
 	mu       sync.Mutex
 	observed int64 // when that job was created
 	course   report.Run
+	// abandoned are the working folders of dead writers that have been warned of. mu guards them too.
+	abandoned []string
 }
 
 var _ continuous.Complete = (*Publisher)(nil)

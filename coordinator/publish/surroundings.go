@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,15 +23,32 @@ import (
 )
 
 // Arrivals returns the files that the training split names now.
-func (*Publisher) Arrivals(ctx context.Context, d job.Data) (files []coordinator.FollowedFile, err error) {
-	found, err := dataset.Arrivals(ctx, d)
-	for _, f := range found {
-		files = append(files, coordinator.FollowedFile{Name: f.Name, Size: f.Size, Version: f.Version, Whole: f.Whole, Rewritten: f.Rewritten != ""})
+func (p *Publisher) Arrivals(ctx context.Context, d job.Data) (files []coordinator.FollowedFile, err error) {
+	found, err := dataset.TakeSurvey(ctx, d)
+	for _, f := range found.Files {
+		files = append(files, coordinator.FollowedFile{Name: f.Name, Size: f.Size, Version: f.Version, Whole: f.Whole,
+			Uncommitted: f.Uncommitted, Rewritten: f.Rewritten != ""})
 	}
+	for _, folder := range found.Writing {
+		files = append(files, coordinator.FollowedFile{Name: folder, Uncommitted: true})
+	}
+	p.noteAbandoned(found.Abandoned)
 	if err == nil && len(files) == 0 {
 		err = missing(d)
 	}
 	return files, err
+}
+
+// noteAbandoned warns once of each job that has died while it wrote to the table.
+func (p *Publisher) noteAbandoned(folders []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, folder := range folders {
+		if !slices.Contains(p.abandoned, folder) {
+			slog.Warn("a job has written nothing for a day, and has not committed: its files count as they are", "folder", folder)
+		}
+	}
+	p.abandoned = folders
 }
 
 // missing is an error when a directory of this machine is not there in which files are to arrive.

@@ -14,7 +14,7 @@ import (
 
 // Location is where files lie: in a bucket of an object store, or on this machine.
 type Location struct {
-	Scheme string // s3, gs, azblob or file
+	Scheme string // s3, gs, azblob, file or Catalog
 	Bucket string // empty for file
 	// Path is what follows the bucket, as it is written: stores know no escapes, so
 	// that "#", "%3A" and "?" are parts of names. That of file is a path of this machine.
@@ -32,6 +32,16 @@ var settings = map[string][]string{
 	"gs":     {"anonymous", "grpc", "universe_domain", "zonal"},
 	"azblob": {"cdn", "domain", "localemu", "protocol", "storage_account"},
 	"file":   nil,
+}
+
+// Catalog is the scheme of an Iceberg table in a catalog, which stands in the place of the bucket. Its settings are those of the
+// store that has the table's files.
+const Catalog = "iceberg"
+
+func init() {
+	all := slices.Concat(slices.Collect(maps.Values(settings))...)
+	slices.Sort(all)
+	settings[Catalog] = slices.Compact(all)
 }
 
 // query matches where the settings begin: any other question mark is a character of
@@ -143,9 +153,9 @@ func (l Location) Under(name string) Location {
 }
 
 // WithSettings gives a location without settings those of another one in the same kind
-// of store.
+// of store, or of the catalog that has named it.
 func (l Location) WithSettings(from Location) Location {
-	if l.Scheme == from.Scheme {
+	if l.Scheme == from.Scheme || from.Scheme == Catalog && l.Scheme != "file" {
 		l.settings = cmp.Or(l.settings, from.settings)
 	}
 	return l

@@ -62,6 +62,9 @@ func Open(ctx context.Context, l Location) (*blob.Bucket, error) {
 	if l.Bucket == "" {
 		return nil, fmt.Errorf("%s: is not in an object store", l)
 	}
+	if _, known := settings[l.Scheme]; !known || l.Scheme == Catalog {
+		return nil, fmt.Errorf("%s: fathom keeps and reads files only on disks, and at s3://, gs:// and azblob://", l)
+	}
 	c := clouds[l.Scheme]
 	if c == nil {
 		return nil, fmt.Errorf("open %s: this program was built without %s://: build it without the tags s3only and nocloud, as docs/install.md shows", l, l.Scheme)

@@ -34,7 +34,7 @@ func (s *Store) Read(ctx context.Context, key string) (io.ReadCloser, error) {
 }
 
 // Copy writes the n bytes at an offset of an object to w, as they are stored. The error wraps ErrChanged unless the
-// object is still as it was found.
+// object is still as it was found. Of one without a version, only the size is compared.
 func (s *Store) Copy(ctx context.Context, w io.Writer, o Object, offset, n int64) error {
 	r := &reader{call: s.begin(ctx, "read", o.Key, true), object: o, known: true, offset: offset, left: n}
 	defer r.Close()
@@ -77,8 +77,8 @@ func (r *reader) open() error {
 		}
 		return err
 	}
-	now := s.object(r.object.Key, from.Size(), from)
-	if r.known && (now.Version != r.object.Version || now.Size != r.object.Size) {
+	now := s.object(r.object.Key, from.Size(), from.ModTime(), from)
+	if r.known && (now.Version != r.object.Version && r.object.Version != "" || now.Size != r.object.Size) {
 		from.Close() // read only
 		return r.changed(fmt.Sprintf("it had %d bytes (version %s), now %d (%s); start again", r.object.Size, r.object.Version, now.Size, now.Version))
 	}

@@ -34,14 +34,16 @@ type Object struct {
 	// Folder says that it is no file, but stands for a folder: its key ends with a slash, or it is a directory of
 	// Azure Data Lake Storage.
 	Folder bool
+	// Modified is when it was last written.
+	Modified time.Time
 }
 
-func (s *Store) object(key string, size int64, from source) Object {
+func (s *Store) object(key string, size int64, modified time.Time, from source) Object {
 	d, _ := s.details(from)
 	if d.key != "" {
 		key = d.key
 	}
-	return Object{Key: key, Size: size, Version: d.version, Folder: d.folder || strings.HasSuffix(key, "/")}
+	return Object{Key: key, Size: size, Version: d.version, Folder: d.folder || strings.HasSuffix(key, "/"), Modified: modified}
 }
 
 // do makes a call of one step.
@@ -59,7 +61,7 @@ func (s *Store) Stat(ctx context.Context, key string) (o Object, err error) {
 	err = s.do(ctx, "look for", key, true, func(ctx context.Context) error {
 		attributes, err := s.bucket.Attributes(ctx, key)
 		if err == nil {
-			o = s.object(key, attributes.Size, attributes)
+			o = s.object(key, attributes.Size, attributes.ModTime, attributes)
 		}
 		return err
 	})
@@ -68,14 +70,8 @@ func (s *Store) Stat(ctx context.Context, key string) (o Object, err error) {
 
 // Modified returns when the object of a key was last written.
 func (s *Store) Modified(ctx context.Context, key string) (at time.Time, err error) {
-	err = s.do(ctx, "look for", key, true, func(ctx context.Context) error {
-		attributes, err := s.bucket.Attributes(ctx, key)
-		if err == nil {
-			at = attributes.ModTime
-		}
-		return err
-	})
-	return at, s.orAbsent(ctx, key, err)
+	o, err := s.Stat(ctx, key)
+	return o.Modified, err
 }
 
 // orAbsent corrects the error of a refused call if the object is not there at all. S3 answers 403 for a missing key to
@@ -117,7 +113,7 @@ func (s *Store) list(ctx context.Context, prefix string, pageSize int) iter.Seq2
 				return
 			}
 			for _, o := range page {
-				if !yield(s.object(o.Key, o.Size, o), nil) {
+				if !yield(s.object(o.Key, o.Size, o.ModTime, o), nil) {
 					return
 				}
 			}

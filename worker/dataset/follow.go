@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
@@ -21,10 +22,22 @@ type Arrived struct {
 	Version string
 	// Whole says that it cannot be there in part: the objects of most stores appear at once.
 	Whole bool
-	// Rewritten names the Delta Lake table of the file if files have been removed from it. The file may then hold rows
+	// Rewritten names the table of the file if files have been removed from it. The file may then hold rows
 	// that were in an earlier one.
 	Rewritten string
+	// Uncommitted says that the job that writes to its folder has not ended.
+	Uncommitted bool
 }
+
+// Survey is the state of a table that others write to.
+type Survey struct {
+	Files []Arrived
+	// Writing names the working folders of the jobs that have not committed yet, and Abandoned those of the jobs that have died.
+	Writing, Abandoned []string
+}
+
+// writerPatience is how long a job may leave its working folder unchanged before it counts as dead.
+const writerPatience = 24 * time.Hour
 
 // unfinished end the names that programs give to files until they are whole.
 var unfinished = []string{".tmp", ".part", ".partial"}
@@ -32,6 +45,12 @@ var unfinished = []string{".tmp", ".part", ".partial"}
 // Arrivals returns the files that the training split names now, in their order. Other than for a job
 // that begins, there may be none. Left out are those that other splits name, and unfinished ones.
 func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
+	s, err := TakeSurvey(ctx, d)
+	return s.Files, err
+}
+
+// TakeSurvey is Arrivals, and also tells who is writing there.
+func TakeSurvey(ctx context.Context, d job.Data) (s Survey, err error) {
 	in := source.NewFiles(slog.Default())
 	defer in.Close() // read only
 	taken := map[string]bool{}
@@ -39,13 +58,13 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 	if d.Events != nil {
 		others = append(others, d.Events.Forget...)
 	}
-	var all []Arrived
+	now := time.Now()
+	lives := func(w *place.Writer) bool { return w != nil && now.Sub(w.Changed) < writerPatience }
+	met := map[*place.Writer]bool{}
 	for i, p := range slices.Concat(others, d.Train) {
 		found, err := in.Find(ctx, d.Root, p, d.Rules < job.RulesNormal)
-		if errors.As(err, new(place.None)) {
-			continue
-		} else if err != nil {
-			return nil, err
+		if err != nil && !errors.As(err, new(place.None)) {
+			return Survey{}, err
 		}
 		for _, f := range found {
 			taken[f.Name] = taken[f.Name] || i < len(others)
@@ -53,17 +72,27 @@ func Arrivals(ctx context.Context, d job.Data) ([]Arrived, error) {
 				continue
 			}
 			taken[f.Name] = true
-			a := Arrived{Name: f.NameIn(d.Root, p), Size: f.Size, Version: f.Version, Whole: f.AppearsWhole()}
+			a := Arrived{Name: f.NameIn(d.Root, p), Size: f.Size, Version: f.Version, Whole: f.AppearsWhole(), Uncommitted: lives(f.Writer)}
 			if vector, ok := f.Vector(); ok { // deleting rows leaves the file as it is
 				a.Version += fmt.Sprintf(" without %d rows", vector.Cardinality)
 			}
-			if f.Table != nil && len(f.Table.Removed) > 0 {
+			if f.Table != nil && f.Table.Rewritten {
 				a.Rewritten = f.Table.Name
 			}
-			all = append(all, a)
+			s.Files = append(s.Files, a)
+		}
+		for _, w := range in.Writers() {
+			switch name := w.Folder.NameIn(d.Root, p); {
+			case met[w] || i < len(others):
+			case lives(w):
+				s.Writing = append(s.Writing, name)
+			default:
+				s.Abandoned = append(s.Abandoned, name)
+			}
+			met[w] = met[w] || i >= len(others)
 		}
 	}
-	return all, nil
+	return s, nil
 }
 
 // WithListing is what 0.6 had in place of a Snapshot, and serves the jobs that it has interrupted. listed returns checksums of the names of the files

@@ -151,7 +151,7 @@ func (p *Pass) identify(ctx context.Context, build string) error {
 		}
 	}
 	p.shape = fmt.Sprintf("%x", shape.Sum128().Bytes())
-	fmt.Fprintf(key, "%s %q %q\n", p.shape, build, p.set.files.Left())
+	fmt.Fprintf(key, "%s %q %q %q\n", p.shape, build, p.set.files.Left(), p.set.files.Doubts())
 	if versioned {
 		p.key = fmt.Sprintf("%x", key.Sum128().Bytes())
 	}

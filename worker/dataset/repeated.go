@@ -70,17 +70,20 @@ func (s *Set) noteRepeatedIn(earlier, later string, sources map[string][]source.
 	s.repeated = append(s.repeated, first)
 }
 
-// leftOut says which files a glob or a folder passed over though they may be data.
-func (s *Set) leftOut() []Notice {
+// leftOut says which files a glob or a folder passed over though they may be data, and which may not be those of their table.
+func (s *Set) leftOut() (notices []Notice) {
+	if doubts := s.files.Doubts(); len(doubts) > 0 {
+		notices = append(notices, Notice{File: doubts[0].File, Text: doubts[0].Msg})
+	}
 	left := s.files.Left()
 	if len(left) == 0 {
-		return nil
+		return notices
 	}
-	n := Notice{File: left[0], Text: "this file is left out, since Spark and others hide what begins with _: name it if it belongs to the data"}
+	n := Notice{File: left[0], Text: "this is left out, since Spark and others hide what begins with _: name it if it belongs to the data"}
 	if len(left) > 1 {
 		n.Text += fmt.Sprintf(" (and so are %d more)", len(left)-1)
 	}
-	return []Notice{n}
+	return append(notices, n)
 }
 
 // contentsOf returns what was decoded from each file of a split, as the sums of its units.

@@ -19,6 +19,8 @@ type File struct {
 	Version string `json:"version,omitempty"`
 	// Whole: it cannot be there in part.
 	Whole bool `json:"-"`
+	// Uncommitted: the job that writes to its folder has not ended. That job's working folder is such a file too.
+	Uncommitted bool `json:"-"`
 	// Late: files that come after it in their order had been taken already.
 	Late bool `json:"late,omitempty"`
 	// HeldBack is why the publishing gate keeps it aside.

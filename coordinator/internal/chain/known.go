@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 )
@@ -91,6 +92,25 @@ func (k *known) has(f File) bool {
 
 func (k *known) hasAll(files []File) bool {
 	return !slices.ContainsFunc(files, func(f File) bool { return !k.has(f) })
+}
+
+// workingFolder is the last name of that of a job that writes to the table.
+const workingFolder = "_temporary"
+
+// Rewriting reports whether learned files are gone from a folder that a job is writing to. Its output may replace them, so they do
+// not count as deleted, and no retraining begins without them.
+func (p *Plan) Rewriting() bool {
+	for _, writer := range p.Present {
+		folder, name := path.Split(bare(writer.Name))
+		rewritten := func(g gonePeriod) bool {
+			expired := g.span.Dated() && p.known.oldest >= g.span.Oldest
+			return !expired && strings.HasPrefix(g.files[0].Name, folder)
+		}
+		if name == workingFolder && slices.ContainsFunc(p.known.gone, rewritten) {
+			return true
+		}
+	}
+	return false
 }
 
 // mayBeIn reports whether a file may have records of the period.

@@ -288,7 +288,7 @@ func Called(files []File) string {
 // when the next period arrives.
 func (p *Plan) Deleted() []Link {
 	c, t := p.chain, p.known
-	if t.oldest == 0 || c.Active() != nil || p.With(Update) == nil {
+	if t.oldest == 0 || c.Active() != nil || p.With(Update) == nil || p.Rewriting() {
 		return nil
 	}
 	deleted := slices.DeleteFunc(slices.Clone(t.learned), func(k place) bool {

@@ -29,7 +29,7 @@ func (s *Settling) Still(found []File, now time.Time) (still []File) {
 			was = standing{f, written}
 		}
 		since[f.Name] = was
-		if f.Whole || unchanged && now.Sub(was.at) >= s.Time {
+		if !f.Uncommitted && (f.Whole || unchanged && now.Sub(was.at) >= s.Time) {
 			still = append(still, f)
 		}
 	}

@@ -131,3 +131,14 @@ func TestRecordsFromBeforeAMaturedChangeAreLeftToTheRetraining(t *testing.T) {
 		}
 	}
 }
+
+func TestADayThatIsBeingWrittenAgainIsNotDeleted(t *testing.T) {
+	settled := slices.Concat(days(1, 1), days(3, 4))
+	for writer, waits := range map[string]bool{"d=2/_temporary": true, "_temporary": true, "d=5/_temporary": false} {
+		present := append(slices.Clone(settled), File{Name: writer, Uncommitted: true})
+		p := learnedDays(1, 3).Decide(Table{Settled: settled, Present: present, Periods: true})
+		if p.Rewriting() != waits || (p.Deleted() == nil) != waits || len(p.With(Update)) != 1 {
+			t.Errorf("with %s: rewriting %v, deleted %v, update %v", writer, p.Rewriting(), p.Deleted(), p.With(Update))
+		}
+	}
+}

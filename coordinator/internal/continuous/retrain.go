@@ -55,6 +55,12 @@ func (m *Manager) retrain(ctx context.Context, f *follower) (wait bool, err erro
 	if since := f.arrivals.growingSince; f.comparison.doneAt != version+1 || !since.IsZero() && time.Since(since) < growingPatience/2 {
 		return true, nil
 	}
+	m.mu.Lock()
+	rewriting := f.plan().Rewriting()
+	m.mu.Unlock()
+	if rewriting { // that may take hours, so new files go ahead
+		return false, nil
+	}
 	window := f.updates(head).ExpireSeconds()
 	recent := all.Recent(f.arrivals.all, window)
 	fresh := *cmp.Or(head.Fresh, &chain.Fresh{Job: f.freshName(head), Corrects: all.Revised(window)})

@@ -108,8 +108,9 @@ var layers = map[string][]string{
 	"worker/dataset/internal/arrowipc":    {"worker/dataset/internal/columnstest"},
 	"worker/dataset/internal/columnstest": {}, // columns of all types, for their tests
 	// place finds and opens files of data, wherever they lie.
-	"worker/dataset/internal/place": {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/delta"},
-	"worker/dataset/internal/delta": {"worker/dataset/internal/parquet"},
+	"worker/dataset/internal/place":   {"worker/internal/parallel", "ps/bucket", "worker/dataset/internal/delta", "worker/dataset/internal/iceberg"},
+	"worker/dataset/internal/iceberg": {"worker/internal/parallel", "worker/dataset/internal/delta", "worker/dataset/internal/parquet"},
+	"worker/dataset/internal/delta":   {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
 	"worker/dataset/internal/tokens":    {"compute/kernel"},
 	"worker/dataset":                    {"ps/bucket", "worker/dataset/internal/tokens", "worker/internal/parallel", "worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
@@ -282,11 +283,12 @@ var layers = map[string][]string{
 // owners lists the packages that may import a third-party module; a module
 // that is not listed belongs to nobody and must not be imported.
 var owners = map[string][]string{
-	"github.com/apache/arrow/go/v17": {"worker/analysis/budget", "cmd/internal/inference/predict", "e2e/invariants", "e2e/scale", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/source", "worker/dataset/internal/synthetic", "worker/dataset", "worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc", "worker/dataset/internal/columnstest", "worker/dataset/internal/delta", "ps/export",
+	"github.com/apache/arrow/go/v17": {"worker/analysis/budget", "cmd/internal/inference/predict", "e2e/invariants", "e2e/scale", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/source", "worker/dataset/internal/synthetic", "worker/dataset", "worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc", "worker/dataset/internal/columnstest", "worker/dataset/internal/delta", "worker/dataset/internal/iceberg", "ps/export",
 		"cmd/internal/inference/serve"}, // it logs lists, and its tests read the request log with a reader that is not ours
 	"github.com/parquet-go/parquet-go":       {"worker/dataset/internal/parquet"}, // thrift
 	"github.com/klauspost/compress":          {"worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc", "worker/dataset/internal/place"},
-	"github.com/RoaringBitmap/roaring/v2":    {"worker/dataset", "worker/dataset/internal/delta", "worker/dataset/internal/place", "worker/dataset/internal/source"},
+	"github.com/RoaringBitmap/roaring/v2":    {"worker/dataset", "worker/dataset/internal/delta", "worker/dataset/internal/iceberg", "worker/dataset/internal/place", "worker/dataset/internal/source"},
+	"github.com/apache/iceberg-go":           {"worker/dataset/internal/iceberg"},
 	"github.com/andybalholm/brotli":          {"worker/dataset/internal/parquet"},
 	"github.com/pierrec/lz4/v4":              {"worker/dataset/internal/parquet", "worker/dataset/internal/arrowipc"},
 	"github.com/hashicorp/raft":              {"ps/replica", "e2e/sim"},
@@ -615,8 +617,8 @@ func TestOnlyMainExits(t *testing.T) {
 				if p.name() == "e2e/process" && use.name == "os.Setenv" {
 					continue // the mark that a test's processes inherit
 				}
-				if p.name() == "ps/bucket" && use.name == "os.Getenv" {
-					continue // the clouds' own variables
+				if (p.name() == "ps/bucket" || p.name() == "worker/dataset/internal/iceberg") && use.name == "os.Getenv" {
+					continue // the addresses and credentials of clouds and catalogs, which no job may carry
 				}
 				t.Errorf("%s: %s belongs to cmd/", use.at, use.name)
 			}

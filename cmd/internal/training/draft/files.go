@@ -122,7 +122,8 @@ func (d *Draft) Name() string {
 	if abs, err := filepath.Abs(file); err == nil && !bucket.IsURL(file) {
 		file = abs
 	}
-	parts := strings.Split(pathOf(file), "/")
+	table, _, _ := strings.Cut(pathOf(file), "/metadata/") // of Iceberg
+	parts := strings.Split(table, "/")
 	for i := len(parts) - 1; i >= max(0, len(parts)-3); i-- {
 		stem, _, _ := strings.Cut(parts[i], ".")
 		if name := jobName(stem); name != "" {

@@ -2,6 +2,7 @@ package shortjob
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/fathom-train/fathom/proto/fault"
 	"github.com/fathom-train/fathom/proto/text"
@@ -28,7 +30,8 @@ func NamesData(path string) bool {
 	}
 	info, err := os.Stat(path)
 	if err != nil {
-		return bucket.IsURL(path) || strings.ContainsAny(path, "*?[")
+		// Below the metadata file of an Iceberg table are its partitions.
+		return errors.Is(err, syscall.ENOTDIR) || bucket.IsURL(path) || strings.ContainsAny(path, "*?[")
 	}
 	if !info.Mode().IsRegular() {
 		return info.IsDir()

@@ -121,6 +121,8 @@ def catch_up(
             warn(f"{event['file']} {event['why']}")
         for file in event.get("growing", []):
             warn(f"{file} is still being written, and is left to the next call")
+        for folder in event.get("abandoned", []):
+            warn(f"the job that wrote {folder} has died without a commit: write the files beside it again, and delete it")
     last = events[-1] if events else {}
     if "newest" not in last:
         raise InputError("the follower has no model yet: call catch_up again when a new file is complete")

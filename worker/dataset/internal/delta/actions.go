@@ -139,5 +139,6 @@ func (s *state) finish() (*Table, error) {
 			return nil, unsupported("data files outside its folder (a shallow clone)")
 		}
 	}
+	s.Rewritten = len(s.Removed) > 0
 	return &s.Table, s.readSchema(s.metadata)
 }

@@ -102,7 +102,7 @@ func (r row) action() (a action) {
 	return a
 }
 
-func (r row) text(column string) string { return textAt(r.columns[column], r.at) }
+func (r row) text(column string) string { return TextAt(r.columns[column], r.at) }
 
 func (r row) number(column string) int64 {
 	n, _ := strconv.ParseInt(r.text(column), 10, 64) // 0 for null
@@ -120,7 +120,7 @@ func (r row) list(column string, part int) (texts []string) {
 		elements = pairs.Field(part)
 	}
 	for lo, hi := l.ValueOffsets(r.at); lo < hi; lo++ {
-		texts = append(texts, textAt(elements, int(lo)))
+		texts = append(texts, TextAt(elements, int(lo)))
 	}
 	return texts
 }
@@ -133,14 +133,14 @@ func (r row) pairs(column string) map[string]string {
 	return pairs
 }
 
-// textAt returns a copy of a value as text, which is empty for null and for a column that is not there.
-func textAt(a arrow.Array, i int) string {
+// TextAt returns a copy of a value as text, which is empty for null and for a column that is not there.
+func TextAt(a arrow.Array, i int) string {
 	if a == nil || a.IsNull(i) {
 		return ""
 	}
 	switch a := a.(type) {
 	case *array.Dictionary:
-		return textAt(a.Dictionary(), a.GetValueIndex(i))
+		return TextAt(a.Dictionary(), a.GetValueIndex(i))
 	case *array.Binary:
 		return string(a.Value(i))
 	}

@@ -22,13 +22,15 @@ import (
 // LogFolder is the folder of a table that holds its log.
 const LogFolder = "_delta_log"
 
-// Table is the newest version of a table.
+// Table is the newest version of a table. Package iceberg fills it too.
 type Table struct {
 	Version int64
 	// Files are the data files, by their slashed paths below the table's folder.
 	Files map[string]File
 	// Removed are the paths of former data files, as far as the log still remembers them.
 	Removed map[string]bool
+	// Rewritten says that files may have left the table, so that others may hold their rows.
+	Rewritten bool
 	// Columns are the names of all columns, and the paths of the fields of structs. A file that was written before a
 	// column was added does not have it.
 	Columns []string
@@ -36,13 +38,14 @@ type Table struct {
 	PartitionColumns []string
 	// Types has those of the top-level columns that are not nested.
 	Types map[string]arrow.DataType
-	// Mapping is nil unless the files have other names for the columns.
+	// Mapping has the columns that the files may show. Renames says that they have other names there, as their folders have.
 	Mapping []parquet.Mapped
+	Renames bool
 }
 
 // File is a data file of a table.
 type File struct {
-	// Written is when it was, in milliseconds since 1970.
+	// Written orders the files by age.
 	Written int64
 	// Partition has the values of the partition columns by their stored names; the empty text is null.
 	Partition map[string]string

@@ -22,9 +22,8 @@ func (t *Table) readSchema(m *metadata) error {
 		return fmt.Errorf("its log is damaged: the schema: %w", err)
 	}
 	t.PartitionColumns, t.Types = m.PartitionColumns, map[string]arrow.DataType{}
-	if fields := t.addFields("", schema, mode == "id"); mode != "none" {
-		t.Mapping = fields
-	}
+	t.Renames = mode != "none"
+	t.Mapping = t.addFields("", schema, mode == "id")
 	return nil
 }
 
@@ -40,11 +39,14 @@ func (t *Table) addFields(prefix string, typ any, byID bool) (all []parquet.Mapp
 		name, _ := field["name"].(string)
 		about, _ := field["metadata"].(map[string]any)
 		stored, _ := about["delta.columnMapping.physicalName"].(string)
+		if stored == "" || !t.Renames {
+			stored = name
+		}
 		t.Columns = append(t.Columns, prefix+name)
 		if plain, ok := field["type"].(string); ok && prefix == "" {
 			t.Types[name] = arrowType(plain)
 		}
-		m := parquet.Mapped{Name: name, Stored: cmp.Or(stored, name), Fields: t.addFields(prefix+name+".", field["type"], byID)}
+		m := parquet.Mapped{Name: name, Stored: []string{stored}, Fields: t.addFields(prefix+name+".", field["type"], byID)}
 		if id, _ := about["delta.columnMapping.id"].(float64); byID {
 			m.ID = int32(id)
 		}
@@ -56,8 +58,8 @@ func (t *Table) addFields(prefix string, typ any, byID bool) (all []parquet.Mapp
 // StoredName returns the name that a top-level column has in partition values and folders.
 func (t *Table) StoredName(column string) string {
 	for _, m := range t.Mapping {
-		if strings.EqualFold(m.Name, column) {
-			return m.Stored
+		if t.Renames && strings.EqualFold(m.Name, column) {
+			return m.Stored[0]
 		}
 	}
 	return column

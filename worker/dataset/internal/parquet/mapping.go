@@ -1,11 +1,15 @@
 package parquet
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Mapped is a column of a table that can rename and drop columns without rewriting its files.
 type Mapped struct {
-	// Name is the one in the table, and Stored the one in the files.
-	Name, Stored string
+	// Name is the one in the table. Stored are those that it may have in files, in any letter case.
+	Name   string
+	Stored []string
 	// ID is the field id. It decides instead of Stored, unless it is 0 here or in the file.
 	ID int32
 	// Fields are those of a struct, or of the structs in a list.
@@ -22,7 +26,7 @@ func rename(nodes []*node, mapping []Mapped) []*node {
 			if m.ID != 0 && n.FieldID != 0 {
 				return m.ID == n.FieldID
 			}
-			return m.Stored == n.Name
+			return slices.ContainsFunc(m.Stored, func(stored string) bool { return strings.EqualFold(stored, n.Name) })
 		})
 		if i >= 0 {
 			if _, element := n.elements(); element.isStruct() {

@@ -2,7 +2,6 @@ package place
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 )
@@ -30,6 +29,8 @@ type Side struct {
 	// Name is where it was looked for. Version and Plain are empty if it is not there.
 	Name, Version string
 	Plain         *Content
+	// Of tells the data file from the others of its split, and is the same wherever they are copied to.
+	Of string
 	// Needed says that the data are trained on.
 	Needed bool
 }
@@ -39,21 +40,12 @@ func (f *Files) Beside(ctx context.Context, of File, suffix string) (side Side, 
 	at := of.at
 	at.Path += suffix
 	side.Name = at.Name()
-	var found []match
-	if of.Remote() {
-		found, err = f.findObjects(ctx, at)
-	} else {
-		found, err = findLocal(of.fence, at)
-	}
-	if errors.Is(err, ErrPattern) { // it is not there, so its name was taken for a pattern
-		return side, nil
-	}
-	if err != nil || len(found) != 1 || found[0].at.Path != at.Path {
+	file, err := f.stat(of.fence.Around(ctx), at)
+	if err != nil || file == nil {
 		return side, err
 	}
-	file := found[0].File
-	file.Name, file.fence, file.Named = side.Name, of.fence, true
-	contents, err := f.Prepare(ctx, []File{file}, Text{})
+	file.Name, file.Named = side.Name, true
+	contents, err := f.Prepare(ctx, []File{*file}, Text{})
 	if err != nil {
 		return side, err
 	}

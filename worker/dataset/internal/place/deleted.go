@@ -3,7 +3,6 @@ package place
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -29,25 +28,23 @@ func (f *Files) deleted(ctx context.Context, file *File) (*roaring.Bitmap, error
 	if !ok {
 		return nil, nil
 	}
+	ctx = file.fence.Around(ctx)
+	if table := file.Table; table.iceberg != nil {
+		rows, err := table.iceberg.Deleted(file.inTable, f.icebergReader(ctx, table))
+		if err != nil {
+			return nil, blame(err, file.Name, "its deleted rows cannot be read: %v; copy all of the Iceberg table, or export it to Parquet")
+		}
+		return rows, nil
+	}
 	rows, err := v.Rows(func(name string, use func(io.ReaderAt, int64) error) error {
-		p, ok := file.vectorPath(name)
-		if !ok {
+		at, ok := file.at, false
+		if at.Path, ok = file.vectorPath(name); !ok {
 			return fmt.Errorf("%q is in another store than the table", name)
 		}
-		found, err := f.list(file.fence.Around(ctx), file.at, p, true)
-		if err != nil {
-			return storageError{err}
-		}
-		if len(found) == 0 {
-			return fmt.Errorf("%q is missing", name)
-		}
-		return f.readRaw(ctx, &found[0].File, use)
+		return f.readAt(ctx, at, use)
 	})
-	if stored := (storageError{}); errors.As(err, &stored) {
-		return nil, faultOf(stored.error)
-	}
 	if err != nil {
-		return nil, &Fault{file.Name, fmt.Sprintf("its deletion vector cannot be read: %v; copy all of the Delta Lake table, or export it to Parquet", err)}
+		return nil, blame(err, file.Name, "its deletion vector cannot be read: %v; copy all of the Delta Lake table, or export it to Parquet")
 	}
 	return rows, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"sync"
@@ -36,16 +37,21 @@ type Files struct {
 	direct bool
 	// tables has a *Table, or a nil one, for each folder in which a log was looked for.
 	tables sync.Map
+	// listings has the folders of marks that have been listed.
+	listings sync.Map
 
 	// mu guards what follows.
 	mu      sync.Mutex
 	folders []*folder
-	left    []string // see Left
+	left    map[string]bool
+	doubts  map[Fault]bool
+	// writers has nil for a folder that is not there.
+	writers map[string]*Writer
 }
 
 // New returns an empty set.
 func New(cache *Cache, log *slog.Logger) *Files {
-	f := &Files{cache: cache, log: log}
+	f := &Files{cache: cache, log: log, left: map[string]bool{}, doubts: map[Fault]bool{}, writers: map[string]*Writer{}}
 	f.life, f.stop = context.WithCancel(context.Background())
 	return f
 }
@@ -112,6 +118,9 @@ func (f *Files) prepare(ctx context.Context, file *File, text Text) (*Content, e
 	content, err := f.plain(ctx, file, text)
 	if content == nil && err == nil {
 		content, err = f.derive(ctx, file, text)
+	}
+	if file.immutable && errors.Is(err, fs.ErrNotExist) { // nothing has looked for it so far
+		return nil, &Fault{file.Table.Name, fmt.Sprintf("is an Iceberg table whose data file %q is missing: copy all of the table, or name a snapshot that has not expired", file.at.Name())}
 	}
 	if err == nil {
 		content.Deleted, err = f.deleted(ctx, file)
@@ -190,7 +199,7 @@ func openLocal(file *File) (Input, error) {
 		return nil, fmt.Errorf("read data: %w", err)
 	}
 	info, err := in.Stat()
-	if err == nil && (info.Size() != file.Size || versionOf(info) != file.Version) {
+	if err == nil && (info.Size() != file.Size || versionOf(info) != file.Version && !file.immutable) {
 		err = fmt.Errorf("%s: %w: it had %d bytes, now %d; start again", file.Name, ErrChanged, file.Size, info.Size())
 	}
 	if err != nil {

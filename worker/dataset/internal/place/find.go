@@ -1,16 +1,18 @@
 package place
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/url"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/fathom-train/fathom/ps/bucket"
 )
@@ -32,17 +34,29 @@ type File struct {
 	Folder string
 	// Named says that the file itself was named, without a glob.
 	Named bool
-	// Table is the Delta Lake table that it is part of, or nil.
+	// Table is the Delta Lake or Iceberg table that it is part of, or nil.
 	Table *Table
 	// Sides are those that the job reads.
 	Sides []Side
+	// Writer is the job that may have written it and has not committed, or nil.
+	Writer *Writer
 
-	at bucket.Location
+	// at is where it lies. shownAt is its name within an Iceberg table, and otherwise zero.
+	at, shownAt bucket.Location
+	modified    time.Time
+	// committed says that a log lists it. immutable says that it is never written again, so only its size is known.
+	committed, immutable bool
 	// fence is the one within which it was found.
 	fence *bucket.Fence
 	// inTable is its path below the folder of its table.
 	inTable string
 }
+
+// shown returns the location by which people and jobs name the file.
+func (f *File) shown() bucket.Location { return cmp.Or(f.shownAt, f.at) }
+
+// slashed returns the path of a file with slashes.
+func (f *File) slashed() string { return filepath.ToSlash(f.at.Path) }
 
 // Remote reports whether the file is in an object store.
 func (f *File) Remote() bool { return f.at.Bucket != "" }
@@ -82,38 +96,30 @@ func unescape(s string) string {
 // Find returns the files that a name stands for, in the order of their names. A name is
 // a path or a URL, relative to root, with globs; a folder stands for the data files in
 // it. Files that others hide are left out, unless the name asks for them or all is set,
-// and so are those in the folder of a Delta Lake table that are not part of it.
+// and so are those that the marks of their writer do not count.
 func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, error) {
 	at, below, err := bucket.Locate(root, name)
 	if err != nil {
 		return nil, &Fault{Msg: err.Error()}
 	}
-	fence := bucket.FenceOf(ctx)
-	if err := fence.Check(at, false); err != nil {
+	if err := bucket.FenceOf(ctx).Check(at, false); err != nil {
 		return nil, faultOf(err)
 	}
-	var found []match
-	if at.Scheme == "file" {
-		found, err = findLocal(fence, at)
+	var files []File
+	if table, pattern, ok := icebergName(at); ok {
+		files, err = f.findIceberg(ctx, table, pattern)
 	} else {
-		found, err = f.findObjects(ctx, at)
+		files, err = f.findWritten(ctx, at, all)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if found, err = f.applyTables(ctx, at, found); err != nil {
-		return nil, err
-	}
-	files, left := keep(found, path.Clean(filepath.ToSlash(at.Path)), all)
-	f.noteLeft(left)
-	if len(files) == 0 && len(found) > 0 {
-		return nil, None{&Fault{at.Name(), "has no data files" + there(left)}}
-	}
 	for i := range files {
 		file := &files[i]
-		file.Name = file.at.Name()
-		file.fence = fence
-		file.Partitions = partitions(strings.TrimPrefix(strings.TrimPrefix(filepath.ToSlash(file.at.Path), below), "/"))
+		file.Name = file.shown().Name()
+		if !file.immutable {
+			file.Partitions = partitions(strings.TrimPrefix(strings.TrimPrefix(file.slashed(), below), "/"))
+		}
 		if file.Table != nil {
 			file.Partitions = file.tablePartitions(file.Partitions)
 		}
@@ -122,224 +128,63 @@ func (f *Files) Find(ctx context.Context, root, name string, all bool) ([]File, 
 	return pinned(ctx, listed(ctx, files, root, name), root, name)
 }
 
-// match is a file that is or lies below what a name matches.
-type match struct {
-	File
-	// inside are the last elements of its path, below a folder that was named.
-	inside string
-}
-
-// keep sorts out what is no data.
-func keep(found []match, pattern string, all bool) (files []File, left []match) {
-	wanted := strings.Split(pattern, "/")
-	for _, m := range found {
-		p := filepath.ToSlash(m.at.Path)
-		hidden := false
-		for _, element := range strings.Split(m.inside, "/") {
-			hidden = hidden || m.inside != "" && isHidden(element)
-		}
-		named := strings.Split(strings.TrimSuffix(strings.TrimSuffix(p, m.inside), "/"), "/")
-		for i, element := range named {
-			asked := i < len(wanted) && wanted[i] != "" && element != "" && wanted[i][0] == element[0]
-			hidden = hidden || !all && isHidden(element) && !asked
-		}
-		m.Named = m.inside == "" && p == pattern
-		// Writers leave empty files for parts without rows.
-		if hidden || m.Size == 0 && !m.Named {
-			left = append(left, m)
-			continue
-		}
+// findWritten returns the files of folders and Delta Lake tables that a location stands for.
+func (f *Files) findWritten(ctx context.Context, at bucket.Location, all bool) (files []File, err error) {
+	w, err := f.walk(ctx, at, all)
+	if err == nil {
+		err = w.followMarks()
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range w.found {
 		files = append(files, m.File)
 	}
-	return withoutSides(files), left
+	switch {
+	case len(files) > 0:
+	case w.uncommitted > 0:
+		return nil, None{&Fault{at.Name(), "has only files that their writer has not committed: wait for it, or write them again"}}
+	case len(w.skipped) > 0:
+		return nil, None{&Fault{at.Name(), "has no data files" + there(w.skipped)}}
+	}
+	return withoutSides(files), nil
 }
 
-// isHidden reports whether Hadoop and its kin pass over a file or folder.
-func isHidden(name string) bool {
-	return strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") && !strings.Contains(name, "=") ||
-		strings.HasSuffix(name, ".crc") || strings.HasSuffix(name, "._COPYING_")
-}
-
-// marks begin the names of files that writers leave beside the data.
-var marks = []string{".", "_SUCCESS", "_committed_", "_started_", "_metadata", "_common_metadata", "_temporary", "_delta_log"}
-
-// noteLeft remembers the files that are hidden, have something in them, and are none of
-// those that writers leave: somebody may miss them.
-func (f *Files) noteLeft(left []match) {
+// noteLeft remembers something hidden that may be data.
+func (f *Files) noteLeft(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, m := range left {
-		usual := m.Size == 0 || strings.HasSuffix(m.at.Path, ".crc")
-		for _, element := range strings.Split(filepath.ToSlash(m.at.Path), "/") {
-			usual = usual || slices.ContainsFunc(marks, func(mark string) bool { return strings.HasPrefix(element, mark) })
-		}
-		if name := m.at.Name(); !usual && !slices.Contains(f.left, name) {
-			f.left = append(f.left, name)
-		}
-	}
+	f.left[name] = true
 }
 
-// Left returns the hidden files that were left out and may be data.
+// Left returns the hidden files and folders that were left out and may be data.
 func (f *Files) Left() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Sorted(slices.Values(f.left))
+	return slices.Sorted(maps.Keys(f.left))
+}
+
+func (f *Files) noteDoubt(doubt Fault) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.doubts[doubt] = true
+}
+
+// Doubts says why the files that were found may not be those of their table.
+func (f *Files) Doubts() []Fault {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(f.doubts), func(a, b Fault) int { return strings.Compare(a.Error(), b.Error()) })
 }
 
 // there lists what a folder has, for messages.
-func there(left []match) string {
+func there(names []string) string {
 	const most = 5
-	var names []string
-	for _, m := range left {
-		names = append(names, path.Base(filepath.ToSlash(m.at.Path)))
-	}
 	more := ""
 	if len(names) > most {
 		names, more = names[:most], ", ..."
 	}
 	return fmt.Sprintf(" (there are only hidden or empty ones: %s%s)", strings.Join(names, ", "), more)
-}
-
-// findLocal returns the files of this machine that a path stands for.
-func findLocal(fence *bucket.Fence, at bucket.Location) (found []match, err error) {
-	paths := []string{at.Path}
-	_, absent := os.Lstat(at.Path)
-	if absent != nil {
-		if paths, err = filepath.Glob(at.Path); err != nil {
-			return nil, ErrPattern
-		}
-	}
-	for _, p := range paths {
-		if errors.Is(fence.Check(bucket.Location{Scheme: "file", Path: p}, false), bucket.ErrOutside) { // even its name may be secret
-			return nil, &Fault{at.Path, "matches a file that " + bucket.ErrOutside.Error()}
-		}
-		if found, err = addLocal(fence, found, p, "", 0); err != nil {
-			return nil, err
-		}
-	}
-	if absent == nil && len(found) == 0 {
-		return nil, None{&Fault{at.Path, "is an empty folder"}}
-	}
-	return found, nil
-}
-
-// depthMax ends the search in folders that contain themselves by a link.
-const depthMax = 32
-
-// addLocal appends a file, or those of a folder. inside is its path below the folder that
-// was named.
-func addLocal(fence *bucket.Fence, found []match, p, inside string, depth int) ([]match, error) {
-	at := bucket.Location{Scheme: "file", Path: p}
-	if err := fence.Check(at, false); err != nil {
-		return nil, faultOf(err)
-	}
-	info, err := os.Stat(p)
-	if err != nil {
-		if inside != "" && errors.Is(err, fs.ErrNotExist) {
-			return found, nil // a link to nothing, or deleted meanwhile
-		}
-		return nil, fmt.Errorf("read data: %w", err)
-	}
-	if info.Mode().IsRegular() {
-		m := match{inside: inside, File: File{Size: info.Size(), Version: versionOf(info), at: at, fence: fence}}
-		if inside != "" {
-			m.Folder = strings.TrimSuffix(strings.TrimSuffix(p, filepath.FromSlash(inside)), string(filepath.Separator))
-		}
-		return append(found, m), nil
-	}
-	if !info.IsDir() {
-		if inside != "" {
-			return found, nil
-		}
-		return nil, &Fault{p, "is not a regular file"}
-	}
-	if depth > depthMax {
-		return nil, &Fault{p, fmt.Sprintf("is more than %d folders deep", depthMax)}
-	}
-	entries, err := os.ReadDir(p)
-	if err != nil {
-		return nil, fmt.Errorf("read data: %w", err)
-	}
-	for _, e := range entries {
-		if found, err = addLocal(fence, found, filepath.Join(p, e.Name()), path.Join(inside, e.Name()), depth+1); err != nil {
-			return nil, err
-		}
-	}
-	return found, nil
-}
-
-// findObjects returns the objects that a location stands for. A store has no folders:
-// they are what names have in common before a slash.
-func (f *Files) findObjects(ctx context.Context, at bucket.Location) (found []match, err error) {
-	store, err := bucket.Connect(ctx, at, f.log)
-	if err != nil {
-		return nil, &Fault{Msg: err.Error()}
-	}
-	at.Path = strings.Trim(at.Path, "/")
-	glob := strings.IndexAny(at.Path, `*?[\`)
-	// An empty object may stand for a folder of its name, so it counts only if nothing lies below it.
-	// Likewise a refusal: a role may have rights below a folder, and none for the folder's own name.
-	var empty []match
-	var refused error
-	if glob < 0 && at.Path != "" {
-		switch o, err := store.Stat(ctx, at.Path); {
-		case errors.Is(err, fs.ErrNotExist), o.Folder:
-		case errors.Is(err, fs.ErrPermission):
-			refused = err
-		case err != nil:
-			return nil, faultOf(err)
-		default:
-			if empty = []match{{File: File{Size: o.Size, Version: o.Version, at: at}}}; o.Size > 0 {
-				return empty, nil
-			}
-		}
-	}
-	prefix := at.Path + "/"
-	if glob >= 0 {
-		prefix = at.Path[:glob]
-	} else if at.Path == "" {
-		prefix = ""
-	}
-	for o, err := range store.List(ctx, prefix) {
-		if refused != nil && errors.Is(err, fs.ErrPermission) {
-			return nil, &Fault{Msg: fmt.Sprintf("%v; it may not be read as a single file either", err)}
-		}
-		if err != nil {
-			return nil, faultOf(err)
-		}
-		ok, inside, err := matches(at.Path, o.Key)
-		if err != nil {
-			return nil, ErrPattern
-		}
-		if !ok || o.Folder {
-			continue
-		}
-		m := match{inside: inside, File: File{Size: o.Size, Version: o.Version, at: at}}
-		m.at.Path = o.Key
-		if inside != "" {
-			m.Folder = at.Name()
-		}
-		found = append(found, m)
-	}
-	if len(found) == 0 {
-		return empty, faultOf(refused)
-	}
-	return found, nil
-}
-
-// matches reports whether a key or a folder above it matches the pattern, element by
-// element, and what follows below the folder.
-func matches(pattern, key string) (ok bool, inside string, err error) {
-	if pattern == "" || pattern == key {
-		return true, map[bool]string{true: key}[pattern == ""], nil
-	}
-	n := strings.Count(pattern, "/") + 1
-	elements := strings.Split(key, "/")
-	if len(elements) < n {
-		return false, "", nil
-	}
-	ok, err = path.Match(pattern, strings.Join(elements[:n], "/"))
-	return ok, strings.Join(elements[n:], "/"), err
 }
 
 // faultOf makes a Fault of a store's error that whoever named the data can mend.

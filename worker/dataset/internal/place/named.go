@@ -9,20 +9,21 @@ import (
 
 // AppearsWhole reports whether the file lies in a store or a table that shows no file before it is complete.
 func (f *File) AppearsWhole() bool {
-	return f.Table != nil || f.at.Scheme != "file" && !f.at.Grows()
+	return f.Table != nil || f.committed || f.at.Scheme != "file" && !f.at.Grows()
 }
 
 // NameIn is a name with which Find returns this file alone. It is relative to the root if that is the
 // name that found it, because folders below the root may stand for columns.
 func (f *File) NameIn(root, foundBy string) string {
+	at := f.shown()
 	base, err := bucket.Parse(root)
 	if err != nil || bucket.IsURL(foundBy) || filepath.IsAbs(foundBy) {
-		return f.at.String()
+		return at.String()
 	}
 	if base.Scheme == "file" {
-		if name, err := filepath.Rel(base.Path, f.at.Path); err == nil { // it may lie beside the root
+		if name, err := filepath.Rel(base.Path, at.Path); err == nil { // it may lie beside the root
 			return name
 		}
 	}
-	return strings.TrimLeft(strings.TrimPrefix(f.at.Path, strings.TrimRight(base.Path, "/")), "/")
+	return strings.TrimLeft(strings.TrimPrefix(at.Path, strings.TrimRight(base.Path, "/")), "/")
 }

@@ -18,7 +18,11 @@ func (f *Files) object(ctx context.Context, file *File) (*object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &object{store, bucket.Object{Key: file.at.Path, Size: file.Size, Version: file.Version}}, nil
+	o := &object{store, bucket.Object{Key: file.at.Path, Size: file.Size, Version: file.Version}}
+	if file.immutable { // its version is not the store's
+		o.Version = ""
+	}
+	return o, nil
 }
 
 // copy writes the n bytes at off to w.

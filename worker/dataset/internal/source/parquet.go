@@ -39,7 +39,7 @@ func openParquet(f File, d job.Data, s *schema.Schema) (_ Source, err error) {
 	live := liveRows{data, f.Plain.Deleted}
 	if live.deleted != nil {
 		if t.rows = live; live.NumRows()+int64(live.deleted.GetCardinality()) != data.NumRows() || data.NumRows() > math.MaxUint32 {
-			return nil, f.Bad("its deletion vector does not fit its %d rows: the Delta Lake table is damaged", data.NumRows())
+			return nil, f.Bad("its deletion vector does not fit its %d rows: the table is damaged", data.NumRows())
 		}
 	}
 	// The first rules took the 16 bytes of a UUID as they are.

@@ -41,6 +41,29 @@ func findSides(ctx context.Context, in *place.Files, d job.Data, split string, f
 	return nil
 }
 
+// nameSides tells the queries of the files of a split apart by the paths of these files. A path has no more folders than that
+// takes, so that the model does not depend on where the data lie.
+func nameSides(all []place.File) {
+	common := map[string]string{} // the folder that all files of a name are below, with its slash
+	for _, f := range all {
+		if len(f.Sides) == 0 {
+			return
+		}
+		folder, name := path.Split(f.Name)
+		if above, seen := common[name]; seen {
+			for folder = above; !strings.HasPrefix(f.Name, folder); {
+				folder, _ = path.Split(strings.TrimSuffix(folder, "/"))
+			}
+		}
+		common[name] = folder
+	}
+	for _, f := range all {
+		for i := range f.Sides {
+			f.Sides[i].Of = strings.TrimPrefix(f.Name, common[path.Base(f.Name)])
+		}
+	}
+}
+
 // sideColumn has a value for each record of a text file.
 type sideColumn struct {
 	// lines are those on which the records begin.
@@ -67,7 +90,7 @@ func readSide(src Source, side place.Side) (*sideColumn, error) {
 	defer in.Close() // read only
 	c := &sideColumn{lines: lines}
 	if side.Column == job.QueryFile {
-		c.prefix = fmt.Sprintf("%s %d ", path.Base(t.Path), len(lines))
+		c.prefix = fmt.Sprintf("%s %d ", side.Of, len(lines))
 	}
 	words := bufio.NewScanner(io.NewSectionReader(in, 0, in.Size()))
 	words.Split(bufio.ScanWords)

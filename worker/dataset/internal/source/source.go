@@ -169,6 +169,7 @@ func Find(ctx context.Context, in *place.Files, d job.Data, split string, patter
 			all = append(all, f)
 		}
 	}
+	nameSides(all)
 	if split == schema.SplitNames[2] {
 		lo, hi := d.TestShare.Range(int64(len(all)))
 		all = all[lo:hi]

@@ -1,0 +1,123 @@
+// Package iceberg finds the data files of the current snapshot of an Apache Iceberg table, with their partitions, their deleted
+// rows and the present names of their columns. It opens nothing itself, so that every file passes the caller's checks.
+package iceberg
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	lib "github.com/apache/iceberg-go"
+)
+
+// MetadataBytesMax bounds a table's metadata, which lists every snapshot that has not expired.
+const MetadataBytesMax = 256 << 20
+
+// Metadata is what a reader needs of a table's metadata file.
+type Metadata struct {
+	Version    int               `json:"format-version"`
+	Location   string            `json:"location"`
+	Properties map[string]string `json:"properties"`
+
+	CurrentSchema int                 `json:"current-schema-id"`
+	Schemas       []*lib.Schema       `json:"schemas"`
+	Specs         []lib.PartitionSpec `json:"partition-specs"`
+	// Version 1 may have only these two instead.
+	OnlySchema *lib.Schema          `json:"schema"`
+	OnlySpec   []lib.PartitionField `json:"partition-spec"`
+
+	CurrentSnapshot *int64     `json:"current-snapshot-id"`
+	Snapshots       []snapshot `json:"snapshots"`
+}
+
+type snapshot struct {
+	ID           int64  `json:"snapshot-id"`
+	Parent       *int64 `json:"parent-snapshot-id"`
+	Written      int64  `json:"timestamp-ms"`
+	ManifestList string `json:"manifest-list"`
+	Summary      struct {
+		Operation string `json:"operation"`
+	} `json:"summary"`
+}
+
+// Parse reads a metadata file, which may be compressed.
+func Parse(in io.Reader) (m *Metadata, err error) {
+	defer guard(&err)
+	text, err := readBounded(in)
+	if err == nil && bytes.HasPrefix(text, []byte{0x1f, 0x8b}) {
+		if in, err = gzip.NewReader(bytes.NewReader(text)); err == nil {
+			text, err = readBounded(in)
+		}
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &m)
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("its metadata cannot be read: %w", err)
+	case m == nil || m.Version < 1:
+		return nil, errors.New("its metadata have no format-version: name a metadata file that its catalog has written")
+	case m.Version > 3:
+		return nil, errors.New(unsupported(fmt.Sprintf("format version %d", m.Version)))
+	}
+	if len(m.Specs) == 0 {
+		m.Specs = []lib.PartitionSpec{lib.NewPartitionSpec(m.OnlySpec...)}
+	}
+	return m, nil
+}
+
+func readBounded(in io.Reader) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(in, MetadataBytesMax+1))
+	if len(text) > MetadataBytesMax {
+		return nil, fmt.Errorf("they have more than %d MiB: expire old snapshots", MetadataBytesMax>>20)
+	}
+	return text, err
+}
+
+// guard turns a panic of the library at damaged input into an error.
+func guard(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("it is damaged: %v", p)
+	}
+}
+
+// Export says how to get the rows of a table that fathom cannot read.
+const Export = `export the table to Parquet first, for example in Spark with spark.table(TABLE).write.parquet(FOLDER)`
+
+func unsupported(feature string) string {
+	return fmt.Sprintf("it uses %s, which fathom does not support: %s", feature, Export)
+}
+
+// ManifestList returns where the current snapshot lists its files, or the empty text.
+func (m *Metadata) ManifestList() string {
+	if current := m.snapshot(m.CurrentSnapshot); current != nil {
+		return current.ManifestList
+	}
+	return ""
+}
+
+// snapshot returns nil for one that has expired.
+func (m *Metadata) snapshot(id *int64) *snapshot {
+	i := slices.IndexFunc(m.Snapshots, func(s snapshot) bool { return id != nil && s.ID == *id })
+	if i < 0 {
+		return nil
+	}
+	return &m.Snapshots[i]
+}
+
+// rewritten reports whether files may ever have left the table. Nothing is known of the snapshots that have expired.
+func (m *Metadata) rewritten() bool {
+	var parent *int64
+	for _, s := range m.Snapshots {
+		follows := s.Parent == nil && parent == nil || s.Parent != nil && parent != nil && *s.Parent == *parent
+		if s.Summary.Operation != "append" || !follows {
+			return true
+		}
+		parent = &s.ID
+	}
+	return parent != nil && *parent != *m.CurrentSnapshot
+}
