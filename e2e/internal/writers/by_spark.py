@@ -68,8 +68,8 @@ def write_day(day, hold=None):
         return True
 
     rows = frame(day, 1600).drop("day").repartition(8).withColumn("part", F.spark_partition_id())
-    rows = rows.where(F.udf(slowly, "boolean").asNondeterministic()("part")).drop("part") if hold else rows
-    rows.write.mode("overwrite").parquet(f"days/dt={clicks(day)['day'][0]}")
+    rows = rows.where(F.udf(slowly, "boolean").asNondeterministic()("part")) if hold else rows
+    rows.drop("part").write.mode("overwrite").parquet(f"days/dt={clicks(day)['day'][0]}")
 
 
 def follow():
