@@ -1,11 +1,15 @@
 package checkpoint
 
 import (
+	"context"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -48,5 +52,51 @@ func TestUpdatesApartLoseNothingAndLeaveOtherFilesFree(t *testing.T) {
 	all.Wait()
 	if text, err := ReadFile(ctx, dir, "history"); len(text) != 8 {
 		t.Errorf("8 updates have left %q: %v", text, err)
+	}
+}
+
+// On NFS, the lock of a directory does not reach other machines, and flock(2) refuses a file that is not open for writing.
+func TestUpdatesExcludeEachOtherByTheRulesOfNFS(t *testing.T) {
+	defer func() { flock = syscall.Flock }()
+	flock = func(fd, how int) error {
+		var about syscall.Stat_t
+		if err := syscall.Fstat(fd, &about); err != nil || about.Mode&syscall.S_IFMT == syscall.S_IFDIR {
+			return err
+		}
+		if _, err := syscall.Write(fd, nil); err != nil {
+			return syscall.EBADF
+		}
+		return syscall.Flock(fd, how)
+	}
+	for _, update := range []func(context.Context, string, string, func(func([]byte) error) error) error{Update, UpdateApart} {
+		dir := t.TempDir()
+		err := update(t.Context(), dir, "file", func(func([]byte) error) error {
+			impatient, cancel := context.WithCancel(t.Context())
+			cancel()
+			return update(impatient, dir, "file", func(func([]byte) error) error { return nil })
+		})
+		if err == nil || !strings.Contains(err.Error(), "keeps") {
+			t.Errorf("a second update during the first one: %v", err)
+		}
+		if names, err := directory(dir).List(t.Context(), ""); len(names) > 0 || err != nil {
+			t.Errorf("the store lists %v, %v", names, err)
+		}
+	}
+}
+
+func TestAVolumeWithoutLocksIsUsedWithAWarning(t *testing.T) {
+	defer slog.SetDefault(slog.Default())
+	defer func() { flock = syscall.Flock }()
+	var logged strings.Builder
+	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
+	warnedOfLocks = sync.Once{}
+	for refusal, works := range map[error]bool{syscall.ENOLCK: true, syscall.ENOSYS: true, syscall.EIO: false} {
+		flock = func(int, int) error { return refusal }
+		if err := Update(t.Context(), t.TempDir(), "file", func(write func([]byte) error) error { return write(nil) }); (err == nil) != works {
+			t.Errorf("with %v: %v", refusal, err)
+		}
+	}
+	if strings.Count(logged.String(), "has no locks") != 1 {
+		t.Errorf("the log is %q", logged.String())
 	}
 }

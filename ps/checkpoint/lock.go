@@ -1,0 +1,120 @@
+package checkpoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// On NFS, the lock of a directory holds on one machine only, and that of a file needs the file to be open for writing. So a store
+// has empty files that exist only to be locked. Listings leave them out.
+const lockPrefix = ".lock"
+
+const (
+	lockPatience = time.Minute
+	lockPause    = 10 * time.Millisecond
+)
+
+// flock is replaced by tests of other file systems.
+var flock = syscall.Flock
+
+// warnedOfLocks says that the process has warned of a volume without locks.
+var warnedOfLocks sync.Once
+
+// lock waits until nobody else changes a file: only that one if apart is set, and otherwise any that shares the directory's lock.
+// unlock may be called several times.
+func (d directory) lock(ctx context.Context, name string, apart bool) (unlock func(), err error) {
+	if _, err := d.writable(ctx, name); err != nil {
+		return nil, err
+	}
+	if err := makeDirs(string(d)); err != nil {
+		return nil, err
+	}
+	var held []*os.File
+	unlock = sync.OnceFunc(func() {
+		for _, f := range held {
+			f.Close() // nothing was written
+		}
+	})
+	path := filepath.Join(string(d), lockPrefix)
+	if apart {
+		path += "-" + filepath.Base(name)
+	} else if held, err = lockAsBefore(ctx, string(d)); err != nil {
+		return nil, err
+	}
+	f, err := openLock(path)
+	if err == nil {
+		held = append(held, f)
+		err = await(ctx, f)
+	}
+	if unsupported := (errNoLocks{}); errors.As(err, &unsupported) {
+		warnedOfLocks.Do(func() {
+			slog.Warn("the volume has no locks, so only one process at a time may publish to it, label or roll back", "store", string(d), "error", err)
+		})
+	} else if err != nil {
+		unlock()
+		return nil, err
+	}
+	return unlock, nil
+}
+
+// lockAsBefore takes the lock of the directory itself, which is the only one that releases up to 0.7 know.
+func lockAsBefore(ctx context.Context, dir string) ([]*os.File, error) {
+	f, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := await(ctx, f); err != nil && !errors.As(err, new(errNoLocks)) {
+		return nil, errors.Join(err, f.Close())
+	}
+	return []*os.File{f}, nil
+}
+
+// openLock opens a lock's file for writing. Everybody may, because several users share a store and the file stays empty.
+func openLock(path string) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
+	if err == nil {
+		f.Chmod(0o666) // if the volume has no modes, others open it as below
+		return f, nil
+	}
+	if errors.Is(err, fs.ErrExist) {
+		if f, err = os.OpenFile(path, os.O_RDWR|syscall.O_NOFOLLOW, 0); errors.Is(err, fs.ErrPermission) {
+			f, err = os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW, 0) // which is enough on a local disk
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("lock the store: %w", err)
+	}
+	return f, nil
+}
+
+// errNoLocks is the error of a file system that cannot lock a file.
+type errNoLocks struct{ error }
+
+// await waits for the lock of an open file.
+func await(ctx context.Context, f *os.File) error {
+	ctx, cancel := context.WithTimeout(ctx, lockPatience)
+	defer cancel()
+	for {
+		switch err := flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {
+		case err == nil:
+			return nil
+		case errors.Is(err, syscall.ENOLCK), errors.Is(err, syscall.EBADF), errors.Is(err, syscall.EINVAL), errors.Is(err, errors.ErrUnsupported):
+			return errNoLocks{err}
+		case !errors.Is(err, syscall.EWOULDBLOCK) && !errors.Is(err, syscall.EINTR):
+			return fmt.Errorf("lock %s: %w", f.Name(), err)
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("another process keeps %s locked: %w", f.Name(), ctx.Err())
+		case <-time.After(lockPause):
+		}
+	}
+}
