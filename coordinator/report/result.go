@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/frontier"
@@ -275,7 +274,12 @@ func Read(ctx context.Context, location string) (*Result, error) {
 
 func readAll(ctx context.Context, location string) (text []byte, err error) {
 	if !bucket.IsURL(location) {
-		return os.ReadFile(location)
+		f, err := bucket.FenceOf(ctx).Open(location)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close() // read only
+		return io.ReadAll(f)
 	}
 	if err := checkpoint.CheckLocation(location); err != nil {
 		return nil, err

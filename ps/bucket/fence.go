@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -48,6 +49,7 @@ func FenceOf(ctx context.Context) *Fence {
 // Check fails unless a location may be read, or written. The error does not tell where a link leads.
 func (f *Fence) Check(l Location, write bool) error {
 	if f == nil {
+		noteUnfenced(l)
 		return nil
 	}
 	_, _, err := f.find(l, write)
@@ -57,6 +59,7 @@ func (f *Fence) Check(l Location, write bool) error {
 // Open is os.Open within the fence. No link leads out, even if it is made during the call.
 func (f *Fence) Open(path string) (*os.File, error) {
 	if f == nil {
+		noteUnfenced(Location{Scheme: "file", Path: path})
 		return os.Open(path)
 	}
 	place, below, err := f.find(Location{Scheme: "file", Path: path}, false)
@@ -67,6 +70,13 @@ func (f *Fence) Open(path string) (*os.File, error) {
 		return os.Open(place)
 	}
 	return os.OpenInRoot(place, below)
+}
+
+// noteUnfenced lets an operator, and a test, see that a cluster of submitters has no such access to their places.
+func noteUnfenced(l Location) {
+	if slog.Default().Enabled(context.Background(), slog.LevelDebug) {
+		slog.Debug("a file is reached without a fence", "location", l.Name())
+	}
 }
 
 // find returns the real path of the place that has a location, and the path from there.

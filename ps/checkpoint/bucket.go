@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/internal/scratch"
 )
 
 // Bucket holds files by names that are relative paths with slashes.
@@ -36,7 +37,7 @@ func Open(ctx context.Context, location string) (Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := fenceFor(ctx, l.Name()).Check(l, false); err != nil {
+	if err := scratch.FenceFor(ctx, l.Name()).Check(l, false); err != nil {
 		return nil, err
 	}
 	if l.Scheme == "file" {

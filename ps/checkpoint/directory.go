@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/fathom-train/fathom/ps/bucket"
+	"github.com/fathom-train/fathom/ps/internal/scratch"
 	"github.com/fathom-train/fathom/ps/newfile"
 )
 
@@ -29,23 +30,13 @@ func (d directory) path(name string) (string, error) {
 	return filepath.Join(string(d), filepath.FromSlash(name)), nil
 }
 
-// fenceFor returns the fence of a context, unless a path is in one of the folders into which a process fetches and exports models.
-func fenceFor(ctx context.Context, path string) *bucket.Fence {
-	for _, own := range []string{"fathom-artifact-", "fathom-changes-", "fathom-model-"} {
-		if strings.HasPrefix(filepath.Clean(path), filepath.Join(os.TempDir(), own)) {
-			return nil
-		}
-	}
-	return bucket.FenceOf(ctx)
-}
-
 // writable is path for a file that is written or deleted. Neither follows a link of that name, so only its folder is checked.
 func (d directory) writable(ctx context.Context, name string) (string, error) {
 	path, err := d.path(name)
 	if err != nil {
 		return "", err
 	}
-	return path, fenceFor(ctx, path).Check(bucket.Location{Scheme: "file", Path: filepath.Dir(path)}, true)
+	return path, scratch.FenceFor(ctx, path).Check(bucket.Location{Scheme: "file", Path: filepath.Dir(path)}, true)
 }
 
 // Intercept makes each call to a directory. A simulation replaces it, before any call, to delay calls or to let them fail.
@@ -135,7 +126,7 @@ func (d directory) Open(ctx context.Context, name string) (io.ReadCloser, error)
 	}
 	var f io.ReadCloser
 	err = Intercept(path, false, func() (err error) {
-		f, err = fenceFor(ctx, path).Open(path)
+		f, err = scratch.FenceFor(ctx, path).Open(path)
 		return err
 	})
 	if err != nil {
@@ -182,12 +173,12 @@ func (d directory) list(ctx context.Context, folder string, follow bool) (names 
 				return nil // likewise
 			case err != nil:
 				return err
-			case e.IsDir():
+			case e.IsDir(), strings.HasPrefix(e.Name(), lockPrefix):
 				return ctx.Err()
 			}
 			name := path.Join(name, filepath.ToSlash(strings.TrimPrefix(p, strings.TrimSuffix(inside, string(filepath.Separator)))))
 			name = strings.TrimPrefix(name, "/")
-			if follow && e.Type() == fs.ModeSymlink && fenceFor(ctx, p).Check(bucket.Location{Scheme: "file", Path: p}, false) == nil {
+			if follow && e.Type() == fs.ModeSymlink && scratch.FenceFor(ctx, p).Check(bucket.Location{Scheme: "file", Path: p}, false) == nil {
 				if info, err := os.Stat(p); err == nil && info.IsDir() {
 					return walk(p, name)
 				}

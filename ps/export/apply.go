@@ -13,7 +13,7 @@ import (
 
 // ReadChanges reads the manifest of the changes in a directory.
 func ReadChanges(dir string) (*Changes, error) {
-	text, err := readText(dir, ChangesName)
+	text, err := readText(nil, dir, ChangesName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s has no changes: there is no %s", dir, ChangesName)
 	}
@@ -101,7 +101,7 @@ func (c *Changes) apply(ctx context.Context, dir string, since *Artifact, change
 // its changes.
 func (c *Changes) applyTable(ctx context.Context, dir string, since *tableFile, changes string, i int) (err error) {
 	want := c.Model.Tables[i]
-	f, err := verify(changes, c.Tables[i].File)
+	f, err := verify(nil, changes, c.Tables[i].File)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (c *Changes) applyTable(ctx context.Context, dir string, since *tableFile, 
 	if err := changed.index(c.Tables[i].Rows); err != nil {
 		return err
 	}
-	gone, err := readKeys(changes, c.Tables[i])
+	gone, err := readKeys(nil, changes, c.Tables[i])
 	if err != nil {
 		return err
 	}

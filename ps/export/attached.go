@@ -44,7 +44,7 @@ func (a *About) attach(ctx context.Context, dir, from string) error {
 // openAttached compares the Attached files with their checksums.
 func (a *Artifact) openAttached() error {
 	for _, file := range a.Manifest.Attached {
-		f, err := verify(a.dir, file)
+		f, err := verify(a.fence, a.dir, file)
 		if err != nil {
 			return err
 		}

@@ -166,7 +166,7 @@ func writeTableChanges(ctx context.Context, dir string, since, to *tableFile) (c
 
 // copyFile copies a file that a manifest names, and compares its checksum.
 func copyFile(dir, from string, want File) error {
-	f, err := verify(from, want)
+	f, err := verify(nil, from, want)
 	if err != nil {
 		return err
 	}

@@ -184,7 +184,7 @@ func FuzzCompactModel(f *testing.F) {
 		f.Fatal(err)
 	}
 	text, err := json.Marshal(m.brief())
-	dense, readErr := readText(dir, m.Dense.Name)
+	dense, readErr := readText(nil, dir, m.Dense.Name)
 	if err := errors.Join(err, readErr); err != nil {
 		f.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/internal/scratch"
 	"github.com/fathom-train/fathom/shard"
 )
 
@@ -34,7 +35,7 @@ func OpenLazily(ctx context.Context, location string) (*Artifact, error) {
 
 func openAt(ctx context.Context, location string, other *Artifact, lazily bool) (*Artifact, error) {
 	if !strings.Contains(location, "://") {
-		return open(location, other, lazily)
+		return open(scratch.FenceFor(ctx, location), location, other, lazily)
 	}
 	return openTemporary(other, lazily, func(dir string) error {
 		if err := fetch(ctx, location, dir, other); err != nil {
@@ -57,7 +58,7 @@ func openTemporary(other *Artifact, lazily bool, fill func(dir string) error) (*
 	}
 	var a *Artifact
 	if err == nil {
-		a, err = open(dir, other, lazily)
+		a, err = open(nil, dir, other, lazily)
 	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(temporary))

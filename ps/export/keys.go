@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
 )
@@ -68,9 +69,9 @@ func (w *keyWriter) finish() (File, error) {
 }
 
 // readKeys reads the keys that have left a table.
-func readKeys(dir string, c TableChanges) (keys []shard.Key, err error) {
+func readKeys(fence *bucket.Fence, dir string, c TableChanges) (keys []shard.Key, err error) {
 	defer recovered(&err)
-	f, err := verify(dir, c.GoneFile)
+	f, err := verify(fence, dir, c.GoneFile)
 	if err != nil {
 		return nil, err
 	}

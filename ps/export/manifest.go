@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/compute/embedding"
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/checkpoint"
 	"github.com/fathom-train/fathom/ps/table"
 )
@@ -291,8 +292,8 @@ func parseManifest(text []byte) (*Manifest, error) {
 }
 
 // readText reads a manifest's file.
-func readText(dir, name string) ([]byte, error) {
-	f, err := os.Open(filepath.Join(dir, name))
+func readText(fence *bucket.Fence, dir, name string) ([]byte, error) {
+	f, err := fence.Open(filepath.Join(dir, name))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
@@ -308,8 +309,10 @@ func readText(dir, name string) ([]byte, error) {
 }
 
 // ReadManifest reads the manifest of the artifact in a directory.
-func ReadManifest(dir string) (*Manifest, error) {
-	text, err := readText(dir, ManifestName)
+func ReadManifest(dir string) (*Manifest, error) { return readManifest(nil, dir) }
+
+func readManifest(fence *bucket.Fence, dir string) (*Manifest, error) {
+	text, err := readText(fence, dir, ManifestName)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Join(dir, ChangesName)); err == nil {
 			return nil, fmt.Errorf("%s has the changes from one model to the next, not a model: apply them first: %w", dir, ErrNone)

@@ -17,6 +17,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
 
+	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/client"
 	"github.com/fathom-train/fathom/ps/table"
 	"github.com/fathom-train/fathom/shard"
@@ -34,6 +35,8 @@ const CacheBytes = 1 << 30
 type Artifact struct {
 	Manifest *Manifest
 	dir      string
+	// fence confines its files, which may be links, and its layers in other folders.
+	fence *bucket.Fence
 	// temporary is the folder of a copy, which Close removes.
 	temporary string
 	tables    []*tableFile
@@ -43,15 +46,15 @@ type Artifact struct {
 
 // Open opens the artifact in a directory. It reads everything once and compares
 // the checksums.
-func Open(dir string) (*Artifact, error) { return open(dir, nil, false) }
+func Open(dir string) (*Artifact, error) { return open(nil, dir, nil, false) }
 
-// open is Open, but shares the layers that another artifact has, unless that is nil. lazily is as in OpenLazily.
-func open(dir string, other *Artifact, lazily bool) (a *Artifact, err error) {
-	m, err := ReadManifest(dir)
+// open is Open within a fence, and shares the layers that another artifact has, unless that is nil. lazily is as in OpenLazily.
+func open(fence *bucket.Fence, dir string, other *Artifact, lazily bool) (a *Artifact, err error) {
+	m, err := readManifest(fence, dir)
 	if err != nil {
 		return nil, err
 	}
-	a = &Artifact{Manifest: m, dir: dir}
+	a = &Artifact{Manifest: m, dir: dir, fence: fence}
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("open artifact %s: %w", dir, err), a.Close())
@@ -62,12 +65,12 @@ func open(dir string, other *Artifact, lazily bool) (a *Artifact, err error) {
 	}
 	for i := 0; i < len(m.Tables) && err == nil && !m.Compact(); i++ {
 		layers, shared := m.Tables[i].unshared(other)
-		err = a.tables[i].openLayers(dir, layers, shared, lazily)
+		err = a.tables[i].openLayers(fence, dir, layers, shared, lazily)
 	}
 	if err != nil {
 		return a, err
 	}
-	f, err := verify(dir, m.Dense)
+	f, err := verify(fence, dir, m.Dense)
 	if err != nil {
 		return a, err
 	}
@@ -104,8 +107,8 @@ func (a *Artifact) makeTables() (err error) {
 }
 
 // verify opens a file and compares it with what the manifest says of it.
-func verify(dir string, want File) (*os.File, error) {
-	f, err := os.Open(filepath.Join(dir, want.Name))
+func verify(fence *bucket.Fence, dir string, want File) (*os.File, error) {
+	f, err := fence.Open(filepath.Join(dir, want.Name))
 	if err != nil {
 		return nil, err
 	}
@@ -215,11 +218,11 @@ type tableFile struct {
 }
 
 // open opens the file of a layer in a directory. With lazily, one that has an index is verified only as it is read.
-func (t *tableFile) open(dir string, l Layer, lazily bool) (err error) {
+func (t *tableFile) open(fence *bucket.Fence, dir string, l Layer, lazily bool) (err error) {
 	if lazily = lazily && l.File.Index != (Index{}); lazily {
-		t.file, err = os.Open(filepath.Join(dir, l.File.Name))
+		t.file, err = fence.Open(filepath.Join(dir, l.File.Name))
 	} else {
-		t.file, err = verify(dir, l.File)
+		t.file, err = verify(fence, dir, l.File)
 	}
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/internal/scratch"
 )
 
 // Store copies the artifact in a directory to a location, such as a URL. Its manifest comes last: without
@@ -60,7 +61,7 @@ func storeFiles(ctx context.Context, b checkpoint.Bucket, dir string, files []Fi
 }
 
 func storeFile(ctx context.Context, b checkpoint.Bucket, dir, name string) (err error) {
-	from, err := os.Open(filepath.Join(dir, name))
+	from, err := scratch.FenceFor(ctx, dir).Open(filepath.Join(dir, name))
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/fathom-train/fathom/ps/checkpoint"
+	"github.com/fathom-train/fathom/ps/internal/scratch"
 )
 
 // Keeper returns the bytes of a file, which must stay valid until its artifact is closed. fetch copies and verifies them.
@@ -68,14 +69,16 @@ func (a *Artifact) ScratchBytes(layers []Layer) (n int64) {
 }
 
 // WithLayers calls scan while some layers of a table are open: its base for ScanBase, or its first ones for ScanChanges. If the
-// artifact is unread, it verifies them, and downloads those at a URL into the folder scratch. It is not safe for concurrent use.
-func (a *Artifact) WithLayers(ctx context.Context, at int, layers []Layer, scratch string, scan func() error) (err error) {
+// artifact is unread, it verifies them, and downloads those at a URL into the folder temporary. It is not safe for concurrent use.
+func (a *Artifact) WithLayers(ctx context.Context, at int, layers []Layer, temporary string, scan func() error) (err error) {
 	if !a.unread || len(layers) == 0 {
 		return scan()
 	}
 	dir := a.dir
+	fence := scratch.FenceFor(ctx, dir)
 	if strings.Contains(dir, "://") {
-		dir = filepath.Join(scratch, NewestName) // no model has that name
+		dir = filepath.Join(temporary, NewestName) // no model has that name
+		fence = nil
 		if err := fetchLayers(ctx, a.dir, dir, layers); err != nil {
 			return err
 		}
@@ -88,7 +91,7 @@ func (a *Artifact) WithLayers(ctx context.Context, at int, layers []Layer, scrat
 	top := &tableFile{schema: empty.schema, precision: empty.precision}
 	a.tables[at] = top
 	defer func() { a.tables[at], err = empty, errors.Join(err, top.release()) }()
-	if err := top.openLayers(dir, layers, below, true); err != nil {
+	if err := top.openLayers(fence, dir, layers, below, true); err != nil {
 		return err
 	}
 	return scan()

@@ -35,6 +35,8 @@ const root = "../../.."
 var layers = map[string][]string{
 	"shard": {},
 
+	"ps/internal/scratch": {"ps/bucket"},
+
 	"compute/random": {},
 	"compute/kernel": {"compute/random"},
 	"compute/gemm":   {"compute/kernel"},
@@ -63,7 +65,7 @@ var layers = map[string][]string{
 	"ps/table": {"shard", "compute/random", "compute/kernel", "compute/optim"},
 	"ps/fsm":   {"shard", "compute/random", "compute/kernel", "compute/exact", "compute/optim", "compute/embedding", "compute/supernet", "ps/wire", "ps/table"},
 	// checkpoint is where checkpoints lie and what their manifests say.
-	"ps/checkpoint": {"proto", "proto/text", "shard", "compute/embedding", "ps/bucket", "ps/newfile"},
+	"ps/checkpoint": {"ps/internal/scratch", "proto", "proto/text", "shard", "compute/embedding", "ps/bucket", "ps/newfile"},
 	// newfile makes files that are renamed when they are whole.
 	"ps/newfile": {},
 	// bucket opens object stores, for checkpoints and for data.
@@ -75,7 +77,7 @@ var layers = map[string][]string{
 	"ps/internal/relay": {"proto", "ps/wire", "ps/fsm"},
 	"ps/client":         {"ps/internal/relay", "shard", "compute/exact", "proto", "ps/wire", "ps/frame", "ps/table", "ps/fsm"},
 	// export is the artifact: a trained model as files.
-	"ps/export": {"compute/kernel", "compute/optim", "ps/internal/machine", "proto/text", "shard", "ps/bucket", "ps/newfile", "compute/embedding", "ps/table", "ps/fsm", "ps/checkpoint", "ps/client"},
+	"ps/export": {"ps/internal/scratch", "ps/bucket", "compute/kernel", "compute/optim", "ps/internal/machine", "proto/text", "shard", "ps/bucket", "ps/newfile", "compute/embedding", "ps/table", "ps/fsm", "ps/checkpoint", "ps/client"},
 	// machine knows the memory that a process may use.
 	"ps/internal/machine": {},
 	// job says which fields have pretrained vectors; the reader of their files is handed in.

@@ -1,0 +1,66 @@
+package rules
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// unfenced has the packages and files that open files without a fence, and why no submitter chooses their paths.
+var unfenced = map[string]string{
+	"ps":                                      "a server's own data directory",
+	"ps/replica":                              "the same",
+	"ps/internal/machine":                     "the kernel's files",
+	"ps/newfile":                              "it only creates files, in folders that its callers have checked",
+	"ps/bucket/fence.go":                      "the fence itself",
+	"ps/checkpoint/directory.go":              "a folder is opened to sync it",
+	"ps/checkpoint/lock.go":                   "the folder has been checked, and no link is followed",
+	"ps/export/write.go":                      "a folder is opened to sync it",
+	"coordinator/store":                       "etcd's own certificates",
+	"coordinator/internal/tracetest":          "tests",
+	"worker/waiting.go":                       "a folder is only probed",
+	"worker/analysis/budget/census.go":        "scratch files",
+	"worker/analysis/budget/compact.go":       "scratch files",
+	"worker/artifact/write.go":                "the folder that a command exports to",
+	"worker/finish/finish.go":                 "the same",
+	"worker/finish/shelf.go":                  "scratch files",
+	"worker/dataset/write.go":                 "the output of a command",
+	"worker/dataset/internal/columnstest":     "tests",
+	"worker/dataset/internal/place/cache.go":  "the disk cache",
+	"worker/dataset/internal/place/derive.go": "the same",
+	"worker/dataset/internal/place/notes.go":  "the same",
+	"worker/dataset/internal/place/pieces.go": "the same",
+
+	"worker/dataset/internal/place/scratch.go": "the same",
+	"worker/scoring/engine":                    "the inference server, which runs no job",
+	"worker/scoring/internal/mapped":           "the same",
+}
+
+// TestJobsOpenFilesThroughTheirFence fails when the processes of a cluster get a new way to open a file that a submitter's fence does
+// not see. A path that has forgotten to take the fence along fails TestColleaguesShareACluster.
+func TestJobsOpenFilesThroughTheirFence(t *testing.T) {
+	wanted := map[string][]string{
+		"os":                 {"Open", "OpenFile", "ReadFile", "DirFS", "OpenRoot", "OpenInRoot"},
+		module + "ps/export": {"Open", "ReadManifest"},
+	}
+	needed := map[string]bool{}
+	for _, p := range listPackages(t) {
+		if top, _, _ := strings.Cut(p.name(), "/"); top != "ps" && top != "worker" && top != "coordinator" {
+			continue
+		}
+		for _, name := range p.GoFiles {
+			for _, use := range selectors(t, filepath.Join(p.Dir, name), wanted) {
+				needed[p.name()] = true
+				needed[p.name()+"/"+name] = true
+				if unfenced[p.name()] == "" && unfenced[p.name()+"/"+name] == "" {
+					t.Errorf("%s: %s passes no fence: use bucket.FenceOf(ctx).Open, or a function that takes the context", use.at, use.name)
+				}
+			}
+		}
+	}
+	for place := range unfenced {
+		if !needed[place] {
+			t.Errorf("%s opens no file any more: take it off the list", place)
+		}
+	}
+}
