@@ -13,6 +13,9 @@ import (
 // nothing that is stored; the caller holds mu.
 func (l *leader) decide(now time.Time) *write {
 	l.expire(now)
+	if w := l.endReleased(now); w != nil {
+		return w
+	}
 	r := l.active()
 	if r == nil {
 		l.run = l.hosted()
@@ -180,13 +183,15 @@ func (l *leader) finish(r *run, now time.Time, changes ...func(p *position)) *wr
 	if !ok {
 		return nil
 	}
+	changes = append(changes, func(p *position) {
+		p.status.ModelHash = modelHash(groups)
+		p.status.Tables = r.sumTables(groups)
+	})
 	searched := l.searched(r, location, modelHash(groups))
 	if searched == nil {
-		return nil
+		return l.release(r, now, location, changes)
 	}
-	return l.end(r, now, proto.Phase_PHASE_DONE, append(changes, searched, func(p *position) {
-		p.status.ModelHash, p.status.Tables = modelHash(groups), r.sumTables(groups)
-	})...)
+	return l.end(r, now, proto.Phase_PHASE_DONE, append(changes, searched)...)
 }
 
 // isItsOrigin reports whether the shards hold the very model of a checkpoint that they were formed from.

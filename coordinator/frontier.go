@@ -46,14 +46,54 @@ func (l *leader) searched(r *run, location, hash string) func(*position) {
 	return l.frontier.result
 }
 
-// tendFrontier begins the search that is due, and ends one whose job has ended.
+// released reports whether a job has left the servers to others. Its search reads only its checkpoint.
+func (e *entry) released() bool { return e.position.searches != "" && !e.ended() }
+
+// release is the write by which a job that waits for its search lets the next one begin, or nil. changes are those of its end.
+func (l *leader) release(r *run, now time.Time, location string, changes []func(*position)) *write {
+	if waiting := l.queue(now); len(waiting) == 0 || !l.mayBegin(waiting[0], now) {
+		return nil
+	}
+	// One write does both, so that the servers always belong to the job with the latest turn.
+	next := l.startNext(now)
+	if next == nil {
+		return nil
+	}
+	w := l.move(r, now, append(changes, func(p *position) { p.searches = location })...)
+	return w.and(&write{apply: r.checkpoints.refuseRequests}).and(next)
+}
+
+// endReleased is the write that ends a released job whose search is over, or nil.
+func (l *leader) endReleased(now time.Time) *write {
+	s := l.frontier
+	if s == nil || s.result == nil || !s.run.released() {
+		return nil
+	}
+	return l.setPosition(s.run.entry, now, func(p *position) {
+		s.result(p)
+		stageEnded.enter(p)
+		p.status.EndedUnixNano = now.UnixNano()
+	})
+}
+
+// tendFrontier ends the search whose job has ended, and begins the one that is due. The workers do one at a time.
 func (l *leader) tendFrontier(ctx context.Context) {
-	switch s := l.frontier; {
-	case s == nil:
-	case s.run != l.active():
-		if l.frontier = nil; s.cancel != nil {
+	if s := l.frontier; s != nil && s.run != l.active() && !s.run.released() {
+		l.frontier = nil
+		if s.cancel != nil {
 			s.cancel()
 		}
+	}
+	for _, e := range l.entries {
+		if l.frontier != nil || !e.released() {
+			continue
+		}
+		if r := l.load(e); r != nil {
+			l.frontier = &frontierSearch{run: r, location: e.position.searches, hash: e.position.status.GetModelHash()}
+		}
+	}
+	switch s := l.frontier; {
+	case s == nil:
 	case s.cancel == nil:
 		ctx, s.cancel = context.WithCancel(s.run.confined(ctx))
 		j := cmp.Or(s.run.measured, s.run.job) // that of a final stage would pass for a warm start
@@ -101,6 +141,14 @@ func (l *leader) share(s *frontierSearch, team *continuous.Team, all []frontier.
 			s.rangesDone++
 		}
 	})
+}
+
+// releasedDetail is the status of a released job.
+func (l *leader) releasedDetail(e *entry) string {
+	if s := l.frontier; s != nil && s.run.entry == e {
+		return s.detail()
+	}
+	return "is trained, and its search for a smaller model waits for that of another job"
 }
 
 // detail says what the search is doing.

@@ -162,7 +162,7 @@ func (l *leader) observeTrouble(r *run, now time.Time) {
 		starts := e.phase() == proto.Phase_PHASE_STARTING
 		stuck := starts && (len(l.live(roleWorker, now)) == 0 || host{l}.Stranded(e.number))
 		if !e.ended() {
-			l.metrics.unstarted.set(stuck || (starts || !e.started()) && !l.placeable(e, now), e.name)
+			l.metrics.unstarted.set(stuck || (starts || e.phase() == proto.Phase_PHASE_PENDING) && !l.placeable(e, now), e.name)
 		}
 	}
 	l.metrics.culprits.sweep()

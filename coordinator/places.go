@@ -47,14 +47,28 @@ func (l *leader) confinementOf(who identity.Identity) *confinement {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	first := map[string]bool{"": true}
+	var claims []submission
 	for _, e := range l.entries {
-		if store := e.submitted.Publish; !first[store] && e.submitted.Owner != who.Name {
-			c.taken = append(c.taken, store)
+		store := e.submitted.Publish
+		earlier := func(s submission) bool {
+			return s.Publish == store || s.Owner != e.submitted.Owner && nested(s.Publish, store)
 		}
-		first[e.submitted.Publish] = true
+		// A job that has failed has stored no model, and a later claim takes nothing from an earlier one.
+		if store != "" && (!e.ended() || e.phase() == proto.Phase_PHASE_DONE) && !slices.ContainsFunc(claims, earlier) {
+			claims = append(claims, e.submitted)
+		}
+	}
+	for _, s := range claims {
+		if s.Owner != who.Name {
+			c.taken = append(c.taken, s.Publish)
+		}
 	}
 	return c
+}
+
+// nested reports whether one of two places is the other, or lies in it.
+func nested(a, b string) bool {
+	return within(a, []string{b}) == nil || within(b, []string{a}) == nil
 }
 
 func (c *confinement) fence() *proto.Fence {
@@ -118,6 +132,9 @@ func (c *confinement) checkWritten(dir, store string) error {
 		if written != "" && within(written, c.taken) == nil {
 			return fmt.Errorf("%s is a model store to which somebody else publishes, or lies in one: choose another folder", written)
 		}
+	}
+	if store != "" && slices.ContainsFunc(c.taken, func(taken string) bool { return taken != "" && nested(store, taken) }) {
+		return fmt.Errorf("%s contains a model store to which somebody else publishes: choose a folder of your own in it", store)
 	}
 	return nil
 }

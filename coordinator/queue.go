@@ -3,17 +3,19 @@ package coordinator
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/proto"
 )
 
-// One job runs at a time. A follower's jobs go first, and the others in the order of their submission. A job that lets another
-// one pass becomes pending again, and keeps its position.
+// One job runs at a time. A follower's jobs go first. The owners of the others take turns, each with their jobs in the order of
+// submission. A job that lets another one pass becomes pending again, and keeps its position.
 
-// yieldPatience bounds how long a job may train before it lets a follower's job pass.
+// yieldPatience bounds how long a job may train before it lets a follower's job pass. It is also the length of an owner's turn.
 const yieldPatience = 5 * time.Minute
 
 // A job lets others pass after it has waited stallPatience for its storage. It then rests behind them for stallRest.
@@ -69,10 +71,11 @@ func (l *leader) placeable(e *entry, now time.Time) bool {
 func (l *leader) queue(now time.Time) (waiting []*entry) {
 	active := l.active()
 	for _, e := range l.entries {
-		if !e.ended() && e.aside == nil && (active == nil || active.entry != e) {
+		if !e.ended() && !e.released() && e.aside == nil && (active == nil || active.entry != e) {
 			waiting = append(waiting, e)
 		}
 	}
+	const ordinary = 2
 	rank := func(e *entry) int {
 		switch {
 		case e.started(): // another leader had set it aside
@@ -84,13 +87,39 @@ func (l *leader) queue(now time.Time) (waiting []*entry) {
 		case e.submitted.Follows:
 			return 1
 		}
-		return 2
+		return ordinary
 	}
 	// A job takes its place again from when it has stalled, so that several such jobs cannot keep the turn among themselves.
 	slices.SortStableFunc(waiting, func(a, b *entry) int {
 		return cmp.Or(rank(a)-rank(b), cmp.Compare(max(a.number, a.queuedAfter), max(b.number, b.queuedAfter)), a.stalled.Compare(b.stalled))
 	})
+	// Each round has one job of every owner, and begins with the one whose last turn is the longest ago.
+	lastTurn := map[string]uint64{}
+	for _, e := range l.entries {
+		if !e.submitted.Follows {
+			lastTurn[e.submitted.Owner] = max(lastTurn[e.submitted.Owner], e.position.turn)
+		}
+	}
+	rounds := map[string]int{}
+	round := map[*entry]int{}
+	for _, e := range waiting {
+		if rank(e) == ordinary {
+			rounds[e.submitted.Owner]++
+			round[e] = rounds[e.submitted.Owner]
+		}
+	}
+	slices.SortStableFunc(waiting, func(a, b *entry) int {
+		if round[a] == 0 || round[b] == 0 {
+			return rank(a) - rank(b)
+		}
+		return cmp.Or(round[a]-round[b], cmp.Compare(lastTurn[a.submitted.Owner], lastTurn[b.submitted.Owner]))
+	})
 	return waiting
+}
+
+// mayBegin reports whether a job could begin at once.
+func (l *leader) mayBegin(e *entry, now time.Time) bool {
+	return e.phase() == proto.Phase_PHASE_PENDING && !e.rests(now) && e.aside == nil && l.placeable(e, now)
 }
 
 // startNext takes the first job of the queue.
@@ -161,7 +190,8 @@ func (l *leader) requeue(r *run, w *write, now time.Time) *write {
 	}})
 }
 
-// mustYield reports whether a job that trains is to stop for a follower's, or for any other while its data are away.
+// mustYield reports whether a job that trains is to stop for a follower's, for a colleague's after its turn, or for any other
+// while its data are away.
 func (l *leader) mustYield(r *run, now time.Time) bool {
 	if r.trains.IsZero() {
 		r.trains = now
@@ -171,8 +201,9 @@ func (l *leader) mustYield(r *run, now time.Time) bool {
 	if r.submitted.Follows || r.job.Spec.Checkpoint.Dir == "" || now.Sub(r.trains) < turn || now.Before(r.reshard.notBefore) {
 		return false
 	}
+	turnOver := now.Sub(r.trains) >= yieldPatience
 	return l.holdsUp(r, now) || slices.ContainsFunc(l.entries, func(e *entry) bool {
-		return e.submitted.Follows && !e.rests(now) && e.phase() == proto.Phase_PHASE_PENDING && e.aside == nil && l.placeable(e, now)
+		return (e.submitted.Follows || turnOver && e.submitted.Owner != r.submitted.Owner) && l.mayBegin(e, now)
 	})
 }
 
@@ -197,6 +228,10 @@ func (l *leader) pendingDetail(e *entry, now time.Time) string {
 		return "waits to be started"
 	}
 	detail := fmt.Sprintf("waits for job %s to end", r.name)
+	if e.submitted.Owner != r.submitted.Owner && !e.submitted.Follows && !r.submitted.Follows && r.job.Spec.Checkpoint.Dir != "" {
+		detail += fmt.Sprintf(", or to have trained for its turn of %.0f minutes", yieldPatience.Minutes())
+	}
+	detail += l.ahead(e, now)
 	switch {
 	case !l.placeable(e, now) && l.makesDo(now):
 		return l.lacksServers(e, now)
@@ -210,6 +245,24 @@ func (l *leader) pendingDetail(e *entry, now time.Time) string {
 		return detail + ", which cannot be interrupted without spec.checkpoint.dir"
 	}
 	return fmt.Sprintf("waits for job %s to stop at a checkpoint", r.name)
+}
+
+// ahead names the waiting jobs that go before another one, if any.
+func (l *leader) ahead(e *entry, now time.Time) string {
+	const named = 3
+	waiting := l.queue(now)
+	waiting = waiting[:max(0, slices.Index(waiting, e))]
+	if len(waiting) == 0 {
+		return ""
+	}
+	var names []string
+	for _, other := range waiting[:min(len(waiting), named)] {
+		names = append(names, path.Join(other.submitted.Owner, other.name))
+	}
+	if more := len(waiting) - named; more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return "; ahead of it in the queue: " + strings.Join(names, ", ")
 }
 
 func (l *leader) lacksServers(e *entry, now time.Time) string {

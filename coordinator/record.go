@@ -118,6 +118,8 @@ type position struct {
 	turn uint64
 	// kept says which of its checkpoints are still there: see kept.go.
 	kept string
+	// searches is the checkpoint of a job that has left the servers to others, and has only its budget's search to do.
+	searches string
 	// cpu is what each process had used when the usage in status was noted.
 	cpu map[string]float64
 }
@@ -141,6 +143,7 @@ type positionRecord struct {
 	Placed      bool            `json:"placed,omitempty"`
 	Turn        uint64          `json:"turn,omitempty"`
 	Kept        string          `json:"kept,omitempty"`
+	Searches    string          `json:"searches,omitempty"`
 
 	CPU map[string]float64 `json:"cpu_seconds,omitempty"`
 }
@@ -281,7 +284,7 @@ func (p *position) record() (positionRecord, error) {
 	}
 	return positionRecord{Status: status, Split: p.split, LastStep: p.lastStep, Factor: p.factor,
 		Digest: p.digest, EnteredNano: p.enteredNano, Stage: p.searchModel, Start: p.start,
-		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Smoothing: p.smoothing, Resumes: p.resumes, Placed: p.placed, Turn: p.turn, Kept: p.kept, CPU: p.cpu}, nil
+		Generation: p.generation, Origin: p.origin, Then: p.then, Pinned: p.pinned, Marks: p.marks, Smoothing: p.smoothing, Resumes: p.resumes, Placed: p.placed, Turn: p.turn, Kept: p.kept, Searches: p.searches, CPU: p.cpu}, nil
 }
 
 func decodePosition(b []byte) (*position, error) {
@@ -294,7 +297,7 @@ func decodePosition(b []byte) (*position, error) {
 		return nil, err
 	}
 	p := &position{status: status, split: r.Split, lastStep: r.LastStep, factor: r.Factor, digest: r.Digest, enteredNano: r.EnteredNano, searchModel: r.Stage, start: r.Start,
-		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, smoothing: r.Smoothing, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, kept: r.Kept, cpu: r.CPU}
+		generation: r.Generation, origin: r.Origin, then: r.Then, pinned: r.Pinned, marks: r.Marks, smoothing: r.Smoothing, resumes: r.Resumes, placed: r.Placed, turn: r.Turn, kept: r.Kept, searches: r.Searches, cpu: r.CPU}
 	if p.stage() == stageUnknown || status.GetJob() == "" {
 		return nil, errors.New("its job or phase is missing or unknown")
 	}

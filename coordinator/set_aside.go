@@ -42,7 +42,9 @@ func (e *entry) complete() {
 
 // started reports whether the servers may hold data of the job that are still needed. The
 // phase of a position that cannot be read is none.
-func (e *entry) started() bool { return !e.ended() && e.phase() != proto.Phase_PHASE_PENDING }
+func (e *entry) started() bool {
+	return !e.ended() && !e.released() && e.phase() != proto.Phase_PHASE_PENDING
+}
 
 // load makes a run of a job, or sets it aside and returns nil.
 func (l *leader) load(e *entry) *run {

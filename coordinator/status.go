@@ -119,6 +119,8 @@ func (l *leader) detail(e *entry, now time.Time) string {
 			return e.position.status.GetError()
 		case e.aside != nil:
 			return e.asideDetail()
+		case e.released():
+			return l.releasedDetail(e)
 		}
 		return l.pendingDetail(e, now)
 	}

@@ -132,6 +132,9 @@ func (c *tracedCluster) submit(args []string) {
 	c.must(err)
 	a.run = uint64(len(l.entries) + 1)
 	a.Follows = slices.Contains(args, "follows")
+	if by := slices.Index(args, "by"); by >= 0 {
+		a.Owner = args[by+1]
+	}
 	c.must(l.commit(c.t.Context(), func(now time.Time) (*write, error) { return l.submit(a, now) }))
 }
 

@@ -28,6 +28,7 @@ var wallClock = map[string]string{
 	"coordinator/checkpoint.go":          "the age of the last checkpoint, when one is made every few minutes; a time to come does not count",
 	"coordinator/checkpoint_commit.go":   "when a checkpoint was made",
 	"coordinator/checkpoint_resume.go":   "when a checkpoint was made, which only orders those of the same step and so of the same state",
+	"coordinator/frontier.go":            "when a job ended, shown",
 	"coordinator/control.go":             "created and ended, shown; which ended job is forgotten first",
 	"coordinator/decide.go":              "ended, shown",
 	"coordinator/queue.go":               "started, shown",
