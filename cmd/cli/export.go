@@ -173,6 +173,11 @@ func (a *app) withServers(f *controlFlags, job string, do func(client.API, *iden
 	}))
 }
 
+// isSubmitter reports whether somebody may neither read the servers nor choose places freely.
+func isSubmitter(self *identity.Source) bool {
+	return self != nil && self.Identity().Role == identity.Submitter
+}
+
 // exportJob exports a job by its name; the empty name means the newest.
 func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source, name, dir string, o budget.Options) (*export.Manifest, error) {
 	s, err := c.Status(ctx, name)
@@ -187,8 +192,7 @@ func (a *app) exportJob(ctx context.Context, c client.API, self *identity.Source
 			return nil, err
 		}
 		return m.Export(ctx, dir, o, func() (*export.Manifest, error) {
-			mayScan := self == nil || self.Identity().Role != identity.Submitter
-			if _, err := c.Groups(ctx, client.NameOf(s)); (mayScan || m.Checkpoint == "") && status.Code(err) != codes.FailedPrecondition {
+			if _, err := c.Groups(ctx, client.NameOf(s)); (!isSubmitter(self) || m.Checkpoint == "") && status.Code(err) != codes.FailedPrecondition {
 				return a.exportServers(ctx, c, self, s, dir, func(float64) {})
 			}
 			if why := s.GetCheckpointError(); m.Checkpoint == "" && why != "" {

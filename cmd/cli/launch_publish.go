@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -10,14 +9,6 @@ import (
 	"github.com/fathom-train/fathom/deploy/launch"
 	"github.com/fathom-train/fathom/proto"
 	"github.com/fathom-train/fathom/proto/text"
-)
-
-const (
-	// publishPatience is how long attempts to publish may fail before launch gives up. It leaves time for
-	// coordinators to be replaced by those that a launch has just corrected.
-	publishPatience = 2 * time.Minute
-	// publishersMax is how many coordinators in a row may begin to publish without an end.
-	publishersMax = 5
 )
 
 // handOver waits until the model of a finished job is published, prints its result, and then removes the cluster if --rm asks for it.
@@ -34,32 +25,15 @@ func (a *app) handOver(ctx context.Context, c *launch.Cluster, done *proto.JobSt
 	var model string
 	err := c.Attend(ctx, name, a.dial, func(why error) {
 		fmt.Fprintf(a.err, "%s: no coordinator answers: %s\n", name, errorText(why))
-	}, func(ctx context.Context, control client.API) error {
-		for {
-			s, err := control.Status(ctx, name)
-			if err != nil {
-				return err
-			}
-			done.Publication = s.GetPublication()
-			if why := s.GetPublication().GetError(); why != "" && why != w.trouble {
-				fmt.Fprintf(a.err, "%s: publishing has failed, and is tried again: %s\n", name, text.Line(why))
-			}
-			if model, err = w.look(s.GetPublication(), time.Now()); model != "" || err != nil {
-				return err
-			}
-			if err := pause(ctx, followPause); err != nil {
-				return err
-			}
-		}
+	}, func(ctx context.Context, control client.API) (err error) {
+		model, err = a.awaitPublication(ctx, control, done, &w)
+		return err
 	})
 	if err := a.printDone(outputText, done); err != nil {
 		return err
 	}
-	if exitCode(err) == exitGate {
-		return fmt.Errorf("%w\nThe model of job %s is not published, and the cluster keeps it. To publish it anyway, launch again with --force-publish", err, name)
-	}
 	if err != nil {
-		return fmt.Errorf("job %s is trained, but its model is not published: %w\nThe cluster keeps the model: launch again once the cause is gone", name, err)
+		return unpublished(name, err, "launch again with --force-publish", "launch again once the cause is gone")
 	}
 	fmt.Fprintf(a.out, "published %s\n", text.Line(model))
 	if !f.remove {
@@ -81,46 +55,4 @@ func (a *app) tellLater(f *launchFlags) {
 	default:
 		fmt.Fprintln(a.err, "the model will stay on the servers: fathom export --on kubernetes fetches it, and so does another launch with --publish URL")
 	}
-}
-
-// publishWatch decides when to stop waiting for a model. An export may take as long as it needs.
-type publishWatch struct {
-	models  string
-	force   bool
-	timeout time.Duration
-	outage  time.Duration // how long the store may be away
-	since   time.Time     // when all was last well
-	trouble string
-	terms   map[uint64]bool
-}
-
-// look returns the location of the model once it is published, or why that is not to be expected.
-func (w *publishWatch) look(p *proto.Publication, now time.Time) (model string, err error) {
-	held := len(p.GetHeldBack()) > 0
-	if p.GetModels() != w.models || held && w.force { // the coordinators of an earlier launch still lead
-		if now.Sub(w.since) > w.timeout {
-			return "", codedError{fmt.Errorf("after %s, no coordinator has been restarted with --publish; fathom status shows their pods", w.timeout), exitTempFail}
-		}
-		return "", nil
-	}
-	if held {
-		return "", gateFailure(p.GetHeldBack())
-	}
-	if p.GetModel() != "" {
-		return p.GetModel(), nil
-	}
-	if w.terms[p.GetTerm()] = true; len(w.terms) > publishersMax {
-		return "", errors.New("one coordinator after the other has ended while it published; fathom events shows whether they ran out of memory or disk")
-	}
-	if w.trouble == "" {
-		w.since = now
-	}
-	patience := min(w.timeout, publishPatience)
-	if p.GetOutage() {
-		patience = w.outage
-	}
-	if w.trouble = p.GetError(); w.trouble != "" && now.Sub(w.since) >= patience {
-		return "", errors.New(w.trouble)
-	}
-	return "", nil
 }

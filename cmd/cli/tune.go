@@ -27,6 +27,7 @@ import (
 	"github.com/fathom-train/fathom/ps"
 	"github.com/fathom-train/fathom/ps/bucket"
 	"github.com/fathom-train/fathom/ps/export"
+	"github.com/fathom-train/fathom/worker/artifact"
 )
 
 // tuneFlags are the flags of fathom tune. Of those of run, it has the few that it sets.
@@ -208,10 +209,10 @@ func (a *app) placeTrials(cmd *cobra.Command, t *tune.Tuner, f *tuneFlags) error
 	}
 	addresses := f.control.addresses()
 	if t.Shared = kubernetes || len(addresses) > 0; t.Shared {
-		t.Layout, t.OwnCheckpoints = job.Cluster{}, j.Spec.Checkpoint.Dir == ""
-		if t.OwnCheckpoints && (kubernetes || slices.ContainsFunc(addresses, func(a string) bool { return !loopback(a) })) {
-			return fault.Input(errors.New("trials keep their best model in a checkpoint: add --set spec.checkpoint.dir=DIR, a directory or URL that all processes of the cluster reach"))
-		}
+		// Only a cluster on this machine reaches the working directory, and it needs no --checkpoint-dir then.
+		near := !kubernetes && !slices.ContainsFunc(addresses, func(a string) bool { return !loopback(a) })
+		t.Layout = job.Cluster{}
+		t.OwnCheckpoints = near && j.Spec.Checkpoint.Dir == ""
 		return nil
 	}
 	train.OneServer(j, given)
@@ -234,7 +235,11 @@ func (a *app) runTrials(ctx context.Context, t *tune.Tuner, f *tuneFlags) (r *tu
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
 		go t.View.Board.WatchCluster(ctx, c)
+		t.OwnCheckpoints = t.OwnCheckpoints && !isSubmitter(self)
 		return t.Run(ctx, tune.Cluster{Control: c, Export: func(ctx context.Context, s *proto.JobStatus, dir string) error {
+			if t.Shared && !t.OwnCheckpoints && artifact.FinalCheckpoint(s) != "" { // a colleague's job may have the servers by now
+				return tune.ExportCheckpoint(ctx, s, dir)
+			}
 			_, err := a.exportServers(ctx, c, self, s, dir, func(float64) {})
 			return err
 		}})

@@ -3,14 +3,17 @@ package cli
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fathom-train/fathom/cmd/internal/reporting/progress"
 	"github.com/fathom-train/fathom/cmd/internal/training/train"
 	"github.com/fathom-train/fathom/coordinator/client"
+	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/coordinator/report"
 	"github.com/fathom-train/fathom/proto"
+	"github.com/fathom-train/fathom/proto/text"
 	"github.com/fathom-train/fathom/worker/finish"
 )
 
@@ -20,20 +23,48 @@ func (a *app) newWatch() *cobra.Command {
 		Short: "Follow a job until it has ended (the newest when none is named)",
 		Long: `Follow a job until it has ended (the newest when none is named).
 
-The exit code is 0 if the job succeeded, 64 if the job file or its data are wrong, and
-1 if it failed or was cancelled. With -o json, progress goes to standard error as one
-JSON object per line, and the result goes to standard output.`,
+A job with --publish has ended when its model is in the store. The exit code is 0 if
+the job succeeded, 64 if the job file or its data are wrong, 65 if the publishing gate
+holds its model back, and 1 if it failed or was cancelled. With -o json, progress goes
+to standard error as one JSON object per line, and the result goes to standard output.`,
 		Args: cobra.MaximumNArgs(1),
-	}, func(ctx context.Context, c client.API, o output, job string) error {
+	}, func(ctx context.Context, c client.API, o output, name string) error {
 		p := progress.New(a.err, o == outputJSON, a.now)
-		s, err := train.Follow(ctx, c, job, p)
+		s, err := train.Follow(ctx, c, name, p)
 		p.Close()
 		a.tellWhose(s)
 		if err != nil {
 			return err
 		}
-		return a.printDone(o, s)
+		if s.GetPublication().GetModels() == "" {
+			return a.printDone(o, s)
+		}
+		return a.watchPublication(ctx, c, o, s)
 	})
+}
+
+// watchPublication prints the result of a job that is done, once its store has taken or refused the model.
+func (a *app) watchPublication(ctx context.Context, c client.API, o output, s *proto.JobStatus) error {
+	j, err := job.FromJSON(s.GetSpec())
+	if err != nil {
+		return err
+	}
+	if o == outputText && s.GetPublication().GetModel() == "" {
+		fmt.Fprintf(a.err, "\n%s: waits for the model to be published\n", s.GetJob())
+	}
+	w := publishWatch{models: s.GetPublication().GetModels(), timeout: publishPatience, outage: j.Spec.Cluster.OutageLimit(), since: time.Now(), terms: map[uint64]bool{}}
+	w.created = s.GetCreatedUnixNano()
+	model, end := a.awaitPublication(ctx, c, s, &w)
+	if err := a.printDone(o, s); err != nil {
+		return err
+	}
+	if end != nil {
+		return unpublished(s.GetJob(), end, "the coordinator needs --force-publish; fathom export gives you a copy", "watch again once the cause is gone")
+	}
+	if o == outputText {
+		fmt.Fprintf(a.out, "published %s\n", text.Line(model))
+	}
+	return nil
 }
 
 // tellWhose names the owner of a job that somebody could take for another one.

@@ -216,9 +216,12 @@ func (t *Tuner) try(ctx context.Context, c Cluster, trial *Trial) error {
 
 // submit hands a trial's job to the cluster, unless that still has it from before an interruption.
 func (t *Tuner) submit(ctx context.Context, c client.API, trial *Trial) error {
-	j, _, err := t.JobWith(slices.Concat(trial.Sets, t.ClusterSets))
+	j, given, err := t.JobWith(slices.Concat(trial.Sets, t.ClusterSets))
 	if err != nil {
 		return err
+	}
+	if t.Shared {
+		j = train.OnStandingCluster(j, given)
 	}
 	j.Metadata.Name = t.jobName(trial)
 	j.Spec.Checkpoint.AtEnd = false
@@ -231,7 +234,13 @@ func (t *Tuner) submit(ctx context.Context, c client.API, trial *Trial) error {
 		d.Test = nil
 	}
 	s, err := c.Status(ctx, j.Metadata.Name)
-	if err == nil && client.Ended(s.GetPhase()) || status.Code(err) == codes.NotFound { // the servers may have dropped a model that is done
+	// The servers may have dropped a model that is done.
+	if due := err == nil && client.Ended(s.GetPhase()) || status.Code(err) == codes.NotFound; !due {
+		return err
+	}
+	if t.Shared && !t.OwnCheckpoints {
+		_, err = client.Enqueue(ctx, c, &proto.SubmitRequest{Spec: j.JSON(), Keep: true})
+	} else {
 		_, err = c.Submit(ctx, j.JSON())
 	}
 	return err
