@@ -17,6 +17,7 @@ import (
 // guessFlags correct what fathom guesses about data. init and run share them.
 type guessFlags struct {
 	positive, weight, group string
+	labels                  []string
 	valid, test, types      []string
 	events                  bool
 	catalog, columns        []string
@@ -24,6 +25,11 @@ type guessFlags struct {
 	clock   *string
 	delay   *float64
 	reading reading
+}
+
+// addLabel is apart from add, because a help lists it first.
+func (f *guessFlags) addLabel(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.labels, "label", nil, "`COLUMN` of the label; repeat it for several tasks (default: found by its name or values)")
 }
 
 func (f *guessFlags) add(cmd *cobra.Command) {
@@ -54,13 +60,26 @@ func (f *guessFlags) add(cmd *cobra.Command) {
 // given reports whether any of them was. f may be nil.
 func (f *guessFlags) given() bool { return f != nil && !reflect.ValueOf(*f).IsZero() }
 
+// labelSets turns a single label into the setting that it stands for, which also a whole job and an update can take.
+func (f *guessFlags) labelSets() []string {
+	if len(slices.Compact(slices.Clone(f.labels))) != 1 {
+		return nil
+	}
+	set := "spec.data.label=" + strconv.Quote(f.labels[0])
+	f.labels = nil
+	return []string{set}
+}
+
 // errGuessed is the error of these flags for a job that is not guessed.
-var errGuessed = fault.Input(errors.New("flags of fathom init, such as --type and --group, are for data files without --from: change this job with --set instead"))
+var errGuessed = fault.Input(errors.New("flags of fathom init, such as --type, --group and a second --label, are for data files without --from: change this job with --set instead"))
 
 // options returns what the flags say, and nothing else.
 func (f *guessFlags) options() (o draft.Options, err error) {
 	o = draft.Options{Positive: f.positive, LabelDelay: f.delay, Columns: map[string]string{}}
 	o.Data = job.Data{Valid: f.valid, Test: f.test, Catalog: f.catalog, Weight: f.weight, Group: f.group}
+	if len(f.labels) > 0 {
+		o.Label, o.MoreLabels = f.labels[0], f.labels[1:]
+	}
 	f.reading.apply(&o.Data)
 	o.Events = f.events || len(f.catalog)+len(f.columns) > 0
 	if f.clock != nil {

@@ -22,7 +22,6 @@ import (
 // initFlags are the flags of fathom init.
 type initFlags struct {
 	out, example string
-	labels       []string
 	guessFlags
 }
 
@@ -53,6 +52,9 @@ With --example, fathom writes a job for generated data or a public data set inst
 				if len(args) > 0 {
 					return fault.Input(errors.New("give either files or --example"))
 				}
+				if f.given() {
+					return fault.Input(errors.New("--example writes a finished job, so it takes only --out: edit the job afterwards"))
+				}
 				return a.writeExample(&f)
 			}
 			if len(args) == 0 {
@@ -62,7 +64,7 @@ With --example, fathom writes a job for generated data or a public data set inst
 		},
 	}
 	cmd.Flags().StringVar(&f.out, "out", "", "the job file to write (default job.yaml, or NAME.yaml of an example)")
-	cmd.Flags().StringArrayVar(&f.labels, "label", nil, "`COLUMN` of the label; repeat it for several tasks (default: found by its name or values)")
+	f.addLabel(cmd)
 	f.guessFlags.add(cmd)
 	cmd.Flags().StringVar(&f.example, "example", "", "write the example with this `NAME`, such as quickstart; fathom init without arguments lists all")
 	return cmd
@@ -105,9 +107,6 @@ func (a *app) initJob(ctx context.Context, f *initFlags, files []string) error {
 	o.Data.Train = files
 	if !o.Events {
 		draft.FindSplits(&o.Data)
-	}
-	if len(f.labels) > 0 {
-		o.Label, o.MoreLabels = f.labels[0], f.labels[1:]
 	}
 	made, err := draft.Look(ctx, o)
 	if err != nil {

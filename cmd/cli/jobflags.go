@@ -130,6 +130,7 @@ func addBudgets(cmd *cobra.Command) {
 				return cmd.Flags().Set("set", "spec.budget."+part+"="+strconv.Quote(size))
 			})
 		})
+		cmd.Flags().Lookup(flag).Annotations = map[string][]string{addsUp: {"yes"}}
 	}
 	add("budget", "serving", "search for a small model within a `SIZE`: auto (as good as the full one), 200MB, or 5% of the tables; add ,cost=50% to bound the CPU time of a prediction")
 	cmd.Flags().BoolFunc("keep-shape", "with --from or --follow: train on with the fields, dimensions and layers that --budget has found", func(on string) error {

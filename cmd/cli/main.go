@@ -59,6 +59,8 @@ type app struct {
 	now     func() time.Time
 	// plugin: called as kubectl fathom, so that Kubernetes is meant.
 	plugin bool
+	// args is the command line.
+	args []string
 	// resident is nil except in fathom resident.
 	resident *resident
 }
@@ -71,6 +73,7 @@ func (a *app) execute(args []string) int {
 	}
 	root, started := a.newRoot()
 	root.SetArgs(args)
+	a.args = args
 	ctx := a.interrupts.ctx
 	cmd, err := root.ExecuteContextC(ctx)
 	switch {
@@ -142,6 +145,9 @@ func (a *app) markStarted(c *cobra.Command, started *bool) {
 		c.RunE = func(cmd *cobra.Command, args []string) error {
 			*started = true
 			a.interrupts.patient.Store(c.GroupID == "process" || c.GroupID == "kubernetes" || c.Name() == "serve")
+			if err := a.warnOfRepeats(cmd); err != nil {
+				return err
+			}
 			if err := refuseURLs(cmd); err != nil {
 				return err
 			}

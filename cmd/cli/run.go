@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
 	"time"
 
@@ -104,6 +103,7 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 				return err
 			}
 			f.resume = f.resume || f.fromCheckpoint
+			f.job.sets = append(f.job.sets, f.job.guess.labelSets()...)
 			f.job.sets, f.insist = append(f.job.sets, sizeSets(cmd)...), cmd.Flags().Changed("workers")
 			if err := a.beginComputing(); err != nil {
 				return err
@@ -191,9 +191,8 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	}
 	cmd.Flags().SortFlags = false // the everyday ones come first
 	cmd.Flags().StringVar(&f.workdir, "workdir", "", "directory of logs, data and result (default a new one in the temporary directory, or FOLDER-run to follow a FOLDER)")
-	cmd.Flags().Func("label", "`COLUMN` to predict, the same as --set data.label=COLUMN (default for DATA: found by its name or values)", func(name string) error {
-		return cmd.Flags().Set("set", "spec.data.label="+strconv.Quote(name))
-	})
+	f.job.guess = new(guessFlags)
+	f.job.guess.addLabel(cmd)
 	cmd.Flags().BoolVarP(&f.verbose, "verbose", "v", false, "also print the calibration, the tables, the frontier of a budget and the CPU times")
 	f.output.add(cmd)
 	f.job.add(cmd, fromAnywhere, publishesFollowed+" (default models in the working directory)")
@@ -217,7 +216,6 @@ gone, the run continues from the newest checkpoint, and the cluster may have ano
 	cmd.Flags().StringVar(&f.tensorboard, "tensorboard", "", "write TensorBoard event files to this directory, with one TensorBoard run per job")
 	cmd.MarkFlagsMutuallyExclusive("once", "serve")
 	f.log.add(cmd)
-	f.job.guess = new(guessFlags)
 	f.job.guess.add(cmd)
 	return cmd
 }

@@ -92,7 +92,7 @@ def resume(workdir: StrPath, *, progress: bool = True, **options: Any) -> Model:
 
 def catch_up(
     data: StrPath,
-    label: str | None = None,
+    label: Label = None,
     *,
     workdir: StrPath | None = None,
     types: Mapping[str, str] | None = None,
