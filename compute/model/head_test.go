@@ -145,3 +145,16 @@ func TestCalibrationOfEveryTypeOfTask(t *testing.T) {
 		}
 	}
 }
+
+// Of 200 labels, all are half the prediction. That is no evidence if training has seen rare large ones.
+func TestASampleWithoutLargeAmountsKeepsTheLevel(t *testing.T) {
+	const n = 200
+	result := eval.Result{Samples: n, Weight: n, MeanLabel: 0.5, MeanScore: 1, Sums: make([]float64, regressionSums)}
+	result.Sums[sumNoise] = n * 0.25
+	for deviation, moves := range map[float32]bool{1: true, 7: false} {
+		_, offset := deviance{power: 1.5, mean: 1, deviation: deviation}.calibrate(nil, result)
+		if moves != (offset < -0.6) || !moves && offset != 0 {
+			t.Errorf("the deviation %v gives the offset %v", deviation, offset)
+		}
+	}
+}

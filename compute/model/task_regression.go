@@ -151,9 +151,13 @@ func (d deviance) finish(r *eval.Result) {
 
 // calibrate moves the mean prediction to the mean label, as far as sampling error does not explain their difference.
 func (d deviance) calibrate(_ *eval.Collector, r eval.Result) (slope, offset float64) {
-	shift := eval.Shrink(r.MeanLabel-r.MeanScore, r.Sums[sumNoise]/r.Weight/r.Weight)
+	gap := r.MeanLabel - r.MeanScore
+	noise := r.Sums[sumNoise] / r.Weight / r.Weight
+	deviation := float64(d.deviation)
 	if d.power == 0 {
-		return 1, shift / float64(d.deviation)
+		return 1, eval.Shrink(gap, noise) / deviation
 	}
-	return 1, kernel.Ln(1 + shift/r.MeanScore)
+	// A small sample that lacks the rare large amounts has both a low mean and little noise. Training has seen them.
+	noise = max(noise, deviation*deviation/float64(r.Samples))
+	return 1, kernel.Ln(1 + eval.Shrink(gap, noise)/r.MeanScore)
 }
