@@ -199,6 +199,7 @@ var dataRules = map[string]rule{
 	"spec.data.fields[].key":          means("Reads one number of a [map or a vector](features.md#maps-and-vectors): the name of an entry, a libsvm index, or a position from 0.").byDefault("the whole column"),
 	"spec.data.fields[].size":         means("With `key`, the length of the column's vectors.").in(0, denseMax).byDefault("the column has maps"),
 	"spec.data.fields[].weights":      means("Reads values with weights, also from a text such as `a:0.7,b:0.3`. `plain` takes a weight x as it is, and `log` as sign(x) ln(1 + |x|).").of("", WeightsPlain, WeightsLog).byDefault("only maps and JSON objects have weights"),
+	"spec.data.fields[].pair":         means("With `key` or `weights`, the names of the key and of the number in a list of structs, such as `[tag_id, score]`.").byDefault("`key` and `value`, or else their order"),
 	"spec.data.fields[].without_keys": means("With `weights`, the entries that are left out because other fields read them.").byDefault("none"),
 	"spec.data.fields[].common_words": means("With `pooling: tfidf`, the most frequent words in descending order, separated by spaces. `fathom init` lists them.").byDefault("all words are equally rare"),
 

@@ -137,6 +137,7 @@ var settings = map[string]setting{
 	"spec.data.fields[].key":                  {effect: otherValues},
 	"spec.data.fields[].size":                 {effect: otherValues},
 	"spec.data.fields[].weights":              {effect: otherValues},
+	"spec.data.fields[].pair":                 {effect: otherValues},
 	"spec.data.fields[].without_keys":         {effect: otherValues},
 	"spec.data.fields[].cross":                {effect: otherValues},
 	"spec.data.fields[].deviation":            {writer: byEither, effect: otherValues},

@@ -188,6 +188,8 @@ type Field struct {
 	Weights string `json:"weights,omitempty"`
 	// WithoutKeys are the values that such a field leaves to others.
 	WithoutKeys []string `json:"without_keys,omitempty"`
+	// Pair names the key and the number in a list of structs that such fields read.
+	Pair []string `json:"pair,omitempty"`
 	// Type is categorical (default), numeric or TypeText.
 	Type string `json:"type,omitempty"`
 	// Transform of a numeric field: none (the value scales the field's

@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -106,6 +107,11 @@ func Columns(ctx context.Context, d job.Data) (all []string, err error) {
 		}
 		all = append(all, names...)
 	}
+	keys, err := keyColumns(ctx, d, all)
+	if err != nil && !errors.As(err, new(*InputError)) { // the training reports those
+		return nil, err
+	}
+	all = append(all, keys...)
 	slices.Sort(all)
 	return slices.Compact(all), nil
 }

@@ -9,7 +9,6 @@ import (
 	"math"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/block"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
@@ -255,7 +255,7 @@ func (v *Values) AddCell(column int, cell, format string) error {
 	return v.AddList(column, items, nil)
 }
 
-var decimal = regexp.MustCompile(`^-?\d+\.\d+$`)
+var plainDecimal = regexp.MustCompile(`^-?\d+\.\d+$`)
 
 // Find returns the place of a column, or an error that names the others.
 func (c *Catalog) Find(name string) (int, error) {
@@ -268,7 +268,7 @@ func (c *Catalog) Find(name string) (int, error) {
 
 // Key is the same for all spellings of a value of a column, and 0 for a missing one.
 func (c *Catalog) Key(column int, value string) uint64 {
-	if value = strings.TrimSpace(value); column > 0 && strings.HasSuffix(value, "0") && decimal.MatchString(value) {
+	if value = strings.TrimSpace(value); column > 0 && strings.HasSuffix(value, "0") && plainDecimal.MatchString(value) {
 		value = strings.TrimSuffix(strings.TrimRight(value, "0"), ".") // JSON sends the price 9.90 as 9.9
 	}
 	return c.ids.Key(value)
@@ -297,7 +297,7 @@ func (c *Catalog) Amount(text string) (x float64, ok bool) {
 	if text = strings.TrimSpace(text); c.data.Decimal == "," && strings.Contains(text, ",") {
 		text, _ = DecimalPoint(text) // what is no number stays none
 	}
-	if x, err := strconv.ParseFloat(text, 64); err == nil {
+	if x, err := decimal.Parse(text, 64); err == nil {
 		return x, !math.IsNaN(x)
 	}
 	at, ok := ParseTime(text, "", c.data.DateOrder)

@@ -8,13 +8,13 @@ import (
 	"log/slog"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
@@ -115,7 +115,7 @@ func EventTime(text string, d *job.Data) (int64, error) {
 	if text = strings.TrimSpace(text); d.Decimal == "," && !strings.Contains(text, " ") {
 		text = strings.Replace(text, ",", ".", 1)
 	}
-	if x, err := strconv.ParseFloat(text, 64); err == nil && math.Abs(x) < 1e20 {
+	if x, err := decimal.Parse(text, 64); err == nil && math.Abs(x) < 1e20 {
 		unit := 1e6
 		for math.Abs(x)*unit >= 1e17 {
 			unit /= 1000

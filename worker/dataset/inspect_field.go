@@ -14,6 +14,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -89,7 +90,7 @@ func valueName(f *schema.Field, k shard.Key, texts []string, i int, dateOrder st
 	case f.Part != "":
 		return PartText(job.Field{Part: f.Part, TimeFormat: f.TimeFormat}, texts[i], dateOrder)
 	case f.Transform == schema.TransformBucket:
-		v, err := strconv.ParseFloat(texts[i], 64)
+		v, err := decimal.Parse(texts[i], 64)
 		if err == nil {
 			return strconv.FormatFloat(schema.Bucket(v), 'f', -1, 64)
 		}
@@ -118,7 +119,7 @@ func (t *fieldStats) number(f *schema.Field, a arrow.Array, r int) {
 	if len(texts) == 0 {
 		return
 	}
-	v, err := strconv.ParseFloat(texts[0], 64)
+	v, err := decimal.Parse(texts[0], 64)
 	if err != nil || math.IsNaN(v) {
 		return
 	}

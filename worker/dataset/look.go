@@ -38,6 +38,9 @@ type Table struct {
 	Estimated int64
 	// Broken describes the first record met that cannot be cut into columns, or is nil. Rows has none of those.
 	Broken error
+
+	// structs are the columns of Parquet and Arrow files whose fields are among Columns.
+	structs []string
 }
 
 // UnusableColumn is a column that no field can read, and why.
@@ -160,6 +163,13 @@ func (t *Table) findColumns(files []source.File, d job.Data) error {
 	}
 	if len(t.Columns) == 0 {
 		return files[0].Bad("it has no column with a name of its own")
+	}
+	if !job.FormatNamed(d.Format).Text {
+		stored, err := source.StoredColumns(files[0], d)
+		if err != nil {
+			return err
+		}
+		t.structs = slices.DeleteFunc(stored, func(name string) bool { return slices.Contains(t.Columns, name) })
 	}
 	for _, p := range files[0].Found.Partitions {
 		t.Partitions = append(t.Partitions, p.Column)

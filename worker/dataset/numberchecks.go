@@ -24,8 +24,10 @@ type NumberCheck struct {
 	// field is the place among the fields that read a column, with the key of a missing number. It is -1 for a dense input.
 	field  int
 	absent shard.Key
-	// input is the place of a dense input, and at that of its first number.
-	input, at int
+	// input is the place of a dense input, at that of its first number, and size how many it has.
+	input, at, size int
+	// zeroIsRare says that at most half of the numbers were 0 in training, as far as that is known.
+	zeroIsRare bool
 }
 
 // NumberChecks returns those of a trained model's data. missing has the share of missing values in training by field, and may be nil.
@@ -42,6 +44,7 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 		if share, known := missing[f.Name]; known && f.ScoringValue == "" && !f.Unused {
 			c.missing = share
 		}
+		c.zeroIsRare = f.ScoringValue == "" && !f.Unused && (2*len(f.Edges) > f.Bins && f.Bins > 0 || zeroIsRare(f.Mean, f.Deviation))
 		if len(f.Edges) > 0 && !f.Clock { // every new day lies beyond the clock's edges
 			c.misfit = binMisfit(f)
 			c.remedy = "change bins to fit the edges again, or train from scratch (a time or a counter outgrows any bins)"
@@ -52,7 +55,8 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 	}
 	at := 0
 	for k, in := range d.Dense {
-		c := NumberCheck{Name: in.Name, called: "dense input " + in.Name, remedy: rescale, missing: 1, field: -1, input: k, at: at}
+		c := NumberCheck{Name: in.Name, called: "dense input " + in.Name, remedy: rescale, missing: 1, field: -1, input: k, at: at, size: max(in.Size, 1)}
+		c.zeroIsRare = in.Size > 1 || zeroIsRare(in.Trained.Mean, in.Trained.Deviation)
 		if was := in.Trained; was.Deviation != 0 {
 			c.missing = float64(was.Missing)
 			c.misfit = scaleMisfit(was.Mean, was.Deviation)
@@ -68,10 +72,21 @@ func NumberChecks(d job.Data, missing map[string]float64) (all []NumberCheck) {
 	return all
 }
 
+// zeroIsRare holds for any numbers whose mean is more than their deviation away from 0.
+func zeroIsRare(mean, deviation float32) bool { return deviation > 0 && max(mean, -mean) > deviation }
+
+// firstOf returns the first number of a vector. It is 0 only if all are, and otherwise next to it.
+func firstOf(vector []float32) float32 {
+	if vector[0] == 0 && slices.ContainsFunc(vector, func(x float32) bool { return x != 0 }) {
+		return math.SmallestNonzeroFloat32
+	}
+	return vector[0]
+}
+
 // numberOf returns that of a record in a RawSample, or NaN.
 func (c NumberCheck) numberOf(b *Batch, r int) float32 {
 	if c.field < 0 {
-		return b.DenseOf(r, r+1)[c.at]
+		return firstOf(b.DenseOf(r, r+1)[c.at:][:c.size])
 	}
 	if at := b.Offsets[r*b.Fields+c.field]; b.Keys[at] != c.absent {
 		return b.Weights[at]
@@ -93,7 +108,7 @@ func (c NumberCheck) InSample(sample []*Batch) (numbers []float32) {
 func (c NumberCheck) Taken(v *Values, record int) float32 {
 	if c.field < 0 {
 		if numbers := v.dense[c.input]; len(numbers) > 0 {
-			return numbers[record*v.e.Schema.Dense[c.input].Size%len(numbers)]
+			return firstOf(numbers[record*c.size%len(numbers):][:c.size])
 		}
 	} else if column := &v.e.Cols[c.field]; len(column.Keys) > 0 && column.Keys[record%len(column.Keys)] != c.absent {
 		return weightAt(column, record%len(column.Keys))
@@ -124,4 +139,39 @@ func (c NumberCheck) Scored(numbers []float32) string {
 		return fmt.Sprintf("%s differs from training: %s; check the column's unit, and if the change is real, train from scratch", c.called, how)
 	}
 	return ""
+}
+
+// Zeros says that all numbers are 0, as after a failed join, or nothing. The records must be those of many users, because the
+// candidates of a new one may rightly have only zeros.
+func (c NumberCheck) Zeros(numbers []float32) string {
+	zeros := 0
+	for _, x := range numbers {
+		if x == 0 {
+			zeros++
+		} else if x == x {
+			return ""
+		}
+	}
+	if !c.zeroIsRare || zeros < driftNumbers {
+		return ""
+	}
+	return fmt.Sprintf("%s has only zeros, which it did not in training: check the column, and the join that fills it", c.called)
+}
+
+// OfManyUsers reports whether a RawSample may be of many users: no category has one value in all of its records, as a user's id would.
+func OfManyUsers(d job.Data, sample []*Batch) bool {
+	for i, f := range slices.DeleteFunc(slices.Clone(d.Fields), job.Field.Crossed) {
+		keys := map[shard.Key]bool{}
+		for _, b := range sample {
+			for r := 0; r < b.N && len(keys) < 2; r++ {
+				for _, k := range b.Keys[b.Offsets[r*b.Fields+i]:b.Offsets[r*b.Fields+i+1]] {
+					keys[k] = true
+				}
+			}
+		}
+		if len(keys) == 1 && f.Type != "numeric" && f.Part+f.ScoringValue == "" && !keys[shard.NewHasher(f.KeyName()).Missing()] {
+			return false
+		}
+	}
+	return true
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
@@ -204,7 +205,7 @@ func SideFiles(ctx context.Context, d job.Data) (map[string]string, error) {
 }
 
 func isNumber(text string) bool {
-	_, err := strconv.ParseFloat(text, 64)
+	_, err := decimal.Parse(text, 64)
 	return err == nil
 }
 

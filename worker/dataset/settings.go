@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
@@ -13,6 +12,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -75,7 +75,7 @@ func (h *hints) noteDigits(s *schema.Schema, field string, a arrow.Array) {
 		if len(v) == 0 {
 			continue
 		}
-		x, notNumber := strconv.ParseFloat(string(v), 64)
+		x, notNumber := decimal.Parse(string(v), 64)
 		formats = slices.DeleteFunc(formats, func(format string) bool {
 			t, err := spelling.TimeOfNumber(x, format)
 			return notNumber != nil || err != nil || t.Year() < 1900
@@ -93,7 +93,7 @@ func mayHave(a arrow.Array, text string) bool {
 		return mayHave(a.ListValues(), text)
 	default:
 		id := a.DataType().ID()
-		_, notNumber := strconv.ParseFloat(strings.TrimSpace(text), 64)
+		_, notNumber := decimal.Parse(strings.TrimSpace(text), 64)
 		return notNumber == nil || !arrow.IsInteger(id) && !arrow.IsFloating(id)
 	}
 }

@@ -135,9 +135,16 @@ func openTolerantTexts(ctx context.Context, d job.Data, columns []string, files 
 		return nil, nil, &InputError{Msg: "format " + d.Format + " has no named columns"}
 	}
 	d.Learned = nil // recognizing records would need further columns
+	model := d.ResolvedFields()
 	d.Fields, d.Weight, d.Group, d.Train, d.Valid, d.Test, d.Holdout = nil, "", "", nil, nil, nil, nil
 	for _, c := range columns {
-		d.Fields = append(d.Fields, job.Field{Name: c})
+		field := job.Field{Name: c}
+		// What the model reads as a map may be stored as a struct.
+		unpacks := func(f job.Field) bool { return f.Column == c && f.Key+f.Weights != "" }
+		if !job.FormatNamed(d.Format).Text && slices.ContainsFunc(model, unpacks) {
+			field.Weights = job.WeightsPlain
+		}
+		d.Fields = append(d.Fields, field)
 	}
 	d.Shown = nil
 	d.Label, d.Tasks, d.Dense = "\x00", nil, nil // none: the label may be one of the columns

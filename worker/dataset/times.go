@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
@@ -148,7 +148,7 @@ func inOrder(texts []string, d job.Data) []string {
 		if point, ok := DecimalPoint(text); ok && d.Decimal == "," {
 			text = point
 		}
-		if x, err := strconv.ParseFloat(text, 64); err == nil && !math.IsNaN(x) {
+		if x, err := decimal.Parse(text, 64); err == nil && !math.IsNaN(x) {
 			numbers = append(numbers, text)
 			values[text] = x
 		} else if date, err := SortableDate(text, d.DateOrder); err == nil && date != "" {

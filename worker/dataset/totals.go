@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/source"
@@ -44,7 +44,7 @@ const summandsMin = 10
 // shareOfLast divides the sum of the other numbers of a column by its last one, if that is the largest.
 func shareOfLast(a arrow.Array) (share float64, ok bool) {
 	number := func(row int) float64 {
-		if x, err := strconv.ParseFloat(strings.TrimSpace(cells.Shown(a, row)), 64); err == nil && !math.IsNaN(x) {
+		if x, err := decimal.Parse(strings.TrimSpace(cells.Shown(a, row)), 64); err == nil && !math.IsNaN(x) {
 			return x
 		}
 		return 0

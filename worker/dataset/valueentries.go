@@ -1,9 +1,14 @@
 package dataset
 
 import (
+	"fmt"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 
+	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
@@ -14,7 +19,24 @@ type Entry = spelling.Entry
 
 // ParseEntries reads a map or a vector as a field with job.Field.Key does.
 func ParseEntries(text string, vector bool) ([]Entry, error) {
-	return encode.ParseEntries(text, vector)
+	return encode.ParseEntries(text, vector, nil)
+}
+
+// FieldEntries is ParseEntries for the column of a field, which may name the members of its pairs.
+func FieldEntries(f job.Field, text string) ([]Entry, error) {
+	return encode.ParseEntries(text, f.Size > 0, f.Pair)
+}
+
+// ParseNumber reads a number as data files write it.
+func ParseNumber(text string) (float64, error) { return decimal.Parse(text, 64) }
+
+// ObjectIn returns the JSON of the object that a value stands for if it is a text with an object in it, or a map that is written as
+// a list. Otherwise it returns nil. read is called for the value only if its start makes that likely.
+func ObjectIn(start []byte, read func() []byte) []byte {
+	if !spelling.MayHoldObject(start) {
+		return nil
+	}
+	return spelling.ObjectIn(read())
 }
 
 // unpacker returns a field that takes the maps or vectors of a column apart, or nil. If one does, all do.
@@ -57,6 +79,7 @@ func (v *Values) entries(f *schema.Field, items []Value, weights []float64) (all
 // addEntries adds a record to the fields of a column that has an unpacker.
 func (v *Values) addEntries(column int, items []Value, weights []float64) error {
 	entries := v.entries(v.unpacker(column), items, weights)
+	v.noteUnread(column, entries)
 	if v.sent != nil {
 		v.keepEntries(column, entries)
 	}
@@ -81,6 +104,30 @@ func (v *Values) addEntries(column int, items []Value, weights []float64) error 
 	}
 	return v.fault(column)
 }
+
+// noteUnread remembers the first key of a map that no field reads.
+func (v *Values) noteUnread(column int, entries []Entry) {
+	f := v.unpacker(column)
+	if v.unread != nil || f.Size > 0 || slices.ContainsFunc(v.readers[column], func(i int) bool { return v.e.Schema.Fields[i].Weighted }) {
+		return
+	}
+	for _, entry := range entries {
+		if !slices.Contains(f.Keys, entry.Key) {
+			v.unread = unreadKey{v.names[column], strings.Clone(entry.Key)}
+			return
+		}
+	}
+}
+
+// unreadKey is an error whose words are seldom needed.
+type unreadKey struct{ column, key string }
+
+func (u unreadKey) Error() string {
+	return fmt.Sprintf("column %q: the model reads no key %.40q", u.column, u.key)
+}
+
+// Unread returns an error if a map has had a key that no field reads. A strict request is refused for it.
+func (v *Values) Unread() error { return v.unread }
 
 // keepEntries notes a record for the log.
 func (v *Values) keepEntries(column int, entries []Entry) {

@@ -35,6 +35,7 @@ type Values struct {
 	dense   [][]float32 // by dense input, record after record
 	sent    *Sent       // what is kept as it was sent; nil: nothing
 	logged  []job.LoggedColumn
+	unread  error
 }
 
 // Value is one value of a record as it was sent; the zero value is a missing one.
@@ -112,6 +113,7 @@ func (v *Values) Count(column int) int { return v.records[column] }
 // Reset forgets all values.
 func (v *Values) Reset() {
 	v.sent = nil
+	v.unread = nil
 	clear(v.records)
 	for i := range v.dense {
 		v.dense[i] = v.dense[i][:0]

@@ -21,6 +21,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/encode"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -298,7 +299,7 @@ func (v *vectorReader) numbers(a arrow.Array, set func(i int, x float32)) error 
 		return err
 	}
 	for i := range a.Len() {
-		x, err := strconv.ParseFloat(strings.TrimSpace(string(at(i))), 32)
+		x, err := decimal.Parse(strings.TrimSpace(string(at(i))), 32)
 		if a.IsNull(i) || err != nil {
 			x = math.NaN()
 		}

@@ -59,8 +59,14 @@ func TestEveryWriterGivesTheSameValues(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, typed := kept(t, dataOf(file), table.Columns...), filepath.Ext(file) != ".csv"
-			for _, name := range table.Columns {
+			// A field reads a map of words by the path of one key.
+			columns := slices.DeleteFunc(slices.Clone(table.Columns), func(name string) bool { return name == "notes" })
+			if len(columns) < len(table.Columns) && kept(t, dataOf(file), "notes.k")["notes.k"][0] != "v" {
+				t.Error("the path notes.k does not lead into the map")
+			}
+			got := kept(t, dataOf(file), columns...)
+			typed := filepath.Ext(file) != ".csv"
+			for _, name := range columns {
 				if diff := cmp.Diff(expected[name], got[name]); diff != "" && typed {
 					t.Errorf("%s: %.600s", name, diff)
 				}

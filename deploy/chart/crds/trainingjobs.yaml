@@ -492,6 +492,13 @@ spec:
                             are filled up, such as `"0"`. Set it on the sequence's
                             first field. Events with this value are dropped.
                           type: string
+                        pair:
+                          description: With `key` or `weights`, the names of the key
+                            and of the number in a list of structs, such as `[tag_id,
+                            score]`.
+                          items:
+                            type: string
+                          type: array
                         part:
                           description: Reads the column as a timestamp and uses one
                             part of it, in UTC, as a category.

@@ -35,7 +35,8 @@ const root = "../../.."
 var layers = map[string][]string{
 	"shard": {},
 
-	"ps/internal/scratch": {"ps/bucket"},
+	"worker/dataset/internal/decimal": {},
+	"ps/internal/scratch":             {"ps/bucket"},
 
 	"compute/random": {},
 	"compute/kernel": {"compute/random"},
@@ -115,17 +116,17 @@ var layers = map[string][]string{
 	"worker/dataset/internal/delta":   {"worker/dataset/internal/parquet"},
 	// The comment of package dataset says what each of its parts owns.
 	"worker/dataset/internal/tokens":    {"compute/kernel"},
-	"worker/dataset":                    {"ps/bucket", "worker/dataset/internal/tokens", "worker/internal/parallel", "worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
+	"worker/dataset":                    {"worker/dataset/internal/decimal", "ps/bucket", "worker/dataset/internal/tokens", "worker/internal/parallel", "worker/dataset/internal/parquet", "compute/model", "worker/dataset/internal/spelling", "compute/eval", "compute/kernel", "compute/random", "coordinator/job", "proto/text", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/derive", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/order", "worker/dataset/internal/place", "worker/dataset/internal/schema", "worker/dataset/internal/source", "worker/dataset/internal/synthetic"},
 	"worker/dataset/internal/block":     {"compute/kernel", "shard"},
-	"worker/dataset/internal/cells":     {"worker/dataset/internal/fault"},
+	"worker/dataset/internal/cells":     {"worker/dataset/internal/decimal", "worker/dataset/internal/fault"},
 	"worker/dataset/internal/derive":    {"compute/embedding", "coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/fault"},
-	"worker/dataset/internal/encode":    {"worker/dataset/internal/tokens", "compute/embedding", "worker/dataset/internal/spelling", "compute/random", "coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/schema"},
+	"worker/dataset/internal/encode":    {"worker/dataset/internal/decimal", "worker/dataset/internal/tokens", "compute/embedding", "worker/dataset/internal/spelling", "compute/random", "coordinator/job", "shard", "worker/dataset/internal/block", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/normal", "worker/dataset/internal/schema"},
 	"worker/dataset/internal/fault":     {"proto/text", "worker/dataset/internal/place"},
-	"worker/dataset/internal/normal":    {"coordinator/job", "shard", "worker/dataset/internal/cells"},
+	"worker/dataset/internal/normal":    {"worker/dataset/internal/decimal", "coordinator/job", "shard", "worker/dataset/internal/cells"},
 	"worker/dataset/internal/order":     {"compute/random"},
-	"worker/dataset/internal/schema":    {"worker/dataset/internal/tokens", "compute/model", "worker/dataset/internal/spelling", "compute/kernel", "coordinator/job", "shard", "worker/dataset/internal/fault", "worker/dataset/internal/normal"},
-	"worker/dataset/internal/spelling":  {},
-	"worker/dataset/internal/source":    {"worker/internal/parallel", "coordinator/job", "worker/dataset/internal/arrowipc", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/parquet", "worker/dataset/internal/place", "worker/dataset/internal/schema"},
+	"worker/dataset/internal/schema":    {"worker/dataset/internal/decimal", "worker/dataset/internal/tokens", "compute/model", "worker/dataset/internal/spelling", "compute/kernel", "coordinator/job", "shard", "worker/dataset/internal/fault", "worker/dataset/internal/normal"},
+	"worker/dataset/internal/spelling":  {"worker/dataset/internal/decimal"},
+	"worker/dataset/internal/source":    {"worker/dataset/internal/decimal", "worker/dataset/internal/spelling", "worker/internal/parallel", "coordinator/job", "worker/dataset/internal/arrowipc", "worker/dataset/internal/cells", "worker/dataset/internal/encode", "worker/dataset/internal/fault", "worker/dataset/internal/parquet", "worker/dataset/internal/place", "worker/dataset/internal/schema"},
 	"worker/dataset/internal/synthetic": {"compute/eval", "compute/kernel", "compute/random", "coordinator/job", "worker/dataset/internal/cells", "worker/dataset/internal/fault", "worker/dataset/internal/schema", "worker/dataset/internal/source"},
 	"worker/trainer": {"compute/gemm", "ps/tracing", "shard", "compute/exact", "compute/supernet", "coordinator/search", "compute/random", "compute/kernel", "compute/optim", "compute/layer", "compute/model", "compute/eval",
 		"compute/embedding", "ps/wire", "ps/client", "coordinator/job", "worker/dataset"},
@@ -707,4 +708,19 @@ func git(t *testing.T, args ...string) string {
 		t.Fatalf("git %v: %v", args, err)
 	}
 	return string(out)
+}
+
+// TestDataHaveOneSyntaxForNumbers: by Go's own, an id such as 1042_88213 is a number.
+func TestDataHaveOneSyntaxForNumbers(t *testing.T) {
+	for _, p := range listPackages(t) {
+		reads := strings.HasPrefix(p.name(), "worker/dataset") || p.name() == "cmd/internal/training/draft"
+		if !reads || p.name() == "worker/dataset/internal/decimal" {
+			continue
+		}
+		for _, name := range p.GoFiles {
+			for _, use := range selectors(t, filepath.Join(p.Dir, name), map[string][]string{"strconv": {"ParseFloat"}}) {
+				t.Errorf("%s: read the numbers of data with package decimal", use.at)
+			}
+		}
+	}
 }

@@ -60,7 +60,11 @@ func featureColumns(d job.Data) (all []string) {
 
 // unread returns those of some columns that a job does not read.
 func unread(columns []string, d job.Data) []string {
-	return without(columns, slices.Concat(featureColumns(d), d.LabelColumns(), []string{d.Weight, d.Group}))
+	var keys []string
+	for _, f := range d.Fields {
+		keys = append(keys, cmp.Or(f.Column, f.Name)+"."+f.Key)
+	}
+	return without(columns, slices.Concat(featureColumns(d), keys, d.LabelColumns(), []string{d.Weight, d.Group}))
 }
 
 // without returns the columns that are not among some others. Like a job, it ignores the case of their letters.

@@ -61,8 +61,9 @@ type census struct {
 	mu     sync.Mutex
 	tally
 	// recent has the numbers of the last sampled records for each check, in a ring. sampled counts those records.
-	recent  [][recentRecords]float32
-	sampled uint64
+	recent   [][recentRecords]float32
+	sampled  uint64
+	requests int
 }
 
 // recentRecords is how many records the checks of numbers look at.
@@ -94,6 +95,7 @@ func (r *Request) count() {
 	c := &m.census
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.requests++
 	for n := first; n < r.N; n += stride {
 		for i := range c.checks {
 			c.recent[i][c.sampled%recentRecords] = c.checks[i].Taken(r.Values, n)
@@ -135,10 +137,14 @@ func (m *Model) Census() Census {
 	t.fields, t.sums = slices.Clone(t.fields), slices.Clone(t.sums)
 	recent := slices.Clone(m.census.recent)
 	filled := min(m.census.sampled, recentRecords)
+	manyUsers := m.census.requests >= recentRecords/sampledMax
 	m.census.mu.Unlock()
 	c := Census{ScoreSum: t.sums[0], Sums: t.sums, ScoresUpTo: map[float64]uint64{}, Misfits: map[string]string{}}
 	for i, check := range m.census.checks {
 		c.Misfits[check.Name] = check.Scored(recent[i][:filled])
+		if manyUsers && c.Misfits[check.Name] == "" {
+			c.Misfits[check.Name] = check.Zeros(recent[i][:filled])
+		}
 	}
 	for i, n := range t.scores {
 		if c.Scores += n; i < len(scoreBounds) {

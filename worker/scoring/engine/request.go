@@ -68,6 +68,9 @@ func (r *Request) take() error {
 		return r.records.Fault
 	}
 	if r.Strict {
+		if err := r.Unread(); err != nil {
+			return err
+		}
 		if err := r.model.cache.guard(r.checkKnown); err != nil {
 			return err
 		}

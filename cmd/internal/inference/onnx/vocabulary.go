@@ -2,7 +2,6 @@ package onnx
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,6 +27,7 @@ func newVocabulary(d job.Data, f job.Field) (*vocabulary, error) {
 	one := f
 	one.Name, one.Separator, one.Share, one.Sequence, one.ScoringValue = nameOfRows(f), "", "", "", ""
 	one.Key, one.Size, one.Weights, one.WithoutKeys = "", 0, "", nil
+	one.Pair = nil
 	d.Fields, d.Dense = []job.Field{one}, nil
 	reader, err := dataset.NewValues(d)
 	return &vocabulary{field: f, keys: map[string]shard.Key{}, reader: reader}, err
@@ -67,7 +67,25 @@ func readValues(ctx context.Context, d job.Data, lists map[string]bool) (map[str
 			}
 		}
 	}
-	return all, nil
+	return all, shareValues(fields)
+}
+
+// shareValues gives fields that share their rows the values of all of them. An item that training has met only in histories has a
+// row as a candidate too.
+func shareValues(fields []*vocabulary) error {
+	for _, v := range fields {
+		for _, other := range fields {
+			if v == other || nameOfRows(v.field) != nameOfRows(other.field) {
+				continue
+			}
+			for _, text := range slices.Sorted(maps.Keys(other.keys)) {
+				if err := v.addItem(text); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // add takes in the value of a record, which has several in a list.
@@ -82,24 +100,17 @@ func (v *vocabulary) add(text string, list bool) error {
 			}
 		}
 		return nil
-	case list && json.Valid([]byte(text)): // of a Parquet or Arrow file
-		var items []any
-		d := json.NewDecoder(strings.NewReader(text))
-		d.UseNumber()
-		if err := d.Decode(&items); err != nil {
-			return fmt.Errorf("field %s: %q is not a list: %w", v.field.Name, text, err)
+	case list && !slices.Contains(append(job.MissingTexts(), ""), text):
+		items, ok := dataset.ListItems(text)
+		if !ok {
+			return fmt.Errorf("%w: values: field %s has lists, and %q is none: give Parquet or Arrow files", ErrOptions, v.field.Name, text)
 		}
 		for _, item := range items {
-			if item == nil {
-				continue
-			}
-			if err := v.addItem(fmt.Sprint(item)); err != nil {
+			if err := v.addItem(item); err != nil {
 				return err
 			}
 		}
 		return nil
-	case list && text != "":
-		return fmt.Errorf("%w: values: field %s has lists, and %q is none: give Parquet or Arrow files", ErrOptions, v.field.Name, text)
 	}
 	return v.addItem(text)
 }
@@ -109,7 +120,7 @@ func (v *vocabulary) addEntries(text string) error {
 	if slices.Contains(job.MissingTexts(), text) {
 		return nil
 	}
-	entries, err := dataset.ParseEntries(text, v.field.Size > 0)
+	entries, err := dataset.FieldEntries(v.field, text)
 	if err != nil {
 		return fmt.Errorf("%w: values: field %s: %w", ErrOptions, v.field.Name, err)
 	}

@@ -17,7 +17,12 @@ func (p *Predictions) checkNumbers(ctx context.Context, records *dataset.Split) 
 	}
 	sample, err := records.RawSample(ctx, checkedRuns, checkedRun)
 	for _, c := range checks {
-		if wrong := c.Scored(c.InSample(sample)); wrong != "" {
+		numbers := c.InSample(sample)
+		wrong := c.Scored(numbers)
+		if zeros := c.Zeros(numbers); wrong == "" && zeros != "" && dataset.OfManyUsers(p.source, sample) {
+			wrong = zeros
+		}
+		if wrong != "" {
 			p.misfits = append(p.misfits, dataset.Notice{Text: wrong})
 		}
 	}
@@ -31,7 +36,7 @@ func (f *Few) numbersFit(n int) bool {
 		for r := range numbers {
 			numbers[r] = c.Taken(f.values, r)
 		}
-		if c.Scored(numbers) != "" {
+		if c.Scored(numbers)+c.Zeros(numbers) != "" {
 			return false
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/fathom-train/fathom/proto/text/show"
@@ -12,9 +13,15 @@ import (
 
 // list reads the values of a multi-valued column.
 func (d *reader) list(c int) error {
-	d.items = d.items[:0]
+	d.items, d.weights = d.items[:0], d.weights[:0]
 	if err := d.until(']', func() error { return d.item(c) }); err != nil {
 		return err
+	}
+	if len(d.weights) == len(d.items) && len(d.items) > 0 {
+		return d.request.AddList(c, d.items, d.weights)
+	}
+	if len(d.weights) > 0 {
+		return errNested
 	}
 	if d.tensors && len(d.items) == 1 {
 		return d.request.Add(c, d.items[0])
@@ -56,11 +63,32 @@ func (d *reader) item(c int) error {
 	if err != nil {
 		return err
 	}
+	if v.Kind() == '{' || v.Kind() == '[' {
+		return d.pair(c, "["+string(v)+"]")
+	}
 	from := len(d.scratch) // a value is gone when the next one is read
 	d.scratch = append(d.scratch, v...)
 	x, err := d.scalar(d.scratch[from:])
 	d.items = append(d.items, x)
 	return err
+}
+
+// pair reads a list that has one pair of a value and its weight, as pandas and Polars write the entries of a map.
+func (d *reader) pair(c int, list string) error {
+	if !utf8.ValidString(list) {
+		return errEncoding
+	}
+	if d.request.Unpacks(c) { // its fields know the names of the members
+		d.items = append(d.items, dataset.Text([]byte(list)))
+		return nil
+	}
+	entries, err := dataset.ParseEntries(list, false)
+	if err != nil || list[1] == '[' && !strings.HasPrefix(strings.TrimSpace(list[2:]), `"`) {
+		return errNested
+	}
+	d.items = append(d.items, dataset.Text([]byte(entries[0].Key)))
+	d.weights = append(d.weights, entries[0].Number)
+	return nil
 }
 
 // weighted reads an object whose members are values with their weights.

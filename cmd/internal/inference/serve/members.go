@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/fathom-train/fathom/proto/text/show"
+	"github.com/fathom-train/fathom/worker/dataset"
 )
 
 // This file finds the columns among the members of a record. A member with exactly the name of a column is read at once.
@@ -152,7 +154,15 @@ func (d *reader) skip(path []byte) error {
 // within reads the value at d.path, in which the columns below are expected.
 func (d *reader) within(below []int, at place) error {
 	end := len(d.path)
-	switch d.json.PeekKind() {
+	kind := d.json.PeekKind()
+	if object, err := d.objectInOtherWords(kind, below); err != nil {
+		return err
+	} else if object != nil {
+		defer func(was bool) { d.reworded = was }(d.reworded)
+		d.reworded = true
+		return d.reread(object, new(source), func() error { return d.within(below, at) })
+	}
+	switch kind {
 	case '{':
 		at.nested = true
 		return d.object("the member", func(name []byte) error {
@@ -166,6 +176,27 @@ func (d *reader) within(below []int, at place) error {
 		return d.json.SkipValue()
 	}
 	return d.skip(d.path)
+}
+
+// objectInOtherWords reads the next value if it may be a text with an object in it, or a map that is written as a list. It returns
+// that object, or else the value itself. Paths that name the keys and the values of such a list read it as it is.
+func (d *reader) objectInOtherWords(kind jsontext.Kind, below []int) (object []byte, err error) {
+	ofEntries := func(c int) bool {
+		name := d.request.Columns()[c]
+		return kind == '[' && (strings.HasSuffix(name, ".key") || strings.HasSuffix(name, ".value"))
+	}
+	if d.reworded || d.tensors || kind != '"' && kind != '[' || slices.ContainsFunc(below, ofEntries) {
+		return nil, nil
+	}
+	var value jsontext.Value
+	object = dataset.ObjectIn(d.json.UnreadBuffer(), func() []byte {
+		value, err = d.json.ReadValue()
+		return value
+	})
+	if object == nil {
+		object = bytes.Clone(value)
+	}
+	return object, err
 }
 
 // elements reads a list of objects. A path through it stands for the list of their members.

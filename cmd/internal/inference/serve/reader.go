@@ -56,6 +56,8 @@ type reader struct {
 	direct, waiting []int
 	// mangled: the name that was just read has an escape that is no character.
 	mangled bool
+	// reworded: what is being read has come from objectInOtherWords.
+	reworded bool
 
 	scratch []byte // strings that had escapes, or are in a list
 	items   []dataset.Value

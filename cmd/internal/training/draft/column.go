@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -21,6 +20,7 @@ type column struct {
 	marks        []string // by record, the text that was taken for a missing value; nil if there is none
 	present      int
 	numbers      int // texts that are numbers
+	noughts      int // and those that are 0, however it is written
 	whole        bool
 	zeros        bool // some number has leading zeros: 007
 	min, max     float64
@@ -75,6 +75,7 @@ func (c *column) count() {
 	}
 	delete(c.counts, "")
 	c.coded.values, c.present, c.bytes, c.numbers = len(c.distinct), 0, 0, 0
+	c.noughts = 0
 	c.whole, c.zeros, c.min, c.max = true, false, math.Inf(1), math.Inf(-1)
 	for code, n := range c.sizes() {
 		if t := c.distinct[code]; t != "" {
@@ -154,11 +155,14 @@ func (c *column) number(t string, n int) {
 	if t[0] > '9' { // spares most texts the allocation of an error
 		return
 	}
-	v, err := strconv.ParseFloat(t, 64)
+	v, err := dataset.ParseNumber(t)
 	if err != nil || math.IsInf(v, 0) || math.IsNaN(v) {
 		return
 	}
 	c.numbers += n
+	if v == 0 {
+		c.noughts += n
+	}
 	c.whole = c.whole && v == math.Trunc(v)
 	c.zeros = c.zeros || len(t) > 1 && t[0] == '0' && t[1] != '.'
 	c.min, c.max = min(c.min, v), max(c.max, v)
@@ -236,7 +240,7 @@ func (c *column) unique() bool {
 
 // number returns the number in a text, or NaN.
 func number(text string) float64 {
-	v, err := strconv.ParseFloat(text, 64)
+	v, err := dataset.ParseNumber(text)
 	if err != nil {
 		return math.NaN()
 	}

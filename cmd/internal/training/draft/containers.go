@@ -283,11 +283,22 @@ func (h *container) maxValues() int {
 	return 0
 }
 
-// placeEntries makes the fields of unpacked columns read their maps and vectors.
-func (d *Draft) placeEntries() {
+// placeEntries makes the fields of unpacked columns read their maps and vectors. pairs has the members of lists of structs.
+func (d *Draft) placeEntries(pairs map[string][]string) {
 	for i := range d.fields {
-		if f := &d.fields[i]; f.of != nil && f.of.within != nil && !f.Crossed() {
+		f := &d.fields[i]
+		if f.of == nil || f.Crossed() {
+			continue
+		}
+		if f.of.within != nil {
 			f.Column, f.Key, f.Size = f.of.within.column, f.of.within.key, f.of.within.size
+		}
+		switch pair := pairs[cmp.Or(f.Column, f.Name)]; {
+		case pair == nil:
+		case f.Key+f.Weights != "":
+			f.Pair = pair
+		default: // a key occurs twice, or these are events
+			f.Column, f.why = f.of.name+"."+pair[0], "lists of pairs, whose numbers are not read"
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -59,7 +60,8 @@ func (h *container) embedding() bool {
 	return h.size >= dimensionsMin && offset <= outliers && high < scaleRatio*low && largest < plainMax*high
 }
 
-// addVector makes a column a dense input, which needs no field. Large numbers are scaled down together.
+// addVector makes a column a dense input, which needs no field. Its vectors get the mean length 1, so that their unit does
+// not decide how much they weigh beside the embeddings.
 func (d *Draft) addVector(c *column) []field {
 	in := job.DenseInput{Name: c.name, Size: c.held.size}
 	var all keyNumbers
@@ -72,14 +74,14 @@ func (d *Draft) addVector(c *column) []field {
 	}
 	slices.Sort(scales)
 	switch largest := scales[len(scales)-1]; {
-	case all.scale() <= scaleRatio || all.deviation() == 0:
+	case all.deviation() == 0:
 	case largest > 255 && largest > plainMax*scales[len(scales)/2]: // too many measurements to unpack
 		in.Transform, in.Deviation = "log", scaleRatio
 		d.warn("the numbers of %s have very different scales, so the model gets their logarithms; standardize each position, or store the important ones as columns", quote(c.name))
 	default:
 		in.Transform = job.TransformStandard
 		in.Mean = float32(all.mean())
-		in.Deviation = float32(all.deviation())
+		in.Deviation = float32(all.deviation() * math.Sqrt(float64(in.Size)))
 	}
 	d.data.Dense = append(d.data.Dense, in)
 	return nil
@@ -102,12 +104,17 @@ func (d *Draft) accompanyVectors() error {
 func (d *Draft) writeDense(w *writer) {
 	for i, in := range d.data.Dense {
 		if i == 0 {
-			w.line(2, "dense:  # vectors that go into the network as they are")
+			w.line(2, "dense:  # vectors that go into the network without an embedding")
 		}
 		scaled := ""
 		if in.Transform != "" {
-			scaled = fmt.Sprintf(", transform: %s, mean: %.3f, deviation: %.3f", in.Transform, in.Mean, max(in.Deviation, 0.001))
+			scaled = fmt.Sprintf(", transform: %s, mean: %s, deviation: %s", in.Transform, plainNumber(in.Mean), plainNumber(in.Deviation))
 		}
 		w.line(3, fmt.Sprintf("- {name: %s, size: %d%s}", quote(in.Name), in.Size, scaled))
 	}
+}
+
+// plainNumber writes a number with four digits, and without an exponent.
+func plainNumber(x float32) string {
+	return strconv.FormatFloat(number(fmt.Sprintf("%.4g", x)), 'f', -1, 64)
 }

@@ -85,6 +85,9 @@ func columnsOf(t *dataset.Table, format string) []*column {
 // New proposes a job for files with columns.
 func New(tables Tables, o Options) (*Draft, error) {
 	t := tables.Train
+	pairs := dataset.Reshape([]*dataset.Table{t, tables.Valid, tables.Test}, func(column string) bool {
+		return o.Types[column] != "" || column == o.Label || slices.Contains(o.MoreLabels, column)
+	})
 	columns := columnsOf(t, o.Data.Format)
 	d := &Draft{data: o.Data, taken: map[string]bool{}}
 	findDecimal(columns, &d.data)
@@ -147,7 +150,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	d.proposeListwise(columnNamed(columns, d.data.Group))
 	d.findMissing(later)
 	d.describeTable(t, columns)
-	d.placeEntries()
+	d.placeEntries(pairs)
 	return d, nil
 }
 

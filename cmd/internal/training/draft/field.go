@@ -150,6 +150,10 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		return d.timeFields(f, s), nil
 	case !c.numeric():
 		f = c.textField(f)
+		if (f.Separator != "" || f.Type == typeText) && c.nearlyAll(inBrackets) {
+			f = field{Field: job.Field{Name: c.name}, of: c}.leave("its values, such as %.40q, are in brackets, but are no lists or objects that can be read", c.values()[0])
+			d.warn("%s is left out, because %s; write them as JSON, or as columns", quote(c.name), f.why)
+		}
 		d.checkText(c)
 	case c.dayNumbers() && c.named("date", "datetime", "timestamp", "dt", "day", "at") && c.hint() == noHint:
 		f = f.asNumber()
@@ -230,6 +234,10 @@ func (c *column) textField(f field) field {
 		f = f.asCategory()
 	}
 	return f
+}
+
+func inBrackets(text string) bool {
+	return strings.ContainsAny(text[:1], "[{") && strings.ContainsAny(text[len(text)-1:], "]}")
 }
 
 // decorated matches numbers with a currency or a percent sign.

@@ -154,7 +154,7 @@ func (c *column) pairOf(pairs ...string) bool {
 
 // mostlyZero reports whether a column counts something that seldom happens.
 func (c *column) mostlyZero() bool {
-	return c.numeric() && c.min == 0 && 2*(c.counts["0"]+c.counts["0.0"]) > c.present
+	return c.numeric() && c.min == 0 && 2*c.noughts > c.present
 }
 
 // examples lists the most frequent values.

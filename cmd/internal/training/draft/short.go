@@ -52,6 +52,9 @@ func Propose(ctx context.Context, short *job.Job, flags Options) (text []byte, s
 
 // take adds the flags of fathom init that were given beside a short job.
 func (o *Options) take(flags Options) {
+	if flags.Label != "" {
+		o.Label, o.MoreLabels = flags.Label, flags.MoreLabels
+	}
 	o.Follows = flags.Follows
 	o.Types = flags.Types
 	o.Events = o.Events || flags.Events

@@ -103,7 +103,7 @@ func (d *Draft) unpackSparse(features *column) error {
 		d.fields = append(d.fields, fields...)
 	}
 	d.choose(s)
-	d.placeEntries()
+	d.placeEntries(nil)
 	largest := map[string]float64{}
 	rest, _ := h.rest()
 	for _, k := range rest {

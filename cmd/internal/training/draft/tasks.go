@@ -47,7 +47,7 @@ func (l *label) multiclass() bool { return l.task.Type == model.Multiclass }
 func (l *label) asTask() *label {
 	if l.multiclass() {
 		l.task.Classes = slices.SortedStableFunc(slices.Values(l.values()), l.order)
-	} else if l.min == 0 && 10*(l.counts["0"]+l.counts["0.0"]) > l.present {
+	} else if l.min == 0 && 10*l.noughts > l.present {
 		l.task.Loss = model.Tweedie
 	}
 	return l
@@ -90,11 +90,28 @@ func (d *Draft) writeTasks(w *writer) {
 				text += ", " + s[0] + ": " + quote(s[1])
 			}
 		}
+		if len(d.labels) > 1 && t.Loss == model.Tweedie {
+			text += fmt.Sprintf(", weight: %.2g", 1/l.dispersion())
+		}
 		if len(t.Classes) > 0 {
 			text += ", classes: " + list(t.Classes)
 		}
 		w.line(3, fmt.Sprintf("- {%s}  # found %s", text, l.why))
 	}
+}
+
+// dispersion is how much noisier the gradients of an amount are than those of a binary label. Without a weight that makes up for
+// it, the amount would drown the other tasks.
+func (l *label) dispersion() float64 {
+	var sum, squares float64
+	for _, t := range l.distinct {
+		if t != "" {
+			x := number(t)
+			sum += float64(float64(l.counts[t]) * x)
+			squares += float64(float64(l.counts[t]) * x * x)
+		}
+	}
+	return max(1, float64(float64(l.present)*squares/sum/sum)-1)
 }
 
 // modelName is the model that is proposed.

@@ -167,6 +167,9 @@ func settings(f job.Field) string {
 	if f.MaxValues != 0 {
 		parts = append(parts, fmt.Sprint("max_values: ", f.MaxValues))
 	}
+	if len(f.Pair) > 0 {
+		parts = append(parts, "pair: "+list(f.Pair))
+	}
 	if len(f.WithoutKeys) > 0 {
 		parts = append(parts, "without_keys: "+list(f.WithoutKeys))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 )
 
@@ -73,7 +74,7 @@ func AnyText(a arrow.Array) func(dst []byte, i int) []byte {
 	case arrow.IsFloating(id):
 		bits := max(32, a.DataType().(arrow.FixedWidthDataType).BitWidth())
 		text = func(dst []byte, i int) []byte {
-			if x, err := strconv.ParseFloat(a.ValueStr(i), bits); err == nil && !math.IsNaN(x) {
+			if x, err := decimal.Parse(a.ValueStr(i), bits); err == nil && !math.IsNaN(x) {
 				return strconv.AppendFloat(dst, x, 'f', -1, bits)
 			}
 			return dst

@@ -1,6 +1,8 @@
 package cells
 
 import (
+	"strings"
+
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 )
@@ -38,8 +40,8 @@ func Member(a arrow.Array, depth int) (arrow.Array, error) {
 	return PlainArray(array.MakeFromData(data))
 }
 
-// Usable reports whether a field can read a column of this type: values, lists of values, or maps and lists of pairs
-// whose second part is a number.
+// Usable reports whether a field can read a column of this type: values, lists of values, maps of values, and lists of pairs with
+// a number in them.
 func Usable(t arrow.DataType) bool {
 	list, ok := valueType(t).(arrow.ListLikeType)
 	if !ok {
@@ -49,8 +51,34 @@ func Usable(t arrow.DataType) bool {
 	if !ok || pair.NumFields() != 2 {
 		return isValue(list.Elem())
 	}
-	weight := valueType(pair.Field(1).Type).ID()
-	return isValue(pair.Field(0).Type) && (arrow.IsInteger(weight) || arrow.IsFloating(weight) || arrow.IsDecimal(weight))
+	first, second := pair.Field(0).Type, pair.Field(1).Type
+	return isValue(first) && isValue(second) && (isNumber(second) || isNumber(first) && IsText(second) || IsMapEntry(pair))
+}
+
+// IsMapEntry reports whether a type is the struct in which a map has a key and its value.
+func IsMapEntry(t arrow.DataType) bool {
+	pair, ok := t.(*arrow.StructType)
+	return ok && pair.NumFields() == 2 && pair.Field(0).Name == "key" && pair.Field(1).Name == "value"
+}
+
+// KeyOfPair returns which field of a pair is its key: the one that is named so, or else the first. names may be nil.
+func KeyOfPair(pair arrow.DataType, names []string) int {
+	first, second := pair.(*arrow.StructType).Field(0).Name, pair.(*arrow.StructType).Field(1).Name
+	if len(names) == 2 && strings.EqualFold(first, names[1]) && strings.EqualFold(second, names[0]) || first == "value" && second == "key" {
+		return 1
+	}
+	return 0
+}
+
+// IsText reports whether a column of this type has texts or bytes.
+func IsText(t arrow.DataType) bool {
+	id := valueType(t).ID()
+	return arrow.IsBaseBinary(id) || id == arrow.STRING_VIEW || id == arrow.BINARY_VIEW
+}
+
+func isNumber(t arrow.DataType) bool {
+	id := valueType(t).ID()
+	return arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id)
 }
 
 func isValue(t arrow.DataType) bool {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // Dates, times and decimals have types of their own in Parquet and Arrow. As categories
@@ -64,7 +66,7 @@ func TypedNumbers(out []float64, a arrow.Array) bool {
 			continue
 		}
 		buf = appendDecimal(buf[:0], at(i), scale)
-		out[i], _ = strconv.ParseFloat(UnsafeString(buf), 64) // a decimal fits a float64
+		out[i], _ = decimal.Parse(UnsafeString(buf), 64) // a decimal fits a float64
 	}
 	return true
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fathom-train/fathom/shard"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -97,7 +98,7 @@ func roundedText(number string, float bool, bits int) bool {
 	if !float {
 		return false
 	}
-	x, err := strconv.ParseFloat(number, 64)
+	x, err := decimal.Parse(number, 64)
 	return err == nil && Rounded(x, bits)
 }
 

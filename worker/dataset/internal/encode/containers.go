@@ -69,7 +69,8 @@ func (e *Encoder) entriesOf(f *schema.Field, a arrow.Array) func(row int) []spel
 	values := array.NewSlice(l.ListValues(), first, last)
 	var keys arrow.Array
 	if pair, ok := values.(*array.Struct); ok && pair.NumField() == 2 {
-		keys, values = pair.Field(0), pair.Field(1)
+		key := cells.KeyOfPair(pair.DataType(), f.Pair)
+		keys, values = pair.Field(key), pair.Field(1-key)
 	}
 	numbers, err := e.Floats(values)
 	if err != nil || (keys == nil) != (f.Size > 0) { // the text tells what is wrong, if anything is
@@ -116,7 +117,7 @@ func (e *Encoder) TextEntries(row int, f *schema.Field, text string) (entries []
 		e.Fault(row, 1+f.Col, "%s is no map: the model takes names with numbers, such as {%q: 0.5}", fault.Clip(text), f.Keys[0])
 		return nil
 	}
-	entries, err := ParseEntries(text, f.Size > 0)
+	entries, err := ParseEntries(text, f.Size > 0, f.Pair)
 	if err != nil {
 		e.Fault(row, 1+f.Col, "in field %q, %v", f.Name, err)
 	}
@@ -127,9 +128,9 @@ func (e *Encoder) TextEntries(row int, f *schema.Field, text string) (entries []
 }
 
 // ParseEntries reads the text of a map or a vector.
-func ParseEntries(text string, vector bool) (entries []spelling.Entry, err error) {
+func ParseEntries(text string, vector bool, pair []string) (entries []spelling.Entry, err error) {
 	if !vector {
-		entries, ok := spelling.Entries(text)
+		entries, ok := spelling.Entries(text, pair...)
 		if !ok {
 			return nil, fmt.Errorf(`%s is no map: write it as {"a": 0.5, "b": 2} or a:0.5|b:2, with decimal points`, fault.Clip(text))
 		}

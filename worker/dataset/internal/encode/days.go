@@ -3,11 +3,11 @@ package encode
 import (
 	"math"
 	"slices"
-	"strconv"
 
 	"github.com/apache/arrow/go/v17/arrow"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
@@ -34,7 +34,7 @@ func (e *Encoder) checkDays(row int, f *schema.Field, v []byte) {
 // fiveDigits returns the number in a text that has as many digits as a day number, and else 0.
 func fiveDigits(v []byte) (x float64) {
 	if len(v) == 5 || len(v) > 5 && v[5] == '.' {
-		x, _ = strconv.ParseFloat(cells.UnsafeString(v), 64)
+		x, _ = decimal.Declared(cells.UnsafeString(v), 64)
 	}
 	return x
 }
@@ -77,7 +77,7 @@ func (e *Encoder) observeTime(forms *spelling.Forms, f *schema.Field, v []byte) 
 	}
 	var own spelling.Forms
 	(&spelling.Observer{To: &own}).Observe(v)
-	if x, err := strconv.ParseFloat(string(v), 64); err == nil {
+	if x, err := decimal.Declared(string(v), 64); err == nil {
 		forms.Add(formOfCount(f, x))
 	} else if f.Numeric && own.Dated() {
 		forms.Add(own...)

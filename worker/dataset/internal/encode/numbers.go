@@ -159,6 +159,16 @@ func (e *Encoder) Floats(a arrow.Array) ([]float64, error) {
 				out[r] = 1
 			}
 		}
+	case *array.Dictionary: // a category of pandas
+		values, err := new(Encoder).Floats(a.Dictionary())
+		if err != nil {
+			return nil, err
+		}
+		for r := range out {
+			if a.IsValid(r) {
+				out[r] = values[a.GetValueIndex(r)]
+			}
+		}
 	case *array.Null: // has no bitmap of nulls
 		for r := range out {
 			out[r] = math.NaN()

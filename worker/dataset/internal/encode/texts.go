@@ -59,7 +59,7 @@ func ValueTexts(f *schema.Field, a arrow.Array, r int) []string {
 
 // entryNames returns the values that a weighted field takes of a map.
 func entryNames(f *schema.Field, text string) (names []string) {
-	entries, _ := spelling.Entries(text) // a bad record has no values
+	entries, _ := spelling.Entries(text, f.Pair...) // a bad record has no values
 	for _, entry := range entries {
 		if !f.Without[f.Hash.String(entry.Key)] && !math.IsNaN(entry.Number) {
 			names = append(names, entry.Key)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // Normalizer gives the spellings of one categorical value one text, whatever program
@@ -85,7 +86,7 @@ func New(missing []string, rules int) *Normalizer {
 		n.missing[string(v)] = true
 		n.begins[v[0]] |= changesWhole
 		n.longest = max(n.longest, len(v))
-		if x, err := strconv.ParseFloat(string(v), 64); err == nil {
+		if x, err := decimal.Declared(string(v), 64); err == nil {
 			n.Numbers = append(n.Numbers, x)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // Absent reports whether a number means that there is none.
@@ -17,7 +18,7 @@ func (n *Normalizer) Absent(x float64) bool { return n != nil && slices.Contains
 // or 0, as in a column of bools.
 func (n *Normalizer) Number(buf *[]byte, v []byte) (float64, error) {
 	if n == nil || v[0] <= '9' {
-		x, err := strconv.ParseFloat(cells.UnsafeString(v), 64)
+		x, err := decimal.Declared(cells.UnsafeString(v), 64)
 		if err == nil || n == nil {
 			return x, err
 		}
@@ -26,7 +27,7 @@ func (n *Normalizer) Number(buf *[]byte, v []byte) (float64, error) {
 	if text == "" {
 		return math.NaN(), nil
 	}
-	return strconv.ParseFloat(text, 64)
+	return decimal.Declared(text, 64)
 }
 
 // Remedy says what to do about a text that is no number.

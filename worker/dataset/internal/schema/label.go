@@ -2,10 +2,10 @@ package schema
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/shard"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/normal"
 )
@@ -50,7 +50,7 @@ func Condition(text string) func(x float64) bool {
 		{"<", func(x, y float64) bool { return x < y }},
 	} {
 		if number, ok := strings.CutPrefix(strings.TrimSpace(text), op.sign); ok {
-			if y, err := strconv.ParseFloat(strings.TrimSpace(number), 64); err == nil {
+			if y, err := decimal.Declared(strings.TrimSpace(number), 64); err == nil {
 				return func(x float64) bool { return op.holds(x, y) }
 			}
 		}

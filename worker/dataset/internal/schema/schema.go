@@ -53,7 +53,9 @@ type Field struct {
 	Keys []string
 	// Weighted says that a text has values with weights. Without has the keys of those that are left out.
 	Weighted, LogWeights bool
-	Without              map[shard.Key]bool
+	// Pair is job.Field.Pair.
+	Pair    []string
+	Without map[shard.Key]bool
 	// Rarity is nil unless the pooling is job.PoolingTFIDF.
 	Rarity *tokens.Rarity
 	// Forms are those that the values had in training, where the job knows them. Speller rewrites values into them, or is nil.
@@ -298,7 +300,7 @@ func (s *Schema) Named(i int) *Field {
 func newField(j job.Field) (Field, error) {
 	f := Field{Name: j.Name, Column: j.Column, Separator: j.Separator, ValuesMax: j.MaxValues, KeepLast: j.KeepValues == job.KeepLast,
 		Part: j.Part, TimeFormat: j.TimeFormat, Statistic: j.Statistic, Sequence: j.Sequence != "", ScoringValue: j.ScoringValue}
-	f.Key, f.Size = j.Key, j.Size
+	f.Key, f.Size, f.Pair = j.Key, j.Size, j.Pair
 	f.Weighted, f.LogWeights = j.Weights != "", j.Weights == job.WeightsLog
 	fail := func(format string, a ...any) (Field, error) {
 		return f, &fault.InputError{Msg: fmt.Sprintf("field %q: ", j.Name) + fmt.Sprintf(format, a...)}

@@ -21,7 +21,13 @@ func openTolerant(f File, d job.Data, s *schema.Schema) (Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	absent := slices.DeleteFunc(columns, func(column string) bool { return !s.MayLack(column) || schema.HasColumn(names, column) })
+	shape, err := shapeOf(f, d)
+	if err != nil {
+		return nil, err
+	}
+	absent := slices.DeleteFunc(columns, func(column string) bool {
+		return !s.MayLack(column) || schema.HasColumn(names, column) || shape.leadsInto(column)
+	})
 	src, err := openParts(f, d, s, absent)
 	if p, ok := src.(*partitioned); ok && err == nil {
 		p.absent = absent

@@ -122,6 +122,13 @@ func declaredType(src Source, col int) arrow.DataType {
 	if p, ok := src.(*partitioned); ok {
 		folder = p.columns[col]
 		col = len(slices.DeleteFunc(slices.Clone(p.columns[:col]), func(c *place.Partition) bool { return c != nil }))
+		src = p.Source
+	}
+	if n, ok := src.(*nested); ok && folder == nil {
+		if !n.columns[col].stored() {
+			return arrow.BinaryTypes.String
+		}
+		col = n.columns[col].at
 	}
 	var types map[string]arrow.DataType
 	if t.Found.Table != nil {

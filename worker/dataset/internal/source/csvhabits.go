@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/fathom-train/fathom/coordinator/job"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 )
 
@@ -55,7 +55,7 @@ func (t *textFile) skipTitle(in input, c *csvDialect) error {
 	})
 	if at <= 0 || at == len(rows)-1 || slices.ContainsFunc(rows[at+1:], func(r row) bool { return len(r.values) == 1 }) ||
 		slices.ContainsFunc(rows[at].values, func(v string) bool {
-			_, err := strconv.ParseFloat(strings.TrimSpace(v), 64)
+			_, err := decimal.Parse(strings.TrimSpace(v), 64)
 			return err == nil
 		}) {
 		return nil

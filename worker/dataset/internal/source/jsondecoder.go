@@ -4,14 +4,16 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strconv"
+	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
+	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
 // jsonDecoder is the lineDecoder of JSON Lines. Values become the texts that a CSV file has of them. A column in which
@@ -99,7 +101,7 @@ func (j *jsonDecoder) find(depth int, listed bool) error {
 		at, wanted := j.d.paths[string(j.path)]
 		start := p.InputOffset()
 		if at.inside {
-			err = j.find(depth+1, listed)
+			err = j.findInside(depth+1, listed)
 		} else {
 			err = p.skip(nil)
 		}
@@ -120,6 +122,29 @@ func (j *jsonDecoder) find(depth int, listed bool) error {
 	})
 	j.path = j.path[:outer]
 	return err
+}
+
+// findInside is find for a value that paths lead into. It may be an object in other words: a text, or a map that is written as a list.
+func (j *jsonDecoder) findInside(depth int, listed bool) error {
+	p := &j.line
+	start := p.InputOffset()
+	if listed || !spelling.MayHoldObject(p.line[start:]) {
+		return j.find(depth, listed)
+	}
+	outer := string(j.path) + "."
+	if err := j.find(depth, listed); err != nil {
+		return err
+	}
+	object := spelling.ObjectIn(bytes.TrimLeft(p.line[start:p.InputOffset()], ": \t\r\n"))
+	tree, ok := spelling.ParseTree(string(object))
+	for path, at := range j.d.paths {
+		if rest, within := strings.CutPrefix(path, outer); ok && within && at.col >= 0 && len(j.found[at.col].values) == 0 {
+			if member := tree.At(rest); member.Kind != spelling.Null {
+				j.found[at.col] = found{[][]byte{member.AppendJSON(nil)}, false, depth}
+			}
+		}
+	}
+	return nil
 }
 
 // take adds what a line has of a column.
@@ -222,7 +247,7 @@ func (c *jsonColumn) item(v []byte, weight float64) {
 
 // weightedItem adds a value, and reports whether its weight is a number.
 func (c *jsonColumn) weightedItem(v, weight []byte) bool {
-	w, err := strconv.ParseFloat(string(weight), 64)
+	w, err := decimal.Parse(string(weight), 64)
 	if err == nil {
 		c.item(v, w)
 		c.weighted = true

@@ -15,6 +15,7 @@ import (
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
+	"github.com/fathom-train/fathom/worker/dataset/internal/spelling"
 )
 
 // jsonDialect is JSON Lines: every line is an object, and a column is the path of a member, such as device.os.
@@ -305,7 +306,18 @@ func (m *member) add(p *jsonParser, keyed bool) error {
 // isMap reports whether the names in an object are values, as in {"Drama": 0.7}: each record has a few of many.
 func (m *member) isMap() bool {
 	n := len(m.children)
-	return n > 5 && 3*m.entries <= n*m.objects && (n > mapMembers || !slices.ContainsFunc(m.children, func(c *member) bool { return c.other }))
+	return spelling.AreKeys(n, m.entries, m.objects) && (n > mapMembers || !slices.ContainsFunc(m.children, func(c *member) bool { return c.other }))
+}
+
+// isPairs reports whether the values are lists of structs that a Parquet file would have as one column: with two members, of which
+// one is a number, or which are a map's.
+func (m *member) isPairs() bool {
+	if !m.listed || len(m.children) != 2 || m.entries != 2*m.objects {
+		return false
+	}
+	first, second := m.children[0], m.children[1]
+	plain := first.objects+second.objects == 0 && !first.listed && !second.listed
+	return plain && (!first.other || !second.other || m.byName["key"] != nil && m.byName["value"] != nil)
 }
 
 // fixed returns the path of the first member of the objects at a path, if there are several and all have the same members.
@@ -321,13 +333,13 @@ func (m *member) fixed(path string) string {
 	return ""
 }
 
-// paths returns the paths below m, each once. With leaves, objects are left out in favor of their members, except maps.
+// paths returns the paths below m, each once. With leaves, objects are left out in favor of their members, except maps and pairs.
 func (m *member) paths(leaves bool) (all []string) {
 	seen := map[string]bool{"": true}
 	var add func(*member)
 	add = func(m *member) {
 		for _, c := range m.children {
-			leaf := len(c.children) == 0 || leaves && c.isMap()
+			leaf := len(c.children) == 0 || leaves && (c.isMap() || c.isPairs())
 			if (leaf || !leaves) && !seen[c.path] {
 				all, seen[c.path] = append(all, c.path), true
 			}

@@ -52,7 +52,7 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 		partitions = append(slices.Clip(partitions), place.Partition{Column: side.Column, Value: "1", Missing: side.Column == job.QueryFile})
 	}
 	if s == nil || len(partitions)+len(absent) == 0 && f.Found.Table == nil {
-		return openFormat(f, d, s)
+		return openNested(f, d, s)
 	}
 	own, err := StoredColumns(f, d)
 	if err != nil {
@@ -78,7 +78,7 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 		}
 	}
 	if len(inner.Columns) == 1+len(s.Columns) {
-		return openFormat(f, d, s)
+		return openNested(f, d, s)
 	}
 	if len(inner.Columns) == 0 { // some column has to tell how many rows there are
 		usable, _, err := UsableColumns(f, d)
@@ -92,7 +92,7 @@ func openParts(f File, d job.Data, s *schema.Schema, absent []string) (Source, e
 		inner.Columns = usable[i : i+1]
 	}
 	inner.Label, inner.Columns = inner.Columns[0], inner.Columns[1:]
-	if p.Source, err = openFormat(f, d, &inner); err != nil {
+	if p.Source, err = openNested(f, d, &inner); err != nil {
 		return p, err
 	}
 	return p, p.openSides(f, append([]string{s.Label}, s.Columns...))
@@ -173,10 +173,13 @@ type partitioned struct {
 	refuse func(column string) error
 }
 
-// stored returns the source without the columns of its folders.
+// stored returns the source without the columns of its folders, and those that are made of others.
 func stored(src Source) Source {
 	if p, ok := src.(*partitioned); ok {
-		return p.Source
+		src = p.Source
+	}
+	if n, ok := src.(*nested); ok {
+		return n.Source
 	}
 	return src
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/place"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
@@ -75,7 +76,7 @@ type sideColumn struct {
 
 // readSide reads a side that is there, and checks that it fits the records of its source.
 func readSide(src Source, side place.Side) (*sideColumn, error) {
-	t, ok := src.(*textFile)
+	t, ok := stored(src).(*textFile)
 	if !ok {
 		return nil, &fault.InputError{File: side.Name, Msg: "only a text file can have such a file beside it: store its values in a column"}
 	}
@@ -95,7 +96,7 @@ func readSide(src Source, side place.Side) (*sideColumn, error) {
 	words := bufio.NewScanner(io.NewSectionReader(in, 0, in.Size()))
 	words.Split(bufio.ScanWords)
 	for line := 1; len(c.numbers) <= len(lines) && words.Scan(); line++ {
-		x, err := strconv.ParseFloat(strings.TrimPrefix(words.Text(), string(utf8Mark)), 64)
+		x, err := decimal.Parse(strings.TrimPrefix(words.Text(), string(utf8Mark)), 64)
 		switch {
 		case err != nil || !(x >= 0) || c.prefix != "" && x != math.Trunc(x):
 			return nil, &fault.InputError{File: side.Name, Line: line, Msg: fault.Clip(words.Text()) + " is no weight or number of records: write one on each line, without a header"}

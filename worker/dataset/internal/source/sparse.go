@@ -18,6 +18,7 @@ import (
 
 	"github.com/fathom-train/fathom/coordinator/job"
 	"github.com/fathom-train/fathom/worker/dataset/internal/cells"
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 	"github.com/fathom-train/fathom/worker/dataset/internal/fault"
 	"github.com/fathom-train/fathom/worker/dataset/internal/schema"
 )
@@ -249,7 +250,7 @@ func parseValue(text string) (v float64, msg string) {
 	if text == "1" {
 		return 1, ""
 	}
-	v, err := strconv.ParseFloat(text, 64)
+	v, err := decimal.Declared(text, 64)
 	if f := float64(float32(v)); err != nil || math.IsInf(f, 0) || math.IsNaN(f) {
 		return 0, "not a finite number"
 	}

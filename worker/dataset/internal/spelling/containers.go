@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // Entry is a name with a number, which is NaN for a null.
@@ -69,7 +71,7 @@ func denseItems(parts []string) []string {
 // ParseNumber reads a number of a map or a vector. A null is NaN.
 func ParseNumber(text string) (_ float64, ok bool) {
 	text = strings.Trim(text, `" `)
-	if x, err := strconv.ParseFloat(text, 64); err == nil {
+	if x, err := decimal.Declared(text, 64); err == nil {
 		return x, true
 	}
 	return math.NaN(), slices.Contains([]string{"null", "none", "na", "<na>"}, strings.ToLower(text))
@@ -77,25 +79,42 @@ func ParseNumber(text string) (_ float64, ok bool) {
 
 // Entries splits a map as programs print it: JSON, Python's dicts and lists of pairs, {a=1, b=2}, {a -> 1}, "a"=>"1", a:1|b:2 or a:1 b:2.
 // A tag that stands alone, or between bars or semicolons, has the number 1.
-func Entries(text string) (all []Entry, ok bool) {
+// pair names the key and the number in a list of structs, and may be nil.
+func Entries(text string, pair ...string) (all []Entry, ok bool) {
+	text = strings.TrimSpace(text)
+	if text != "" && (text[0] == '[' || text[0] == '{') {
+		return entriesOf(text, pair)
+	}
 	text = withoutCalls(text)
 	switch {
 	case text == "":
 		return nil, true
-	case text[0] == '[':
-		return pairs(text[1:])
-	case text[0] == '{':
-		inner, closed := strings.CutSuffix(text[1:], "}")
-		all, ok = members(inner, ", \r\n")
-		return all, ok && closed
 	case strings.Contains(text, "|") || !strings.ContainsAny(text, ":=;,"):
 		return tags(text, "|")
 	case strings.Contains(text, ";"):
 		return tags(text, ";")
 	}
-	all, ok = members(text, ", \t\r\n")
+	all, ok = entriesOf("{"+text+"}", nil)
 	return all, ok && !MixesSeparators(text)
 }
+
+func entriesOf(text string, pair []string) (all []Entry, ok bool) {
+	n, _ := ParseTree(text)
+	if n, ok = n.AsObject(pair); !ok {
+		return nil, false
+	}
+	for _, member := range n.Items {
+		e := Entry{Key: member.Name}
+		if e.Number, ok = member.Number(); !ok {
+			return nil, false
+		}
+		all = append(all, e)
+	}
+	return all, true
+}
+
+// AreKeys reports whether the names of some objects are the keys of a map, as in {"Drama": 0.7}: each has a few of many.
+func AreKeys(names, entries, objects int) bool { return names > 5 && 3*entries <= names*objects }
 
 func tags(text, separator string) (all []Entry, ok bool) {
 	for tag := range strings.SplitSeq(text, separator) {
@@ -113,36 +132,6 @@ func tags(text, separator string) (all []Entry, ok bool) {
 	return all, true
 }
 
-// members reads names with numbers, each of which ends at one of some characters.
-func members(rest, ends string) (all []Entry, ok bool) {
-	for {
-		if rest = strings.TrimLeft(rest, ends); rest == "" {
-			return all, true
-		}
-		var e Entry
-		from := 0
-		if rest[0] == '\'' || rest[0] == '"' {
-			if e.Key, rest, ok = cutQuoted(rest); !ok {
-				return nil, false
-			}
-		}
-		for found := false; !found; { // a name may have colons itself
-			at := strings.IndexAny(rest[from:], ":=>,{[")
-			if at < 0 || strings.IndexByte(",{[", rest[from+at]) >= 0 || from+at > keyBytesMax {
-				return nil, false
-			}
-			name := rest[:from+at]
-			from += at + 1
-			number, tail := cutAny(strings.TrimLeft(rest[from:], "> "), ends)
-			if e.Number, found = ParseNumber(number); found {
-				rest = tail
-				e.Key += strings.TrimSpace(strings.TrimSuffix(name, " -"))
-			}
-		}
-		all = append(all, e)
-	}
-}
-
 // keyBytesMax bounds a name without quotes.
 const keyBytesMax = 1 << 10
 
@@ -151,47 +140,4 @@ func cutAny(text, ends string) (before, from string) {
 		return text[:at], text[at:]
 	}
 	return text, ""
-}
-
-// pairs reads what follows the bracket of [('a', 1)], [["a", 1]] or [{"key": "a", "value": 1}].
-func pairs(rest string) (all []Entry, ok bool) {
-	for {
-		rest = strings.TrimLeft(rest, ", \r\n")
-		if rest == "" || !strings.Contains("([{", rest[:1]) {
-			return all, rest == "]"
-		}
-		named := rest[0] == '{'
-		var parts []string
-		if parts, rest, ok = cutParts(rest[1:]); named && len(parts) == 4 {
-			parts = []string{parts[1], parts[3]}
-		}
-		if !ok || len(parts) != 2 {
-			return nil, false
-		}
-		e := Entry{Key: parts[0]}
-		if e.Number, ok = ParseNumber(parts[1]); !ok {
-			return nil, false
-		}
-		all = append(all, e)
-	}
-}
-
-// cutParts cuts the names and values up to the next closing bracket off a text.
-func cutParts(rest string) (parts []string, _ string, ok bool) {
-	for {
-		var part string
-		switch rest = strings.TrimLeft(rest, ",: \r\n"); {
-		case rest == "":
-			return nil, "", false
-		case strings.Contains(")]}", rest[:1]):
-			return parts, rest[1:], true
-		case rest[0] == '\'' || rest[0] == '"':
-			if part, rest, ok = cutQuoted(rest); !ok {
-				return nil, "", false
-			}
-		default:
-			part, rest = cutAny(rest, ",:)]}")
-		}
-		parts = append(parts, part)
-	}
 }

@@ -5,10 +5,13 @@ import (
 	"strings"
 )
 
-// Items splits a list that was written as one text: [a, b] by DuckDB, ['a', 'b'] by Python, ['a' 'b'] by NumPy, or JSON.
+// Items splits a list that was written as one text: [a, b] by DuckDB, ['a', 'b'] by Python, ['a' 'b'] by NumPy, {a,b} by PostgreSQL, or JSON.
 // ok is false if the text is no such list.
 func Items(text string) (items []string, ok bool) {
 	text = strings.TrimSpace(text)
+	if strings.HasPrefix(text, "{") {
+		return bracedItems(text)
+	}
 	if len(text) < 2 || text[0] != '[' || text[len(text)-1] != ']' {
 		return nil, false
 	}
@@ -36,6 +39,18 @@ func Items(text string) (items []string, ok bool) {
 		}
 		items = append(items, item)
 	}
+}
+
+func bracedItems(text string) (items []string, ok bool) {
+	n, ok := ParseTree(text)
+	for _, item := range n.Items {
+		ok = ok && n.Kind == Array && !item.Nested()
+		items = append(items, item.Text)
+	}
+	if !ok {
+		return nil, false
+	}
+	return items, true
 }
 
 // cutQuoted cuts a quoted item with backslash escapes off a text.

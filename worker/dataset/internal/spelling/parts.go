@@ -3,9 +3,10 @@ package spelling
 import (
 	"bytes"
 	"math"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // ParseTime reads a date, a timestamp, a time of day or a number as a time in UTC. format is that of numbers, see TimeOfNumber,
@@ -18,7 +19,7 @@ func ParseTime(v []byte, format, order string) (time.Time, error) {
 		}
 		return time.Time{}, ErrNoDate
 	}
-	if number, err := strconv.ParseFloat(string(v), 64); err == nil {
+	if number, err := decimal.Declared(string(v), 64); err == nil {
 		return TimeOfNumber(number, format)
 	}
 	if i := bytes.IndexByte(v, ':'); i == 1 || i == 2 {

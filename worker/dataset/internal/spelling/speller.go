@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/fathom-train/fathom/worker/dataset/internal/decimal"
 )
 
 // Speller rewrites values into the forms that a field had in training. It is safe for concurrent use.
@@ -103,7 +105,7 @@ func (s *Speller) appendFraction(dst, after []byte, ofTime bool) []byte {
 // appendNumber appends the number v. Many writers widen 32-bit floats, so that 9.9 arrives as 9.8999996185.
 func (s *Speller) appendNumber(dst, v []byte, x value) []byte {
 	if single := s.forms.Has(Float32); single || !s.forms.Has(Shortest) && x.fraction.digits > s.longest {
-		wide, _ := strconv.ParseFloat(string(v), 64) // too large a number is infinite, and stays as it is
+		wide, _ := decimal.Declared(string(v), 64) // too large a number is infinite, and stays as it is
 		narrow := float64(float32(wide))
 		if short := parse(strconv.AppendFloat(nil, narrow, 'f', -1, 32)); short.kind == Number && narrow != 0 {
 			if single && (len(x.after) > 0 || narrow == wide) || !single && len(short.after) <= s.longest {
