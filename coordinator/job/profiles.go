@@ -125,7 +125,8 @@ var warmProfile = profile{
 	name: "Warm start",
 	when: "The job continues from a model, as every update does.",
 	why: "It must learn from one day's records without forgetting the earlier ones. The rows *adapt* if the job adds no layers, " +
-		"uses LAMB or Adam, and has neither a retrieval task, `mode: async` nor a `scale_rule`.",
+		"uses LAMB or Adam, and has neither a retrieval task, `mode: async` nor a `scale_rule`. " +
+		"With the Tweedie or Poisson loss, both learning rates are divided by the labels' deviation over their mean, if that exceeds 1.",
 	off: []string{autoDepth, autoPerEpoch, rowOptimizer + autoEveryRow, autoAverage, autoPlateau},
 	rules: []override{
 		{autoEpochs, cases{
@@ -145,9 +146,9 @@ var warmProfile = profile{
 		{rowOptimizer + autoRate, cases{{"The rows adapt, or the job adds layers.", "0.4 of the full rate"}, {otherwise, "0.2 of the full rate"}},
 			func(r resolver) any {
 				if r.adapts() {
-					return rowLearning.rate(r, warmRowShare)
+					return rowLearning.rate(r, warmRowShare/r.labelNoise())
 				}
-				return rowLearning.rate(r, r.warmShare())
+				return rowLearning.rate(r, r.warmShare()/r.labelNoise())
 			}},
 		{rowOptimizer + autoEpsilon, cases{{"The rows adapt.", "The gradient of one record, times an eighth of the number of fields but at least 0.5"}},
 			func(r resolver) any { return only(r.adapts(), r.job.warmEpsilon(r.Positives)) }},
@@ -155,7 +156,7 @@ var warmProfile = profile{
 			{"The job adds layers.", "0.4 of the full rate"},
 			{"The rows adapt.", "0.2 of the full rate, but at most 0.4 × `settled_rate_factor` of that for large batches"},
 			{otherwise, "0.2 of the full rate"},
-		}, func(r resolver) any { return denseLearning.rate(r, r.warmDenseShare()) }},
+		}, func(r resolver) any { return denseLearning.rate(r, r.warmDenseShare()/r.labelNoise()) }},
 		{autoLinearRate, cases{{"The rows adapt.", "3, divided by √(`batch_size` / 512) for smaller batches"}},
 			func(r resolver) any { return only(r.adapts(), round(warmLinearRate/r.smallBatchFactor())) }},
 		{autoSettled, cases{{"The rows adapt.", "The square root of the update's share of all records that the model has trained on, but at least 0.1"}},
@@ -354,16 +355,5 @@ var fewEpochsProfile = profile{
 	rules: []override{
 		{autoBatchSize, always("As in the base, but 400 steps in all are enough"), func(r resolver) any { return r.fillingLanes(r.batchFor(fewEpochsSteps)) }},
 		{autoPerEpoch, always("As in the base, but R / 1,000,000"), func(r resolver) any { return r.validationsAfter(1_000_000) }},
-		// With fewer records, the higher factor overfits, and the lower momentum gains nothing.
-		{autoFMScale, cases{{enoughForAllPairs, "As in the base, but 27 / √P in place of 18 / √P"}, {otherwise, "As in the base"}}, func(r resolver) any {
-			if r.learnsAllPairs() {
-				return r.fmScale(1.5 * pairScale)
-			}
-			return r.fmScale(pairScale)
-		}},
-		{rowOptimizer + autoBeta1, cases{{enoughForAllPairs + " There are two ids or more, and `average_weights` is on.", "0.7"}},
-			func(r resolver) any {
-				return only(r.learnsAllPairs() && r.job.averages() && r.tunes(&r.Train.Optimizer), 0.7)
-			}},
 	},
 }

@@ -162,7 +162,7 @@ var regularizationRules = []defaultRule{
 		{"The model has no hidden layers.", "5 / R"},
 		{"There is an id.", "100 / R"},
 		{otherwise, "30 / R"},
-	}, "Hidden layers would memorize rare values.", func(r resolver) any {
+	}, "Hidden layers would memorize rare values. With the Tweedie or Poisson loss, both decays are multiplied by the square of the labels' deviation over their mean.", func(r resolver) any {
 		switch {
 		case r.Model.Normalizes():
 			return r.decay(2000)
@@ -407,8 +407,34 @@ func (r resolver) tunes(o *optim.Config) bool {
 // decay is the weight decay with which the belief that a weight is zero counts as much as so many records.
 func (r resolver) decay(prior float64) any {
 	o := &r.Train.Optimizer
-	return only(o.EveryRow && r.tunes(o), round(min(1, prior/float64(max(r.Records, r.Merged)))))
+	return only(o.EveryRow && r.tunes(o), round(min(1, prior*r.dispersion()/float64(max(r.Records, r.Merged)))))
 }
+
+// dispersion is how much noisier the gradients are than those of a log loss, for which the priors hold. The Tweedie and Poisson
+// losses measure labels in units of their mean, so their noise is the squared ratio of the deviation to the mean.
+func (r resolver) dispersion() float64 {
+	var sum, weights float64
+	for _, t := range r.Data.Tasks {
+		weight, noise := 1.0, 1.0
+		if len(r.Data.Tasks) > 1 {
+			weight = float64(cmp.Or(t.Weight, 1))
+		}
+		if (t.Loss == model.Tweedie || t.Loss == model.Poisson) && t.Mean > 0 {
+			ratio := float64(t.Deviation) / float64(t.Mean)
+			noise = max(1, weight*ratio*ratio)
+		}
+		sum += float64(weight * noise)
+		weights += weight
+	}
+	if weights == 0 {
+		return 1
+	}
+	return sum / weights
+}
+
+// labelNoise is what the learning rates of an update are divided by. An update has no weight decay, and the loss that the steps of
+// LAMB and Adam add by chance grows with the rate times the deviation of the gradients.
+func (r resolver) labelNoise() float64 { return math.Sqrt(r.dispersion()) }
 
 // baseBatch is the batch size that the optimizers' settings are for: a scale rule converts them to the job's.
 func (r resolver) baseBatch() int { return cmp.Or(r.Train.BaseBatchSize, r.Train.BatchSize) }

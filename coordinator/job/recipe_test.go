@@ -159,3 +159,33 @@ func TestJobsOfTheFirstVersionAreToldWhatTheyTurnOff(t *testing.T) {
 		t.Error("the best model needs a place, and naming the first version must change nothing")
 	}
 }
+
+func TestTheDecayGrowsWithTheNoiseOfAnAmount(t *testing.T) {
+	decay := func(tasks string) float64 {
+		j := mustParse(t, "f", bare, newest, "spec.model.name=mmoe", "spec.data.tasks="+tasks)
+		return float64(j.ForRows(100_000).Spec.Train.Optimizer.WeightDecay)
+	}
+	const amount = "{name: spent, type: regression, mean: 2, deviation: 10, "
+	usual := decay("[{name: clicked}]")
+	for tasks, factor := range map[string]float64{
+		"[" + amount + "loss: squared}]":                                1,
+		"[" + amount + "loss: tweedie}]":                                25,
+		"[" + amount + "loss: poisson}]":                                25,
+		"[" + amount + "loss: tweedie}, {name: clicked}]":               13,
+		"[" + amount + "loss: tweedie, weight: 0.04}, {name: clicked}]": 1,
+	} {
+		if got := decay(tasks) / usual; !(got > 0.95*factor && got < 1.05*factor) {
+			t.Errorf("%s: %g times the usual decay, want %g", tasks, got, factor)
+		}
+	}
+}
+
+func TestAnUpdateOfANoisyAmountLearnsSlowly(t *testing.T) {
+	rate := func(loss string) float32 {
+		tasks := "spec.data.tasks=[{name: spent, type: regression, mean: 2, deviation: 10, loss: " + loss + "}]"
+		return mustParse(t, "f", bare, newest, "spec.from.model=/old", tasks).ForRows(100_000).Spec.Train.Optimizer.LearningRate
+	}
+	if ratio := rate("squared") / rate("tweedie"); ratio < 4.8 || ratio > 5.2 {
+		t.Errorf("the rate is %v times lower, want 5", ratio)
+	}
+}

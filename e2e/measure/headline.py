@@ -22,7 +22,7 @@ MILLION = "fathom data synth . --train-rows 1000000 --valid-rows 100000 --test-r
 UNEDITED = "fathom run job.yaml"
 ONE_PASS = f"{UNEDITED} --set spec.train.epochs=1"
 # These are the settings of "A faster training" in docs/tuning.md. The number of epochs follows.
-FAST = f"{UNEDITED} --set model.hidden=[64,32] --set train.batch_size=8192 --set train.optimizer.beta1=0.9 --set train.epochs="
+FAST = f"{UNEDITED} --set model.hidden=[64,32] --set train.batch_size=8192 --set train.epochs="
 
 
 @dataclass

@@ -103,7 +103,7 @@ spec:
 # ~ train.optimizer.coupled: true
 #       As an L2 penalty, weight decay shrinks rare values more than frequent ones.
 # ~ train.optimizer.weight_decay: 0.000005
-#       Hidden layers would memorize rare values.
+#       Hidden layers would memorize rare values. With the Tweedie or Poisson loss, both decays are multiplied by the square of the labels' deviation over their mean.
 # ~ train.average_weights: true
 #       The average removes the noise of a high learning rate. In a single pass, the model still improves too fast for that.
 # ~ train.optimizer.average_steps: 123
@@ -140,7 +140,7 @@ spec:
 #       The last steps must be small, but the newest file must still count.
 # ~ train.dense_optimizer.decay_steps: 739
 #       The schedule ends with the training.
-# ~ train.optimizer.beta1: 0.7
+# ~ train.optimizer.beta1: 0.9
 #       With less momentum, a row responds sooner. In a warm start, its momentum moves only when its value occurs, which may be days later.
 # ~ train.frequent_share: 1
 #       The rows that most records read would all correct the same error, and overshoot together.
@@ -153,4 +153,4 @@ spec:
 # what to add: twice the servers (1.4 times as fast), or twice a server's cores (1.2 times as fast)
 # workers of use with these machines: 1, at 100 % efficiency; twice as many would gain less than 25 %
 # disks and the least number of servers: --rows N shows them for tables of N rows
-# digest: edba13b1152e78ff50f0f53850bb682df57d64da653b7403d2416eb5ae963510 until the rows are counted, then that of the job with all values
+# digest: 2f5e4984b904bdf31adb94c30202ce97cdc4a155da641e59f295926465aea84f until the rows are counted, then that of the job with all values

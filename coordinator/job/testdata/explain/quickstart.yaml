@@ -176,7 +176,7 @@ spec:
 #   train.optimizer.coupled: true
 #       As an L2 penalty, weight decay shrinks rare values more than frequent ones.
 # ~ train.optimizer.weight_decay: 0.000067
-#       Hidden layers would memorize rare values.
+#       Hidden layers would memorize rare values. With the Tweedie or Poisson loss, both decays are multiplied by the square of the labels' deviation over their mean.
 #   train.linear_weight_decay: 0.0000067
 #       No layer can amplify the first-order weights.
 # ~ model.fm_scale: 0.66
