@@ -126,23 +126,29 @@ def until(condition):
 
 
 @contextlib.contextmanager
-def serving(*flags):
+def server(*flags):
     with socket.create_server(("127.0.0.1", 0)) as free:
         address = f"127.0.0.1:{free.getsockname()[1]}"
 
-    def ask(**body):
+    def post(route, body):
         try:
-            answer = json.load(urllib.request.urlopen(f"http://{address}/v1/recommend", json.dumps(body).encode()))
+            answer = json.load(urllib.request.urlopen(f"http://{address}/v1/{route}", json.dumps(body).encode()))
             return {name: value for name, value in answer.items() if name != "id"}  # a list that is logged gets a random one
         except urllib.error.HTTPError as refusal:
             return json.load(refusal)
 
-    with subprocess.Popen([os.environ["FATHOM"], "serve", "--listen", address, "--grpc", "127.0.0.1:0", *flags]) as server:
+    with subprocess.Popen([os.environ["FATHOM"], "serve", "--listen", address, "--grpc", "127.0.0.1:0", *flags]) as process:
         try:
-            until(ask)
-            yield ask
+            until(lambda: post("recommend", {}))
+            yield post
         finally:
-            server.terminate()
+            process.terminate()
+
+
+@contextlib.contextmanager
+def serving(*flags):
+    with server(*flags) as post:
+        yield lambda **body: post("recommend", body)
 
 
 def publish(model, store, name):
