@@ -18,7 +18,7 @@ import sklearn
 from sklearn.feature_extraction.text import TfidfVectorizer
 from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
-from suite import BINARY, CLASSES, REGRESSION, DataSet, Places, read
+from suite import BINARY, CLASSES, POWER, REGRESSION, DataSet, Places, read
 
 Result = dict[str, Any]
 TREES, PATIENCE = 1000, 50
@@ -113,6 +113,8 @@ def lightgbm(t: Trial) -> Result:
 
     kind = peer.LGBMRegressor if t.data.task == REGRESSION else peer.LGBMClassifier
     make = partial(kind, n_jobs=1, verbose=-1, random_state=t.seed)
+    if t.data.amount:
+        make = partial(make, objective="tweedie", tweedie_variance_power=POWER)
     model = make(n_estimators=TREES, early_stopping_rounds=PATIENCE)
     return _trees(t, model, lambda first: make(n_estimators=first.best_iteration_), *_typed(t)) | {"version": peer.__version__}
 
@@ -124,6 +126,8 @@ def catboost(t: Trial) -> Result:
     kind = peer.CatBoostRegressor if t.data.task == REGRESSION else peer.CatBoostClassifier
     ids = list(x["train"].select_dtypes("category"))
     make = partial(kind, cat_features=ids, thread_count=1, verbose=0, allow_writing_files=False, random_seed=t.seed)
+    if t.data.amount:
+        make = partial(make, loss_function=f"Tweedie:variance_power={POWER}")
 
     def again(first: Any) -> Any:
         """Keep the settings that CatBoost chooses by the number of trees, because it takes weaker ones for fewer."""

@@ -14,6 +14,8 @@ from sklearn import datasets, metrics
 ROOT = Path(__file__).resolve().parents[2]
 SPLITS = ("train", "valid", "test")
 BINARY, CLASSES, REGRESSION = "binary", "classes", "regression"
+# The power of the Tweedie deviance, which is fathom's default.
+POWER = 1.5
 Splits = dict[str, pd.DataFrame]
 
 
@@ -65,6 +67,10 @@ def ratings(pattern: str) -> Source:
 
 def table(name: str) -> Source:
     return files(f"tables/{name}/{{}}.csv.gz")
+
+
+def in_thousands(source: Source, label: str) -> Source:
+    return lambda places: {split: part.assign(**{label: pd.to_numeric(part[label]) / 1000}) for split, part in source(places).items()}
 
 
 def one_file(name: str) -> Source:
@@ -126,6 +132,8 @@ class DataSet:
     one_pass: bool = False
     # The worst score that the quick check accepts.
     floor: float | None = None
+    # A regression on a skewed amount is trained and scored by the Tweedie deviance.
+    amount: bool = False
 
     def prepare(self, places: Places) -> dict[str, Path]:
         """Write the splits, unless they are there, and return their files."""
@@ -151,6 +159,8 @@ class DataSet:
         """The score is the AUC of a binary label, and otherwise the loss. Classes are in ascending order."""
         if self.task == BINARY:
             return {"score": metrics.roc_auc_score(y, p), "loss": metrics.log_loss(y, p)}
+        if self.amount:
+            return dict.fromkeys(("score", "loss"), metrics.mean_tweedie_deviance(y, p, power=POWER))
         if self.task == REGRESSION:
             return dict.fromkeys(("score", "loss"), metrics.root_mean_squared_error(y, p))
         loss = metrics.log_loss(y, p / p.sum(1, keepdims=True))
@@ -172,6 +182,8 @@ class DataSet:
 
     @property
     def metric(self) -> str:
+        if self.amount:
+            return "deviance"
         return {BINARY: "AUC", CLASSES: "log loss", REGRESSION: "RMSE"}[self.task]
 
 
@@ -188,6 +200,7 @@ TUNING = [
     DataSet("amazon", table("amazon_access"), "ACTION", ids=".*"),
     DataSet("tastes", drawn(generated.tastes, 25_000, 5000, 20_000), ids=".*", floor=0.77),
     DataSet("adult", table("adult"), "income", positive=">50K"),
+    DataSet("capital-gain", in_thousands(table("adult"), "capital_gain"), "capital_gain", REGRESSION, drop="income", amount=True),
     DataSet("bank", table("bank"), "y", positive="yes"),
     DataSet("flights", table("flights"), "dep_delayed_15min", positive="Y"),
     DataSet("movielens", files("movielens-small/{}.csv"), ids=".*Id"),
@@ -201,6 +214,16 @@ TUNING = [
         suffix="parquet",
         clock="time",
         newcomers="user",
+    ),
+    DataSet(
+        "watch-time",
+        in_thousands(files("kuairand/rank-{}.parquet"), "play_ms"),
+        "play_ms",
+        REGRESSION,
+        ids="user|item|author|category|tab|activity",
+        drop="label click long_view like hist_item hist_category",
+        suffix="parquet",
+        amount=True,
     ),
     DataSet("ads", oldest_first(drawn(generated.ads, 87_000, 0, 3000)), ids="user|ad|topic|site", clock="time", newcomers="ad", floor=0.7),
     DataSet("movielens-time", movielens_days, ids=".*Id", clock="timestamp", newcomers="userId"),
