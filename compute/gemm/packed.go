@@ -35,8 +35,10 @@ func Pack(n, k int, w []float32) *Packed {
 		}
 	}
 	p.strips = r
+	s := scratches.Get().(*scratch)
+	defer scratches.Put(s)
 	for i := range r.count() {
-		new(scratch).fill(r, i, p.w, k)
+		s.fill(r, i, p.w, k)
 	}
 	return p
 }

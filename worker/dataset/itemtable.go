@@ -36,7 +36,9 @@ func ReadItemTable(ctx context.Context, d job.Data, all bool) (*ItemTable, error
 		return nil, err
 	}
 	t := &ItemTable{Columns: c.Columns, Rows: make([][]string, c.Len())}
+	room := make([]string, c.Len()*len(c.Columns))
 	for i := range t.Rows {
+		t.Rows[i] = room[i*len(c.Columns):][:0:len(c.Columns)]
 		for column, name := range c.Columns {
 			cell := c.Cell(i, column)
 			if c.data.Decimal == "," && s.ReadsNumbers(name) {

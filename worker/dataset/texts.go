@@ -30,14 +30,18 @@ func Texts(ctx context.Context, d job.Data, columns []string) iter.Seq2[[]string
 func (v Inventory) Texts(ctx context.Context, d job.Data, columns []string) iter.Seq2[[]string, error] {
 	return func(yield func([]string, error) bool) {
 		row := make([]string, len(columns))
+		shown := make([]func(int) string, len(columns))
 		for batch, err := range v.columnBatches(ctx, d, columns, func(*Set, []source.Source) {}) {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
+			for c := range shown {
+				shown[c] = cells.ShownOf(batch[c])
+			}
 			for n := range batch[0].Len() {
 				for c := range row {
-					row[c] = cells.Shown(batch[c], n)
+					row[c] = shown[c](n)
 				}
 				if !yield(row, nil) {
 					return

@@ -134,8 +134,9 @@ var layers = map[string][]string{
 		"ps/wire", "ps/client", "coordinator/job", "coordinator/search", "coordinator/client", "worker/dataset", "worker/trainer"},
 
 	"worker/scoring":                   {"worker/scoring/engine", "worker/dataset"},
-	"worker/internal/blend":            {"worker/trainer", "coordinator/report", "compute/model", "worker/internal/nearest", "worker/internal/events", "worker/dataset", "coordinator/job", "compute/random", "compute/kernel"},
+	"worker/internal/blend":            {"worker/internal/radix", "worker/trainer", "coordinator/report", "compute/model", "worker/internal/nearest", "worker/internal/events", "worker/dataset", "coordinator/job", "compute/random", "compute/kernel"},
 	"worker/internal/events":           {"proto/text/show", "compute/random", "ps/export", "ps/checkpoint", "worker/dataset", "coordinator/job", "compute/kernel"},
+	"worker/internal/radix":            {},
 	"worker/internal/nearest":          {"compute/kernel"},
 	"worker/internal/parallel":         {},
 	"coordinator/frontier":             {"compute/kernel", "ps/checkpoint", "compute/eval", "coordinator/job"},
@@ -214,7 +215,7 @@ var layers = map[string][]string{
 	"worker/artifact/untrained": {"worker/artifact", "compute/embedding", "compute/model", "compute/random", "coordinator/job", "ps/export", "ps/fsm", "ps/table", "shard", "worker/dataset"},
 	// serve reads requests and writes answers; its engine scores between.
 	"worker/scoring/internal/nearest":     {"compute/kernel"},
-	"worker/scoring/engine":               {"worker/scoring/internal/mapped", "worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "compute/random", "worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
+	"worker/scoring/engine":               {"worker/internal/radix", "worker/scoring/internal/mapped", "worker/internal/nearest", "worker/internal/events", "worker/internal/blend", "compute/random", "worker/scoring/internal/nearest", "worker/artifact", "worker/artifact/untrained", "proto/fault", "proto/text/show", "compute/embedding", "compute/kernel", "compute/model", "coordinator/job", "ps/client", "ps/export", "shard", "worker/dataset", "worker/trainer"},
 	"worker/scoring/internal/mapped":      {"proto/text/show"},
 	"cmd/internal/inference/intake":       {"worker/scoring/engine", "worker/dataset", "coordinator/job", "ps/checkpoint", "proto/fault"},
 	"cmd/internal/inference/serve/triton": {},

@@ -40,6 +40,32 @@ const (
 	inputs = trend + len(events.HalfLives)
 )
 
+// Input is one that a ranker can read.
+type Input struct {
+	Name string
+	At   int
+}
+
+// Named lists the inputs that do not follow from others. The names are those of columns in the log, so they must stay.
+var Named = []Input{
+	{"cosine", Cosine},
+	{"neighbors", Neighbors},
+	{"older_neighbors", olderNeighbors},
+	{"own_total", ownCount},
+	{"own_slow", ownSlow},
+	{"own_fast", ownFast},
+	{"own_last", ownLast},
+	{"popular_total", total},
+	{"popular_slow", Recent},
+	{"popular_fast", latest},
+	{"popular_5m", trend},
+	{"popular_30m", trend + 1},
+	{"popular_3h", trend + 2},
+	{"popular_1d", trend + 3},
+	{"popular_7d", trend + 4},
+	{"popular_60d", trend + 5},
+}
+
 // Weights has one number for each input.
 type Weights = [inputs]float32
 
@@ -103,22 +129,22 @@ type Blender struct {
 func New(d job.Data, c *events.Counts, index *nearest.Index, id func(place int) string) *Blender {
 	b := &Blender{counts: c, index: index, ids: dataset.IDsOf(d), places: slices.Repeat([]int32{-1}, len(c.Items))}
 	b.numbers, b.chosen = c.Numbers(b.ids), nearest.NoneOf(index.Len())
+	b.keys = make([]uint64, index.Len())
+	b.stored = make([]counts, index.Len())
 	for place := range int32(index.Len()) {
 		key := b.ids.Key(id(int(place)))
 		n, counted := b.numbers[key]
-		var item events.Item
 		if counted {
-			item = c.Items[n]
+			b.places[n] = place
+			b.stored[place] = countsOf(&c.Items[n])
 		} else { // the catalog is newer than the model
-			n, b.places = int32(len(b.places)), append(b.places, 0)
+			b.numbers[key] = int32(len(b.places))
+			b.places = append(b.places, place)
 		}
-		if item.Total > 0 {
+		b.keys[place] = key
+		if b.Chosen(int(place)) {
 			b.chosen.Add(int(place))
 		}
-		b.numbers[key] = n
-		b.places[n] = place
-		b.keys = append(b.keys, key)
-		b.stored = append(b.stored, countsOf(&item))
 		if !b.Trained(int(place)) {
 			b.fresh = append(b.fresh, place)
 		}
@@ -156,6 +182,8 @@ type Query struct {
 	Allows func(place int) bool
 	// Live has the choices of all users since the model, or is nil.
 	Live *Live
+	// near has what the towers find, once searchTowers has searched for many queries together.
+	near []nearest.Hit
 }
 
 func (q *Query) admits(place int) bool {
@@ -226,6 +254,34 @@ type Candidate struct {
 	untried, live bool
 }
 
+func (q *Query) asksTowers() bool { return q.Unseen && len(q.History) > 0 }
+
+// towersQuery leaves out the items without events. They were never negatives, so their cosines are too high.
+func (b *Blender) towersQuery(q *Query, allows func(place int) bool) nearest.Query {
+	return nearest.Query{Vector: q.Vector, Among: q.Among.And(b.chosen), Allows: allows}
+}
+
+// searchedTogether is how many queries share a pass over the vectors, which takes longer than the products of one.
+const searchedTogether = 64
+
+// searchTowers does that part of Candidates for many queries with the same K.
+func (b *Blender) searchTowers(all []*Query) {
+	all = slices.DeleteFunc(slices.Clone(all), func(q *Query) bool { return !q.asksTowers() })
+	for some := range slices.Chunk(all, searchedTogether) {
+		var queries []nearest.Query
+		for _, q := range some {
+			had := map[int]bool{}
+			for _, n := range q.History {
+				had[b.Place(n)] = true
+			}
+			queries = append(queries, b.towersQuery(q, func(place int) bool { return (q.Seen || !had[place]) && q.admits(place) }))
+		}
+		for i, hits := range b.index.Search(queries, max(fromTowers, some[0].K)) {
+			some[i].near = hits
+		}
+	}
+}
+
 // Candidates returns at least q.K items if that many are allowed, the popular ones first.
 func (b *Blender) Candidates(q Query) []Candidate {
 	t := b.tallies.Get().(*tallies)
@@ -236,11 +292,11 @@ func (b *Blender) Candidates(q Query) []Candidate {
 		return (has && q.Seen || !has && q.Unseen) && q.admits(place)
 	}
 	var places, near, own []int32
-	if q.Unseen && len(q.History) > 0 { // an item without events was never a negative, so its cosine is too high
-		query := nearest.Query{Vector: q.Vector, Among: q.Among.And(b.chosen), Allows: allows}
-		for _, h := range b.index.Search([]nearest.Query{query}, max(fromTowers, q.K))[0] {
-			places = append(places, int32(h.Item))
-		}
+	if q.near == nil && q.asksTowers() {
+		q.near = b.index.Search([]nearest.Query{b.towersQuery(&q, allows)}, max(fromTowers, q.K))[0]
+	}
+	for _, h := range q.near {
+		places = append(places, int32(h.Item))
 	}
 	for _, x := range t.all[1:] {
 		if allows(int(x.place)) {

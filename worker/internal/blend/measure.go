@@ -1,7 +1,6 @@
 package blend
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -23,11 +22,22 @@ func by(w Blend) method {
 
 // Fit finds the weights of the blend for towers that have not seen the newest choices, and measures it.
 func (t *Trial) Fit(ctx context.Context, towers Towers) (*report.Recommender, error) {
-	var all, last []question
+	var all, last, byID, live []question
 	err := t.eachStep(ctx, towers, t.steps, false, func(a *asking) (err error) {
-		last, err = a.ask(false)
+		if last, err = a.ask(nil); err != nil {
+			return err
+		}
+		stale, err := a.ask(last)
+		if err != nil {
+			return err
+		}
+		for i := range stale {
+			stale[i].kind = last[i].kind
+		}
 		all = append(all, last...)
-		return err
+		byID = append(byID, stale...)
+		live = append(live, last...)
+		return a.replay(ctx, live[len(live)-len(last):])
 	})
 	if err != nil {
 		return nil, err
@@ -45,25 +55,10 @@ func (t *Trial) Fit(ctx context.Context, towers Towers) (*report.Recommender, er
 	if slices.ContainsFunc(all, func(q question) bool { return q.kind == report.Repeat }) {
 		add(report.OwnHistory, func(q *question) []nearest.Hit { return q.own })
 	}
-	var byID []question
-	err = t.eachStep(ctx, towers, t.steps, false, func(a *asking) error {
-		own := all[len(byID):][:a.step.Len()]
-		stale, err := a.ask(true)
-		for i, q := range stale {
-			q.kind = own[i].kind
-			q.own = served(&q)
-			q.candidates = nil // they take much memory
-			byID = append(byID, q)
-		}
-		return cmp.Or(err, a.replay(ctx, own))
-	})
-	if err != nil {
-		return nil, err
-	}
-	r.Methods = append(r.Methods, t.measure(report.ServedByID, byID, func(q *question) []nearest.Hit { return q.own }))
-	f.fit(all, true)
-	add(report.ServedLive, served)
-	t.addCounter(r, report.LivePopularity, all)
+	r.Methods = append(r.Methods, t.measure(report.ServedByID, byID, served))
+	f.fit(live, true)
+	r.Methods = append(r.Methods, t.measure(report.ServedLive, live, served))
+	t.addCounter(r, report.LivePopularity, live)
 	for _, w := range f.final {
 		r.Blend = append(r.Blend, w[:]...)
 	}
@@ -190,7 +185,7 @@ func (t *Trial) check(all []question, halves [2]Blend) report.LastStep {
 // Check measures a finished model on the last step, with the counts of its artifact. The job must have its blend.
 func (t *Trial) Check(ctx context.Context, towers Towers) (found report.LastStep, err error) {
 	err = t.eachStep(ctx, towers, events.Last(t.steps, 1), true, func(a *asking) error {
-		all, err := a.ask(false)
+		all, err := a.ask(nil)
 		w := WeightsOf(t.job.Spec.Data.Events)
 		found = t.check(all, [2]Blend{w, w})
 		return err
@@ -202,7 +197,7 @@ func (t *Trial) Check(ctx context.Context, towers Towers) (found report.LastStep
 func (t *Trial) Ranks(ctx context.Context, towers Towers) (ranks []float32, err error) {
 	w, items := WeightsOf(t.job.Spec.Data.Events), float32(t.catalog.Len())
 	err = t.eachStep(ctx, towers, t.steps, false, func(a *asking) error {
-		all, err := a.ask(false)
+		all, err := a.ask(nil)
 		for _, q := range all {
 			q.K = len(q.candidates)
 			list := q.Order(q.candidates, w)

@@ -1,12 +1,11 @@
 package blend
 
 import (
-	"cmp"
 	"math"
-	"slices"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 	"github.com/fathom-train/fathom/worker/internal/events"
+	"github.com/fathom-train/fathom/worker/internal/radix"
 )
 
 // The counts of an item. See events.Item.
@@ -65,14 +64,17 @@ const (
 
 // sortPopular orders the places by the model's counts.
 func (b *Blender) sortPopular() {
-	recent := make([]float32, len(b.stored))
+	order := make([]radix.Entry, len(b.stored))
 	for place := range b.stored {
-		recent[place] = kernel.Log(b.stored[place][ofRecent] + 0.1)
-		b.popular = append(b.popular, int32(place))
+		recent := kernel.Log(b.stored[place][ofRecent] + 0.1)
+		total := b.stored[place][ofTotal]
+		order[place] = radix.Entry{Key: uint64(radix.Of32(-recent))<<32 | uint64(radix.Of32(-total)), Place: int32(place)}
 	}
-	slices.SortStableFunc(b.popular, func(x, y int32) int {
-		return cmp.Or(cmp.Compare(recent[y], recent[x]), cmp.Compare(b.stored[y][ofTotal], b.stored[x][ofTotal]))
-	})
+	radix.Sort(order)
+	b.popular = make([]int32, len(order))
+	for i, e := range order {
+		b.popular[i] = e.Place
+	}
 	for k := ofTrend; k < kinds && b.counts.Span != nil; k++ {
 		b.trending = append(b.trending, events.Best(b.popular, trendingMax, func(place int32) float32 { return b.stored[place][k] }))
 	}

@@ -95,48 +95,75 @@ func (t *Trial) eachStep(ctx context.Context, towers Towers, steps []events.Step
 	return nil
 }
 
-// ask finds the candidates of the step's questions. With stale, the histories end where the step begins.
-func (a *asking) ask(stale bool) ([]question, error) {
-	values, err := dataset.NewValues(a.job.Spec.Data)
-	if err != nil {
-		return nil, err
-	}
-	all, n := make([]question, a.step.Len()), 0
+// ask finds the candidates of the step's questions. If they were asked before, their histories now end where the step begins.
+func (a *asking) ask(before []question) ([]question, error) {
+	all := make([]question, a.step.Len())
 	weights, k := a.counts.Weights(a.job.Spec.Data.Events), a.job.Spec.Data.Retrieval().K
 	guest := Query{K: k, Unseen: true, Among: a.chosen}
 	ofGuest := a.Candidates(guest)
 	popular := guest.Order(ofGuest, personal(Weights{}))
-	for batch := range slices.Chunk(all, 1024) {
-		values.Reset()
-		for i := range batch {
-			held, err := a.step.Query(n)
-			if n++; err != nil {
-				return nil, err
-			}
-			if stale {
-				held.History = slices.DeleteFunc(held.History, func(e events.Event) bool { return !a.step.Knows(e) })
-			}
-			var read []events.Event
-			batch[i], read = a.questionOf(held, weights)
-			batch[i].own = a.ownItems(read, popular, k)
-			batch[i].ofGuest = ofGuest
-			if err := a.counts.Named(events.History{}, read).AddTo(values, events.TowerEvents(a.job)); err != nil {
-				return nil, err
-			}
-		}
-		var records dataset.Records
-		values.Take(&records, len(batch))
-		vectors, err := a.towers(&records.Batch)
+	var open []*question
+	var histories [][]events.Event
+	for i := range all {
+		held, err := a.step.Query(i)
 		if err != nil {
 			return nil, err
 		}
-		for i, width := 0, len(vectors)/len(batch); i < len(batch); i++ {
-			q := &batch[i]
-			q.Vector = slices.Clone(vectors[i*width:][:width/2])
-			q.candidates = a.Candidates(q.Query)
+		if before != nil {
+			whole := len(held.History)
+			held.History = slices.DeleteFunc(held.History, func(e events.Event) bool { return !a.step.Knows(e) })
+			if len(held.History) == whole {
+				all[i] = before[i]
+				continue
+			}
+		}
+		var read []events.Event
+		all[i], read = a.questionOf(held, weights)
+		all[i].own = a.ownItems(read, popular, k)
+		all[i].ofGuest = ofGuest
+		open = append(open, &all[i])
+		histories = append(histories, slices.Clone(events.Last(read, events.TowerEvents(a.job))))
+	}
+	for lo := 0; lo < len(open); lo += askedTogether {
+		hi := min(lo+askedTogether, len(open))
+		if err := a.findCandidates(open[lo:hi], histories[lo:hi]); err != nil {
+			return nil, err
 		}
 	}
 	return all, nil
+}
+
+// askedTogether is the size of a batch for the towers.
+const askedTogether = 1024
+
+// findCandidates gives some questions theirs. The histories are what the user's tower reads.
+func (a *asking) findCandidates(batch []*question, histories [][]events.Event) error {
+	values, err := dataset.NewValues(a.job.Spec.Data)
+	if err != nil {
+		return err
+	}
+	for _, read := range histories {
+		if err := a.counts.Named(events.History{}, read).AddTo(values, len(read)); err != nil {
+			return err
+		}
+	}
+	var records dataset.Records
+	values.Take(&records, len(batch))
+	vectors, err := a.towers(&records.Batch)
+	if err != nil {
+		return err
+	}
+	var queries []*Query
+	width := len(vectors) / len(batch)
+	for i, q := range batch {
+		q.Vector = slices.Clone(vectors[i*width:][:width/2])
+		queries = append(queries, &q.Query)
+	}
+	a.searchTowers(queries)
+	for _, q := range batch {
+		q.candidates = a.Candidates(q.Query)
+	}
+	return nil
 }
 
 // replay gives the step's questions the candidates of a server that has been sent all earlier choices.

@@ -38,7 +38,11 @@ func Heaviest(events []Event, weights []float32) (weight float32) {
 
 // choices returns the events of a sorted history that the model reads, and the choices that count.
 func (w *piece) choices(user uint64, history []Event) (read []Event, all []choice) {
-	latest, basket, visit := map[int32]int{}, 0, dataset.VisitPause(w.Span.From, w.Span.To)
+	latest := make(map[int32]int, len(history))
+	basket := 0
+	visit := dataset.VisitPause(w.Span.From, w.Span.To)
+	read = make([]Event, 0, len(history))
+	all = make([]choice, 0, len(history))
 	for _, e := range history {
 		weight := w.weights[e.Action]
 		if weight <= 0 {

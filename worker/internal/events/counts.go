@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"sort"
 
 	"github.com/fathom-train/fathom/compute/kernel"
 )
@@ -122,10 +121,19 @@ func (w *piece) count(ctx context.Context, step int) error {
 	}
 	sums := make([]sums, len(w.names.Items))
 	var links []link
+	// The counts of a step serve only its queries, which need the neighbors of their own histories.
+	wanted := slices.Repeat([]bool{name == CountsFile}, len(w.names.Items))
+	sampled := false
 	err := w.allUsers(ctx)(func(user uint64, history []Event) error {
 		first, l, before, credit := int32(len(links)), link{}, int64(math.MinInt64), float32(0)
 		_, choices := w.choices(user, history)
-		parts := map[int32]part{}
+		parts := make(map[int32]part, len(choices))
+		if slices.ContainsFunc(choices, func(c choice) bool { return w.samples(user, c, !sampled) }) {
+			sampled = true
+			for _, e := range history {
+				wanted[e.Item] = true
+			}
+		}
 		for _, c := range choices {
 			if c.Newest && c.Time >= until {
 				continue
@@ -163,14 +171,14 @@ func (w *piece) count(ctx context.Context, step int) error {
 		}
 	}
 	w.names.Span = &p.Span
-	if err := w.names.findNeighbors(ctx, links); err != nil {
+	if err := w.names.findNeighbors(ctx, links, wanted); err != nil {
 		return err
 	}
 	return w.Folder.create(ctx, name, w.names.write)
 }
 
 // findNeighbors adds up one item's neighbors at a time, so that the pairs are never all in memory. Predecessors count half.
-func (c *Counts) findNeighbors(ctx context.Context, links []link) error {
+func (c *Counts) findNeighbors(ctx context.Context, links []link, wanted []bool) error {
 	last, previous := slices.Repeat([]int32{-1}, len(c.Items)), make([]int32, len(links))
 	for i, l := range links {
 		previous[i], last[l.item] = last[l.item], int32(i)
@@ -178,6 +186,9 @@ func (c *Counts) findNeighbors(ctx context.Context, links []link) error {
 	sums := make([]float64, len(c.Items))
 	var found []Neighbor
 	for item := 0; item < len(c.Items) && ctx.Err() == nil; item++ {
+		if !wanted[item] {
+			continue
+		}
 		total := float64(neighborPrior)
 		add := func(other int32, weight float32) {
 			if sums[other] == 0 && weight > 0 {
@@ -206,13 +217,23 @@ func (c *Counts) findNeighbors(ctx context.Context, links []link) error {
 
 // Best returns the k elements with the highest scores, the best first. Of equal ones, the earlier wins.
 func Best[T any](all []T, k int, score func(T) float32) []T {
-	best, scores := make([]T, 0, min(k, len(all))), make([]float32, 0, min(k, len(all)))
+	best := make([]T, 0, min(k, len(all)))
+	scores := make([]float32, 0, 128) // on the stack, unless it grows
 	for _, x := range all {
-		if s := score(x); len(best) < k || k > 0 && s > scores[k-1] {
-			n := min(len(best), k-1)
-			at := sort.Search(n, func(i int) bool { return scores[i] < s })
-			best, scores = slices.Insert(best[:n], at, x), slices.Insert(scores[:n], at, s)
+		s := score(x)
+		if len(best) < k {
+			best = append(best, x)
+			scores = append(scores, s)
+		} else if k == 0 || !(s > scores[k-1]) {
+			continue
 		}
+		at := len(best) - 1
+		for ; at > 0 && scores[at-1] < s; at-- {
+			best[at] = best[at-1]
+			scores[at] = scores[at-1]
+		}
+		best[at] = x
+		scores[at] = s
 	}
 	return best
 }

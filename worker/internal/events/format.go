@@ -72,6 +72,9 @@ type Neighbor struct {
 
 var errDamaged = errors.New("the counts or histories of the event log are damaged")
 
+// countMax is more than any sound count.
+const countMax = 1e20
+
 // decoder reads zeros after the first fault.
 type decoder struct {
 	rest []byte
@@ -102,10 +105,41 @@ func (d *decoder) bytes(n int) (b []byte) {
 
 func (d *decoder) count() float32 {
 	x := math.Float32frombits(binary.LittleEndian.Uint32(d.bytes(4)))
-	if !(x >= 0 && x < 1e20) {
+	if !(x >= 0 && x < countMax) {
 		d.err = errDamaged
 	}
 	return x
+}
+
+// neighbors reads those of an item. They are most of a file, so it keeps its place in a variable.
+func (d *decoder) neighbors(to []Neighbor, items int) {
+	rest := d.rest
+	for k := range to {
+		item, n := binary.Uvarint(rest)
+		if n <= 0 || item >= uint64(items) || len(rest) < n+4 {
+			d.rest, d.err = nil, errDamaged
+			return
+		}
+		share := math.Float32frombits(binary.LittleEndian.Uint32(rest[n:]))
+		if !(share >= 0 && share < countMax) {
+			d.err = errDamaged
+		}
+		to[k] = Neighbor{int32(item), share}
+		rest = rest[n+4:]
+	}
+	d.rest = rest
+}
+
+// neighborRoom has the neighbors of many items in one allocation, which spares the garbage collector a million.
+type neighborRoom []Neighbor
+
+func (r *neighborRoom) take(n int) []Neighbor {
+	if n > len(*r) {
+		*r = make([]Neighbor, max(n, 1<<14))
+	}
+	taken := (*r)[:n:n]
+	*r = (*r)[n:]
+	return taken
 }
 
 func appendText(b []byte, text string) []byte {
@@ -136,7 +170,11 @@ func (c *Counts) write(w io.Writer) error {
 	}
 	err = binary.Write(w, binary.LittleEndian, c.Span)
 	for i := 0; i < len(c.Items) && err == nil; i++ {
-		err = binary.Write(w, binary.LittleEndian, c.Items[i].Trend[:])
+		b = b[:0]
+		for _, users := range c.Items[i].Trend {
+			b = appendCount(b, users)
+		}
+		_, err = w.Write(b)
 	}
 	return err
 }
@@ -148,12 +186,11 @@ func parseCounts(file []byte) (*Counts, error) {
 		c.Actions[i] = string(d.bytes(d.length()))
 	}
 	c.Items = make([]Item, d.length())
+	var room neighborRoom
 	for i := range c.Items {
 		c.Items[i] = Item{ID: string(d.bytes(d.length())), Total: d.count(), Recent: d.count(), Latest: d.count()}
-		c.Items[i].Neighbors = make([]Neighbor, d.length())
-		for k := range c.Items[i].Neighbors {
-			c.Items[i].Neighbors[k] = Neighbor{int32(d.below(uint64(len(c.Items)))), d.count()}
-		}
+		c.Items[i].Neighbors = room.take(d.length())
+		d.neighbors(c.Items[i].Neighbors, len(c.Items))
 	}
 	if len(d.rest) == 0 {
 		return c, d.err

@@ -170,8 +170,10 @@ func (w *piece) writeRecords(ctx context.Context, name string, n int, records it
 	}
 	rows, listed, width := make([][]string, len(w.names.Items)), catalog.Rows, len(catalog.Columns)
 	for i, item := range w.names.Items { // both are sorted by key
-		if rows[i] = []string{item.ID}; len(listed) > 0 && listed[0][0] == item.ID {
+		if len(listed) > 0 && listed[0][0] == item.ID {
 			rows[i], listed = listed[0], listed[1:]
+		} else {
+			rows[i] = []string{item.ID}
 		}
 	}
 	if d.Events.Weighted() {
@@ -198,6 +200,11 @@ func (w *piece) writeRecords(ctx context.Context, name string, n int, records it
 	})
 }
 
+// samples reports whether a choice is measured on. The first of the newest always is.
+func (w *piece) samples(user uint64, c choice, first bool) bool {
+	return c.Newest && (first || hashOf(user, uint64(c.Item), c.Time) <= w.Sampled)
+}
+
 // writeUsers writes the histories for serving, and the sample of the newest choices.
 func (w *piece) writeUsers(ctx context.Context) error {
 	var sample, stream, entry []byte
@@ -209,7 +216,7 @@ func (w *piece) writeUsers(ctx context.Context) error {
 				if c.Newest && user%w.Folder.streamShare() == 0 {
 					stream = appendUser(stream, user, []Event{c.Event})
 				}
-				if c.Newest && (len(sample) == 0 || hashOf(user, uint64(c.Item), c.Time) <= w.Sampled) {
+				if w.samples(user, c, len(sample) == 0) {
 					earlier := sort.Search(len(history), func(i int) bool { return w.Span.at(history[i].Time) >= c.Time })
 					sample = appendUser(appendUser(sample, user, kept(history[:earlier])), user, c.events)
 				}

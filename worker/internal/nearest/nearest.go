@@ -25,26 +25,34 @@ type Index struct {
 
 const codeMax = 127
 
+// roundsToWhole is so large that a sum with it has no bits for a fraction.
+const roundsToWhole = 3 << 22
+
 // chunk is how many vectors all queries scan while they are in the nearest cache.
 const chunk = 8 * kernel.CodeBlock
 
 // New indexes finite vectors, which must not change afterwards.
 func New(vectors []float32, width int) *Index {
 	x := &Index{width: width, vectors: vectors, scales: slices.Repeat([]float32{1e-20}, (width+3)&^3)}
+	largest := make([]uint32, width) // as bits, which are in the order of positive numbers
 	for v := range slices.Chunk(vectors, width) {
 		for d, f := range v {
-			if s := float32(math.Abs(float64(f))) / codeMax; s > x.scales[d] {
-				x.scales[d] = s
-			}
+			largest[d] = max(largest[d], math.Float32bits(f)&^(1<<31))
 		}
+	}
+	inverses := make([]float32, width)
+	for d, bits := range largest {
+		x.scales[d] = max(x.scales[d], math.Float32frombits(bits)/codeMax)
+		inverses[d] = 1 / x.scales[d]
 	}
 	x.codes = make([]uint8, (x.Len()+chunk-1)/chunk*chunk*len(x.scales))
 	codes, lost := make([]float32, width), make([]float32, width)
 	for i := range x.Len() {
 		to := x.codes[(i-i%kernel.CodeBlock)*len(x.scales)+i%kernel.CodeBlock*4:]
 		for d, f := range x.Vector(i) {
-			codes[d] = float32(math.RoundToEven(float64(f / x.scales[d])))
-			to[(d&^3)*kernel.CodeBlock+d&3], lost[d] = uint8(codes[d]+codeMax), f-float32(codes[d]*x.scales[d])
+			codes[d] = float32(float32(f*inverses[d])+roundsToWhole) - roundsToWhole
+			to[(d&^3)*kernel.CodeBlock+d&3] = uint8(int32(codes[d]) + codeMax)
+			lost[d] = f - float32(codes[d]*x.scales[d])
 		}
 		x.longest, x.slack = max(x.longest, length(codes)), max(x.slack, length(lost)+length(x.Vector(i))/5000)
 	}
@@ -79,7 +87,7 @@ func (q *Query) Admits(i int) bool {
 }
 
 // sparse is how many codes are scanned in the time that one exact product takes.
-const sparse = 8
+const sparse = 25
 
 // search is a Query under way.
 type search struct {

@@ -18,6 +18,17 @@ func Shown(a arrow.Array, r int) string {
 	return text
 }
 
+// ShownOf returns Shown for one array, whose type it looks at only once.
+func ShownOf(a arrow.Array) func(r int) string {
+	text := TextOf(a)
+	return func(r int) string {
+		if text == nil || a.IsNull(r) {
+			return Shown(a, r)
+		}
+		return escapeBytes(text(r))
+	}
+}
+
 // ShowRows sets dst[i*stride] to what Shown returns for rows[i]. The results share one allocation.
 func ShowRows(dst []string, stride int, a arrow.Array, rows []int) {
 	joined, ends := make([]byte, 0, 2048), make([]int, 0, 128) // on the stack, unless they grow
