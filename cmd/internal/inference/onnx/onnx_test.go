@@ -378,7 +378,7 @@ func TestTextsOfLists(t *testing.T) {
 		}
 	}
 	h := shard.NewHasher("f")
-	if want := map[string]shard.Key{"a": h.String("a"), "b c": h.String("b c"), "17": h.Int(17), "": h.Missing()}; !maps.Equal(v.keys, want) {
+	if want := map[string]shard.Key{"a": h.String("a"), "b c": h.String("b c"), "17": h.Int(17), "null": h.Missing(), "": h.Missing()}; !maps.Equal(v.keys, want) {
 		t.Errorf("%v, want %v", v.keys, want)
 	}
 	if err := v.add("a", true); err == nil {
