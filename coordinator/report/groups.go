@@ -7,6 +7,27 @@ import (
 	"github.com/fathom-train/fathom/proto/text/show"
 )
 
+// LoggedOrder has the metrics of the order in which a server has answered the requests of a split.
+type LoggedOrder struct {
+	Split string  `json:"split"`
+	GAUC  float64 `json:"gauc"`
+	NDCG  float64 `json:"ndcg"`
+}
+
+// AddLoggedOrder also warns if the model, or its first task, ranks worse.
+func (r *Result) AddLoggedOrder(o LoggedOrder) {
+	r.LoggedOrder = &o
+	q := r.Measured()[o.Split]
+	if len(q.Tasks) > 0 {
+		q = q.Tasks[0]
+	}
+	if ndcg, ranked := q.Values[eval.NDCG]; ranked && ndcg < o.NDCG {
+		const advice = "log more requests, or try it on few users with fathom serve --split, as logged clicks favor the order that was shown"
+		r.Warnings = append(r.Warnings, fmt.Sprintf("on %s the ranker is worse than the order that it replaces (ndcg %s against %s); %s",
+			o.Split, Figure(ndcg), Figure(o.NDCG), advice))
+	}
+}
+
 // groupRows is a table of the metrics within groups, with a head. It is nil without groups.
 func (r *Result) groupRows() (rows [][]string) {
 	for _, split := range splitOrder {
@@ -28,6 +49,9 @@ func (r *Result) groupRows() (rows [][]string) {
 	}
 	if rows == nil {
 		return nil
+	}
+	if o := r.LoggedOrder; o != nil {
+		rows = append(rows, []string{o.Split + ", logged order", Figure(o.GAUC), Figure(o.NDCG)})
 	}
 	return append([][]string{{"within groups", eval.GAUC, fmt.Sprint(eval.NDCG, "@", eval.NDCGDepth)}}, rows...)
 }

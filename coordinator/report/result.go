@@ -39,6 +39,8 @@ type Result struct {
 	// Compared has the model beside the simple baselines, by split. Linear describes one of them, if it was trained.
 	Compared map[string]Comparison `json:"baseline_scores,omitempty"`
 	Linear   *Linear               `json:"linear_baseline,omitempty"`
+	// LoggedOrder is there for a ranker that was trained on the log of a server.
+	LoggedOrder *LoggedOrder `json:"logged_order,omitempty"`
 	// Recommender is there for an event log. Metrics and Epochs are then those of the towers alone.
 	Recommender *Recommender `json:"recommender,omitempty"`
 	// Importance is there once the model is exported.
@@ -203,7 +205,7 @@ const Superseded = "the job was published before"
 // Findings returns those members of the result that a summary shows and that a job's status does not tell.
 func (r *Result) Findings() ([]byte, error) {
 	return json.Marshal(map[string]any{"budget": r.Budget, "feature_importance": r.Importance,
-		"baseline_scores": r.Compared, "linear_baseline": r.Linear, "warnings": r.Warnings})
+		"baseline_scores": r.Compared, "linear_baseline": r.Linear, "logged_order": r.LoggedOrder, "warnings": r.Warnings})
 }
 
 // addScores fills Metrics with the last score of every split and Epochs with

@@ -1,9 +1,11 @@
 package dataset
 
 import (
+	"encoding/json"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/fathom-train/fathom/compute/model"
 	"github.com/fathom-train/fathom/coordinator/job"
@@ -15,6 +17,8 @@ import (
 type Sent struct {
 	// Request is the name that the client gave the request, if any.
 	Request string
+	// Arm is the part of a server's split that the user belongs to, if any.
+	Arm string
 	// Head names the predictions; nil: there is one for each record.
 	Head    *model.Head
 	schema  *schema.Schema
@@ -24,6 +28,8 @@ type Sent struct {
 	columns []sentColumn
 	text    []byte
 	items   int
+	// only has the columns that are kept, and is nil if all are.
+	only []int
 }
 
 // sentColumn are the values of a column.
@@ -52,6 +58,42 @@ const (
 // Keep keeps all values to come until Reset, also as they are sent.
 func (v *Values) Keep() {
 	v.sent = &Sent{schema: v.e.Schema, names: v.names, kinds: v.kinds, logged: v.logged, columns: make([]sentColumn, len(v.readers))}
+}
+
+// KeepOnly is Keep for some columns, whose Text is wanted. The result cannot be written to a file.
+func (v *Values) KeepOnly(columns []int) {
+	v.Keep()
+	v.sent.only = columns
+}
+
+func (v *Values) keeps(column int) bool {
+	return v.sent != nil && (v.sent.only == nil || slices.Contains(v.sent.only, column))
+}
+
+// Text returns a record's value of a kept column as a file would have it, and several values as JSON. A missing one is empty.
+func (s *Sent) Text(column, record int) string {
+	c := &s.columns[column]
+	if len(c.records) > 1 && record >= len(c.records) { // the request is too large to keep
+		return ""
+	}
+	items, weights, shape := c.record(record)
+	var texts []string
+	weighted := map[string]float64{}
+	for i, x := range items {
+		text, _ := x.appendText(nil)
+		texts = append(texts, string(text))
+		if shape == sentWeighted && !math.IsNaN(weights[i]) {
+			weighted[string(text)] += weights[i]
+		}
+	}
+	var several any = texts
+	if shape == sentWeighted {
+		several = weighted
+	} else if len(texts) <= 1 {
+		return strings.Join(texts, "")
+	}
+	text, _ := json.Marshal(several) // reading has refused infinite weights
+	return string(text)
 }
 
 // Sent returns what was kept, which nothing changes any more after Reset; nil: nothing was.

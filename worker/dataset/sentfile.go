@@ -32,6 +32,9 @@ const groupBytes = 16 << 20
 // AnsweredPrefix begins the names of what a logged request has besides its values.
 const AnsweredPrefix = "fathom_"
 
+// RetrievalPrefix begins those among them that a ranker may read: what the retrieval model knows of a candidate.
+const RetrievalPrefix = AnsweredPrefix + "retrieval_"
+
 // answeredFields follow the columns of the data.
 var answeredFields = []arrow.Field{
 	{Name: AnsweredPrefix + "time", Type: &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"}},
@@ -39,7 +42,7 @@ var answeredFields = []arrow.Field{
 	{Name: AnsweredPrefix + "request", Type: arrow.BinaryTypes.String, Nullable: true},
 }
 
-// scoreColumns names the columns of the predictions, which come last.
+// scoreColumns names the columns of the predictions.
 func (s *Sent) scoreColumns() (names []string) {
 	if s.Head == nil || s.Head.Plain {
 		return []string{AnsweredPrefix + "score"}
@@ -54,6 +57,7 @@ func (s *Sent) scoreColumns() (names []string) {
 // reads. Reading them gives the same keys. It is for one goroutine.
 type SentFile struct {
 	columns []sentAs
+	written []int // the columns that the file has
 	scores  []string
 	reader  *Values // of numbers
 	to      RecordWriter
@@ -89,7 +93,12 @@ func (s *Sent) storedKinds() []ColumnKind {
 func NewSentFile(w io.WriteSeeker, first *Sent, _ *SentFile) (*SentFile, error) {
 	e := encode.New(first.schema)
 	f := &SentFile{reader: &Values{e: e}, scores: first.scoreColumns(), columns: make([]sentAs, len(first.columns))}
-	fields := make([]arrow.Field, len(f.columns))
+	var fields []arrow.Field
+	answered := slices.Clone(answeredFields)
+	for _, name := range f.scores {
+		answered = append(answered, arrow.Field{Name: name, Type: arrow.PrimitiveTypes.Float32})
+	}
+	answered = append(answered, arrow.Field{Name: AnsweredPrefix + "arm", Type: arrow.BinaryTypes.String, Nullable: true})
 	for i, kind := range first.storedKinds() {
 		c := sentAs{name: first.names[i], kind: kind}
 		if removed := first.removed(i); removed != nil {
@@ -105,13 +114,14 @@ func NewSentFile(w io.WriteSeeker, first *Sent, _ *SentFile) (*SentFile, error) 
 				c.number, c.separator, c.sequence = of, cmp.Or(c.separator, of.Separator), c.sequence || of.Sequence
 			}
 		}
-		f.columns[i], fields[i] = c, arrow.Field{Name: c.name, Type: c.stored(), Nullable: true}
+		f.columns[i] = c
+		// A model that was trained on a log may have its time as the clock. The log's own column then stands for it.
+		if !slices.ContainsFunc(answered, func(own arrow.Field) bool { return own.Name == c.name }) {
+			f.written = append(f.written, i)
+			fields = append(fields, arrow.Field{Name: c.name, Type: c.stored(), Nullable: true})
+		}
 	}
-	fields = append(fields, answeredFields...)
-	for _, name := range f.scores {
-		fields = append(fields, arrow.Field{Name: name, Type: arrow.PrimitiveTypes.Float32})
-	}
-	s := arrow.NewSchema(fields, nil)
+	s := arrow.NewSchema(append(fields, answered...), nil)
 	f.rows = array.NewRecordBuilder(memory.DefaultAllocator, s)
 	f.to = NewParquetFile(w, s)
 	return f, nil
@@ -150,20 +160,17 @@ func (f *SentFile) Bytes() int64 { return f.bytes }
 // Write adds the records of a request, which must fit.
 func (f *SentFile) Write(a *Answered) error {
 	for r := range a.Records {
-		for i := range f.columns {
-			f.append(f.rows.Field(i), &f.columns[i], &a.columns[i], r)
+		for k, i := range f.written {
+			f.append(f.rows.Field(k), &f.columns[i], &a.columns[i], r)
 		}
-		rest := f.rows.Fields()[len(f.columns):]
+		rest := f.rows.Fields()[len(f.written):]
 		rest[0].(*array.TimestampBuilder).Append(arrow.Timestamp(a.Time.UnixMicro()))
 		rest[1].(*array.StringBuilder).Append(a.Model)
-		if a.Request != "" {
-			rest[2].(*array.StringBuilder).Append(a.Request)
-		} else {
-			rest[2].AppendNull()
-		}
-		for k, to := range rest[len(answeredFields):] {
+		rest[2].(*array.StringBuilder).AppendValues([]string{a.Request}, []bool{a.Request != ""})
+		for k, to := range rest[len(answeredFields):][:len(f.scores)] {
 			to.(*array.Float32Builder).Append(a.Scores[r*len(f.scores)+k])
 		}
+		rest[len(rest)-1].(*array.StringBuilder).AppendValues([]string{a.Arm}, []bool{a.Arm != ""})
 	}
 	f.pending += f.rowBytes(a)
 	if f.pending < groupBytes {

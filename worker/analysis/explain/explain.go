@@ -52,7 +52,7 @@ func Add(ctx context.Context, r *report.Result, j *job.Job, a *export.Artifact, 
 	if j.Spec.From != nil {
 		s.work = int64(r.Splits["train"])
 	}
-	err = cmp.Or(addSegments(ctx, r, a, trained, s), compare(ctx, r, j, a, trained, s))
+	err = cmp.Or(addSegments(ctx, r, a, trained, s), compare(ctx, r, j, a, trained, s), addLoggedOrder(ctx, r, trained.Spec.Data))
 	r.Warnings = append(r.Warnings, newIDWarnings(r, j)...)
 	return errors.Join(err, data.Close())
 }

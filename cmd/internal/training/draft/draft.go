@@ -94,6 +94,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 	if err := checkRoles(columns, o); err != nil {
 		return nil, err
 	}
+	d.groupLists(columns, o.Types)
 	d.skipTotals(columns)
 	if err := d.skipWeightless(columns); err != nil {
 		return nil, err
@@ -147,6 +148,7 @@ func New(tables Tables, o Options) (*Draft, error) {
 		}
 	}
 	d.findSequences()
+	d.followRetrieval()
 	d.proposeListwise(columnNamed(columns, d.data.Group))
 	d.findMissing(later)
 	d.describeTable(t, columns)

@@ -127,7 +127,7 @@ func (d *Draft) fieldsOf(c *column, kind string, s *sample) ([]field, error) {
 		return c.held.tagFields(f), nil
 	case f.given:
 		return d.givenFields(f, kind, s)
-	case strings.HasPrefix(c.name, dataset.AnsweredPrefix):
+	case c.ofAnswer():
 		f = f.leave("written by fathom serve --log-requests")
 	case c.unusable != "":
 		f = f.leave("%s", c.unusable)

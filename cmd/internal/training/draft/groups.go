@@ -27,6 +27,8 @@ func (d *Draft) groupField(c *column, s *sample) field {
 	f := field{Field: job.Field{Name: c.name}, of: c}
 	const remedy = "%s; --type %s=categorical keeps it"
 	switch {
+	case c.ofAnswer():
+		return f.leave("it names the logged lists")
 	case s.group != nil:
 		return f.leave(remedy, "whole groups are held out, so validation has only new values", quote(c.name))
 	case c.records > int64(len(c.texts)) && inRuns(c.codes):
